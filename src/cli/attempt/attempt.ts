@@ -38,12 +38,12 @@ export async function renewAttempt(held: HeldAttempt, timeoutMs: number, signal:
 export async function completeAttempt(
   { call, address, fencingToken }: HeldAttempt,
   how: Omit<RpcRequest<"IdempotencyService/Complete">, "address" | "fencingToken">,
-  patience: RetryOptions,
+  retry: RetryOptions,
 ): Promise<Messages["CompleteResponse"] | undefined> {
   if (fencingToken === UNGUARDED) return undefined;
   const request = { ...how, address, fencingToken };
   return await callUntilAnswered((timeoutMs) => call("IdempotencyService/Complete", request, { timeoutMs }), {
-    ...patience,
+    ...retry,
     retriesUnauthenticated: true,
   });
 }

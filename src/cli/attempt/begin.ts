@@ -8,11 +8,11 @@ import type { CallSidecar } from "../sidecar.ts";
 import { releaseAttempt } from "./attempt.ts";
 
 /** How long to try to find an attempt whose Begin got no response, ms. */
-const LOOK_MS = 2000;
+const ORPHAN_MS = 2000;
 /** The messages of grpc-js for a call that was never sent. */
 const NOT_SENT = /No connection established|Name resolution failed/;
 
-interface Asked {
+interface BeginCall {
   readonly call: CallSidecar;
   /** Its `attemptId` is unique to this run, so that a retry finds the attempt if a response was lost. */
   readonly request: RpcRequest<"IdempotencyService/Begin"> & {
@@ -43,9 +43,9 @@ export type Begun =
  * Calls Begin, and retries until it gets a response. If none comes, it tries to release an attempt that may have
  * started. Under `HOLD`, that attempt would otherwise need an operator, although nothing ran.
  */
-export async function beginForCommand(asked: Asked): Promise<Begun> {
-  const { call, timeoutMs, signal } = asked;
-  let { request } = asked;
+export async function beginForCommand(begin: BeginCall): Promise<Begun> {
+  const { call, timeoutMs, signal } = begin;
+  let { request } = begin;
   let mayHaveStarted = false;
   let sentAt = 0;
   const send = async (waitMs: number, tryMs: number) => {
@@ -65,7 +65,7 @@ export async function beginForCommand(asked: Asked): Promise<Begun> {
     for (;;) {
       const response = await callUntilAnswered((tryMs) => send(waitMs, tryMs), { forMs: timeoutMs + waitMs, signal });
       const { outcome, retryAfterMs } = response;
-      if (response.ownAttempt && request === asked.request && (await isReleased(asked, response))) {
+      if (response.ownAttempt && request === begin.request && (await releaseIfOwn(begin, response))) {
         // An outage outlasted the lease of an attempt that an earlier try had started. The command has not run.
         request = { ...request, attemptId: uniqueId() };
       } else if (waitMs > 0 && outcome === "STARTED") {
@@ -81,20 +81,20 @@ export async function beginForCommand(asked: Asked): Promise<Begun> {
     }
   } catch (error) {
     if (!(error instanceof OncewardError)) throw error;
-    const mayBeLeft = mayHaveStarted && !isRefusal(error) && !(await isGivenUp({ ...asked, request }));
+    const mayBeLeft = mayHaveStarted && !isRefusal(error) && !(await releaseOrphan({ ...begin, request }));
     return { kind: "unanswered", error, mayBeLeft };
   }
 }
 
 /** Repeats the Begin to find its attempt, and releases that. Returns false if the sidecar did not respond. */
-async function isGivenUp(asked: Asked): Promise<boolean> {
-  const { call, request } = asked;
+async function releaseOrphan(begin: BeginCall): Promise<boolean> {
+  const { call, request } = begin;
   const again = { ...request, waitMs: 0 };
   try {
     const response = await callUntilAnswered((tryMs) => call("IdempotencyService/Begin", again, { timeoutMs: tryMs }), {
-      forMs: LOOK_MS,
+      forMs: ORPHAN_MS,
     });
-    return await isReleased(asked, response);
+    return await releaseIfOwn(begin, response);
   } catch (error) {
     if (!(error instanceof OncewardError)) throw error;
     return false;
@@ -102,7 +102,7 @@ async function isGivenUp(asked: Asked): Promise<boolean> {
 }
 
 /** Releases this request's attempt if the response shows one. Returns false if the Release got no response. */
-async function isReleased({ call, request }: Asked, response: Messages["BeginResponse"]): Promise<boolean> {
+async function releaseIfOwn({ call, request }: BeginCall, response: Messages["BeginResponse"]): Promise<boolean> {
   const { attempt, ownAttempt, record } = response;
   const fencingToken = ownAttempt ? record?.fencingToken : attempt?.fencingToken;
   if (fencingToken === undefined || attempt?.unguarded) return true;

@@ -45,9 +45,9 @@ export async function conclude(
     printError(`${signal} terminated the command. Its outcome is unknown: ${next}`);
     return endAs(signal);
   }
-  const answer = await complete(held, code, relay, options);
-  if (answer !== undefined && !isKept(answer)) return EXIT_CODE.no;
-  if (answer?.resultOmitted) {
+  const response = await complete(held, code, relay, options);
+  if (response !== undefined && !isKept(response)) return EXIT_CODE.no;
+  if (response?.resultOmitted) {
     printError(`the output, ${relay.size} bytes, is too large to store: later calls get only the exit status`);
   }
   return await statusAfter(relay, code);
@@ -65,28 +65,28 @@ async function complete(held: HeldAttempt, status: number, relay: OutputRelay, o
   // A signal from now on stops the retries, but waits for the current call's response.
   const interruption = new Interruption();
   const ended = `the command has run and exited with ${status}, which is not recorded`;
-  const goesOn = `retrying for up to ${formatDuration(options.completeTimeout)}`;
-  const callOff = runAfter(SILENCE_MS, () => printError(`${ended}: ${goesOn}`));
-  const patience = { forMs: options.completeTimeout, tryMs: options.timeout, signal: interruption.signal };
+  const retrying = `retrying for up to ${formatDuration(options.completeTimeout)}`;
+  const cancelTimer = runAfter(SILENCE_MS, () => printError(`${ended}: ${retrying}`));
+  const retry = { forMs: options.completeTimeout, tryMs: options.timeout, signal: interruption.signal };
   try {
     const tombstoneRetentionMs = options.tombstoneRetention ?? 0;
-    return await completeAttempt(held, { kind, result, error, tombstoneRetentionMs }, patience);
+    return await completeAttempt(held, { kind, result, error, tombstoneRetentionMs }, retry);
   } catch (failure) {
     if (!(failure instanceof OncewardError)) throw failure;
     const { exitCode, lines } = failureOf(failure, { ...options, deadlineMs: options.timeout });
     const metadata = kind === "FAILED" ? ` --metadata exit-status=${status}` : "";
-    const makeUp = `onceward complete <same key and address> --token ${held.fencingToken} --${kind.toLowerCase()}`;
-    throw new CommandFailed(exitCode, [...lines, `${ended}: when a sidecar is reachable, run: ${makeUp}${metadata}`]);
+    const manual = `onceward complete <same key and address> --token ${held.fencingToken} --${kind.toLowerCase()}`;
+    throw new CommandFailed(exitCode, [...lines, `${ended}: when a sidecar is reachable, run: ${manual}${metadata}`]);
   } finally {
-    callOff();
+    cancelTimer();
     interruption.close();
   }
 }
 
 /** True if the result was stored, so that later callers get it. Prints a message for any unusual outcome. */
-function isKept(answer: Messages["CompleteResponse"]): boolean {
-  const { exit, meaning } = completionOutcomeText(answer);
+function isKept(response: Messages["CompleteResponse"]): boolean {
+  const { exit, meaning } = completionOutcomeText(response);
   if (exit === EXIT_CODE.done) return true;
-  printError(`${printable(answer.outcome)}: the command has run, but ${meaning}`);
-  return answer.outcome === "SUPERSEDED";
+  printError(`${printable(response.outcome)}: the command has run, but ${meaning}`);
+  return response.outcome === "SUPERSEDED";
 }

@@ -29,8 +29,8 @@ export function toResult(
 
 /** A record that another client finished has no exit status, so its state decides between 0 and 1. */
 export function fromRecord({ state, result, resultOmitted }: Messages["Record"]): CommandResult {
-  const told = result?.metadata[STATUS] ?? "";
-  const status = /^\d{1,3}$/.test(told) && Number(told) <= 255 ? Number(told) : Number(state !== "SUCCEEDED");
+  const stored = result?.metadata[STATUS] ?? "";
+  const status = /^\d{1,3}$/.test(stored) && Number(stored) <= 255 ? Number(stored) : Number(state !== "SUCCEEDED");
   const isCut = result?.metadata[SIZE] !== undefined;
   return { status, output: resultOmitted || isCut ? undefined : bytesOf(result) };
 }

@@ -29,7 +29,7 @@ interface Started {
 /** Runs the command and completes its attempt, or releases the attempt if nothing ran. Returns the exit status. */
 export async function runAttempt(held: HeldAttempt, started: Started): Promise<number> {
   const { command, input, leaseMs, validUntil, interruption } = started;
-  if (interruption.by !== undefined) return await giveUp(held, endAs(interruption.by));
+  if (interruption.by !== undefined) return await releaseAndExit(held, endAs(interruption.by));
   const heartbeat = new Heartbeat({
     lengthMs: leaseMs,
     validUntil,
@@ -41,11 +41,11 @@ export async function runAttempt(held: HeldAttempt, started: Started): Promise<n
     const outcome = await runWhileHeld(heartbeat, { command, env, input, onOutput: relay.read });
     if (outcome.hasRun) return await conclude(held, outcome, relay, started.options);
     printError(`LOST: ${printable(outcome.lostFor ?? "")}, before the command was started`);
-    return await giveUp(held, EXIT_CODE.no);
+    return await releaseAndExit(held, EXIT_CODE.no);
   } catch (error) {
     if (!(error instanceof NotStarted)) throw error;
     printError(`cannot run ${printable(command[0] ?? "")}: ${printable(error.message)}`);
-    return await giveUp(held, error.exitCode);
+    return await releaseAndExit(held, error.exitCode);
   }
 }
 
@@ -61,7 +61,7 @@ function describe({ address, fencingToken }: HeldAttempt, { maybeExecuted }: Sta
   };
 }
 
-async function giveUp(held: HeldAttempt, status: number): Promise<number> {
+async function releaseAndExit(held: HeldAttempt, status: number): Promise<number> {
   if (!(await releaseAttempt(held))) printError(LEFT_BEHIND);
   return status;
 }

@@ -18,7 +18,7 @@ const GRACE = { share: 1 / 5, min: 200, max: 15_000 };
  * because a container may never reap them.
  */
 const CLEAR_MS_MAX = 200;
-const CLEAR_LOOK_MS = 5;
+const CLEAR_POLL_MS = 5;
 
 export interface Outcome {
   /** False if the lease was lost before the command was started. */
@@ -43,18 +43,18 @@ export async function runWhileHeld(heartbeat: Heartbeat, line: CommandLine): Pro
   const group = new Group(heartbeat);
   const signalsOff = onSignals(group.forward);
   process.on("SIGTSTP", group.suspend);
-  const stopLooking = runEvery(TICK_MS, () => group.look());
+  const stopChecks = runEvery(TICK_MS, () => group.checkDeadlines());
   try {
-    group.look();
+    group.checkDeadlines();
     if (group.lostFor !== undefined) return { hasRun: false, code: 0, signal: undefined, lostFor: group.lostFor };
     const child = await startChild(line);
-    group.take(child);
+    group.attach(child);
     heartbeat.signal.addEventListener("abort", () => group.lose(heartbeat.signal.reason.message), { once: true });
     heartbeat.start();
     const { status, signal } = await child.ended;
-    return { hasRun: true, code: status, signal: signal ?? group.toldBy(status), lostFor: group.lostFor };
+    return { hasRun: true, code: status, signal: signal ?? group.signalOf(status), lostFor: group.lostFor };
   } finally {
-    stopLooking();
+    stopChecks();
     heartbeat.close();
     await group.clear();
     signalsOff();
@@ -83,7 +83,7 @@ class Group {
   }
 
   /** Sets the started command, and sends it the signals that arrived while it was starting. */
-  take(child: Child): void {
+  attach(child: Child): void {
     this.#child = child;
     for (const name of this.#forwarded) child.signal(name);
   }
@@ -103,12 +103,12 @@ class Group {
     process.off("SIGTSTP", this.suspend);
     process.kill(process.pid, "SIGTSTP");
     process.on("SIGTSTP", this.suspend);
-    this.look();
+    this.checkDeadlines();
     this.#child?.signal("SIGCONT");
   };
 
   /** The forwarded signal that corresponds to the command's exit status, if any. */
-  toldBy(status: number): NodeJS.Signals | undefined {
+  signalOf(status: number): NodeJS.Signals | undefined {
     return [...this.#forwarded].find((name) => statusOfSignal(name) === status);
   }
 
@@ -121,7 +121,7 @@ class Group {
     this.#heartbeat.close();
   }
 
-  look(): void {
+  checkDeadlines(): void {
     const now = monotonicMs();
     if (now >= this.#heartbeat.validUntil - this.#killMargin - this.#grace) this.lose(this.#heartbeat.trouble);
     if (now >= this.#killAt) this.#child?.signal("SIGKILL");
@@ -130,7 +130,7 @@ class Group {
   /** Kills the remaining processes of the group, before the lease is released. */
   async clear(): Promise<void> {
     const end = monotonicMs() + CLEAR_MS_MAX;
-    while (this.#child?.signal("SIGKILL") && monotonicMs() < end) await sleep(CLEAR_LOOK_MS);
+    while (this.#child?.signal("SIGKILL") && monotonicMs() < end) await sleep(CLEAR_POLL_MS);
   }
 }
 

@@ -58,22 +58,22 @@ function overloaded(): OncewardError {
 
 async function tryOnce(quorum: Quorum, attempt: AcquireTry, deadline: Deadline): Promise<TryOutcome> {
   const { ttlMs, owner } = attempt.command;
-  const askedAt = monotonicMs();
+  const sentAt = monotonicMs();
   const count = await voteCount(quorum, attempt);
   if (!count.won) return refusal(quorum, count);
   const resumed = await resumable(quorum, count);
   if (resumed !== undefined) {
-    const validity = validityOf(resumed.leftMs, monotonicMs() - askedAt);
+    const validity = validityOf(resumed.leftMs, monotonicMs() - sentAt);
     if (validity > 0) return { kind: "acquired", token: resumed.token, validityMs: durationMs(validity) };
     return { kind: "busy", owner, leftMs: atLeastOne(resumed.leftMs) }; // too little of our own lease is left
   }
-  const first = firstToken(count.answers.values(), quorum.clockFloor);
-  const proposed = await propose(quorum, { ...attempt, votes: count.answers, first, deadline });
-  const validity = validityOf(ttlMs, monotonicMs() - askedAt);
+  const first = firstToken(count.replies.values(), quorum.clockFloor);
+  const proposed = await propose(quorum, { ...attempt, votes: count.replies, first, deadline });
+  const validity = validityOf(ttlMs, monotonicMs() - sentAt);
   if (proposed.kind === "accepted" && validity > 0) {
     return { kind: "acquired", token: proposed.token, validityMs: durationMs(validity) };
   }
-  await quorum.count({ ask: (node) => undoVote(node, attempt), isFor: () => true });
+  await quorum.count({ request: (node) => undoVote(node, attempt), isFor: () => true });
   switch (proposed.kind) {
     case "lost":
       return { kind: "split", busy: proposed.busy };
@@ -87,21 +87,21 @@ async function tryOnce(quorum: Quorum, attempt: AcquireTry, deadline: Deadline):
 }
 
 /** Finds this lease if an earlier call acquired it. Waits for the remaining votes only if some node has its token. */
-async function resumable(quorum: Quorum, { answers, all }: VoteCount<Vote>) {
-  const now = findResumed(answers.values(), quorum.majority);
-  const isKnown = [...answers.values()].some((vote) => vote.kind === "granted" && vote.token > 0n);
+async function resumable(quorum: Quorum, { replies, all }: VoteCount<Vote>) {
+  const now = findResumed(replies.values(), quorum.majority);
+  const isKnown = [...replies.values()].some((vote) => vote.kind === "granted" && vote.token > 0n);
   if (now !== undefined || !isKnown) return now;
   await all;
-  return findResumed(answers.values(), quorum.majority);
+  return findResumed(replies.values(), quorum.majority);
 }
 
-async function refusal(quorum: Quorum, { answers, all }: VoteCount<Vote>): Promise<TryOutcome> {
-  const early = findHolder(answers.values(), quorum.majority);
+async function refusal(quorum: Quorum, { replies, all }: VoteCount<Vote>): Promise<TryOutcome> {
+  const early = findHolder(replies.values(), quorum.majority);
   if (early?.isSettled === true) return early.busy;
   await all;
-  quorum.assertMajority(answers);
-  const holder = findHolder(answers.values(), quorum.majority);
+  quorum.assertMajority(replies);
+  const holder = findHolder(replies.values(), quorum.majority);
   if (holder === undefined) throw quorum.unavailable("too few nodes could grant it"); // a node failed meanwhile
   if (holder.isSettled) return holder.busy;
-  return { kind: "split", busy: answers.size === quorum.nodes.length ? holder.busy : undefined };
+  return { kind: "split", busy: replies.size === quorum.nodes.length ? holder.busy : undefined };
 }

@@ -53,28 +53,28 @@ export type VoterDecision =
     };
 
 /** Advice for an operator if too much was lost to continue. */
-const BEGIN_ANEW =
+const REINITIALIZE_ADVICE =
   "to reinitialize, stop every sidecar for the maximum lease duration, " +
   "delete onceward:lease:marker on every lease node, then restart";
 
 /** Advice for an operator who knows that the wait is unnecessary. */
-const BEGIN_NOW = `if no lease can still be held, SET ${NEW_KEY} 1 on each node`;
+const SKIP_WAIT_ADVICE = `if no lease can still be held, SET ${NEW_KEY} 1 on each node`;
 
-type Standing = "unseen" | "replica" | "twin" | "unmarked" | "first" | Marked;
+type NodeCondition = "unseen" | "replica" | "twin" | "unmarked" | "first" | Marked;
 /**
  * `weak`: its marker says that it syncs every write, but it no longer does. `kept`: it was restarted with all its data.
  * `lost`: it was restarted and may have lost data.
  */
 type Marked = "voting" | "weak" | "kept" | "lost" | "joining";
 
-const MARKED: ReadonlySet<Standing> = new Set<Marked>(["voting", "weak", "kept", "lost", "joining"]);
+const MARKED: ReadonlySet<NodeCondition> = new Set<Marked>(["voting", "weak", "kept", "lost", "joining"]);
 
 /** Returns one decision for each node, in the same order. */
 export function decideVoters(views: readonly NodeView[], state: QuorumState): VoterDecision[] {
-  const standings = views.map((view, n) => (isTwin(views, n) ? "twin" : standingOf(view, state)));
-  const beginsAnew = mayBeginAnew(views, standings, state);
-  const recovers = mayRecover(views, standings, state);
-  return views.map((view, n) => decideVoter(view, n, { standings, beginsAnew, recovers, ...state }));
+  const conditions = views.map((view, n) => (isTwin(views, n) ? "twin" : conditionOf(view, state)));
+  const reinitializes = mayReinitialize(views, conditions, state);
+  const recovers = mayRecover(views, conditions, state);
+  return views.map((view, n) => decideVoter(view, n, { conditions, reinitializes, recovers, ...state }));
 }
 
 /** True if an earlier node is the same server under another address. */
@@ -83,7 +83,7 @@ function isTwin(views: readonly NodeView[], n: number): boolean {
   return runId !== undefined && views.findIndex(({ probe }) => probe?.runId === runId) < n;
 }
 
-function standingOf({ probe }: NodeView, { weakened }: QuorumState): Standing {
+function conditionOf({ probe }: NodeView, { weakened }: QuorumState): NodeCondition {
   if (probe === undefined) return "unseen";
   if (!probe.isMaster) return "replica";
   const { marker, keepsAll, runId } = probe;
@@ -103,12 +103,14 @@ function standingOf({ probe }: NodeView, { weakened }: QuorumState): Standing {
  * True if no node has any token, and all may be initialized: either no token was ever issued, or the clock keeps tokens
  * increasing. An emptied node looks like a new one, so a new one also waits until any lease must have expired.
  */
-function mayBeginAnew(views: readonly NodeView[], standings: readonly Standing[], of: QuorumState): boolean {
-  const isNew = (standing: Standing) => standing === "unmarked" || standing === "first";
-  const waited = (n: number) => standings[n] === "first" || (views[n]?.seenForMs ?? 0) >= of.waitMs;
+function mayReinitialize(views: readonly NodeView[], conditions: readonly NodeCondition[], of: QuorumState): boolean {
+  const isNew = (condition: NodeCondition) => condition === "unmarked" || condition === "first";
+  const waited = (n: number) => conditions[n] === "first" || (views[n]?.seenForMs ?? 0) >= of.waitMs;
   const cannotHold = (n: number) => waited(n) || mayBeNew(views[n]?.probe, of);
-  if (!of.hasServed && standings.every((standing, n) => isNew(standing) && cannotHold(n))) return true;
-  return of.clockFloor && standings.every((standing, n) => (isNew(standing) || standing === "joining") && waited(n));
+  if (!of.hasServed && conditions.every((condition, n) => isNew(condition) && cannotHold(n))) return true;
+  return (
+    of.clockFloor && conditions.every((condition, n) => (isNew(condition) || condition === "joining") && waited(n))
+  );
 }
 
 /** True if an operator or the record store confirms that the node is new, or it has run longer than any lease lasts. */
@@ -117,48 +119,48 @@ function mayBeNew(probe: NodeProbe | undefined, { waitMs, areFirst }: QuorumStat
 }
 
 /** True if every node that does not vote has finished its wait, and the clock keeps tokens above the lost ones. */
-function mayRecover(views: readonly NodeView[], standings: readonly Standing[], of: QuorumState): boolean {
-  const hasWaited = (n: number) => standings[n] === "joining" && (views[n]?.seenForMs ?? 0) >= of.waitMs;
-  return of.clockFloor && standings.every((standing, n) => standing === "voting" || hasWaited(n));
+function mayRecover(views: readonly NodeView[], conditions: readonly NodeCondition[], of: QuorumState): boolean {
+  const hasWaited = (n: number) => conditions[n] === "joining" && (views[n]?.seenForMs ?? 0) >= of.waitMs;
+  return of.clockFloor && conditions.every((condition, n) => condition === "voting" || hasWaited(n));
 }
 
 interface VoterContext extends QuorumState {
-  readonly standings: readonly Standing[];
-  readonly beginsAnew: boolean;
+  readonly conditions: readonly NodeCondition[];
+  readonly reinitializes: boolean;
   readonly recovers: boolean;
 }
 
 function decideVoter({ probe, seenForMs }: NodeView, n: number, context: VoterContext): VoterDecision {
-  const { standings, beginsAnew, recovers, majority, waitMs, hasServed } = context;
-  const standing = standings[n] ?? "unseen";
-  const has = (what: Standing) => standings.filter((one) => one === what).length;
+  const { conditions, reinitializes, recovers, majority, waitMs, hasServed } = context;
+  const condition = conditions[n] ?? "unseen";
+  const has = (what: NodeCondition) => conditions.filter((one) => one === what).length;
   const keepOut = (reason: string): VoterDecision => ({ kind: "keep_out", reason });
   const mark = (as: NodeMarkerKind, copy: "nothing" | "voting" | "seen", reason: string): VoterDecision => {
     return { kind: "mark", as, copy, reason };
   };
-  if (standing === "unseen") return keepOut("it is not responding");
-  if (standing === "replica") return keepOut("it is not a master");
-  if (standing === "twin") return keepOut("it is the same server as another lease node");
-  if (standing === "voting") return { kind: "vote" };
-  if (standing === "weak") return mark("voting", "nothing", "it no longer syncs every write to disk");
-  if (standing === "kept") return mark("voting", "nothing", "it was restarted with all its data");
-  if (standing === "first" && (has("first") === standings.length || has("voting") > 0)) {
+  if (condition === "unseen") return keepOut("it is not responding");
+  if (condition === "replica") return keepOut("it is not a master");
+  if (condition === "twin") return keepOut("it is the same server as another lease node");
+  if (condition === "voting") return { kind: "vote" };
+  if (condition === "weak") return mark("voting", "nothing", "it no longer syncs every write to disk");
+  if (condition === "kept") return mark("voting", "nothing", "it was restarted with all its data");
+  if (condition === "first" && (has("first") === conditions.length || has("voting") > 0)) {
     return mark("voting", "seen", "every node is new");
   }
-  if (beginsAnew)
-    return standing === "first"
+  if (reinitializes)
+    return condition === "first"
       ? keepOut("the other nodes are being initialized")
       : mark("first", "nothing", "it is new");
-  if (standing === "lost") return mark("joining", "nothing", "it was restarted, and may have lost data");
-  if (standing === "unmarked" || standing === "first") {
-    if (standings.some((one) => MARKED.has(one))) {
+  if (condition === "lost") return mark("joining", "nothing", "it was restarted, and may have lost data");
+  if (condition === "unmarked" || condition === "first") {
+    if (conditions.some((one) => MARKED.has(one))) {
       return mark("joining", "nothing", "it is empty while other nodes have data");
     }
-    if (hasServed) return keepOut(`all nodes have lost their data; ${BEGIN_ANEW}`);
-    if (has("unmarked") + has("first") < standings.length) return keepOut("it is new, and not all nodes respond");
+    if (hasServed) return keepOut(`all nodes have lost their data; ${REINITIALIZE_ADVICE}`);
+    if (has("unmarked") + has("first") < conditions.length) return keepOut("it is new, and not all nodes respond");
     const left = secondsOf(waitMs - Math.max(seenForMs, probe?.ranForMs ?? 0));
     if (left === 0) return keepOut("the other nodes are still in quarantine");
-    return keepOut(`it may have been emptied, and starts voting in ${left} s; ${BEGIN_NOW}`);
+    return keepOut(`it may have been emptied, and starts voting in ${left} s; ${SKIP_WAIT_ADVICE}`);
   }
   if (seenForMs < waitMs) {
     return keepOut(`it may have lost data, and joins in ${secondsOf(waitMs - seenForMs)} s`);
@@ -171,7 +173,7 @@ function decideVoter({ probe, seenForMs }: NodeView, n: number, context: VoterCo
       "seen",
       "too few nodes kept their data and all quarantines have ended, so tokens resume from the clock",
     );
-  const hint = has("joining") + has("lost") + has("unmarked") >= majority ? `; ${BEGIN_ANEW}` : "";
+  const hint = has("joining") + has("lost") + has("unmarked") >= majority ? `; ${REINITIALIZE_ADVICE}` : "";
   return keepOut(`it may have lost data, and there are fewer than ${majority} voting nodes to recover from${hint}`);
 }
 

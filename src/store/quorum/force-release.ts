@@ -9,7 +9,7 @@ import { highest, nodeReplyTag, tokenOf } from "./scripts/replies.ts";
 /** Maximum number of proposed tokens. One fails only against a concurrent acquisition that shares its counter. */
 const PROPOSALS_MAX = 8;
 
-interface Answer {
+interface Reply {
   /** The node's counter if that is too high; undefined if the node has accepted the token. */
   readonly behind?: FencingToken;
   readonly wasHeld: boolean;
@@ -28,22 +28,27 @@ export async function forceRelease(quorum: Quorum, keys: LeaseKeys): Promise<For
   for (let round = 0; round < PROPOSALS_MAX && !deadline.isNear; round++) {
     const token = fencingToken(reached + 1n);
     const count = await quorum.countAll({
-      ask: (node) => forceReleaseOn(node, keys, token),
+      request: (node) => forceReleaseOn(node, keys, token),
       isFor: ({ behind }) => behind === undefined,
     });
-    const answers = [...count.answers.values()];
-    wasHeld ||= answers.some((answer) => answer.wasHeld);
+    const replies = [...count.replies.values()];
+    wasHeld ||= replies.some((reply) => reply.wasHeld);
     if (count.won && !deadline.isOver) return { kind: wasHeld ? "released" : "not_held" };
-    quorum.assertMajority(count.answers);
-    reached = highest([token, ...answers.map(({ behind }) => behind ?? token)]);
+    quorum.assertMajority(count.replies);
+    reached = highest([token, ...replies.map(({ behind }) => behind ?? token)]);
   }
   throw quorum.unavailable("the fence could not be raised in time");
 }
 
-async function forceReleaseOn(node: LeaseNode, keys: LeaseKeys, token: FencingToken): Promise<Answer> {
+async function forceReleaseOn(node: LeaseNode, keys: LeaseKeys, token: FencingToken): Promise<Reply> {
   const { lock, index, ends, last, bucket, resource } = keys;
   const scriptKeys = [lock, FENCE_KEY, index, ends, last];
-  const reply = await node.ask("force-release", scriptKeys, [bucket, String(token), resource, LAST_TOKEN_RETENTION_MS]);
+  const reply = await node.request("force-release", scriptKeys, [
+    bucket,
+    String(token),
+    resource,
+    LAST_TOKEN_RETENTION_MS,
+  ]);
   if (nodeReplyTag(reply) === "behind") return { behind: tokenOf(reply[1]), wasHeld: false };
   return { wasHeld: reply[1] === 1 };
 }
@@ -60,13 +65,13 @@ export async function endLease(quorum: Quorum, keys: LeaseKeys, token: FencingTo
   if (token > highest(known.map(({ counter }) => counter))) return { kind: "not_held" };
   const leaseId = known.find((one) => one.token === token)?.id ?? "";
   const count = await quorum.countAll({
-    ask: (node) => endLeaseOn(node, keys, { leaseId, token }),
-    isFor: (answer) => answer !== "other",
+    request: (node) => endLeaseOn(node, keys, { leaseId, token }),
+    isFor: (reply) => reply !== "other",
   });
-  quorum.assertMajority(count.answers);
-  const answers = [...count.answers.values()];
-  const others = answers.filter((answer) => answer === "other").length;
-  if (others < quorum.majority && answers.includes("ended")) return { kind: "released" };
+  quorum.assertMajority(count.replies);
+  const replies = [...count.replies.values()];
+  const others = replies.filter((reply) => reply === "other").length;
+  if (others < quorum.majority && replies.includes("ended")) return { kind: "released" };
   return { kind: others === 0 ? "not_held" : "fenced" };
 }
 
@@ -74,7 +79,7 @@ async function endLeaseOn(node: LeaseNode, keys: LeaseKeys, { leaseId, token }: 
   const { lock, index, ends, last, bucket, resource } = keys;
   const proof = [leaseId, String(token), String(token + 1n)];
   return nodeReplyTag(
-    await node.ask(
+    await node.request(
       "end-lease",
       [lock, FENCE_KEY, index, ends, last],
       [bucket, ...proof, resource, LAST_TOKEN_RETENTION_MS],

@@ -6,7 +6,7 @@ export interface LeaseHistoryDeps {
   readonly nodes: readonly LeaseNode[];
   readonly majority: number;
   readonly firstLeases: ((nodes: string) => Promise<boolean>) | undefined;
-  readonly onAnswer: () => void;
+  readonly onResponse: () => void;
 }
 
 /**
@@ -17,19 +17,19 @@ export class LeaseHistory {
   readonly #deps: LeaseHistoryDeps;
   /** When the record store was asked and reported no lease so far, by {@link monotonicMs}; otherwise undefined. */
   #firstSince: number | undefined;
-  #asking = false;
-  #answered = false;
+  #isQuerying = false;
+  #hasResponded = false;
 
   constructor(deps: LeaseHistoryDeps) {
     this.#deps = deps;
   }
 
   /**
-   * True if no lease was ever granted. Queries the record store if it has not responded yet, and then calls `onAnswer`.
+   * True if no lease was ever granted. Queries the record store if it has not responded yet, and then calls `onResponse`.
    */
   areFirst(views: readonly NodeView[]): boolean {
     const { majority } = this.#deps;
-    if (views.filter(({ probe }) => probe !== undefined).length >= majority) void this.#ask();
+    if (views.filter(({ probe }) => probe !== undefined).length >= majority) void this.#request();
     const since = this.#firstSince;
     if (since === undefined) return false;
     // A sidecar that has granted a lease since then has marked a majority, which a probe would have found.
@@ -40,19 +40,19 @@ export class LeaseHistory {
     return unused.length >= majority;
   }
 
-  async #ask(): Promise<void> {
-    const { firstLeases, nodes, onAnswer } = this.#deps;
-    if (firstLeases === undefined || this.#asking || this.#answered) return;
-    this.#asking = true;
-    const askedAt = monotonicMs();
+  async #request(): Promise<void> {
+    const { firstLeases, nodes, onResponse } = this.#deps;
+    if (firstLeases === undefined || this.#isQuerying || this.#hasResponded) return;
+    this.#isQuerying = true;
+    const sentAt = monotonicMs();
     try {
-      if (await firstLeases(nodes.map(({ address }) => address).join())) this.#firstSince = askedAt;
-      this.#answered = true;
-      onAnswer();
+      if (await firstLeases(nodes.map(({ address }) => address).join())) this.#firstSince = sentAt;
+      this.#hasResponded = true;
+      onResponse();
     } catch {
       // The store is not serving yet, and is queried again at the next decision.
     } finally {
-      this.#asking = false;
+      this.#isQuerying = false;
     }
   }
 }

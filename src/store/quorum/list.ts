@@ -22,12 +22,12 @@ export async function listLeases(
 ): Promise<{ readonly leases: readonly HeldLease[]; readonly next: string }> {
   const keys = leaseKeysOf({ namespace, resource: "" });
   const after = Buffer.from(cursor, "base64url").toString();
-  const { answers } = await quorum.countAll({
-    ask: (node) => listOn(node, keys, { after, limit }),
+  const { replies } = await quorum.countAll({
+    request: (node) => listOn(node, keys, { after, limit }),
     isFor: () => true,
   });
-  quorum.assertMajority(answers);
-  const pages = [...answers.values()];
+  quorum.assertMajority(replies);
+  const pages = [...replies.values()];
   const [bound] = pages.flatMap(({ lookedTo }) => (lookedTo === undefined ? [] : [lookedTo])).sort(byBytes);
   const within = pages
     .flatMap(({ locks }) => locks)
@@ -45,7 +45,7 @@ async function listOn(
   { lock, index, ends }: LeaseKeys,
   { after, limit }: { readonly after: string; readonly limit: number },
 ): Promise<Locks> {
-  const [, last, hasMore, ...fields] = await node.ask("list", [lock, index, ends], [after, limit]);
+  const [, last, hasMore, ...fields] = await node.request("list", [lock, index, ends], [after, limit]);
   const locks = Array.from({ length: Math.floor(fields.length / FIELDS_PER_LOCK) }, (_, n) => {
     const [resource, id, owner, token, acquiredAt, left] = fields.slice(n * FIELDS_PER_LOCK);
     return {

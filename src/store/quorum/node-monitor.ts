@@ -6,7 +6,7 @@ import type { Logger } from "../../telemetry/logger.ts";
 import type { Warning } from "../port.ts";
 import { decideVoters, type QuorumState, type VoterDecision } from "./decide-voters.ts";
 import { LeaseHistory } from "./lease-history.ts";
-import { type LeaseNode, PASSING } from "./node.ts";
+import { type LeaseNode, TRANSIENT } from "./node.ts";
 import type { NodeProbe } from "./probe.ts";
 
 /** How often nodes that do not vote are probed, ms. */
@@ -47,7 +47,7 @@ export class NodeMonitor {
 
   constructor(deps: NodeMonitorDeps) {
     this.#deps = deps;
-    this.#history = new LeaseHistory({ ...deps, onAnswer: () => this.nodeChanged() });
+    this.#history = new LeaseHistory({ ...deps, onResponse: () => this.nodeChanged() });
     this.#stop = [
       runEvery(PROBE_AGAIN_MS, () => this.#probeNodes((node) => !node.votes)),
       runEvery(INSPECT_EVERY_MS, () => this.#probeNodes((node) => node.votes)),
@@ -119,7 +119,7 @@ export class NodeMonitor {
     const marks: Promise<void>[] = nodes.map((node, n) => this.#shareWeakened(node, views[n]?.probe));
     for (const [n, node] of nodes.entries()) {
       const decision = decisions[n];
-      if (decision !== undefined) marks.push(this.#carryOut(node, decision, views[n]?.probe));
+      if (decision !== undefined) marks.push(this.#apply(node, decision, views[n]?.probe));
     }
     if (nodes.filter((node) => node.votes).length >= majority) this.#hasServed = true;
     await Promise.all(marks);
@@ -131,7 +131,7 @@ export class NodeMonitor {
   #log(node: LeaseNode): void {
     const { reason } = node.status();
     const logged = reason.replace(/\d+ s\b/, "");
-    if (PASSING.has(logged) || logged === this.#logged.get(node)) return;
+    if (TRANSIENT.has(logged) || logged === this.#logged.get(node)) return;
     this.#logged.set(node, logged);
     const about = { node: node.address };
     if (node.votes) this.#deps.logger.info(about, "a lease node votes");
@@ -149,7 +149,7 @@ export class NodeMonitor {
     await node.note(missing).catch(failed); // the next probe tries again
   }
 
-  async #carryOut(node: LeaseNode, decision: VoterDecision, probed: NodeProbe | undefined): Promise<void> {
+  async #apply(node: LeaseNode, decision: VoterDecision, probed: NodeProbe | undefined): Promise<void> {
     switch (decision.kind) {
       case "vote":
         return node.admit();

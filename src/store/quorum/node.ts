@@ -32,7 +32,7 @@ export interface LeaseNodeDeps extends Pick<DriverDeps, "secrets" | "onNeedlessL
 const UNREACHED = "it has not been reached yet";
 const PROBING = "it is being checked";
 /** Temporary reasons, which are not logged. */
-export const PASSING: ReadonlySet<string> = new Set([UNREACHED, PROBING]);
+export const TRANSIENT: ReadonlySet<string> = new Set([UNREACHED, PROBING]);
 
 type Counters = ReadonlyMap<string, string>;
 
@@ -130,7 +130,7 @@ export class LeaseNode {
    * the node does not vote, and within the node timeout if it does not respond. A script that the server does not know
    * is not sent again, because it could then run after a later script on the same lock.
    */
-  async ask(script: NodeScriptName, keys: readonly string[], args: readonly Argument[]): Promise<NodeReply> {
+  async request(script: NodeScriptName, keys: readonly string[], args: readonly Argument[]): Promise<NodeReply> {
     const marker = this.#votingAs;
     if (marker === "") throw this.#unavailable(this.#reason);
     const { sha } = this.#deps.scripts[script];
@@ -210,9 +210,9 @@ export class LeaseNode {
       if (epoch === this.#epoch) this.#setProbe(probe);
       this.#missed = false;
     } catch (fault) {
-      const mayPass = this.votes && !this.#missed; // one slow probe is safe: each vote checks the marker
+      const isTransient = this.votes && !this.#missed; // one slow probe is safe: each vote checks the marker
       this.#missed = true;
-      if (epoch !== this.#epoch || mayPass) return;
+      if (epoch !== this.#epoch || isTransient) return;
       // If the connection has closed, `onDown` reports why.
       const refusal = refusalIn(fault);
       if (refusal !== undefined || isTimeout(fault)) this.#clearProbe(causeOf(fault), refusal?.code);
@@ -254,7 +254,7 @@ export class LeaseNode {
   }
 
   #down({ message, code, saysNothing }: Refusal): void {
-    const isKnown = saysNothing && !this.votes && !PASSING.has(this.#reason);
+    const isKnown = saysNothing && !this.votes && !TRANSIENT.has(this.#reason);
     this.#connected = false;
     this.#epoch += 1;
     this.#clearProbe(isKnown ? this.#reason : message, isKnown ? this.#refusal : code);

@@ -28,7 +28,7 @@ export type ProposalResult =
   /** The time ran out although every node responded in time, so this process stalled. */
   | { readonly kind: "late" };
 
-type Answer = { readonly kind: "accepted" | "taken" } | Behind | Lost;
+type Reply = { readonly kind: "accepted" | "taken" } | Behind | Lost;
 
 interface Behind {
   readonly kind: "behind";
@@ -58,29 +58,29 @@ export async function propose(
   let token = first;
   for (let round = 0; round < PROPOSALS_MAX && !deadline.isNear; round++) {
     const count = await quorum.count({
-      ask: (node) => proposeOn(node, attempt, { token, seen: seenOn(votes.get(node)) }),
-      isFor: (answer) => answer.kind === "accepted",
+      request: (node) => proposeOn(node, attempt, { token, seen: seenOn(votes.get(node)) }),
+      isFor: (reply) => reply.kind === "accepted",
     });
     if (count.won) return { kind: "accepted", token };
     await count.all;
-    const answers = [...count.answers.values()];
-    const lost = answers.find((answer) => answer.kind === "taken" || (answer.kind === "lost" && answer.id !== ""));
-    const able = answers.filter(({ kind }) => kind === "accepted" || kind === "behind").length;
+    const replies = [...count.replies.values()];
+    const lost = replies.find((reply) => reply.kind === "taken" || (reply.kind === "lost" && reply.id !== ""));
+    const able = replies.filter(({ kind }) => kind === "accepted" || kind === "behind").length;
     if (able < quorum.majority) {
-      if (lost !== undefined) return { kind: "lost", busy: busyFrom(answers, quorum, attempt.command.owner) };
+      if (lost !== undefined) return { kind: "lost", busy: busyFrom(replies, quorum, attempt.command.owner) };
       return { kind: "unanswered", why: `${able} of ${quorum.nodes.length} could accept a token` };
     }
-    const reached = answers.map((answer) => (answer.kind === "behind" ? answer.counter : token));
+    const reached = replies.map((reply) => (reply.kind === "behind" ? reply.counter : token));
     token = fencingToken(highest(reached) + 1n);
   }
   return deadline.isNear ? { kind: "late" } : { kind: "unanswered", why: "competing tokens were always higher" };
 }
 
 /** Returns the outcome if one holder has a majority, or if every node has responded; otherwise undefined. */
-function busyFrom(answers: readonly Answer[], quorum: Quorum, own: string): AcquireOutcome | undefined {
-  const lost = answers.filter((answer): answer is Lost => answer.kind === "lost" && answer.id !== "");
+function busyFrom(replies: readonly Reply[], quorum: Quorum, own: string): AcquireOutcome | undefined {
+  const lost = replies.filter((reply): reply is Lost => reply.kind === "lost" && reply.id !== "");
   const [strongest = []] = [...Map.groupBy(lost, ({ id }) => id).values()].sort((a, b) => b.length - a.length);
-  if (strongest.length < quorum.majority && answers.length < quorum.nodes.length) return undefined;
+  if (strongest.length < quorum.majority && replies.length < quorum.nodes.length) return undefined;
   const [one] = strongest;
   return { kind: "busy", owner: one?.owner ?? own, leftMs: atLeastOne(one?.leftMs ?? 1) };
 }
@@ -93,9 +93,9 @@ async function proposeOn(
   node: LeaseNode,
   { keys, command, nonce }: AcquireTry,
   { token, seen }: { readonly token: FencingToken; readonly seen: string },
-): Promise<Answer> {
+): Promise<Reply> {
   const args = [command.leaseId, nonce, command.ttlMs, keys.bucket, String(token), seen, LAST_TOKEN_RETENTION_MS];
-  const reply = await node.ask("propose", [keys.lock, FENCE_KEY, keys.last], args);
+  const reply = await node.request("propose", [keys.lock, FENCE_KEY, keys.last], args);
   switch (nodeReplyTag(reply)) {
     case "accepted":
       return { kind: "accepted" };

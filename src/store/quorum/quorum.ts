@@ -16,19 +16,19 @@ const OPERATION_NODE_TIMEOUTS = 8;
 /** The time that must be left for one more step, in node timeouts: one for the step, and one to undo it. */
 const STEP_NODE_TIMEOUTS = 2;
 
-export interface Ballot<Answer> {
+export interface Ballot<Reply> {
   /** Requests one node's vote. Rejects within the node timeout if the node does not respond. */
-  readonly ask: (node: LeaseNode) => Promise<Answer>;
-  readonly isFor: (answer: Answer) => boolean;
+  readonly request: (node: LeaseNode) => Promise<Reply>;
+  readonly isFor: (reply: Reply) => boolean;
   /** Called for every node if there is no majority. */
   readonly undo?: (node: LeaseNode) => Promise<unknown>;
 }
 
-export interface VoteCount<Answer> {
+export interface VoteCount<Reply> {
   /** True if a majority of all nodes voted for it, and not only of those that responded. */
   readonly won: boolean;
   /** The replies so far; more may come until `all` resolves. */
-  readonly answers: ReadonlyMap<LeaseNode, Answer>;
+  readonly replies: ReadonlyMap<LeaseNode, Reply>;
   /** Resolves once every node has responded or timed out. */
   readonly all: Promise<void>;
 }
@@ -75,7 +75,7 @@ export class Quorum {
     const adapters = deps.nodes.map((node) => ({
       // The package falls back to `eval` only after NOSCRIPT, and our scripts are loaded by the node.
       eval: () => Promise.reject(new Error("not a script")),
-      evalsha: (sha: string, _keys: number, [name]: readonly string[]) => this.#answer(node, sha, name ?? ""),
+      evalsha: (sha: string, _keys: number, [name]: readonly string[]) => this.#reply(node, sha, name ?? ""),
     }));
     // The package's type requires whole clients, but it uses only these two methods.
     this.#redlock = new Redlock(adapters as unknown as Redis[], { retryCount: 0 }, scripts);
@@ -98,22 +98,22 @@ export class Quorum {
     };
   }
 
-  async count<Answer>({ ask, isFor, undo }: Ballot<Answer>): Promise<VoteCount<Answer>> {
+  async count<Reply>({ request, isFor, undo }: Ballot<Reply>): Promise<VoteCount<Reply>> {
     const name = uniqueId();
-    const answers = new Map<LeaseNode, Answer>();
+    const replies = new Map<LeaseNode, Reply>();
     const vote = async (node: LeaseNode) => {
-      const answer = await ask(node);
-      answers.set(node, answer);
-      return isFor(answer);
+      const reply = await request(node);
+      replies.set(node, reply);
+      return isFor(reply);
     };
     this.#boxes.set(name, { vote, undo: undo ?? (() => Promise.resolve()) });
     const { won, attempts } = await this.#decide(name, undo !== undefined);
     const all = Promise.all(attempts).then(() => void this.#boxes.delete(name));
-    return { won, answers, all };
+    return { won, replies, all };
   }
 
   /** Like {@link count}, but resolves once every node has responded or timed out. */
-  async countAll<Answer>(ballot: Ballot<Answer>): Promise<VoteCount<Answer>> {
+  async countAll<Reply>(ballot: Ballot<Reply>): Promise<VoteCount<Reply>> {
     const count = await this.count(ballot);
     await count.all;
     return count;
@@ -130,11 +130,11 @@ export class Quorum {
   }
 
   /** @throws STORE_UNAVAILABLE unless a majority has responded. */
-  assertMajority(answers: ReadonlyMap<LeaseNode, unknown>): void {
-    if (answers.size >= this.majority) return;
+  assertMajority(replies: ReadonlyMap<LeaseNode, unknown>): void {
+    if (replies.size >= this.majority) return;
     const { voting, majority, nodes } = this;
     const had =
-      voting < majority ? `${voting} of ${nodes.length} vote` : `${answers.size} of ${nodes.length} responded`;
+      voting < majority ? `${voting} of ${nodes.length} vote` : `${replies.size} of ${nodes.length} responded`;
     throw this.unavailable(`${had}, ${majority} are needed`);
   }
 
@@ -151,7 +151,7 @@ export class Quorum {
     }
   }
 
-  async #answer(node: LeaseNode, sha: string, name: string): Promise<number> {
+  async #reply(node: LeaseNode, sha: string, name: string): Promise<number> {
     const box = this.#boxes.get(name);
     if (box === undefined) throw new Error("an unknown ballot");
     if (sha !== this.#redlock.scripts.releaseScript.hash) return (await box.vote(node)) ? 1 : 0;

@@ -27,13 +27,13 @@ export interface NodeLease {
 
 /** Reads a resource's state from all nodes. @throws STORE_UNAVAILABLE unless a majority responds. */
 export async function readAll(quorum: Quorum, keys: LeaseKeys): Promise<readonly NodeLease[]> {
-  const { answers } = await quorum.countAll({ ask: (node) => readOn(node, keys), isFor: () => true });
-  quorum.assertMajority(answers);
-  return [...answers.values()];
+  const { replies } = await quorum.countAll({ request: (node) => readOn(node, keys), isFor: () => true });
+  quorum.assertMajority(replies);
+  return [...replies.values()];
 }
 
 async function readOn(node: LeaseNode, { lock, last, bucket }: LeaseKeys): Promise<NodeLease> {
-  const reply = await node.ask("read", [lock, FENCE_KEY, last, FORGOTTEN_KEY], [bucket]);
+  const reply = await node.request("read", [lock, FENCE_KEY, last, FORGOTTEN_KEY], [bucket]);
   return {
     counter: tokenOf(reply[1]),
     last: tokenOf(reply[2]),
@@ -108,7 +108,7 @@ export async function checkFence(quorum: Quorum, keys: LeaseKeys, token: Fencing
  * @throws STORE_UNAVAILABLE if the lease could have a majority together with the nodes that did not respond.
  */
 export async function resume(quorum: Quorum, keys: LeaseKeys, leaseId: string): Promise<Acquired | undefined> {
-  const askedAt = monotonicMs();
+  const sentAt = monotonicMs();
   const known = await readAll(quorum, keys);
   const own = known.filter(({ id, token }) => id === leaseId && token > 0n);
   const [same = []] = [...Map.groupBy(own, ({ token }) => token).values()].sort((a, b) => b.length - a.length);
@@ -123,6 +123,6 @@ export async function resume(quorum: Quorum, keys: LeaseKeys, leaseId: string): 
     same.map((lock) => lock.leftMs),
     quorum.majority,
   );
-  const validity = validityOf(left, monotonicMs() - askedAt);
+  const validity = validityOf(left, monotonicMs() - sentAt);
   return validity > 0 ? { kind: "acquired", token: one.token, validityMs: durationMs(validity) } : undefined;
 }

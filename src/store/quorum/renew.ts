@@ -12,7 +12,7 @@ import type { Quorum } from "./quorum.ts";
 import { FENCE_KEY, type LeaseKeys } from "./scripts/keys.ts";
 import { leftOf, leftOnMajority, nodeReplyTag, textOf } from "./scripts/replies.ts";
 
-type Answer =
+type Reply =
   | { readonly kind: "extended"; readonly left: number; readonly owner: string; readonly acquiredAt: string }
   /** `unset`: the lock has this id, but not the token. */
   | { readonly kind: "unset" | "missing" | "other" };
@@ -28,30 +28,30 @@ export interface RenewResult {
  * Nodes that do not respond do not count toward that.
  */
 export async function renew(quorum: Quorum, keys: LeaseKeys, command: LeaseRenewCommand): Promise<RenewResult> {
-  const askedAt = monotonicMs();
-  const isFor = ({ kind }: Answer) => kind === "extended";
-  const count = await quorum.count({ ask: (node) => extendOn(node, keys, command), isFor });
+  const sentAt = monotonicMs();
+  const isFor = ({ kind }: Reply) => kind === "extended";
+  const count = await quorum.count({ request: (node) => extendOn(node, keys, command), isFor });
   if (!count.won) {
     await count.all;
-    quorum.assertMajority(count.answers);
-    const without = [...count.answers.values()].filter(({ kind }) => kind === "missing" || kind === "other").length;
+    quorum.assertMajority(count.replies);
+    const without = [...count.replies.values()].filter(({ kind }) => kind === "missing" || kind === "other").length;
     if (without >= quorum.majority) return { outcome: { kind: "lost" } };
     throw quorum.unavailable("too few nodes could extend the lease");
   }
-  const extended = [...count.answers.values()].filter((answer) => answer.kind === "extended");
+  const extended = [...count.replies.values()].filter((reply) => reply.kind === "extended");
   const left = leftOnMajority(
-    extended.map((answer) => answer.left),
+    extended.map((reply) => reply.left),
     quorum.majority,
   );
-  const validity = validityOf(left, monotonicMs() - askedAt);
+  const validity = validityOf(left, monotonicMs() - sentAt);
   if (validity <= 0) throw quorum.unavailable(`extending the lease took longer than its ${command.ttlMs} ms`);
   const [sample] = extended;
   const repair = async () => {
     await count.all;
-    const repaired = [...count.answers].map(async ([node, { kind }]) => {
-      const leftNow = validityOf(left, monotonicMs() - askedAt);
+    const repaired = [...count.replies].map(async ([node, { kind }]) => {
+      const leftNow = validityOf(left, monotonicMs() - sentAt);
       if (sample === undefined || leftNow <= 0 || (kind !== "missing" && kind !== "unset")) return;
-      await node.ask(
+      await node.request(
         "repair",
         [keys.lock, FENCE_KEY, keys.index, keys.ends, keys.last],
         repairArguments(leftNow, sample),
@@ -59,7 +59,7 @@ export async function renew(quorum: Quorum, keys: LeaseKeys, command: LeaseRenew
     });
     await Promise.allSettled(repaired);
   };
-  const repairArguments = (leftNow: number, { owner, acquiredAt }: Extract<Answer, { kind: "extended" }>) => {
+  const repairArguments = (leftNow: number, { owner, acquiredAt }: Extract<Reply, { kind: "extended" }>) => {
     const { bucket, namespace, resource } = keys;
     const { leaseId, token } = command;
     return [leaseId, String(token), leftNow, bucket, owner, namespace, resource, acquiredAt, LAST_TOKEN_RETENTION_MS];
@@ -71,8 +71,8 @@ async function extendOn(
   node: LeaseNode,
   keys: LeaseKeys,
   { leaseId, token, ttlMs }: LeaseRenewCommand,
-): Promise<Answer> {
-  const reply = await node.ask(
+): Promise<Reply> {
+  const reply = await node.request(
     "extend",
     [keys.lock, keys.last],
     [leaseId, String(token), ttlMs, LAST_TOKEN_RETENTION_MS],
@@ -94,16 +94,19 @@ async function extendOn(
  * succeeds. It is `lost` if another lease has the lock.
  */
 export async function release(quorum: Quorum, keys: LeaseKeys, proof: LeaseHandle): Promise<LeaseReleaseOutcome> {
-  const { answers, won, all } = await quorum.count({ ask: (node) => releaseOn(node, keys, proof), isFor: () => true });
+  const { replies, won, all } = await quorum.count({
+    request: (node) => releaseOn(node, keys, proof),
+    isFor: () => true,
+  });
   if (!won) {
     await all;
-    quorum.assertMajority(answers);
+    quorum.assertMajority(replies);
   }
-  const has = (tag: string) => [...answers.values()].includes(tag);
+  const has = (tag: string) => [...replies.values()].includes(tag);
   return { kind: has("released") || !has("other") ? "released" : "lost" };
 }
 
 async function releaseOn(node: LeaseNode, keys: LeaseKeys, { leaseId, token }: LeaseHandle): Promise<string> {
   const { lock, index, ends, resource } = keys;
-  return nodeReplyTag(await node.ask("release", [lock, index, ends], [leaseId, String(token), resource]));
+  return nodeReplyTag(await node.request("release", [lock, index, ends], [leaseId, String(token), resource]));
 }

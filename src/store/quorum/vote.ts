@@ -25,7 +25,7 @@ export type Vote =
 
 export function voteCount(quorum: Quorum, attempt: AcquireTry): Promise<VoteCount<Vote>> {
   return quorum.count({
-    ask: (node) => voteOn(node, attempt),
+    request: (node) => voteOn(node, attempt),
     isFor: (vote) => vote.kind === "granted",
     undo: (node) => undoVote(node, attempt),
   });
@@ -35,7 +35,7 @@ async function voteOn(node: LeaseNode, { keys, command, nonce }: AcquireTry): Pr
   const { leaseId, owner, ttlMs } = command;
   const { lock, index, ends, bucket, namespace, resource } = keys;
   const args = [leaseId, nonce, ttlMs, bucket, owner, namespace, resource];
-  const reply = await node.ask("vote", [lock, FENCE_KEY, index, ends], args);
+  const reply = await node.request("vote", [lock, FENCE_KEY, index, ends], args);
   const fence = { counter: tokenOf(reply[1]), nowUs: tokenOf(reply[2]) };
   if (nodeReplyTag(reply) === "granted") {
     return { kind: "granted", ...fence, token: tokenOf(reply[3]), leftMs: leftOf(reply[4]) };
@@ -44,7 +44,7 @@ async function voteOn(node: LeaseNode, { keys, command, nonce }: AcquireTry): Pr
 }
 
 export function undoVote(node: LeaseNode, { keys, command, nonce }: AcquireTry): Promise<unknown> {
-  return node.ask("undo", [keys.lock, keys.index, keys.ends], [command.leaseId, nonce, keys.resource]);
+  return node.request("undo", [keys.lock, keys.index, keys.ends], [command.leaseId, nonce, keys.resource]);
 }
 
 /** Returns the first token to propose, which is above every token that the voters have accepted. */

@@ -34,7 +34,7 @@ export interface BatchedCall {
   writeArguments(out: RespWriter): number;
   settle(reply: StoreReply): void;
   /** Like `settle`, for a reply that is `length` bytes within the joined replies of a batch. It avoids a copy. */
-  settleJoined?(replies: DataView, at: number, length: number): void;
+  settleJoined?(replies: DataView, offset: number, length: number): void;
   fail(fault: unknown): void;
 }
 
@@ -75,10 +75,10 @@ export class Batch {
       call.writeKey(this.#keys);
       const argCount = call.writeArguments(this.#args);
       if (argCount > ARGS_MAX) throw new Error(`${argCount} arguments: at most ${ARGS_MAX} can be told`);
-      const at = BYTES_PER_CALL * this.calls.length;
-      this.#callBytes[at] = this.#indexOf(call.namespace);
-      this.#callBytes[at + 1] = streamKey === undefined ? 0 : 1;
-      this.#callBytes[at + 2] = argCount;
+      const offset = BYTES_PER_CALL * this.calls.length;
+      this.#callBytes[offset] = this.#indexOf(call.namespace);
+      this.#callBytes[offset + 1] = streamKey === undefined ? 0 : 1;
+      this.#callBytes[offset + 2] = argCount;
       this.#argCount += argCount;
       if (streamKey !== undefined) this.#streams.push(streamKey);
       this.calls.push(call);

@@ -191,11 +191,11 @@ export class Batcher implements Flushable {
       this.#failAll(calls, this.#noReply(`it was left out of ${replies.length} bytes`));
       return;
     }
-    let at = 0;
+    let offset = 0;
     for (const call of calls) {
-      if (call.settleJoined === undefined) call.settle(replies.subarray(at, at + length));
-      else call.settleJoined(view, at, length);
-      at += length;
+      if (call.settleJoined === undefined) call.settle(replies.subarray(offset, offset + length));
+      else call.settleJoined(view, offset, length);
+      offset += length;
     }
   }
 

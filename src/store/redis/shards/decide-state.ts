@@ -227,8 +227,8 @@ function lossByRestart({ probe, isSettled }: ShardEvidence): Loss | undefined {
   return { what, from: epochMs(Math.floor(writes.before / 1000)), proven: false, stampedAnew: false };
 }
 
-function instantText(at: EpochMs): string {
-  return at === 0 ? "an unknown time" : `${utcText(Math.floor(at / 1000))}Z`;
+function instantText(time: EpochMs): string {
+  return time === 0 ? "an unknown time" : `${utcText(Math.floor(time / 1000))}Z`;
 }
 
 /** True for a shard of a complete table, beside which no shard can be new. */

@@ -72,5 +72,5 @@ function sentinelFindings(
 function configOf(replies: readonly unknown[]): ReadonlyMap<string, string> | undefined {
   if (replies.includes(undefined)) return undefined;
   const flat = replies.flatMap((reply) => (reply as readonly Buffer[]).map(String)); // CONFIG GET returns name, value
-  return new Map(flat.flatMap((name, at) => (at % 2 === 0 ? [[name, flat[at + 1] ?? ""] as const] : [])));
+  return new Map(flat.flatMap((name, index) => (index % 2 === 0 ? [[name, flat[index + 1] ?? ""] as const] : [])));
 }

@@ -236,10 +236,10 @@ export class ShardMonitor implements NodeListener {
       this.#setState({ kind: "refused", reason: refusal.message, code: refusal.code, isUnsupported: true });
       return this.#timer.probeIn(PROBE_AGAIN_MS);
     }
-    await this.#carryOut(decision, probe, epoch);
+    await this.#apply(decision, probe, epoch);
   }
 
-  async #carryOut(decision: ShardDecision, probe: ShardProbe, epoch: number): Promise<void> {
+  async #apply(decision: ShardDecision, probe: ShardProbe, epoch: number): Promise<void> {
     const { identity } = probe;
     const format = this.format.toStamp(identity, this.#deps.peers.identitiesBeside(this.#deps.name).others);
     switch (decision.kind) {

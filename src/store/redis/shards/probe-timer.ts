@@ -9,7 +9,7 @@ export const PROBE_SOON_MS = 500;
 const RECONNECT_EVERY_MS = 5000;
 
 /** Errors that usually end within moments. */
-const PASSING: readonly string[] = ["LOADING", "MOVED", "ASK", "TRYAGAIN", "CLUSTERDOWN"];
+const TRANSIENT: readonly string[] = ["LOADING", "MOVED", "ASK", "TRYAGAIN", "CLUSTERDOWN"];
 
 export interface ProbeTimerDeps {
   readonly probe: () => void;
@@ -34,7 +34,7 @@ export class ProbeTimer {
   /** Schedules what follows a probe that failed with this error code. */
   retryAfter(code: string): void {
     if (code === "MASTERDOWN") this.reconnect();
-    else this.probeIn(PASSING.includes(code) ? PROBE_SOON_MS : PROBE_AGAIN_MS);
+    else this.probeIn(TRANSIENT.includes(code) ? PROBE_SOON_MS : PROBE_AGAIN_MS);
   }
 
   probeIn(ms: number): void {

@@ -41,7 +41,7 @@ export function shardTable(given: readonly string[]): ShardTable {
   return {
     names,
     stamp: stampOf(names),
-    ownerOf: (at) => owners[at] ?? 0,
+    ownerOf: (position) => owners[position] ?? 0,
     slotsOf: (name) => slots.get(name) ?? [],
   };
 }
@@ -49,10 +49,10 @@ export function shardTable(given: readonly string[]): ShardTable {
 /** Returns the owner of every slot. If two weights are equal, which is very rare, the first name wins. */
 function assignSlots(names: readonly string[]): Uint16Array {
   const weights = names.map(weightsOf);
-  return Uint16Array.from({ length: SLOT_COUNT }, (_, at) => {
+  return Uint16Array.from({ length: SLOT_COUNT }, (_, position) => {
     let best = 0;
     for (let n = 1; n < names.length; n++) {
-      if ((weights[n]?.[at] ?? 0) > (weights[best]?.[at] ?? 0)) best = n;
+      if ((weights[n]?.[position] ?? 0) > (weights[best]?.[position] ?? 0)) best = n;
     }
     return best;
   });
@@ -60,9 +60,9 @@ function assignSlots(names: readonly string[]): Uint16Array {
 
 function weightsOf(name: string): Uint32Array {
   const weights = new Uint32Array(SLOT_COUNT);
-  for (let at = 0; at < SLOT_COUNT; at += WEIGHTS_PER_DIGEST) {
-    const digest = hash("sha256", `onceward slot weight ${TABLE_VERSION} ${at} ${name}`, "buffer");
-    for (let n = 0; n < WEIGHTS_PER_DIGEST; n++) weights[at + n] = digest.readUInt32BE(n * 4);
+  for (let position = 0; position < SLOT_COUNT; position += WEIGHTS_PER_DIGEST) {
+    const digest = hash("sha256", `onceward slot weight ${TABLE_VERSION} ${position} ${name}`, "buffer");
+    for (let n = 0; n < WEIGHTS_PER_DIGEST; n++) weights[position + n] = digest.readUInt32BE(n * 4);
   }
   return weights;
 }

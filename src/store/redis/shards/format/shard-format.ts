@@ -116,9 +116,9 @@ function formatOf(identity: ShardIdentity): StoreFormat | undefined {
 /** When each index last registered the latest format or a higher one. `entries` is member, score, member, score, … */
 function registrationTimes(entries: readonly string[]): Map<number, number> {
   const times = new Map<number, number>();
-  for (let at = 0; at < entries.length; at += 2) {
-    const [index = -1, format = 0] = String(entries[at]).split(":").map(Number);
-    if (format >= LATEST_FORMAT) times.set(index, Number(entries[at + 1])); // sorted by time, so the latest wins
+  for (let n = 0; n < entries.length; n += 2) {
+    const [index = -1, format = 0] = String(entries[n]).split(":").map(Number);
+    if (format >= LATEST_FORMAT) times.set(index, Number(entries[n + 1])); // sorted by time, so the latest wins
   }
   return times;
 }
