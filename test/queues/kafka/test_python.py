@@ -15,15 +15,20 @@ from uuid import uuid4
 import httpx
 import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
+from confluent_kafka.schema_registry import SchemaRegistryClient
+from confluent_kafka.schema_registry.avro import AvroDeserializer
+from google.protobuf.message import DecodeError
 from support import record_of, until
 from test_outages import Relay
 from topics import BROKERS, Topic, admin, create, keyed
 
 import onceward
 import onceward.kafka
-from onceward import _complete
+from onceward import _complete, _consumer
 from onceward._kafka import poll_loop
+from onceward._queues.delivery import Delivery
 from onceward._transport import recovery
+from onceward._transport.runtime import run_blocking
 from onceward.v1.types_pb2 import Record
 
 ROOT = Path(__file__).parents[3]
@@ -172,6 +177,63 @@ def test_a_failing_schema_registry_is_retried_and_an_unknown_schema_is_dead_lett
             topic.drained()
         server.shutdown()
     assert (topic.applied, topic.reasons()) == (["a"], [(b"unknown", "BAD_MESSAGE")])
+
+
+def test_avro_records_are_applied_after_the_registry_has_dropped_connections(topic, caplog):
+    drops = [True] * 3
+
+    class Registry(BaseHTTPRequestHandler):
+        def do_GET(self):
+            if not (drops and drops.pop()):
+                self.send_response(200)
+                self.end_headers()
+                self.wfile.write(json.dumps({"schema": '"string"'}).encode())
+
+    topic.send(*(b"\0\0\0\0\1\2" + value for value in (b"a", b"b", b"c")), "not Avro")
+    with HTTPServer(("127.0.0.1", 0), Registry) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        registry = SchemaRegistryClient({"url": f"http://127.0.0.1:{server.server_port}", "max.retries": 0})
+        with topic.consuming(lambda message: topic.applied.append(message.value()), decode=AvroDeserializer(registry)):
+            topic.drained()
+        server.shutdown()
+    assert (drops, topic.applied, topic.reasons()) == ([], ["a", "b", "c"], [(b"not Avro", "BAD_MESSAGE")])
+    assert "will retry: RETRYABLE: RemoteProtocolError" in caplog.text
+
+
+class PoolClosed(Exception):
+    """An error of a library that the client does not know."""
+
+
+def caused(error, cause):
+    error.__context__ = cause
+    return error
+
+
+@pytest.mark.parametrize(
+    ("error", "hold_for", "pauses"),
+    [
+        (PoolClosed(), 1200, [1, 2, 4, 8, 16, 29]),
+        (PoolClosed(), 10, [1, 2, 2]),
+        (caused(ValueError("cannot deserialize"), PoolClosed()), 10, [1, 2, 2]),
+        (caused(PoolClosed(), KeyError("not cached")), 10, [1, 2, 2]),
+        (caused(onceward.Fatal("no such type"), PoolClosed()), 10, []),
+        (DecodeError("truncated"), 10, []),
+        (EOFError(), 10, []),
+    ],
+)
+def test_an_error_that_does_not_blame_the_data_is_retried_for_a_bounded_time(client, error, hold_for, pauses):
+    delays = []
+
+    def decode():
+        raise error
+
+    async def pause(verdict):
+        delays.append(verdict.delay)
+        return True
+
+    delivery = Delivery(None, b"", {}, "orders", "key", {}, decode)
+    decision = run_blocking(_consumer.Consumer(client, print, {}).decide(delivery, pause, hold_for))
+    assert (decision.action, decision.reason[:12], delays) == ("dead", "BAD_MESSAGE:", pauses)
 
 
 def test_a_record_that_arrives_while_the_consumer_stops_is_not_committed(topic, monkeypatch):

@@ -21,6 +21,7 @@ from ._errors import NotRun, NotStored, OncewardError, Outcome, Retryable
 from ._exists import exists
 from ._handle import Action, Pause, Verdict, handle_message, verdict_of
 from ._options import TRACEPARENT, Duration, Key, Settings, seconds_of, settings_of
+from ._queues.blame import blame_for
 from ._queues.breaker import Breaker
 from ._queues.delivery import (
     KEY_HEADER,
@@ -32,7 +33,6 @@ from ._queues.delivery import (
     name_of,
     shortened,
 )
-from ._queues.transient import is_transient
 
 if TYPE_CHECKING:
     from ._client import AsyncClient, Client
@@ -54,6 +54,8 @@ _FINGERPRINT_BYTES_MAX = 1024 * 1024
 _NULL_FINGERPRINT = b"\0onceward:null"
 _POLL = 1.0
 """The pause before a message checks again what it waits for, in seconds."""
+_UNCLEAR_FOR = 60.0
+"""How long a message is retried if it cannot be read and the cause is unclear, in seconds."""
 _REASON_MAX = 1000
 _WARNING_INTERVAL = 60.0
 
@@ -169,22 +171,29 @@ class Consumer(Generic[Message]):
         operation, options = self._operation_of(delivery), self._options_of(delivery)
         return Call(operation, key, options, settings_of(operation, key, options), released)
 
-    async def decide(self, delivery: Delivery[Message], pause: Pause) -> Decision:
+    async def decide(self, delivery: Delivery[Message], pause: Pause, hold_for: float = HOLD_FOR) -> Decision:
         """Processes a message. Raises `ConsumerStopped` if the sidecar rejects the options.
 
         `pause` gets a verdict without an error while the whole consumer is paused, and one with `NotStored` while only
-        the Complete is retried.
+        the Complete is retried. `hold_for` is how long the adapter allows pauses.
         """
+        waited, wait_max = 0.0, min(_UNCLEAR_FOR, hold_for / 2)
         while True:
             try:
                 call = self.call_of(delivery)
                 break
             except Exception as error:
-                if not is_transient(error):
+                blame = blame_for(error)
+                if blame == "service":
+                    delay, waited = _POLL, 0.0
+                elif blame == "unclear" and waited < wait_max:
+                    delay = min(waited + _POLL, wait_max - waited)
+                    waited += delay
+                else:
                     return Decision("dead", "", reason_of("BAD_MESSAGE", error))
                 reason = reason_of(Outcome.RETRYABLE, error)
                 self.warn("could not read a message, and will retry: %s", reason)
-                if not await pause(Verdict(Action.LATER, _POLL, error)):
+                if not await pause(Verdict(Action.LATER, delay, error)):
                     return Decision("later", "", reason)
         with trace_of(delivery.headers) as traceparent:
             if traceparent is not None:

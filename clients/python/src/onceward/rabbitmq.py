@@ -239,7 +239,7 @@ class _Run:
         if not _is_held(message):
             return False
         delivery = self._delivery_of(message)
-        decision = await self._consumer.decide(delivery, pause_while_holding)
+        decision = await self._consumer.decide(delivery, pause_while_holding, self._hold_for)
         if decision.action == "ack":
             return True
         now = int(time.time() * 1000)

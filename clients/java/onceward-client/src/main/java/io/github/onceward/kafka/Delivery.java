@@ -3,6 +3,7 @@ package io.github.onceward.kafka;
 import io.github.onceward.OncewardNotRunException;
 import io.github.onceward.Verdict;
 import java.time.Duration;
+import java.util.List;
 import java.util.Objects;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -27,11 +28,15 @@ public final class Delivery {
   private static final int REASON_LENGTH_MAX = 1000;
   private static final int CAUSES_MAX = 10;
 
+  /** With pauses that double from 1 s, these take 63 s. */
+  private static final int UNCLEAR_RETRIES_MAX = 6;
+
   private final String position;
   private final Supplier<ConsumerRecord<byte[], byte[]>> original;
   private final DeadLetters deadLetters;
   private final Duration gapTimeout;
   private long backoffSeconds = 1;
+  private int unclearRetries;
   private Long gapSince;
   private String warnedOf;
   private long warnedAt;
@@ -111,7 +116,8 @@ public final class Delivery {
 
   /**
    * Dead-letters a record that cannot be decoded or has no valid key. A failure of a service, such
-   * as an unavailable schema registry, is retried instead.
+   * as an unavailable schema registry, is retried instead. An error that could be either is retried
+   * for about a minute first.
    */
   public Duration afterBadRecord(Exception error) {
     return afterBadRecord(error, null);
@@ -119,8 +125,13 @@ public final class Delivery {
 
   /** As {@link #afterBadRecord(Exception)}, and names the operation, by which a redrive selects. */
   public Duration afterBadRecord(Exception error, String operation) {
-    if (causesOf(error).anyMatch(TemporaryErrors::isTemporary)) {
+    List<Throwable> causes = causesOf(error).toList();
+    if (causes.stream().anyMatch(DecodingErrors::isOutage)) {
+      unclearRetries = 0;
       return afterError(error);
+    }
+    if (!DecodingErrors.blamesData(causes) && unclearRetries < UNCLEAR_RETRIES_MAX) {
+      return retry("ERROR: " + describe(error), Duration.ofSeconds(1L << unclearRetries++));
     }
     RecordCalls.Try tried = operation == null ? null : RecordCalls.untried(operation);
     return deadLetter(tried, "BAD_MESSAGE: " + describe(error));

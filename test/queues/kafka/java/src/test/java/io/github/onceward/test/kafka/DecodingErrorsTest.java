@@ -1,13 +1,17 @@
 package io.github.onceward.test.kafka;
 
-import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
-import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.google.gson.Gson;
 import com.google.gson.stream.JsonReader;
+import com.google.protobuf.StringValue;
 import com.sun.net.httpserver.HttpServer;
+import io.github.onceward.FatalException;
+import io.github.onceward.RetryableException;
 import io.github.onceward.kafka.Delivery;
 import java.io.DataInputStream;
+import java.io.FileNotFoundException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.StringReader;
@@ -17,6 +21,7 @@ import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.time.Duration;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.common.errors.SerializationException;
 import org.junit.jupiter.api.Test;
@@ -38,15 +43,26 @@ public class DecodingErrorsTest {
     }
   }
 
-  private static boolean isRetried(Exception cause) {
+  private static final long UNLIMITED = -1;
+
+  /** For how many seconds a record that always fails like this is retried. */
+  private static long retrySeconds(Exception cause) {
     var record = new ConsumerRecord<byte[], byte[]>("orders", 0, 0, null, null);
     var delivery =
         new Delivery("orders/0/0", () -> record, (copy, reason) -> {}, Delivery.GAP_TIMEOUT);
-    return !delivery.afterBadRecord(new SerializationException("cannot decode", cause)).isZero();
+    long seconds = 0;
+    while (seconds < 3600) {
+      Duration pause = delivery.afterBadRecord(new SerializationException("cannot decode", cause));
+      if (pause.isZero()) {
+        return seconds;
+      }
+      seconds += pause.toSeconds();
+    }
+    return UNLIMITED;
   }
 
-  private static boolean isRetried(Executable call) {
-    return isRetried(assertThrows(IOException.class, call));
+  private static long retrySeconds(Executable call) {
+    return retrySeconds(assertThrows(Exception.class, call));
   }
 
   @Test
@@ -67,11 +83,11 @@ public class DecodingErrorsTest {
     Executable send =
         () -> HttpClient.newHttpClient().send(request, HttpResponse.BodyHandlers.discarding());
     try {
-      assertTrue(isRetried(send));
-      assertTrue(isRetried(() -> URI.create(url).toURL().openStream()));
-      assertTrue(isRetried(() -> URI.create(url + "?503").toURL().openStream()));
-      assertFalse(isRetried(() -> URI.create(url + "?404").toURL().openStream()));
-      assertFalse(isRetried(() -> URI.create(url + "?422").toURL().openStream()));
+      assertEquals(UNLIMITED, retrySeconds(send));
+      assertEquals(UNLIMITED, retrySeconds(() -> URI.create(url).toURL().openStream()));
+      assertEquals(UNLIMITED, retrySeconds(() -> URI.create(url + "?503").toURL().openStream()));
+      assertEquals(0, retrySeconds(() -> URI.create(url + "?404").toURL().openStream()));
+      assertEquals(0, retrySeconds(() -> URI.create(url + "?422").toURL().openStream()));
     } finally {
       server.stop(0);
     }
@@ -79,14 +95,35 @@ public class DecodingErrorsTest {
 
   @Test
   void theStatusOfAnyExceptionDecides() {
-    assertTrue(isRetried(new RegistryException(503)));
-    assertTrue(isRetried(new RegistryException(401)));
-    assertFalse(isRetried(new RegistryException(404)));
+    assertEquals(UNLIMITED, retrySeconds(new RegistryException(503)));
+    assertEquals(UNLIMITED, retrySeconds(new RegistryException(401)));
+    assertEquals(0, retrySeconds(new RegistryException(404)));
   }
 
   @Test
   void theIoExceptionOfAParserIsNotRetried() {
-    assertFalse(isRetried(() -> new JsonReader(new StringReader("{]")).skipValue()));
-    assertFalse(isRetried(() -> new DataInputStream(InputStream.nullInputStream()).readInt()));
+    assertEquals(0, retrySeconds(() -> new JsonReader(new StringReader("{]")).skipValue()));
+    assertEquals(
+        0, retrySeconds(() -> new DataInputStream(InputStream.nullInputStream()).readInt()));
+  }
+
+  @Test
+  void anErrorThatBlamesTheDataIsNotRetried() {
+    assertEquals(0, retrySeconds(() -> new Gson().fromJson("[]", Order.class)));
+    assertEquals(0, retrySeconds(() -> StringValue.parseFrom(new byte[] {-1})));
+    assertEquals(0, retrySeconds(() -> Long.parseLong("x")));
+    assertEquals(0, retrySeconds(new SerializationException("Unknown magic byte!")));
+    assertEquals(0, retrySeconds(new FatalException("no such type")));
+  }
+
+  @Test
+  void anyOtherErrorIsRetriedForAMinute() {
+    assertEquals(63, retrySeconds(new IOException("the peer closed the connection")));
+    assertEquals(63, retrySeconds(new FileNotFoundException("truststore.jks")));
+    assertEquals(
+        63,
+        retrySeconds(
+            new IllegalArgumentException(new IllegalStateException("the pool is closed"))));
+    assertEquals(UNLIMITED, retrySeconds(new RetryableException("the registry is loading")));
   }
 }
