@@ -51,7 +51,8 @@ type Attempt struct {
 	heartbeat *time.Timer
 	lose      context.CancelCauseFunc
 	stopped   bool
-	// pending has the operation and key of each inner call that did not run but still can.
+	// pending has the operation and key of each inner call that can still succeed, and the row id of each failed
+	// transaction.
 	pending map[[2]string]bool
 	// renewed is closed when the latest heartbeat has returned. It is nil before the first.
 	renewed chan struct{}
@@ -148,26 +149,34 @@ func (a *Attempt) run(ctx context.Context, effect func(context.Context, *Attempt
 	return a.store(ctx, result.message())
 }
 
-// HasPendingCall reports whether a [Once] with this attempt's context did not run but still can, for example because
-// its key is backing off. A middleware must not store an error response then.
+// HasPendingCall reports whether work inside this attempt has not succeeded but still can: a [Once] whose key is
+// backing off, for example, or a transaction that met a temporary database failure or could not commit. A middleware
+// must not store an error response then.
 func (a *Attempt) HasPendingCall() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return len(a.pending) > 0
 }
 
-func (a *Attempt) noteInnerCall(operation, key string, err error) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
+func (a *Attempt) noteInnerCall(operation, key string, err error, isPending bool) {
 	switch (Verdict{Err: err}).Outcome() {
 	case InProgress, BackingOff, Gap, Unresolved, NoAnswer, Denied, RetryableError:
-		if a.pending == nil {
-			a.pending = map[[2]string]bool{}
-		}
-		a.pending[[2]string{operation, key}] = true
-	default:
-		delete(a.pending, [2]string{operation, key})
+		isPending = true
 	}
+	a.setPending([2]string{operation, key}, isPending)
+}
+
+func (a *Attempt) setPending(work [2]string, isPending bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if !isPending {
+		delete(a.pending, work)
+		return
+	}
+	if a.pending == nil {
+		a.pending = map[[2]string]bool{}
+	}
+	a.pending[work] = true
 }
 
 // Checkpoint saves where the effect has got to, for the attempt that comes after a crash. Its error is ErrLeaseLost

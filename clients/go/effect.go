@@ -88,6 +88,7 @@ func (a *Attempt) insert(ctx context.Context, tx Tx, part []string) (*effectRow,
 		digest = fingerprintDigest(id, a.fingerprints[0])
 	}
 	row, err := insertRow(ctx, tx, id, digest)
+	a.noteTransaction(id, err != nil)
 	if err == nil && !row.first && digest != "" {
 		err = a.checkFingerprint(ctx, row)
 	}
@@ -122,6 +123,7 @@ func runOrRead[T any](
 	}
 	value, err := effect(ctx)
 	if err != nil {
+		a.noteTransaction(row.id, isTemporaryFailure(err))
 		return value, err
 	}
 	encoded, lost, err := encodeJSON(a, value)
@@ -131,5 +133,7 @@ func runOrRead[T any](
 	if lost != "" {
 		encoded = []byte(differsPrefix + lost)
 	}
-	return value, a.undone(row.save(ctx, string(encoded)))
+	err = row.save(ctx, string(encoded))
+	a.noteTransaction(row.id, err != nil)
+	return value, a.undone(err)
 }

@@ -66,7 +66,8 @@ const (
 	RetryableError Outcome = "RETRYABLE"
 )
 
-// NotRun is the error of an effect that did not run, and that has no result to replay.
+// NotRun is the error of a call that did not run the effect, and has no result to replay. An earlier call may have run
+// the effect.
 type NotRun struct {
 	Outcome Outcome
 	// RetryAfter is when to retry. It is 0 if the delay is unknown or a retry does not help.
@@ -75,7 +76,12 @@ type NotRun struct {
 	Err error
 }
 
-func (e *NotRun) Error() string { return "onceward: the effect was not run: " + e.reason() }
+func (e *NotRun) Error() string {
+	if e.Outcome == ResultGone || e.Outcome == Unresolved {
+		return "onceward: the effect was not run again: " + e.reason()
+	}
+	return "onceward: the effect was not run: " + e.reason()
+}
 
 func (e *NotRun) reason() string {
 	text := explanations[e.Outcome]

@@ -78,6 +78,7 @@ func transact[Handle any](
 ) error {
 	handle, tx, err := begin(ctx)
 	if err != nil {
+		a.noteTransaction(a.DownstreamKey(part...), true)
 		return a.undone(err)
 	}
 	ended := false
@@ -93,11 +94,15 @@ func transact[Handle any](
 	if err != nil {
 		return err
 	}
+	var endErr error
 	if err = work(handle, row); err == nil {
-		err = tx.Commit()
-		ended = err == nil
-	} else if ended = true; isTxDone(tx.Rollback()) && ctx.Err() == nil {
+		endErr = tx.Commit()
+		err, ended = endErr, endErr == nil
+	} else if ended, endErr = true, tx.Rollback(); isTxDone(endErr) && ctx.Err() == nil {
 		return fmt.Errorf("%w: %w", errTxEnded, effectErrorOf(err))
+	}
+	if endErr != nil { // Drivers have no common error for a lost connection, but the rollback fails then.
+		a.noteTransaction(row.id, true)
 	}
 	if err != nil {
 		a.transactions.forget(row)

@@ -34,17 +34,18 @@ func Once[T any](
 	effect func(ctx context.Context, attempt *Attempt) (T, error), options ...Option,
 ) (T, error) {
 	var value T
-	ran := false
+	var ran, isPending bool
 	stored, err := client.run(ctx, operation, key, func(ctx context.Context, attempt *Attempt) (Result, error) {
 		var err error
 		if value, err = effect(ctx, attempt); err != nil {
+			isPending = attempt.HasPendingCall()
 			return Result{}, err
 		}
 		ran = true
 		return encode(attempt, value)
 	}, options)
 	if outer := AttemptFrom(ctx); outer != nil {
-		outer.noteInnerCall(operation, key, err)
+		outer.noteInnerCall(operation, key, err, isPending)
 	}
 	if ran || err != nil {
 		return value, err

@@ -60,6 +60,9 @@ func insertRow(ctx context.Context, tx Tx, id, digest string) (*effectRow, error
 		row.mysql = isMySQLSyntax(err)
 		err = row.insertCounting(ctx, digest)
 	}
+	if sqlStateOf(err) == abortedState {
+		return nil, explainAborted(err)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("onceward: cannot insert into onceward_effects (onceward.Schema creates it): %w", err)
 	}
@@ -229,7 +232,7 @@ func (r *effectRow) save(ctx context.Context, result string) error {
 	update := r.inDialect(`UPDATE onceward_effects SET result = $1 WHERE id = $2 AND result IS NULL`)
 	updated, err := r.tx.ExecContext(ctx, update, result, r.id)
 	if err != nil {
-		return err
+		return explainAborted(err)
 	}
 	count, err := updated.RowsAffected()
 	if err == nil && count == 0 {

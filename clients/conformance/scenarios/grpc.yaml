@@ -67,7 +67,7 @@
       result: { code: ABORTED, retry_after_ms: 4000, handler_runs: 0 }
     - call: { grpc: { key: unresolved, wait_ms: 0, handler: { returns: a second charge } } }
       sidecar: [{ expect: { begin: {} }, answer: { outcome: UNRESOLVED, record: { state: UNKNOWN } } }]
-      result: { code: FAILED_PRECONDITION, handler_runs: 0 }
+      result: { code: FAILED_PRECONDITION, text: !pattern '.*was not run again: .*', handler_runs: 0 }
     - call: { grpc: { key: failed, wait_ms: 0, handler: { returns: a second charge } } }
       sidecar: [{ expect: { begin: {} }, answer: { outcome: REPLAY, record: { state: FAILED, last_error: declined } } }]
       result: { code: FAILED_PRECONDITION, handler_runs: 0 }
@@ -75,7 +75,7 @@
       sidecar:
         - expect: { begin: {} }
           answer: { outcome: REPLAY, record: { state: SUCCEEDED, result_omitted: true } }
-      result: { code: FAILED_PRECONDITION, handler_runs: 0 }
+      result: { code: FAILED_PRECONDITION, text: !pattern '.*was not run again: .*', handler_runs: 0 }
     - call: { grpc: { key: no-answer, wait_ms: 0, handler: { returns: a second charge } } }
       sidecar:
         - expect: { begin: {} }

@@ -13,7 +13,11 @@
       result: { status: 409, retry_after: 1, handler_runs: 0 }
     - call: { http: { key: unresolved, wait_ms: 0, handler: { status: 200 } } }
       sidecar: [{ expect: { begin: {} }, answer: { outcome: UNRESOLVED, record: { state: UNKNOWN } } }]
-      result: { status: 409, retry_after: 0, handler_runs: 0 }
+      result:
+        status: 409
+        retry_after: 0
+        detail: !pattern The outcome of .* is unknown.*
+        handler_runs: 0
     - call: { http: { key: failed, wait_ms: 0, handler: { status: 200 } } }
       sidecar: [{ expect: { begin: {} }, answer: { outcome: REPLAY, record: { state: FAILED, last_error: declined } } }]
       result: { status: 409, retry_after: 0, handler_runs: 0 }
@@ -21,7 +25,11 @@
       sidecar:
         - expect: { begin: {} }
           answer: { outcome: REPLAY, record: { state: SUCCEEDED, result_omitted: true } }
-      result: { status: 409, retry_after: 0, handler_runs: 0 }
+      result:
+        status: 409
+        retry_after: 0
+        detail: !pattern The request was already (executed|processed), .*
+        handler_runs: 0
     - call: { http: { key: no-answer, wait_ms: 0, handler: { status: 200 } } }
       sidecar:
         - expect: { begin: {} }

@@ -47,8 +47,9 @@ func (c *call) run(ctx context.Context, attempt *onceward.Attempt) (onceward.Res
 			return onceward.Result{}, onceward.RetryableAfter(c.err, max(class.Pause, atOnce))
 		}
 	}
-	// The error for an inner call that can still run must not be replayed.
+	// The error for an inner call or a transaction that can still succeed must not be replayed.
 	ambiguous := attempt.HasPendingCall()
+	mayStore := !ambiguous
 	switch code := status.Code(c.err); code {
 	case codes.OK:
 		message, found := c.response.(proto.Message)
@@ -59,12 +60,12 @@ func (c *call) run(ctx context.Context, attempt *onceward.Attempt) (onceward.Res
 	case codes.Unauthenticated, codes.Aborted, codes.ResourceExhausted:
 		return onceward.Result{}, onceward.RetryableAfter(c.err, atOnce)
 	case codes.Canceled, codes.Unknown, codes.DeadlineExceeded, codes.Internal, codes.Unavailable, codes.DataLoss:
-		ambiguous = true
+		ambiguous, mayStore = true, c.ambiguous != Hold
 	}
 	if ambiguous && c.ambiguous == Retry {
 		return onceward.Result{}, onceward.RetryableAfter(c.err, atOnce)
 	}
-	if ambiguous && c.ambiguous == Hold {
+	if !mayStore {
 		return onceward.Result{}, c.err
 	}
 	return resultOf(status.Convert(c.err).Proto())

@@ -38,13 +38,13 @@ func (g *guard) run(r *recorder, request *http.Request, next Handler) (onceward.
 	}
 	r.WriteHeader(http.StatusOK)
 	failed := fmt.Errorf("the handler responded with %d %s", r.status, http.StatusText(r.status))
-	// The error response for an inner call that can still run must not be replayed.
+	// The error response for an inner call or a transaction that can still succeed must not be replayed.
 	ambiguous := r.status >= 500 || r.status >= 400 && onceward.AttemptFrom(request.Context()).HasPendingCall()
 	switch {
 	case r.status == http.StatusUnauthorized, r.status == http.StatusRequestTimeout, r.status == http.StatusTooEarly,
 		r.status == http.StatusTooManyRequests, ambiguous && g.ambiguous == Retry:
 		return onceward.Result{}, onceward.RetryableAfter(failed, atOnce)
-	case ambiguous && g.ambiguous == Hold:
+	case ambiguous && (g.ambiguous == Hold || r.status < 500):
 		saveCause(request, fmt.Sprint("status ", r.status, typeSuffix(err)))
 		return onceward.Result{}, failed
 	}

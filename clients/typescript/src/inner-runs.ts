@@ -6,12 +6,27 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { shared } from "./shared.ts";
 
-const thrown = shared("innerErrors", () => new AsyncLocalStorage<Set<unknown>>());
+type Thrown = Set<unknown> & { failedRows?: Set<string> };
+
+const thrown = shared("innerErrors", () => new AsyncLocalStorage<Thrown>());
 const thrownAnywhere = shared("runErrors", () => new WeakSet<object>());
 
 /** Runs an effect, and notes from then on what runs within it throw. */
 export function noteInnerRuns<T>(effect: () => T): T {
-  return thrown.run(new Set(), effect);
+  const own: Thrown = new Set();
+  own.failedRows = failedRows();
+  return thrown.run(own, effect);
+}
+
+/** The rows whose last transaction met a temporary database failure or could not commit. Nested effects share them. */
+export function failedRows(): Set<string> {
+  return thrown.getStore()?.failedRows ?? new Set();
+}
+
+/** Gives a request its own failed rows, because a middleware may have called it in another request's context. */
+export function resetFailedRows(): void {
+  const own = thrown.getStore();
+  if (own !== undefined) own.failedRows = new Set();
 }
 
 /** Whether the caller is part of an effect. */

@@ -70,7 +70,7 @@ interface NotRunDetails extends ErrorOptions {
   readonly retryAfterMs?: number | undefined;
 }
 
-/** The effect did not run, and there is no result of an earlier run. */
+/** This call did not run the effect, and has no result to replay. An earlier call may have run it. */
 export class NotRun extends Error {
   readonly outcome: NotRunOutcome;
   /** When to try again, ms. Undefined = there is no telling, or it does not help. */
@@ -78,7 +78,8 @@ export class NotRun extends Error {
 
   constructor(outcome: NotRunOutcome, { cause, retryAfterMs }: NotRunDetails = {}) {
     const later = retryAfterMs ? `; try again in ${retryAfterMs} ms` : "";
-    super(`the effect was not run: ${EXPLANATIONS[outcome]}${later}${textOf(cause)}`, causeOf(cause));
+    const again = outcome === "resultGone" || outcome === "unresolved" ? " again" : "";
+    super(`the effect was not run${again}: ${EXPLANATIONS[outcome]}${later}${textOf(cause)}`, causeOf(cause));
     this.name = "NotRun";
     this.outcome = outcome;
     this.retryAfterMs = retryAfterMs || undefined;

@@ -10,6 +10,7 @@ import grpc
 import pytest
 from connections import BLOCKING, ask
 from fastapi import FastAPI, Response
+from sqlalchemy.orm.exc import StaleDataError
 from support import LONG_LEASE, example, insert, serving, serving_grpc
 
 import onceward
@@ -161,6 +162,75 @@ async def test_a_4xx_for_a_database_failure_is_not_stored(serve, places, *, driv
     assert await post() == 409
     time.sleep(0.01)  # noqa: ASYNC251  # Outlasts the backoff of 1 ms.
     assert await post() == (200 if is_temporary else 409)
+
+
+@pytest.mark.parametrize("serve", ["flask", "asgi"], indirect=True)
+@pytest.mark.parametrize("way", ["caught", "inner", "once_in", "not repeatable"])
+async def test_a_4xx_after_a_deadlock_is_not_stored_whoever_catches_it(serve, client, bank, key, way):
+    statements = [_raise_state("40P01")]
+
+    def pay():
+        if way != "once_in":
+            return onceward.attempt().in_tx(bank, ask, bank, statements.pop())
+        with bank.transaction():
+            return onceward.attempt().once_in(bank, ask, bank, statements.pop())
+
+    def view():
+        if not statements:
+            return {}
+        with pytest.raises(Exception, match="40P01"):
+            client.once("inner", key, pay, repeatable=True) if way == "inner" else pay()
+        raise InsufficientFunds
+
+    post = serve(view, {InsufficientFunds: 423}, **({"wait": 0} if way == "not repeatable" else LONG_LEASE))
+    assert [await post(), await post()] == [423, 409 if way == "not repeatable" else 200]
+
+
+@pytest.mark.parametrize("serve", ["flask"], indirect=True)
+async def test_an_error_after_a_retried_deadlock_is_stored(serve, bank):
+    def decline():
+        raise InsufficientFunds
+
+    def view():
+        with pytest.raises(Exception, match="40P01"):
+            onceward.attempt().in_tx(bank, ask, bank, _raise_state("40P01"))
+        onceward.attempt().in_tx(bank, decline)
+
+    post = serve(view, {InsufficientFunds: 402}, wait=0)
+    assert [await post(), await post()] == [402, 402]
+
+
+@pytest.mark.parametrize("serve", ["flask"], indirect=True)
+async def test_a_409_for_a_version_conflict_is_not_stored(serve, bank):
+    errors = [StaleDataError("0 rows were matched")]
+
+    def pay():
+        if errors:
+            raise errors.pop()
+        return {}
+
+    post = serve(lambda: onceward.attempt().in_tx(bank, pay), {Exception: 409}, **LONG_LEASE)
+    assert [await post(), await post()] == [409, 200]
+
+
+@pytest.mark.parametrize("driver", POSTGRES_DRIVERS)
+def test_a_caught_sql_error_is_reported_as_an_aborted_transaction(client, places, key, driver):
+    def swallow():
+        with pytest.raises(Exception, match="division by zero"):
+            ask(tx, "SELECT 1 / 0")
+
+    with BLOCKING[driver](places) as tx, pytest.raises(onceward.Retryable, match="an earlier SQL error aborted"):
+        client.once(key, key, lambda: onceward.attempt().in_tx(tx, swallow), repeatable=True)
+
+
+def test_an_unavailable_inner_call_does_not_say_that_nothing_was_executed(client, key):
+    def view():
+        raise onceward.NotRun(onceward.Outcome.NO_ANSWER)
+
+    app = flask.Flask(__name__)
+    app.post("/")(onceward.flask.idempotent(client, lambda _: "alice")(view))
+    response = app.test_client().post("/", headers={"idempotency-key": key})
+    assert response.json["detail"] == "The idempotency check is unavailable. Retry with the same key."
 
 
 def test_the_documented_flask_view_is_scoped_by_the_logged_in_user(client, bank, key, rows):

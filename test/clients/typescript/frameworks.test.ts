@@ -12,7 +12,7 @@ import { defer, of } from "rxjs";
 import { afterAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import * as forFetch from "../../../clients/typescript/src/fetch.ts";
 import * as forHono from "../../../clients/typescript/src/hono.ts";
-import { Fatal, Retryable, SCHEMA } from "../../../clients/typescript/src/index.ts";
+import { Fatal, type OnceAttempt, Retryable, SCHEMA } from "../../../clients/typescript/src/index.ts";
 import * as forNest from "../../../clients/typescript/src/nest.ts";
 import { AppError, FRAMEWORKS, type Handler, type Options } from "./frameworks.ts";
 import { openLab } from "./lab.ts";
@@ -225,6 +225,69 @@ it("stores no 409 for a deadlock in inTx", async () => {
     repeatable: true,
   });
   expect(await twice()).toEqual([500, 201, 2]);
+});
+
+it.each([
+  { way: "inTx", error: { code: "40001" }, repeatable: true, retry: 200 },
+  { way: "inTx", error: { name: "SequelizeOptimisticLockError" }, repeatable: true, retry: 200 },
+  { way: "inTx", error: { code: "40001" }, repeatable: false, retry: 409 },
+  { way: "inTx", error: { code: "23505" }, repeatable: true, retry: 423 },
+  { way: "inner", error: { code: "40001" }, repeatable: true, retry: 200 },
+  { way: "onceIn", error: { code: "40001" }, repeatable: true, retry: 200 },
+  { way: "retried", error: { code: "40001" }, repeatable: false, retry: 423 },
+] as const)("a 423 after $error in $way (repeatable: $repeatable) is followed by $retry", async (given) => {
+  const key = randomUUID();
+  const effect = vi.fn<() => void>().mockImplementationOnce(() => {
+    throw Object.assign(new Error("injected"), given.error);
+  });
+  const ways = {
+    inTx: (attempt: OnceAttempt) => attempt.inTx(database, effect),
+    inner: () => lab.client.once("inner", key, ways.inTx, { repeatable: true }),
+    onceIn(attempt: OnceAttempt) {
+      database.exec("BEGIN");
+      try {
+        attempt.onceIn(database, effect);
+      } finally {
+        database.exec(attempt.number === 1 ? "ROLLBACK" : "COMMIT");
+      }
+    },
+    async retried(attempt: OnceAttempt) {
+      expect(() => ways.inTx(attempt)).toThrow("injected");
+      await ways.inTx(attempt);
+      throw new Error("declined");
+    },
+  };
+  const options = { repeatable: given.repeatable, waitMs: 0 };
+  const handler = forFetch.idempotencyKey(
+    lab.client,
+    () => "u1",
+    options,
+  )(async (request) => {
+    try {
+      await ways[given.way](forFetch.attemptOf(request)!);
+      return new Response();
+    } catch {
+      return new Response(null, { status: 423 });
+    }
+  });
+  const post = async () => (await handler(new Request("http://localhost/pay", keyed(key)))).status;
+  expect(await post()).toBe(423);
+  await lab.advance(5000); // past the inner call's backoff
+  expect(await post()).toBe(given.retry);
+});
+
+it("stores a 402 in the async context of another effect's database failure", async () => {
+  const declined = vi.fn(() => new Response(null, { status: 402 }));
+  const handler = forFetch.idempotencyKey(lab.client, () => "u1", { waitMs: 0 })(declined);
+  const post = async () => (await handler(new Request("http://localhost/pay", keyed("other-context")))).status;
+  const statuses = await lab.client.once("other", randomUUID(), async (attempt) => {
+    const deadlock = () => {
+      throw Object.assign(new Error("deadlock"), { code: "40P01" });
+    };
+    expect(() => attempt.inTx(database, deadlock)).toThrow("deadlock");
+    return [await post(), await post()];
+  });
+  expect([...statuses, declined.mock.calls.length]).toEqual([402, 402, 1]);
 });
 
 it("a fetch handler streams its response while it is recorded", async () => {

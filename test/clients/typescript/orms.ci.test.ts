@@ -172,6 +172,13 @@ for (const [kind, tool, names] of [
         });
       }
 
+      if (kind === "postgres") {
+        it("says that a caught SQL error aborted the transaction", async () => {
+          const swallow = (attempt: OnceAttempt) => stack.inTx(attempt, (pay) => pay("invalid").then(String, String));
+          await expect(once(swallow)).rejects.toThrow(/^an earlier SQL error aborted the transaction/);
+        });
+      }
+
       // Prisma reports such a COMMIT as a success, and its transaction offers no other connection to ask on.
       if (kind !== "postgres" || name.startsWith("Prisma")) return;
       it("reports no success when a caught SQL error turns COMMIT into a rollback", async () => {

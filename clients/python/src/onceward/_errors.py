@@ -105,7 +105,7 @@ class OncewardError(Exception):
 
 
 class NotRun(OncewardError):
-    """The effect did not run, and there is no result to replay."""
+    """This call did not run the effect, and has no result to replay. An earlier call may have run it."""
 
     _headline = "the effect was not run"
 
@@ -120,7 +120,8 @@ class NotRun(OncewardError):
     def __str__(self) -> str:
         later = f"; retry in {self.retry_after:g} s" if self.retry_after > 0 else ""
         reason = f": {self.reason}" if self.reason else ""
-        return f"{self._headline}: {_EXPLANATIONS[self.outcome]}{later}{reason}"
+        again = " again" if self.outcome in (Outcome.RESULT_GONE, Outcome.UNRESOLVED) else ""
+        return f"{self._headline}{again}: {_EXPLANATIONS[self.outcome]}{later}{reason}"
 
 
 class NotEnqueued(NotRun):

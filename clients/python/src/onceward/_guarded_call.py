@@ -159,7 +159,9 @@ class GuardedCall:
         attempt()._transactions.allow_rollback()
         if said := ending_of(failure.__cause__):
             raise without_backoff(said)
-        is_blocked = bool(attempt()._blocked_on)  # The status may be due to an inner call, and must not be stored.
+        # The status may be due to an inner call or a database failure, and must not be stored.
+        has_failed = failure.code not in _AMBIGUOUS and bool(attempt()._transactions.failed_rows)
+        is_blocked = has_failed or bool(attempt()._blocked_on)
         is_ambiguous = is_blocked or failure.code in _AMBIGUOUS
         if failure.code in _RETRYABLE or (is_ambiguous and self._method.ambiguous == "retry"):
             raise Retryable(failure.text, after=_AT_ONCE)

@@ -172,6 +172,7 @@ async def run_attempt(attempt: Attempt, effect: Callable[..., Any], args: tuple[
     if "sqlalchemy.engine" in sys.modules:
         _watch_sqlalchemy()
     enclosing = CURRENT.get()
+    transactions.nest_in(enclosing._transactions if enclosing else None)
     running = CURRENT.set(attempt)
     try:
         with (

@@ -106,7 +106,7 @@ async def _handle(scope: Scope, receive: Receive, send: Send) -> None:
     except NotRun as error:
         if has_responded or (GUARDED in scope and _CALL not in scope):  # An outer middleware must not store a 409.
             raise
-        await send_answer(refusal(error), send)
+        await send_answer(refusal(error, is_inner=True), send)
 
 
 class _PausedCall(Call):

@@ -114,7 +114,7 @@ def _handle(error: Exception) -> Any:
     try:
         return current_app.handle_user_exception(error)
     except NotRun as unhandled:
-        return _response_of(refusal(unhandled))
+        return _response_of(refusal(unhandled, is_inner=True))
 
 
 def _keyed(key: str, reserve: Reserve) -> KeyedRequest:

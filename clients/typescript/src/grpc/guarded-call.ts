@@ -5,6 +5,7 @@ import {
   type ServerListener,
   status,
 } from "@grpc/grpc-js";
+import { resetFailedRows } from "../inner-runs.ts";
 import { giveUpLater } from "../leaving.ts";
 import type { Maybe } from "../maybe.ts";
 import { onceStored } from "../once.ts";
@@ -119,6 +120,7 @@ export class GuardedCall {
     const once = onceOf(this.#method, this.#request, scope);
     const options = { ...once.options, signal: this.#left.signal };
     const effect = async (attempt: OnceAttempt) => {
+      resetFailedRows();
       attempts.set(this.#metadata, attempt);
       this.#deliver();
       return judged(this.#method, await this.#answer.promise);

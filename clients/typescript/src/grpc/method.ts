@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { type MethodDefinition, status } from "@grpc/grpc-js";
 import type { ResultInput } from "../arguments.ts";
 import { Retryable } from "../effect-errors.ts";
-import { hasInnerError } from "../inner-runs.ts";
+import { failedRows, hasInnerError } from "../inner-runs.ts";
 import type { OnceOptions } from "../once.ts";
 import { isTemporary, NotRun } from "../once-errors.ts";
 import type { RunResult } from "../run.ts";
@@ -107,8 +107,8 @@ export function judged({ definition, options }: GuardedMethod, answer: Answer): 
   }
   const { code = status.UNKNOWN, details } = answer.failure;
   const failed = details || `the handler ended with ${status[code ?? status.UNKNOWN]}`;
-  // The status may only reflect that an inner `once` has to wait, so it is never stored.
-  const mayChange = hasInnerError(isTemporary);
+  // The status may only reflect a database failure, or an inner `once` that has to wait, so it is never stored.
+  const mayChange = hasInnerError(isTemporary) || (!NOBODY_KNOWS.has(code) && failedRows().size > 0);
   if (NOTHING_HAPPENED.has(code) || ((mayChange || NOBODY_KNOWS.has(code)) && ambiguous === "retry")) {
     throw new Retryable(failed, { retryAfterMs: 1 });
   }

@@ -4,7 +4,7 @@ import type { ResultInput } from "../arguments.ts";
 import { causeName } from "../cause.ts";
 import { Fatal, Retryable } from "../effect-errors.ts";
 import { messageOf } from "../errors.ts";
-import { hasInnerError, isOfAnyRun } from "../inner-runs.ts";
+import { failedRows, hasInnerError, isOfAnyRun, resetFailedRows } from "../inner-runs.ts";
 import type { Maybe } from "../maybe.ts";
 import { idText, isMismatch, type OnceOptions, onceStored } from "../once.ts";
 import type { OnceAttempt } from "../once-attempt.ts";
@@ -142,6 +142,7 @@ async function runOnce<Request>(
   const hooks = { isFailure, hasResponded, onMismatch, onRollback, causeOf, wasThrown: () => last?.isThrown === true };
   const effect = async (attempt: OnceAttempt): Promise<ResultInput> => {
     hasRun = true;
+    resetFailedRows();
     const handled = await exchange.handle(attempt).catch((error: unknown): Handled => {
       if (rollbacks.get(error) || (error instanceof Retryable && !isOfAnyRun(error)))
         return { answer: BROKEN_OFF, error };
@@ -221,8 +222,10 @@ function judged({ answer, error, isAmbiguous }: Handled, ambiguous: "hold" | "st
     throw new Retryable(failed, { retryAfterMs: 1 }); // when to come is said in the answer, if at all
   }
   if (isUnknown && ambiguous === "hold") throw new Error(failed);
-  // The response may only reflect that an inner `once` has to wait. The handler may have had other effects.
-  if (answer.status >= 400 && (isTemporary(error) || hasInnerError(isTemporary))) {
+  // The response may only reflect a database failure, or an inner `once` that has to wait. The handler may have had
+  // other effects.
+  const hasFailed = !isUnknown && failedRows().size > 0;
+  if (answer.status >= 400 && (hasFailed || isTemporary(error) || hasInnerError(isTemporary))) {
     throw ambiguous === "retry" ? new Retryable(failed, { retryAfterMs: 1 }) : new Error(failed);
   }
   return toStored(answer);

@@ -2,6 +2,7 @@
 import { hash, randomUUID } from "node:crypto";
 import { messageOf } from "../errors.ts";
 import { andThen, type Maybe, orElse } from "../maybe.ts";
+import { isAborted } from "./failures.ts";
 import { type Dialect, type Reply, type Session, UsageError, unsupported } from "./session.ts";
 
 /** Makes the table that `firstTime` and `onceIn` write to, in PostgreSQL, MySQL, MariaDB and SQLite. */
@@ -67,8 +68,10 @@ export function effectRow(
   undone: Undone,
 ): EffectRow {
   const fail = (cause: unknown): never => {
-    const message = `cannot read or write onceward_effects (SCHEMA creates the table): ${messageOf(cause)}`;
-    throw undone(new Error(message, { cause }));
+    const problem = isAborted(cause)
+      ? "an earlier SQL error aborted the transaction (let that error propagate, or use a savepoint)"
+      : "cannot read or write onceward_effects (SCHEMA creates the table)";
+    throw undone(new Error(`${problem}: ${messageOf(cause)}`, { cause }));
   };
   const query: Query = (sql, text) => orElse(() => session.run(sql, text), fail);
   const rows = { id, fingerprint, dialect: session.dialect, query };

@@ -10,15 +10,26 @@ const TEMPORARY = [
   /^(ER_LOCK_WAIT_TIMEOUT|1205|SQLITE_BUSY\w*)$/,
   // Prisma.
   /^(P1\d{3}|P20(24|28|34))$/,
+  // The name of an ORM's version conflict.
+  /OptimisticLockError$/,
 ];
 const CAUSES_MAX = 8;
 
 /** The codes of an error and of the errors that it wraps. A number is the application's own code. */
 function codesOf(error: unknown, depth = CAUSES_MAX): string[] {
   if (Object(error) !== error || depth === 0) return [];
-  const { code, sqlState, originalCode, cause, original, meta } = Object(error);
-  const own = [code, sqlState, originalCode, meta?.code].filter((value) => typeof value === "string");
+  const { name, code, sqlState, originalCode, cause, original, meta } = Object(error);
+  const own = [name, code, sqlState, originalCode, meta?.code].filter((value) => typeof value === "string");
   return [...own, ...codesOf(cause ?? original ?? meta?.driverAdapterError, depth - 1)];
+}
+
+export function hasTemporaryCode(error: unknown): boolean {
+  return codesOf(error).some((code) => TEMPORARY.some((pattern) => pattern.test(code)));
+}
+
+/** Whether PostgreSQL rejected a statement because an earlier one had failed. */
+export function isAborted(error: unknown): boolean {
+  return codesOf(error).includes(IN_FAILED_TRANSACTION);
 }
 
 /**
@@ -26,9 +37,9 @@ function codesOf(error: unknown, depth = CAUSES_MAX): string[] {
  * transaction is still reachable.
  */
 export function isTemporaryFailure(error: unknown, session: Session): Maybe<boolean> {
-  if (codesOf(error).some((code) => TEMPORARY.some((pattern) => pattern.test(code)))) return true;
+  if (hasTemporaryCode(error)) return true;
   return orElse(
     () => andThen(session.run("SELECT 1"), () => false),
-    (failure) => !codesOf(failure).includes(IN_FAILED_TRANSACTION),
+    (failure) => !isAborted(failure),
   );
 }

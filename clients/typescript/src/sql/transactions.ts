@@ -1,7 +1,7 @@
 /** Lets an effect in a database happen once, whatever crashes: its transaction has a row that says that it has. */
 import { Fatal, Retryable } from "../effect-errors.ts";
 import { messageOf } from "../errors.ts";
-import { isOfInnerRun } from "../inner-runs.ts";
+import { failedRows, isOfInnerRun } from "../inner-runs.ts";
 import { force, hasMethod } from "../lazy.ts";
 import { andThen, type Maybe, orElse } from "../maybe.ts";
 import { kindOf } from "../objects.ts";
@@ -12,7 +12,7 @@ import { transaction, type Work } from "./begin.ts";
 import type { Database, OrmTransaction, SyncTx, TransactionOf, Tx } from "./databases.ts";
 import { sessionOf } from "./drivers.ts";
 import { type EffectRow, ENDED_EARLY, effectRow, fingerprintRow, type StoredRow } from "./effect-row.ts";
-import { isTemporaryFailure } from "./failures.ts";
+import { hasTemporaryCode, isTemporaryFailure } from "./failures.ts";
 import { type Entry, Ledger } from "./ledger.ts";
 import { type Session, UsageError } from "./session.ts";
 
@@ -77,9 +77,11 @@ interface Use {
   readonly scope: TransactionScope;
   readonly encoding: Encoding;
   readonly ledger: Ledger;
+  readonly failedRows: Set<string>;
+  /** Handles a failure of a statement on the row. */
   undone(error: unknown): unknown;
   entry?: Entry;
-  /** What the effect of `inTx` threw in an HTTP integration, unless the database caused it. */
+  /** What the effect of `inTx` threw, unless the database caused it. */
   thrown?: unknown;
 }
 
@@ -91,7 +93,13 @@ export function openTransactions(scope: TransactionScope, idOf: (part?: string) 
     scope.ledger ??= new Ledger(scope.startedAt, scope.hasResponded);
     // The codec describes the result of the whole effect.
     const encoding = part === undefined ? scope : { operation: scope.operation };
-    return { id: idOf(part), scope, encoding, ledger: scope.ledger, undone: (error) => undone(scope, error) };
+    const id = idOf(part);
+    const failed = failedRows();
+    const onRowError = (error: unknown) => {
+      if (!(error instanceof UsageError)) failed.add(id);
+      return undone(scope, error);
+    };
+    return { id, scope, encoding, ledger: scope.ledger, failedRows: failed, undone: onRowError };
   };
   return {
     inTx: (database: object, effect: TxEffect, part?: string) => inTx(use(part), database, effect),
@@ -112,6 +120,7 @@ function claim<T>(use: Use, session: Session, owner: "caller" | "client", next: 
   const row = effectRow(session, { id, fingerprint }, use.undone);
   return andThen(use.ledger.claim(row, owner === "caller" ? session : undefined), (entry) => {
     use.entry = entry;
+    use.failedRows.delete(id);
     if (entry.found?.isMismatch) {
       scope.mismatch ??= new RowMismatch();
       scope.onMismatch?.();
@@ -146,7 +155,10 @@ function join<T>(use: Use, tx: object, next: Claimed<T>): Maybe<T> {
 function onceIn(use: Use, tx: object, effect: TxEffect): Maybe<unknown> {
   return orElse(
     () => join(use, tx, (row, found) => (found ? resultOf(use, found) : perform(use, row, effect))),
-    (error) => abandon(use, error),
+    (error) => {
+      if (hasTemporaryCode(error)) use.failedRows.add(use.id);
+      return abandon(use, error);
+    },
   );
 }
 
@@ -191,8 +203,8 @@ function inTx(use: Use, database: object, effect: TxEffect): Maybe<unknown> {
 
 /** An error handler might turn a deadlock or a lost connection into a 4xx, which would be stored. */
 function noteThrown(use: Use, session: Session, error: unknown): Maybe<void> {
-  if (use.scope.onRollback === undefined) return undefined;
-  return andThen(isTemporaryFailure(error, session), (isTemporary) => {
+  const verdict = use.scope.onRollback === undefined ? hasTemporaryCode(error) : isTemporaryFailure(error, session);
+  return andThen(verdict, (isTemporary) => {
     if (!isTemporary) use.thrown = error;
   });
 }
@@ -218,8 +230,10 @@ function noteFailure(use: Use, failed: Fatal): Work<void> {
 }
 
 /** What `inTx` throws after its transaction has failed. */
-function afterRollback({ scope, thrown }: Use, error: unknown): unknown {
-  const isApplications = error === thrown && !(error instanceof UsageError) && !isOwn(error);
+function afterRollback({ id, scope, thrown, failedRows }: Use, error: unknown): unknown {
+  const isClassified = error instanceof UsageError || isOwn(error) || error === scope.mismatch;
+  if (error !== thrown && !isClassified) failedRows.add(id);
+  const isApplications = error === thrown && !isClassified;
   if (scope.onRollback === undefined || !isApplications) return undone(scope, error);
   scope.onRollback(error, scope.canRetry);
   return error;

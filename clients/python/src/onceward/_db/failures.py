@@ -7,8 +7,8 @@ _TEMPORARY_STATES = ("08", "25006", "40", "53", "55P03", "57")
 """A lost connection, a primary that became a replica, a conflict, a lack of resources, a lock, a cancellation."""
 _REQUEST_STATES = ("22", "23", "45", "P0")
 """Invalid data, a constraint, and errors that a trigger raises. MySQL's drivers may call these operational."""
-_TEMPORARY_CLASSES = {"OperationalError", "InterfaceError"}
-"""DB-API's names for errors outside the program's control. ORMs use them too."""
+_TEMPORARY_CLASSES = {"OperationalError", "InterfaceError", "StaleDataError"}
+"""DB-API's names for errors outside the program's control, which ORMs use too, and SQLAlchemy's version conflict."""
 
 
 def is_temporary_failure(error: BaseException) -> bool:

@@ -11,7 +11,7 @@ from typing import Any
 
 from .drivers import RowError, is_idle, now
 
-_ABORTED = re.compile("25P02|InFailedSql|is aborted")
+ABORTED = re.compile("25P02|InFailedSql|is aborted")
 """PostgreSQL's error for any statement in a transaction that has failed."""
 
 
@@ -74,7 +74,7 @@ class Probe:
             was_idle = self.dialect == "mysql" and await self._succeeds("SET TRANSACTION READ WRITE")
             return await self._read(has_row, was_idle)
         except RowError as error:
-            return None if _ABORTED.search(repr(error.__cause__)) else True
+            return None if ABORTED.search(repr(error.__cause__)) else True
 
     async def _status_in_postgresql(self, mark: str, has_row: Callable[[], Awaitable[bool]]) -> bool | None:
         before = monotonic()

@@ -26,7 +26,7 @@ from .drivers import (
     style_of,
     unwrap,
 )
-from .probe import Probe
+from .probe import ABORTED, Probe
 
 SCHEMA = """CREATE TABLE IF NOT EXISTS onceward_effects (
   id CHAR(64) NOT NULL PRIMARY KEY,
@@ -225,7 +225,10 @@ class Row:
         try:
             count, rows = await self._execute(sql, result)
         except Exception as error:  # Each driver has its own error classes.
-            raise RowError(f"could not access the table onceward_effects, see SCHEMA: {error}") from error
+            problem = "could not access the table onceward_effects, see SCHEMA"
+            if ABORTED.search(repr(error)):
+                problem = "an earlier SQL error aborted the transaction (let that error propagate, or use a savepoint)"
+            raise RowError(f"{problem}: {error}") from error
         return count, [[_text(value) for value in (row.values() if isinstance(row, Mapping) else row)] for row in rows]
 
     async def _execute(self, sql: str, result: str | None) -> tuple[int, Any]:

@@ -67,6 +67,8 @@ class Transactions:
         """The sessions that the effect has used, and the connections that it has written on, with their transaction."""
         self.is_request = False
         """The effect is an HTTP handler, whose exceptions a framework turns into responses."""
+        self.failed_rows: set[str] = set()
+        """The rows whose last transaction met a temporary database failure. Inner attempts share this set."""
         self.allows_rollback = False
         self._rolled_back_by: Exception | None = None
         self.is_mismatch = False
@@ -76,6 +78,11 @@ class Transactions:
     def is_undoable(self) -> bool:
         """Whether the effect may run again after a rollback."""
         return self._repeatable and not self.is_ambiguous
+
+    def nest_in(self, outer: Transactions | None) -> None:
+        """Shares the failed rows. A request keeps its own, because a server may pass on another request's context."""
+        if outer is not None and not self.is_request:
+            self.failed_rows = outer.failed_rows
 
     def depend_on(self, commit: Commit, required: bool = False) -> None:
         """Delays storing the result until that commit."""
@@ -107,7 +114,15 @@ class Transactions:
         retryable.__cause__ = error
         return retryable
 
+    def _note_if_temporary(self, row: Row, error: Exception) -> bool:
+        """An error handler might turn a deadlock or a lost connection into a 4xx, which must not be stored."""
+        is_temporary = isinstance(error, RowError) or is_temporary_failure(error)
+        if is_temporary:
+            self.failed_rows.add(row.id)
+        return is_temporary
+
     async def _insert(self, row: Row) -> bool:
+        self.failed_rows.discard(row.id)
         if await row.insert():
             return True
         if row.is_mismatch:
@@ -135,6 +150,7 @@ class Transactions:
             await self._insert(row)
             await self._follow(row)
         except RowError as error:
+            self.failed_rows.add(row.id)
             raise self.undone(error) from error.__cause__
         return row.is_new
 
@@ -144,8 +160,11 @@ class Transactions:
         try:
             value = await self._run(row, codec_of(effect), effect, args)
             await self._follow(row)
-        except RowError as error:
-            raise self.undone(error) from error.__cause__
+        except Exception as error:
+            self._note_if_temporary(row, error)
+            if isinstance(error, RowError):
+                raise self.undone(error) from error.__cause__
+            raise
         return value
 
     async def in_tx(self, tx: Any, number: str, effect: Callable[..., Any], args: tuple[Any, ...]) -> Any:
@@ -205,11 +224,11 @@ class Transactions:
             async with turn_on(tx):
                 value, commit = await _transact(row, work)
         except Exception as error:
+            is_temporary = self._note_if_temporary(row, error)
             outer = self.undone(error)
             if outer is error:
                 raise
-            # An error handler might turn a deadlock or a lost connection into a 4xx, which would be stored.
-            if self.is_request and not isinstance(error, RowError) and not is_temporary_failure(error):
+            if self.is_request and not is_temporary:
                 self._rolled_back_by = error  # The application's error handlers need its own exception.
                 raise
             raise outer from error

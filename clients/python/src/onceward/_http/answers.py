@@ -182,8 +182,8 @@ def complete(answer: Answer) -> Answer:
     return answer
 
 
-def refusal(error: NotRun) -> Answer:
-    """Says why there is no answer."""
+def refusal(error: NotRun, *, is_inner: bool = False) -> Answer:
+    """Says why there is no answer. Before an inner call, the handler may have done other work."""
     status, retry = HTTPStatus.CONFLICT, error.retry_after
     detail = "The first request with this key has no response that can be replayed."
     if error.outcome in (Outcome.IN_PROGRESS, Outcome.BACKING_OFF):
@@ -200,7 +200,8 @@ def refusal(error: NotRun) -> Answer:
     elif error.outcome == Outcome.REFUSED:
         status, detail = HTTPStatus.INTERNAL_SERVER_ERROR, "The service's idempotency options are invalid."
     elif error.outcome in (Outcome.NO_ANSWER, Outcome.DENIED, Outcome.INBOX_FULL):
-        status, detail = HTTPStatus.SERVICE_UNAVAILABLE, "The request was not executed. Retry with the same key."
+        cause = "The idempotency check is unavailable." if is_inner else "The request was not executed."
+        status, detail = HTTPStatus.SERVICE_UNAVAILABLE, f"{cause} Retry with the same key."
         retry = max(retry, 1)
     answer = problem(status, detail)
     if retry > 0:

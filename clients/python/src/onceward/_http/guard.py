@@ -114,7 +114,8 @@ def result_of(answer: Answer | None, error: BaseException | None, ambiguous: Amb
     if said := ending_of(error):
         raise without_backoff(said)
     current, status = attempt(), 500 if answer is None else answer.status
-    is_blocked = status >= 400 and bool(current._blocked_on)
+    has_failed = 400 <= status < 500 and bool(current._transactions.failed_rows)
+    is_blocked = has_failed or (status >= 400 and bool(current._blocked_on))
     if (status >= 500 or is_blocked) and current._transactions.is_undone_by(error):
         raise Retryable(str(error or f"the application responded with {status}"), after=0) from error
     if error is not None and answer is None and ambiguous == "hold":
@@ -122,7 +123,7 @@ def result_of(answer: Answer | None, error: BaseException | None, ambiguous: Amb
     if status >= 400:
         current._transactions.allow_rollback()
     if is_blocked or (isinstance(error, NotRun) and error.outcome not in FINAL_OUTCOMES and status < 500):
-        # The 409 of an inner once must not become this request's permanent response.
+        # The 409 of an inner once or of a database failure must not become this request's permanent response.
         answer = Answer(status if status in RETRY_STATUSES and is_blocked else 500)
         ambiguous = "retry" if ambiguous == "retry" else "hold"
     try:

@@ -170,7 +170,7 @@ class IdempotencyKey:
             request.onceward_call.error = error
         elif _is_guarded(request):  # An outer middleware must not store a 409.
             return None
-        return _response_of(refusal(error)) if isinstance(error, NotRun) else None
+        return _response_of(refusal(error, is_inner=True)) if isinstance(error, NotRun) else None
 
 
 def _is_guarded(request: Any) -> bool:

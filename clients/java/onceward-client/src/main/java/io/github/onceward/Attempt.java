@@ -97,11 +97,20 @@ public final class Attempt {
   }
 
   /**
-   * Whether a {@code once} inside this attempt did not run but still can, for example because its
-   * key is backing off. A middleware must not store an error response then.
+   * Whether work inside this attempt has not succeeded but still can: a {@code once} whose key is
+   * backing off, for example, or a transaction that met a temporary database failure or could not
+   * commit. A middleware must not store an error response then.
    */
   public boolean hasPendingCall() {
-    return !pendingCalls.isEmpty();
+    return !pendingCalls.isEmpty() || transactions.hasFailed();
+  }
+
+  /**
+   * Reports that a transaction for {@link #onceIn} could not begin, commit or roll back, which sets
+   * {@link #hasPendingCall}. It is for integrations that manage the transaction themselves.
+   */
+  public void transactionFailed() {
+    transactions.noteFailed(Transactions.ANY_ROW);
   }
 
   /** Whether another attempt has taken over, so that this one had better stop. */

@@ -23,6 +23,8 @@ final class EffectRow {
   private static final String IN_TRANSACTION = "25001";
 
   private static final String IN_FAILED_TRANSACTION = "25P02";
+  private static final String ABORTED =
+      "an earlier SQL error aborted the transaction (let that error propagate, or use a savepoint)";
 
   /** Identifies a row across connections. */
   record Key(String server, String catalog, String id) {}
@@ -135,12 +137,13 @@ final class EffectRow {
       }
       return isNew;
     } catch (SQLException e) {
-      throw new SQLException(
-          "cannot insert into onceward_effects (create it with Onceward.SCHEMA): " + e.getMessage(),
-          e.getSQLState(),
-          e.getErrorCode(),
-          e);
+      throw explained("cannot insert into onceward_effects (create it with Onceward.SCHEMA)", e);
     }
+  }
+
+  private static SQLException explained(String problem, SQLException e) {
+    String reason = IN_FAILED_TRANSACTION.equals(e.getSQLState()) ? ABORTED : problem;
+    return new SQLException(reason + ": " + e.getMessage(), e.getSQLState(), e.getErrorCode(), e);
   }
 
   /** Inserts both rows in one round trip. */
@@ -198,13 +201,17 @@ final class EffectRow {
   }
 
   void save(String result) throws SQLException {
+    int count;
     try (PreparedStatement update = tx.prepareStatement(UPDATE + " AND result IS NULL")) {
       update.setString(1, result);
       update.setString(2, id);
-      if (update.executeUpdate() != 1) {
-        throw new SQLException(
-            "the effect's row is missing from its transaction: do not roll back inside the effect");
-      }
+      count = update.executeUpdate();
+    } catch (SQLException e) {
+      throw explained("cannot save the result in onceward_effects", e);
+    }
+    if (count != 1) {
+      throw new SQLException(
+          "the effect's row is missing from its transaction: do not roll back inside the effect");
     }
   }
 

@@ -3,7 +3,9 @@ package io.github.onceward;
 import java.time.Duration;
 import java.util.Objects;
 
-/** The effect did not run, and there is no result to replay. */
+/**
+ * This call did not run the effect, and has no result to replay. An earlier call may have run it.
+ */
 public final class OncewardNotRunException extends OncewardException {
   private static final long serialVersionUID = 1;
 
@@ -11,7 +13,7 @@ public final class OncewardNotRunException extends OncewardException {
   private final Duration retryAfter;
 
   OncewardNotRunException(Outcome outcome, Duration retryAfter, String reason, Throwable cause) {
-    this(messageOf(outcome.explanation(cause), retryAfter, reason), outcome, retryAfter, cause);
+    this(messageOf(outcome, cause, retryAfter, reason), outcome, retryAfter, cause);
   }
 
   OncewardNotRunException(String message, Outcome outcome, Duration retryAfter, Throwable cause) {
@@ -24,8 +26,10 @@ public final class OncewardNotRunException extends OncewardException {
     return new OncewardNotRunException(Outcome.REFUSED, Duration.ZERO, reason, null);
   }
 
-  private static String messageOf(String explanation, Duration retryAfter, String reason) {
-    String message = "the effect was not run: " + explanation;
+  private static String messageOf(
+      Outcome outcome, Throwable cause, Duration retryAfter, String reason) {
+    String again = outcome == Outcome.RESULT_GONE || outcome == Outcome.UNRESOLVED ? " again" : "";
+    String message = "the effect was not run" + again + ": " + outcome.explanation(cause);
     if (!retryAfter.isZero()) {
       message += "; retry in " + retryAfter.toMillis() + " ms";
     }

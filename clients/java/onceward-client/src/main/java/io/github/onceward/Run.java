@@ -49,8 +49,19 @@ final class Run {
     }
     RecordAddress address = settings.address.build();
     outer.pendingCalls.remove(address);
+    Effect<Object, X> reporting =
+        inner -> {
+          try {
+            return effect.run(inner);
+          } catch (Throwable thrown) {
+            if (inner.hasPendingCall()) {
+              outer.pendingCalls.add(address);
+            }
+            throw thrown;
+          }
+        };
     try {
-      return attempt(effect);
+      return attempt(reporting);
     } catch (OncewardNotRunException | RetryableException e) {
       if (!(e instanceof OncewardNotRunException notRun) || PENDING.contains(notRun.outcome())) {
         outer.pendingCalls.add(address);

@@ -30,6 +30,8 @@ final class SpringTransaction implements TransactionSynchronization {
   /** Why the transaction must not commit; null if it may. */
   private Throwable failure;
 
+  private boolean isCommitting;
+
   static boolean isActive() {
     return TransactionSynchronizationManager.isActualTransactionActive()
         && TransactionSynchronizationManager.isSynchronizationActive();
@@ -121,6 +123,7 @@ final class SpringTransaction implements TransactionSynchronization {
       throw new OncewardException(
           "the transaction was rolled back because the effect in onceIn failed", failure);
     }
+    isCommitting = !outcomes.isEmpty();
     if (Spring.HAS_JDBC && !outcomes.isEmpty()) {
       SpringJdbc.checkNotAborted();
     }
@@ -128,6 +131,9 @@ final class SpringTransaction implements TransactionSynchronization {
 
   @Override
   public void afterCompletion(int status) {
+    if (isCommitting && status != STATUS_COMMITTED && Attempt.current() != null) {
+      Attempt.current().transactionFailed();
+    }
     completeFrom(0, status == STATUS_COMMITTED);
   }
 

@@ -11,6 +11,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 import javax.sql.DataSource;
 
 /**
@@ -30,7 +31,13 @@ final class Transactions {
       "this attempt has already recorded the effect in this database: name its parts, as in"
           + " inTx(database, work, \"credit\") or firstTime(tx, \"mail\"), and use each name once";
 
+  /** Stands for the row of a failed transaction if its id is not known. */
+  static final String ANY_ROW = "";
+
   private final Settings settings;
+
+  /** The rows whose last transaction met a temporary database failure or could not commit. */
+  private final Set<String> failedRows = ConcurrentHashMap.newKeySet();
 
   /** The rows that this attempt has inserted or found, and not seen rolled back. */
   private final Map<EffectRow.Key, EffectRow> seen = new ConcurrentHashMap<>();
@@ -49,6 +56,20 @@ final class Transactions {
 
   void ambiguousFromHere() {
     isAmbiguous = true;
+  }
+
+  boolean hasFailed() {
+    return !failedRows.isEmpty();
+  }
+
+  void noteFailed(String id) {
+    failedRows.add(id);
+  }
+
+  private void noteIfTemporary(String id, Throwable error) {
+    if (DatabaseFailures.isTemporary(error)) {
+      noteFailed(id);
+    }
   }
 
   /** Only a repeatable effect promises that its work outside the transaction may run again. */
@@ -79,6 +100,7 @@ final class Transactions {
     try {
       return insertForCaller(new EffectRow(tx, id));
     } catch (SQLException e) {
+      noteIfTemporary(id, e);
       throw undone(e);
     }
   }
@@ -108,6 +130,7 @@ final class Transactions {
     }
     seen.put(row.key, row);
     unconfirmed.remove(row.key);
+    failedRows.removeAll(List.of(row.key.id(), ANY_ROW));
     return isFirst;
   }
 
@@ -161,11 +184,13 @@ final class Transactions {
         return this.<T>read(row, type);
       }
     } catch (SQLException e) {
+      noteIfTemporary(id, e);
       throw undone(e);
     }
     try {
       return save(row, effect.run(tx), type);
     } catch (Throwable thrown) {
+      noteIfTemporary(id, thrown);
       unconfirmed.remove(row.key, row);
       if (Spring.isInTransaction()) {
         SpringTransaction.current().setRollbackOnly(thrown);
@@ -241,18 +266,25 @@ final class Transactions {
 
   private <T> T inOwnTransaction(DataSource database, String id, RowWork<T> work) throws Exception {
     List<EffectRow> opened = new ArrayList<>(1);
+    AtomicBoolean isWorking = new AtomicBoolean();
     try {
       return Jdbc.inTransaction(
           database,
           tx -> {
+            isWorking.set(true);
             EffectRow row = new EffectRow(tx, id);
             if (!running.add(row.key)) {
               throw new SQLException(NAME_PARTS); // A nested insert would wait for the outer one.
             }
             opened.add(row);
-            return work.run(row);
+            T value = work.run(row);
+            isWorking.set(false);
+            return value;
           });
     } catch (Exception e) {
+      if (!isWorking.get() || DatabaseFailures.isTemporary(e)) {
+        noteFailed(id);
+      }
       opened.forEach(this::forget);
       throw e;
     } finally {

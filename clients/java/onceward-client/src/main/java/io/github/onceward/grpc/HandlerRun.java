@@ -39,7 +39,7 @@ final class HandlerRun<Q, A> {
     answer = handle();
     Status status = answer.status();
     String text = status.getCode() + ": " + status.getDescription();
-    // The error of an inner call that can still run must not become the stored response.
+    // The error of an inner call or a transaction that can still succeed must not be stored.
     boolean isPending = !status.isOk() && attempt.hasPendingCall();
     switch (status.getCode()) {
       case UNAUTHENTICATED, ABORTED, RESOURCE_EXHAUSTED ->
@@ -49,6 +49,7 @@ final class HandlerRun<Q, A> {
       default -> {
         if (isPending) {
           throwUnlessStored(ambiguous, text);
+          throw new HeldException(text);
         }
       }
     }

@@ -70,6 +70,15 @@ public final class IdempotencyKeyFilter implements Filter {
     return new Builder(client, scope);
   }
 
+  /**
+   * Responds to an exception from a call inside a handler, with the filter's statuses and texts. It
+   * never sends the exception's message, which may quote the error of another caller's attempt.
+   */
+  public static void sendProblem(OncewardNotRunException notRun, HttpServletResponse response)
+      throws IOException {
+    Refusal.ofInnerCall(notRun).send(response);
+  }
+
   @Override
   public void doFilter(ServletRequest request, ServletResponse response, FilterChain chain)
       throws IOException, ServletException {

@@ -1,6 +1,7 @@
 package io.github.onceward.servlet;
 
 import io.github.onceward.OncewardNotRunException;
+import io.github.onceward.Outcome;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -65,6 +66,16 @@ final class Refusal extends Exception {
           new Refusal(
               409, "The first request with this key has no response that can be replayed.", retry);
     };
+  }
+
+  /** The handler may have done other work before that call, so this never says "not executed". */
+  static Refusal ofInnerCall(OncewardNotRunException notRun) {
+    return notRun.outcome() == Outcome.NO_ANSWER
+        ? new Refusal(
+            503,
+            "The idempotency check is unavailable. Retry with the same key.",
+            atLeastSoon(notRun.retryAfter()))
+        : of(notRun);
   }
 
   static Refusal mismatch() {

@@ -115,7 +115,7 @@ final class ServletCall {
       throw retryable.withDefaultPause(AT_ONCE);
     }
     String failed = "the servlet responded with " + status;
-    // A 409 for a busy inner call must not become the stored response of this request.
+    // A 409 for a busy inner call or a database failure must not become the stored response.
     boolean isAmbiguous =
         status >= 500
             || status >= 400 && attempt.hasPendingCall()
@@ -128,7 +128,7 @@ final class ServletCall {
         || (isAmbiguous && ambiguous == Ambiguous.RETRY)) {
       throw new RetryableException(failed, error, AT_ONCE);
     }
-    if (isAmbiguous && ambiguous == Ambiguous.HOLD) {
+    if (isAmbiguous && (ambiguous == Ambiguous.HOLD || status < 500)) {
       saveCause(attempt, "status " + status, error == null ? handled : error);
       throw new HeldException(failed);
     }

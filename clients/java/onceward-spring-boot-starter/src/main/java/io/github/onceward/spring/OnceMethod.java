@@ -215,7 +215,7 @@ final class OnceMethod {
   private Object run(Attempt attempt, MethodInvocation call, String... part) throws Exception {
     return transaction == null
         ? proceed(call)
-        : transaction.run(tx -> attempt.onceIn(tx, type, ignored -> proceed(call), part));
+        : transaction.run(attempt, type, () -> proceed(call), part);
   }
 
   static Object proceed(MethodInvocation call) throws Exception {

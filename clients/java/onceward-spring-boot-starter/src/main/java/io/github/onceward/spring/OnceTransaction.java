@@ -1,9 +1,12 @@
 package io.github.onceward.spring;
 
+import io.github.onceward.Attempt;
 import io.github.onceward.TxEffect;
 import java.lang.reflect.Method;
+import java.lang.reflect.Type;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.Callable;
 import java.util.function.Supplier;
 import javax.sql.DataSource;
 import org.springframework.beans.BeanWrapper;
@@ -65,24 +68,42 @@ final class OnceTransaction {
         "@Once(inTx = true) needs a JDBC or JPA transaction manager, but found " + manager);
   }
 
-  Object run(TxEffect<Object, Exception> work) throws Exception {
-    TransactionStatus status = manager.get().getTransaction(definition);
+  Object run(Attempt attempt, Type type, Callable<Object> method, String... part) throws Exception {
+    TransactionStatus status;
+    try {
+      status = manager.get().getTransaction(definition);
+    } catch (RuntimeException e) {
+      attempt.transactionFailed();
+      throw e;
+    }
+    TxEffect<Object, Exception> flushed =
+        tx -> {
+          Object returned = method.call();
+          status.flush(); // JPA sets generated fields now, and the stored result must have them.
+          return returned;
+        };
     Object value;
     try {
       if (!TransactionSynchronizationManager.hasResource(database.get())) {
         throw new IllegalStateException(
             "@Once(inTx = true) needs a JpaDialect that exposes the JDBC connection");
       }
-      value = work.run(DataSourceUtils.getConnection(database.get()));
+      value = attempt.onceIn(DataSourceUtils.getConnection(database.get()), type, flushed, part);
     } catch (Throwable thrown) {
       try {
         manager.get().rollback(status);
       } catch (RuntimeException e) {
+        attempt.transactionFailed();
         thrown.addSuppressed(e);
       }
       throw thrown;
     }
-    manager.get().commit(status);
+    try {
+      manager.get().commit(status);
+    } catch (RuntimeException e) {
+      attempt.transactionFailed();
+      throw e;
+    }
     return value;
   }
 }

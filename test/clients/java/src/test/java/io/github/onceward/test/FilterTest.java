@@ -2,7 +2,10 @@ package io.github.onceward.test;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import io.github.onceward.Attempt;
+import io.github.onceward.Once;
 import io.github.onceward.RetryableException;
+import io.github.onceward.servlet.Ambiguous;
 import io.github.onceward.servlet.IdempotencyKeyFilter;
 import jakarta.servlet.AsyncContext;
 import jakarta.servlet.Filter;
@@ -57,6 +60,26 @@ class FilterTest extends ClientTestBase {
   private static void paid(HttpServletRequest request, HttpServletResponse response)
       throws IOException {
     response.getWriter().print("paid");
+  }
+
+  @Test
+  void aResponseAfterAFailedTransactionIsNotStoredEvenIfAmbiguousOnesAre() throws Exception {
+    Filter storing =
+        IdempotencyKeyFilter.builder(CLIENT, request -> id)
+            .onAmbiguous(Ambiguous.STORE)
+            .options(Once::repeatable)
+            .build();
+    start(
+        (request, response) -> {
+          if (Attempt.current().number() == 1) {
+            Attempt.current().transactionFailed();
+            response.setStatus(423);
+          } else {
+            paid(request, response);
+          }
+        },
+        storing);
+    assertEquals(List.of("423 ", "200 paid"), List.of(post("/", "k", ""), post("/", "k", "")));
   }
 
   /** Sends the beginning of a body, and returns the head of the response. */

@@ -4,6 +4,7 @@ import io.github.onceward.spring.Once;
 import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.Callable;
+import org.springframework.http.ResponseEntity;
 import org.springframework.security.access.prepost.PreAuthorize;
 import org.springframework.transaction.annotation.Isolation;
 import org.springframework.transaction.annotation.Transactional;
@@ -13,6 +14,26 @@ class Billing {
   @Once(operation = "charge", key = "#order.ref", fingerprint = "#order", inTx = true)
   public List<Receipt> charge(Order order, Callable<List<Receipt>> work) throws Exception {
     return work.call();
+  }
+
+  @Once(inTx = true)
+  public Object inRequest(Callable<Object> work) throws Exception {
+    return work.call();
+  }
+
+  @Once(operation = "keyed", key = "#key", inTx = true)
+  public Object keyed(String key, Callable<Object> work) throws Exception {
+    return work.call();
+  }
+
+  @Once(inTx = true)
+  public Account open(Callable<Account> work) throws Exception {
+    return work.call();
+  }
+
+  @Once(inTx = true)
+  public ResponseEntity<String> respond(Callable<String> work) throws Exception {
+    return ResponseEntity.ok(work.call());
   }
 
   @Once(operation = "serializable", key = "#p0", inTx = true)

@@ -42,6 +42,10 @@ class Shop {
       bean(JdbcTemplate.class)
           .execute(
               "CREATE TABLE IF NOT EXISTS payments (id BIGSERIAL, ref TEXT, cents INT CHECK (cents > 0))");
+      bean(JdbcTemplate.class)
+          .execute(
+              "CREATE TABLE IF NOT EXISTS versioned_accounts"
+                  + " (id TEXT PRIMARY KEY, cents INT, version BIGINT, created TIMESTAMPTZ)");
     }
     return context.getBean(type);
   }

@@ -1,10 +1,15 @@
 package io.github.onceward.test.spring;
 
 import io.github.onceward.spring.Once;
+import jakarta.persistence.PersistenceException;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.concurrent.Callable;
+import org.springframework.dao.DataAccessException;
+import org.springframework.http.ResponseEntity;
 import org.springframework.security.web.csrf.CsrfToken;
+import org.springframework.transaction.TransactionException;
+import org.springframework.web.bind.annotation.ExceptionHandler;
 import org.springframework.web.bind.annotation.GetMapping;
 import org.springframework.web.bind.annotation.PostMapping;
 import org.springframework.web.bind.annotation.RequestBody;
@@ -31,6 +36,15 @@ class ShopController {
   @PostMapping({"/run", "/repeatable/run"})
   public Object run() throws Exception {
     return handler.call();
+  }
+
+  @ExceptionHandler({
+    DataAccessException.class,
+    TransactionException.class,
+    PersistenceException.class
+  })
+  ResponseEntity<String> conflict() {
+    return ResponseEntity.status(409).body("try again");
   }
 
   @GetMapping("/token")

@@ -1,0 +1,45 @@
+package onceward
+
+import (
+	"database/sql/driver"
+	"errors"
+	"regexp"
+)
+
+// abortedState is PostgreSQL's SQLSTATE for any statement in a transaction that has failed.
+const abortedState = "25P02"
+
+var (
+	// A lost connection, a replica, an aborted transaction, a conflict, a limit, a lock, a cancellation.
+	temporaryState = regexp.MustCompile(`^((08|40|53|57)...|25006|25P02|55P03)$`)
+	// The drivers of MySQL and SQLite have no method for the code: a lock timeout, a deadlock, a cancellation.
+	temporaryText = regexp.MustCompile(`\bError (1205|1213|1317|1969|3024)\b|database (table )?is locked`)
+)
+
+func sqlStateOf(err error) string {
+	var coded interface{ SQLState() string }
+	if errors.As(err, &coded) {
+		return coded.SQLState()
+	}
+	return ""
+}
+
+// isTemporaryFailure distinguishes a database failure that a retry may not meet from an error in the request.
+func isTemporaryFailure(err error) bool {
+	return errors.Is(err, driver.ErrBadConn) || temporaryState.MatchString(sqlStateOf(err)) ||
+		err != nil && temporaryText.MatchString(err.Error())
+}
+
+// explainAborted names the cause if an earlier error has aborted the transaction, and returns other errors unchanged.
+func explainAborted(err error) error {
+	if sqlStateOf(err) != abortedState {
+		return err
+	}
+	return &explained{"onceward: an earlier SQL error aborted the transaction (return that error, or use a savepoint): " +
+		err.Error(), err}
+}
+
+// noteTransaction records whether the last transaction for a row met a temporary failure or could not commit.
+func (a *Attempt) noteTransaction(id string, hasFailed bool) {
+	a.setPending([2]string{"", id}, hasFailed)
+}
