@@ -13,7 +13,7 @@ beforeEach(() => void logged.splice(0));
 afterAll(() => wire.stop());
 
 describe("Resolve", () => {
-  it("answers RESOLVED, and later callers see what the operator said", async () => {
+  it("returns RESOLVED, and later callers replay the operator's result", async () => {
     const { at, token } = await wire.begun({ lapsePolicy: "HOLD" });
     await wire.advance(LEASE);
     const request = {
@@ -28,7 +28,7 @@ describe("Resolve", () => {
     });
   });
 
-  it("answers RESOLVED to RETRY, and the count of attempts starts anew", async () => {
+  it("with RETRY returns RESOLVED and resets the attempt count", async () => {
     const { at } = await wire.begun();
     await wire.advance(LEASE);
     await wire.client.begin({ address: at, maxAttempts: 1 });
@@ -37,7 +37,7 @@ describe("Resolve", () => {
     expect(next).toMatchObject({ outcome: "STARTED", attempt: { number: 1, maybeExecuted: false } });
   });
 
-  it("answers IN_PROGRESS, FENCED, FINISHED and NOT_FOUND, and changes nothing", async () => {
+  it("returns IN_PROGRESS, FENCED, FINISHED or NOT_FOUND without changing the record", async () => {
     const { at, token } = await wire.begun();
     const resolve = async (fencingToken: string, address = at) =>
       (await wire.client.resolve({ address, resolution: "FAILED", fencingToken })).outcome;
@@ -52,7 +52,7 @@ describe("Resolve", () => {
     expect(await resolve("0", fresh())).toBe("NOT_FOUND");
   });
 
-  it("tells no caller why an operator decided, but what the result says", async () => {
+  it("shows callers the result, but not the operator's reason", async () => {
     const { at } = await wire.begun();
     await wire.advance(LEASE);
     const result = { body: Buffer.from("declined") };
@@ -63,8 +63,8 @@ describe("Resolve", () => {
   });
 });
 
-describe("what an operator does", () => {
-  it("leaves one line for the audit, with actor and reason and without the key", async () => {
+describe("Resolve and Forget", () => {
+  it("each write one audit log line with the actor and reason, but not the key", async () => {
     const { at } = await wire.begun();
     await wire.client.resolve({ address: at, resolution: "RETRY", actor: "ada", reason: "ticket 17" });
     await wire.client.forget({ address: at, actor: "ada", reason: "ticket 18" });
@@ -77,7 +77,7 @@ describe("what an operator does", () => {
 });
 
 describe("Forget", () => {
-  it("answers FORGOTTEN, then NOT_FOUND, and the effect may run anew", async () => {
+  it("returns FORGOTTEN, then NOT_FOUND, and the effect can run again", async () => {
     const { at, token } = await wire.begun();
     expect(await wire.client.forget({ address: at })).toEqual({ outcome: "FORGOTTEN", record: null });
     expect(await wire.client.forget({ address: at })).toEqual({ outcome: "NOT_FOUND", record: null });
@@ -88,8 +88,8 @@ describe("Forget", () => {
   });
 });
 
-describe("a Forget that names what was looked at", () => {
-  it("answers FENCED with the record as it stands, and forgets nothing", async () => {
+describe("a conditional Forget", () => {
+  it("returns FENCED with the current record and deletes nothing unless its conditions match", async () => {
     const { at, token } = await wire.begun();
     const done = {
       address: at,
@@ -134,7 +134,7 @@ describe("ListRecords", () => {
     ]);
   });
 
-  it("gives pages of the size asked for, and every record on one of them", async () => {
+  it("respects the page size and returns every record exactly once", async () => {
     const namespace = freshNamespace();
     for (let count = 0; count < 7; count++) await wire.begun({}, { namespace });
     const keys: (string | undefined)[] = [];
@@ -149,7 +149,7 @@ describe("ListRecords", () => {
     expect(keys).toHaveLength(7);
   });
 
-  it("never gives a page that is too large to be sent, however large its checkpoints", async () => {
+  it("keeps pages within the message size limit when checkpoints are large", async () => {
     const namespace = freshNamespace();
     const data = Buffer.alloc(64 * 1024, 1);
     for (let count = 0; count < 90; count++) {
@@ -169,7 +169,7 @@ describe("ListRecords", () => {
 });
 
 describe("GetServerInfo", () => {
-  it("tells version, store, limits and defaults of the process", async () => {
+  it("reports the version, store, limits and defaults", async () => {
     expect(await wire.client.getServerInfo({})).toMatchObject({
       version: manifest.version,
       storeKind: "embedded",
@@ -220,7 +220,7 @@ describe("GetServerInfo", () => {
     });
   });
 
-  it("tells the limits in force where they are configured", async () => {
+  it("reports configured limits", async () => {
     const env = { ONCEWARD_IN_FLIGHT: "80", ONCEWARD_WAIT_MAX: "5s", ONCEWARD_RESULT_INLINE: "1KiB" };
     const other = await openWire({ env: { ...env, ONCEWARD_LEASE: "1h" } });
     expect(await other.client.getServerInfo({})).toMatchObject({
@@ -249,7 +249,7 @@ describe("GetStats", () => {
     expect(Number(stats.uptimeMs)).toBeGreaterThan(0);
   });
 
-  it("names the effect and the record that are retried most", async () => {
+  it("lists the most retried operations and records", async () => {
     const other = await openWire();
     const hot = fresh({ operation: "charge" });
     await other.begun({}, hot);
@@ -267,7 +267,7 @@ describe("GetStats", () => {
     await other.stop();
   });
 
-  it("tells the unfinished records of a configured namespace that nobody has called yet", async () => {
+  it("reports unfinished records of a configured namespace that has had no calls", async () => {
     const namespace = freshNamespace();
     const other = await openWire({ namespaces: { [namespace]: {} } });
     await other.store.begin(fresh({ namespace }), beginCommand());

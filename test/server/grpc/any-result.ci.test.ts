@@ -7,10 +7,10 @@ import { openSession } from "../../support/session.ts";
 import { sidecars } from "../../support/traced.ts";
 import { beginner, fresh } from "../../support/wire.ts";
 
-/** By the time of a Complete the effect has run: whatever it says of its result, it is stored. */
+/** The effect has already run when Complete is called, so the completion is stored whatever its result contains. */
 const KIB = 1024;
 const DAY = 86_400_000;
-/** No UTF-8 on the wire. */
+/** A lone surrogate, which is invalid UTF-8 on the wire. */
 const HALF = "🎉".slice(0, 1);
 const REPLACED = "\ufffd\ufffd\ufffd";
 
@@ -44,7 +44,7 @@ describe.each(["embedded", "redis"] as const)("on the %s store", (kind) => {
       return { answer, record };
     };
 
-    it("is stored without the fields that are too long, and says which", async () => {
+    it("is stored without its oversized fields, and lists them as omitted", async () => {
       const long = "x".repeat(9 * KIB);
       const result = { body: Buffer.from("paid"), metadata: { trace: long }, reference: "s3://b", contentType: long };
       const { answer, record } = await completed({ result });
@@ -54,7 +54,7 @@ describe.each(["embedded", "redis"] as const)("on the %s store", (kind) => {
       expect(record).toMatchObject({ resultOmitted: false, result: { omitted: ["metadata", "content_type"] } });
     });
 
-    it("is stored without any field, if need be", async () => {
+    it("is stored even if every result field is oversized", async () => {
       const long = "订".repeat(3 * KIB);
       const result = { body: Buffer.alloc(300 * KIB), metadata: { [long]: "" }, reference: long, contentType: long };
       const { answer, record } = await completed({ result });
@@ -70,13 +70,13 @@ describe.each(["embedded", "redis"] as const)("on the %s store", (kind) => {
       expect(record).toMatchObject({ resultOmitted: true, result: { omitted: ["body"], bodySize: "9", bodySha256 } });
     });
 
-    it("is stored with size alone of a body that was not sent, however large it was", async () => {
+    it("is stored with a capped size and no invalid digest for a body that was not sent", async () => {
       const { record } = await completed({ result: { bodySize: 2 ** 40, bodySha256: Buffer.from("no digest") } });
       const result = { omitted: ["body"], bodySize: String(2 ** 32 - 1), bodySha256: Buffer.alloc(0) };
       expect(record).toMatchObject({ resultOmitted: true, result });
     });
 
-    it("is stored with replacement characters where its texts are no UTF-8", async () => {
+    it("is stored with replacement characters for invalid UTF-8", async () => {
       const result = { metadata: { [`a${HALF}`]: `b${HALF}` }, reference: HALF, contentType: HALF };
       const { answer, record } = await completed({ kind: "FAILED", result, error: `declined ${HALF}` });
       expect(answer).toMatchObject({ outcome: "STORED", record: { lastError: `declined ${REPLACED}` } });
@@ -88,20 +88,20 @@ describe.each(["embedded", "redis"] as const)("on the %s store", (kind) => {
     it.each([
       [1, 1000],
       ["18446744073709551615", 90 * DAY],
-    ])("is stored where it asks to be kept for %s ms, and kept as long as can be", async (retentionMs, kept) => {
+    ])("is stored with a retention of %s ms clamped to the allowed range", async (retentionMs, kept) => {
       const { record } = await completed({ retentionMs });
       const lasted = Number(record?.expiresAt?.seconds) - Number(record?.finishedAt?.seconds);
       expect(lasted).toBe(Math.max(kept, 7 * DAY) / 1000);
     });
 
-    it("is stored as retryable, with the longest back-off where it asks for more", async () => {
+    it("is stored as retryable with its backoff capped at the maximum", async () => {
       const { at, token } = await beginner({ client })();
       const request = { address: at, fencingToken: token, kind: "RETRYABLE", retryAfterMs: 99 * DAY } as const;
       const answer = await complete(client, { ...request, error: HALF });
       expect(answer).toMatchObject({ outcome: "STORED", retryAfterMs: String(30 * DAY) });
     });
 
-    it("is refused, or a mistake of its batch alone, where its address is no text", async () => {
+    it("is rejected if its address is invalid UTF-8", async () => {
       const request = { address: fresh({ key: HALF }), fencingToken: 1, kind: "SUCCEEDED", error: HALF } as const;
       expect(await complete(client, request).catch(() => undefined)).toBeUndefined();
     });

@@ -11,7 +11,7 @@ import { freshFolder, killAll, type RunningSidecar, startProcess } from "../../s
 
 const TEXTS_PER_FIELD = 2;
 const TRAILER_BYTES_MAX = 8 * 1024;
-/** Longest that anybody may wait for an answer, ms: a few are usual, and a busy machine takes its time. */
+/** Timeout for a response, in ms. A few ms are typical, but a busy machine is much slower. */
 const ANSWER_MS_MAX = 10_000;
 const TEST_MS_MAX = 120_000;
 const GET = "/onceward.v1.IdempotencyService/Get";
@@ -29,7 +29,9 @@ afterAll(async () => {
   folder.remove();
 });
 
-/** Sends one message, on a stream too, and waits for its answer; how it failed, if it did. */
+/**
+ * Sends one message to a unary or streaming RPC and waits for the response. Resolves to the error if the call fails.
+ */
 function send({ path, streams }: { path: string; streams: boolean }, bytes: Buffer): Promise<unknown> {
   if (!streams) return client.raw(path, bytes, { deadlineMs: ANSWER_MS_MAX }).catch((error: unknown) => error);
   const same = (one: Buffer) => one;
@@ -42,7 +44,7 @@ function send({ path, streams }: { path: string; streams: boolean }, bytes: Buff
   });
 }
 
-it("a header that is no text is not printed, and its call is answered", async () => {
+it("a call with an invalid header is served, and the header's value is not logged", async () => {
   const session = connect(`http://${sidecar.ready.listen}`);
   const headers = { ":method": "POST", ":path": GET, "content-type": "application/grpc", authorization: "secret é" };
   const call = session.request(headers);
@@ -55,7 +57,7 @@ it("a header that is no text is not printed, and its call is answered", async ()
 });
 
 it(
-  `no text in any field ends the process, holds up the next call or makes long trailers, seed ${SEED}`,
+  `no string in any field crashes the sidecar, blocks the next call or causes oversized trailers, seed ${SEED}`,
   async () => {
     const fields = allRpcs().flatMap((rpc) => [EVERYWHERE, ...textsOf(rpc.request)].map((place) => ({ rpc, place })));
     expect(fields.length).toBeGreaterThan(100);

@@ -9,7 +9,7 @@ import { openSession } from "../../support/session.ts";
 import { type Served, serveStore } from "../../support/sidecar.ts";
 import { fresh } from "../../support/wire.ts";
 
-/** What no library would send: bytes that are no text, messages that are none, or too large. */
+/** Input that no client library would send: invalid UTF-8, and malformed or oversized messages. */
 const BEGIN = "/onceward.v1.IdempotencyService/Begin";
 const BEGIN_BATCH = "/onceward.v1.IdempotencyService/BeginBatch";
 const RESOLVE = "/onceward.v1.AdminService/Resolve";
@@ -46,18 +46,18 @@ const LATIN_1 = Buffer.from([0x66, 0xfc, 0x72]);
 describe("text that is not UTF-8", () => {
   it.each([
     ["a lone byte above ASCII", LATIN_1],
-    ["a character cut short", Buffer.from([0x61, 0xe2, 0x82])],
+    ["a truncated character", Buffer.from([0x61, 0xe2, 0x82])],
     ["an overlong form", Buffer.from([0xc0, 0xaf])],
     ["a surrogate", Buffer.from([0xed, 0xa0, 0x80])],
     ["a character beyond Unicode", Buffer.from([0xf5, 0x80, 0x80, 0x80])],
-  ])("is refused as a key: %s", async (_what, key) => {
+  ])("is rejected as a key: %s", async (_what, key) => {
     const refusal = await refusalOf(served.client.raw(BEGIN, beginBytes(key)));
     expect(refusal.code).toBe("INVALID_ARGUMENT");
     expect(badFields(refusal)).toEqual(["address.key"]);
     expect(reached).toEqual([]);
   });
 
-  it("is refused in every field at once, named as in the proto files", async () => {
+  it("is reported for all fields together, under their proto names", async () => {
     const bytes = Buffer.concat([
       bytesField(1, bytesField(1, LATIN_1), bytesField(2, LATIN_1), bytesField(4, "k")),
       bytesField(2, bytesField(3, LATIN_1)),
@@ -68,7 +68,7 @@ describe("text that is not UTF-8", () => {
     expect(reached).toEqual([]);
   });
 
-  it("is refused in the names and values of a map, told by the names that the caller gave", async () => {
+  it("is rejected in map keys and values, and an invalid value is reported under its key", async () => {
     for (const [bytes, field] of [
       [resolveBytes([LATIN_1, "x"]), "result.metadata"],
       [resolveBytes(["Region", LATIN_1]), "result.metadata.Region"],
@@ -80,14 +80,14 @@ describe("text that is not UTF-8", () => {
     expect(reached).toEqual([]);
   });
 
-  it("is refused under a name that is too long to be told whole, which is cut between its characters", async () => {
+  it("is reported under a long map key that is truncated at a character boundary", async () => {
     const name = "notification.title.for.customer.of.the.region.e🎉";
     const refusal = await refusalOf(served.client.raw(RESOLVE, resolveBytes([name, LATIN_1])));
     expect(badFields(refusal)).toEqual([`result.metadata.${name.replace("🎉", "")}`]);
     expect((await served.client.get({ address: fresh() })).found).toBe(false);
   });
 
-  it("is refused in one item of a batch, and the others are done", async () => {
+  it("fails only its own item of a batch", async () => {
     const { BeginBatchResponse } = protos().onceward.v1;
     const bytes = Buffer.concat(
       [beginBytes("good"), beginBytes(LATIN_1), beginBytes("good too")].map((item) => bytesField(1, item)),
@@ -99,14 +99,14 @@ describe("text that is not UTF-8", () => {
     expect(badFields(refusal)).toEqual(["address.key"]);
   });
 
-  it("is no other text that only contains the replacement character, which is text like any", async () => {
+  it("is not confused with valid text that contains the replacement character", async () => {
     const { client } = served;
     const at = fresh({ key: "f\ufffdr", operation: "\ufffd" });
     expect((await client.begin({ address: at, owner: "\ufffd" })).outcome).toBe("STARTED");
     expect((await client.begin({ address: at })).outcome).toBe("IN_PROGRESS");
   });
 
-  it("is answered in less than 8 KiB of trailers, however much of it there is", async () => {
+  it("is rejected with under 8 KiB of trailers, however many fields have it", async () => {
     const many = Array.from({ length: 20_000 }, (_, i) => [`订单客户通知标题${i}`, LATIN_1] as const);
     const long = [Buffer.alloc(100_000, 0xfc), LATIN_1] as const;
     for (const entries of [many, [long], many.slice(0, 20)]) {
@@ -116,7 +116,7 @@ describe("text that is not UTF-8", () => {
     }
   });
 
-  it("is found at once, however much the other texts are like it", async () => {
+  it("is found in a long field that resembles a valid one", async () => {
     const row = Buffer.alloc(500_000, "a");
     const bytes = Buffer.concat([
       ...[bytesField(1, bytesField(4, "k")), numberField(2, 1n)],
@@ -127,7 +127,7 @@ describe("text that is not UTF-8", () => {
 });
 
 describe("a message", () => {
-  it("over the limit is refused with RESOURCE_EXHAUSTED and without RetryInfo, and nothing is done", async () => {
+  it("over the size limit is rejected with RESOURCE_EXHAUSTED and no RetryInfo, without a store call", async () => {
     const payload = Buffer.alloc(4 * MIB + 1);
     const refusal = await refusalOf(served.client.begin({ address: fresh(), fingerprint: { payload } }));
     expect(refusal.code).toBe("RESOURCE_EXHAUSTED");
@@ -135,26 +135,26 @@ describe("a message", () => {
     expect(reached).toEqual([]);
   });
 
-  it("just below the limit is taken", async () => {
+  it("just below the size limit is accepted", async () => {
     const payload = Buffer.alloc(4 * MIB - 1024);
     const answer = await served.client.begin({ address: fresh(), fingerprint: { payload } });
     expect(answer.outcome).toBe("STARTED");
   });
 
-  it("that is none is refused, and nothing is done", async () => {
+  it("that is malformed is rejected without a store call", async () => {
     const refusal = await refusalOf(served.client.raw(BEGIN, Buffer.from([0x0a, 0xff, 0xff, 0xff, 0xff])));
     expect(["INTERNAL", "INVALID_ARGUMENT"]).toContain(refusal.code);
     expect(reached).toEqual([]);
   });
 
-  it("with fields of a later version is taken: they are not read", async () => {
+  it("with unknown fields from a later version is accepted", async () => {
     const bytes = Buffer.concat([beginBytes("later"), numberField(99, 7n), bytesField(100, "new")]);
     const { BeginResponse } = protos().onceward.v1;
     const answer = BeginResponse.deserialize(await served.client.raw(BEGIN, bytes));
     expect(answer.outcome).toBe("STARTED");
   });
 
-  it("with more wrong elements than a status can hold is refused all the same", async () => {
+  it("with more invalid elements than a status can list is still rejected", async () => {
     const states = bytesField(2, Buffer.alloc(100_000, 99));
     const refusal = await refusalOf(served.client.raw(LIST_RECORDS, states));
     expect(refusal.code).toBe("INVALID_ARGUMENT");
@@ -175,7 +175,7 @@ describe("an unknown RPC", () => {
 });
 
 describe("a session", () => {
-  it("goes on after a call without a call in it", async () => {
+  it("stays open after rejecting a message that contains no call", async () => {
     const session = openSession(served.client);
     const answer = await session.call({});
     const refusal = refusalIn(answer.error ?? { code: 0, message: "", details: [] });
@@ -186,7 +186,7 @@ describe("a session", () => {
     expect(await session.halfClose()).toMatchObject({ code: "OK" });
   });
 
-  it("ends when a message is too large, and nothing of it is done", async () => {
+  it("ends on an oversized message, without a store call", async () => {
     const session = openSession(served.client);
     const begin = { address: fresh(), fingerprint: { payload: Buffer.alloc(5 * MIB) } };
     await expect(session.call({ begin })).rejects.toThrow("RESOURCE_EXHAUSTED");

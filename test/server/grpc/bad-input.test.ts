@@ -7,7 +7,7 @@ import { openReference } from "../../support/reference-store.ts";
 import { type Served, serveStore } from "../../support/sidecar.ts";
 import { fresh } from "../../support/wire.ts";
 
-/** Calls that got through to the store. None may, in this file. */
+/** Calls that reached the store. No test in this file may cause one. */
 const reached: string[] = [];
 let served: Served;
 let client: Client;
@@ -36,7 +36,7 @@ describe("a bad Begin", () => {
     ["an operation that is too long", { address: { ...AT, operation: text(129) } }, ["address.operation"]],
     ["a stream that is too long", { address: { ...AT, stream: text(257) } }, ["address.stream"]],
     ["a namespace that is too long", { address: { ...AT, namespace: text(64) } }, ["address.namespace"]],
-    ["a namespace of capitals", { address: { ...AT, namespace: "Payments" } }, ["address.namespace"]],
+    ["a namespace with uppercase letters", { address: { ...AT, namespace: "Payments" } }, ["address.namespace"]],
     ["a namespace with a line feed", { address: { ...AT, namespace: "payments\n" } }, ["address.namespace"]],
     ["a namespace with a null", { address: { ...AT, namespace: "pay\0ments" } }, ["address.namespace"]],
     ["a namespace with a separator", { address: { ...AT, namespace: "a/b" } }, ["address.namespace"]],
@@ -46,7 +46,7 @@ describe("a bad Begin", () => {
     ["a lease that is too short", { address: AT, leaseMs: 99 }, ["lease_ms"]],
     ["a lease that is too long", { address: AT, leaseMs: 3_600_001 }, ["lease_ms"]],
     ["a negative lease", { address: AT, leaseMs: "-1" }, ["lease_ms"]],
-    ["an absurd lease", { address: AT, leaseMs: MAX_UINT64 }, ["lease_ms"]],
+    ["a lease of the maximum uint64", { address: AT, leaseMs: MAX_UINT64 }, ["lease_ms"]],
     ["a wait that is too long", { address: AT, waitMs: 30_001 }, ["wait_ms"]],
     ["a negative wait", { address: AT, waitMs: "-1000" }, ["wait_ms"]],
     ["a retention that is too short", { address: AT, retentionMs: 999 }, ["retention_ms"]],
@@ -69,11 +69,11 @@ describe("a bad Begin", () => {
       { address: AT, fingerprint: { payload: Buffer.from("x"), algorithm: "sha256" } },
       ["fingerprint.algorithm"],
     ],
-    ["no JSON", { address: AT, fingerprint: { json: "{" } }, ["fingerprint.json"]],
+    ["invalid JSON", { address: AT, fingerprint: { json: "{" } }, ["fingerprint.json"]],
     ["empty JSON", { address: AT, fingerprint: { json: "" } }, ["fingerprint.json"]],
     ["JSON of over 256 KiB", { address: AT, fingerprint: { json: `"${text(256 * 1024)}"` } }, ["fingerprint.json"]],
     [
-      "JSON with a name given twice",
+      "JSON with a duplicate key",
       { address: AT, fingerprint: { json: '{"a":{"b":1,"\\u0062":1}}' } },
       ["fingerprint.json"],
     ],
@@ -86,7 +86,7 @@ describe("a bad Begin", () => {
     ["an ordering without a stream", { address: AT, ordering: { sequence: 1, mode: "STRICT_NEXT" } }, ["ordering"]],
   ];
 
-  it.each(cases)("is refused for %s", async (_what, request, fields) => {
+  it.each(cases)("is rejected for %s", async (_what, request, fields) => {
     const refusal = await refusalOf(client.begin(request));
     expect(refusal).toMatchObject({
       code: "INVALID_ARGUMENT",
@@ -95,7 +95,7 @@ describe("a bad Begin", () => {
     expect(badFields(refusal)).toEqual(fields);
   });
 
-  it("names every bad field at once, each with what it must be", async () => {
+  it("reports all invalid fields together, each with a description", async () => {
     const refusal = await refusalOf(
       client.begin({
         address: { namespace: "NO", operation: text(200), stream: text(300), key: "" },
@@ -127,7 +127,7 @@ describe("a bad Begin", () => {
     for (const description of descriptions) expect(refusal.message).toContain(description);
   });
 
-  it("is refused without its values in the message", async () => {
+  it("is rejected without echoing its values in the error", async () => {
     const request = {
       address: { key: "k", namespace: "hunter2!" },
       fingerprint: { json: '{"hunter2":1,"hunter2":2}' },
@@ -137,17 +137,17 @@ describe("a bad Begin", () => {
   });
 });
 
-describe("a bad call with a token", () => {
+describe("other invalid calls", () => {
   const held = { address: AT, fencingToken: 1 };
   const cases: readonly (readonly [what: string, call: () => Promise<unknown>, fields: readonly string[]])[] = [
-    ["a Complete of nothing", () => client.complete({}), ["address", "fencing_token", "kind"]],
+    ["an empty Complete", () => client.complete({}), ["address", "fencing_token", "kind"]],
     ["a Complete without a kind", () => client.complete(held), ["kind"]],
     ["a Complete of an unknown kind", () => client.complete({ ...held, kind: 9 as 1 }), ["kind"]],
     ["a Complete with token 0", () => client.complete({ address: AT, kind: "SUCCEEDED" }), ["fencing_token"]],
-    ["a Renew of nothing", () => client.renew({}), ["address", "fencing_token"]],
-    ["a Renew for too long", () => client.renew({ ...held, leaseMs: 3_600_001 }), ["lease_ms"]],
+    ["an empty Renew", () => client.renew({}), ["address", "fencing_token"]],
+    ["a Renew with a lease that is too long", () => client.renew({ ...held, leaseMs: 3_600_001 }), ["lease_ms"]],
     ["a Renew with a negative lease", () => client.renew({ ...held, leaseMs: "-5" }), ["lease_ms"]],
-    ["a Checkpoint of nothing", () => client.checkpoint({}), ["address", "fencing_token", "name"]],
+    ["an empty Checkpoint", () => client.checkpoint({}), ["address", "fencing_token", "name"]],
     ["a Checkpoint without a name", () => client.checkpoint({ ...held, name: "" }), ["name"]],
     ["a Checkpoint with a long name", () => client.checkpoint({ ...held, name: text(257) }), ["name"]],
     [
@@ -155,9 +155,9 @@ describe("a bad call with a token", () => {
       () => client.checkpoint({ ...held, name: "a", data: Buffer.alloc(65_537) }),
       ["data"],
     ],
-    ["a Release of nothing", () => client.release({}), ["address", "fencing_token"]],
-    ["a Get of nothing", () => client.get({}), ["address"]],
-    ["a Get that waits for too long", () => client.get({ address: AT, waitMs: 30_001 }), ["wait_ms"]],
+    ["an empty Release", () => client.release({}), ["address", "fencing_token"]],
+    ["an empty Get", () => client.get({}), ["address"]],
+    ["a Get with a wait that is too long", () => client.get({ address: AT, waitMs: 30_001 }), ["wait_ms"]],
     ["a Resolve with a long content type", () => resolve({ contentType: text(257) }), ["result.content_type"]],
     ["a Resolve with a long reference", () => resolve({ reference: text(2049) }), ["result.reference"]],
     [
@@ -166,31 +166,31 @@ describe("a bad call with a token", () => {
       ["result.metadata"],
     ],
     [
-      "a Resolve with a tombstone that is too long",
+      "a Resolve with a tombstone retention that is too long",
       () => client.resolve({ address: AT, resolution: "FAILED", tombstoneRetentionMs: 366 * 86_400_000 }),
       ["tombstone_retention_ms"],
     ],
-    ["a Resolve of nothing", () => client.resolve({}), ["address", "resolution"]],
+    ["an empty Resolve", () => client.resolve({}), ["address", "resolution"]],
     [
-      "a Resolve with long texts",
+      "a Resolve with a long actor and reason",
       () => client.resolve({ address: AT, resolution: "FAILED", reason: text(4097), actor: text(257) }),
       ["actor", "reason"],
     ],
-    ["a Forget of nothing", () => client.forget({}), ["address"]],
+    ["an empty Forget", () => client.forget({}), ["address"]],
     [
-      "a Forget with long texts",
+      "a Forget with a long actor and reason",
       () => client.forget({ address: AT, reason: text(4097), actor: text(257) }),
       ["actor", "reason"],
     ],
-    ["a list of another's namespace", () => client.listRecords({ namespace: "A" }), ["namespace"]],
+    ["a list with an invalid namespace", () => client.listRecords({ namespace: "A" }), ["namespace"]],
     ["a page that is too large", () => client.listRecords({ pageSize: 1001 }), ["page_size"]],
     ["a list of finished records", () => client.listRecords({ states: ["UNKNOWN", "SUCCEEDED"] }), ["states[1]"]],
     ["a list of an unknown state", () => client.listRecords({ states: [99 as 1] }), ["states[0]"]],
-    ["a list of an age beyond all", () => client.listRecords({ olderThanMs: MAX_UINT64 }), ["older_than_ms"]],
+    ["a list with an excessive minimum age", () => client.listRecords({ olderThanMs: MAX_UINT64 }), ["older_than_ms"]],
   ];
   const resolve = (result: Result) => client.resolve({ address: AT, resolution: "SUCCEEDED", result });
 
-  it.each(cases)("is refused: %s", async (_what, call, fields) => {
+  it.each(cases)("are rejected: %s", async (_what, call, fields) => {
     const refusal = await refusalOf(call());
     expect(refusal.code).toBe("INVALID_ARGUMENT");
     expect(badFields(refusal)).toEqual(fields);
@@ -198,7 +198,7 @@ describe("a bad call with a token", () => {
 });
 
 describe("ordering", () => {
-  it("is refused with everything that is wrong with it", async () => {
+  it("is rejected with all invalid fields listed", async () => {
     const highest = String(2n ** 64n - 1n);
     const refusal = await refusalOf(
       client.begin({
@@ -217,7 +217,7 @@ describe("ordering", () => {
     ]);
   });
 
-  it("is refused in EXACT when its first version is 0, which nothing leads to", async () => {
+  it("is rejected in EXACT mode with an initial version of 0, which has no predecessor", async () => {
     const ordering = { sequence: 1, mode: "EXACT", initial: 0 } as const;
     const refusal = await refusalOf(client.begin({ address: { ...AT, stream: "s" }, ordering }));
     expect(badFields(refusal)).toEqual(["ordering.initial"]);

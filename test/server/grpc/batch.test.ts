@@ -21,7 +21,7 @@ async function beginAll(items: BeginItems) {
   return answers.map(({ response, error }) => response?.outcome ?? (error ? refusalIn(error).code : "nothing"));
 }
 
-/** A record whose result is that many bytes. */
+/** Creates a finished record with a result of the given size. */
 async function finished(bytes: number) {
   const { at, token } = await wire.begun();
   const result = { body: Buffer.alloc(bytes, 1) };
@@ -30,13 +30,13 @@ async function finished(bytes: number) {
 }
 
 describe("BeginBatch", () => {
-  it("answers every item in its order, with what the single call would have answered", async () => {
+  it("returns the outcome of a single Begin for each item, in order", async () => {
     const [running, done] = [await wire.begun(), await finished(4)];
     const items = [{ address: fresh() }, { address: running.at }, { address: done }, { address: fresh() }];
     expect(await beginAll(items)).toEqual(["STARTED", "IN_PROGRESS", "REPLAY", "STARTED"]);
   });
 
-  it("starts one of the items with one address; the same attempt id gets it again", async () => {
+  it("starts one attempt for items with the same address, and resumes it for the same attempt id", async () => {
     const address = fresh();
     const { items } = await wire.client.beginBatch({
       items: [
@@ -57,7 +57,7 @@ describe("BeginBatch", () => {
     expect(tokens.size).toBe(1);
   });
 
-  it("answers a bad item with its error, details included, and does the others", async () => {
+  it("returns a detailed error for each invalid item and executes the others", async () => {
     const { items } = await wire.client.beginBatch({
       items: [{ address: fresh() }, { address: { key: "" }, leaseMs: 1 }, {}, { address: fresh(), waitMs: 100 }],
     });
@@ -71,7 +71,7 @@ describe("BeginBatch", () => {
     expect(refusals.map(({ errorInfo }) => errorInfo?.reason)).toEqual(Array(3).fill("INVALID_ARGUMENT"));
   });
 
-  it("takes 500 items, and refuses 0 and 501 as a whole", async () => {
+  it("accepts 500 items, and rejects a batch of 0 or 501", async () => {
     const namespace = freshNamespace();
     const items = Array.from({ length: 501 }, () => ({ address: fresh({ namespace }) }));
     for (const count of [0, 501]) {
@@ -83,7 +83,7 @@ describe("BeginBatch", () => {
     expect(new Set(await beginAll(items.slice(0, 500)))).toEqual(new Set(["STARTED"]));
   });
 
-  it("answers the results that do not fit with an error each, and those that do with the result", async () => {
+  it("returns RESPONSE_TOO_LARGE only for results that do not fit in the response", async () => {
     const large = 1024 * 1024;
     const addresses = [await finished(large), await finished(10), await finished(large), await finished(large)];
     addresses.push(await finished(large), await finished(20));
@@ -96,7 +96,7 @@ describe("BeginBatch", () => {
     expect((await wire.client.begin({ address: addresses[4] ?? null })).record?.result?.body).toHaveLength(large);
   });
 
-  it("tells of an attempt that started and does not fit by which id to ask for it again", async () => {
+  it("returns the attempt id for resuming a started attempt that does not fit in the response", async () => {
     const addresses = [];
     for (let count = 0; count < 70; count++) {
       const { at, token } = await wire.begun({ leaseMs: 100 });
@@ -115,7 +115,7 @@ describe("BeginBatch", () => {
     });
   });
 
-  it("fits into one message whatever its items are: results, long texts, and errors that say a lot", async () => {
+  it("keeps the response within the size limit with large results, long strings and detailed errors", async () => {
     const bad = {
       address: { namespace: "N", operation: "o".repeat(200), stream: "s".repeat(300), key: "" },
       attemptId: "a".repeat(100),
@@ -148,7 +148,7 @@ describe("BeginBatch", () => {
 });
 
 describe("CompleteBatch", () => {
-  it("answers every item in its order, with what the single call would have answered", async () => {
+  it("returns the outcome of a single Complete for each item, in order", async () => {
     const [one, two] = [await wire.begun(), await wire.begun()];
     const items: CompleteItems = [
       { address: one.at, fencingToken: one.token, kind: "SUCCEEDED", result: { body: Buffer.from("1") } },
@@ -173,7 +173,7 @@ describe("CompleteBatch", () => {
     expect(badFields(refusal)).toEqual(["fencing_token"]);
   });
 
-  it("takes 500 items, and refuses 0 and 501 as a whole", async () => {
+  it("accepts 500 items, and rejects a batch of 0 or 501", async () => {
     const item = { address: fresh(), fencingToken: 1, kind: "SUCCEEDED" } as const;
     for (const count of [0, 501]) {
       const refusal = await refusalOf(wire.client.completeBatch({ items: Array(count).fill(item) }));
@@ -183,7 +183,7 @@ describe("CompleteBatch", () => {
     expect(new Set(items.map(({ response }) => response?.outcome))).toEqual(new Set(["NOT_FOUND"]));
   });
 
-  it("answers results that do not fit with an error each; repeating those calls singly is harmless", async () => {
+  it("returns an error for each result that does not fit, and that item can be retried alone", async () => {
     const body = Buffer.alloc(1024 * 1024, 1);
     const items: CompleteItems = [];
     for (let count = 0; count < 5; count++) {

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { DAY, HOUR, LEASE, SECOND } from "../../support/commands.ts";
 import { fresh, openWire, type Wire } from "../../support/wire.ts";
 
-/** Every outcome that Begin can show on the wire; what decides them is the stores' conformance. */
+/** Every outcome of Begin over gRPC. The conformance suite tests how stores decide them. */
 let wire: Wire;
 beforeAll(async () => {
   wire = await openWire();
@@ -10,7 +10,7 @@ beforeAll(async () => {
 afterAll(() => wire.stop());
 
 describe("Begin", () => {
-  it("answers STARTED with the attempt, and no record", async () => {
+  it("returns STARTED with the attempt and no record", async () => {
     const { client } = wire;
     const answer = await client.begin({ address: fresh(), attemptId: "mine", leaseMs: 5000 });
     expect(answer).toMatchObject({
@@ -34,7 +34,7 @@ describe("Begin", () => {
     expect(BigInt(answer.attempt?.fencingToken ?? 0) > 2n ** 50n).toBe(true);
   });
 
-  it("answers STARTED with the record where an attempt was released before", async () => {
+  it("returns STARTED with the record after an earlier attempt was released", async () => {
     const { at, token } = await wire.begun();
     await wire.advance(1000);
     await wire.client.release({ address: at, fencingToken: token });
@@ -42,20 +42,20 @@ describe("Begin", () => {
     expect(answer).toMatchObject({ outcome: "STARTED", attempt: { number: 1 }, record: { state: "IN_PROGRESS" } });
   });
 
-  it("makes an attempt id where the caller has none, and takes the default lease", async () => {
+  it("generates an attempt id and uses the default lease if the caller sets neither", async () => {
     const { attempt } = await wire.client.begin({ address: fresh() });
     expect(attempt?.attemptId).toMatch(/^[\w-]{22}$/);
     expect(attempt?.leaseMs).toBe("30000");
   });
 
-  it("hands the same attempt out again to the same attempt id", async () => {
+  it("resumes the attempt for the same attempt id", async () => {
     const { at, attempt } = await wire.begun({ attemptId: "mine" });
     const again = await wire.client.begin({ address: at, attemptId: "mine" });
     expect(again).toMatchObject({ outcome: "STARTED", attempt: { resumed: true, number: 1 }, record: null });
     expect(again.attempt?.fencingToken).toBe(attempt.fencingToken);
   });
 
-  it("answers IN_PROGRESS to another attempt, with the record's data and when to call again", async () => {
+  it("returns IN_PROGRESS to another caller, with the record and a retry delay", async () => {
     const { at } = await wire.begun({ owner: "host-1" });
     const answer = await wire.client.begin({ address: at });
     expect(answer).toMatchObject({
@@ -67,7 +67,7 @@ describe("Begin", () => {
     expect(Number(answer.retryAfterMs)).toBeLessThanOrEqual(LEASE);
   });
 
-  it("answers REPLAY with the result and when it was finished", async () => {
+  it("returns REPLAY with the result and its finish time", async () => {
     const { at, token } = await wire.begun();
     const result = {
       body: Buffer.from('{"paid":true}'),
@@ -93,7 +93,7 @@ describe("Begin", () => {
     expect(answer.record?.result?.bodySha256.toString("hex")).toMatch(/^[0-9a-f]{64}$/);
   });
 
-  it("answers REPLAY without a body once its retention is over, and STARTED once the tombstone's is", async () => {
+  it("returns REPLAY without a body after the retention, and STARTED after the tombstone expires", async () => {
     const { at, token } = await wire.begun();
     const result = { body: Buffer.from("done"), reference: "s3://bucket/17" };
     await wire.client.complete({ address: at, fencingToken: token, kind: "FAILED", result, error: "declined" });
@@ -111,7 +111,7 @@ describe("Begin", () => {
     expect(await wire.client.begin({ address: at })).toMatchObject({ outcome: "STARTED", attempt: { number: 1 } });
   });
 
-  it("answers MISMATCH to another payload, in words about the record but without its result", async () => {
+  it("returns MISMATCH for a different payload, with the record but not its result", async () => {
     const { at, token } = await wire.begun({ fingerprint: { payload: Buffer.from("A") } });
     const other = { address: at, fingerprint: { payload: Buffer.from("B") } };
     expect(await wire.client.begin(other)).toMatchObject({ outcome: "MISMATCH", record: { state: "IN_PROGRESS" } });
@@ -124,7 +124,7 @@ describe("Begin", () => {
     });
   });
 
-  it("answers UNRESOLVED with state UNKNOWN when a lease lapsed under HOLD", async () => {
+  it("returns UNRESOLVED with state UNKNOWN when a lease lapsed under HOLD", async () => {
     const { at, token } = await wire.begun({ lapsePolicy: "HOLD" });
     await wire.client.checkpoint({ address: at, fencingToken: token, name: "charged" });
     await wire.advance(LEASE);
@@ -135,7 +135,7 @@ describe("Begin", () => {
     });
   });
 
-  it("answers UNRESOLVED with a token by which a caller who has asked the target settles it", async () => {
+  it("returns UNRESOLVED with a token that the caller can use to complete the record", async () => {
     const result = { body: Buffer.from("receipt"), contentType: "text/plain" };
     const { client } = wire;
     const settle = async (settled: object) => {
@@ -149,7 +149,7 @@ describe("Begin", () => {
     expect(await settle({ kind: "RETRYABLE", retryAfterMs: "60000" })).toEqual(["STORED", "BACKING_OFF"]);
   });
 
-  it("tells only the caller of a lapsed attempt that it is its own, so that it can release it", async () => {
+  it("sets ownAttempt only for the caller of the lapsed attempt, which can then release it", async () => {
     const request = { lapsePolicy: "HOLD", attemptId: "response-lost" } as const;
     const { at: address } = await wire.begun(request);
     await wire.advance(LEASE);
@@ -166,7 +166,7 @@ describe("Begin", () => {
     });
   });
 
-  it("answers UNRESOLVED with state DEAD_LETTERED when the attempts are used up", async () => {
+  it("returns UNRESOLVED with state DEAD_LETTERED when the attempts are exhausted", async () => {
     const { at } = await wire.begun();
     await wire.advance(LEASE);
     expect(await wire.client.begin({ address: at, maxAttempts: 1 })).toMatchObject({
@@ -193,7 +193,7 @@ describe("Begin", () => {
     expect(BigInt(answer.attempt?.fencingToken ?? 0) > BigInt(token)).toBe(true);
   });
 
-  it("answers BACKING_OFF with when to call again, then STARTED with the last error", async () => {
+  it("returns BACKING_OFF with a retry delay, then STARTED with the last error", async () => {
     const { at, token } = await wire.begun();
     const failure = { kind: "RETRYABLE", error: "connection refused", retryAfterMs: 60_000 } as const;
     const ended = await wire.client.complete({ address: at, fencingToken: token, ...failure });
@@ -213,8 +213,8 @@ describe("Begin", () => {
   });
 });
 
-describe("an empty namespace", () => {
-  it("is the namespace `default`", async () => {
+describe("a record", () => {
+  it("with an empty namespace is in the namespace `default`", async () => {
     const { at } = await wire.begun({}, { namespace: "" });
     expect(await wire.client.get({ address: { ...at, namespace: "default" } })).toMatchObject({
       found: true,
@@ -223,7 +223,7 @@ describe("an empty namespace", () => {
     expect((await wire.client.get({ address: { ...at, namespace: "other" } })).found).toBe(false);
   });
 
-  it("keeps all four parts apart", async () => {
+  it("is identified by all four parts of its address", async () => {
     const { at } = await wire.begun({}, { operation: "charge", stream: "s" });
     for (const other of [{ operation: "" }, { stream: "" }, { key: "another" }, { namespace: "other" }]) {
       expect((await wire.client.get({ address: { ...at, ...other } })).found).toBe(false);
@@ -231,7 +231,7 @@ describe("an empty namespace", () => {
     expect((await wire.client.get({ address: at })).found).toBe(true);
   });
 
-  it("lets retention be asked for per call", async () => {
+  it("keeps its result for the retention that its Begin requested", async () => {
     const { at, token } = await wire.begun({ retentionMs: HOUR });
     const done = { address: at, fencingToken: token, kind: "SUCCEEDED", result: { body: Buffer.from("x") } } as const;
     await wire.client.complete(done);

@@ -8,9 +8,9 @@ import { inPieces } from "../../support/pieces.ts";
 import { bytesField, numberField } from "../../support/protobuf.ts";
 import "../../support/seeded.ts";
 
-/** What is declared within another message is read and written there. */
+/** Nested message types are tested as part of their parent. */
 const DECLARED_WITHIN = /\.[A-Z]\w*\.[A-Z]/;
-/** Its map is a list of entries here. */
+/** This codec represents the message's map as a list of entries, unlike proto-loader. */
 const LIST_OF_HEALTH = "grpc.health.v1.HealthListResponse";
 const ALIKE = Object.keys(MESSAGES).filter((type) => !DECLARED_WITHIN.test(type) && type !== LIST_OF_HEALTH);
 
@@ -28,7 +28,7 @@ describe.each(ALIKE)("%s", (type) => {
     );
   });
 
-  it("is the same when it comes in pieces", () => {
+  it("decodes identically when it is encoded as several merged parts", () => {
     fc.assert(
       fc.property(anyMessage(type), fc.gen(), (message, gen) => {
         const written = theirs.serialize(message);
@@ -39,10 +39,10 @@ describe.each(ALIKE)("%s", (type) => {
   });
 });
 
-describe("a message that is read by its table", () => {
+describe("the table-driven message decoder", () => {
   const LIST = "onceward.v1.ListRecordsRequest";
 
-  it("may have numbers of a list one by one, and fields of a later version", () => {
+  it("accepts unpacked repeated numbers and unknown fields", () => {
     const message = Buffer.concat([
       numberField(2, 3n),
       numberField(200, 1n),
@@ -52,13 +52,13 @@ describe("a message that is read by its table", () => {
     expect(readMessage(LIST, message)).toEqual(loadedMessage(LIST).deserialize(message));
   });
 
-  it("is refused when it is not whole", () => {
+  it("rejects a truncated message", () => {
     for (const bytes of [bytesField(1, "default").subarray(0, 5), bytesField(2, Buffer.from([0x83]))]) {
       expect(() => readMessage(LIST, bytes)).toThrow(/past the end of its message/);
     }
   });
 
-  it("tells which of its texts were no UTF-8, also deep inside", () => {
+  it("reports fields with invalid UTF-8, including nested ones", () => {
     const bad = Buffer.from([0x6b, 0xff]);
     const metadata = bytesField(3, bytesField(1, "why"), bytesField(2, bad));
     const message = Buffer.concat([bytesField(1, bytesField(4, bad)), bytesField(3, metadata), bytesField(5, bad)]);

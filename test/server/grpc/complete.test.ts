@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { LEASE } from "../../support/commands.ts";
 import { fresh, openWire, type Wire } from "../../support/wire.ts";
 
-/** Every outcome that Complete and Get can show on the wire; what decides them is the stores' conformance. */
+/** Every outcome of Complete and Get over gRPC. The conformance suite tests how stores decide them. */
 let wire: Wire;
 beforeAll(async () => {
   wire = await openWire();
@@ -10,7 +10,7 @@ beforeAll(async () => {
 afterAll(() => wire.stop());
 
 describe("Complete", () => {
-  it("answers STORED with the record, without repeating the caller's own result", async () => {
+  it("returns STORED with the record, without echoing the result", async () => {
     const { at, token } = await wire.begun();
     const result = { body: Buffer.from("done") };
     expect(await wire.client.complete({ address: at, fencingToken: token, kind: "SUCCEEDED", result })).toMatchObject({
@@ -24,7 +24,7 @@ describe("Complete", () => {
     });
   });
 
-  it("answers ALREADY_STORED to a repeat, with the stored result where that is another", async () => {
+  it("returns ALREADY_STORED to a retry, with the stored result if it differs", async () => {
     const { at, token } = await wire.begun();
     const own = { address: at, fencingToken: token, kind: "SUCCEEDED", result: { body: Buffer.from("A") } } as const;
     await wire.client.complete(own);
@@ -41,7 +41,7 @@ describe("Complete", () => {
     expect(await wire.client.complete({ ...own, kind: "FAILED" })).toMatchObject({ resultDiffers: true });
   });
 
-  it("answers FENCED with what later callers see, to an attempt that was taken over", async () => {
+  it("returns FENCED with the current record to an attempt that was taken over", async () => {
     const { at, token } = await wire.begun();
     await wire.advance(LEASE);
     const next = (await wire.client.begin({ address: at })).attempt?.fencingToken ?? "";
@@ -57,7 +57,7 @@ describe("Complete", () => {
     });
   });
 
-  it("answers FENCED without a record after an operator has forgotten it", async () => {
+  it("returns FENCED without a record after Forget", async () => {
     const { at, token } = await wire.begun();
     expect(await wire.client.forget({ address: at })).toMatchObject({ outcome: "FORGOTTEN" });
     const late = { address: at, fencingToken: token, kind: "SUCCEEDED" } as const;
@@ -65,12 +65,12 @@ describe("Complete", () => {
     expect(await wire.client.get({ address: at })).toEqual({ found: false, record: null });
   });
 
-  it("answers NOT_FOUND where there is nothing to complete", async () => {
+  it("returns NOT_FOUND if there is no record", async () => {
     const nothing = { address: fresh(), fencingToken: 1, kind: "SUCCEEDED" } as const;
     expect(await wire.client.complete(nothing)).toMatchObject({ outcome: "NOT_FOUND", record: null });
   });
 
-  it("says late when the lease had lapsed, and restored when the record was lost", async () => {
+  it("sets late if the lease had lapsed, and restored if the record was lost", async () => {
     const lapsed = await wire.begun();
     await wire.advance(LEASE);
     expect(
@@ -84,7 +84,7 @@ describe("Complete", () => {
     );
   });
 
-  it("never refuses a result for its length: its body is left away, and that is said", async () => {
+  it("stores an oversized result without its body and sets resultOmitted", async () => {
     const { at, token } = await wire.begun();
     const result = { body: Buffer.alloc(300 * 1024, 7), contentType: "image/png", reference: "s3://bucket/17" };
     expect(await wire.client.complete({ address: at, fencingToken: token, kind: "SUCCEEDED", result })).toMatchObject({
@@ -98,7 +98,7 @@ describe("Complete", () => {
     expect(record?.result?.body).toHaveLength(0);
   });
 
-  it("cuts a long error at a whole character rather than refuse it", async () => {
+  it("truncates a long error at a character boundary instead of rejecting it", async () => {
     const { at, token } = await wire.begun();
     const error = "é".repeat(5000);
     await wire.client.complete({ address: at, fencingToken: token, kind: "FAILED", error });
@@ -108,7 +108,7 @@ describe("Complete", () => {
 });
 
 describe("Get", () => {
-  it("shows checkpoint and result, never the token, and changes nothing", async () => {
+  it("returns the record with its checkpoint but not its token, and changes nothing", async () => {
     const { at, token } = await wire.begun();
     await wire.client.checkpoint({ address: at, fencingToken: token, name: "charged" });
     const before = await wire.client.get({ address: at });
@@ -122,7 +122,7 @@ describe("Get", () => {
     expect((await wire.client.get({ address: at })).record?.state).toBe("UNKNOWN");
   });
 
-  it("says that there is none", async () => {
+  it("returns found: false if there is no record", async () => {
     expect(await wire.client.get({ address: fresh() })).toEqual({ found: false, record: null });
   });
 });

@@ -9,10 +9,9 @@ import { openKeepAlive } from "../../support/keep-alive.ts";
 import { openSession } from "../../support/session.ts";
 import { fresh, openWire, type Wire } from "../../support/wire.ts";
 
-/** Longest that something is waited for, ms. */
 const BOUND = { timeout: 20_000 };
 
-describe("a connection that has reached its age", () => {
+describe("a connection that has reached its maximum age", () => {
   let wire: Wire;
   beforeEach(async () => {
     wire = await openWire({ env: { ONCEWARD_CONNECTION_AGE_MAX: "500ms" } });
@@ -21,13 +20,13 @@ describe("a connection that has reached its age", () => {
 
   const isOver = () => wire.client.calls.getChannel().getConnectivityState(false) !== connectivityState.READY;
 
-  it("takes no new calls, which go on another one", async () => {
+  it("accepts no new calls, which use a new connection", async () => {
     expect(await wire.client.begin({ address: fresh() })).toMatchObject({ outcome: "STARTED" });
     await vi.waitUntil(isOver, BOUND);
     expect(await wire.client.begin({ address: fresh() })).toMatchObject({ outcome: "STARTED" });
   });
 
-  it("is kept for a KeepAlive that holds a lease, and for a Session with a call without an answer", async () => {
+  it("stays open for an active KeepAlive and for a Session with a pending call", async () => {
     const { at, token } = await wire.begun();
     const session = openSession(wire.client);
     const waiting = session.call({ begin: { address: at, waitMs: 20 * SECOND } });
@@ -44,10 +43,10 @@ describe("a connection that has reached its age", () => {
   });
 });
 
-it("a connection that takes no new calls is asked for signs of life while one runs on it", async () => {
+it("a closing connection can still be pinged while a call runs on it", async () => {
   const server = createServer().listen(0, "127.0.0.1");
   await once(server, "listening");
-  const client = connect(`http://127.0.0.1:${(server.address() as AddressInfo).port}`); // it listens on a port
+  const client = connect(`http://127.0.0.1:${(server.address() as AddressInfo).port}`); // a TCP listener
   const opened = once(server, "stream");
   const answer = client.request({});
   const [stream] = await opened;
@@ -56,7 +55,7 @@ it("a connection that takes no new calls is asked for signs of life while one ru
   session.close();
   await vi.waitUntil(() => client.closed, BOUND);
   const answered = new Promise((resolve) => {
-    // What grpc-js goes by: where it is not true, it ends the connection.
+    // grpc-js drops the connection unless ping returns true.
     expect(session.ping((error) => resolve(error))).toBe(true);
   });
   expect(await answered).toBe(null);

@@ -13,7 +13,10 @@ afterEach(async () => {
   for (const served of open.splice(0)) await served.stop();
 });
 
-/** Sidecars over one store, each with these secrets; what Begin answers there to a record created under the first. */
+/**
+ * Starts one sidecar per secrets value on a shared store. The first creates a record; returns the Begin outcomes of the
+ * others.
+ */
 async function outcomesUnder(secrets: readonly string[], created: Fingerprint, given: Fingerprint) {
   const { store } = await openReference();
   const address = fresh();
@@ -27,7 +30,7 @@ async function outcomesUnder(secrets: readonly string[], created: Fingerprint, g
   return outcomes.slice(1);
 }
 
-/** The same without secrets. */
+/** Creates a record without secrets, and returns the outcome of a second Begin. */
 async function outcome(created: Fingerprint | null, given: Fingerprint | null) {
   const served = await serveStore((await openReference()).store);
   open.push(served);
@@ -50,22 +53,22 @@ describe("a fingerprint on the wire", () => {
     ],
     ["the same digest", digest("sha512", "x"), digest("sha512", "x")],
     ["the payload's own SHA-256 as a digest", payload("A"), sha256("A")],
-    ["none where there was one", payload("A"), null],
-    ["one where there was none", null, payload("A")],
-    ["one where there was an empty one", {}, payload("A")],
-  ])("fits %s", async (_what, created, given) => {
+    ["a missing fingerprint to a stored one", payload("A"), null],
+    ["any fingerprint if none was stored", null, payload("A")],
+    ["any fingerprint if an empty one was stored", {}, payload("A")],
+  ])("matches %s", async (_what, created, given) => {
     expect(await outcome(created, given)).toBe("IN_PROGRESS");
   });
 
   it.each([
     ["another payload", payload("A"), payload("B")],
-    ["an empty payload, which is one", payload("A"), payload("")],
+    ["an empty payload to a non-empty one", payload("A"), payload("")],
     ["JSON of another value", { json: '{"a":1}' }, { json: '{"a":"1"}' }],
     ["JSON with a list in another order", { json: "[1,2]" }, { json: "[2,1]" }],
     ["the same text as a payload", { json: "{}" }, payload("{}")],
-    ["the same digest under another name", digest("sha512", "x"), digest("blake3", "x")],
+    ["the same digest with another algorithm", digest("sha512", "x"), digest("blake3", "x")],
     ["another digest", digest("sha512", "x"), digest("sha512", "y")],
-  ])("does not fit %s", async (_what, created, given) => {
+  ])("does not match %s", async (_what, created, given) => {
     expect(await outcome(created, given)).toBe("MISMATCH");
   });
 
@@ -78,22 +81,22 @@ describe("fingerprint secrets", () => {
   it.each([
     ["a payload", payload("A")],
     ["JSON", { json: '{"a":1}' }],
-  ])("can be turned on and changed while records are there: %s", async (_what, given) => {
+  ])("can be enabled and rotated while records exist: %s", async (_what, given) => {
     expect(await outcomesUnder(["", OLD, `${NEW},${OLD}`], given, given)).toEqual(["IN_PROGRESS", "IN_PROGRESS"]);
     expect(await outcomesUnder([OLD, `${NEW},${OLD}`], given, given)).toEqual(["IN_PROGRESS"]);
     expect(await outcomesUnder([`${NEW},${OLD}`, `${OLD},${NEW}`], given, given)).toEqual(["IN_PROGRESS"]);
   });
 
-  it("tell another payload apart under each of them", async () => {
+  it("detect a different payload before and during rotation", async () => {
     const outcomes = await outcomesUnder([OLD, OLD, `${NEW},${OLD}`], payload("A"), payload("B"));
     expect(outcomes).toEqual(["MISMATCH", "MISMATCH"]);
   });
 
-  it("disown a record when the one it was made with is taken away", async () => {
+  it("cause MISMATCH once the record's secret is removed", async () => {
     expect(await outcomesUnder([OLD, NEW, ""], payload("A"), payload("A"))).toEqual(["MISMATCH", "MISMATCH"]);
   });
 
-  it("leave a digest of the caller's own as it is", async () => {
+  it("do not affect a digest that the caller supplies", async () => {
     const own = digest("sha512", "x");
     expect(await outcomesUnder([OLD, NEW, ""], own, own)).toEqual(["IN_PROGRESS", "IN_PROGRESS"]);
   });

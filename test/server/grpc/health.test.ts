@@ -9,9 +9,8 @@ import { type Served, serveStore } from "../../support/sidecar.ts";
 
 const SERVICES = ["", "onceward.v1.IdempotencyService", "onceward.v1.LeaseService", "onceward.v1.AdminService"];
 const NOT_THERE = ["onceward.v1.NoService", "constructor"];
-/** Longest that something is waited for, ms. */
 const BOUND = { timeout: 20_000 };
-/** A drain that no test waits for, ms. */
+/** A drain timeout longer than any test, in ms. */
 const NEVER = 600_000;
 
 type Status = { readonly status: string };
@@ -21,7 +20,7 @@ interface HealthClient extends grpc.Client {
   list(request: object, done: grpc.requestCallback<{ statuses: Record<string, Status> }>): grpc.ClientUnaryCall;
 }
 
-// A client made from the standard's own file, as any other would be; proto-loader's result is untyped.
+// A client built from the standard health proto, like any third-party client. proto-loader's result is untyped.
 const standard = grpc.loadPackageDefinition(loadSync(protoPath, { enums: String })) as unknown as {
   grpc: { health: { v1: { Health: new (address: string, credentials: grpc.ChannelCredentials) => HealthClient } } };
 };
@@ -39,7 +38,7 @@ afterEach(async () => {
   await served.stop();
 });
 
-/** The store, serving or not as the test says. */
+/** Wraps the store so that the variable `serving` controls its status. */
 function withStatus(store: IdempotencyStore): IdempotencyStore {
   return new Proxy(store, {
     get(target, name) {
@@ -56,7 +55,7 @@ function check(service: string, by = client): Promise<string> {
   });
 }
 
-/** All that a Watch has told so far. */
+/** Opens a Watch and collects the statuses that it reports. */
 function watch(service: string) {
   const told: string[] = [];
   const stream = client.watch({ service });
@@ -69,11 +68,11 @@ function watch(service: string) {
 }
 
 describe("the health service", () => {
-  it("says SERVING for the process and each of its services while the store serves", async () => {
+  it("reports SERVING for the process and each service while the store is available", async () => {
     expect(await Promise.all(SERVICES.map((name) => check(name)))).toEqual(SERVICES.map(() => "SERVING"));
   });
 
-  it("does not know a service that is not there", async () => {
+  it("reports NOT_FOUND or SERVICE_UNKNOWN for an unknown service", async () => {
     expect(await Promise.all(NOT_THERE.map((name) => check(name)))).toEqual(NOT_THERE.map(() => "NOT_FOUND"));
     const { told, cancel } = watch("onceward.v1.NoService");
     await vi.waitUntil(() => told.length === 1, BOUND);
@@ -89,12 +88,12 @@ describe("the health service", () => {
     expect(Object.keys(statuses)).toHaveLength(6);
   });
 
-  it("repeats no name that is too long for the trailers, which would end the connection for all", async () => {
+  it("does not echo an oversized service name, which would break the shared connection", async () => {
     const answers = await Promise.all([check("🎉".repeat(250_000)), check("")]);
     expect(answers).toEqual(["NOT_FOUND", "SERVING"]);
   });
 
-  it("follows the store, there and back", async () => {
+  it("reports NOT_SERVING while the store is down, and SERVING after it recovers", async () => {
     serving = false;
     await vi.waitUntil(async () => (await check("")) === "NOT_SERVING", BOUND);
     expect(await Promise.all(SERVICES.map((name) => check(name)))).toEqual(SERVICES.map(() => "NOT_SERVING"));
@@ -102,7 +101,7 @@ describe("the health service", () => {
     await vi.waitUntil(async () => (await check("")) === "SERVING", BOUND);
   });
 
-  it("says SERVING without a store too, where effects may run unguarded", async () => {
+  it("reports SERVING for the process and IdempotencyService without a store in fail-open mode", async () => {
     serving = false;
     const open = await serveStore(withStatus((await openReference()).store), { env: { ONCEWARD_FAIL_OPEN: "true" } });
     const health = new standard.grpc.health.v1.Health(open.address, grpc.credentials.createInsecure());
@@ -113,7 +112,7 @@ describe("the health service", () => {
     await open.stop();
   });
 
-  it("lets the leases follow the store that they are kept in, and nothing else", async () => {
+  it("reports only LeaseService as NOT_SERVING when the lease store is down", async () => {
     const { store } = await openReference();
     const leases = new RecordLeases(store);
     leases.status = () => ({ ...RecordLeases.prototype.status.call(leases), serving: false });
@@ -126,7 +125,7 @@ describe("the health service", () => {
     await other.stop();
   });
 
-  it("tells a Watch the state at once, and every change of it", async () => {
+  it("sends a Watch the initial status and every change", async () => {
     const [process, service] = [watch(""), watch("onceward.v1.IdempotencyService")];
     await vi.waitUntil(() => process.told.length === 1 && service.told.length === 1, BOUND);
     serving = false;
@@ -139,7 +138,7 @@ describe("the health service", () => {
     }
   });
 
-  it("says NOT_SERVING when the process stops, ends the Watch, and does not hold up the stop", async () => {
+  it("reports NOT_SERVING on shutdown and ends the Watch without delaying the shutdown", async () => {
     const watches = ["", "onceward.v1.NoService"].map(watch);
     await vi.waitUntil(() => watches.every(({ told }) => told.length === 1), BOUND);
     await served.stop(NEVER);

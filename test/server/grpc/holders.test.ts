@@ -2,14 +2,14 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { HOUR, LEASE, MINUTE, SECOND } from "../../support/commands.ts";
 import { fresh, openWire, type Wire } from "../../support/wire.ts";
 
-/** What the holder of an attempt is answered, outcome by outcome. */
+/** Every outcome of the calls that an attempt's holder makes. */
 let wire: Wire;
 beforeAll(async () => {
   wire = await openWire();
 });
 afterAll(() => wire.stop());
 
-/** An attempt that another one has taken over, and that one's token. */
+/** Begins an attempt and lets a second attempt take it over. Returns both tokens. */
 async function takenOver() {
   const { at, token } = await wire.begun();
   await wire.advance(LEASE);
@@ -18,7 +18,7 @@ async function takenOver() {
 }
 
 describe("Renew", () => {
-  it("answers RENEWED with what is left of the lease", async () => {
+  it("returns RENEWED with the remaining lease time", async () => {
     const { at, token } = await wire.begun();
     const renewed = await wire.client.renew({ address: at, fencingToken: token, leaseMs: MINUTE });
     expect(renewed).toEqual({ outcome: "RENEWED", leaseMs: String(MINUTE) });
@@ -27,7 +27,7 @@ describe("Renew", () => {
     expect(late).toEqual({ outcome: "RENEWED", leaseMs: String(LEASE) });
   });
 
-  it("answers less than asked for at the end of the total", async () => {
+  it("grants less than requested near the limit on total lease time", async () => {
     const { at, token } = await wire.begun();
     for (let hours = 1; hours < 24; hours++) {
       await wire.advance(HOUR);
@@ -38,7 +38,7 @@ describe("Renew", () => {
     expect(last).toEqual({ outcome: "RENEWED", leaseMs: String(10 * SECOND) });
   });
 
-  it("answers FENCED, FINISHED and NOT_FOUND without a lease", async () => {
+  it("returns FENCED, FINISHED and NOT_FOUND without a lease", async () => {
     const { at, token, next } = await takenOver();
     expect(await wire.client.renew({ address: at, fencingToken: token })).toEqual({ outcome: "FENCED", leaseMs: "0" });
     await wire.client.complete({ address: at, fencingToken: next, kind: "SUCCEEDED" });
@@ -49,7 +49,7 @@ describe("Renew", () => {
 });
 
 describe("Checkpoint", () => {
-  it("answers SAVED and renews, and STALE to an older step, which overwrites nothing", async () => {
+  it("returns SAVED and renews the lease, or STALE for an older step, which is not saved", async () => {
     const { at, token } = await wire.begun();
     await wire.advance(10 * SECOND);
     const save = (step: string, name: string) =>
@@ -63,7 +63,7 @@ describe("Checkpoint", () => {
     expect(record?.checkpoint?.savedAt).not.toBeNull();
   });
 
-  it("answers FENCED, FINISHED and NOT_FOUND without a lease", async () => {
+  it("returns FENCED, FINISHED and NOT_FOUND without a lease", async () => {
     const { at, token, next } = await takenOver();
     const save = (fencingToken: string, address = at) =>
       wire.client.checkpoint({ address, fencingToken, name: "charged" });
@@ -75,7 +75,7 @@ describe("Checkpoint", () => {
 });
 
 describe("Release", () => {
-  it("answers RELEASED, also to a repeat, and the next Begin starts as if it were the first", async () => {
+  it("returns RELEASED, also on retry, and the next Begin starts attempt 1 again", async () => {
     const { at, token } = await wire.begun();
     const release = () => wire.client.release({ address: at, fencingToken: token });
     expect([await release(), await release()]).toEqual([{ outcome: "RELEASED" }, { outcome: "RELEASED" }]);
@@ -83,7 +83,7 @@ describe("Release", () => {
     expect(next).toMatchObject({ outcome: "STARTED", attempt: { number: 1, takeover: false, maybeExecuted: false } });
   });
 
-  it("answers FENCED, FINISHED and NOT_FOUND", async () => {
+  it("returns FENCED, FINISHED and NOT_FOUND", async () => {
     const { at, token, next } = await takenOver();
     expect(await wire.client.release({ address: at, fencingToken: token })).toEqual({ outcome: "FENCED" });
     await wire.client.complete({ address: at, fencingToken: next, kind: "FAILED" });
@@ -92,8 +92,8 @@ describe("Release", () => {
   });
 });
 
-describe("a token of 64 bits", () => {
-  it("is carried exactly: one more or less is another token", async () => {
+describe("a 64-bit token", () => {
+  it("is compared exactly, so a token that is off by one does not match", async () => {
     const { at, token } = await wire.begun();
     const renew = async (fencingToken: bigint) =>
       (await wire.client.renew({ address: at, fencingToken: String(fencingToken) })).outcome;

@@ -9,7 +9,7 @@ afterEach(async () => {
   for (const close of closing.splice(0).reverse()) await close();
 });
 
-/** A server whose session has other tables, and a client of it. */
+/** Starts a server that replaces each session's stream tables, and connects a client. */
 async function connected() {
   const server = createServer();
   const sessions: ServerHttp2Session[] = [];
@@ -22,7 +22,7 @@ async function connected() {
   server.listen(0, "127.0.0.1");
   await once(server, "listening");
   closing.push(() => new Promise((done) => server.close(done)));
-  const client = connect(`http://127.0.0.1:${(server.address() as AddressInfo).port}`); // it listens on a port
+  const client = connect(`http://127.0.0.1:${(server.address() as AddressInfo).port}`); // a TCP listener
   client.on("error", () => {});
   closing.push(() => client.destroy());
   await once(client, "connect");
@@ -35,8 +35,8 @@ async function bodyOf(stream: ClientHttp2Stream): Promise<string> {
   return body;
 }
 
-describe("a session of Node's HTTP/2 with tables that let go of its streams", () => {
-  it("answers on many streams at once, again and again", async () => {
+describe("a Node HTTP/2 session with replaced stream tables", () => {
+  it("serves repeated rounds of concurrent streams", async () => {
     const { server, client, replaced } = await connected();
     server.on("stream", (stream, headers) => stream.end(String(headers[":path"])));
     for (let round = 0; round < 5; round++) {
@@ -65,7 +65,7 @@ describe("a session of Node's HTTP/2 with tables that let go of its streams", ()
     }
   });
 
-  it("closes when its last stream has been answered", async () => {
+  it("closes gracefully after its last stream finishes", async () => {
     const { server, client, sessions } = await connected();
     const held = new Promise<() => void>((resolve) => {
       server.on("stream", (stream) => resolve(() => stream.end("late")));
@@ -78,7 +78,7 @@ describe("a session of Node's HTTP/2 with tables that let go of its streams", ()
     await closed;
   });
 
-  it("is left alone where it does not look as it is known to", async () => {
+  it("keeps its own tables if they are in use or have an unexpected shape", async () => {
     const unlike = { [Symbol("state")]: { streams: new Map() }, [Symbol("other")]: null };
     expect(replaceStreamTables(unlike as unknown as ServerHttp2Session)).toBe(false);
     const inUse = { [Symbol("state")]: { streams: new Map([[1, {}]]), pendingStreams: new Set() } };

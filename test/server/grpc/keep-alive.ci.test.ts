@@ -10,10 +10,9 @@ import { protos } from "../../support/protos.ts";
 import { openReference, type ReferenceHarness } from "../../support/reference-store.ts";
 import { type Served, serveStore } from "../../support/sidecar.ts";
 
-/** Longest that something is waited for, ms. */
 const BOUND = { timeout: 20_000, interval: 5 };
 const RESOURCE = "nightly";
-/** Messages in a row without a renewal after which the sidecar reads none, and how many are sent at most. */
+/** After this many messages without a renewal, the sidecar is assumed to have stopped reading. */
 const IDLE_SENDS = 2000;
 const SENDS_MAX = 100_000;
 
@@ -28,7 +27,7 @@ beforeEach(async () => {
 });
 afterEach(() => served.stop());
 
-/** A lease of so many ms, and a KeepAlive of it. */
+/** Acquires a lease and opens a KeepAlive for it. */
 async function keep(ttlMs: number, more: { everyMs?: number } = {}) {
   const { leaseId, fencingToken } = await served.client.acquire({ resource: RESOURCE, ttlMs });
   const lease = { resource: RESOURCE, leaseId, fencingToken };
@@ -36,7 +35,7 @@ async function keep(ttlMs: number, more: { everyMs?: number } = {}) {
 }
 
 describe("a KeepAlive", () => {
-  it("renews at once for every message, and takes over the length that it sets", async () => {
+  it("renews on every message, and keeps the TTL that a message sets", async () => {
     const { told, send, halfClose } = await keep(60 * SECOND);
     await vi.waitUntil(() => told.length === 1, BOUND);
     send();
@@ -50,7 +49,7 @@ describe("a KeepAlive", () => {
     expect(await halfClose()).toMatchObject({ code: "OK" });
   });
 
-  it("says LOST and ends when the lease is taken away", async () => {
+  it("reports LOST and ends when the lease is force-released", async () => {
     const { told, send, ended } = await keep(60 * SECOND);
     await vi.waitUntil(() => told.length === 1, BOUND);
     await served.client.forceRelease({ resource: RESOURCE, reason: "stuck" });
@@ -60,14 +59,14 @@ describe("a KeepAlive", () => {
     expect(told.filter(({ outcome }) => outcome === "LOST")).toHaveLength(1);
   });
 
-  it("says LOST at once for a lease that is not the caller's", async () => {
+  it("reports LOST for a wrong lease id", async () => {
     const { lease } = await keep(60 * SECOND);
     const { told, ended } = openKeepAlive(served.client, { ...lease, leaseId: "another" });
     await ended;
     expect(told).toMatchObject([{ outcome: "LOST" }]);
   });
 
-  it("counts from the validity that the holder says it has, not from the length", async () => {
+  it("reports LOST when the holder's stated validity expires, not the full TTL", async () => {
     const { leaseId, fencingToken } = await served.client.acquire({ resource: RESOURCE, ttlMs: 300 * SECOND });
     broken.fault = unavailable();
     const { told, ended } = openKeepAlive(served.client, {
@@ -80,13 +79,13 @@ describe("a KeepAlive", () => {
     expect(told).toMatchObject([{ outcome: "LOST", reason: expect.stringMatching(/no renewal succeeded/) }]);
   });
 
-  it("renews no more for a caller who is heard of less often than was agreed", async () => {
+  it("reports LOST when the holder misses its heartbeat interval", async () => {
     const { told, ended } = await keep(600, { everyMs: 100 });
     await ended;
     expect(told.at(-1)).toMatchObject({ outcome: "LOST", reason: "no message from the holder for 100 ms" });
   });
 
-  it.each(["halfClose", "cancel"] as const)("renews no more after %s, and gives nothing back", async (way) => {
+  it.each(["halfClose", "cancel"] as const)("stops renewing after %s, but does not release the lease", async (way) => {
     const kept = await keep(400);
     await vi.waitUntil(() => kept.told.length >= 1, BOUND);
     // Each open KeepAlive listens for the shutdown.
@@ -101,7 +100,7 @@ describe("a KeepAlive", () => {
     expect((await served.client.inspect({ resource: RESOURCE })).held).toBe(false);
   });
 
-  it("names every bad field of the first message, and ends", async () => {
+  it("reports every invalid field of the first message, and ends", async () => {
     const { ended, told } = openKeepAlive(served.client, {
       namespace: "A",
       ttlMs: 1,
@@ -118,7 +117,7 @@ describe("a KeepAlive", () => {
     expect(told).toEqual([]);
   });
 
-  it("keeps nothing alive for a good message behind a bad one", async () => {
+  it("ignores a valid message that follows an invalid one", async () => {
     const { leaseId, fencingToken } = await served.client.acquire({ resource: RESOURCE, ttlMs: 600 });
     const { send, ended, told } = openKeepAlive(served.client, {});
     send({ resource: RESOURCE, leaseId, fencingToken, ttlMs: 60 * SECOND });
@@ -129,7 +128,7 @@ describe("a KeepAlive", () => {
     expect(Number(lease?.ttlMs)).toBeLessThanOrEqual(600);
   });
 
-  it("is counted by what it told", async () => {
+  it("counts each outcome that it reports", async () => {
     const { told, send, ended } = await keep(60 * SECOND);
     await vi.waitUntil(() => told.length === 1, BOUND);
     await served.client.forceRelease({ resource: RESOURCE, reason: "stuck" });
@@ -142,19 +141,19 @@ describe("a KeepAlive", () => {
     ]);
   });
 
-  it("refuses a bad length in a later message, and ends", async () => {
+  it("rejects an invalid TTL in a later message, and ends", async () => {
     const { told, send, ended } = await keep(60 * SECOND);
     await vi.waitUntil(() => told.length === 1, BOUND);
     send({ ttlMs: 1 });
     expect(await ended).toMatchObject({ code: "INVALID_ARGUMENT" });
   });
 
-  it("is not read further while its caller takes no answers, and goes on when it does", async () => {
+  it("stops reading while the client reads no responses, and resumes when it does", async () => {
     const { stream, told, send, cancel } = await keep(60 * SECOND);
     await vi.waitUntil(() => told.length === 1, BOUND);
     stream.pause();
     const renewed = () => [...served.deps.counters.calls()].find(({ outcome }) => outcome === "renewed")?.count ?? 0;
-    // One at a time, until the sidecar reads no more of them: then the connection is full of answers.
+    // Send one message at a time until the sidecar stops reading, because unread responses fill the connection.
     for (let [sent, before, idle] = [0, 0, 0]; idle < IDLE_SENDS && sent < SENDS_MAX; sent++) {
       send();
       await setImmediate();
@@ -171,7 +170,7 @@ describe("a KeepAlive", () => {
     cancel();
   });
 
-  it("ends with UNAVAILABLE when the sidecar stops, and holds up the stop no longer than a moment", async () => {
+  it("ends with UNAVAILABLE when the sidecar shuts down", async () => {
     const { told, ended } = await keep(60 * SECOND);
     await vi.waitUntil(() => told.length === 1, BOUND);
     await served.stop(10_000);

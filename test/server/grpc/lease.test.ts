@@ -15,7 +15,7 @@ beforeEach(async () => {
 });
 afterEach(() => wire.stop());
 
-/** A lease of a resource nobody else uses, as Renew and the others take it. */
+/** Acquires a lease on a unique resource, and returns the fields that Renew and Release need. */
 async function held(parts: { namespace?: string; ttlMs?: number; owner?: string } = {}) {
   const resource = uniqueId();
   const { namespace = "", ...rest } = parts;
@@ -39,7 +39,7 @@ describe("LeaseService", () => {
     expect(await wire.client.renewLease(lease)).toEqual({ outcome: "LOST", validityMs: "0" });
   });
 
-  it("answers BUSY with the holder and a time to ask again, and tells neither lease id nor token", async () => {
+  it("returns BUSY with the owner and a retry delay, but no lease id or token", async () => {
     const { resource } = await held({ owner: "pod-7" });
     const busy = await wire.client.acquire({ resource });
     expect(busy).toMatchObject({ outcome: "BUSY", owner: "pod-7", leaseId: "", fencingToken: "0", validityMs: "0" });
@@ -47,14 +47,14 @@ describe("LeaseService", () => {
     expect(Number(busy.retryAfterMs)).toBeLessThanOrEqual(30 * SECOND);
   });
 
-  it("gives a repeated Acquire its own lease back", async () => {
+  it("returns the same lease to a retried Acquire", async () => {
     const request = { resource: uniqueId(), attemptId: uniqueId() };
     const first = await wire.client.acquire(request);
     const second = await wire.client.acquire(request);
     expect(second).toMatchObject({ outcome: "ACQUIRED", leaseId: first.leaseId, fencingToken: first.fencingToken });
   });
 
-  it("takes the default length from the settings, and holds Acquire and Renew to the longest", async () => {
+  it("applies the configured default TTL, and rejects an Acquire above the configured maximum", async () => {
     const env = { ONCEWARD_LEASE_TTL: "2s", ONCEWARD_LEASE_TTL_MAX: "10s" };
     const other = await openWire({ env });
     const { validityMs } = await other.client.acquire({ resource: "r" });
@@ -66,7 +66,7 @@ describe("LeaseService", () => {
     await other.stop();
   });
 
-  it("tells who holds what, and lists it in pages", async () => {
+  it("inspects leases and lists them in pages", async () => {
     const namespace = freshNamespace();
     const leases = await Promise.all([1, 2, 3].map(() => held({ namespace, owner: "pod-7" })));
     const [{ resource = "", fencingToken = "" } = {}] = leases;
@@ -82,7 +82,7 @@ describe("LeaseService", () => {
     expect(await wire.client.inspect({ namespace, resource: "free" })).toEqual({ held: false, lease: null });
   });
 
-  it("checks a fence, before and after the lease is taken away", async () => {
+  it("checks a fencing token before and after a forced release", async () => {
     const { answer: _, leaseId, ...fence } = await held();
     expect(await wire.client.checkFence(fence)).toEqual({ outcome: "CURRENT" });
     const { namespace, resource } = fence;
@@ -98,7 +98,7 @@ describe("LeaseService", () => {
     expect(above.message).toMatch(/the store has lost data/);
   });
 
-  it("leaves one line for the audit of a forced release, without the resource's name", async () => {
+  it("writes an audit log line for a forced release, without the resource name", async () => {
     const lines: object[] = [];
     const note = (line: object) => void lines.push(line);
     const logger = { debug: note, info: note, warn: note, error: note };
@@ -113,7 +113,7 @@ describe("LeaseService", () => {
     await served.stop();
   });
 
-  it("is UNAVAILABLE while the store is, never BUSY or LOST", async () => {
+  it("returns UNAVAILABLE, never BUSY or LOST, while the store is down", async () => {
     const { store, broken } = breakable((await openReference()).store);
     const served = await serveStore(store);
     const { leaseId, fencingToken } = await served.client.acquire({ resource: "r" });
@@ -157,20 +157,20 @@ describe("a bad request to LeaseService", () => {
     ["List", () => wire.client.listLeases({ namespace: "lease:x", pageSize: 1001 }), ["namespace", "page_size"]],
     ["ForceRelease", () => wire.client.forceRelease({ resource: "r", actor: "x".repeat(257) }), ["actor", "reason"]],
     ["CheckFence", () => wire.client.checkFence({}), ["fencing_token", "resource"]],
-  ])("of %s is told field by field", async (_name, call, fields) => {
+  ])("is rejected with each invalid field listed: %s", async (_name, call, fields) => {
     const refusal = await refusalOf(call());
     expect(refusal.code).toBe("INVALID_ARGUMENT");
     expect(badFields(refusal)).toEqual(fields);
   });
 
-  it("of List begin with the page, as those of ListRecords do", async () => {
+  it("reports page_size first in List, as ListRecords does", async () => {
     const bad = { namespace: "lease:x", pageSize: 1001 };
     for (const call of [wire.client.listLeases(bad), wire.client.listRecords(bad)]) {
       expect((await refusalOf(call)).message).toMatch(/^page_size: .*; namespace: /);
     }
   });
 
-  it("is one whose text is no UTF-8", async () => {
+  it("is rejected for invalid UTF-8", async () => {
     const bytes = Buffer.from([0x12, 0x02, 0xc3, 0x28]);
     const refusal = await refusalOf(wire.client.raw("/onceward.v1.LeaseService/Acquire", bytes));
     expect(refusal.badRequest?.fieldViolations).toMatchObject([
@@ -179,8 +179,8 @@ describe("a bad request to LeaseService", () => {
   });
 });
 
-describe("a lease among the records", () => {
-  it("is no record of anybody's: not listed, not counted, not to be read, settled or forgotten", async () => {
+describe("a lease stored as a record", () => {
+  it("is invisible to ListRecords, record counts, Get, Resolve and Forget", async () => {
     const namespace = freshNamespace();
     const { resource, leaseId, fencingToken } = await held({ namespace });
     expect((await wire.client.listRecords({ namespace })).records).toEqual([]);
@@ -219,7 +219,7 @@ describe("a lease among the records", () => {
 });
 
 describe("GetServerInfo", () => {
-  it("tells where leases are kept, what keeps their tokens rising, and their limits", async () => {
+  it("reports the lease store, its fencing mechanism and the lease limits", async () => {
     const info = await wire.client.getServerInfo({});
     expect(info.leases).toMatchObject({ kind: "store", serving: true, reason: "", nodes: [] });
     expect(info.leases?.fence).toMatch(/one node/);

@@ -7,13 +7,12 @@ import { openSession } from "../../support/session.ts";
 import { type Served, serveStore } from "../../support/sidecar.ts";
 import { fresh } from "../../support/wire.ts";
 
-/** Longest that something is waited for, ms. */
 const BOUND = { timeout: 20_000 };
 
 let served: Served;
 afterEach(() => served.stop());
 
-/** A sidecar with room for 8 calls, one of them kept for ending calls, over a store that answers when it is let. */
+/** Starts a sidecar that admits 8 calls, one reserved for running attempts, and blocks 7 Begins in the store. */
 async function crowded() {
   const { store, gate } = gated((await openReference()).store, "begin", "get");
   served = await serveStore(store, { env: { ONCEWARD_IN_FLIGHT: "8" } });
@@ -22,8 +21,8 @@ async function crowded() {
   return { gate, calls };
 }
 
-describe("over the limit of calls in flight", () => {
-  it("an ordinary call is turned away at once, with RetryInfo, and the running ones are not disturbed", async () => {
+describe("at the limit of calls in flight", () => {
+  it("an ordinary call is rejected with RetryInfo, and running calls are unaffected", async () => {
     const { gate, calls } = await crowded();
     const address = fresh();
     for (const call of [served.client.begin({ address }), served.client.get({ address }), served.client.getStats({})]) {
@@ -41,7 +40,7 @@ describe("over the limit of calls in flight", () => {
     expect((await served.client.begin({ address })).outcome).toBe("STARTED");
   });
 
-  it("Complete, Renew, Checkpoint and Release get through on the places kept for them", async () => {
+  it("Complete, Renew, Checkpoint and Release use the reserved capacity", async () => {
     const { gate, calls } = await crowded();
     const held = { address: fresh(), fencingToken: 1 };
     expect((await served.client.complete({ ...held, kind: "SUCCEEDED" })).outcome).toBe("NOT_FOUND");
@@ -54,7 +53,7 @@ describe("over the limit of calls in flight", () => {
     await Promise.all(calls);
   });
 
-  it("a call of a session is turned away by itself, and the session goes on", async () => {
+  it("a call on a session is rejected, and the session stays open", async () => {
     const { gate, calls } = await crowded();
     const session = openSession(served.client);
     const { error } = await session.call({ begin: { address: fresh() } });
@@ -70,7 +69,7 @@ describe("over the limit of calls in flight", () => {
     await session.halfClose();
   });
 
-  it("a message of a session that asks for no call is told so, and not to come again", async () => {
+  it("a session message without a call gets INVALID_ARGUMENT and no RetryInfo", async () => {
     const { gate, calls } = await crowded();
     const session = openSession(served.client);
     const { error } = await session.call({});
@@ -84,13 +83,13 @@ describe("over the limit of calls in flight", () => {
     await session.halfClose();
   });
 
-  it("bad input takes no place for longer than it takes to refuse it", async () => {
+  it("an invalid call releases its permit when it is rejected", async () => {
     served = await serveStore((await openReference()).store, { env: { ONCEWARD_IN_FLIGHT: "8" } });
     for (let count = 0; count < 20; count++) await refusalOf(served.client.begin({}));
     expect(served.deps.admission.inFlight).toBe(0);
   });
 
-  it("a call whose caller has given up keeps its place until the store has answered", async () => {
+  it("a call past its deadline keeps its permit until the store responds", async () => {
     const { store, gate } = gated((await openReference()).store, "begin");
     served = await serveStore(store, { env: { ONCEWARD_IN_FLIGHT: "8" } });
     const refusal = await refusalOf(served.client.begin({ address: fresh() }, { deadlineMs: 500 }));
@@ -101,8 +100,8 @@ describe("over the limit of calls in flight", () => {
   });
 });
 
-describe("while the store gives no answer", () => {
-  it("a call is UNAVAILABLE, with the shard and when to call again", async () => {
+describe("while the store is unavailable", () => {
+  it("a call fails with UNAVAILABLE, the shard name and a retry delay", async () => {
     const { store, broken } = breakable((await openReference()).store);
     served = await serveStore(store);
     broken.fault = unavailable();
@@ -133,7 +132,7 @@ describe("while the store gives no answer", () => {
     expect((await client.begin({ address })).outcome).toBe("STARTED");
   });
 
-  it("a namespace that fails open is answered STARTED, unguarded and without a token", async () => {
+  it("a fail-open namespace gets STARTED, unguarded and without a token", async () => {
     const namespace = freshNamespace();
     const { store, broken } = breakable((await openReference()).store);
     served = await serveStore(store, { namespaces: { [namespace]: { fail_open: true } } });
@@ -153,7 +152,7 @@ describe("while the store gives no answer", () => {
     expect((await refusalOf(client.begin({ address, lapsePolicy: "HOLD" }))).code).toBe("UNAVAILABLE");
     const ordered = { address: { ...address, stream: "s" }, ordering: { sequence: 1, mode: "MONOTONIC" } } as const;
     expect((await refusalOf(client.begin(ordered))).code).toBe("UNAVAILABLE");
-    // The record may have a place in its stream, which this Begin need not say.
+    // The stored record may be ordered even though this Begin has no ordering.
     expect((await refusalOf(client.begin({ address: ordered.address }))).code).toBe("UNAVAILABLE");
     broken.fault = undefined;
     expect(await client.get({ address })).toEqual({ found: false, record: null });
@@ -161,8 +160,8 @@ describe("while the store gives no answer", () => {
   });
 });
 
-describe("a defect", () => {
-  it("is INTERNAL with a request id that the log has too, and tells nothing else", async () => {
+describe("an unexpected error", () => {
+  it("is returned as INTERNAL with only a request id, and logged in full under that id", async () => {
     const logged: Record<string, unknown>[] = [];
     const note = (given: unknown) => void logged.push(given as Record<string, unknown>);
     const { store, broken } = breakable((await openReference()).store);

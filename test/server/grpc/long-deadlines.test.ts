@@ -3,7 +3,6 @@ import { removeLongDeadline } from "../../../src/server/grpc/long-deadlines.ts";
 import { fresh, openWire, type Wire } from "../../support/wire.ts";
 
 const DAY = 86_400_000;
-/** Longest that something is waited for, ms. */
 const BOUND = { timeout: 20_000 };
 
 let wire: Wire;
@@ -12,8 +11,8 @@ beforeAll(async () => {
 });
 afterAll(() => wire.stop());
 
-describe("a call whose deadline is far away", () => {
-  it.each([24, 25, 30, 400])("is answered as any other, and may wait as long: %i days", async (days) => {
+describe("a call with a very long deadline", () => {
+  it.each([24, 25, 30, 400])("is served and can wait normally: %i days", async (days) => {
     const deadlineMs = days * DAY;
     const address = fresh();
     const { outcome, attempt } = await wire.client.begin({ address }, { deadlineMs });
@@ -26,20 +25,20 @@ describe("a call whose deadline is far away", () => {
   });
 });
 
-describe("the deadline that a call comes with", () => {
+describe("the grpc-timeout header", () => {
   const left = (timeout: string) => {
     const headers = { "grpc-timeout": timeout };
     removeLongDeadline(headers);
     return headers["grpc-timeout"];
   };
 
-  it("stays as it is while a timer can hold it, and whatever is no time", () => {
+  it("is kept if it fits in a timer or is malformed", () => {
     for (const near of ["1n", "99999999u", "99999999m", "2147483S", "35791M", "596H", "0S", "soon", "5d"]) {
       expect(left(near)).toBe(near);
     }
   });
 
-  it("is none from there on", () => {
+  it("is removed if it would overflow a timer", () => {
     for (const far of ["2147484S", "35792M", "597H", "99999999S", "99999999M", "99999999H"]) {
       expect(left(far)).toBeUndefined();
     }

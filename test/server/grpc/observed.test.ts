@@ -12,7 +12,7 @@ import { serveStore } from "../../support/sidecar.ts";
 
 const PATH = "/onceward.v1.IdempotencyService/Begin";
 
-/** The span of a call that ended so. */
+/** Returns the span of a call that ended with the given error code, or successfully. */
 function spanOf(reason?: ErrorCode) {
   const { tracing, spans } = recordedSpans();
   startCallSpan({ tracing, rpcs: new LabelledHistogram(METRICS.rpcDuration) }, PATH, caller()).ended(reason);
@@ -20,28 +20,28 @@ function spanOf(reason?: ErrorCode) {
 }
 
 describe("the span of a call", () => {
-  it.each(["INVALID_ARGUMENT", "OVERLOADED", "RESPONSE_TOO_LARGE"] as const)("is no error after %s", (reason) => {
+  it.each(["INVALID_ARGUMENT", "OVERLOADED", "RESPONSE_TOO_LARGE"] as const)("is not an error after %s", (reason) => {
     const status = ERRORS[reason].status;
     const attributes = { "rpc.status_code": status, "rpc.response.status_code": status, "error.type": reason };
     expect(spanOf(reason)).toMatchObject({ ended: true, error: undefined, attributes });
   });
 
   it.each(["INTERNAL", "STORE_DAMAGED", "STORE_UNAVAILABLE", "SHUTTING_DOWN"] as const)(
-    "is one after %s: that is a fault of the server",
+    "is an error after the server fault %s",
     (reason) => {
       const attributes = { "rpc.status_code": ERRORS[reason].status, "error.type": reason };
       expect(spanOf(reason)).toMatchObject({ ended: true, error: reason, attributes });
     },
   );
 
-  it("has a status and no error where the call was answered", () => {
+  it("has status OK and no error after a successful call", () => {
     const span = spanOf();
     expect(span).toMatchObject({ ended: true, error: undefined, attributes: { "rpc.status_code": "OK" } });
     expect(span?.attributes).not.toHaveProperty("error.type");
   });
 });
 
-it("the time of failed calls is told from that of the others, by the reason", async () => {
+it("the call duration metric labels failed calls with their error type", async () => {
   const { client, deps, stop } = await serveStore((await openReference()).store);
   await client.begin({ address: { key: "order-1" } });
   await expect(client.begin({})).rejects.toThrow("address");

@@ -4,7 +4,7 @@ import { uniqueId } from "../../../src/base/random.ts";
 import { LEASE } from "../../support/commands.ts";
 import { fresh, openWire, type Wire } from "../../support/wire.ts";
 
-/** Order on the wire; what decides it is the stores' conformance. */
+/** Ordering over gRPC. The conformance suite tests how stores decide it. */
 let wire: Wire;
 beforeAll(async () => {
   wire = await openWire();
@@ -13,7 +13,7 @@ afterAll(() => wire.stop());
 
 const HIGHEST = String(2n ** 64n - 1n);
 
-/** A stream of its own: begins and completes effects at places of it. */
+/** Creates a unique stream, with helpers that begin and complete effects at its sequence numbers. */
 function stream(mode: Ordering["mode"] = "STRICT_NEXT") {
   const name = uniqueId();
   const request = (sequence: string, ordering: Ordering = {}, key = sequence) => ({
@@ -31,7 +31,7 @@ function stream(mode: Ordering["mode"] = "STRICT_NEXT") {
 }
 
 describe("an ordered Begin", () => {
-  it("answers GAP with what has to come first, and when to ask again only while that runs", async () => {
+  it("returns GAP with the expected sequence, and a retry delay only while that one is running", async () => {
     const { begin } = stream();
     expect(await begin("2")).toEqual({
       outcome: "GAP",
@@ -49,7 +49,7 @@ describe("an ordered Begin", () => {
     expect(Number(retryAfterMs)).toBeLessThanOrEqual(LEASE);
   });
 
-  it("answers STALE, CONFLICT and IN_PROGRESS", async () => {
+  it("returns STALE, CONFLICT and IN_PROGRESS", async () => {
     const { begin, commit } = stream();
     await commit("1");
     expect(await begin("1", {}, "other")).toMatchObject({ outcome: "STALE", expectedSequence: "2", retryAfterMs: "0" });
@@ -63,7 +63,7 @@ describe("an ordered Begin", () => {
     expect(Number(busy.retryAfterMs)).toBeGreaterThanOrEqual(1);
   });
 
-  it("blocks a strict stream on a failure and skips it in the other modes, where nothing else is said", async () => {
+  it("by default blocks a STRICT_NEXT stream on a failure, and advances a MONOTONIC one", async () => {
     for (const [mode, last] of [["STRICT_NEXT", "0"] as const, ["MONOTONIC", "1"] as const]) {
       const { name, request, begin } = stream(mode);
       const { attempt } = await begin("1");
@@ -73,7 +73,7 @@ describe("an ordered Begin", () => {
     }
   });
 
-  it("answers SUPERSEDED to a completion whose place has gone", async () => {
+  it("gets SUPERSEDED from Complete if a newer epoch took its sequence number", async () => {
     const { request, begin } = stream();
     const { attempt } = await begin("1");
     await begin("1", { epoch: 1 }, "next");
@@ -90,7 +90,7 @@ describe("an ordered Begin", () => {
     expect(await begin("1")).toMatchObject({ outcome: "REPLAY", record: { result: { body: Buffer.from("done") } } });
   });
 
-  it("carries numbers that no double holds", async () => {
+  it("preserves sequence numbers above 2^53", async () => {
     const { begin, commit } = stream("LAST_WRITE_WINS");
     const at = { tiebreak: HIGHEST };
     expect(await commit("9007199254740993", at)).toMatchObject({ outcome: "STORED" });

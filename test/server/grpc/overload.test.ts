@@ -9,7 +9,7 @@ import { fresh } from "../../support/wire.ts";
 const POLL = { timeout: 60_000 };
 
 describe("a sidecar with a backlog of Begins", { timeout: 120_000 }, () => {
-  it("serves more unary Begins than one turn starts", async () => {
+  it("serves more unary Begins than it starts in one event-loop turn", async () => {
     const served = await serveStore((await openReference()).store);
     onTestFinished(() => served.stop());
     const begun = await Promise.all(Array.from({ length: 400 }, () => served.client.begin({ address: fresh() })));

@@ -5,7 +5,7 @@ import { bytesField } from "../../support/protobuf.ts";
 import { protos } from "../../support/protos.ts";
 import { fresh, openWire, type Wire } from "../../support/wire.ts";
 
-/** A client that knows nothing of onceward but what reflection tells it. */
+/** A client that learns the API only from reflection. */
 const BUF = fileURLToPath(new URL("../../../node_modules/.bin/buf", import.meta.url));
 const PATHS = [
   "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo",
@@ -20,7 +20,7 @@ beforeAll(async () => {
 });
 afterAll(() => wire.stop());
 
-/** What `buf curl` says about that path of the sidecar. */
+/** Runs `buf curl` against a path of the sidecar. */
 function curl(
   path: string,
   ...more: readonly string[]
@@ -40,7 +40,7 @@ function curl(
   });
 }
 
-/** What reflection answers when it is asked for the file of a message, as text: names can be read in it. */
+/** Returns the reflection response for the file that defines a symbol, as a string that can be searched for names. */
 function fileWith(symbol: string): Promise<string> {
   const same = (bytes: Buffer) => bytes;
   const stream = wire.client.calls.makeBidiStreamRequest(PATHS[0], same, same);
@@ -52,7 +52,7 @@ function fileWith(symbol: string): Promise<string> {
 }
 
 describe("server reflection", () => {
-  it("lists the services and every method of theirs", async () => {
+  it("lists the services and all their methods", async () => {
     const services = await curl("", "--list-services");
     expect(services.stdout.split("\n")).toEqual(
       expect.arrayContaining([
@@ -95,18 +95,18 @@ describe("server reflection", () => {
     });
   });
 
-  it.each(["ErrorInfo", "BadRequest", "RetryInfo"])("knows google.rpc.%s, so that tools can show it", async (name) => {
+  it.each(["ErrorInfo", "BadRequest", "RetryInfo"])("describes the error detail google.rpc.%s", async (name) => {
     expect(await fileWith(`google.rpc.${name}`)).toContain("google/rpc/error_details.proto");
   });
 
-  it("knows the health service, which is asked as any other", async () => {
+  it("describes the health service, so that tools can call it", async () => {
     const services = await curl("", "--list-services");
     expect(services.stdout.split("\n")).toContain("grpc.health.v1.Health");
     const { stdout, stderr } = await curl("/grpc.health.v1.Health/Check", "--data", "{}");
     expect([stderr, JSON.parse(stdout)]).toEqual(["", { status: "SERVING" }]);
   });
 
-  it("does not hold up the stop while somebody may still ask", async () => {
+  it("does not delay shutdown while its streams are open", async () => {
     const other = await openWire();
     const same = (bytes: Buffer) => bytes;
     const ended = PATHS.map((path) => {

@@ -17,7 +17,7 @@ const HIGHEST_PLACE = String(2n ** 64n - 2n);
 const AUDIT = { reason: "never sent", actor: "kim" };
 
 describe("Advance", () => {
-  it("answers ADVANCED, DUPLICATE, STALE, GAP and FENCED, with where the stream stands", async () => {
+  it("returns ADVANCED, DUPLICATE, STALE, GAP and FENCED, with the stream's position", async () => {
     const at = { stream: uniqueId(), mode: "STRICT_NEXT" } as const;
     const advance = (sequence: number, more = {}) => wire.client.advance({ ...at, sequence, ...more });
     expect(await advance(1, { epoch: 2, attemptId: "mine" })).toEqual({
@@ -30,7 +30,7 @@ describe("Advance", () => {
     expect(await advance(2, { epoch: 1 })).toMatchObject({ outcome: "FENCED", streamEpoch: "2" });
   });
 
-  it("answers CONFLICT, with when to ask again while an attempt runs", async () => {
+  it("returns CONFLICT, with a retry delay while an attempt runs", async () => {
     const exact = { stream: uniqueId(), mode: "EXACT", sequence: HIGHEST_PLACE } as const;
     expect(await wire.client.advance({ ...exact, expected: 1 })).toMatchObject({ outcome: "CONFLICT", last: "0" });
     expect(await wire.client.advance({ ...exact, expected: 0 })).toMatchObject({ outcome: "ADVANCED" });
@@ -42,7 +42,7 @@ describe("Advance", () => {
     expect(Number(busy.retryAfterMs)).toBeGreaterThanOrEqual(1);
   });
 
-  it("is refused with everything that is wrong with it", async () => {
+  it("is rejected with all invalid fields listed", async () => {
     const refusal = await refusalOf(
       wire.client.advance({ namespace: "No", stream: "", sequence: String(2n ** 64n - 1n), attemptId: "x".repeat(65) }),
     );
@@ -55,7 +55,7 @@ describe("Advance", () => {
 });
 
 describe("Get of a stream", () => {
-  it("tells an unknown stream from one that stands before place 0", async () => {
+  it("distinguishes an unknown stream from one that has not yet committed sequence 0", async () => {
     const stream = uniqueId();
     expect(await wire.client.getSequence({ stream })).toMatchObject({ found: false });
     const ordering = { sequence: 0, initial: 0, mode: "STRICT_NEXT" } as const;
@@ -69,7 +69,7 @@ describe("Get of a stream", () => {
 });
 
 describe("Reset and Skip", () => {
-  it("move a stream from where it was seen to stand, and tell the audit log", async () => {
+  it("move a stream only from the expected position, and write the audit log", async () => {
     const stream = uniqueId();
     const at = { stream, ...AUDIT };
     expect(await wire.client.skip({ ...at, to: 4 })).toMatchObject({ outcome: "NOT_FOUND" });
@@ -99,13 +99,13 @@ describe("Reset and Skip", () => {
     expect(counted.map(({ outcome }) => outcome).sort()).toEqual(["CONFLICT", "NOT_FOUND", "SKIPPED"]);
   });
 
-  it("puts a lost stream back into its producer's epoch", async () => {
+  it("Reset restores a lost stream with its producer's epoch", async () => {
     const at = { stream: uniqueId(), ...AUDIT };
     await wire.client.reset({ ...at, to: 41, epoch: String(2n ** 64n - 1n) });
     expect(await wire.client.getSequence(at)).toMatchObject({ found: true, last: "41", epoch: String(2n ** 64n - 1n) });
   });
 
-  it("are refused without a reason, and a skip that does not go forward", async () => {
+  it("are rejected without a reason, as is a Skip that does not move forward", async () => {
     const reset = await refusalOf(wire.client.reset({ stream: "", to: String(2n ** 64n - 1n) }));
     expect(badFields(reset)).toEqual(["reason", "stream", "to"]);
     const skip = await refusalOf(wire.client.skip({ stream: "s", expectedLast: 4, to: 4, reason: "r" }));

@@ -10,11 +10,11 @@ const NAMES: readonly ServiceName[] = [
   "SequenceService",
 ];
 
-describe.each(NAMES)("%s, as it is served,", (name) => {
+describe.each(NAMES)("the served definition of %s", (name) => {
   const { service } = protos().onceward.v1[name];
   const served = grpcMethods(name, Object.keys(service));
 
-  it("is the one of proto/", () => {
+  it("has the methods declared in proto/", () => {
     const about = (definition: typeof served) =>
       Object.entries(definition).map(([method, { path, requestStream, responseStream }]) => {
         return [method, { path, requestStream, responseStream }];
@@ -22,7 +22,7 @@ describe.each(NAMES)("%s, as it is served,", (name) => {
     expect(about(served)).toEqual(about(service));
   });
 
-  it("reads and writes what that one does", () => {
+  it("decodes and encodes empty messages as proto-loader does", () => {
     for (const [method, mine] of Object.entries(served)) {
       const theirs = (service as typeof served)[method];
       expect(mine.requestDeserialize(Buffer.alloc(0))).toEqual(theirs?.requestDeserialize(Buffer.alloc(0)));
@@ -31,6 +31,6 @@ describe.each(NAMES)("%s, as it is served,", (name) => {
   });
 });
 
-it("a method that proto/ does not have is none", () => {
+it("grpcMethods throws for a method that is not in proto/", () => {
   expect(() => grpcMethods("AdminService", ["Nothing"])).toThrow("there is no method onceward.v1.AdminService/Nothing");
 });

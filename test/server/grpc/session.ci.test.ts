@@ -14,11 +14,10 @@ beforeEach(async () => {
 });
 afterEach(() => wire.stop());
 
-/** Longest that something is waited for, ms. */
 const BOUND = { timeout: 20_000 };
 
 describe("a session", () => {
-  it("serves every single call", async () => {
+  it("serves each non-batch call", async () => {
     const session = openSession(wire.client);
     const address = fresh();
     const { begin } = await session.call({ begin: { address } });
@@ -39,7 +38,7 @@ describe("a session", () => {
     expect(await session.halfClose()).toMatchObject({ code: "OK" });
   });
 
-  it("serves batches, each item with its own answer", async () => {
+  it("serves batches with a response per item", async () => {
     const session = openSession(wire.client);
     const [one, other] = [fresh(), fresh()];
     const begins = { items: [{ address: one }, { address: fresh(), leaseMs: 1 }, { address: other }] };
@@ -57,7 +56,7 @@ describe("a session", () => {
     expect(await session.halfClose()).toMatchObject({ code: "OK" });
   });
 
-  it("answers a bad call with an error of its own, details included, and goes on", async () => {
+  it("returns a detailed error for an invalid call and stays open", async () => {
     const session = openSession(wire.client);
     const { error } = await session.call({ begin: { address: { key: "" }, leaseMs: 1 } });
     const refusal = refusalIn(error ?? { code: 0, message: "", details: [] });
@@ -67,7 +66,7 @@ describe("a session", () => {
     expect(await session.halfClose()).toMatchObject({ code: "OK" });
   });
 
-  it("answers each call with its own correlation id, the largest and a repeated one included", async () => {
+  it("echoes each correlation id, including the maximum and duplicates", async () => {
     const session = openSession(wire.client);
     const ids = ["18446744073709551615", "0", "7", "7"];
     for (const correlationId of ids) session.stream.write({ correlationId, get: { address: fresh() } });
@@ -75,7 +74,7 @@ describe("a session", () => {
     expect(session.answers.map(({ correlationId }) => correlationId).sort()).toEqual([...ids].sort());
   });
 
-  it("answers in the order in which calls end, not in which they came", async () => {
+  it("responds in completion order, not arrival order", async () => {
     const { at, token } = await wire.begun();
     const session = openSession(wire.client);
     const waiting = session.call({ begin: { address: at, waitMs: 30_000 } });
@@ -86,7 +85,7 @@ describe("a session", () => {
     await session.halfClose();
   });
 
-  it("answers thousands of calls that are sent at once, each once", async () => {
+  it("responds exactly once to each of thousands of concurrent calls", async () => {
     const session = openSession(wire.client);
     const calls = 5000;
     const answers = await Promise.all(
@@ -98,7 +97,7 @@ describe("a session", () => {
     expect(session.answers).toHaveLength(calls);
   });
 
-  it("is not read further while its caller takes no answers, and goes on when it does", async () => {
+  it("stops reading while the client reads no responses, and resumes when it does", async () => {
     const { at, token } = await wire.begun();
     const result = { body: Buffer.alloc(256 * 1024, 1) };
     await wire.client.complete({ address: at, fencingToken: token, kind: "SUCCEEDED", result });
@@ -122,7 +121,7 @@ describe("a session", () => {
     expect(session.answers).toHaveLength(calls);
   });
 
-  it("answers all it has received before it ends, when its caller closes its side", async () => {
+  it("responds to all received calls before it ends after a half-close", async () => {
     const { store, gate } = gated((await openReference()).store);
     const served = await serveStore(store);
     const session = openSession(served.client);
@@ -136,7 +135,7 @@ describe("a session", () => {
     await served.stop();
   });
 
-  it("takes the trace context of the stream for each of its calls", async () => {
+  it("uses the stream's trace context for its calls", async () => {
     const traceparent = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
     const session = openSession(wire.client, { metadata: { traceparent } });
     const address = fresh();
@@ -147,7 +146,7 @@ describe("a session", () => {
 });
 
 describe("a session that breaks", () => {
-  it("gives up the places of its waiting calls, and keeps the attempts it was given", async () => {
+  it("cancels its waiting calls, but keeps the attempts that it started", async () => {
     const { at } = await wire.begun();
     const session = openSession(wire.client);
     const mine = fresh();
@@ -164,7 +163,7 @@ describe("a session that breaks", () => {
     expect((await wire.client.begin({ address: mine, attemptId: "mine" })).attempt?.resumed).toBe(true);
   });
 
-  it("ends with its deadline, and its waiting calls are answered before", async () => {
+  it("responds to its waiting calls before its deadline expires", async () => {
     const { at } = await wire.begun();
     const session = openSession(wire.client, { deadlineMs: 4000 });
     const { begin } = await session.call({ begin: { address: at, waitMs: 30_000 } });
@@ -172,7 +171,7 @@ describe("a session that breaks", () => {
     expect((await session.ended).code).toBe("DEADLINE_EXCEEDED");
   });
 
-  it("leaves calls in the store's hands alone: what was decided stands", async () => {
+  it("lets calls that reached the store take effect", async () => {
     const reference = await openReference();
     const { store, gate } = gated(reference.store, "begin");
     const served = await serveStore(store);
@@ -190,8 +189,8 @@ describe("a session that breaks", () => {
   });
 });
 
-describe("a session at the stop of the process", () => {
-  it("gets the answers to what runs, waiting calls at once, and is told that no more is taken", async () => {
+describe("a session during shutdown", () => {
+  it("responds to its waiting calls, then ends with SHUTTING_DOWN", async () => {
     const { at } = await wire.begun();
     const session = openSession(wire.client);
     await session.call({ get: { address: at } });
@@ -208,7 +207,7 @@ describe("a session at the stop of the process", () => {
     await stopped;
   });
 
-  it("holds up no stop when it is idle", async () => {
+  it("does not delay the shutdown when idle", async () => {
     const sessions = [openSession(wire.client), openSession(wire.client)];
     for (const session of sessions) await session.call({ get: { address: fresh() } });
     await wire.stop(60_000);
@@ -218,7 +217,7 @@ describe("a session at the stop of the process", () => {
     ]);
   });
 
-  it("carries nothing out that comes too late", async () => {
+  it("does not execute calls that arrive after the shutdown began", async () => {
     const reference = await openReference();
     const { store, gate } = gated(reference.store, "begin");
     const served = await serveStore(store);
@@ -229,7 +228,7 @@ describe("a session at the stop of the process", () => {
     const late = fresh();
     const refused = session.call({ complete: { address: late, fencingToken: Date.now() * 1000, kind: "SUCCEEDED" } });
     const outcome = expect(refused).rejects.toThrow("UNAVAILABLE");
-    // A round trip on the same connection: what was sent before it has arrived.
+    // After a round trip on the same connection, all earlier messages have arrived.
     await served.client.get({ address: fresh() });
     gate.open();
     expect((await first).begin?.outcome).toBe("STARTED");

@@ -8,15 +8,15 @@ import type { RunningSidecar } from "../../support/sidecar.ts";
 import { sidecars } from "../../support/traced.ts";
 import { beginner, fresh, openWire, type Wire } from "../../support/wire.ts";
 
-/** Longest that something is waited for, ms: hundreds of megabytes go through two processes on a busy machine. */
+/** The timeout is long because hundreds of megabytes pass between two processes on a busy machine. */
 const BOUND = { timeout: 100_000 };
 const TEST_MS_MAX = 120_000;
 
-/** Nearly the longest that is kept by default. */
+/** Just under the default limit for an inline result. */
 const RESULT = Buffer.alloc(255 * 1024, 7);
 const LENGTH = RESULT.length;
 
-/** A finished record with that result. */
+/** Creates a finished record with RESULT. */
 async function replayed(client: Client) {
   const { at, token } = await beginner({ client })();
   await client.complete({ address: at, fencingToken: token, kind: "SUCCEEDED", result: { body: RESULT } });
@@ -24,7 +24,7 @@ async function replayed(client: Client) {
 }
 
 describe("the memory of a sidecar", { timeout: TEST_MS_MAX }, () => {
-  /** MB. A sidecar that runs from its source has 120; without bounds each of these would take 500 and more. */
+  /** In MB. A sidecar run from source uses 120. Without its limits, each of these tests would take it above 500. */
   const MEMORY_MAX = 400;
   const { start, close } = sidecars();
   let sidecar: RunningSidecar;
@@ -36,7 +36,7 @@ describe("the memory of a sidecar", { timeout: TEST_MS_MAX }, () => {
   });
   afterAll(close);
 
-  /** The most that the sidecar has ever had, MB. */
+  /** The sidecar's peak resident memory, in MB. */
   function mostMemory(): number {
     const kib = /^VmHWM:\s+(\d+) kB$/m.exec(readFileSync(`/proc/${sidecar.pid}/status`, "utf8"))?.[1];
     return Number(kib) / 1024;
@@ -48,12 +48,12 @@ describe("the memory of a sidecar", { timeout: TEST_MS_MAX }, () => {
     return counts.reduce((sum, { count }) => sum + Number(count), 0);
   }
 
-  it("stays within its bounds while sessions are not read, and they get all their answers later", async () => {
+  it("stays bounded while sessions are not read, and they get all responses later", async () => {
     const calls = 300;
     const sessions = [1, 2, 3].map(() => client.calls.session());
     for (const session of sessions) {
       session.on("error", () => {});
-      // Until it is asked once, grpc-js takes all that comes; from then on, no more than is read.
+      // grpc-js buffers without limit until the first read, and applies backpressure after it.
       session.read(0);
       for (let correlationId = 1; correlationId <= calls; correlationId++) {
         session.write({ correlationId, begin: { address } });
@@ -79,7 +79,7 @@ describe("the memory of a sidecar", { timeout: TEST_MS_MAX }, () => {
     expect(mostMemory()).toBeLessThan(MEMORY_MAX);
   });
 
-  it("stays within its bounds while many ask for large batches at once, and all are answered", async () => {
+  it("stays bounded while many concurrent large batches are all served", async () => {
     const items = Array.from({ length: 15 }, () => ({ address }));
     const sizes = Array.from({ length: 64 }, async () => {
       const batch = await client.beginBatch({ items }, { deadlineMs: BOUND.timeout });
@@ -89,7 +89,7 @@ describe("the memory of a sidecar", { timeout: TEST_MS_MAX }, () => {
     expect(mostMemory()).toBeLessThan(MEMORY_MAX);
   });
 
-  it("stays within its bounds while many ask for single results at once, and all are answered", async () => {
+  it("stays bounded while many concurrent Gets of a large result are all served", async () => {
     const sizes = Array.from({ length: 600 }, async () => {
       const { record } = await client.get({ address }, { deadlineMs: BOUND.timeout });
       return record?.result?.body.length;
@@ -99,14 +99,14 @@ describe("the memory of a sidecar", { timeout: TEST_MS_MAX }, () => {
   });
 });
 
-describe("while unary answers are not taken", () => {
+describe("while a client does not read its unary responses", () => {
   let wire: Wire;
   beforeEach(async () => {
     wire = await openWire();
   });
   afterEach(() => wire.stop());
 
-  it("ordinary calls are turned away, others are not, and all goes on once they are", async () => {
+  it("ordinary calls are rejected but Renew is served, and service resumes once it reads", async () => {
     const address = await replayed(wire.client);
     const held = await wire.begun();
     const connection = connect(`http://${wire.address}`);
@@ -117,7 +117,7 @@ describe("while unary answers are not taken", () => {
       const path = "/onceward.v1.IdempotencyService/Get";
       const call = connection.request({ ":method": "POST", ":path": path, "content-type": "application/grpc" });
       call.end(framed);
-      return call; // which nobody reads
+      return call; // deliberately not read yet
     });
     let refused = 0;
     for (const call of calls) call.on("response", (headers) => headers["grpc-status"] === "8" && refused++);

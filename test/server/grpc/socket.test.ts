@@ -19,7 +19,7 @@ async function serve() {
 }
 
 describe("a listener on a Unix socket", () => {
-  it("serves, tells its address as it was given, and leaves nothing behind", async () => {
+  it("serves calls, reports its configured address, and removes the socket on stop", async () => {
     const served = await serve();
     expect(served.address).toBe(`unix:${path}`);
     expect(statSync(path).isSocket()).toBe(true);
@@ -28,14 +28,14 @@ describe("a listener on a Unix socket", () => {
     expect(existsSync(path)).toBe(false);
   });
 
-  it("does not take the place of one that is served", async () => {
+  it("does not replace the socket of a running sidecar", async () => {
     const served = await serve();
     await expect(serve()).rejects.toThrow("another program listens on");
     expect((await served.client.begin({ address: fresh() })).outcome).toBe("STARTED");
     await served.stop();
   });
 
-  it("does not take the place of another program's socket", async () => {
+  it("does not replace another program's socket", async () => {
     const other = createServer();
     await new Promise<void>((resolve) => other.listen(path, resolve));
     await expect(serve()).rejects.toThrow("another program listens on");
@@ -43,13 +43,13 @@ describe("a listener on a Unix socket", () => {
     await new Promise((resolve) => other.close(resolve));
   });
 
-  it("does not take the place of a file that is no socket", async () => {
+  it("does not replace a regular file", async () => {
     writeFileSync(path, "somebody's notes");
     await expect(serve()).rejects.toThrow("another program listens on");
     expect(readFileSync(path, "utf8")).toBe("somebody's notes");
   });
 
-  it("says so when its folder is not there", async () => {
+  it("reports that its directory does not exist", async () => {
     path = join(folder.path, "missing", "onceward.sock");
     await expect(serve()).rejects.toThrow(/the directory of \S+ does not exist: create it/);
   });

@@ -7,7 +7,7 @@ import { protos } from "../../support/protos.ts";
 
 const WORDS = ["订", "🎉", " ", "x", "\ud83c"];
 
-it.each(WORDS)("trailers stay under 8 KiB and hold text, whoever hands in the words: %j", (word) => {
+it.each(WORDS)("trailers stay under 8 KiB and well-formed for a huge error message of %j", (word) => {
   const words = word.repeat(20_000);
   const details = { shard: words, attemptId: words, refusal: words, retryAfterMs: 1 };
   const error = new OncewardError("STORE_UNAVAILABLE", words, details);
@@ -22,15 +22,15 @@ it.each([
   [new OncewardError("STORE_UNAVAILABLE", "away"), ["100"]],
   [new OncewardError("INVALID_ARGUMENT", "wrong"), []],
   [new Error("a defect"), []],
-])("retries of gRPC's own hear when to come back, if that helps: %s", (error, pushback) => {
+])("grpc-retry-pushback-ms is set only for retryable errors: %s", (error, pushback) => {
   const { metadata } = toServiceError(statusOfFault(error));
   expect(metadata?.get("grpc-retry-pushback-ms")).toEqual(pushback);
 });
 
-it("ErrorInfo has the word with which the store's server has refused", () => {
+it("ErrorInfo includes the error code from the store's server", () => {
   const error = new OncewardError("STORE_UNAVAILABLE", "shard main refuses", { shard: "main", refusal: "OOM" });
   const { details = [] } = statusOfFault(error);
   const { ErrorInfo } = protos().google.rpc;
-  const [info] = (details ?? []) as { readonly value: Buffer }[]; // as they are packed
+  const [info] = (details ?? []) as { readonly value: Buffer }[]; // packed as google.protobuf.Any
   expect(ErrorInfo.deserialize(info?.value ?? Buffer.alloc(0)).metadata).toEqual({ shard: "main", refusal: "OOM" });
 });

@@ -5,17 +5,17 @@ import { DAY, HOUR, LEASE, SECOND } from "../../support/commands.ts";
 import { openSession } from "../../support/session.ts";
 import { openWire, type Wire } from "../../support/wire.ts";
 
-/** How long a second run is prevented, as one call says it. */
+/** The per-call setting for how long a second execution is prevented. */
 let wire: Wire;
 beforeAll(async () => {
   wire = await openWire();
 });
 afterAll(() => wire.stop());
 
-/** The namespace's, unless it is configured. */
+/** A namespace's default tombstone retention. */
 const NAMESPACES = 7 * DAY;
 
-/** From finishing until the record counts as absent, ms. */
+/** Time from completion until the record expires, in ms. */
 async function keptFor(address: RecordAddress__Output): Promise<number> {
   const { record } = await wire.client.get({ address });
   const msOf = (instant: { seconds: string; nanos: number } | null | undefined) =>
@@ -23,7 +23,7 @@ async function keptFor(address: RecordAddress__Output): Promise<number> {
   return msOf(record?.expiresAt) - msOf(record?.finishedAt);
 }
 
-/** Begins an attempt and completes it. */
+/** Begins an attempt and returns a Complete request for it. */
 async function succeeded(more: Omit<CompleteRequest, "address">) {
   const { at, token } = await wire.begun();
   return { address: at, fencingToken: token, kind: "SUCCEEDED", ...more } as const;
@@ -31,20 +31,20 @@ async function succeeded(more: Omit<CompleteRequest, "address">) {
 
 describe("tombstone_retention_ms", () => {
   it.each([
-    ["longer than the namespace's", { tombstoneRetentionMs: 30 * DAY }, 30 * DAY],
-    ["shorter", { tombstoneRetentionMs: 2 * DAY }, 2 * DAY],
-    ["the namespace's where it is 0", { tombstoneRetentionMs: 0 }, NAMESPACES],
-    ["as long as the result's at least", { tombstoneRetentionMs: SECOND, retentionMs: HOUR }, HOUR],
-    ["as long as the result's by default", { tombstoneRetentionMs: SECOND }, DAY],
-    ["brought up to 1 s", { tombstoneRetentionMs: 1, retentionMs: SECOND }, SECOND],
-    ["brought down to a year", { tombstoneRetentionMs: "18446744073709551615" }, 365 * DAY],
+    ["longer than the namespace's default", { tombstoneRetentionMs: 30 * DAY }, 30 * DAY],
+    ["shorter than the default", { tombstoneRetentionMs: 2 * DAY }, 2 * DAY],
+    ["for the namespace's default if it is 0", { tombstoneRetentionMs: 0 }, NAMESPACES],
+    ["at least as long as the requested result retention", { tombstoneRetentionMs: SECOND, retentionMs: HOUR }, HOUR],
+    ["at least as long as the default result retention", { tombstoneRetentionMs: SECOND }, DAY],
+    ["for at least 1 s", { tombstoneRetentionMs: 1, retentionMs: SECOND }, SECOND],
+    ["for at most a year", { tombstoneRetentionMs: "18446744073709551615" }, 365 * DAY],
   ])("keeps a completed record %s", async (_what, more, ms) => {
     const request = await succeeded(more);
     expect(await wire.client.complete(request)).toMatchObject({ outcome: "STORED" });
     expect(await keptFor(request.address)).toBe(ms);
   });
 
-  it("holds for a failure, and is not read where another attempt may start", async () => {
+  it("applies to a terminal failure, and is ignored for a retryable one", async () => {
     const failed = await succeeded({ kind: "FAILED", tombstoneRetentionMs: 30 * DAY });
     await wire.client.complete(failed);
     expect(await keptFor(failed.address)).toBe(30 * DAY);
@@ -52,7 +52,7 @@ describe("tombstone_retention_ms", () => {
     expect(await wire.client.complete(retryable)).toMatchObject({ outcome: "STORED" });
   });
 
-  it("is each item's own in a batch, and each call's on a session", async () => {
+  it("applies per item in a batch, and per call on a session", async () => {
     const lengths = [10 * DAY, 20 * DAY];
     const asks = await Promise.all(lengths.map((tombstoneRetentionMs) => succeeded({ tombstoneRetentionMs })));
     await wire.client.completeBatch({ items: asks });
@@ -67,7 +67,7 @@ describe("tombstone_retention_ms", () => {
     await session.halfClose();
   });
 
-  it("is an operator's to say, too", async () => {
+  it("can be set by Resolve", async () => {
     const { at } = await wire.begun();
     await wire.advance(LEASE);
     const request = { address: at, resolution: "SUCCEEDED", tombstoneRetentionMs: 30 * DAY } as const;
@@ -75,7 +75,7 @@ describe("tombstone_retention_ms", () => {
     expect(await keptFor(at)).toBe(30 * DAY);
   });
 
-  it("lets the effect run again when it is over", async () => {
+  it("lets the effect run again when it expires", async () => {
     const request = await succeeded({ tombstoneRetentionMs: 2 * DAY });
     await wire.client.complete(request);
     await wire.advance(2 * DAY - 1);

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { LEASE } from "../../support/commands.ts";
 import { fresh, openWire, type Wire } from "../../support/wire.ts";
 
-/** Whoever lost the race for an attempt must not learn what only its holder may know. */
+/** A caller that lost the race for an attempt must not see what only the holder may see. */
 let wire: Wire;
 beforeAll(async () => {
   wire = await openWire();
@@ -12,7 +12,7 @@ afterAll(() => wire.stop());
 const DATA = Buffer.from("checkpoint data");
 const BODY = Buffer.from("result body");
 
-/** All that any answer says, bytes as hexadecimal, so that a token or bytes can be searched in it. */
+/** Serializes responses with bytes as hex, so that they can be searched for a token or a body. */
 function everything(answers: readonly unknown[]): string {
   return JSON.stringify(answers, (_, value) => {
     const bytes: unknown = value?.type === "Buffer" ? value.data : undefined;
@@ -21,7 +21,7 @@ function everything(answers: readonly unknown[]): string {
 }
 
 describe("the token of a live attempt", () => {
-  it("is in no answer to anybody but its holder and an operator", async () => {
+  it("is returned only to its holder and by ListRecords", async () => {
     const { client } = wire;
     const fingerprint = { payload: Buffer.from("A") };
     const { at, token } = await wire.begun({ attemptId: "mine", fingerprint });
@@ -54,8 +54,8 @@ describe("the token of a live attempt", () => {
   });
 });
 
-describe("a loser", () => {
-  it("sees neither result nor checkpoint of a record whose request was another", async () => {
+describe("a caller that does not get the attempt", () => {
+  it("sees neither the result nor the checkpoint after a fingerprint mismatch", async () => {
     const { client } = wire;
     const { at, token } = await wire.begun({ fingerprint: { payload: Buffer.from("A") } });
     const other = { address: at, fingerprint: { payload: Buffer.from("B") } };
@@ -77,7 +77,7 @@ describe("a loser", () => {
     for (const secret of [token, DATA.toString("hex"), BODY.toString("hex")]) expect(said).not.toContain(secret);
   });
 
-  it("sees no checkpoint of an attempt that runs", async () => {
+  it("does not see the checkpoint of a running attempt", async () => {
     const { client } = wire;
     const { at, token } = await wire.begun();
     await client.checkpoint({ address: at, fencingToken: token, name: "half", data: DATA });
@@ -87,8 +87,8 @@ describe("a loser", () => {
   });
 });
 
-describe("whoever takes over", () => {
-  it("is handed the checkpoint once, with the attempt", async () => {
+describe("a caller that takes over", () => {
+  it("gets the checkpoint in the attempt, and not again in the record", async () => {
     const { client } = wire;
     const { at, token } = await wire.begun();
     await client.checkpoint({ address: at, fencingToken: token, name: "half", data: DATA, step: 3 });
@@ -103,7 +103,7 @@ describe("the trace context of the first attempt", () => {
   const first = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
   const second = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-00";
 
-  it("is stored with the record and returned to later callers, whatever theirs is", async () => {
+  it("is stored with the record and returned to later callers, regardless of their own", async () => {
     const { client } = wire;
     const address = fresh();
     const { attempt } = await client.begin({ address }, { metadata: { traceparent: first } });
@@ -117,11 +117,11 @@ describe("the trace context of the first attempt", () => {
   });
 
   it.each([
-    ["no trace context", "hello"],
+    ["a malformed value", "hello"],
     ["a trace id of zeros", "00-00000000000000000000000000000000-00f067aa0ba902b7-01"],
     ["a span id of zeros", "00-4bf92f3577b34da6a3ce929d0e0e4736-0000000000000000-01"],
     ["capitals", first.toUpperCase()],
-    ["more than there is room for", `${first}-${"a".repeat(5000)}`],
+    ["an oversized value", `${first}-${"a".repeat(5000)}`],
   ])("is left empty when the caller sends %s", async (_what, traceparent) => {
     const address = fresh();
     await wire.client.begin({ address }, { metadata: { traceparent } });

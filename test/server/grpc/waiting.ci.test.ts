@@ -4,14 +4,13 @@ import { refusalOf } from "../../support/grpc.ts";
 import { protos } from "../../support/protos.ts";
 import { openWire, type Wire } from "../../support/wire.ts";
 
-/** What the wire adds to waiting: deadlines, cancellation, broken connections, the end of the process. */
+/** Waiting over gRPC: deadlines, cancellation, broken connections and shutdown. */
 let wire: Wire;
 beforeEach(async () => {
   wire = await openWire();
 });
 afterEach(() => wire.stop());
 
-/** Longest that something is waited for, ms. */
 const BOUND = { timeout: 20_000 };
 const WAIT = { waitMs: 30_000 };
 
@@ -20,7 +19,7 @@ function waiters(count: number): Promise<unknown> {
   return vi.waitUntil(() => wire.deps.waiting.waiting === count, BOUND);
 }
 
-/** A message as it travels: a flag for no compression and its length stand before it. */
+/** Adds the gRPC frame header: a flag for no compression, and the length. */
 function framed(message: Buffer): Buffer {
   const head = Buffer.alloc(5);
   head.writeUInt32BE(message.length, 1);
@@ -44,7 +43,7 @@ describe("a waiting call", () => {
     await waiters(0);
   });
 
-  it("is answered before its deadline, which is shorter than its wait", async () => {
+  it("returns before a deadline that is shorter than its wait", async () => {
     const { at } = await wire.begun();
     const answers = await Promise.all([
       wire.client.begin({ address: at, ...WAIT }, { deadlineMs: 4000 }),
@@ -54,7 +53,7 @@ describe("a waiting call", () => {
     await waiters(0);
   });
 
-  it("gives its place up when its deadline passes before an answer is there", async () => {
+  it("stops waiting when its deadline expires", async () => {
     const { at } = await wire.begun();
     const refusal = refusalOf(wire.client.begin({ address: at, ...WAIT }, { deadlineMs: 1 }));
     expect((await refusal).code).toBe("DEADLINE_EXCEEDED");
@@ -62,7 +61,7 @@ describe("a waiting call", () => {
     await vi.waitUntil(() => wire.deps.admission.inFlight === 0, BOUND);
   });
 
-  it("gives its place up when its caller cancels, and starts nothing for it", async () => {
+  it("stops waiting when it is cancelled, and starts no attempt afterwards", async () => {
     const { at, token } = await wire.begun();
     const gone = new AbortController();
     const refusal = refusalOf(wire.client.begin({ address: at, ...WAIT }, { signal: gone.signal }));
@@ -74,7 +73,7 @@ describe("a waiting call", () => {
     expect((await wire.client.get({ address: at })).record?.state).toBe("RETRYABLE");
   });
 
-  it("gives its place up when its connection breaks", async () => {
+  it("stops waiting when its connection breaks", async () => {
     const { at } = await wire.begun();
     const connection = connect(`http://${wire.address}`);
     const path = "/onceward.v1.IdempotencyService/Get";
@@ -86,7 +85,7 @@ describe("a waiting call", () => {
     await waiters(0);
   });
 
-  it("is answered when the process stops, long before its wait is over", async () => {
+  it("returns early when the sidecar shuts down", async () => {
     const { at } = await wire.begun();
     const patient = { deadlineMs: 60_000 };
     const calls = [

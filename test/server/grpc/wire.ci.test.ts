@@ -11,7 +11,7 @@ import "../../support/seeded.ts";
 
 const { IdempotencyService } = protos().onceward.v1;
 
-/** Some come again and again, as they do in earnest. */
+/** Some strings recur, as they do in real traffic. */
 const text = fc.oneof(
   { weight: 3, arbitrary: fc.string({ unit: "grapheme", maxLength: 150 }) },
   {
@@ -125,7 +125,7 @@ describe.each([
   ["Release", Release, releaseRequest, requests.readReleaseRequest],
   ["Session", Session, sessionRequest, requests.readSessionRequest],
 ])("a request of %s", (name, method, message, read) => {
-  it("reads as the loader reads it", () => {
+  it("decodes as it does with proto-loader", () => {
     fc.assert(
       fc.property(message as fc.Arbitrary<never>, (one) => {
         const written = method.requestSerialize(one);
@@ -134,7 +134,7 @@ describe.each([
     );
   });
 
-  it("reads the same when it comes in pieces", () => {
+  it("decodes identically when it is encoded as several merged parts", () => {
     const type = `onceward.v1.${name}Request`;
     fc.assert(
       fc.property(message as fc.Arbitrary<never>, fc.gen(), (one, gen) => {
@@ -145,7 +145,7 @@ describe.each([
     );
   });
 
-  it("reads as before when it has fields of a later version", () => {
+  it("decodes identically with unknown fields added", () => {
     const later = [numberField(200, 2n ** 63n), bytesField(201, "of a later version")];
     const fixed = [Buffer.from([0x89, 0x0d, 1, 2, 3, 4, 5, 6, 7, 8]), Buffer.from([0x8d, 0x0d, 1, 2, 3, 4])];
     fc.assert(
@@ -157,7 +157,7 @@ describe.each([
     );
   });
 
-  it("is refused, or reads as some message, when its bytes are not whole", () => {
+  it("decodes or throws Unreadable when it is truncated or corrupt", () => {
     fc.assert(
       fc.property(message as fc.Arbitrary<never>, fc.nat(), fc.nat(255), (one, place, byte) => {
         const written = method.requestSerialize(one);
@@ -184,8 +184,8 @@ describe.each([
   ["Checkpoint", Checkpoint, saved, responses.writeCheckpointResponse],
   ["Release", Release, released, responses.writeReleaseResponse],
   ["Session", Session, sessionAnswer, responses.writeSessionResponse],
-])("an answer of %s", (_name, method, message, write) => {
-  it("says what the loader would have written", () => {
+])("a response of %s", (_name, method, message, write) => {
+  it("encodes the same content as proto-loader", () => {
     fc.assert(
       fc.property(message as fc.Arbitrary<never>, (one) => {
         const written = (write as (message: object) => Buffer)(one);
@@ -195,10 +195,10 @@ describe.each([
   });
 });
 
-describe("the text of a request", () => {
+describe("a string in a request", () => {
   const broken = Buffer.from([0x6b, 0xff, 0xfe]);
 
-  it("is told where it was no UTF-8 though the messages around it had as much of it", () => {
+  it("is reported as invalid UTF-8 between requests with valid strings of the same length", () => {
     const owner = (value: Buffer) => requests.readBeginRequest(bytesField(4, value));
     const [good, bad] = [Buffer.from("a worker"), Buffer.from("a w\xffrker", "latin1")];
     const told = [good, good, bad, bad, good].map((value) => invalidUtf8Fields(owner(value)));
@@ -206,12 +206,12 @@ describe("the text of a request", () => {
     expect([good, good, bad].map((value) => owner(value).owner)).toEqual(["a worker", "a worker", "a w\ufffdrker"]);
   });
 
-  it("is told by its field where it was no UTF-8, also deep inside", () => {
+  it("is reported by field name if it is invalid UTF-8, also when nested", () => {
     const message = Buffer.concat([bytesField(1, bytesField(4, broken)), bytesField(4, broken)]);
     expect(invalidUtf8Fields(requests.readBeginRequest(message))).toEqual(["address.key", "owner"]);
   });
 
-  it("is told by each item of a batch for itself", () => {
+  it("is checked for UTF-8 separately in each item of a batch", () => {
     const [good, bad] = [bytesField(1, bytesField(4, "k")), bytesField(1, bytesField(4, broken))];
     const { items } = requests.readBeginBatchRequest(
       Buffer.concat([good, bad, good].map((item) => bytesField(1, item))),
@@ -219,20 +219,20 @@ describe("the text of a request", () => {
     expect(items.map(invalidUtf8Fields)).toEqual([[], ["address.key"], []]);
   });
 
-  it("is told with the call of a session that it is in", () => {
+  it("is reported under the name of its session call if it is invalid UTF-8", () => {
     const message = requests.readSessionRequest(
       bytesField(5, Buffer.concat([bytesField(1, bytesField(4, broken)), bytesField(3, broken)])),
     );
     expect(invalidUtf8Fields(message)).toEqual(["checkpoint.address.key", "checkpoint.name"]);
   });
 
-  it("may hold a replacement character of the caller's own", () => {
+  it("may contain a literal replacement character", () => {
     const message = bytesField(1, bytesField(4, "a \ufffd of mine"));
     expect(invalidUtf8Fields(requests.readBeginRequest(message))).toEqual([]);
   });
 });
 
-it("metadata may have any names, also those of what every object has", () => {
+it("metadata keys may be names of Object.prototype properties", () => {
   const entry = (name: string) => bytesField(3, bytesField(1, name), bytesField(2, "value"));
   const message = bytesField(4, entry("__proto__"), entry("constructor"));
   const { result: read } = requests.readCompleteRequest(message);

@@ -25,21 +25,21 @@ async function ready(notAfter: number, stopping = false): Promise<[number, strin
 }
 
 describe("the injector's readiness", () => {
-  it("lasts as long as its certificate", async () => {
+  it("succeeds while its certificate is valid", async () => {
     expect(await ready(NOW + 1)).toEqual([200, "ok\n"]);
   });
 
-  it("ends with it: nobody could call it any more", async () => {
+  it("fails once its certificate has expired", async () => {
     expect(await ready(NOW)).toEqual([503, "the certificate has expired\n"]);
   });
 
-  it("ends when it stops", async () => {
+  it("fails during shutdown", async () => {
     expect(await ready(NOW + 1, true)).toEqual([503, "stopping\n"]);
   });
 });
 
 describe("the injector's ops listener", () => {
-  it("takes no writes", async () => {
+  it("rejects POST with 405", async () => {
     await ready(NOW + 1);
     const response = await fetch(`http://${ops?.address}/livez`, { method: "POST" });
     expect([response.status, response.headers.get("allow")]).toEqual([405, "GET, HEAD"]);

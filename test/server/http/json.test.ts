@@ -12,7 +12,7 @@ const REQUESTS = Object.entries(METHODS)
   .map(([, { request }]) => request);
 
 describe.each(REQUESTS)("%s as JSON", (type) => {
-  it("is read as its bytes are", () => {
+  it("decodes to the same message as its protobuf encoding", () => {
     fc.assert(
       fc.property(anyMessage(type), (message) => {
         const { serialize, deserialize } = loadedMessage(type);
@@ -26,7 +26,7 @@ describe.each(REQUESTS)("%s as JSON", (type) => {
 const BEGIN = "onceward.v1.BeginRequest";
 const COMPLETE = "onceward.v1.CompleteRequest";
 
-/** What a request is refused with. */
+/** Returns the error message for an invalid request. */
 function mistakeIn(type: string, text: string): string {
   try {
     return `read: ${JSON.stringify(readJsonMessage(type, text))}`;
@@ -44,7 +44,7 @@ describe("a request in JSON", () => {
     ['{"leaseMs":9007199254740991}', "9007199254740991"],
     ['{"leaseMs":"18446744073709551615"}', "18446744073709551615"],
     ['{"leaseMs":null}', "0"],
-  ])("has a number of 64 bits as text or as an integer: %s", (text, leaseMs) => {
+  ])("may give a 64-bit number as a string or an integer: %s", (text, leaseMs) => {
     expect(readJsonMessage(BEGIN, text)).toMatchObject({ leaseMs });
   });
 
@@ -65,7 +65,7 @@ describe("a request in JSON", () => {
     expect(readJsonMessage(COMPLETE, text)).toEqual(readJsonMessage(COMPLETE, text.replace("[]", "{}")));
   });
 
-  it("may name an entry of a map as it likes", () => {
+  it("may use names of Object.prototype properties as map keys", () => {
     const text = '{"result":{"metadata":{"__proto__":"a","constructor":"b"}}}';
     const { result } = readJsonMessage(COMPLETE, text) as { result: { metadata: object } };
     expect(Object.entries(result.metadata)).toEqual([
@@ -102,19 +102,19 @@ describe("a request in JSON", () => {
     ["onceward.v1.BeginBatchRequest", '{"items":{}}', "items: must be a list, in [ ]"],
     ["onceward.v1.BeginBatchRequest", '{"items":[{},{"ownr":""}]}', "items[1].ownr: is unknown: did you mean owner?"],
     ["onceward.v1.ForgetRequest", '{"onlyUnfinished":"true"}', "onlyUnfinished: must be true or false, without quotes"],
-  ])("is refused with what to write, %s: %s", (type, text, why) => {
+  ])("is rejected with a helpful message, %s: %s", (type, text, why) => {
     expect(mistakeIn(type, text)).toContain(why);
   });
 
-  it("has all its mistakes named at once, up to a bound", () => {
+  it("has all its errors reported together, up to a limit", () => {
     expect(mistakeIn(BEGIN, '{"ownr":"a","leaseMs":"1s"}')).toMatch(/^ownr: .*; leaseMs: /);
     const many = Object.fromEntries(Array.from({ length: 100_000 }, (_, index) => [`x${index}`, 1]));
     expect(mistakeIn(BEGIN, JSON.stringify(many)).split("; ").length).toBeLessThanOrEqual(20);
   });
 });
 
-describe("an answer in JSON", () => {
-  it("leaves zero values out, but not those that say something", () => {
+describe("a response in JSON", () => {
+  it("omits zero values, except in optional fields that are set", () => {
     const message = { outcome: "STALE", last: "0", _last: "last", streamEpoch: "0", retryAfterMs: 0 };
     expect(toJson("onceward.v1.AdvanceResponse", message)).toEqual({ outcome: "STALE", last: "0" });
   });
@@ -124,7 +124,7 @@ describe("an answer in JSON", () => {
     [5_000_000, "2026-12-24T18:00:00.005Z"],
     [5_000, "2026-12-24T18:00:00.000005Z"],
     [120_000_001, "2026-12-24T18:00:00.120000001Z"],
-  ])("has an instant with %i ns in RFC 3339", (nanos, text) => {
+  ])("formats a timestamp with %i ns as RFC 3339", (nanos, text) => {
     const seconds = Date.UTC(2026, 11, 24, 18) / 1000;
     expect(toJson("google.protobuf.Timestamp", { seconds, nanos })).toBe(text);
   });

@@ -32,7 +32,7 @@ async function ask(path: string, method = "GET") {
   return { status: response.status, text: await response.text(), headers: response.headers };
 }
 
-/** The status line that the server gives to bytes of the test's own. */
+/** Sends raw bytes and returns the response's status line. */
 function askRaw(bytes: string): Promise<string> {
   const { hostname, port } = new URL(`http://${ops.address}`);
   const socket = connect(Number(port), hostname, () => socket.end(bytes));
@@ -47,22 +47,22 @@ function askRaw(bytes: string): Promise<string> {
 }
 
 describe("the ops listener", () => {
-  it("tells the port that the system picked", () => {
+  it("reports the port that the system picked", () => {
     expect(ops.address).toMatch(/^127\.0\.0\.1:[1-9]\d*$/);
   });
 
-  it("is alive whatever the store says", async () => {
+  it("is live even when the store is down", async () => {
     status = { ...status, serving: false, reason: "down" };
     expect(await ask("/livez")).toMatchObject({ status: 200, text: "ok\n" });
     expect(await ask("/livez?verbose")).toMatchObject({ status: 200 });
   });
 
-  it("is ready where only leases are not served, and says so", async () => {
+  it("is ready when only the lease store is down, and reports that", async () => {
     leases = { kind: "quorum", serving: false, reason: "0 of 3 lease nodes vote" };
     expect(await ask("/readyz")).toMatchObject({ status: 200, text: "ok\nleases: 0 of 3 lease nodes vote\n" });
   });
 
-  it("is ready while the store serves, and says why not when it does not", async () => {
+  it("is ready while the store serves, and otherwise reports the reason", async () => {
     expect(await ask("/readyz")).toMatchObject({ status: 200, text: "ok\n" });
     const shards = [
       { name: "main", address: "h1:6379", state: "unavailable", reason: "no route", slots: 4096 },
@@ -77,7 +77,7 @@ describe("the ops listener", () => {
     expect(await ask("/readyz")).toMatchObject({ status: 200, text: "ok\nb: another table\n" });
   });
 
-  it("is ready without its store where effects may run unguarded, unless its shards are another table's", async () => {
+  it("is ready without its store in fail-open mode, unless the shard table is wrong", async () => {
     settings.fail_open = true;
     const shards = [{ ...status.shards[0], state: "unavailable", reason: "no route" }] as StoreStatus["shards"];
     status = { ...status, serving: false, reason: "no shard serves", shards };
@@ -87,14 +87,14 @@ describe("the ops listener", () => {
     expect((await ask("/readyz")).status).toBe(503);
   });
 
-  it("is not ready any more once the process stops, and alive until its end", async () => {
+  it("is live but not ready during shutdown", async () => {
     stopping.abort();
     expect(await ask("/readyz")).toMatchObject({ status: 503, text: "stopping\n" });
     expect((await ask("/livez")).status).toBe(200);
   });
 
   it.each(["/", "/metrics/", "/Livez", "/livez/..%2fmetrics", "/debug/pprof", "//", "///", "//livez"])(
-    "knows nothing at %s",
+    "returns 404 for %s",
     async (path) => {
       expect(await askRaw(`GET ${path} HTTP/1.1\r\nHost: ops\r\nConnection: close\r\n\r\n`)).toBe(
         "HTTP/1.1 404 Not Found",
@@ -102,13 +102,13 @@ describe("the ops listener", () => {
     },
   );
 
-  it.each(["POST", "PUT", "DELETE", "OPTIONS"])("takes no %s", async (method) => {
+  it.each(["POST", "PUT", "DELETE", "OPTIONS"])("rejects %s with 405", async (method) => {
     const answer = await ask("/livez", method);
     expect(answer.status).toBe(405);
     expect(answer.headers.get("allow")).toBe("GET, HEAD");
   });
 
-  it("speaks HTTP/2 too, as a proxy does that speaks it to the sidecar", async () => {
+  it("also serves HTTP/2, for proxies that use it for every port", async () => {
     const session = http2.connect(`http://${ops.address}`);
     const get = async (path: string, method = "GET") => {
       const stream = session.request({ ":path": path, ":method": method });
@@ -126,7 +126,7 @@ describe("the ops listener", () => {
     session.destroy();
   });
 
-  it("takes a request that comes byte by byte", async () => {
+  it("parses a request that arrives byte by byte", async () => {
     const { hostname, port } = new URL(`http://${ops.address}`);
     const socket = connect({ port: Number(port), host: hostname, noDelay: true });
     await once(socket, "connect");
@@ -139,11 +139,11 @@ describe("the ops listener", () => {
     socket.destroy();
   });
 
-  it("answers HEAD as GET, without a body", async () => {
+  it("responds to HEAD like GET, without a body", async () => {
     expect(await ask("/readyz", "HEAD")).toMatchObject({ status: 200, text: "" });
   });
 
-  it("stays up when a request is no HTTP", async () => {
+  it("stays up after a request that is not HTTP", async () => {
     expect(await askRaw("hello\r\n\r\n")).toMatch(/^HTTP\/1\.1 400/);
     expect((await ask("/livez")).status).toBe(200);
   });
@@ -159,7 +159,7 @@ describe("the ops listener", () => {
 });
 
 describe("/metrics", () => {
-  it("is what is read at that moment, in Prometheus' text format", async () => {
+  it("returns current values in the Prometheus text format", async () => {
     points = [{ attributes: { "onceward.shard": "main" }, value: 1 }];
     const answer = await ask("/metrics");
     expect(answer.headers.get("content-type")).toBe("text/plain; version=0.0.4; charset=utf-8");

@@ -22,7 +22,7 @@ interface Asked {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-/** Sends an empty message with headers of the test's own, which fetch would not send. */
+/** Sends an empty message with arbitrary headers, including some that fetch does not allow. */
 function ask({ method = "POST", path = BEGIN, headers = {} }: Asked) {
   const { hostname, port } = new URL(`http://${web.address}`);
   const { promise, resolve, reject } = Promise.withResolvers<{ status: number; text: string; headers: object }>();
@@ -38,10 +38,10 @@ function ask({ method = "POST", path = BEGIN, headers = {} }: Asked) {
   return promise;
 }
 
-/** What an empty Begin gets that is let in. */
+/** The response to an empty Begin that passes the HTTP checks. */
 const LET_IN = { status: 400, text: expect.stringContaining("address: is required") };
 
-describe("the listener of RPCs", () => {
+describe("the HTTP RPC listener", () => {
   it.each([
     { host: "127.0.0.1:7602" },
     { host: "LocalHost" },
@@ -50,7 +50,7 @@ describe("the listener of RPCs", () => {
     { host: "payments.shop.svc" },
     { origin: "http://localhost:3000" },
     { origin: "https://payments" },
-  ])("lets in who calls it by a name that it knows: %j", async (headers) => {
+  ])("accepts an allowed Host or Origin: %j", async (headers) => {
     expect(await ask({ headers })).toMatchObject(LET_IN);
   });
 
@@ -61,7 +61,7 @@ describe("the listener of RPCs", () => {
     [{ host: "a b" }, "Host is not an allowed host"],
     [{ origin: "https://shop.example" }, "Origin shop.example is not allowed: add it to ONCEWARD_WEB_HOSTS"],
     [{ origin: "null" }, "Origin is not an allowed host"],
-  ])("takes no call of a page from elsewhere: %j", async (headers, why) => {
+  ])("rejects any other Host or Origin with 403: %j", async (headers, why) => {
     const answer = await ask({ headers });
     expect([answer.status, JSON.parse(answer.text)]).toMatchObject([
       403,
@@ -70,7 +70,7 @@ describe("the listener of RPCs", () => {
     expect((await ask({ headers, method: "GET", path: "/" })).status).toBe(403);
   });
 
-  it("says at its root what it is, in one line", async () => {
+  it("serves a one-line description at /", async () => {
     const answer = await ask({ method: "GET", path: "/" });
     expect(answer).toMatchObject({ status: 200, headers: { "content-type": "text/plain; charset=utf-8" } });
     expect(answer.text).toMatch(/^onceward \S+ accepts JSON calls here, .*: see docs\/calling\.md\n$/);
@@ -95,13 +95,13 @@ describe("the listener of RPCs", () => {
     [{ headers: { "content-encoding": "br" } }, 501, { "accept-encoding": "gzip" }, "must be gzip or identity"],
     [{ headers: { "connect-protocol-version": "2" } }, 400, {}, "Connect-Protocol-Version must be 1 or omitted"],
     [{ headers: { "connect-timeout-ms": "5s" } }, 400, {}, "Connect-Timeout-Ms must be a whole number"],
-  ])("says what to do instead of %j", async (asked, status, headers, why) => {
+  ])("rejects %j with a message that names the fix", async (asked, status, headers, why) => {
     const answer = await ask(asked);
     expect(answer).toMatchObject({ status, headers });
     expect(JSON.parse(answer.text).message).toContain(why);
   });
 
-  it.each(["application/json; charset=utf-8", "Application/JSON"])("takes JSON as %s", async (type) => {
+  it.each(["application/json; charset=utf-8", "Application/JSON"])("accepts the content type %s", async (type) => {
     expect(await ask({ headers: { "content-type": type } })).toMatchObject(LET_IN);
   });
 });

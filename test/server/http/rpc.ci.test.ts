@@ -9,7 +9,6 @@ import { type RpcServer, startRpcServer } from "../../../src/server/http/web.ts"
 import { protos } from "../../support/protos.ts";
 import { fresh, openWire, type Wire } from "../../support/wire.ts";
 
-/** Longest that something is waited for, ms. */
 const BOUND = { timeout: 20_000 };
 const BEGIN = "/onceward.v1.IdempotencyService/Begin";
 const JSON_TYPE = { "content-type": "application/json" };
@@ -30,7 +29,7 @@ const call = (path: string, body: string | Uint8Array<ArrayBuffer>, init: Reques
 
 type Answer = Readonly<Record<string, unknown>>;
 
-/** The answer to a message, by fetch. */
+/** Sends a JSON request with fetch and returns the response. */
 async function ask(name: string, message: object, headers: Readonly<Record<string, string>> = {}) {
   const path = `/onceward.v1.${name}`;
   const response = await call(path, JSON.stringify(message), { headers: { ...JSON_TYPE, ...headers } });
@@ -42,8 +41,8 @@ async function run(file: string, ...args: readonly string[]) {
   return JSON.parse(stdout);
 }
 
-describe("a call by HTTP", () => {
-  it("begins, completes and replays by curl, and gRPC knows of it", async () => {
+describe("a call over HTTP", () => {
+  it("begins, completes and replays with curl, and the result is visible over gRPC", async () => {
     const address = fresh();
     const curl = (name: string, message: object) =>
       run(
@@ -65,7 +64,7 @@ describe("a call by HTTP", () => {
     expect(record?.result?.body.toString()).toBe("charged");
   });
 
-  it("is understood by Connect's own client, errors with their details too", async () => {
+  it("works with a Connect client, including error details", async () => {
     const schema = new URL("../../../proto/onceward.binpb", import.meta.url).pathname;
     const buf = (message: object) => {
       const args = ["curl", "--protocol", "connect", "--schema", schema, "--data", JSON.stringify(message)];
@@ -80,7 +79,7 @@ describe("a call by HTTP", () => {
     });
   });
 
-  it("may be protobuf, and gets protobuf", async () => {
+  it("in protobuf gets a protobuf response", async () => {
     const { requestSerialize, responseDeserialize } = protos().onceward.v1.IdempotencyService.service.Begin;
     const headers = { "content-type": "application/proto", "connect-protocol-version": "1" };
     const body = new Uint8Array(requestSerialize({ address: fresh() }));
@@ -91,7 +90,7 @@ describe("a call by HTTP", () => {
     expect([broken.status, await broken.json()]).toMatchObject([400, { code: "invalid_argument" }]);
   });
 
-  it("may be gzip", async () => {
+  it("may be compressed with gzip", async () => {
     const headers = { ...JSON_TYPE, "content-encoding": "gzip" };
     const packed = (text: string) => new Uint8Array(gzipSync(text));
     const response = await call(BEGIN, packed(JSON.stringify({ address: fresh() })), { headers });
@@ -102,7 +101,7 @@ describe("a call by HTTP", () => {
     expect(await plain.json()).toMatchObject({ message: expect.stringContaining("is not valid gzip") });
   });
 
-  it("reaches each service, and is timed as by gRPC", async () => {
+  it("reaches each service, and its duration is recorded", async () => {
     const observed = vi.spyOn(wire.deps.rpcs, "observe");
     expect((await ask("AdminService/GetServerInfo", {})).body).toMatchObject({ limits: { messageMaxBytes: 4194304 } });
     expect((await ask("LeaseService/Acquire", { resource: "r" })).body).toMatchObject({ outcome: "ACQUIRED" });
@@ -115,14 +114,14 @@ describe("a call by HTTP", () => {
     ]);
   });
 
-  it("goes on with its caller's trace", async () => {
+  it("propagates the caller's trace context", async () => {
     const address = fresh();
     const traceparent = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
     await ask("IdempotencyService/Begin", { address }, { traceparent });
     expect((await ask("IdempotencyService/Get", { address })).body).toMatchObject({ record: { traceparent } });
   });
 
-  it("is no fault of anybody's when its caller leaves before it has said everything", async () => {
+  it("counts no error when the client disconnects mid-request", async () => {
     const counted = vi.spyOn(wire.deps.counters, "countError");
     const { hostname, port } = new URL(`http://${web.address}`);
     const socket = connect(Number(port), hostname);
@@ -134,7 +133,7 @@ describe("a call by HTTP", () => {
     expect(counted).not.toHaveBeenCalled();
   });
 
-  it("is told when to come again where there are too many", async () => {
+  it("gets 429 with Retry-After when the sidecar is overloaded", async () => {
     vi.spyOn(wire.deps.admission, "enter").mockImplementation(() => {
       throw new OncewardError("OVERLOADED", "too many calls are in flight", { retryAfterMs: 100 });
     });
@@ -145,10 +144,10 @@ describe("a call by HTTP", () => {
   });
 });
 
-describe("a call by HTTP that waits", () => {
+describe("a waiting call over HTTP", () => {
   const waiting = (count: number) => vi.waitUntil(() => wire.deps.waiting.waiting === count, BOUND);
 
-  it("gives its place up when its caller leaves", async () => {
+  it("stops waiting when the client disconnects", async () => {
     const { at } = await wire.begun();
     const leave = new AbortController();
     const left = call(BEGIN, JSON.stringify({ address: at, waitMs: 30_000 }), { signal: leave.signal });
@@ -158,7 +157,7 @@ describe("a call by HTTP that waits", () => {
     await waiting(0);
   });
 
-  it("is answered within the time that its caller gives it", async () => {
+  it("respects Connect-Timeout-Ms", async () => {
     const { at } = await wire.begun();
     const message = { address: at, waitMs: 30_000 };
     const inTime = await ask("IdempotencyService/Begin", message, { "connect-timeout-ms": "4000" });
@@ -168,7 +167,7 @@ describe("a call by HTTP that waits", () => {
     await waiting(0);
   });
 
-  it("is answered when the process stops, and its connection is closed", async () => {
+  it("returns on shutdown, and its connection is closed", async () => {
     const { at } = await wire.begun();
     const answer = ask("IdempotencyService/Begin", { address: at, waitMs: 30_000 });
     await waiting(1);
@@ -186,7 +185,7 @@ describe("a body over the limit", () => {
     message: "the body is longer than 4194304 bytes: send a smaller request",
   };
 
-  it("is refused by what it announces, before it is sent", async () => {
+  it("is rejected by its Content-Length before it is sent", async () => {
     const { hostname, port } = new URL(`http://${web.address}`);
     const socket = connect(Number(port), hostname);
     const head = `POST ${BEGIN} HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n`;
@@ -197,10 +196,10 @@ describe("a body over the limit", () => {
   });
 
   it.each([
-    ["that is announced", []],
-    ["that comes in pieces", ["--header", "Transfer-Encoding: chunked"]],
-    ["of a caller that waits to be told to go on", ["--header", "Expect: 100-continue"]],
-  ])("has its caller told so: one %s", async (_which, args) => {
+    ["with Content-Length", []],
+    ["with chunked encoding", ["--header", "Transfer-Encoding: chunked"]],
+    ["with Expect: 100-continue", ["--header", "Expect: 100-continue"]],
+  ])("gets an error that the client can read: %s", async (_which, args) => {
     const given = ["--silent", "--header", "Expect:", ...args, "--json", "@-", `http://${web.address}${BEGIN}`];
     const curl = promisify(execFile)("curl", given);
     curl.child.stdin?.on("error", () => {}).end(" ".repeat(20_000_000));
