@@ -7,22 +7,22 @@ import type { Harness } from "./harness.ts";
 
 type Parts = readonly [namespace: string, operation: string, stream: string, key: string];
 
-/** All four parts are the identity, and none can imitate another. */
+/** All four parts identify a record, and no part can be confused with another. */
 export function addressCases(on: () => Harness): void {
   describe("two addresses", () => apart(on));
   describe("an address", () => whole(on));
 }
 
-/** Names that would run together if parts were joined, or if one were left out. */
+/** Addresses that would collide if their parts were concatenated, or if one part were ignored. */
 const TWINS: readonly (readonly [string, Parts, Parts])[] = [
   ["a delimiter in the key", ["n", "a", "", "b|c"], ["n", "a|b", "", "c"]],
   ["a delimiter in the stream", ["n", "a", "b|c", "d"], ["n", "a|b", "c", "d"]],
   ["a colon", ["n", "a", "b:c", "d"], ["n", "a:b", "c", "d"]],
   ["a slash", ["n", "a/b", "", "c"], ["n", "a", "b", "c"]],
   ["a zero byte", ["n", "a\0b", "", "c"], ["n", "a", "b", "c"]],
-  ["parts that run together", ["n", "ab", "", "c"], ["n", "a", "b", "c"]],
+  ["parts with the same concatenation", ["n", "ab", "", "c"], ["n", "a", "b", "c"]],
   ["a length that imitates a prefix", ["n", "a", "", "\0\0\0\u0001b"], ["n", "a\0\0\0\u0001", "", "b"]],
-  ["operation and stream exchanged", ["n", "x", "y", "k"], ["n", "y", "x", "k"]],
+  ["operation and stream swapped", ["n", "x", "y", "k"], ["n", "y", "x", "k"]],
   ["with and without operation", ["n", "charge", "", "k"], ["n", "", "", "k"]],
   ["with and without stream", ["n", "charge", "s", "k"], ["n", "charge", "", "k"]],
   ["another operation", ["n", "charge", "", "k"], ["n", "refund", "", "k"]],
@@ -30,7 +30,7 @@ const TWINS: readonly (readonly [string, Parts, Parts])[] = [
   ["upper and lower case", ["n", "charge", "", "key"], ["n", "charge", "", "KEY"]],
   ["a space at the end", ["n", "charge", "", "key"], ["n", "charge", "", "key "]],
   ["composed and decomposed letters", ["n", "charge", "", "\u00e9"], ["n", "charge", "", "e\u0301"]],
-  ["a namespace that ends as the operation begins", ["n.a", "b", "", "k"], ["n", "a.b", "", "k"]],
+  ["a shifted boundary between namespace and operation", ["n.a", "b", "", "k"], ["n", "a.b", "", "k"]],
 ];
 
 function apart(on: () => Harness): void {
@@ -50,7 +50,7 @@ function apart(on: () => Harness): void {
     expect(bodyOf(narrow("replay", await b.begin()))).toBe("of b");
   });
 
-  it("of two namespaces know nothing of each other, whatever call is made", async () => {
+  it("in different namespaces are isolated for every call", async () => {
     const parts = { operation: "charge", stream: "s", key: uniqueId() };
     const [mine, theirs] = [
       subjectOf(on(), { ...parts, namespace: freshNamespace() }),
@@ -68,7 +68,7 @@ function apart(on: () => Harness): void {
     expect((await mine.renew(record.token)).kind).toBe("renewed");
   });
 
-  it("of one stream share a slot and nothing else", async () => {
+  it("in one stream share a slot but are independent records", async () => {
     const scope = { namespace: freshNamespace(), stream: "order-7" };
     const subjects = Array.from({ length: 20 }, () => subjectOf(on(), scope));
     const started = await Promise.all(subjects.map((subject) => subject.start()));
@@ -87,7 +87,7 @@ function whole(on: () => Harness): void {
     key: `${"🔑".repeat(127)}${uniqueId().slice(0, 4)}`,
   };
 
-  it("may be as long as it may be, in any script", async () => {
+  it("may have parts of maximum length in any Unicode script", async () => {
     expect(Buffer.byteLength(longest.key)).toBe(512);
     const subject = subjectOf(on(), longest);
     const { record } = await subject.start();
@@ -97,7 +97,7 @@ function whole(on: () => Harness): void {
     expect((await subject.read()).address).toEqual(longest);
   });
 
-  it("that differs in the last of 512 bytes is another", async () => {
+  it("is distinct if only the last of 512 key bytes differs", async () => {
     const key = `${uniqueId()}${"k".repeat(489)}`;
     await subjectOf(on(), { key: `${key}1` }).start();
     expect(await subjectOf(on(), { key: `${key}2` }).get()).toEqual({ kind: "not_found" });
@@ -109,10 +109,10 @@ function whole(on: () => Harness): void {
     ["braces, which mark a slot in Redis", "{ow0001}"],
     ["a format directive", "%s%d"],
     ["quotes and a backslash", `"'\\`],
-    ["the name of an object's property", "__proto__"],
+    ["the name of an Object.prototype property", "__proto__"],
     ["a byte order mark", "\uFEFF"],
     ["the last code point", "\u{10FFFF}"],
-  ])("may hold %s in every part but the namespace", async (_what, text) => {
+  ])("may contain %s in every part but the namespace", async (_what, text) => {
     const parts = { operation: text, stream: `${text}${uniqueId()}`, key: text };
     const subject = subjectOf(on(), parts);
     const { record } = await subject.start({ attemptId: text, owner: text });
@@ -122,7 +122,7 @@ function whole(on: () => Harness): void {
     expect(await subject.read()).toMatchObject({ address: parts, lastError: text });
   });
 
-  it("without operation and stream is as good as any", async () => {
+  it("works without an operation and a stream", async () => {
     const subject = subjectOf(on(), { operation: "", stream: "" });
     const { record } = await subject.start();
     expect(record.address).toEqual(subject.at);

@@ -4,10 +4,10 @@ import { reach, type Situation } from "../support/situations.ts";
 import { narrow, type Subject } from "../support/subject.ts";
 import type { Harness } from "./harness.ts";
 
-/** Renew and Release, and what the three calls of a running attempt have in common, beyond the rows of the docs. */
+/** Renew and Release, and what they share with Checkpoint, beyond the decision tables in the docs. */
 export function attemptCases(on: () => Harness): void {
-  describe("a call of an attempt", () => table(on));
-  describe("a call of a zombie", () => zombies(on));
+  describe("a call with an attempt's token", () => table(on));
+  describe("a call from a stale attempt", () => zombies(on));
   describe("a renewal", () => renewals(on));
   describe("a release", () => releases(on));
 }
@@ -27,7 +27,7 @@ const ENDED: readonly Situation[] = [
 function table(on: () => Harness): void {
   for (const name of CALL_NAMES) {
     it.each([...(["with a live lease", "with a lapsed lease", "released", "forgotten"] as const), ...ENDED])(
-      `${name} is fenced with a lower token, the record being %s`,
+      `${name} is fenced with a lower token (record: %s)`,
       async (situation) => {
         const subject = await reach(on(), situation);
         const before = await subject.snapshot();
@@ -38,7 +38,7 @@ function table(on: () => Harness): void {
     );
 
     it.each([...(["with a live lease", "with a lapsed lease", "released"] as const), ...ENDED])(
-      `${name} finds nothing with a higher token, the record being %s`,
+      `${name} returns not_found with a higher token (record: %s)`,
       async (situation) => {
         const subject = await reach(on(), situation);
         const before = await subject.snapshot();
@@ -49,7 +49,7 @@ function table(on: () => Harness): void {
     );
   }
 
-  it("finds nothing with a token above that of a forgotten record", async () => {
+  it("returns not_found with a token above a forgotten record's token", async () => {
     const subject = await reach(on(), "forgotten");
     expect((await subject.renew(HIGHEST_TOKEN)).kind).toBe("not_found");
     expect((await subject.checkpoint(HIGHEST_TOKEN)).kind).toBe("not_found");
@@ -67,7 +67,7 @@ function zombies(on: () => Harness): void {
   ];
   const FENCED = ["fenced", "fenced", "fenced", "fenced", "fenced"];
 
-  it("is fenced after a takeover, whatever the one who took over has done", async () => {
+  it("is fenced after a takeover, whatever later attempts have done", async () => {
     const subject = await reach(on(), "with a lapsed lease");
     const second = (await subject.start()).record.token;
     expect(await everyCall(subject, subject.token)).toEqual(FENCED);
@@ -83,14 +83,14 @@ function zombies(on: () => Harness): void {
     expect(await subject.read()).toMatchObject({ state: "succeeded", token: fourth, attempts: 3 });
   });
 
-  it("is fenced when it shares its attempt id with the one who took over", async () => {
+  it("is fenced even if the takeover has the same attempt id", async () => {
     const subject = await reach(on(), "with a lapsed lease", { attemptId: "same" });
     await subject.start({ attemptId: "same" });
     expect(await everyCall(subject, subject.token)).toEqual(FENCED);
   });
 
   it.each(["released", "backing off", "resolved to be retried"] as const)(
-    "is fenced once the next attempt has started, its own having been %s",
+    "is fenced once the next attempt has started (record: %s)",
     async (situation) => {
       const subject = await reach(on(), situation);
       await on().advance(MINUTE);
@@ -100,7 +100,7 @@ function zombies(on: () => Harness): void {
     },
   );
 
-  it("is fenced by the record begun after its own had expired", async () => {
+  it("is fenced by a new record after its own record expired", async () => {
     const subject = await reach(on(), "expired");
     await subject.start();
     expect(await everyCall(subject, subject.token)).toEqual(FENCED);
@@ -108,7 +108,7 @@ function zombies(on: () => Harness): void {
 }
 
 function renewals(on: () => Harness): void {
-  it("moves the lease forward by the length asked for, and tells what is left", async () => {
+  it("extends the lease by the requested length, and returns the time left", async () => {
     const subject = await reach(on(), "with a live lease");
     await on().advance(10 * SECOND);
     const outcome = narrow("renewed", await subject.renew(subject.token, { leaseMs: 2 * MINUTE }));
@@ -122,14 +122,14 @@ function renewals(on: () => Harness): void {
     expect(await subject.start()).toMatchObject({ takeover: true });
   });
 
-  it("takes the length given at Begin where none is asked for, even after another was", async () => {
+  it("defaults to Begin's lease length, not that of the last renewal", async () => {
     const subject = await reach(on(), "with a live lease", { leaseMs: 7 * SECOND });
     await subject.renew(subject.token, { leaseMs: 9 * SECOND });
     await on().advance(8 * SECOND);
     expect(await subject.renew(subject.token)).toEqual({ kind: "renewed", leaseLeftMs: 7 * SECOND });
   });
 
-  it("never moves a lease backward", async () => {
+  it("never shortens a lease", async () => {
     const subject = await reach(on(), "with a live lease");
     await on().advance(SECOND);
     const left = LEASE - SECOND;
@@ -140,7 +140,7 @@ function renewals(on: () => Harness): void {
     });
   });
 
-  it("never moves a lease past the total, counted from the start of the attempt", async () => {
+  it("never extends a lease past the total limit, counted from the attempt's start", async () => {
     const subject = await reach(on(), "with a live lease");
     const total = { leaseTotalMs: LEASE + 5 * SECOND };
     await on().advance(LEASE - 1);
@@ -152,21 +152,21 @@ function renewals(on: () => Harness): void {
     expect(await subject.start()).toMatchObject({ takeover: true });
   });
 
-  it("counts the total of the one who took over from the takeover", async () => {
+  it("counts the total limit of a takeover from the takeover", async () => {
     const subject = await reach(on(), "with a lapsed lease");
     const second = await subject.start();
     const outcome = await subject.renew(second.record.token, { leaseMs: DAY, leaseTotalMs: LEASE + MINUTE });
     expect(outcome).toEqual({ kind: "renewed", leaseLeftMs: LEASE + MINUTE });
   });
 
-  it("brings a lapsed lease back to life until someone takes over", async () => {
+  it("revives a lapsed lease that has not been taken over", async () => {
     const subject = await reach(on(), "with a lapsed lease", { lapsePolicy: "hold" });
     expect(await subject.renew(subject.token)).toEqual({ kind: "renewed", leaseLeftMs: LEASE });
     expect(await subject.state()).toBe("in_progress");
     expect(await subject.finish(subject.token)).toMatchObject({ late: false });
   });
 
-  it("keeps the attempt: its id, checkpoint, owner and policy", async () => {
+  it("preserves the attempt's id, checkpoint, owner and lapse policy", async () => {
     const subject = await reach(on(), "with a live lease", { attemptId: "mine", lapsePolicy: "hold", owner: "w" });
     await subject.checkpoint(subject.token, { name: "sent", step: 4n });
     const before = await subject.read();
@@ -183,7 +183,7 @@ function renewals(on: () => Harness): void {
 }
 
 function releases(on: () => Harness): void {
-  it("gives the attempt up without back-off and without counting it", async () => {
+  it("ends the attempt without a backoff and without counting it", async () => {
     const print = { algorithm: "sha256", digest: Buffer.alloc(32, 3) };
     const subject = await reach(on(), "with a live lease", { fingerprints: [print] });
     await subject.fail(subject.token, { error: "busy", jitter: 0 });
@@ -199,13 +199,13 @@ function releases(on: () => Harness): void {
     });
   });
 
-  it("of the first attempt leaves a record with none", async () => {
+  it("of the first attempt leaves a record with zero attempts", async () => {
     const subject = await reach(on(), "released");
     expect(await subject.read()).toMatchObject({ state: "retryable", attempts: 0 });
     expect((await subject.start()).record.attempts).toBe(1);
   });
 
-  it("can be repeated, and is counted once", async () => {
+  it("is idempotent", async () => {
     const subject = await reach(on(), "released");
     expect(await subject.release(subject.token)).toEqual({ kind: "released" });
     expect(await subject.read()).toMatchObject({ attempts: 0 });

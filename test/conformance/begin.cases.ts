@@ -9,10 +9,10 @@ const TRACE = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
 /** Begin: absent, fingerprint, finished and live records. */
 export function beginCases(on: () => Harness): void {
   describe("a Begin of an absent record", () => absent(on));
-  describe("a Begin of a record with another fingerprint", () => fingerprints(on));
+  describe("a Begin with a different fingerprint", () => fingerprints(on));
   describe("a Begin of a finished record", () => finished(on));
   describe("a Begin under a live lease", () => live(on));
-  describe("the count of duplicates", () => duplicates(on));
+  describe("the duplicate count", () => duplicates(on));
 }
 
 function absent(on: () => Harness): void {
@@ -30,7 +30,7 @@ function absent(on: () => Harness): void {
     expect(await subject.read()).toMatchObject({ state: "in_progress", token: seen.record.token, attemptId: "a-1" });
   });
 
-  it("keeps owners and attempt ids of full length, in any script", async () => {
+  it("stores owners and attempt ids of maximum length in any Unicode script", async () => {
     const subject = subjectOf(on());
     const names = { attemptId: "ж".repeat(32), owner: "工".repeat(85) };
     await subject.start(names);
@@ -38,7 +38,7 @@ function absent(on: () => Harness): void {
     expect(await subject.start(names)).toMatchObject({ resumed: true, record: names });
   });
 
-  it("starts anew, under any fingerprint, where an unfinished record is past its retention", async () => {
+  it("starts a new record with any fingerprint after an unfinished one has expired", async () => {
     const subject = subjectOf(on());
     const first = await subject.start({ fingerprints: [fingerprint("A")], lapsePolicy: "hold" });
     await on().advance(LEASE + RETENTION.unfinished - 1);
@@ -50,7 +50,7 @@ function absent(on: () => Harness): void {
     expect(second.record.createdAt).toBeGreaterThan(first.record.createdAt);
   });
 
-  it("starts anew where a finished record is past its tombstone", async () => {
+  it("starts a new record after a tombstone has expired", async () => {
     const subject = await reach(on(), "succeeded", { fingerprints: [fingerprint("A")] });
     await on().advance(RETENTION.tombstone - 1);
     expect((await subject.begin()).kind).toBe("replay");
@@ -68,7 +68,7 @@ function fingerprints(on: () => Harness): void {
     ...(["succeeded, its body gone", "resolved as succeeded"] as const),
   ];
 
-  it.each(everywhere)("is a mismatch and changes nothing, the record being %s", async (situation) => {
+  it.each(everywhere)("is a mismatch and changes nothing (record: %s)", async (situation) => {
     const subject = await reach(on(), situation, { fingerprints: [fingerprint("A")] });
     const before = await subject.snapshot();
     const outcome = narrow("mismatch", await subject.begin({ fingerprints: [fingerprint("B")] }));
@@ -76,7 +76,7 @@ function fingerprints(on: () => Harness): void {
     expect(await subject.snapshot()).toEqual(before);
   });
 
-  it("is a mismatch where only the algorithm differs", async () => {
+  it("is a mismatch if only the algorithm differs", async () => {
     const subject = await reach(on(), "succeeded", { fingerprints: [fingerprint("A", "sha256")] });
     expect((await subject.begin({ fingerprints: [fingerprint("A", "jcs-sha256")] })).kind).toBe("mismatch");
   });
@@ -87,25 +87,25 @@ function fingerprints(on: () => Harness): void {
     expect(outcome.kind).toBe("mismatch");
   });
 
-  it("is a mismatch before it is a lapse or the end of the attempts", async () => {
+  it("is a mismatch before the lapse and the attempt limit are checked", async () => {
     const subject = await reach(on(), "with a lapsed lease", { fingerprints: [fingerprint("A")] });
     const outcome = await subject.begin({ fingerprints: [fingerprint("B")], maxAttempts: 1 });
     expect(outcome.kind).toBe("mismatch");
     expect(await subject.state()).toBe("unknown");
   });
 
-  it("is told apart by the last byte of 64", async () => {
+  it("is a mismatch if only the last of 64 bytes differs", async () => {
     const subject = await reach(on(), "succeeded", { fingerprints: [fingerprint(`${"\0".repeat(63)}a`)] });
     expect((await subject.begin({ fingerprints: [fingerprint(`${"\0".repeat(63)}b`)] })).kind).toBe("mismatch");
     expect((await subject.begin({ fingerprints: [fingerprint(`${"\0".repeat(63)}a`)] })).kind).toBe("replay");
   });
 
-  it("is no mismatch where the Begin brings none", async () => {
+  it("is not a mismatch if the Begin has no fingerprint", async () => {
     const subject = await reach(on(), "succeeded", { fingerprints: [fingerprint("A")] });
     expect((await subject.begin()).kind).toBe("replay");
   });
 
-  it("is no mismatch where the record was created without one, and the record stays without", async () => {
+  it("is not a mismatch if the record has no fingerprint, and does not add one", async () => {
     const subject = await reach(on(), "with a lapsed lease");
     const second = await subject.start({ fingerprints: [fingerprint("A")] });
     expect(second.record.fingerprint).toBeUndefined();
@@ -113,7 +113,7 @@ function fingerprints(on: () => Harness): void {
     expect((await subject.begin({ fingerprints: [fingerprint("B")] })).kind).toBe("replay");
   });
 
-  it("fits by an older secret, and the record keeps the fingerprint of the Begin that created it", async () => {
+  it("matches under an older secret, and the record keeps its original fingerprint", async () => {
     const old = fingerprint("A", "hmac-2023");
     const subject = await reach(on(), "with a lapsed lease", { fingerprints: [old, fingerprint("A", "hmac-2022")] });
     const second = await subject.start({ fingerprints: [fingerprint("A", "hmac-2024"), old] });
@@ -135,7 +135,7 @@ function finished(on: () => Harness): void {
     expect(resultOf(replay)).toMatchObject({ contentType: "text/plain", reference: "s3://b/1", bodySize: 4 });
   });
 
-  it("gives the result's metadata back ordered by name", async () => {
+  it("returns the result's metadata sorted by name", async () => {
     const subject = await reach(on(), "with a live lease");
     const metadata = { b: "2", a: "1", "10": "x", "9": "y", Z: "3" };
     await subject.finish(subject.token, { result: result({ metadata }) });
@@ -159,13 +159,13 @@ function finished(on: () => Harness): void {
     expect(narrow("replay", await subject.begin()).record.result).toBeUndefined();
   });
 
-  it("tells an empty body from no result", async () => {
+  it("distinguishes an empty body from no result", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.finish(subject.token, { result: result({ body: Buffer.alloc(0) }) });
     expect(bodyOf(narrow("replay", await subject.begin()))).toBe("");
   });
 
-  it("replays to the attempt that finished it, whatever it says about lapses and attempts", async () => {
+  it("replays to the attempt that finished it, regardless of lapse policy and attempt limit", async () => {
     const subject = await reach(on(), "succeeded", { attemptId: "mine" });
     const outcome = await subject.begin({ attemptId: "mine", lapsePolicy: "hold", maxAttempts: 1 });
     expect(outcome).toMatchObject({ kind: "replay", record: { token: subject.token } });
@@ -173,7 +173,7 @@ function finished(on: () => Harness): void {
 }
 
 function live(on: () => Harness): void {
-  it("gives the same attempt its own lease back, not extended", async () => {
+  it("returns the same attempt's lease without extending it", async () => {
     const subject = await reach(on(), "with a live lease", { attemptId: "mine" });
     await on().advance(LEASE - 1);
     const before = await subject.snapshot();
@@ -183,7 +183,7 @@ function live(on: () => Harness): void {
     expect(await subject.snapshot()).toEqual(before);
   });
 
-  it("resumes whatever the limit of attempts", async () => {
+  it("resumes regardless of the attempt limit", async () => {
     const subject = await reach(on(), "with a live lease", { attemptId: "mine" });
     expect(await subject.start({ attemptId: "mine", maxAttempts: 1 })).toMatchObject({ resumed: true });
   });
@@ -202,7 +202,7 @@ function live(on: () => Harness): void {
     expect(again.record.maybeExecuted).toBe(true);
   });
 
-  it("tells another attempt that it is in progress, until the lease's last millisecond", async () => {
+  it("returns in_progress to another attempt until the lease's last millisecond", async () => {
     const subject = await reach(on(), "with a live lease");
     const before = await subject.snapshot();
     await on().advance(LEASE - 1);
@@ -212,7 +212,7 @@ function live(on: () => Harness): void {
     expect(await subject.snapshot()).toEqual(before);
   });
 
-  it("does not resume by an attempt id that only begins alike", async () => {
+  it("resumes only for exactly the same attempt id", async () => {
     const subject = await reach(on(), "with a live lease", { attemptId: "mine" });
     expect((await subject.begin({ attemptId: "mine2" })).kind).toBe("in_progress");
     expect((await subject.begin({ attemptId: "min" })).kind).toBe("in_progress");
@@ -221,7 +221,7 @@ function live(on: () => Harness): void {
 }
 
 function duplicates(on: () => Harness): void {
-  it("rises with every Begin that starts nothing", async () => {
+  it("increases with every Begin that starts no attempt", async () => {
     const subject = await reach(on(), "with a live lease", { attemptId: "mine", fingerprints: [fingerprint("A")] });
     await subject.begin();
     await subject.begin({ fingerprints: [fingerprint("B")] });
@@ -230,7 +230,7 @@ function duplicates(on: () => Harness): void {
     await expect.poll(async () => (await subject.read()).duplicates).toBe(3);
   });
 
-  it("does not rise with a Begin that asks again while it waits", async () => {
+  it("does not increase when a waiting Begin checks again", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.begin({}, { notifyWhenEnded: true });
     await subject.begin({}, { notifyWhenEnded: true, isRepeat: true });
@@ -239,7 +239,7 @@ function duplicates(on: () => Harness): void {
     await expect.poll(async () => (await subject.read()).duplicates).toBe(2);
   });
 
-  it("does not rise with a resumed, a retried or an overtaking attempt", async () => {
+  it("does not increase with a resume, a retry or a takeover", async () => {
     const subject = await reach(on(), "with a live lease", { attemptId: "mine" });
     await subject.begin({ attemptId: "mine" });
     await subject.release(subject.token);
@@ -249,7 +249,7 @@ function duplicates(on: () => Harness): void {
     expect((await subject.read()).duplicates).toBe(0);
   });
 
-  it("outlives a failure, a dead letter and the end", async () => {
+  it("survives a failure, dead-lettering and completion", async () => {
     const subject = await reach(on(), "with a live lease");
     const count = () => expect.poll(async () => (await subject.read()).duplicates);
     await subject.begin();
@@ -262,7 +262,7 @@ function duplicates(on: () => Harness): void {
     await count().toBe(3);
   });
 
-  it("outlives a takeover and starts anew with a new record", async () => {
+  it("survives a takeover and resets for a new record", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.begin();
     await expect.poll(async () => (await subject.read()).duplicates).toBe(1);

@@ -24,7 +24,7 @@ function saving(on: () => Harness): void {
     expect([...("checkpoint" in record ? (record.checkpoint?.data ?? []) : [])]).toEqual([0, 1, 254, 255]);
   });
 
-  it("renews by the length given at Begin where none is asked for, and never past the total", async () => {
+  it("renews by Begin's lease length by default, and never past the total limit", async () => {
     const subject = await reach(on(), "with a live lease");
     await on().advance(10 * SECOND);
     expect(await subject.checkpoint(subject.token)).toMatchObject({ leaseLeftMs: LEASE });
@@ -33,7 +33,7 @@ function saving(on: () => Harness): void {
     expect(await subject.checkpoint(subject.token, capped)).toMatchObject({ leaseLeftMs: LEASE - 3 * SECOND });
   });
 
-  it("replaces the one before, whole", async () => {
+  it("replaces the previous checkpoint entirely", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.checkpoint(subject.token, { name: "a long name for a step", data: Buffer.alloc(500, 1) });
     await on().advance(SECOND);
@@ -55,17 +55,20 @@ function saving(on: () => Harness): void {
     expect(Buffer.compare(checkpoint?.data ?? Buffer.alloc(0), data)).toBe(0);
   });
 
-  it.each(["lapse", "release", "failure", "operator"] as const)("is handed on after a %s", async (how) => {
-    const subject = await reach(on(), "with a live lease");
-    await subject.checkpoint(subject.token, { name: "sent", step: 9n });
-    if (how === "lapse" || how === "operator") await on().advance(LEASE);
-    if (how === "operator") await subject.resolve({ resolution: "retry" });
-    if (how === "release") await subject.release(subject.token);
-    if (how === "failure") await subject.fail(subject.token, { jitter: 0 });
-    expect((await subject.start()).record.checkpoint).toMatchObject({ name: "sent", step: 9n });
-  });
+  it.each(["lapse", "release", "failure", "operator"] as const)(
+    "is passed to the next attempt after: %s",
+    async (how) => {
+      const subject = await reach(on(), "with a live lease");
+      await subject.checkpoint(subject.token, { name: "sent", step: 9n });
+      if (how === "lapse" || how === "operator") await on().advance(LEASE);
+      if (how === "operator") await subject.resolve({ resolution: "retry" });
+      if (how === "release") await subject.release(subject.token);
+      if (how === "failure") await subject.fail(subject.token, { jitter: 0 });
+      expect((await subject.start()).record.checkpoint).toMatchObject({ name: "sent", step: 9n });
+    },
+  );
 
-  it("is not handed to the record begun after a forget", async () => {
+  it("is not passed to a new record after Forget", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.checkpoint(subject.token, { name: "sent" });
     await subject.forget();
@@ -74,7 +77,7 @@ function saving(on: () => Harness): void {
 }
 
 function steps(on: () => Harness): void {
-  it("is stale where it is older than the one saved: it overwrites nothing and renews nothing", async () => {
+  it("is stale if it is below the saved step, and neither saves nor renews", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.checkpoint(subject.token, { name: "fifth", step: 5n });
     await on().advance(SECOND);
@@ -84,13 +87,13 @@ function steps(on: () => Harness): void {
     expect(await subject.snapshot()).toEqual(before);
   });
 
-  it("is saved again where it is the same, since the answer may have been lost", async () => {
+  it("is saved again if it is the same, because the response may have been lost", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.checkpoint(subject.token, { name: "fifth", step: 5n });
     expect((await subject.checkpoint(subject.token, { name: "fifth", step: 5n })).kind).toBe("saved");
   });
 
-  it("of 0 always wins, and leaves nothing that a later step could be older than", async () => {
+  it("of 0 is always saved, and any step may follow it", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.checkpoint(subject.token, { name: "fifth", step: 5n });
     expect((await subject.checkpoint(subject.token, { name: "last", step: 0n })).kind).toBe("saved");
@@ -98,7 +101,7 @@ function steps(on: () => Harness): void {
     expect((await subject.checkpoint(subject.token, { name: "first", step: 1n })).kind).toBe("saved");
   });
 
-  it("rises over the attempts of a record", async () => {
+  it("is compared across the attempts of a record", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.checkpoint(subject.token, { name: "fifth", step: 5n });
     await on().advance(LEASE);
@@ -108,11 +111,11 @@ function steps(on: () => Harness): void {
   });
 
   it.each([
-    ["the highest number of 64 bits", STEP_MAX, STEP_MAX - 1n],
+    ["the maximum uint64", STEP_MAX, STEP_MAX - 1n],
     ["2^63", 2n ** 63n, 2n ** 63n - 1n],
     ["2^53 + 1, which a double cannot hold", 2n ** 53n + 1n, 2n ** 53n],
     ["2^32", 2n ** 32n, 2n ** 32n - 1n],
-    ["10^17, written in more digits than a smaller one that begins higher", 10n ** 17n, 9n * 10n ** 16n],
+    ["10^17, which sorts before 9 * 10^16 as a string", 10n ** 17n, 9n * 10n ** 16n],
   ])("is compared exactly: %s", async (_what, newer, older) => {
     const subject = await reach(on(), "with a live lease");
     expect((await subject.checkpoint(subject.token, { step: older })).kind).toBe("saved");

@@ -5,7 +5,7 @@ import { reach } from "../support/situations.ts";
 import { narrow, type Subject, subjectOf } from "../support/subject.ts";
 import type { Harness } from "./harness.ts";
 
-/** Tokens rise whatever happens; wrong clocks alone break nothing. */
+/** Tokens always increase, and a wrong clock alone breaks no guarantee. */
 export function clockCases(on: () => Harness): void {
   describe("the tokens of an address", () => tokens(on));
   describe("a clock that is set back", () => back(on));
@@ -26,19 +26,19 @@ async function tokenOf(subject: Subject): Promise<bigint> {
   return (await subject.start()).record.token;
 }
 
-/** Each makes the address ready for another start. */
+/** Ways to end an attempt so that the address can be started again. */
 const ENDINGS: Readonly<Record<string, (subject: Subject, token: bigint, on: Harness) => Promise<unknown>>> = {
   "a release": (subject, token) => subject.release(token),
   "a retryable failure": (subject, token) => subject.fail(token, { jitter: 0 }),
   "a lapse": (_subject, _token, on) => on.advance(LEASE),
   "a forget": (subject) => subject.forget(),
-  "a forget whose fence is over": async (subject, _token, on) => {
+  "a Forget whose fence has expired": async (subject, _token, on) => {
     await subject.forget(MINUTE);
     await on.advance(MINUTE);
   },
   "a loss": (subject) => subject.lose(),
   "an expiry": (_subject, _token, on) => on.advance(LEASE + RETENTION.unfinished),
-  "a tombstone's end": async (subject, token, on) => {
+  "a tombstone's expiry": async (subject, token, on) => {
     await subject.finish(token);
     await on.advance(RETENTION.tombstone);
   },
@@ -46,7 +46,7 @@ const ENDINGS: Readonly<Record<string, (subject: Subject, token: bigint, on: Har
     await on.advance(LEASE);
     await subject.resolve({ resolution: "retry" });
   },
-  "a restoration that is forgotten": async (subject, token) => {
+  "a Forget of a restored record": async (subject, token) => {
     await subject.lose();
     await subject.finish(token);
     await subject.forget();
@@ -57,12 +57,12 @@ const ENDING_NAMES = Object.keys(ENDINGS);
 function tokens(on: () => Harness): void {
   const end = async (how: string, subject: Subject, token: bigint) => ENDINGS[how]?.(subject, token, on());
 
-  it("are the store's time in microseconds, where that is above the last one", async () => {
+  it("equal the store's time in microseconds if that is above the last token", async () => {
     const nowUs = BigInt(on().nowUs());
     expect(await tokenOf(subjectOf(on()))).toBe(nowUs);
   });
 
-  it.each(ENDING_NAMES)("rise over %s within one instant of the clock", async (how) => {
+  it.each(ENDING_NAMES)("increase after %s without the test advancing the clock", async (how) => {
     const subject = subjectOf(on());
     const first = await tokenOf(subject);
     await end(how, subject, first);
@@ -72,13 +72,13 @@ function tokens(on: () => Harness): void {
     expect(await tokenOf(subject)).toBeGreaterThan(second);
   });
 
-  it.each(ENDING_NAMES)("rise over %s with the clock set back by a day", async (how) => {
+  it.each(ENDING_NAMES)("increase after %s with the clock set back by a day", async (how) => {
     const subject = subjectOf(on());
     await on().advance(DAY);
     const first = await tokenOf(subject);
     await end(how, subject, first);
     await setBack(on(), DAY, async () => {
-      // What ends by the passing of time does not pass while the clock is back: the record is not there to start from.
+      // An ending that depends on time is undone while the clock is back, so the Begin may not start an attempt.
       const outcome = await subject.begin();
       if (outcome.kind === "started") expect(outcome.record.token).toBeGreaterThan(first);
       else expect(["in_progress", "replay"]).toContain(outcome.kind);
@@ -87,7 +87,7 @@ function tokens(on: () => Harness): void {
     expect(await tokenOf(subject)).toBeGreaterThan(first);
   });
 
-  it("rise through a whole life of an address, whatever the clock does", async () => {
+  it("increase through every kind of ending while the clock jumps", async () => {
     const subject = subjectOf(on(), { stream: freshNamespace() });
     const seen: bigint[] = [];
     const steps = [0, HOUR, -HOUR, 5, -5, 2 * DAY, -DAY, 1, -DAY, 0, 3 * DAY];
@@ -106,7 +106,7 @@ function tokens(on: () => Harness): void {
 }
 
 function back(on: () => Harness): void {
-  it("revives no lease that was taken over, and keeps the zombie fenced", async () => {
+  it("revives no lease that was taken over, and keeps the stale attempt fenced", async () => {
     const subject = await reach(on(), "with a lapsed lease");
     const second = await subject.start();
     await setBack(on(), HOUR, async () => {
@@ -118,7 +118,7 @@ function back(on: () => Harness): void {
     expect(await subject.state()).toBe("succeeded");
   });
 
-  it("leaves a live lease live, with no more left than it had", async () => {
+  it("keeps a live lease live without extending it", async () => {
     const subject = await reach(on(), "with a live lease", { attemptId: "mine" });
     await setBack(on(), HOUR, async () => {
       const outcome = narrow("in_progress", await subject.begin());
@@ -130,7 +130,7 @@ function back(on: () => Harness): void {
     expect(await subject.state()).toBe("unknown");
   });
 
-  it("freezes no lease but those that were changed later: others of the same slot lapse in their time", async () => {
+  it("freezes only leases written before the step, so a new lease in the same slot lapses on time", async () => {
     const scope = { namespace: freshNamespace(), stream: "s" };
     const [late, other] = [subjectOf(on(), scope), subjectOf(on(), scope)];
     await late.start();
@@ -144,7 +144,7 @@ function back(on: () => Harness): void {
     });
   });
 
-  it("shortens no back-off that was promised", async () => {
+  it("does not shorten a backoff", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.fail(subject.token, { retryAfterMs: 10 * SECOND });
     await setBack(on(), HOUR, async () => {
@@ -155,7 +155,7 @@ function back(on: () => Harness): void {
     expect((await subject.begin()).kind).toBe("started");
   });
 
-  it("makes no instant of a record go backward", async () => {
+  it("never moves a record's timestamps backward", async () => {
     const subject = await reach(on(), "with a live lease");
     const before = await subject.read();
     await setBack(on(), HOUR, async () => {
@@ -169,7 +169,7 @@ function back(on: () => Harness): void {
     });
   });
 
-  it("lets a finished record and a forgotten one stay what they are", async () => {
+  it("leaves finished and forgotten records as they are", async () => {
     const [done, forgotten] = [await reach(on(), "succeeded"), await reach(on(), "forgotten")];
     await setBack(on(), HOUR, async () => {
       expect((await done.begin()).kind).toBe("replay");
@@ -180,7 +180,7 @@ function back(on: () => Harness): void {
     });
   });
 
-  it("still restores a lost completion whose token is ahead of the clock, for the slot has minted it", async () => {
+  it("still restores a lost completion whose token is now ahead of the clock", async () => {
     const subject = subjectOf(on());
     const token = await tokenOf(subject);
     await subject.lose();
@@ -204,7 +204,7 @@ function back(on: () => Harness): void {
 }
 
 function forward(on: () => Harness): void {
-  it("lapses leases and ends back-offs and retentions by its length, and no more", async () => {
+  it("advances leases, backoffs and retentions by exactly the size of the jump", async () => {
     const [running, failing, done] = [
       await reach(on(), "with a live lease"),
       await reach(on(), "with a live lease"),

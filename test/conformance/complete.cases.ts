@@ -5,10 +5,10 @@ import { reach, type Situation } from "../support/situations.ts";
 import { bodyOf, narrow, subjectOf } from "../support/subject.ts";
 import type { Harness } from "./harness.ts";
 
-/** Complete of a record that is there; `loss.cases.ts` has those that are not. */
+/** Complete of an existing record. `loss.cases.ts` covers missing records. */
 export function completeCases(on: () => Harness): void {
   describe("a final completion with the current token", () => final(on));
-  describe("a completion as retryable with the current token", () => retryable(on));
+  describe("a retryable completion with the current token", () => retryable(on));
   describe("the first final completion", () => first(on));
   describe("a completion with a token below the current one", () => fenced(on));
   describe("a completion with a token above the current one", () => above(on));
@@ -27,7 +27,7 @@ const FINISHED: readonly Situation[] = ["succeeded", "failed", "succeeded, its b
 
 function final(on: () => Harness): void {
   for (const kind of ["succeeded", "failed"] as const) {
-    it.each(RUNNING_OR_ENDED)(`is stored as ${kind}, the record being %s (%o)`, async (situation, { late }) => {
+    it.each(RUNNING_OR_ENDED)(`is stored as ${kind} (record: %s, %o)`, async (situation, { late }) => {
       const subject = await reach(on(), situation);
       const before = await subject.read();
       const parts = { kind, result: result({ body: Buffer.from("receipt 7") }), error: "as told" };
@@ -46,14 +46,14 @@ function final(on: () => Harness): void {
   const PRINT = { algorithm: "sha256", digest: Buffer.alloc(32, 1) };
   const TRACE = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
   it.each([
-    { what: "and as little as can be", begun: { owner: "" }, ended: { result: undefined } },
-    { what: "and a body of its own", begun: {}, ended: { result: result({ body: Buffer.alloc(5000, 7) }) } },
+    { what: "with minimal fields", begun: { owner: "" }, ended: { result: undefined } },
+    { what: "with a separately stored body", begun: {}, ended: { result: result({ body: Buffer.alloc(5000, 7) }) } },
     {
-      what: "and all that can be said",
+      what: "with every field set",
       begun: { fingerprints: [PRINT], traceparent: TRACE, owner: "Jürgen", retentionMs: 3 * MINUTE },
       ended: { result: result({ contentType: "text/plain", metadata: { a: "1" }, reference: "s3://b" }), error: "é" },
     },
-  ])("is answered with the record that is found afterwards, with a live lease $what", async ({ begun, ended }) => {
+  ])("returns the record as it is stored, $what", async ({ begun, ended }) => {
     const subject = subjectOf(on());
     const { record } = await subject.start(begun);
     await subject.begin(begun); // a duplicate is counted
@@ -69,7 +69,7 @@ function final(on: () => Harness): void {
     expect(await tardy.finish(tardy.token)).toMatchObject({ late: true });
   });
 
-  it("keeps the error of an earlier attempt where it brings none, and nothing of the checkpoint", async () => {
+  it("keeps an earlier attempt's error if it has none, and drops the checkpoint", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.fail(subject.token, { error: "gateway busy", jitter: 0 });
     const second = await subject.start();
@@ -93,7 +93,7 @@ function retryable(on: () => Harness): void {
   it.each([
     ["with a live lease", { late: false }],
     ["with a lapsed lease", { late: true }],
-  ] as const)("is stored, the record being %s (%o)", async (situation, { late }) => {
+  ] as const)("is stored (record: %s, %o)", async (situation, { late }) => {
     const subject = await reach(on(), situation);
     await subject.checkpoint(subject.token, { name: "sent" });
     await on().advance(late ? LEASE : 0);
@@ -116,7 +116,7 @@ function retryable(on: () => Harness): void {
     ["failed", { differs: true }],
     ["succeeded, its body gone", { differs: true }],
     ["resolved as succeeded", { differs: true }],
-  ] as const)("is already stored and changes nothing, the record being %s (%o)", async (situation, { differs }) => {
+  ] as const)("is already stored and changes nothing (record: %s, %o)", async (situation, { differs }) => {
     const subject = await reach(on(), situation);
     const before = await subject.snapshot();
     const outcome = await subject.complete(subject.token, { kind: "retryable", error: "again", retryAfterMs: 5 });
@@ -124,13 +124,13 @@ function retryable(on: () => Harness): void {
     expect(await subject.snapshot()).toEqual(before);
   });
 
-  it("does not keep the result that comes with it", async () => {
+  it("does not store its result", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.fail(subject.token, { result: result({ body: Buffer.from("half") }) });
     expect(await subject.read()).not.toHaveProperty("result");
   });
 
-  it("is not final: the same attempt may still say that it did happen, until another starts", async () => {
+  it("can be followed by a success of the same attempt until another attempt starts", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.fail(subject.token, { jitter: 0 });
     expect(await subject.finish(subject.token)).toMatchObject({ late: true });
@@ -160,10 +160,10 @@ function first(on: () => Harness): void {
     ["content type", { ...kept, contentType: "text/html" }],
     ["metadata value", { ...kept, metadata: { a: "2" } }],
     ["metadata name", { ...kept, metadata: { b: "1" } }],
-    ["further metadata", { ...kept, metadata: { a: "1", b: "" } }],
-    ["less metadata", { ...kept, metadata: {} }],
+    ["an extra metadata entry", { ...kept, metadata: { a: "1", b: "" } }],
+    ["missing metadata", { ...kept, metadata: {} }],
     ["reference", { ...kept, reference: "s3://b/2" }],
-  ])("stands, and the other is told that it differs: in %s", async (_what, other) => {
+  ])("wins, and a second one is reported as different: %s", async (_what, other) => {
     const subject = await reach(on(), "with a live lease");
     await subject.finish(subject.token, { result: result(kept) });
     const before = await subject.snapshot();
@@ -177,7 +177,7 @@ function first(on: () => Harness): void {
     ["with a result, then without", result(), undefined],
     ["without a result, then with", undefined, result()],
     ["without a result, then with an empty one", undefined, result({ body: Buffer.alloc(0) })],
-  ])("stands, and the other is told that it differs: %s", async (_what, one, other) => {
+  ])("wins, and a second one is reported as different: %s", async (_what, one, other) => {
     const subject = await reach(on(), "with a live lease");
     await subject.finish(subject.token, { result: one });
     const outcome = await subject.complete(subject.token, { result: other });
@@ -188,21 +188,21 @@ function first(on: () => Harness): void {
   it.each([
     ["succeeded", "failed"],
     ["failed", "succeeded"],
-  ] as const)("stands, and the other is told that it differs: %s, then %s", async (one, other) => {
+  ] as const)("wins, and a second one is reported as different: %s, then %s", async (one, other) => {
     const subject = await reach(on(), "with a live lease");
     await subject.finish(subject.token, { kind: one });
     const outcome = await subject.complete(subject.token, { kind: other });
     expect(outcome).toMatchObject({ kind: "already_stored", differs: true, record: { state: one } });
   });
 
-  it("does not differ by its error alone, which is no part of the result", async () => {
+  it("is not reported as different from one that differs only in its error", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.finish(subject.token, { kind: "failed", error: "declined" });
     const outcome = await subject.complete(subject.token, { kind: "failed", error: "declined, it says" });
     expect(outcome).toMatchObject({ kind: "already_stored", differs: false, record: { lastError: "declined" } });
   });
 
-  it("stands against the executor that comes back after an operator has settled the record", async () => {
+  it("wins if an operator made it and the executor completes later", async () => {
     const subject = await reach(on(), "resolved as succeeded");
     expect(await subject.complete(subject.token)).toMatchObject({ kind: "already_stored", differs: false });
     const other = result({ body: Buffer.from("what really happened") });
@@ -215,7 +215,7 @@ function first(on: () => Harness): void {
 function fenced(on: () => Harness): void {
   const situations = [...RUNNING_OR_ENDED.map(([situation]) => situation), ...FINISHED, "forgotten"] as const;
   for (const kind of ["succeeded", "failed", "retryable"] as const) {
-    it.each(situations)(`is fenced and writes nothing: ${kind}, the record being %s`, async (situation) => {
+    it.each(situations)(`is fenced and writes nothing: ${kind} (record: %s)`, async (situation) => {
       const subject = await reach(on(), situation);
       const before = await subject.snapshot();
       const outcome = narrow("fenced", await subject.complete(subject.token - 1n, { kind }));
@@ -225,7 +225,7 @@ function fenced(on: () => Harness): void {
     });
   }
 
-  it("is told what the one who took over has made of it", async () => {
+  it("returns the result of the attempt that took over", async () => {
     const subject = await reach(on(), "with a lapsed lease");
     const second = await subject.start();
     await subject.finish(second.record.token, { result: result({ body: Buffer.from("by the second") }) });
@@ -235,7 +235,7 @@ function fenced(on: () => Harness): void {
 }
 
 function above(on: () => Harness): void {
-  it.each(FINISHED)("is fenced and writes nothing, the record being %s", async (situation) => {
+  it.each(FINISHED)("is fenced and writes nothing (record: %s)", async (situation) => {
     const subject = await reach(on(), situation);
     await on().advance(1);
     const before = await subject.snapshot();
@@ -245,7 +245,7 @@ function above(on: () => Harness): void {
   });
 
   const unfinished = RUNNING_OR_ENDED.map(([situation]) => situation);
-  it.each(unfinished)("is not found and changes nothing, the record being %s", async (situation) => {
+  it.each(unfinished)("returns not_found and changes nothing (record: %s)", async (situation) => {
     const subject = await reach(on(), situation);
     await on().advance(1);
     const before = await subject.snapshot();
@@ -253,7 +253,7 @@ function above(on: () => Harness): void {
     expect(await subject.snapshot()).toEqual(before);
   });
 
-  it.each(unfinished)("is restored if a loss is known since, the record being %s", async (situation) => {
+  it.each(unfinished)("is restored after a known data loss (record: %s)", async (situation) => {
     const subject = await reach(on(), situation);
     await on().advance(1);
     await on().noticeLoss(0);
@@ -264,7 +264,7 @@ function above(on: () => Harness): void {
     expect((await subject.complete(subject.token)).kind).toBe("fenced");
   });
 
-  it.each(unfinished)("is not found where it is not final or not in time, the record being %s", async (situation) => {
+  it.each(unfinished)("returns not_found if it is retryable or newer than the loss (record: %s)", async (situation) => {
     const subject = await reach(on(), situation);
     await on().advance(1);
     await on().noticeLoss(0);
@@ -274,7 +274,7 @@ function above(on: () => Harness): void {
     expect(await subject.snapshot()).toEqual(before);
   });
 
-  it("leaves no earlier fingerprint, back-off or checkpoint behind where it is restored", async () => {
+  it("drops the earlier fingerprint, owner and checkpoint when it is restored", async () => {
     const subject = subjectOf(on());
     const first = await subject.start({ fingerprints: [{ algorithm: "sha256", digest: Buffer.alloc(32, 7) }] });
     await subject.checkpoint(first.record.token);

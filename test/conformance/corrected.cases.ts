@@ -4,7 +4,9 @@ import { streamOf } from "../support/ordered.ts";
 import { reach } from "../support/situations.ts";
 import type { Harness } from "./harness.ts";
 
-/** A caller notices in time that its request is wrong: it gives the attempt up, and begins with another. */
+/**
+ * A caller notices before executing that its request is wrong, releases the attempt, and begins a corrected request.
+ */
 export function correctedCases(on: () => Harness): void {
   describe("a key whose attempts were all released", () => untouched(on));
   describe("a key that may have been executed", () => touched(on));
@@ -14,7 +16,7 @@ const WRONG = { fingerprints: [fingerprint("A")] };
 const RIGHT = { fingerprints: [fingerprint("B")] };
 
 function untouched(on: () => Harness): void {
-  it("is free for a corrected request, and then that one's alone", async () => {
+  it("accepts a corrected request, and then matches only that request", async () => {
     const subject = await reach(on(), "released", WRONG);
     const { record } = await subject.start(RIGHT);
     expect(record).toMatchObject({ attempts: 1, fingerprint: RIGHT.fingerprints[0] });
@@ -24,45 +26,45 @@ function untouched(on: () => Harness): void {
     expect((await subject.begin(RIGHT)).kind).toBe("replay");
   });
 
-  it("hands no recovery point of the wrong request to the corrected one", async () => {
+  it("does not pass the wrong request's checkpoint to the corrected request", async () => {
     const subject = await reach(on(), "with a live lease", WRONG);
     await subject.checkpoint(subject.token, { name: "sent" });
     await subject.release(subject.token);
     expect((await subject.start(RIGHT)).record.checkpoint).toBeUndefined();
   });
 
-  it("hands its recovery point to the same request", async () => {
+  it("passes its checkpoint to the same request", async () => {
     const subject = await reach(on(), "with a live lease", WRONG);
     await subject.checkpoint(subject.token, { name: "sent" });
     await subject.release(subject.token);
     expect((await subject.start(WRONG)).record).toMatchObject({ checkpoint: { name: "sent" } });
   });
 
-  it("is checked from the next request on, where the first one had no fingerprint", async () => {
+  it("adopts the next request's fingerprint if the first had none", async () => {
     const subject = await reach(on(), "released");
     await subject.start(RIGHT);
     expect((await subject.begin(WRONG)).kind).toBe("mismatch");
   });
 
-  it("is checked no more where the next request has no fingerprint", async () => {
+  it("drops its fingerprint if the next request has none", async () => {
     const subject = await reach(on(), "released", WRONG);
     expect((await subject.start()).record.fingerprint).toBeUndefined();
   });
 
-  it("is the wrong request's all the same when that one did run, and says so before another begins", async () => {
+  it("keeps its fingerprint if the released attempt completes before another begins", async () => {
     const subject = await reach(on(), "released", WRONG);
     expect(await subject.finish(subject.token)).toMatchObject({ late: true });
     expect((await subject.begin(RIGHT)).kind).toBe("mismatch");
     expect((await subject.begin(WRONG)).kind).toBe("replay");
   });
 
-  it("can be corrected again and again", async () => {
+  it("can be corrected repeatedly", async () => {
     const subject = await reach(on(), "released", WRONG);
     await subject.release((await subject.start(RIGHT)).record.token);
     expect((await subject.start(WRONG)).record).toMatchObject({ attempts: 1, fingerprint: WRONG.fingerprints[0] });
   });
 
-  it("keeps its place in a stream for the corrected request", async () => {
+  it("keeps its sequence number for the corrected request", async () => {
     const stream = streamOf(on(), "strict_next");
     const one = stream.effect(1n);
     await one.release((await one.start(WRONG)).record.token);
@@ -73,14 +75,14 @@ function untouched(on: () => Harness): void {
 }
 
 function touched(on: () => Harness): void {
-  it("stays the first request's after a failure that may be tried again", async () => {
+  it("keeps its fingerprint after a retryable failure", async () => {
     const subject = await reach(on(), "with a live lease", WRONG);
     await subject.fail(subject.token, { jitter: 0 });
     await subject.release((await subject.start(WRONG)).record.token);
     expect((await subject.begin(RIGHT)).kind).toBe("mismatch");
   });
 
-  it("stays the first request's after a lapse", async () => {
+  it("keeps its fingerprint after a lapse", async () => {
     const subject = await reach(on(), "with a lapsed lease", WRONG);
     await subject.release((await subject.start(WRONG)).record.token);
     expect((await subject.begin(RIGHT)).kind).toBe("mismatch");

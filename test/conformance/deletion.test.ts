@@ -70,8 +70,8 @@ const resolving =
 const WAYS: Readonly<Record<string, Finish>> = {
   "Complete with the namespace's retention": completing({}, { retention: SHORTER }),
   "Complete of a failure": completing({}, { kind: "failed", retention: SHORTER }),
-  "Complete that asks for less": completing({}, { retentionMs: HOUR, retention: EQUAL }),
-  "Complete after a Begin that asked for less": completing({ retentionMs: HOUR }, { retention: EQUAL }),
+  "Complete with a shorter retention": completing({}, { retentionMs: HOUR, retention: EQUAL }),
+  "Complete after a Begin with a shorter retention": completing({ retentionMs: HOUR }, { retention: EQUAL }),
   "Complete of a lost record": async (subject, result, harness) => {
     const { record } = await subject.start();
     await harness.lose(subject.at);
@@ -79,7 +79,7 @@ const WAYS: Readonly<Record<string, Finish>> = {
     expect(await subject.finish(record.token, { result, retention: SHORTER })).toMatchObject({ restored: true });
   },
   "Resolve with the namespace's retention": resolving({}, SHORTER),
-  "Resolve after a Begin that asked for less": resolving({ retentionMs: HOUR }, EQUAL),
+  "Resolve after a Begin with a shorter retention": resolving({ retentionMs: HOUR }, EQUAL),
 };
 
 /** The embedded store may delete a record up to a minute late. */
@@ -114,9 +114,12 @@ describe.each(Object.entries({ embedded, redis, redisInBatches }))("a result's b
 
     it.each([
       ["Complete", completing({}, { retention: EQUAL })],
-      ["Complete after a Begin that asked for more", completing({ retentionMs: TOMBSTONE }, { retention: SHORTER })],
+      [
+        "Complete after a Begin with a longer retention",
+        completing({ retentionMs: TOMBSTONE }, { retention: SHORTER }),
+      ],
       ["Resolve", resolving({}, EQUAL)],
-    ])("needs no key of its own, if small, when its record expires with it: %s", async (_way, finish) => {
+    ])("is stored inline if it is small and expires with its record: %s", async (_way, finish) => {
       const inspect: Finish = async (subject, ...rest) => {
         await finish(subject, ...rest);
         const { result } = narrow("replay", await subject.begin()).record;

@@ -7,12 +7,12 @@ import { openReference, type ReferenceHarness } from "../support/reference-store
 import { SEED } from "../support/seeded.ts";
 import type { Harness } from "./harness.ts";
 
-/** How many histories: ONCEWARD_RUNS. */
+/** The number of random histories. */
 const RUNS = Number(process.env.ONCEWARD_RUNS ?? 250);
 const HISTORY_LENGTH_MAX = 60;
-/** Longest a history may take on a busy machine, ms. */
+/** Time allowed per history on a busy machine, in ms. */
 const HISTORY_MS_MAX = 2_000;
-/** Longest the histories may take in all, looking for the shortest one that fails included, ms. */
+/** Time allowed for all histories, including the shrinking of a failure, in ms. */
 const PLAY_MS_MAX = 60_000 + RUNS * HISTORY_MS_MAX;
 
 /** The stores must respond to random histories as the reference does. `share` is their part of the runs. */
@@ -32,7 +32,7 @@ export function differentialCases(
     for (const harness of harnesses) await harness.close();
   });
 
-  it(`answers as the reference does, seed ${SEED}`, { timeout: 2 * PLAY_MS_MAX }, async () => {
+  it(`returns the same outcomes as the reference, seed ${SEED}`, { timeout: 2 * PLAY_MS_MAX }, async () => {
     const property = fc.asyncProperty(histories(HISTORY_LENGTH_MAX), async (history) => {
       if (reference === undefined) throw new Error("the reference is not open");
       for await (const { event, answers } of play(reference, harnesses, history, options)) {

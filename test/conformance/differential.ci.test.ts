@@ -5,10 +5,10 @@ import { openRedis } from "../support/redis-harness.ts";
 import { differentialCases } from "./differential.cases.ts";
 import type { Harness } from "./harness.ts";
 
-/** How often the embedded store sweeps while histories are played, ms: what is swept must make no difference. */
+/** The embedded store sweeps this often during the histories, to show that sweeping changes no outcome. */
 const SWEEP_EVERY_MS = 20;
 
-/** The stores that must answer as the reference does. */
+/** The stores that are compared with the reference. */
 const STORES: Readonly<Record<string, (format: StoreFormat) => Promise<Harness>>> = {
   embedded: (format) => openEmbedded({ format, sweepEveryMs: SWEEP_EVERY_MS }),
   redis: (format) => openRedis(1, { format }),

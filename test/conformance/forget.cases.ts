@@ -10,15 +10,15 @@ const PRESENT: readonly Situation[] = [
   ...(["succeeded, its body gone", "resolved as succeeded"] as const),
 ];
 
-/** Forget: the next Begin starts anew, and zombies stay fenced. */
+/** Forget: the next Begin starts a new record, and stale attempts stay fenced. */
 export function forgetCases(on: () => Harness): void {
   describe("a forgotten record", () => forgotten(on));
-  describe("a forget that names what was looked at", () => guarded(on));
+  describe("a conditional Forget", () => guarded(on));
   describe("the fence that a forgotten record leaves", () => fence(on));
 }
 
 function forgotten(on: () => Harness): void {
-  it.each(PRESENT)("is absent for every reader, having been %s", async (situation) => {
+  it.each(PRESENT)("is absent for every call (was: %s)", async (situation) => {
     const subject = await reach(on(), situation);
     expect(await subject.forget()).toEqual({ kind: "forgotten" });
     expect(await subject.get()).toEqual({ kind: "not_found" });
@@ -26,7 +26,7 @@ function forgotten(on: () => Harness): void {
     expect(await subject.forget()).toEqual({ kind: "not_found" });
   });
 
-  it.each(PRESENT)("is begun anew, under any fingerprint, having been %s", async (situation) => {
+  it.each(PRESENT)("can be begun again with any fingerprint (was: %s)", async (situation) => {
     const subject = await reach(on(), situation, { fingerprints: [fingerprint("A")], attemptId: "mine", owner: "old" });
     await subject.forget();
     const anew = await subject.start({ fingerprints: [fingerprint("B")], attemptId: "mine", lapsePolicy: "hold" });
@@ -40,7 +40,7 @@ function forgotten(on: () => Harness): void {
     expect(bodyOf(narrow("replay", await subject.begin()))).toBe("anew");
   });
 
-  it("takes a body that was kept apart with it", async () => {
+  it("loses its separately stored body", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.finish(subject.token, { result: resultOf(5000) });
     await subject.forget();
@@ -51,7 +51,7 @@ function forgotten(on: () => Harness): void {
 }
 
 function guarded(on: () => Harness): void {
-  it.each(PRESENT)("takes no record with another token, and tells it, the record being %s", async (situation) => {
+  it.each(PRESENT)("is fenced by a different token, and returns the record (record: %s)", async (situation) => {
     const subject = await reach(on(), situation);
     const before = await subject.snapshot();
     for (const token of [subject.token - 1n, subject.token + 1n, HIGHEST_TOKEN]) {
@@ -61,13 +61,13 @@ function guarded(on: () => Harness): void {
     expect(await subject.snapshot()).toEqual(before);
   });
 
-  it.each(PRESENT)("takes the one with its token, the record being %s", async (situation) => {
+  it.each(PRESENT)("deletes the record with a matching token (record: %s)", async (situation) => {
     const subject = await reach(on(), situation);
     expect(await subject.forget({ token: subject.token })).toEqual({ kind: "forgotten" });
     expect(await subject.forget({ token: subject.token })).toEqual({ kind: "not_found" });
   });
 
-  it.each(PRESENT)("takes none that has finished since, where it was seen unfinished: %s", async (situation) => {
+  it.each(PRESENT)("with onlyUnfinished deletes only an unfinished record (record: %s)", async (situation) => {
     const subject = await reach(on(), situation);
     const { state } = await subject.read();
     const finished = state === "succeeded" || state === "failed";
@@ -76,7 +76,7 @@ function guarded(on: () => Harness): void {
     expect((await subject.get()).kind).toBe(finished ? "found" : "not_found");
   });
 
-  it("is told the result of a record that was charged meanwhile, long as it is", async () => {
+  it("returns the whole result of a record that has finished in the meantime", async () => {
     const subject = await reach(on(), "dead-lettered after a failure");
     await subject.resolve({ resolution: "retry" });
     const { record } = await subject.start();
@@ -91,14 +91,14 @@ function guarded(on: () => Harness): void {
     ["with a live lease", true],
     ["with a lapsed lease", false],
     ["released", false],
-  ] as const)("tells whether an attempt lost its lease by it, when asked to: %s", async (situation, wasLive) => {
+  ] as const)("reports on request whether it ended a live lease: %s", async (situation, wasLive) => {
     const subject = await reach(on(), situation);
     expect(await subject.forget({ reportWasLive: true })).toEqual({ kind: "forgotten", wasLive });
   });
 }
 
 function fence(on: () => Harness): void {
-  it.each(PRESENT)("stops every zombie, the record having been %s", async (situation) => {
+  it.each(PRESENT)("rejects every call of a stale attempt (was: %s)", async (situation) => {
     const subject = await reach(on(), situation);
     await subject.forget();
     const fenced = async () => [
@@ -114,7 +114,7 @@ function fence(on: () => Harness): void {
     expect(await fenced()).toEqual(["fenced", "fenced", "fenced", "fenced", "fenced"]);
   });
 
-  it("stands until its end, and not a millisecond longer", async () => {
+  it("lasts exactly as long as requested", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.forget(2 * HOUR);
     await on().advance(2 * HOUR - 1);
@@ -125,7 +125,7 @@ function fence(on: () => Harness): void {
     expect((await subject.complete(subject.token)).kind).toBe("not_found");
   });
 
-  it("raises the token, and the tokens after it rise above that", async () => {
+  it("has a higher token than the record, and later tokens are higher still", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.forget();
     const { record } = narrow("fenced", await subject.complete(subject.token));
@@ -134,7 +134,7 @@ function fence(on: () => Harness): void {
     expect((await subject.start()).record.token).toBeGreaterThan(record.token);
   });
 
-  it("raises the token above all that the slot has minted, and those minted after it are above that", async () => {
+  it("has a token above all earlier tokens of its slot, and below all later ones", async () => {
     const scope = { namespace: "forgetting", stream: `s-${on().nowUs()}` };
     const [subject, other, third] = [subjectOf(on(), scope), subjectOf(on(), scope), subjectOf(on(), scope)];
     const { record } = await subject.start();
@@ -145,7 +145,7 @@ function fence(on: () => Harness): void {
     expect((await third.start()).record.token).toBeGreaterThan(raised);
   });
 
-  it("lets a completion restore what a failover lost after the forget, but not one beyond the clock", async () => {
+  it("lets a completion restore a later lost record, unless its token is in the future", async () => {
     const subject = await reach(on(), "forgotten");
     expect((await subject.complete(HIGHEST_TOKEN)).kind).toBe("not_found");
     await on().advance(1);
@@ -155,7 +155,7 @@ function fence(on: () => Harness): void {
     expect((await subject.begin()).kind).toBe("replay");
   });
 
-  it("is replaced by the record begun anew, which lapses and is taken over like any other", async () => {
+  it("is replaced by a new record, which lapses and is taken over normally", async () => {
     const subject = await reach(on(), "forgotten");
     const anew = await subject.start();
     await on().advance(LEASE);

@@ -5,15 +5,15 @@ import type { IdempotencyStore } from "../../src/store/port.ts";
 /** A store under a clock that only the test moves. */
 export interface Harness {
   readonly store: IdempotencyStore;
-  /** The store's clock, whole microseconds since 1970; starts at the machine's time. */
+  /** The store's clock, in whole microseconds since 1970. It starts at the machine's time. */
   nowUs(): number;
   /** Moves the store's clock by that many milliseconds; a negative step is a clock set back. */
   advance(ms: number): Promise<void>;
-  /** Removes one record as a failover would: without a trace, past the store's own code. */
+  /** Deletes one record without a trace, as a failover would, bypassing the store's code. */
   lose(address: RecordAddress): Promise<void>;
-  /** Has the store notice a loss of whatever it acknowledged from an instant of its clock on, ms, until now. */
+  /** Makes the store record a possible loss of everything it acknowledged between `from` (ms on its clock) and now. */
   noticeLoss(from: number): Promise<void>;
-  /** Puts another state in place of a stream's, past the store's own code; undefined = it is lost. */
+  /** Overwrites a stream's state, bypassing the store's code. Undefined deletes the state. */
   putStream(at: StreamAddress, stream: Stream | undefined): Promise<void>;
   close(): Promise<void>;
 }

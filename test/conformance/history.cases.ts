@@ -44,7 +44,7 @@ export function historyCases(on: () => Harness): void {
       expect([record.traceparent, attemptTraceparent(record)]).toEqual([trace(1), inFormat2(trace(3)) ?? trace(1)]);
     });
 
-    it("keeps the last 8 attempts, and truncates their texts between characters", async () => {
+    it("keeps the last 8 attempts, and truncates their strings at character boundaries", async () => {
       const effect = subjectOf(on());
       for (let n = 0; n < 11; n++) {
         const { record } = await effect.start({ owner: `a${"€".repeat(40)}` });

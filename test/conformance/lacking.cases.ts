@@ -5,14 +5,14 @@ import { plain } from "../support/plain.ts";
 import { subjectOf } from "../support/subject.ts";
 import type { Harness } from "./harness.ts";
 
-/** Longer than any field of a result may be, but for its body. */
+/** Too long for any result field except the body. */
 const LONG = "x".repeat(METADATA_BYTES_MAX);
 const NOT_SENT = { body: Buffer.alloc(0), unsent: { size: 5_000_000, sha256: Buffer.alloc(32, 9) } };
 
 const LACKING = [
   { what: "metadata", lacks: ["metadata"], kept: result({ metadata: { a: LONG } }) },
   {
-    what: "a reference, beside a body of its own",
+    what: "a reference, with a separately stored body",
     lacks: ["reference"],
     kept: result({ body: Buffer.alloc(5000, 7), metadata: { a: "1" }, reference: LONG }),
   },
@@ -24,13 +24,13 @@ const LACKING = [
   },
 ] as const;
 
-/** Results that are not whole, since a part of them was too long. */
+/** Results with fields that were omitted because they were too long. */
 export function lackingCases(on: () => Harness): void {
-  describe.each(LACKING)("a result without $what", ({ lacks, kept }) => {
+  describe.each(LACKING)("a result that omits $what", ({ lacks, kept }) => {
     it.each([
       ["in time", 0],
       ["late", LEASE],
-    ])("is kept as such, told %s", async (_when, after) => {
+    ])("is stored with its omitted fields listed, when completed %s", async (_when, after) => {
       const subject = subjectOf(on());
       const { record } = await subject.start();
       await on().advance(after);

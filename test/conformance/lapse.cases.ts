@@ -7,15 +7,15 @@ import type { Harness } from "./harness.ts";
 /** Begin: lapsed, retryable, released and dead-lettered records. */
 export function lapseCases(on: () => Harness): void {
   describe("a Begin after a lapse", () => takeover(on));
-  describe("a Begin after a lapse, one side holding", () => hold(on));
-  describe("a limit of attempts", () => maxAttempts(on));
+  describe("a Begin after a lapse under the hold policy", () => hold(on));
+  describe("the attempt limit", () => maxAttempts(on));
   describe("a Begin after a retryable failure", () => retryable(on));
   describe("a Begin after a release", () => released(on));
-  describe("the memory of an attempt that may have executed", () => maybeExecuted(on));
+  describe("the maybeExecuted flag", () => maybeExecuted(on));
 }
 
 function takeover(on: () => Harness): void {
-  it("hands a lapsed attempt to the next caller with a higher token and the last checkpoint", async () => {
+  it("takes over with a higher token and the last checkpoint", async () => {
     const subject = await reach(on(), "with a live lease", {
       traceparent: `00-${"1".repeat(32)}-${"2".repeat(16)}-01`,
     });
@@ -39,13 +39,13 @@ function takeover(on: () => Harness): void {
     expect(second.record.token).toBeGreaterThan(subject.token);
   });
 
-  it("finds the lease live again where the lapsed attempt has renewed it", async () => {
+  it("returns in_progress if the lapsed attempt has renewed its lease", async () => {
     const subject = await reach(on(), "with a lapsed lease");
     await subject.renew(subject.token);
     expect((await subject.begin()).kind).toBe("in_progress");
   });
 
-  it("finds a lapse visible as unknown, never as absent, until the unfinished retention is over", async () => {
+  it("finds the record unknown, never absent, until the unfinished retention expires", async () => {
     const subject = await reach(on(), "with a live lease");
     await on().advance(LEASE - 1);
     expect(await subject.state()).toBe("in_progress");
@@ -63,7 +63,7 @@ function hold(on: () => Harness): void {
     ["hold", "take_over"],
     ["take_over", "hold"],
     ["hold", "hold"],
-  ] as const)("is unresolved: the lapsed attempt says %s, the Begin says %s", async (lapsed, inHand) => {
+  ] as const)("is unresolved if the lapsed attempt has %s and the Begin has %s", async (lapsed, inHand) => {
     const subject = await reach(on(), "with a lapsed lease", { lapsePolicy: lapsed });
     const before = await subject.snapshot();
     const outcome = narrow("unresolved", await subject.begin({ lapsePolicy: inHand }));
@@ -77,7 +77,7 @@ function hold(on: () => Harness): void {
     expect((await subject.begin({ attemptId: "mine" })).kind).toBe("unresolved");
   });
 
-  it("asks the last attempt only: an earlier one that held and was resolved no longer counts", async () => {
+  it("uses the last attempt's policy, not that of an earlier resolved attempt", async () => {
     const subject = await reach(on(), "resolved to be retried", { lapsePolicy: "hold" });
     await subject.start({ lapsePolicy: "take_over" });
     await on().advance(LEASE);
@@ -94,7 +94,7 @@ function hold(on: () => Harness): void {
 }
 
 function maxAttempts(on: () => Harness): void {
-  it("dead-letters a lapsed record where it is reached, and takes over where it is not", async () => {
+  it("allows takeovers until it is reached, then dead-letters a lapsed record", async () => {
     const subject = await reach(on(), "with a lapsed lease");
     const second = await subject.start({ maxAttempts: 2 });
     await subject.checkpoint(second.record.token, { name: "sent" });
@@ -105,26 +105,26 @@ function maxAttempts(on: () => Harness): void {
     expect(await subject.read()).toMatchObject({ checkpoint: { name: "sent" } });
   });
 
-  it("dead-letters a retryable record where it is reached, before its back-off is over", async () => {
+  it("dead-letters a retryable record even during its backoff", async () => {
     const subject = await reach(on(), "backing off");
     const outcome = narrow("unresolved", await subject.begin({ maxAttempts: 1 }));
     expect(outcome.record).toMatchObject({ state: "dead_lettered", endedBy: "retryable", lastError: "try later" });
   });
 
-  it("dead-letters rather than holds", async () => {
+  it("takes precedence over the hold policy", async () => {
     const subject = await reach(on(), "with a lapsed lease", { lapsePolicy: "hold" });
     expect((await subject.begin({ maxAttempts: 1, lapsePolicy: "hold" })).kind).toBe("unresolved");
     expect(await subject.state()).toBe("dead_lettered");
   });
 
-  it("is that of the Begin in hand, not that of the one before", async () => {
+  it("comes from the current Begin, not an earlier one", async () => {
     const subject = await reach(on(), "with a lapsed lease", { maxAttempts: 1 });
     expect(await subject.start({ maxAttempts: 0 })).toMatchObject({ record: { attempts: 2 } });
     await on().advance(LEASE);
     expect(await subject.start({ maxAttempts: 3 })).toMatchObject({ record: { attempts: 3 } });
   });
 
-  it("leaves a dead-lettered record dead-lettered for a Begin without limit", async () => {
+  it("does not revive a dead-lettered record when it is removed", async () => {
     const subject = await reach(on(), "dead-lettered after a lapse");
     expect((await subject.begin({ maxAttempts: 0 })).kind).toBe("unresolved");
     await on().advance(RETENTION.unfinished - 1);
@@ -147,7 +147,7 @@ function maxAttempts(on: () => Harness): void {
 }
 
 function retryable(on: () => Harness): void {
-  it("backs off until the very end of the back-off, then starts the next attempt", async () => {
+  it("backs off until the last millisecond, then starts the next attempt", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.checkpoint(subject.token, { name: "sent" });
     await subject.fail(subject.token, { retryAfterMs: 10 * SECOND, error: "gateway busy" });
@@ -169,7 +169,7 @@ function retryable(on: () => Harness): void {
     expect(second.record.token).toBeGreaterThan(subject.token);
   });
 
-  it("draws the wait from the attempt's number where none is given", async () => {
+  it("backs off exponentially if the failure set no delay", async () => {
     const subject = await reach(on(), "with a live lease");
     const jitter = { retryAfterMs: 0, jitter: 0.999 };
     const first = narrow("stored", await subject.fail(subject.token, jitter)).record;
@@ -180,13 +180,13 @@ function retryable(on: () => Harness): void {
     expect(again).toMatchObject({ state: "retryable", retryAt: again.updatedAt + 1998 });
   });
 
-  it("starts at once where the drawn wait is nothing", async () => {
+  it("starts immediately if the jittered delay is zero", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.fail(subject.token, { jitter: 0 });
     expect(await subject.start()).toMatchObject({ record: { attempts: 2 } });
   });
 
-  it("keeps the error of the last attempt until another gives one", async () => {
+  it("keeps the last error until another attempt reports one", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.fail(subject.token, { error: "first", jitter: 0 });
     const second = await subject.start();
@@ -197,7 +197,7 @@ function retryable(on: () => Harness): void {
     expect((await subject.start()).record).toMatchObject({ attempts: 4, lastError: "third" });
   });
 
-  it("counts the unfinished retention from the end of the back-off", async () => {
+  it("counts the unfinished retention from the end of the backoff", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.fail(subject.token, { retryAfterMs: 5 * DAY });
     await on().advance(5 * DAY + RETENTION.unfinished - 1);
@@ -208,7 +208,7 @@ function retryable(on: () => Harness): void {
 }
 
 function released(on: () => Harness): void {
-  it("starts at once, and counts the released attempt no more", async () => {
+  it("starts immediately, without counting the released attempt", async () => {
     const subject = await reach(on(), "with a live lease", { attemptId: "mine" });
     await subject.checkpoint(subject.token, { name: "sent" });
     await subject.release(subject.token);
@@ -218,7 +218,7 @@ function released(on: () => Harness): void {
     expect(second.record.token).toBeGreaterThan(subject.token);
   });
 
-  it("starts at once where a lapsed attempt is released, which is then no takeover", async () => {
+  it("is not a takeover even if the released attempt had lapsed", async () => {
     const subject = await reach(on(), "with a lapsed lease", { lapsePolicy: "hold" });
     await subject.release(subject.token);
     expect(await subject.start()).toMatchObject({ takeover: false, record: { attempts: 1, maybeExecuted: false } });
@@ -226,7 +226,7 @@ function released(on: () => Harness): void {
 }
 
 function maybeExecuted(on: () => Harness): void {
-  it("stays through release and retryable failure, until an operator says retry", async () => {
+  it("survives a release and a retryable failure, until an operator resolves with retry", async () => {
     const subject = await reach(on(), "with a lapsed lease");
     const second = await subject.start();
     await subject.release(second.record.token);
@@ -240,7 +240,7 @@ function maybeExecuted(on: () => Harness): void {
     expect((await subject.start()).record).toMatchObject({ attempts: 1, maybeExecuted: false });
   });
 
-  it("stays with the finished record", async () => {
+  it("stays set on the finished record", async () => {
     const subject = await reach(on(), "with a lapsed lease");
     const second = await subject.start();
     await subject.finish(second.record.token);

@@ -7,7 +7,7 @@ import { silentLogger } from "../../src/telemetry/logger.ts";
 import { startLeaseNode } from "../support/lease-nodes.ts";
 import { leaseConformance } from "./lease.cases.ts";
 
-/** Three nodes under the true clock, generous with a busy machine. */
+/** Three nodes on the real clock, with long timeouts for a busy machine. */
 leaseConformance("three nodes", async () => {
   const nodes = await Promise.all([1, 2, 3].map(() => startLeaseNode()));
   const leases = await openQuorumLeases({

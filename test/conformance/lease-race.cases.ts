@@ -2,9 +2,9 @@ import { expect, it } from "vitest";
 import { uniqueId } from "../../src/base/random.ts";
 import { type On, resourceOf } from "../support/leased.ts";
 
-/** A lease changes hands while somebody looks at it. */
+/** Calls that race with a change of the lease's holder. */
 export function leaseRaceCases(on: On): void {
-  it("tells a try which lease it holds, and takes none for it", async () => {
+  it("resumes a lease by its id, and never acquires one by resuming", async () => {
     const resource = resourceOf(on);
     const leaseId = uniqueId();
     expect(await resource.resume(leaseId)).toBeUndefined();
@@ -16,7 +16,7 @@ export function leaseRaceCases(on: On): void {
     expect((await resource.acquire()).kind).toBe("acquired");
   });
 
-  it("takes by force the lease that was looked at, and no later one", async () => {
+  it("force-releases only the lease with the given token, not a later one", async () => {
     const resource = resourceOf(on);
     const first = await resource.hold();
     await resource.release(first);
@@ -31,7 +31,7 @@ export function leaseRaceCases(on: On): void {
     expect((await resource.hold()).token).toBeGreaterThan(second.token);
   });
 
-  it("tells nobody that nobody held a lease which it took away", async () => {
+  it("never reports not_held from a forced release that revoked a lease", async () => {
     for (let round = 0; round < 40; round++) {
       const resource = resourceOf(on);
       const first = await resource.hold();

@@ -1,4 +1,4 @@
-/** What every store of leases must show. One store serves all cases: each takes a fresh resource. */
+/** The behavior that every lease store must have. All cases share one store, and each uses a new resource. */
 
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { uniqueId } from "../../src/base/random.ts";
@@ -7,7 +7,7 @@ import { type LeaseHarness, LONG, type On, resourceOf } from "../support/leased.
 import { narrow } from "../support/subject.ts";
 import { leaseRaceCases } from "./lease-race.cases.ts";
 
-/** Short enough to be waited for where no clock can be moved, long enough for a busy machine, ms. */
+/** In ms. Short enough to wait for on a real clock, and long enough for a busy machine. */
 const SHORT = 1500;
 
 export function leaseConformance(name: string, open: () => Promise<LeaseHarness>): void {
@@ -31,13 +31,13 @@ export function leaseConformance(name: string, open: () => Promise<LeaseHarness>
 }
 
 function holdingCases(on: On): void {
-  it("gives a free resource, for less than was asked for and more than half of it", async () => {
+  it("grants a free resource with a validity between half and all of the TTL", async () => {
     const { validityMs } = await resourceOf(on).hold();
     expect(validityMs).toBeLessThan(LONG);
     expect(validityMs).toBeGreaterThan(LONG / 2);
   });
 
-  it("tells everybody else who holds it, and for how long at most", async () => {
+  it("returns busy to other callers, with the owner and the time left", async () => {
     const resource = resourceOf(on);
     await resource.hold({ owner: "worker-7" });
     const busy = narrow("busy", await resource.acquire());
@@ -46,23 +46,23 @@ function holdingCases(on: On): void {
     expect(busy.leftMs).toBeLessThanOrEqual(LONG);
   });
 
-  it("gives a lease back to the try that has it, with its token", async () => {
+  it("returns the same lease and token to a retry with the same lease id", async () => {
     const resource = resourceOf(on);
     const held = await resource.hold();
     expect(await resource.acquire({ leaseId: held.leaseId })).toMatchObject({ kind: "acquired", token: held.token });
   });
 
-  it("gives one of 32 who ask at once the lease", async () => {
+  it("grants the lease to at most one of 32 concurrent callers", async () => {
     const resource = resourceOf(on);
     const outcomes = await Promise.all(Array.from({ length: 32 }, () => resource.acquire()));
     expect(outcomes.filter(({ kind }) => kind === "acquired").length).toBeLessThanOrEqual(1);
-    // On several nodes a split vote leaves nobody with it; alone, the next one gets it.
+    // On several nodes, a split vote can leave the lease free. The next uncontended caller then gets it.
     const free = outcomes.every(({ kind }) => kind === "busy");
     if (free) await on().pass(SHORT);
     expect((await resource.acquire()).kind).toBe(free ? "acquired" : "busy");
   });
 
-  it("keeps resources and namespaces apart, whatever their names", async () => {
+  it("isolates resources and namespaces with similar names", async () => {
     const name = uniqueId();
     const [one, other] = [freshNamespace(), freshNamespace()];
     await resourceOf(on, { namespace: one, resource: name }).hold();
@@ -71,7 +71,7 @@ function holdingCases(on: On): void {
     await resourceOf(on, { namespace: one, resource: "ä".repeat(256) }).hold();
   });
 
-  it("moves the end of a lease, and never makes it shorter", async () => {
+  it("extends a lease on renewal, and never shortens it", async () => {
     const resource = resourceOf(on);
     const held = await resource.hold({ ttlMs: 4 * SHORT });
     const longer = narrow("renewed", await resource.renew(held, LONG));
@@ -80,12 +80,12 @@ function holdingCases(on: On): void {
     expect(shorter.validityMs).toBeGreaterThan(LONG / 2);
   });
 
-  it("renews for nobody but the holder", async () => {
+  it("renews only for the holder", async () => {
     const resource = resourceOf(on);
     const held = await resource.hold();
     expect(await resource.renew({ ...held, leaseId: uniqueId() })).toEqual({ kind: "lost" });
     expect(await resource.renew({ ...held, token: held.token - 1n })).toEqual({ kind: "lost" });
-    // A token above all that is known is a sign of lost data, and may be told as that.
+    // A token above all known tokens indicates data loss, which the store may report as an error.
     const above = await resource.renew({ ...held, token: HIGHEST_TOKEN }).catch(({ code }) => ({ kind: code }));
     expect(["lost", "STORE_UNAVAILABLE"]).toContain(above.kind);
     expect((await resource.renew(held)).kind).toBe("renewed");
@@ -94,7 +94,7 @@ function holdingCases(on: On): void {
 }
 
 function endingCases(on: On): void {
-  it("gives a lease that ran out to the next, under a higher token, and the first has lost it", async () => {
+  it("grants an expired lease to the next caller with a higher token, and the first holder loses it", async () => {
     const resource = resourceOf(on);
     const first = await resource.hold({ ttlMs: SHORT });
     await on().pass(2 * SHORT);
@@ -106,7 +106,7 @@ function endingCases(on: On): void {
     expect((await resource.acquire()).kind).toBe("busy");
   });
 
-  it("gives the same try a higher token once its lease has run out", async () => {
+  it("issues a higher token for the same lease id after expiry", async () => {
     const resource = resourceOf(on);
     const first = await resource.hold({ ttlMs: SHORT });
     await on().pass(2 * SHORT);
@@ -116,7 +116,7 @@ function endingCases(on: On): void {
     expect((await resource.renew(second)).kind).toBe("renewed");
   });
 
-  it("gives a lease that was given back to the next at once, under a higher token", async () => {
+  it("grants a released lease to the next caller immediately, with a higher token", async () => {
     const resource = resourceOf(on);
     const first = await resource.hold();
     expect(await resource.release(first)).toEqual({ kind: "released" });
@@ -125,7 +125,7 @@ function endingCases(on: On): void {
     expect(second.token).toBeGreaterThan(first.token);
   });
 
-  it("takes a lease back from nobody but the holder", async () => {
+  it("releases only for the holder", async () => {
     const resource = resourceOf(on);
     const held = await resource.hold();
     expect(await resource.release({ ...held, leaseId: uniqueId() })).toEqual({ kind: "lost" });
@@ -133,7 +133,7 @@ function endingCases(on: On): void {
     expect((await resource.renew(held)).kind).toBe("renewed");
   });
 
-  it("takes a lease from its holder by force, and the next token is higher", async () => {
+  it("force-releases a lease, and the next token is higher", async () => {
     const resource = resourceOf(on);
     const first = await resource.hold();
     expect(await on().leases.forceRelease(resource.at)).toEqual({ kind: "released" });
@@ -144,14 +144,14 @@ function endingCases(on: On): void {
     expect((await resource.renew(second)).kind).toBe("renewed");
   });
 
-  it("takes nothing by force where nobody holds anything", async () => {
+  it("returns not_held for a forced release of a free resource", async () => {
     const resource = resourceOf(on);
     expect(await on().leases.forceRelease(resource.at)).toEqual({ kind: "not_held" });
     await resource.release(await resource.hold());
     expect(await on().leases.forceRelease(resource.at)).toEqual({ kind: "not_held" });
   });
 
-  it("hands out tokens that only rise, whatever ends the leases", async () => {
+  it("issues increasing tokens across releases and forced releases", async () => {
     const resource = resourceOf(on);
     let last = 0n;
     for (let n = 0; n < 12; n++) {
@@ -165,7 +165,7 @@ function endingCases(on: On): void {
 }
 
 function fenceCases(on: On): void {
-  it("calls the latest token current, given back or not, and every one before it stale", async () => {
+  it("reports the latest token as current even after release, and earlier tokens as stale", async () => {
     const resource = resourceOf(on);
     const first = await resource.hold();
     expect(await resource.check(first.token)).toEqual({ kind: "current" });
@@ -176,14 +176,14 @@ function fenceCases(on: On): void {
     expect(await resource.check(second.token)).toEqual({ kind: "current" });
   });
 
-  it("calls a token stale whose lease was taken by force, though nobody holds the next", async () => {
+  it("reports a force-released token as stale even before the next acquire", async () => {
     const resource = resourceOf(on);
     const held = await resource.hold();
     await on().leases.forceRelease(resource.at);
     expect(await resource.check(held.token)).toEqual({ kind: "stale" });
   });
 
-  it("does not judge a token above all that is known, before and after a forced release", async () => {
+  it("fails the check of a token above all known tokens, before and after a forced release", async () => {
     const resource = resourceOf(on);
     await expect(resource.check(7n)).rejects.toMatchObject({ code: "STORE_UNAVAILABLE" });
     const held = await resource.hold();
@@ -195,7 +195,7 @@ function fenceCases(on: On): void {
 }
 
 function lookingCases(on: On): void {
-  it("tells who holds a lease, and when nobody does any more", async () => {
+  it("inspects a held lease, and finds none after it expires", async () => {
     const resource = resourceOf(on);
     expect(await on().leases.inspect(resource.at)).toBeUndefined();
     const { token } = await resource.hold({ owner: "worker-7", ttlMs: SHORT });
@@ -206,7 +206,7 @@ function lookingCases(on: On): void {
     expect(await on().leases.inspect(resource.at)).toBeUndefined();
   });
 
-  it("lists what is held in a namespace and nothing else, a page at a time", async () => {
+  it("lists only the held leases of a namespace, in pages", async () => {
     const namespace = freshNamespace();
     const held = new Set<string>();
     for (let n = 0; n < 5; n++) {
@@ -226,7 +226,7 @@ function lookingCases(on: On): void {
     expect(listed.sort()).toEqual([...held].sort());
   });
 
-  it("says that it serves, and what keeps the tokens rising", () => {
+  it("reports that it is serving, and its fencing mechanism", () => {
     const status = on().leases.status();
     expect(status).toMatchObject({ serving: true, reason: "" });
     expect(status.fence).not.toBe("");

@@ -8,14 +8,14 @@ import type { Harness } from "./harness.ts";
 const PAGE = "docs/lifecycle.md";
 
 type Reached = Awaited<ReturnType<typeof reach>>;
-/** `column`: the heading of the answer that is looked for, where a table has several. */
+/** `column` is the heading of the outcome column under test, for tables that have several. */
 type Call = (subject: Reached, column: string) => Promise<{ readonly kind: string }>;
 
-/** One way to a row: a situation, and the call that is decided there. */
+/** One way to reach a row: a record's situation, and the call made in it. */
 interface Way {
   readonly is: Situation;
   readonly call: Call;
-  /** What the first attempt is begun with. */
+  /** The arguments of the first Begin. */
   readonly begun: Parameters<Subject["start"]>[0];
 }
 
@@ -134,7 +134,7 @@ const OPERATOR: Readonly<Record<string, readonly Way[]>> = {
 
 const WAYS = { ...BEGIN, ...COMPLETE, ...WHILE_RUNNING, ...OPERATOR };
 
-/** Every row of the page's tables, as the page has it: what a call answers, and what it stores. */
+/** Checks every row of the page's decision tables: the call's outcome, and what it stores. */
 export function lifecycleRowCases(on: () => Harness): void {
   describe(PAGE, () => {
     const rows = decisionRows(PAGE);
@@ -150,9 +150,9 @@ function rowCases(on: () => Harness, { name, answers, leaves }: DecisionRow, way
   const states = stored === "no record" ? ["ABSENT"] : wordsIn(stored);
   for (const [column, words] of answers) {
     const asked = column === "Outcome" ? "" : `${column} `;
-    it.each(ways)(`${name}: ${asked}${words.join(", ")}, the record being $is`, async ({ is, call, begun }) => {
+    it.each(ways)(`${name}: ${asked}${words.join(", ")} (record: $is)`, async ({ is, call, begun }) => {
       const subject = await reach(on(), is, begun);
-      await on().advance(1); // a renewal within one instant would change nothing
+      await on().advance(1); // a renewal at the same timestamp would change nothing
       const before = await subject.snapshot();
       expect(inWords(await call(subject, column))).toEqual(words);
       const after = await subject.snapshot();

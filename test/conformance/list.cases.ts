@@ -64,7 +64,7 @@ async function oneOfEach(on: Harness, namespace: string) {
 }
 
 function contents(on: () => Harness): void {
-  it("has every unfinished state where none is named, and the named ones otherwise", async () => {
+  it("includes every unfinished state by default, or only the requested states", async () => {
     const namespace = freshNamespace();
     await oneOfEach(on(), namespace);
     const everything = ["dead_lettered", "in_progress", "released", "retryable", "unknown"];
@@ -78,7 +78,7 @@ function contents(on: () => Harness): void {
     expect(await keysOf(on(), namespace, { states: ["succeeded", "failed"] })).toEqual([]);
   });
 
-  it("gives each record whole, its address and its token included", async () => {
+  it("returns complete records, including address and token", async () => {
     const namespace = freshNamespace();
     const subject = subjectOf(on(), { namespace, operation: "ship|it", stream: "order:7", key: "ключ\0\n{}" });
     const { record } = await subject.start({ owner: "worker-3" });
@@ -91,7 +91,7 @@ function contents(on: () => Harness): void {
     expect(seen?.now).toBe(record.createdAt);
   });
 
-  it("shows a lapse the moment it happens, and a renewal as the end of it", async () => {
+  it("shows a record as unknown from its lapse until it is renewed", async () => {
     const namespace = freshNamespace();
     const subject = subjectOf(on(), { namespace, key: "k" });
     const { record } = await subject.start();
@@ -104,7 +104,7 @@ function contents(on: () => Harness): void {
     expect(await keysOf(on(), namespace, { states: ["in_progress"] })).toEqual(["k"]);
   });
 
-  it("drops what is finished, by a caller, an operator or a restoration, and what is forgotten", async () => {
+  it("omits records that were completed, resolved, restored or forgotten", async () => {
     const namespace = freshNamespace();
     const { running, lapsed, failing, released, dead, first } = await oneOfEach(on(), namespace);
     await running.finish((await running.read()).token);
@@ -118,7 +118,7 @@ function contents(on: () => Harness): void {
     expect(await keysOf(on(), namespace)).toEqual([]);
   });
 
-  it("has what is begun anew after a forget or a loss", async () => {
+  it("includes a record that was begun again after a Forget or a loss", async () => {
     const namespace = freshNamespace();
     const subject = subjectOf(on(), { namespace, key: "k" });
     await subject.start();
@@ -140,7 +140,7 @@ function contents(on: () => Harness): void {
     expect(await keysOf(on(), namespace)).toEqual([]);
   });
 
-  it("goes by the age of the last change, which a renewal is", async () => {
+  it("filters by the time of the last change, including renewals", async () => {
     const namespace = freshNamespace();
     const [old, renewed] = [subjectOf(on(), { namespace, key: "old" }), subjectOf(on(), { namespace, key: "renewed" })];
     await old.start();
@@ -155,7 +155,7 @@ function contents(on: () => Harness): void {
     expect(await keysOf(on(), namespace, { olderThan: RETENTION.unfinished + DAY })).toEqual([]);
   });
 
-  it("is of one namespace, also where another's name begins or ends alike", async () => {
+  it("excludes namespaces whose names share a prefix", async () => {
     const namespace = freshNamespace();
     await subjectOf(on(), { namespace, key: "mine" }).start();
     await subjectOf(on(), { namespace: `${namespace}x`, key: "longer" }).start();
@@ -181,7 +181,7 @@ function pages(on: () => Harness): void {
     ).toEqual(keys);
   });
 
-  it("goes on where the one before ended, though records came and went meanwhile", async () => {
+  it("continues after the previous page while records are added and removed", async () => {
     const namespace = freshNamespace();
     const subjects = Array.from({ length: 30 }, (_, i) => subjectOf(on(), { namespace, key: `key-${i}` }));
     await Promise.all(subjects.map((subject) => subject.start()));
@@ -201,7 +201,7 @@ function pages(on: () => Harness): void {
     expect(seen.filter((key) => key.startsWith("key-")).sort()).toEqual(subjects.map(({ at }) => at.key).sort());
   });
 
-  it("of records of one stream, which live in one slot, is limited too", async () => {
+  it("respects the limit for records of one stream, which share a slot", async () => {
     const namespace = freshNamespace();
     const keys = Array.from({ length: 25 }, (_, i) => `key-${i}`);
     await Promise.all(keys.map((key) => subjectOf(on(), { namespace, stream: "s", key }).start()));
@@ -217,7 +217,7 @@ function pages(on: () => Harness): void {
 }
 
 function census(on: () => Harness): void {
-  it("counts each unfinished state as callers see it, and tells the age of the oldest", async () => {
+  it("counts each unfinished state as callers see it, and reports the oldest record's age", async () => {
     const namespace = freshNamespace();
     const { running } = await oneOfEach(on(), namespace);
     await on().advance(SECOND);

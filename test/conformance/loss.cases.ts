@@ -15,18 +15,18 @@ import { reach, type Situation } from "../support/situations.ts";
 import { bodyOf, narrow, subjectOf } from "../support/subject.ts";
 import type { Harness } from "./harness.ts";
 
-/** Records that the store has lost, and completions that bring them back. */
+/** Records that the store has lost, and completions that restore them. */
 export function lossCases(on: () => Harness): void {
   describe("a final completion of a lost record", () => restored(on));
-  describe("a final completion at another address than its Begin", () => stray(on));
-  describe("the time in which a completion can be restored", () => timeWindow(on));
+  describe("a final completion at a different address than its Begin", () => stray(on));
+  describe("the window in which a completion can be restored", () => timeWindow(on));
   describe("a Begin after a loss", () => begun(on));
 }
 
 const ABSENT: readonly Situation[] = ["lost", "expired", "never begun"];
 
 function restored(on: () => Harness): void {
-  it.each(["succeeded", "failed"] as const)("is taken as the truth: %s", async (kind) => {
+  it.each(["succeeded", "failed"] as const)("restores the record: %s", async (kind) => {
     const subject = await reach(on(), "lost", { fingerprints: [fingerprint("A")], owner: "w" });
     const kept = result({ body: Buffer.from("it ran"), metadata: { a: "1" } });
     const outcome = await subject.finish(subject.token, { kind, result: kept, error: "as told" });
@@ -50,7 +50,7 @@ function restored(on: () => Harness): void {
     expect(bodyOf(narrow("replay", await subject.begin()))).toBe("one");
   });
 
-  it("is kept for Complete's retention, else the namespace's, since Begin's is lost", async () => {
+  it("uses Complete's retention or the namespace's, because Begin's is lost", async () => {
     const [asked, plain] = [
       await reach(on(), "lost", { retentionMs: 2 * MINUTE }),
       await reach(on(), "lost", { retentionMs: 2 * MINUTE }),
@@ -61,7 +61,7 @@ function restored(on: () => Harness): void {
     expect(two.record).toMatchObject({ resultUntil: two.now + RETENTION.result });
   });
 
-  it("brings a body back that is kept apart, whatever the loss has left of an earlier one", async () => {
+  it("stores its own body even if the lost record left a separate body behind", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.finish(subject.token, { result: sized(5000) });
     await subject.lose();
@@ -72,13 +72,13 @@ function restored(on: () => Harness): void {
     expect(bodyOf(narrow("replay", await subject.begin()))).toBe("done");
   });
 
-  it.each(ABSENT)("is not found as retryable, the record being %s", async (situation) => {
+  it.each(ABSENT)("returns not_found if it is retryable instead (record: %s)", async (situation) => {
     const subject = await reach(on(), situation);
     expect(await subject.complete(subject.token, { kind: "retryable" })).toEqual({ kind: "not_found" });
     expect(await subject.state()).toBe("absent");
   });
 
-  it("fences an attempt that came before it, and one that came after it", async () => {
+  it("fences both earlier and later attempts", async () => {
     const subject = await reach(on(), "with a lapsed lease");
     const second = await subject.start();
     await subject.lose();
@@ -89,7 +89,7 @@ function restored(on: () => Harness): void {
     expect((await subject.complete(second.record.token + 1n)).kind).toBe("fenced");
   });
 
-  it("by a zombie does not stand in the way of the next, which has been told to stop", async () => {
+  it("by a stale attempt fences the attempt that took over, whose renewal fails", async () => {
     const subject = await reach(on(), "with a lapsed lease");
     const second = await subject.start();
     await subject.lose();
@@ -98,7 +98,7 @@ function restored(on: () => Harness): void {
     expect((await subject.renew(second.record.token)).kind).toBe("not_found");
   });
 
-  it("is forgotten like any other record", async () => {
+  it("can be forgotten like any other record", async () => {
     const subject = await reach(on(), "lost");
     await subject.finish(subject.token);
     expect(await subject.forget()).toEqual({ kind: "forgotten" });
@@ -106,9 +106,9 @@ function restored(on: () => Harness): void {
   });
 }
 
-/** A Complete whose Begin was at another address, of which the store has lost nothing. */
+/** A Complete whose Begin was at a different address, with no data loss involved. */
 function stray(on: () => Harness): void {
-  it("is not found where nothing has begun, and leaves nothing", async () => {
+  it("returns not_found at an unused address, and stores nothing", async () => {
     const mine = await reach(on(), "with a live lease");
     const elsewhere = subjectOf(on());
     expect(await elsewhere.complete(mine.token)).toEqual({ kind: "not_found" });
@@ -116,7 +116,7 @@ function stray(on: () => Harness): void {
     expect(await mine.finish(mine.token)).toMatchObject({ late: false, restored: false });
   });
 
-  it("leaves an attempt that runs there alone, whichever of the two began first", async () => {
+  it("does not affect an attempt running there, whichever began first", async () => {
     const older = await reach(on(), "with a live lease");
     await on().advance(1);
     const theirs = await reach(on(), "with a live lease");
@@ -129,13 +129,13 @@ function stray(on: () => Harness): void {
     expect(await theirs.finish(theirs.token)).toMatchObject({ late: false, restored: false });
   });
 
-  it("is not found where a record has gone without a trace", async () => {
+  it("returns not_found if a record vanished without a known loss", async () => {
     const subject = await reach(on(), "with a live lease");
     await on().lose(subject.at);
     expect(await subject.complete(subject.token)).toEqual({ kind: "not_found" });
   });
 
-  it("is not found either after a loss that it has begun after", async () => {
+  it("returns not_found if its attempt began after the known loss", async () => {
     await on().noticeLoss(0);
     await on().advance(1);
     const mine = await reach(on(), "with a live lease");
@@ -147,7 +147,7 @@ function timeWindow(on: () => Harness): void {
   const complete = async (token: bigint, retention = RETENTION.result as number) =>
     (await subjectOf(on()).complete(token, { retention: { result: retention } })).kind;
 
-  it("is that of the loss, to the microsecond", async () => {
+  it("matches the loss to the microsecond", async () => {
     await on().advance(MINUTE);
     const from = BigInt(on().nowUs());
     await on().advance(SECOND);
@@ -158,7 +158,7 @@ function timeWindow(on: () => Harness): void {
     for (const token of [from, from + 1n, to]) expect(await complete(token)).toBe("stored");
   });
 
-  it("is that of any loss, be there more than a store remembers", async () => {
+  it("covers every loss, even more than the store tracks separately", async () => {
     const lost: bigint[] = [];
     for (let n = 0; n < 2 * LOSSES_MAX; n++) {
       await on().advance(SECOND);
@@ -168,10 +168,10 @@ function timeWindow(on: () => Harness): void {
     await on().advance(SECOND);
     for (const token of lost) expect(await complete(token)).toBe("stored");
     expect(await complete((lost.at(-1) ?? 0n) + 1n)).toBe("not_found");
-    await on().noticeLoss(0); // one again
+    await on().noticeLoss(0); // merges them into one again
   });
 
-  it("begins the namespace's retention ago at most, to the microsecond", async () => {
+  it("reaches back by the namespace's retention at most, to the microsecond", async () => {
     await on().noticeLoss(0);
     const oldest = BigInt(on().nowUs()) - BigInt(RETENTION.result) * 1000n;
     expect(await complete(oldest - 1n)).toBe("not_found");
@@ -179,21 +179,21 @@ function timeWindow(on: () => Harness): void {
     expect(await complete(oldest + 1n)).toBe("stored");
   });
 
-  it("follows the retention that the namespace has", async () => {
+  it("depends on the namespace's retention", async () => {
     await on().noticeLoss(0);
     const hourAgo = BigInt(on().nowUs()) - BigInt(HOUR) * 1000n;
     expect(await complete(hourAgo, HOUR - 1)).toBe("not_found");
     expect(await complete(hourAgo, HOUR)).toBe("stored");
   });
 
-  it("follows the namespace's retention and not Complete's own", async () => {
+  it("ignores the retention that Complete requests", async () => {
     await on().noticeLoss(0);
     const hourAgo = BigInt(on().nowUs()) - BigInt(HOUR) * 1000n;
     const parts = { retentionMs: 3 * HOUR, retention: { result: MINUTE } };
     expect((await subjectOf(on()).complete(hourAgo, parts)).kind).toBe("not_found");
   });
 
-  it("ends with the last token where that is ahead of the clock", async () => {
+  it("ends at the last token if that is ahead of the clock", async () => {
     const scope = { stream: `s-${on().nowUs()}`, namespace: "ahead" };
     const tokens: bigint[] = [];
     for (let n = 0; n < 5; n++) tokens.push((await subjectOf(on(), scope).start()).record.token);
@@ -207,11 +207,11 @@ function timeWindow(on: () => Harness): void {
 
   it.each([
     ["1", 1n],
-    ["the number of a sequence", 4711n],
+    ["a small sequence number", 4711n],
     ["2^53 + 1", 2n ** 53n + 1n],
     ["2^63", 2n ** 63n],
-    ["the highest number of 64 bits", HIGHEST_TOKEN],
-  ])("does not hold %s", async (_what, token) => {
+    ["the maximum uint64", HIGHEST_TOKEN],
+  ])("excludes an implausible token: %s", async (_what, token) => {
     await on().noticeLoss(0);
     const subject = subjectOf(on());
     expect(await subject.complete(token)).toEqual({ kind: "not_found" });
@@ -221,7 +221,7 @@ function timeWindow(on: () => Harness): void {
     expect(await subject.state()).toBe("absent");
   });
 
-  it("does not hold the token of a record that has expired", async () => {
+  it("excludes the token of an expired record", async () => {
     const old = await reach(on(), "expired");
     expect(await old.complete(old.token)).toEqual({ kind: "not_found" });
     const young = await reach(on(), "with a live lease", { retention: { unfinished: MINUTE } });
@@ -230,7 +230,7 @@ function timeWindow(on: () => Harness): void {
     expect(await young.complete(young.token)).toEqual({ kind: "not_found" });
   });
 
-  it("lets tokens rise above one that was restored", async () => {
+  it("keeps new tokens above a restored one", async () => {
     const scope = { namespace: "ahead", stream: `t-${on().nowUs()}` };
     const now = BigInt(on().nowUs());
     await on().noticeLoss(0);
@@ -241,7 +241,7 @@ function timeWindow(on: () => Harness): void {
 
 function begun(on: () => Harness): void {
   it.each(["with a live lease", "with a lapsed lease", "backing off", "released", "succeeded", "forgotten"] as const)(
-    "starts the first attempt of a new record with a higher token, the record having been %s",
+    "starts the first attempt of a new record with a higher token (was: %s)",
     async (situation) => {
       const subject = await reach(on(), situation, { attemptId: "mine" });
       await subject.lose();

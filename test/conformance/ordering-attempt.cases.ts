@@ -4,16 +4,16 @@ import { place, streamOf } from "../support/ordered.ts";
 import { narrow } from "../support/subject.ts";
 import type { Harness } from "./harness.ts";
 
-/** What attempts do to the places that they hold, and what is done to them. */
+/** How attempts reserve sequence numbers, and how failures and epochs affect them. */
 export function orderingAttemptCases(on: () => Harness): void {
-  describe("a stream's one attempt at a time", () => oneAtATime(on));
+  describe("a stream that runs one attempt at a time", () => oneAtATime(on));
   describe("a failure in a stream", () => failures(on));
   describe("an epoch", () => epochs(on));
-  describe("the order of identity and sequence", () => identity(on));
+  describe("the key check before the sequence check", () => identity(on));
 }
 
 function oneAtATime(on: () => Harness): void {
-  it("lets a released place go, and keeps it for its number", async () => {
+  it("frees a released sequence number for another key, but does not skip it", async () => {
     const stream = streamOf(on(), "strict_next");
     const one = stream.effect(1n);
     const { record } = await one.start();
@@ -23,7 +23,7 @@ function oneAtATime(on: () => Harness): void {
     expect(await one.begin()).toMatchObject({ kind: "conflict" });
   });
 
-  it("keeps a place for as long as its attempt is renewed", async () => {
+  it("keeps a reservation while its attempt is renewed", async () => {
     const stream = streamOf(on(), "monotonic");
     const one = stream.effect(1n);
     const { record } = await one.start();
@@ -38,7 +38,7 @@ function oneAtATime(on: () => Harness): void {
   it.each([
     ["strict_next", 2n, 3n],
     ["monotonic", 2n, 3n],
-  ] as const)("holds with the clock set back further than a lease is long: %s", async (mode, first, second) => {
+  ] as const)("stays exclusive with the clock set back by more than a lease: %s", async (mode, first, second) => {
     const stream = streamOf(on(), mode);
     await stream.commit(1n);
     await on().advance(-4 * LEASE);
@@ -53,7 +53,7 @@ function oneAtATime(on: () => Harness): void {
     await on().advance(4 * LEASE);
   });
 
-  it("holds for an attempt that is renewed with the clock set back", async () => {
+  it("stays exclusive for an attempt that is renewed with the clock set back", async () => {
     const stream = streamOf(on(), "monotonic");
     const one = stream.effect(1n);
     const { record } = await one.start({ leaseMs: 2 * LEASE });
@@ -69,14 +69,14 @@ function oneAtATime(on: () => Harness): void {
     await on().advance(8 * LEASE);
   });
 
-  it("gives a repeat of a Begin its own attempt back, whatever the stream", async () => {
+  it("resumes an attempt for a retried Begin despite its reservation", async () => {
     const stream = streamOf(on(), "strict_next");
     const one = stream.effect(1n);
     await one.start({ attemptId: "mine" });
     expect(await one.begin({ attemptId: "mine" })).toMatchObject({ kind: "started", resumed: true });
   });
 
-  it("opens the place of a forgotten attempt", async () => {
+  it("frees the sequence number of a forgotten attempt", async () => {
     const stream = streamOf(on(), "strict_next");
     const one = stream.effect(1n);
     const { record } = await one.start();
@@ -85,7 +85,7 @@ function oneAtATime(on: () => Harness): void {
     expect(await stream.effect(1n, {}, "another").begin()).toMatchObject({ kind: "started" });
   });
 
-  it("knows the ordering of a record that a Begin without one starts again", async () => {
+  it("uses the stored ordering when a Begin without one restarts a record", async () => {
     const stream = streamOf(on(), "strict_next");
     const one = stream.effect(1n);
     await one.fail((await one.start()).record.token, { retryAfterMs: 1 });
@@ -94,7 +94,7 @@ function oneAtATime(on: () => Harness): void {
     expect(await stream.read()).toMatchObject({ reservation: { sequence: 1n } });
   });
 
-  it("moves a record to the place that a later Begin gives it", async () => {
+  it("moves a record to the sequence number of a later Begin", async () => {
     const stream = streamOf(on(), "strict_next");
     const one = stream.effect(3n, {}, "one");
     expect(await one.begin()).toMatchObject({ kind: "gap" });
@@ -108,7 +108,7 @@ function oneAtATime(on: () => Harness): void {
 }
 
 function failures(on: () => Harness): void {
-  it("keeps a strict stream waiting until an operator skips the place", async () => {
+  it("blocks a strict stream until an operator skips the sequence number", async () => {
     const stream = streamOf(on(), "strict_next");
     const one = stream.effect(1n);
     await one.finish((await one.start()).record.token, { kind: "failed", error: "declined" });
@@ -117,14 +117,14 @@ function failures(on: () => Harness): void {
     expect(await stream.effect(2n).begin()).toMatchObject({ kind: "started" });
   });
 
-  it("moves a stream on that skips what failed for good", async () => {
+  it("advances the stream if terminal failures are set to skip", async () => {
     const stream = streamOf(on(), "strict_next");
     const one = stream.effect(1n, { onTerminalFailure: "skip" });
     await one.finish((await one.start()).record.token, { kind: "failed" });
     expect(await stream.last()).toBe(1n);
   });
 
-  it("keeps the place of a retryable failure", async () => {
+  it("keeps its sequence number if it is retryable", async () => {
     const stream = streamOf(on(), "strict_next");
     const one = stream.effect(1n);
     await one.fail((await one.start()).record.token, { retryAfterMs: MINUTE });
@@ -132,7 +132,7 @@ function failures(on: () => Harness): void {
     expect(await one.begin()).toMatchObject({ kind: "backing_off" });
   });
 
-  it("keeps a strict stream waiting for a dead letter until it is resolved as succeeded", async () => {
+  it("blocks a strict stream when dead-lettered, until it is resolved as succeeded", async () => {
     const stream = streamOf(on(), "strict_next");
     const one = stream.effect(1n);
     await one.start();
@@ -143,7 +143,7 @@ function failures(on: () => Harness): void {
     expect(await stream.last()).toBe(1n);
   });
 
-  it("steps over a dead letter where that is asked for, and takes its late result without moving back", async () => {
+  it("is skipped when dead-lettered under skip, and its late result does not move the stream back", async () => {
     const stream = streamOf(on(), "strict_next");
     const one = stream.effect(1n, { onTerminalFailure: "skip" });
     const { record } = await one.start();
@@ -155,7 +155,7 @@ function failures(on: () => Harness): void {
     expect(await stream.last()).toBe(2n);
   });
 
-  it("moves a stream on when a lapsed attempt is resolved as succeeded", async () => {
+  it("advances the stream when a lapsed attempt is resolved as succeeded", async () => {
     const stream = streamOf(on(), "strict_next");
     const one = stream.effect(1n);
     await one.start({ lapsePolicy: "hold" });
@@ -166,7 +166,7 @@ function failures(on: () => Harness): void {
 }
 
 function epochs(on: () => Harness): void {
-  it("fences every lower one and begins anew", async () => {
+  it("fences lower epochs and restarts the sequence", async () => {
     const stream = streamOf(on(), "strict_next");
     await stream.commit(1n);
     await stream.commit(2n);
@@ -175,7 +175,7 @@ function epochs(on: () => Harness): void {
     expect(await stream.read()).toMatchObject({ epoch: 7n, last: 0n });
   });
 
-  it("waits for the attempt of a lower one, which does not move the stream any more", async () => {
+  it("waits for a lower epoch's running attempt, which no longer advances the stream", async () => {
     const stream = streamOf(on(), "strict_next");
     const [old, next] = [stream.effect(1n), stream.effect(1n, { epoch: 2n ** 64n - 1n }, "next")];
     const { record } = await old.start();
@@ -185,7 +185,7 @@ function epochs(on: () => Harness): void {
     expect(await next.begin()).toMatchObject({ kind: "started" });
   });
 
-  it("goes on once the lease of a lower one is over", async () => {
+  it("proceeds once a lower epoch's lease has expired", async () => {
     const stream = streamOf(on(), "strict_next");
     await stream.effect(1n).start();
     const next = stream.effect(1n, { epoch: 1n }, "next");
@@ -196,7 +196,7 @@ function epochs(on: () => Harness): void {
 }
 
 function identity(on: () => Harness): void {
-  it("replays what has finished rather than call it stale", async () => {
+  it("replays a finished record instead of reporting it as stale", async () => {
     const stream = streamOf(on(), "strict_next");
     await stream.commit(1n);
     await stream.commit(2n);
@@ -204,7 +204,7 @@ function identity(on: () => Harness): void {
     expect(replay.record.state).toBe("succeeded");
   });
 
-  it("does not reopen the place of a forgotten record", async () => {
+  it("does not reopen the sequence number of a forgotten record", async () => {
     const stream = streamOf(on(), "strict_next");
     await stream.commit(1n);
     await stream.effect(1n).forget();
@@ -213,7 +213,7 @@ function identity(on: () => Harness): void {
     expect(await stream.effect(1n).begin()).toMatchObject({ kind: "started" });
   });
 
-  it("counts a refusal as a duplicate of a record that is there, and makes no record of another", async () => {
+  it("creates no record for a Begin that is out of order", async () => {
     const stream = streamOf(on(), "strict_next");
     const later = stream.effect(2n);
     await later.begin();

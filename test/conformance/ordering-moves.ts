@@ -1,4 +1,4 @@
-/** Ways to the rows of docs/ordering.md that say what moves a stream and what does not. */
+/** Setups for the rows of docs/ordering.md that define which calls advance a stream. */
 import type { Ordering, OrderingMode } from "../../src/domain/stream.ts";
 import { LEASE } from "../support/commands.ts";
 import type { streamOf } from "../support/ordered.ts";
@@ -9,15 +9,15 @@ type Answer = Promise<{ readonly kind: string }>;
 
 export interface Move {
   readonly is: string;
-  /** `strict_next` where it does not say. */
+  /** The default is `strict_next`. */
   readonly mode?: OrderingMode;
-  /** Where the stream stands after a call that moves it; place 5 where it does not say. */
+  /** The stream's position after a call that advances it. The default is 5. */
   readonly to?: bigint;
-  /** Brings a new stream into the situation, and gives the call that is decided there. */
+  /** Sets up a new stream, and returns the call under test. */
   readonly ready: (stream: Stream, harness: Harness) => Promise<() => Answer>;
 }
 
-/** An attempt of place 5, begun in a stream that stands at 4. */
+/** Starts an attempt at sequence 5 in a stream that is at sequence 4. */
 async function startFive(stream: Stream, parts: Partial<Ordering>) {
   await stream.reset(undefined, 4n);
   const effect = stream.effect(5n, parts);
@@ -29,11 +29,11 @@ type Five = Awaited<ReturnType<typeof startFive>>;
 interface Course {
   readonly mode?: OrderingMode;
   readonly parts?: Partial<Ordering>;
-  /** What happens between the start of place 5 and the call. */
+  /** Runs between the start of sequence 5 and the call. */
   readonly first?: (five: Five, stream: Stream, harness: Harness) => Promise<unknown>;
 }
 
-/** A call about place 5. */
+/** A call for the attempt at sequence 5. */
 function five(is: string, call: (five: Five) => Answer, { mode, parts = {}, first }: Course = {}): Move {
   const ready: Move["ready"] = async (stream, harness) => {
     const started = await startFive(stream, parts);
@@ -44,7 +44,7 @@ function five(is: string, call: (five: Five) => Answer, { mode, parts = {}, firs
 }
 
 const lapse: Course["first"] = (_five, _stream, harness) => harness.advance(LEASE);
-/** Place 6 takes the stream from a lapsed 5. */
+/** Sequence 6 starts after sequence 5 has lapsed. */
 const PASSED: Course = {
   mode: "monotonic",
   first: async (_five, stream, harness) => {
@@ -52,7 +52,7 @@ const PASSED: Course = {
     await stream.effect(6n).start();
   },
 };
-/** Place 5 is finished, and an operator sets the stream back. */
+/** Sequence 5 finishes, and an operator resets the stream to `to`. */
 const setBack = (to: bigint): Course => ({
   first: async (one, stream) => {
     await one.finish(one.token);
@@ -72,7 +72,7 @@ const ATTEMPTS: Readonly<Record<string, readonly Move[]>> = {
     five("after a lapse", complete, { first: lapse }),
     five("after a release", complete, { first: (one) => one.release(one.token) }),
   ],
-  "place-superseded": [five("after place 6 has started", complete, PASSED)],
+  "place-superseded": [five("after sequence 6 has started", complete, PASSED)],
   "place-renewed-too-late": [
     five("by a renewal", (one) => one.renew(one.token), PASSED),
     five("by a checkpoint", (one) => one.checkpoint(one.token), PASSED),
@@ -93,7 +93,7 @@ const ATTEMPTS: Readonly<Record<string, readonly Move[]>> = {
   ],
 };
 
-/** A call about a stream that stands at 4, or about one that nobody knows. */
+/** A call on a stream that is at sequence 4, or on an unknown stream. */
 function asked(is: "known" | "unknown", call: (stream: Stream) => Answer, parts: Partial<Move> = {}): Move {
   const ready: Move["ready"] = async (stream) => {
     if (is === "known") {
@@ -102,10 +102,10 @@ function asked(is: "known" | "unknown", call: (stream: Stream) => Answer, parts:
     }
     return () => call(stream);
   };
-  return { is: `the stream being ${is}`, ready, ...parts };
+  return { is: `the stream is ${is}`, ready, ...parts };
 }
 
-/** A Skip in the contract's words: the stores know one transition for it and for Reset. */
+/** Reports a Skip as `skipped`, like the API. The stores use one transition for both Skip and Reset. */
 async function skip(stream: Stream, expectedLast: bigint | undefined): Answer {
   const outcome = await stream.skip(expectedLast, 5n);
   return outcome.kind === "reset" ? { kind: "skipped" } : outcome;
@@ -134,7 +134,7 @@ const CALLS: Readonly<Record<string, readonly Move[]>> = {
   "advance-other-version": [asked("known", advance(5n, { expected: 3n }), { mode: "exact" })],
   "advance-running": [
     {
-      is: "place 5 being an attempt's",
+      is: "while an attempt holds sequence 5",
       ready: async (stream) => {
         await startFive(stream, {});
         return () => stream.advance(5n);

@@ -4,15 +4,15 @@ import type { Harness } from "./harness.ts";
 
 const ITEMS = 400;
 const WORKERS = 20;
-/** The items lie on both sides of the last number that a double holds exactly. */
+/** The sequence numbers straddle 2^53, above which a double loses precision. */
 const FIRST = 2n ** 53n - BigInt(ITEMS / 2);
-/** Deliveries after which the queue is given up: a worker that spins would need many more. */
+/** The test fails after this many deliveries, which only a livelock would need. */
 const DELIVERIES_MAX = ITEMS * ITEMS;
 
-/** A queue that delivers out of order, and workers that hand back what they may not run yet. */
+/** A queue delivers out of order, and workers requeue the items that cannot run yet. */
 export function orderingRaceCases(on: () => Harness): void {
   describe(`${ITEMS} shuffled items of one stream under ${WORKERS} workers`, () => {
-    it("are committed once each, in exact order, whatever is delivered twice or given back", async () => {
+    it("are committed once each and in order, despite duplicates and releases", async () => {
       const stream = streamOf(on(), "strict_next");
       const initial = { initial: FIRST };
       const numbers = Array.from({ length: ITEMS }, (_, n) => FIRST + BigInt(n));
@@ -51,7 +51,7 @@ export function orderingRaceCases(on: () => Harness): void {
   });
 }
 
-/** Always the same disorder: by a linear congruential generator (Numerical Recipes). */
+/** A deterministic shuffle that uses a linear congruential generator (Numerical Recipes). */
 function shuffled<T>(items: readonly T[]): T[] {
   let state = 1;
   const keyed = items.map((item) => {

@@ -3,7 +3,7 @@ import { LEASE } from "../support/commands.ts";
 import { streamOf } from "../support/ordered.ts";
 import type { Harness } from "./harness.ts";
 
-/** What a redelivered event, which is done already, does to the stream that it has its place in. */
+/** How the redelivery of a finished event affects its stream. */
 export function orderingReplayCases(on: () => Harness): void {
   describe("a stream whose finished events are delivered again", () => catchingUp(on));
   describe("a replay", () => standingStill(on));
@@ -27,7 +27,7 @@ function catchingUp(on: () => Harness): void {
     },
   );
 
-  it("catches up with its versions, too", async () => {
+  it("catches up in exact mode too", async () => {
     const stream = streamOf(on(), "exact");
     await stream.commit(0n);
     await stream.commit(1n);
@@ -49,7 +49,7 @@ function catchingUp(on: () => Harness): void {
     expect(await stream.effect(2n).begin()).toMatchObject(STARTED);
   });
 
-  it("catches up with events that were done before they had an order", async () => {
+  it("catches up with events that finished without an ordering", async () => {
     const stream = streamOf(on(), "strict_next");
     for (const sequence of [1n, 2n]) {
       const effect = stream.effect(sequence);
@@ -72,7 +72,7 @@ function catchingUp(on: () => Harness): void {
     expect(await again(3n).begin()).toMatchObject(STARTED);
   });
 
-  it("catches up where its state was lost", async () => {
+  it("catches up after its state was lost", async () => {
     const stream = streamOf(on(), "strict_next");
     await stream.commit(1n);
     await stream.lose();
@@ -80,7 +80,7 @@ function catchingUp(on: () => Harness): void {
     expect(await stream.effect(2n).begin()).toMatchObject(STARTED);
   });
 
-  it("steps over a failure where the order says so, and waits for a person where it does not", async () => {
+  it("passes a failure under skip, and otherwise stays blocked", async () => {
     const stream = streamOf(on(), "strict_next");
     const one = stream.effect(1n);
     await one.finish((await one.start()).record.token, { kind: "failed" });
@@ -90,7 +90,7 @@ function catchingUp(on: () => Harness): void {
     expect(await stream.effect(2n).begin()).toMatchObject(STARTED);
   });
 
-  it("goes on past an attempt that a reset has cut off, and still runs one at a time", async () => {
+  it("continues past an attempt revoked by a reset, still one attempt at a time", async () => {
     const stream = streamOf(on(), "strict_next");
     await stream.commit(1n);
     const two = stream.effect(2n);
@@ -106,7 +106,7 @@ function catchingUp(on: () => Harness): void {
 }
 
 function standingStill(on: () => Harness): void {
-  it("commits no place but the next, and none that was passed", async () => {
+  it("commits neither a passed sequence number nor one beyond the next", async () => {
     const stream = streamOf(on(), "strict_next");
     for (const sequence of [1n, 2n, 3n]) await stream.commit(sequence);
     expect(await stream.effect(2n).begin()).toMatchObject(REPLAY);
@@ -117,7 +117,7 @@ function standingStill(on: () => Harness): void {
   });
 
   it.each(["strict_next", "monotonic"] as const)(
-    "commits nothing where another attempt holds the place: %s",
+    "commits nothing while another attempt holds the sequence number: %s",
     async (mode) => {
       const stream = streamOf(on(), mode);
       await stream.commit(1n);
@@ -131,7 +131,7 @@ function standingStill(on: () => Harness): void {
     },
   );
 
-  it("leaves the stream alone when it names no place, a lower epoch or another request", async () => {
+  it("does not move the stream without an ordering, in a lower epoch, or on a mismatch", async () => {
     const stream = streamOf(on(), "strict_next");
     const one = stream.effect(1n);
     const fingerprints = [{ algorithm: "sha256", digest: Buffer.from("a") }];

@@ -8,27 +8,27 @@ import { MOVES, type Move } from "./ordering-moves.ts";
 
 const PAGE = "docs/ordering.md";
 
-/** Where the streams are found, so that there is a lower one. */
+/** The streams start in this epoch, so that a lower one exists. */
 const EPOCH = 2n;
 
 type ByMode = Readonly<Record<OrderingMode, bigint>>;
 const everywhere = (place: bigint): ByMode => ({
   ...{ strict_next: place, monotonic: place, last_write_wins: place, exact: place },
 });
-/** The places that attempts hold in the page's examples; see there. */
+/** The sequence numbers that attempts hold in the page's examples. */
 const HELD: ByMode = { strict_next: 5n, monotonic: 6n, last_write_wins: 6n, exact: 4n };
 const LATER: ByMode = { strict_next: 6n, monotonic: 7n, last_write_wins: 7n, exact: 5n };
-/** The place that a stream takes next. */
+/** The sequence number that a stream accepts next. */
 const NEXT: ByMode = { strict_next: 5n, monotonic: 5n, last_write_wins: 5n, exact: 4n };
 const INITIAL: ByMode = { ...everywhere(1n), exact: 0n };
 
-/** An event that comes to a stream. */
+/** An event that arrives at a stream. */
 interface Turn {
-  /** How the stream is found; else it stands at 4, and nothing runs. */
+  /** The stream's initial state. By default it is at sequence 4, with no running attempt. */
   readonly found?: "held" | "revoked" | "lapsed" | "unknown";
   readonly sequence: ByMode;
   readonly parts?: Partial<Ordering>;
-  /** Else one of its own. */
+  /** By default the event has its own key. */
   readonly key?: string;
 }
 
@@ -54,7 +54,7 @@ const TURNS: Readonly<Record<string, Turn>> = {
   "unknown-adopted": { found: "unknown", sequence: everywhere(3n), parts: { onUnknownStream: "adopt" } },
 };
 
-/** Every row of the page's tables, as the page has it: what a call answers, and what it makes of the stream. */
+/** Checks every row of the page's decision tables: the call's outcome, and its effect on the stream. */
 export function orderingRowCases(on: () => Harness): void {
   describe(PAGE, () => {
     const rows = decisionRows(PAGE);
@@ -69,10 +69,10 @@ export function orderingRowCases(on: () => Harness): void {
   });
 }
 
-/** An event that comes, in each mode. */
+/** Checks an arriving event in each mode. */
 function turnCases(on: () => Harness, { name, answers }: DecisionRow, turn: Turn): void {
   for (const [column, words] of answers) {
-    const mode = column.toLowerCase() as OrderingMode; // the headings are the contract's names
+    const mode = column.toLowerCase() as OrderingMode; // the headings are the API's mode names
     it(`${name}: ${words.join(", ")} in ${column}`, async () => {
       const stream = await found(on(), mode, turn.found);
       const [sequence, epoch] = [turn.sequence[mode], turn.parts?.epoch ?? EPOCH];
@@ -87,7 +87,7 @@ function turnCases(on: () => Harness, { name, answers }: DecisionRow, turn: Turn
   }
 }
 
-/** A stream as the page's tables find it. */
+/** Sets up a stream in the initial state that the page's tables assume. */
 async function found(harness: Harness, mode: OrderingMode, how: Turn["found"]) {
   const stream = streamOf(harness, mode);
   if (how === "unknown") return stream;
@@ -100,7 +100,7 @@ async function found(harness: Harness, mode: OrderingMode, how: Turn["found"]) {
   return stream;
 }
 
-/** What moves a stream or does not: the page's tables with one column of answers. */
+/** Checks the tables with a single outcome column, which define whether a call advances the stream. */
 function moveCases(on: () => Harness, { name, answers, leaves }: DecisionRow, moves: readonly Move[]): void {
   const [[, words] = ["", []]] = answers;
   it.each(moves)(`${name}: ${words.join(", ")}, $is`, async ({ mode = "strict_next", to = 5n, ready }) => {

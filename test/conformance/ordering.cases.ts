@@ -5,18 +5,18 @@ import type { Harness } from "./harness.ts";
 
 const HIGHEST_PLACE = 2n ** 64n - 2n;
 
-/** Which places of a stream start, by mode. */
+/** Which sequence numbers may start, in each mode. */
 export function orderingCases(on: () => Harness): void {
   describe("a strict stream", () => strictNext(on));
   describe("a monotonic stream", () => monotonic(on));
   describe("a stream where the last write wins", () => lastWriteWins(on));
   describe("an exact stream", () => exact(on));
-  describe("an exact stream whose caller is gone", () => exactAfterLapse(on));
+  describe("an exact stream after a lapse", () => exactAfterLapse(on));
   describe("an unknown stream", () => unknownStream(on));
 }
 
 function strictNext(on: () => Harness): void {
-  it("starts the next place only, and tells the others which that is", async () => {
+  it("starts only the next sequence number, and reports it to other callers", async () => {
     const stream = streamOf(on(), "strict_next");
     expect(await stream.effect(2n).begin()).toMatchObject({ kind: "gap", expectedSequence: 1n, leaseLeftMs: 0 });
     expect(await stream.commit(1n)).toMatchObject({ kind: "stored" });
@@ -26,16 +26,19 @@ function strictNext(on: () => Harness): void {
     expect(await stream.last()).toBe(2n);
   });
 
-  it.each([2n ** 32n - 1n, 2n ** 53n - 1n, 2n ** 63n - 1n, HIGHEST_PLACE - 2n])("counts on from %d", async (last) => {
-    const stream = streamOf(on(), "strict_next");
-    await stream.reset(undefined, last);
-    expect(await stream.effect(last + 2n).begin()).toMatchObject({ kind: "gap", expectedSequence: last + 1n });
-    await stream.commit(last + 1n);
-    await stream.commit(last + 2n);
-    expect(await stream.last()).toBe(last + 2n);
-  });
+  it.each([2n ** 32n - 1n, 2n ** 53n - 1n, 2n ** 63n - 1n, HIGHEST_PLACE - 2n])(
+    "continues counting from %d",
+    async (last) => {
+      const stream = streamOf(on(), "strict_next");
+      await stream.reset(undefined, last);
+      expect(await stream.effect(last + 2n).begin()).toMatchObject({ kind: "gap", expectedSequence: last + 1n });
+      await stream.commit(last + 1n);
+      await stream.commit(last + 2n);
+      expect(await stream.last()).toBe(last + 2n);
+    },
+  );
 
-  it("tells a place above the one that runs so, and a conflict to another key that claims that one", async () => {
+  it("returns gap above a reserved sequence number, and conflict to another key for that number", async () => {
     const stream = streamOf(on(), "strict_next");
     await stream.effect(1n).start();
     expect(await stream.effect(2n).begin()).toMatchObject({ kind: "gap", expectedSequence: 1n, leaseLeftMs: LEASE });
@@ -45,7 +48,7 @@ function strictNext(on: () => Harness): void {
     expect(await stream.effect(1n, {}, "another").begin()).toMatchObject({ kind: "conflict" });
   });
 
-  it("hands a lapsed place to its own key with a higher token, and fences the first attempt", async () => {
+  it("lets the same key take over a lapsed sequence number, and fences the first attempt", async () => {
     const stream = streamOf(on(), "strict_next");
     const one = stream.effect(1n);
     const first = await one.start();
@@ -58,7 +61,7 @@ function strictNext(on: () => Harness): void {
     expect(await stream.last()).toBe(1n);
   });
 
-  it("commits a lapsed place that nobody took", async () => {
+  it("commits a late completion that was not taken over", async () => {
     const stream = streamOf(on(), "strict_next");
     const one = stream.effect(1n);
     const { record } = await one.start();
@@ -67,7 +70,7 @@ function strictNext(on: () => Harness): void {
     expect(await stream.last()).toBe(1n);
   });
 
-  it("begins at place 0 where that is the initial one", async () => {
+  it("starts at sequence 0 if that is the initial value", async () => {
     const stream = streamOf(on(), "strict_next");
     expect(await stream.effect(1n, { initial: 0n }).begin()).toMatchObject({ kind: "gap", expectedSequence: 0n });
     const first = stream.effect(0n, { initial: 0n });
@@ -79,7 +82,7 @@ function strictNext(on: () => Harness): void {
 }
 
 function monotonic(on: () => Harness): void {
-  it("takes what comes first, then anything newer, and refuses what is older", async () => {
+  it("accepts any first number, then only higher ones", async () => {
     const stream = streamOf(on(), "monotonic");
     await stream.commit(7n);
     await stream.commit(2n ** 53n);
@@ -92,7 +95,7 @@ function monotonic(on: () => Harness): void {
     expect(await stream.last()).toBe(2n ** 53n + 1n);
   });
 
-  it("lets a newer place pass a lapsed one, whose late completion is kept and moves nothing", async () => {
+  it("lets a newer event pass a lapsed one, whose late result is stored but not committed", async () => {
     const stream = streamOf(on(), "monotonic");
     await stream.commit(1n);
     const [older, newer, oldest] = [stream.effect(5n), stream.effect(6n), stream.effect(4n)];
@@ -126,7 +129,7 @@ function lastWriteWins(on: () => Harness): void {
     await stream.commit(101n);
   });
 
-  it("lets a higher tiebreak of the same timestamp pass a lapsed one, and no lower", async () => {
+  it("lets only a higher tiebreak pass a lapsed attempt with the same timestamp", async () => {
     const stream = streamOf(on(), "last_write_wins");
     await stream.effect(100n, { tiebreak: 2n ** 32n }).start();
     await on().advance(LEASE);
@@ -136,7 +139,7 @@ function lastWriteWins(on: () => Harness): void {
 }
 
 function exact(on: () => Harness): void {
-  it("starts on the version it compares with, and moves one further", async () => {
+  it("starts only at the expected version, and increments it", async () => {
     const stream = streamOf(on(), "exact");
     expect(await stream.effect(1n).begin()).toMatchObject({ kind: "conflict", expectedSequence: 0n });
     await stream.commit(0n);
@@ -153,7 +156,7 @@ function exact(on: () => Harness): void {
     expect(await stream.effect(3n).begin()).toMatchObject({ kind: "conflict", expectedSequence: HIGHEST_PLACE + 1n });
   });
 
-  it("tells two who compare with one version that one of them runs", async () => {
+  it("is busy for a second caller that expects the same version", async () => {
     const stream = streamOf(on(), "exact");
     await stream.effect(0n).start();
     expect(await stream.effect(0n, {}, "another").begin()).toMatchObject({ kind: "stream_busy", leaseLeftMs: LEASE });
@@ -161,7 +164,7 @@ function exact(on: () => Harness): void {
 }
 
 function exactAfterLapse(on: () => Harness): void {
-  it("goes on with another caller, whose key is its own, and keeps the result of the first", async () => {
+  it("lets a different key proceed, and reports the first as superseded", async () => {
     const stream = streamOf(on(), "exact");
     const [first, second] = [stream.effect(0n, {}, "first"), stream.effect(0n, {}, "second")];
     const lapsed = await first.start();
@@ -175,20 +178,20 @@ function exactAfterLapse(on: () => Harness): void {
 }
 
 function unknownStream(on: () => Harness): void {
-  it("goes on from the first place where that is adopted", async () => {
+  it("continues from the first sequence number under adopt", async () => {
     const stream = streamOf(on(), "strict_next");
     await stream.commit(41n, { onUnknownStream: "adopt" });
     expect(await stream.effect(43n).begin()).toMatchObject({ kind: "gap", expectedSequence: 42n });
   });
 
-  it("takes no other than its initial place where that is required", async () => {
+  it("accepts only its initial sequence number under require_initial", async () => {
     const stream = streamOf(on(), "monotonic");
     const required = { onUnknownStream: "require_initial", initial: 10n } as const;
     expect(await stream.effect(9n, required).begin()).toMatchObject({ kind: "stale", expectedSequence: 10n });
     expect(await stream.effect(10n, required).begin()).toMatchObject({ kind: "started" });
   });
 
-  it("is what a stream is whose state was lost: its completion is superseded and its renewal fenced", async () => {
+  it("after losing its state fences a running attempt and supersedes its completion", async () => {
     const stream = streamOf(on(), "strict_next");
     await stream.commit(1n);
     const second = stream.effect(2n);
@@ -199,7 +202,7 @@ function unknownStream(on: () => Harness): void {
     expect(await stream.effect(3n).begin()).toMatchObject({ kind: "gap", expectedSequence: 1n });
   });
 
-  it("takes up a running attempt again whose place is the one it would start with", async () => {
+  it("after losing its state adopts a running attempt that it would have started", async () => {
     const stream = streamOf(on(), "monotonic");
     await stream.commit(1n);
     const second = stream.effect(2n);

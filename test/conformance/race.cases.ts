@@ -7,11 +7,11 @@ import type { Harness } from "./harness.ts";
 
 const CALLERS = 64;
 
-/** Many callers at once. */
+/** Concurrent callers. */
 export function raceCases(on: () => Harness): void {
-  describe("64 Begins at once", () => begins(on));
-  describe("completions at once", () => completions(on));
-  describe("calls that contradict each other at once", () => contradictions(on));
+  describe("concurrent Begins", () => begins(on));
+  describe("concurrent completions", () => completions(on));
+  describe("concurrent conflicting calls", () => contradictions(on));
 }
 
 function tally(outcomes: readonly { readonly kind: string }[]): Record<string, number> {
@@ -37,7 +37,7 @@ function begins(on: () => Harness): void {
     expect(await subject.read()).toMatchObject({ token: winner?.record.token, attempts: 1 });
   });
 
-  it("of one attempt id start one attempt and give it to all of them", async () => {
+  it("with one attempt id start one attempt and all receive it", async () => {
     const subject = subjectOf(on());
     const started = startedOf(await callers(CALLERS, () => subject.begin({ attemptId: "same" })));
     expect(started).toHaveLength(CALLERS);
@@ -45,7 +45,7 @@ function begins(on: () => Harness): void {
     expect(new Set(started.map(({ record }) => record.token)).size).toBe(1);
   });
 
-  it("start one, resume it for its own attempt id and turn the others away", async () => {
+  it("with three attempt ids start one attempt and resume it only for its own id", async () => {
     const subject = subjectOf(on());
     const outcomes = await callers(30, (n) => subject.begin({ attemptId: `attempt-${n % 3}` }));
     const started = startedOf(outcomes);
@@ -54,7 +54,7 @@ function begins(on: () => Harness): void {
   });
 
   it.each(["with a lapsed lease", "released", "resolved to be retried", "forgotten", "lost", "expired"] as const)(
-    "start exactly one attempt, with a higher token, the record being %s",
+    "start exactly one attempt, with a higher token (record: %s)",
     async (situation: Situation) => {
       const subject = await reach(on(), situation);
       const outcomes = await callers(CALLERS, () => subject.begin());
@@ -68,19 +68,19 @@ function begins(on: () => Harness): void {
     expect(tally(outcomes)).toEqual({ started: 10_000 });
   });
 
-  it("of 64 addresses by 64 callers each start one attempt an address", { timeout: 120_000 }, async () => {
+  it("of 64 addresses by 64 callers each start one attempt per address", { timeout: 120_000 }, async () => {
     const subjects = Array.from({ length: CALLERS }, () => subjectOf(on()));
     const outcomes = await callers(CALLERS * CALLERS, (n) => (subjects[n % CALLERS] ?? subjectOf(on())).begin());
     expect(tally(outcomes)).toEqual({ started: CALLERS, in_progress: CALLERS * (CALLERS - 1) });
   });
 
-  it("of one stream are given tokens that differ", async () => {
+  it("of one stream get distinct tokens", async () => {
     const scope = { stream: `s-${on().nowUs()}`, namespace: "race" };
     const started = startedOf(await callers(CALLERS, () => subjectOf(on(), scope).begin()));
     expect(new Set(started.map(({ record }) => record.token)).size).toBe(CALLERS);
   });
 
-  it("again and again hand out tokens that only rise", async () => {
+  it("get increasing tokens over many rounds", async () => {
     const subject = subjectOf(on());
     const tokens: bigint[] = [];
     for (let round = 0; round < 50; round++) {
@@ -97,14 +97,14 @@ function begins(on: () => Harness): void {
 }
 
 function completions(on: () => Harness): void {
-  it("with one result store it once and agree", async () => {
+  it("with the same result store it once and report no difference", async () => {
     const subject = await reach(on(), "with a live lease");
     const outcomes = await callers(2, () => subject.complete(subject.token));
     expect(tally(outcomes)).toEqual({ stored: 1, already_stored: 1 });
     expect(outcomes.find(({ kind }) => kind === "already_stored")).toMatchObject({ differs: false });
   });
 
-  it("with two results store one, and the other is told that it differs", async () => {
+  it("with different results store one and report the other as different", async () => {
     const subject = await reach(on(), "with a live lease");
     const one = subject.complete(subject.token, { result: result({ body: Buffer.from("one") }) });
     const two = subject.complete(subject.token, { kind: "failed", result: result({ body: Buffer.from("two") }) });
@@ -118,7 +118,7 @@ function completions(on: () => Harness): void {
     expect(other).toMatchObject({ differs: true });
   });
 
-  it("that differ, a thousand of them after the first, change nothing", async () => {
+  it("of a finished record change nothing, even a thousand different ones", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.finish(subject.token, { result: result({ body: Buffer.from("first") }) });
     const before = await subject.snapshot();
@@ -131,7 +131,7 @@ function completions(on: () => Harness): void {
     expect(await subject.snapshot()).toEqual(before);
   });
 
-  it("that differ, a thousand of them and none before, store one, which all are shown", async () => {
+  it("with a thousand different results store one and return it to all", async () => {
     const subject = await reach(on(), "with a live lease");
     const outcomes = await callers(1000, (n) =>
       subject.complete(subject.token, { result: result({ body: Buffer.from(`result ${n}`) }) }),
@@ -174,7 +174,7 @@ function contradictions(on: () => Harness): void {
     }
   });
 
-  it("resolve once: an operator and the executor that comes back", async () => {
+  it("finish the record once: a Resolve and a late completion", async () => {
     for (let round = 0; round < 20; round++) {
       const subject = await reach(on(), "dead-lettered after a lapse");
       const calls = [() => subject.complete(subject.token), () => subject.resolve({ resolution: "failed" })] as const;

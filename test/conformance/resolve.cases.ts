@@ -9,17 +9,17 @@ const SETTLED_BY_NOBODY: readonly Situation[] = [
   ...(["dead-lettered after a lapse", "dead-lettered after a failure"] as const),
 ];
 
-/** Resolve: an operator settles what nobody runs. */
+/** Resolve: an operator decides the outcome of a record that has no live attempt. */
 export function resolveCases(on: () => Harness): void {
   describe("an operator's resolution", () => outcomes(on));
   describe("an operator's retry", () => retry(on));
-  describe("an operator's final word", () => finalWord(on));
+  describe("an operator's final resolution", () => finalWord(on));
 }
 
 function outcomes(on: () => Harness): void {
   const resolutions = ["succeeded", "failed", "retry"] as const;
   for (const resolution of resolutions) {
-    it.each(SETTLED_BY_NOBODY)(`${resolution} is resolved, the record being %s`, async (situation) => {
+    it.each(SETTLED_BY_NOBODY)(`${resolution} is applied (record: %s)`, async (situation) => {
       const subject = await reach(on(), situation);
       await on().advance(1);
       const outcome = narrow("resolved", await subject.resolve({ resolution, token: subject.token }));
@@ -51,23 +51,20 @@ function outcomes(on: () => Harness): void {
       },
     );
 
-    it.each(SETTLED_BY_NOBODY)(
-      `${resolution} is fenced where the record is no longer what the operator looked at: %s`,
-      async (situation) => {
-        const subject = await reach(on(), situation);
-        const before = await subject.snapshot();
-        for (const token of [subject.token - 1n, subject.token + 1n, 1n, HIGHEST_TOKEN]) {
-          const outcome = narrow("fenced", await subject.resolve({ resolution, token }));
-          expect(outcome.record.token).toBe(subject.token);
-        }
-        expect(await subject.snapshot()).toEqual(before);
-      },
-    );
+    it.each(SETTLED_BY_NOBODY)(`${resolution} is fenced if the record's token differs: %s`, async (situation) => {
+      const subject = await reach(on(), situation);
+      const before = await subject.snapshot();
+      for (const token of [subject.token - 1n, subject.token + 1n, 1n, HIGHEST_TOKEN]) {
+        const outcome = narrow("fenced", await subject.resolve({ resolution, token }));
+        expect(outcome.record.token).toBe(subject.token);
+      }
+      expect(await subject.snapshot()).toEqual(before);
+    });
   }
 }
 
 function retry(on: () => Harness): void {
-  it("starts the count of attempts anew, without back-off, and clears that it may have executed", async () => {
+  it("resets the attempt count and maybeExecuted, without a backoff", async () => {
     const subject = await reach(on(), "with a lapsed lease");
     const second = await subject.start();
     await subject.checkpoint(second.record.token, { name: "sent", step: 2n });
@@ -83,19 +80,19 @@ function retry(on: () => Harness): void {
     expect(third.record.token).toBeGreaterThan(second.record.token);
   });
 
-  it("ends a back-off", async () => {
+  it("ends a backoff", async () => {
     const subject = await reach(on(), "backing off");
     await subject.resolve({ resolution: "retry" });
     expect(await subject.start()).toMatchObject({ takeover: false, record: { lastError: "try later" } });
   });
 
-  it("lets a record go on that was held", async () => {
+  it("unblocks a record that was held", async () => {
     const subject = await reach(on(), "with a lapsed lease", { lapsePolicy: "hold" });
     await subject.resolve({ resolution: "retry" });
     expect(await subject.start({ lapsePolicy: "hold" })).toMatchObject({ takeover: false });
   });
 
-  it("still lets the attempt say that it did happen, until another starts", async () => {
+  it("still accepts the old attempt's completion until another attempt starts", async () => {
     const subject = await reach(on(), "resolved to be retried");
     expect(await subject.finish(subject.token)).toMatchObject({ late: true, restored: false });
     const other = await reach(on(), "resolved to be retried");
@@ -103,7 +100,7 @@ function retry(on: () => Harness): void {
     expect((await other.complete(other.token)).kind).toBe("fenced");
   });
 
-  it("can be said twice", async () => {
+  it("can be repeated", async () => {
     const subject = await reach(on(), "resolved to be retried");
     expect((await subject.resolve({ resolution: "retry" })).kind).toBe("resolved");
   });
@@ -120,7 +117,7 @@ function finalWord(on: () => Harness): void {
     expect(replay.record.result).toMatchObject({ contentType: "text/plain", metadata: [["by", "ops"]] });
   });
 
-  it("is replayed with a body that is kept apart", async () => {
+  it("is replayed with a separately stored body", async () => {
     const subject = await reach(on(), "with a lapsed lease");
     const kept = sized(5000);
     const outcome = narrow("resolved", await subject.resolve({ resolution: "failed", result: kept }));
@@ -129,7 +126,7 @@ function finalWord(on: () => Harness): void {
     expect(Buffer.compare(replay.record.result?.body ?? Buffer.alloc(0), kept.body ?? Buffer.alloc(0))).toBe(0);
   });
 
-  it("leaves it said that some attempt may have executed", async () => {
+  it("keeps maybeExecuted set", async () => {
     const subject = await reach(on(), "with a lapsed lease");
     const second = await subject.start();
     await on().advance(LEASE);
@@ -137,7 +134,7 @@ function finalWord(on: () => Harness): void {
     expect(await subject.read()).toMatchObject({ state: "succeeded", maybeExecuted: true, attempts: 2 });
   });
 
-  it("may come without a result", async () => {
+  it("may have no result", async () => {
     const subject = await reach(on(), "dead-lettered after a failure");
     await subject.resolve({ resolution: "succeeded" });
     expect(narrow("replay", await subject.begin()).record.result).toBeUndefined();
@@ -149,7 +146,7 @@ function finalWord(on: () => Harness): void {
     expect(await subject.read()).toMatchObject({ state: "failed", lastError: "try later" });
   });
 
-  it("is kept as a completion would be: for Begin's retention, else the namespace's, and the tombstone's", async () => {
+  it("uses Begin's retention or the namespace's, and leaves a tombstone", async () => {
     const asked = await reach(on(), "with a lapsed lease", { retentionMs: 5 * MINUTE });
     const plain = await reach(on(), "with a lapsed lease");
     const one = narrow("resolved", await asked.resolve({ resolution: "succeeded", result: result() }));

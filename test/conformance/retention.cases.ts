@@ -14,7 +14,7 @@ export function retentionCases(on: () => Harness): void {
 
 function results(on: () => Harness): void {
   it.each([0, 1, 100, 1024, 1025, 5000, 256 * 1024])(
-    "ends for a body of %i bytes, and for nothing else",
+    "removes a body of %i bytes but keeps the other fields",
     async (size) => {
       const subject = await reach(on(), "with a live lease");
       const { body } = sized(size);
@@ -38,7 +38,7 @@ function results(on: () => Harness): void {
     },
   );
 
-  it("is Complete's, else Begin's, else the namespace's", async () => {
+  it("comes from Complete, then Begin, then the namespace", async () => {
     const [both, begins, none] = [subjectOf(on()), subjectOf(on()), subjectOf(on())];
     const tokens = [
       (await both.start({ retentionMs: 2 * MINUTE })).record.token,
@@ -54,7 +54,7 @@ function results(on: () => Harness): void {
     expect(three.record).toMatchObject({ resultUntil: three.now + 7 * MINUTE });
   });
 
-  it("is that of the last Begin, where several attempts asked", async () => {
+  it("comes from the last Begin if several attempts set one", async () => {
     const subject = subjectOf(on());
     await subject.start({ retentionMs: 2 * MINUTE });
     await on().advance(LEASE);
@@ -63,7 +63,7 @@ function results(on: () => Harness): void {
     expect(done.record).toMatchObject({ resultUntil: done.now + 4 * MINUTE });
   });
 
-  it("counts from finishing and is extended by no replay, duplicate or repeated completion", async () => {
+  it("counts from completion, and no replay, duplicate or repeated completion extends it", async () => {
     const subject = await reach(on(), "with a live lease");
     await on().advance(20 * SECOND);
     const done = await subject.finish(subject.token);
@@ -93,7 +93,7 @@ function results(on: () => Harness): void {
 }
 
 function tombstones(on: () => Harness): void {
-  it("keeps the replay, its body omitted, until the very end", async () => {
+  it("keeps replaying without the body until its last millisecond", async () => {
     const subject = await reach(on(), "failed");
     await on().advance(RETENTION.tombstone - 1);
     const replay = narrow("replay", await subject.begin());
@@ -104,7 +104,7 @@ function tombstones(on: () => Harness): void {
     expect(await subject.state()).toBe("absent");
   });
 
-  it("is never shorter than that of the result", async () => {
+  it("is never shorter than the result's retention", async () => {
     const subject = await reach(on(), "with a live lease");
     const done = await subject.finish(subject.token, { retentionMs: 3 * DAY, result: sized(5000) });
     expect(done.record).toMatchObject({ resultUntil: done.now + 3 * DAY, expiresAt: done.now + 3 * DAY });
@@ -114,7 +114,7 @@ function tombstones(on: () => Harness): void {
     expect((await subject.begin()).kind).toBe("started");
   });
 
-  it("is the namespace's at finishing", async () => {
+  it("is the namespace's setting at the time of completion", async () => {
     const subject = await reach(on(), "with a live lease", { retention: { tombstone: 5 * DAY } });
     const done = await subject.finish(subject.token, { retention: { tombstone: 2 * HOUR } });
     expect(done.record.expiresAt).toBe(done.now + 2 * HOUR);
@@ -122,7 +122,7 @@ function tombstones(on: () => Harness): void {
 }
 
 function omitted(on: () => Harness): void {
-  it.each([100, 5000])("is told from another when its body of %i bytes is gone", async (size) => {
+  it.each([100, 5000])("is still compared correctly after its body of %i bytes has expired", async (size) => {
     const subject = await reach(on(), "with a live lease");
     const kept = sized(size);
     await subject.finish(subject.token, { result: kept });
@@ -132,7 +132,7 @@ function omitted(on: () => Harness): void {
     expect(await subject.complete(subject.token, { result: other })).toMatchObject({ differs: true });
   });
 
-  it("is stored without its body over the inline limit, with size and digest, and replayed so", async () => {
+  it("is stored and replayed with only size and digest above the inline limit", async () => {
     const subject = await reach(on(), "with a live lease");
     const limit = 4000;
     const kept = result({ body: Buffer.alloc(limit + 1, 7), reference: "s3://b/large" }, limit);
@@ -146,21 +146,21 @@ function omitted(on: () => Harness): void {
     expect(await subject.complete(subject.token, { result: other })).toMatchObject({ differs: true });
   });
 
-  it("is the same result inline and over a limit that has been lowered since", async () => {
+  it("still compares as equal after the inline limit is lowered", async () => {
     const subject = await reach(on(), "with a live lease");
     const input = { body: Buffer.alloc(3000, 7) };
     await subject.finish(subject.token, { result: result(input) });
     expect(await subject.complete(subject.token, { result: result(input, 10) })).toMatchObject({ differs: false });
   });
 
-  it("may be a whole MiB", async () => {
+  it("may be 1 MiB", async () => {
     const subject = await reach(on(), "with a live lease");
     const kept = result({ body: Buffer.alloc(1024 * 1024, 3) }, 1024 * 1024);
     await subject.finish(subject.token, { result: kept });
     expect(narrow("replay", await subject.begin()).record.result?.body?.length).toBe(1024 * 1024);
   });
 
-  it("leaves no earlier body behind for the record begun anew", async () => {
+  it("leaves no old body behind for a new record", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.finish(subject.token, { result: sized(5000) });
     await on().advance(RETENTION.tombstone);
@@ -171,7 +171,7 @@ function omitted(on: () => Harness): void {
 }
 
 function unfinished(on: () => Harness): void {
-  it("counts from the end of the lease, wherever renewals move it", async () => {
+  it("counts from the end of the lease, including renewals", async () => {
     const subject = await reach(on(), "with a live lease");
     await on().advance(LEASE - 1);
     await subject.renew(subject.token, { leaseMs: 5 * MINUTE });
@@ -191,7 +191,7 @@ function unfinished(on: () => Harness): void {
     expect(await resolved.state()).toBe("absent");
   });
 
-  it("is extended by no duplicate", async () => {
+  it("is not extended by a duplicate", async () => {
     const subject = await reach(on(), "with a lapsed lease", { lapsePolicy: "hold" });
     await on().advance(RETENTION.unfinished - 1);
     expect((await subject.begin()).kind).toBe("unresolved");
@@ -199,7 +199,7 @@ function unfinished(on: () => Harness): void {
     expect(await subject.state()).toBe("absent");
   });
 
-  it("may be shorter than the lease that it follows", async () => {
+  it("may be zero, so that the record expires with its lease", async () => {
     const subject = await reach(on(), "with a live lease", { retention: { unfinished: 0 } });
     await on().advance(LEASE - 1);
     expect(await subject.state()).toBe("in_progress");

@@ -3,10 +3,10 @@ import { LEASE } from "../support/commands.ts";
 import { streamOf } from "../support/ordered.ts";
 import type { Harness } from "./harness.ts";
 
-/** Streams by themselves: Advance, Reset, Skip and the reading of them. */
+/** Calls on streams without a record: Advance, Reset, Skip and reads. */
 export function sequenceCases(on: () => Harness): void {
   describe("an Advance", () => advance(on));
-  describe("an Advance beside ordered attempts", () => besideAttempts(on));
+  describe("an Advance mixed with ordered attempts", () => besideAttempts(on));
   describe("a Reset or Skip", () => reset(on));
 }
 
@@ -19,7 +19,7 @@ function advance(on: () => Harness): void {
     expect(await stream.advance(2n)).toMatchObject({ kind: "advanced", last: 2n });
   });
 
-  it("is advanced again for the same try, and a duplicate for any other", async () => {
+  it("returns advanced to a retry with the same attempt id, and duplicate to others", async () => {
     const stream = streamOf(on(), "monotonic");
     await stream.advance(5n, { attemptId: "mine" });
     expect(await stream.advance(5n, { attemptId: "mine" })).toMatchObject({ kind: "advanced", last: 5n });
@@ -46,7 +46,7 @@ function advance(on: () => Harness): void {
     expect(await stream.advance(9n, { tiebreak: 5n })).toMatchObject({ kind: "advanced" });
   });
 
-  it("is fenced in a lower epoch and begins anew in a higher one", async () => {
+  it("is fenced in a lower epoch and restarts the sequence in a higher one", async () => {
     const stream = streamOf(on(), "strict_next");
     await stream.advance(1n, { epoch: 3n });
     expect(await stream.advance(2n, { epoch: 2n })).toMatchObject({ kind: "fenced", streamEpoch: 3n, last: 1n });
@@ -67,7 +67,7 @@ function besideAttempts(on: () => Harness): void {
     expect(await stream.last()).toBe(1n);
   });
 
-  it("goes on where an ordered attempt left the stream, and the other way round", async () => {
+  it("shares the stream's position with ordered attempts", async () => {
     const stream = streamOf(on(), "strict_next");
     await stream.commit(1n);
     expect(await stream.advance(1n, { attemptId: "mine" })).toMatchObject({ kind: "duplicate" });
@@ -77,7 +77,7 @@ function besideAttempts(on: () => Harness): void {
 }
 
 function reset(on: () => Harness): void {
-  it("sets a stream forward and back for whoever has seen where it stands", async () => {
+  it("moves a stream forward or back only from the expected position", async () => {
     const stream = streamOf(on(), "strict_next");
     await stream.commit(1n);
     expect(await stream.reset(2n, 9n)).toMatchObject({ kind: "conflict", last: 1n });
@@ -86,7 +86,7 @@ function reset(on: () => Harness): void {
     expect(await stream.reset(9n, 0n)).toMatchObject({ kind: "reset", last: 0n });
   });
 
-  it("makes an unknown stream known; a skip does not", async () => {
+  it("creates an unknown stream (Reset) or returns not_found (Skip)", async () => {
     const stream = streamOf(on(), "strict_next");
     expect(await stream.skip(undefined, 4n)).toMatchObject({ kind: "not_found" });
     expect(await stream.read()).toBeUndefined();
@@ -95,7 +95,7 @@ function reset(on: () => Harness): void {
     expect(await stream.read()).toMatchObject({ last: 4n, epoch: 0n });
   });
 
-  it("puts a lost stream back into the epoch that its producer is in", async () => {
+  it("restores a lost stream with its producer's epoch", async () => {
     const stream = streamOf(on(), "strict_next");
     await stream.reset(undefined, 41n, 5n);
     expect(await stream.effect(1n, { epoch: 5n }).begin()).toMatchObject({ kind: "stale", expectedSequence: 42n });
@@ -105,7 +105,7 @@ function reset(on: () => Harness): void {
     expect(await stream.read()).toMatchObject({ epoch: 5n, last: 7n });
   });
 
-  it("keeps others out while an attempt runs, whose end moves nothing", async () => {
+  it("keeps the stream busy until the running attempt ends, and supersedes that attempt", async () => {
     const stream = streamOf(on(), "strict_next");
     const one = stream.effect(1n);
     const { record } = await one.start();
@@ -117,7 +117,7 @@ function reset(on: () => Harness): void {
     expect(await stream.effect(2n).begin()).toMatchObject({ kind: "started" });
   });
 
-  it("leaves nothing in the way of a late completion once the revoked lease is over", async () => {
+  it("allows a late completion once the revoked lease has expired", async () => {
     const stream = streamOf(on(), "strict_next");
     const first = stream.effect(1n);
     await first.fail((await first.start()).record.token, { retryAfterMs: 1 });

@@ -32,8 +32,8 @@ import { tombstoneCases } from "./tombstone.cases.ts";
 import { watchCases } from "./watch.cases.ts";
 
 /**
- * What every store must show. One store serves all cases: each takes a fresh address and looks at times relative to its
- * own, so that they can be run in any order. A case that sets the clock back sets it forward again.
+ * The behavior that every store must have. All cases share one store. Each uses a new address and relative times, so
+ * they can run in any order. A case that sets the clock back must set it forward again.
  */
 export function conformance(name: string, open: OpenHarness): void {
   describe(`the ${name} store`, () => {
@@ -45,7 +45,7 @@ export function conformance(name: string, open: OpenHarness): void {
     beforeAll(async () => {
       harness = await open();
     });
-    // Tokens minted in one instant run ahead of the clock by 1 µs each: each case begins with the clock ahead of them.
+    // Tokens issued at the same timestamp each run 1 µs further ahead of the clock, so move the clock past them.
     beforeEach(() => on().advance(SECOND));
     afterAll(async () => harness?.close());
 

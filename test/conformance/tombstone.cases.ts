@@ -47,7 +47,7 @@ export function tombstoneCases(on: () => Harness): void {
   });
 
   describe("a compact tombstone", () => {
-    it("still tells requests apart, also under an older secret", async () => {
+    it("still detects a different request, also under an older secret", async () => {
       const { effect } = await finished();
       await on().advance(HOUR);
       narrow("mismatch", await effect.begin({ fingerprints: [OTHER_REQUEST] }));
@@ -66,7 +66,7 @@ export function tombstoneCases(on: () => Harness): void {
       expect(none).toMatchObject({ kind: "replay", record: { result: undefined } });
     });
 
-    it("fences late calls, and keeps that an earlier attempt may have run", async () => {
+    it("fences late calls, and keeps maybeExecuted", async () => {
       const effect = subjectOf(on());
       const first = (await effect.start()).record.token;
       await on().advance(LEASE);

@@ -4,7 +4,7 @@ import { openRedis } from "../support/redis-harness.ts";
 import { conformance } from "./suite.ts";
 
 conformance("embedded in format 1", () => openEmbedded({ format: 1 }));
-conformance("redis in format 1, asked for many at once,", async () => {
+conformance("redis in format 1, with batched calls,", async () => {
   const harness = await openRedis(1, { format: 1 });
   return { ...harness, store: manyAtOnce(harness.store) };
 });

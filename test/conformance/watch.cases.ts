@@ -10,7 +10,7 @@ const ANNOUNCE = { notifyWhenEnded: true } as const;
 /** How long a test checks that no wake arrives, ms. */
 const HINT_MS = 100;
 
-/** Watch: who waits for the end of an attempt is woken. */
+/** Watch: a caller that waits for an attempt is woken when the attempt ends. */
 export function watchCases(on: () => Harness): void {
   describe("a watcher", () => wakes(on));
 }
@@ -70,7 +70,7 @@ function wakes(on: () => Harness): void {
     watcher.close();
   });
 
-  it.each(RESOLUTIONS)("is woken by an operator who says %s", async (resolution) => {
+  it.each(RESOLUTIONS)("is woken by a Resolve with %s", async (resolution) => {
     const subject = await reach(on(), "with a live lease");
     const watcher = await watching(on(), subject.at);
     await subject.begin({}, ANNOUNCE);
@@ -80,7 +80,7 @@ function wakes(on: () => Harness): void {
     watcher.close();
   });
 
-  it("is not woken by a renewal, a checkpoint, a duplicate or a read, and still by the end", async () => {
+  it("is woken by the attempt's end, but not by a renewal, checkpoint, duplicate or read", async () => {
     const subject = await reach(on(), "with a live lease", { attemptId: "mine" });
     const watcher = await watching(on(), subject.at);
     await subject.begin({}, ANNOUNCE);
@@ -98,7 +98,7 @@ function wakes(on: () => Harness): void {
     watcher.close();
   });
 
-  it("is woken together with all others of the address, and without those of another", async () => {
+  it("is woken with all watchers of its address, but not those of another address", async () => {
     const subject = await reach(on(), "with a live lease");
     const stranger = await reach(on(), "with a live lease");
     const watchers = [await watching(on(), subject.at), await watching(on(), subject.at)];
@@ -111,7 +111,7 @@ function wakes(on: () => Harness): void {
     for (const watcher of [...watchers, strange]) watcher.close();
   });
 
-  it("is woken no more once it is closed, which is safe to do twice, and leaves the others be", async () => {
+  it("is not woken after close, which is idempotent and does not affect other watchers", async () => {
     const subject = await reach(on(), "with a live lease");
     const [gone, staying] = [await watching(on(), subject.at), await watching(on(), subject.at)];
     await subject.begin({}, ANNOUNCE);

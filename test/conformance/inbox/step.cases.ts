@@ -30,7 +30,7 @@ function claimCases(setUp: SetUp): void {
     expect((await queue.claim()).toSorted()).toEqual(["a", "b", "c"]);
   });
 
-  it("claims untried entries before retries, and says when the next one is due", async () => {
+  it("claims untried entries before retries, and reports when the next one is due", async () => {
     const { queue, advance } = setUp();
     await queue.addAll(["a", "b"]);
     await queue.claim();
@@ -155,7 +155,7 @@ function streamCases(setUp: SetUp): void {
     expect((await queue.step({ results: [parked] })).applied).toEqual([false]);
   });
 
-  it("returns the dead entries of a stream to the line, and hands them out one at a time", async () => {
+  it("requeues the dead entries of a stream, and lets them be claimed one at a time", async () => {
     const { queue } = setUp();
     await queue.addAll(["a", "b"], { stream: "s" });
     await queue.claim();
@@ -232,7 +232,7 @@ function hurryCases(setUp: SetUp): void {
     expect([applied, claims.map(({ head }) => head?.details.key)]).toEqual([[true, false, false], ["retry"]]);
   });
 
-  it("happens under newer when a higher sequence number is added", async () => {
+  it("happens with order `newer` when a higher sequence number is added", async () => {
     const { queue } = setUp();
     await queue.add("a", { stream: "s", sequence: 1, order: "newer" });
     await queue.claim();

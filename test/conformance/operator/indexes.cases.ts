@@ -35,7 +35,7 @@ function rows(on: () => Harness): void {
     expect(await indexes.read(name, 0, { before: "é😀", reverse: true, limit: 9 })).toEqual(["b\0x", "a"]);
   });
 
-  it("replaces rows by their prefix, unless one says the same", async () => {
+  it("replaces rows by their prefix, unless an equivalent row exists", async () => {
     const name = fresh();
     await add(name, "a1 first", "a1");
     await add(name, "a1 second", "a1");
