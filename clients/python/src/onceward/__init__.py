@@ -1,6 +1,6 @@
-"""Runs an effect once, however often it is asked for, with the help of an onceward sidecar.
+"""Uses an onceward sidecar to run an effect once, however often it is requested.
 
-`AsyncClient` is for asyncio, `Client` for everything else.
+Use `AsyncClient` with asyncio, and `Client` in blocking code.
 """
 
 from importlib import import_module
@@ -72,7 +72,7 @@ _INTEGRATIONS = ("asgi", "celery", "django", "fastapi", "flask", "grpc", "nats",
 
 for _name in __all__:
     if isinstance(_class := globals()[_name], type):
-        _class.__module__ = __name__  # Tracebacks call it by the name that users import.
+        _class.__module__ = __name__  # Tracebacks then show the name that users import.
 
 if not TYPE_CHECKING:  # Type checkers would accept every misspelled name.
 

@@ -1,4 +1,4 @@
-"""One try at an effect: what the effect knows of it, and how it is kept alive."""
+"""One attempt to run an effect: the API that the effect uses, and the renewal of its lease."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ T = TypeVar("T")
 
 _RENEW_SHARE = 3
 _RENEW_SHARE_AFTER_FAILURE = 20
-"""When to renew, as divisors of the lease. After a try without an answer the next one comes sooner."""
+"""The renewal intervals, as divisors of the lease. After a failed renewal, the next one comes sooner."""
 _END_LEASE_TIMEOUT = 2.0
 """Longest wait for a heartbeat in flight, and then for ending the lease, in seconds."""
 _HEARTBEAT_POLL = 0.005
@@ -49,16 +49,16 @@ FINAL_OUTCOMES = (Outcome.MISMATCH, Outcome.FAILED, Outcome.RESULT_GONE, Outcome
 """A later call would get the same outcome."""
 
 _CAUSE_PREFIX = "onceward:cause "
-"""Marks a checkpoint that tells operators why an outcome is unknown. It is no recovery point."""
+"""Marks a checkpoint that shows operators why an outcome is unknown. It is not a recovery point."""
 _CHECKPOINT_NAME_MAX = 256
 
 CURRENT: ContextVar[Attempt | None] = ContextVar("onceward.attempt", default=None)
 
 
 def attempt() -> Attempt:
-    """The attempt of the effect that runs. Raises LookupError outside of one.
+    """Returns the attempt of the running effect. Raises LookupError outside an effect.
 
-    A thread that an effect starts itself does not know it: pass the attempt on, or use `asyncio.to_thread`.
+    It is not available in a thread that the effect starts: pass the attempt to it, or use `asyncio.to_thread`.
     """
     if (current := CURRENT.get()) is None:
         raise LookupError("attempt() was called outside an effect: call it inside once, or require an Idempotency-Key")
@@ -85,24 +85,24 @@ def effect_id_of(settings: Settings, *part: str) -> str:
 
 @dataclass(frozen=True)
 class Checkpoint:
-    """A recovery point."""
+    """Progress that an attempt saved with `checkpoint`."""
 
     name: str
     data: bytes
 
 
 class AsyncTx(Protocol):
-    """A connection of asyncio on which a transaction has begun, such as psycopg's, asyncpg's or SQLAlchemy's."""
+    """An asyncio connection with an open transaction, such as that of psycopg, asyncpg or SQLAlchemy."""
 
     def execute(self, *args: Any, **named: Any) -> Awaitable[Any]: ...
 
 
 Tx = Any
-"""Any other connection on which a transaction has begun: of a DB-API driver, of SQLAlchemy or of Django."""
+"""A blocking connection with an open transaction, from a DB-API driver, SQLAlchemy or Django."""
 
 
 class _Asked(Awaitable[T]):
-    """An answer that is not there yet. Whoever forgets to await it must not take it for True."""
+    """An awaitable that raises if it is used as a bool, so that a missing `await` does not count as True."""
 
     def __init__(self, work: Coroutine[Any, Any, T]) -> None:
         self._work = work
@@ -122,24 +122,22 @@ class _Asked(Awaitable[T]):
 
 
 class Attempt:
-    """One try at an effect."""
+    """One attempt to run an effect. Get it with `onceward.attempt()`."""
 
     def __init__(self, sidecar: Sidecar, settings: Settings, given: Given, codec: Codec | None = None) -> None:
         self.number = given.number
         """1 for the first attempt."""
         self.token = given.fencing_token
-        """Rises with each attempt of the key. It says who is newer, not whether the effect has happened."""
+        """The fencing token. It increases with each attempt, and does not show whether the effect happened."""
         self.maybe_executed = given.maybe_executed or given.takeover
-        """An earlier attempt has crashed or was lost, so that the effect may have happened: `first_time` knows, or the
-        target has to be asked.
-        """
+        """An earlier attempt was lost, so the effect may have happened. Use `first_time`, or query the target."""
         self.unguarded = given.unguarded
-        """The sidecar's store cannot answer, and the namespace runs effects all the same."""
+        """The sidecar's store is unavailable and `fail_open` applies, so duplicates are not detected."""
         has_reached = given.HasField("checkpoint") and not given.checkpoint.name.startswith(_CAUSE_PREFIX)
         self.reached = Checkpoint(given.checkpoint.name, given.checkpoint.data) if has_reached else None
-        """Where an earlier attempt had got to, None where it had saved nothing."""
+        """The last checkpoint of an earlier attempt, or None."""
         self.lost = False
-        """The attempt is somebody else's: stop. An effect of AsyncClient is cancelled, a blocking one has to ask."""
+        """This attempt lost its lease and should stop. An async effect is cancelled; a blocking one must check."""
         self._sidecar = sidecar
         self._settings = settings
         self._step = given.checkpoint.step
@@ -161,17 +159,18 @@ class Attempt:
 
     @property
     def downstream_key(self) -> str:
-        """The same for every attempt of the effect, and for no other: give it to a provider as its idempotency key."""
+        """A key that is unique to this effect and equal in all its attempts. Use it as a provider's idempotency key."""
         return self.downstream_key_of()
 
     def downstream_key_of(self, *part: str) -> str:
-        """The `downstream_key` of a part, for an effect that calls several providers."""
+        """Like `downstream_key`, for one part of an effect that makes several provider calls."""
         return effect_id_of(self._settings, *part)
 
     def ambiguous_from_here(self) -> None:
-        """From here on an error means that nobody knows whether the effect has happened, even where its transaction is
-        undone. Say it right before what no rollback undoes, such as a provider's charge. What the effect itself says by
-        `Retryable` or `Fatal` still holds.
+        """Makes any later error leave the outcome unknown, even if the transaction is rolled back.
+
+        Call it just before an action that a rollback cannot undo, such as a provider's charge. An explicit `Retryable`
+        or `Fatal` still applies.
         """
         self._transactions.is_ambiguous = True
 
@@ -180,13 +179,13 @@ class Attempt:
     @overload
     def first_time(self, tx: Tx, *part: str) -> bool: ...
     def first_time(self, tx: Any, *part: str) -> Any:
-        """Whether the effect has not happened yet. Notes in the transaction that it has: both are committed or neither.
+        """Returns True if the effect has not happened yet, and records in the transaction that it now has.
 
-        Ask first of all in the transaction, and where the answer is False, leave the effect out. A second attempt waits
-        for the transaction of the first. Await the answer where the connection is one of asyncio.
+        Call it first in the transaction, and skip the effect if it returns False. A second attempt waits for the
+        transaction of the first. On an asyncio connection, await the result.
 
-        It writes a row into the table of `SCHEMA`. Name the parts of an effect that happen in one transaction but may
-        each have happened before: `first_time(tx, "mail")`.
+        It writes a row to the table of `SCHEMA`, which commits or rolls back with the effect. If the parts of an effect
+        can each have happened separately, name them: `first_time(tx, "mail")`.
         """
         return self._asked(tx, self._transactions.first_time(tx, self.downstream_key_of(*part)))
 
@@ -197,10 +196,10 @@ class Attempt:
     @overload
     def once_in(self, tx: Tx, effect: Callable[[Unpack[Ts]], T], *args: Unpack[Ts], part: str = "") -> T: ...
     def once_in(self, tx: Any, effect: Any, *args: Any, part: str = "") -> Any:  # type: ignore[misc]  # As in once.
-        """Runs `effect(*args)` in the transaction if it has not happened yet, and keeps what it returns beside it.
+        """Runs `effect(*args)` in the transaction unless it has already happened, and stores its result in the row.
 
-        If it has, returns what was kept: the number of a receipt survives a crash. Where it raises, the transaction has
-        to be rolled back.
+        If it has happened, returns the stored result, so a value such as a receipt number survives a crash. If it
+        raises, roll the transaction back.
         """
         return self._asked(tx, self._transactions.once_in(tx, self._id_of(part), effect, args))
 
@@ -213,8 +212,7 @@ class Attempt:
     def in_tx(  # type: ignore[misc]  # As in once.
         self, connection: Any, effect: Any, *args: Any, part: str = ""
     ) -> Any:
-        """Does what `once_in` does in a transaction of its own. With `repeatable` the effect happens once whatever
-        crashes.
+        """Like `once_in`, in a new transaction. With `repeatable`, the effect happens exactly once despite crashes.
 
         An error rolls the transaction back. With `repeatable` it is raised as `Retryable`, except after
         `ambiguous_from_here`; otherwise the outcome is unknown. After `Fatal` no attempt runs the effect again. Do not
@@ -229,7 +227,7 @@ class Attempt:
         return asked
 
     def _require_awaited(self) -> None:
-        """Otherwise success would be stored for a transaction that never ran."""
+        """Raises if a call was not awaited. Otherwise success would be stored for a transaction that never ran."""
         if forgotten := [asked for asked in self._awaitables if asked.is_forgotten]:
             for asked in forgotten:
                 asked.discard()
@@ -239,10 +237,10 @@ class Attempt:
         return self.downstream_key_of(part) if part else self.downstream_key
 
     def checkpoint(self, name: str, data: bytes = b"") -> Awaitable[None]:
-        """Saves where the effect has got to, for the attempt that comes after a crash.
+        """Saves progress, which the next attempt gets as `reached`.
 
-        With AsyncClient, await it. With Client it is saved when this returns. Raises `LeaseLost` where the next attempt
-        runs already.
+        With AsyncClient, await it. With Client, it is saved when this returns. Raises `LeaseLost` if another attempt
+        has taken over.
         """
         return self._sidecar.runtime.start(self._save(name, data))
 
@@ -259,7 +257,7 @@ class Attempt:
             raise LeaseLost("the checkpoint was not saved: another attempt took over")
 
     async def _save_cause(self, error: Exception) -> None:
-        """Best effort. A record has one checkpoint, and that of the effect matters more."""
+        """Saves the cause of an unknown outcome, best effort. It never overwrites the effect's own checkpoint."""
         if self._cause_of is None or self._step or self.unguarded or self.lost:
             return
         name = re.sub("[^ -~]", "?", _CAUSE_PREFIX + self._cause_of(error))[:_CHECKPOINT_NAME_MAX]
@@ -268,7 +266,7 @@ class Attempt:
             await self._sidecar.ask(SessionRequest(checkpoint=request), self._settings.traceparent, _END_LEASE_TIMEOUT)
 
     def keep_alive(self, stop: Stop) -> None:
-        """Renews the lease until `end`. `stop` is called where the attempt is lost."""
+        """Renews the lease until `end` is called. Calls `stop` if the attempt is lost."""
         self._stop = stop
         if not self.unguarded and self._next_renewal is None:
             self._renew_in(self._lease / _RENEW_SHARE)
@@ -278,7 +276,7 @@ class Attempt:
 
     async def _renew(self) -> None:
         renew = RenewRequest(address=self._settings.begin.address, fencing_token=self.token)
-        # No answer is no loss: the lease may lapse, the token goes on guarding, and Complete still counts.
+        # A failed renewal does not stop the effect: even after the lease expires, a late Complete is accepted.
         pause = self._lease / _RENEW_SHARE_AFTER_FAILURE
         self._is_renewing = True
         try:

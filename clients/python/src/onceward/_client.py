@@ -1,4 +1,4 @@
-"""The two clients: AsyncClient for asyncio, Client for everything else."""
+"""The two clients: AsyncClient for asyncio, and Client for blocking code."""
 
 from __future__ import annotations
 
@@ -53,8 +53,11 @@ class _Configured:
         plaintext: bool | None = None,
         **defaults: Unpack[Options],
     ) -> None:
-        """The address is host:port, https://host:port or unix:/path. It and the credentials default to environment
-        variables, which the README lists. Other options are the defaults of every call.
+        """Creates a client. It connects on the first call.
+
+        `address` is host:port, https://host:port or unix:/path. Default: ONCEWARD_ADDRESS, or else 127.0.0.1:7600. The
+        credentials default to environment variables, which the README lists. Other options are the defaults of every
+        call.
         """
         tls = ca, certificate, private_key
         self._endpoint = Endpoint(address, token=token, token_file=token_file, tls=tls, plaintext=plaintext)
@@ -68,12 +71,12 @@ class _Configured:
 
 
 class AsyncClient(_Configured):
-    """Asks a sidecar, for code that runs on asyncio. One for a whole program is enough, and may be a global."""
+    """The client for asyncio code. A program needs only one, which may be a global."""
 
     _connect: Callable[[Endpoint], Connection] = AioConnection
 
     def _sidecar(self) -> Sidecar:
-        """The sidecar for the running loop: a connection belongs to the loop that it was made in."""
+        """Returns the sidecar for the running loop, because a connection works only in the loop that created it."""
         if self._stand_in is not None:
             return self._stand_in._sidecar()
         loop = asyncio.get_running_loop()
@@ -101,15 +104,15 @@ class AsyncClient(_Configured):
     def once(  # type: ignore[misc]  # mypy does not see that *args takes whatever Ts stands for.
         self, operation: str, key: Any = None, effect: Any = None, /, *args: Any, **options: Any
     ) -> Any:
-        """Runs an effect if nobody has for this operation and key, and returns what it returned.
+        """Runs an effect once for this operation and key, and returns its result.
 
-        `await client.once("charge", order.id, charge, order)` does so with `charge(order)`. As a decorator,
-        `@client.once("charge", key=lambda order: order.id)` does so whenever the function is called; `key` and
-        `fingerprint` are made of its arguments.
+        `await client.once("charge", order.id, charge, order)` runs `charge(order)`. As a decorator,
+        `@client.once("charge", key=lambda order: order.id)` guards every call of the function; `key` and `fingerprint`
+        are then functions of its arguments.
 
-        Whoever asks later gets the same result, and the effect does not run. An error of the effect means that nobody
-        knows whether it has happened, unless it is `Retryable` or `Fatal`. Raises that error, `NotRun` where there is
-        no result, or `NotStored`.
+        Later calls get the same result without running the effect. If the effect raises anything but `Retryable` or
+        `Fatal`, its outcome is unknown. Raises the effect's error, `NotRun` if the effect did not run and there is no
+        result to replay, or `NotStored` if it ran but storing its result failed or was not confirmed.
         """
         if effect is None:
             return decorator(self._run, operation, options)
@@ -128,24 +131,24 @@ class AsyncClient(_Configured):
         stop: asyncio.Event | None = None,
         **options: Unpack[Options],
     ) -> Verdict:
-        """Runs the effect of a message once, whatever the queue delivers again, and says what to do with the message.
+        """Runs the effect of a queue message once, even if it is redelivered, and returns what to do with the message.
 
-        The key is the message's id. Unless `wait` says otherwise it does not wait for another consumer of the message.
-        `retry_for` retries in process instead of returning `LATER`, for that long or until `stop` is set.
+        Use the message's id as the key. It waits for another consumer of the message only if `wait` is passed.
+        `retry_for` retries in process instead of returning `LATER`, for that many seconds or until `stop` is set.
         """
         merged, pause = {**self._defaults, "wait": 0, **options}, pause_unless(stop, is_blocking=False)
         work = handle_message(self._sidecar, (operation, key), effect, args, merged, retry_for=retry_for, pause=pause)
         return await work
 
     def workflow(self, name: str, instance: Key, **options: Unpack[Options]) -> AsyncWorkflow:
-        """Names a run of several steps, such as the checkout of one order. The options hold for all of its steps."""
+        """Returns one instance of a workflow, such as the checkout of an order. The options apply to all its steps."""
         return AsyncWorkflow(self, name, instance, options)
 
     def lease(self, resource: str, ttl: Duration = 30.0, **options: Unpack[Options]) -> AsyncHolding:
-        """Holds a resource for as long as a block runs: `async with client.lease("nightly-report") as lease`.
+        """Holds an exclusive lease while a block runs: `async with client.lease("nightly-report") as lease`.
 
-        The block is cancelled and ends with `LeaseLost` when the lease is lost. Raises `NotRun` where somebody
-        else holds it for longer than `wait`. `ttl` is how long it is held without a sign of this process, in seconds.
+        `ttl` is how long the lease lasts without a renewal, in seconds. If the lease is lost, the block is cancelled
+        and raises `LeaseLost`. Raises `NotRun` if another caller holds it for longer than `wait`, 10 s by default.
         """
         settings = settings_of("", resource, self._defaults, options, {"lease_time": ttl})
         sidecar = self._sidecar()
@@ -168,7 +171,7 @@ class AsyncClient(_Configured):
         return await enqueue(self._sidecar(), self._defaults, topic, key, body, options)
 
     async def close(self) -> None:
-        """Ends the client. Let every effect end first: what has run and is not stored counts as unknown."""
+        """Closes the client. Let all effects finish first: one whose result is not stored has an unknown outcome."""
         sidecar = self._sidecars.pop(asyncio.get_running_loop(), None)
         if sidecar is not None:
             await sidecar.close()
@@ -183,7 +186,7 @@ class AsyncClient(_Configured):
 
 
 class Client(_Configured):
-    """Asks a sidecar, for code that blocks. It may be shared by threads, and made before a fork."""
+    """The client for blocking code. It is thread-safe, and may be created before a fork."""
 
     _connect: Callable[[Endpoint], Connection] = ThreadConnection
 
@@ -216,15 +219,15 @@ class Client(_Configured):
     def once(  # type: ignore[misc]  # mypy does not see that *args takes whatever Ts stands for.
         self, operation: str, key: Any = None, effect: Any = None, /, *args: Any, **options: Any
     ) -> Any:
-        """Runs an effect if nobody has for this operation and key, and returns what it returned.
+        """Runs an effect once for this operation and key, and returns its result.
 
-        `client.once("charge", order.id, charge, order)` does so with `charge(order)`. As a decorator,
-        `@client.once("charge", key=lambda order: order.id)` does so whenever the function is called; `key` and
-        `fingerprint` are made of its arguments.
+        `client.once("charge", order.id, charge, order)` runs `charge(order)`. As a decorator, `@client.once("charge",
+        key=lambda order: order.id)` guards every call of the function; `key` and `fingerprint` are then functions of
+        its arguments.
 
-        Whoever asks later gets the same result, and the effect does not run. An error of the effect means that nobody
-        knows whether it has happened, unless it is `Retryable` or `Fatal`. Raises that error, `NotRun` where there is
-        no result, or `NotStored`.
+        Later calls get the same result without running the effect. If the effect raises anything but `Retryable` or
+        `Fatal`, its outcome is unknown. Raises the effect's error, `NotRun` if the effect did not run and there is no
+        result to replay, or `NotStored` if it ran but storing its result failed or was not confirmed.
         """
         if effect is None:
             return decorator(self._run, operation, options)
@@ -245,10 +248,10 @@ class Client(_Configured):
         stop: threading.Event | None = None,
         **options: Unpack[Options],
     ) -> Verdict:
-        """Runs the effect of a message once, whatever the queue delivers again, and says what to do with the message.
+        """Runs the effect of a queue message once, even if it is redelivered, and returns what to do with the message.
 
-        The key is the message's id. Unless `wait` says otherwise it does not wait for another consumer of the message.
-        `retry_for` retries in process instead of returning `LATER`, for that long or until `stop` is set.
+        Use the message's id as the key. It waits for another consumer of the message only if `wait` is passed.
+        `retry_for` retries in process instead of returning `LATER`, for that many seconds or until `stop` is set.
         """
         _check_blocking(effect)
         merged, pause = {**self._defaults, "wait": 0, **options}, pause_unless(stop, is_blocking=True)
@@ -256,15 +259,15 @@ class Client(_Configured):
         return run_blocking(work)
 
     def workflow(self, name: str, instance: Key, **options: Unpack[Options]) -> Workflow:
-        """Names a run of several steps, such as the checkout of one order. The options hold for all of its steps."""
+        """Returns one instance of a workflow, such as the checkout of an order. The options apply to all its steps."""
         return Workflow(self, name, instance, options)
 
     def lease(self, resource: str, ttl: Duration = 30.0, **options: Unpack[Options]) -> Holding:
-        """Holds a resource for as long as a block runs: `with client.lease("nightly-report") as lease`.
+        """Holds an exclusive lease while a block runs: `with client.lease("nightly-report") as lease`.
 
-        A block that goes on for long asks `lease.lost`; if it was lost the block ends with `LeaseLost`. Raises `NotRun`
-        where somebody else holds it for longer than `wait`. `ttl` is how long it is held without a sign of this
-        process, in seconds.
+        `ttl` is how long the lease lasts without a renewal, in seconds. A long block should check `lease.lost`. If the
+        lease was lost, the block raises `LeaseLost` when it ends. Raises `NotRun` if another caller holds the lease for
+        longer than `wait`, 10 s by default.
         """
         settings = settings_of("", resource, self._defaults, options, {"lease_time": ttl})
         return Holding(Lease(self._sidecar(), settings))
@@ -286,7 +289,7 @@ class Client(_Configured):
         return run_blocking(enqueue(self._sidecar(), self._defaults, topic, key, body, options))
 
     def close(self) -> None:
-        """Ends the client. Let every effect end first: what has run and is not stored counts as unknown."""
+        """Closes the client. Let all effects finish first: one whose result is not stored has an unknown outcome."""
         sidecar = self._sidecars.pop(os.getpid(), None)
         if sidecar is not None:
             run_blocking(sidecar.close())

@@ -26,13 +26,13 @@ class EventOptions(TypedDict, total=False):
     """The options of `enqueue`."""
 
     content_type: str
-    """Replaces the type that follows from the body."""
+    """The Content-Type that targets receive. Default: text/plain for a string, none for bytes, otherwise JSON."""
     stream: str
     """Events of one stream are delivered in the topic's `order`."""
     sequence: int
     """The event's position in its stream. Required if the topic's `order` is `next` or `newer`."""
     namespace: str
-    """The topic's namespace, instead of the client's."""
+    """The topic's namespace. Default: the client's."""
 
 
 @dataclass(frozen=True)

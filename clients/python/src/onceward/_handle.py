@@ -1,4 +1,4 @@
-"""What to do with a message of a queue, by what has become of its effect."""
+"""Decides what to do with a queue message, based on how its effect ended."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from ._options import Duration, Key, seconds_of, settings_of
 from ._transport.sidecar import Sidecar
 
 _LATER_PAUSE = 1.0
-"""The delay where nothing better is known, in seconds. The next delivery is told how long the attempt may take."""
+"""The minimum redelivery delay, in seconds. If an attempt is running, the next delivery gets its remaining lease."""
 _PAUSE_MAX = 60.0
 """The longest pause between retries, in seconds."""
 
@@ -26,24 +26,24 @@ class Action(str, Enum):
     """What to do with a message."""
 
     ACK = "ack"
-    """It is done with: the effect has happened, now or before, has failed for good, or is stale."""
+    """Acknowledge the message: its effect succeeded now or earlier, failed permanently, or is stale."""
     LATER = "later"
-    """It has to be delivered again, after the delay."""
+    """Redeliver the message after the verdict's `delay`."""
     DEAD = "dead"
-    """Delivering it again does not help: put it where somebody looks."""
+    """Dead-letter the message, because a redelivery would not help."""
 
     __str__ = str.__str__
 
 
 @dataclass(frozen=True)
 class Verdict:
-    """What to do with a message."""
+    """The result of `handle`: what to do with the message, and why."""
 
     action: Action
     delay: float = 0.0
-    """When to deliver it again, in seconds."""
+    """The delay before a redelivery, in seconds."""
     error: Exception | None = None
-    """Why. It may be there with `ACK`, too: the effect has failed for good, or its result was not stored."""
+    """The reason. With `ACK`, it is set if the effect failed permanently, was stale, or its result was not stored."""
 
     @property
     def outcome(self) -> Outcome:
@@ -58,12 +58,12 @@ class Verdict:
 
 
 def verdict_of(error: Exception | None) -> Verdict:
-    """Judges the error of a run; None = the effect has happened."""
+    """Converts the error of a run to a verdict. None means that the effect succeeded."""
     action, delay = Action.LATER, _LATER_PAUSE
     if isinstance(error, Fatal) and error.not_stored is not None:
         error = error.not_stored
     if isinstance(error, NotStored):
-        # Where the sidecar did not answer, nobody else would end the attempt, and those behind it in a stream wait.
+        # Redeliver after an unconfirmed Complete: nothing else would end the attempt, which blocks its stream.
         action = Action.LATER if error.outcome in (Outcome.NO_ANSWER, Outcome.DENIED) else Action.ACK
     elif error is None or isinstance(error, Fatal):
         action = Action.ACK
@@ -83,13 +83,13 @@ Pause = Callable[[Verdict], Awaitable[bool]]
 
 
 def pause_unless(stop: asyncio.Event | threading.Event | None, is_blocking: bool) -> Pause:
-    """A pause that the event cuts short."""
+    """Returns a pause that ends early when `stop` is set."""
     kind = threading.Event if is_blocking else asyncio.Event
     if stop is not None and not isinstance(stop, kind):
         raise TypeError(f"stop must be of type {'threading' if is_blocking else 'asyncio'}.Event for this client")
 
     async def pause(verdict: Verdict) -> bool:
-        # A long delay is taken in steps: the sidecar reports what is left, and an operator may have ended it.
+        # Cap a long delay: the next try gets the remainder from the sidecar, unless an operator has ended it.
         seconds, event = min(verdict.delay, _PAUSE_MAX), stop or kind()
         if isinstance(event, threading.Event):
             return not event.wait(seconds)

@@ -21,13 +21,13 @@ _RENEW_SHARE_AFTER_FAILURE = 20
 
 
 class Lease:
-    """A lease as its holder sees it."""
+    """The lease that a `client.lease` block holds."""
 
     def __init__(self, sidecar: Sidecar, settings: Settings) -> None:
         self.token = 0
-        """Rises with every holder of the resource: pass it with each write, and let the resource refuse a lower one."""
+        """The fencing token. It increases with every holder: pass it with each write, and reject lower ones."""
         self.lost = False
-        """It may be somebody else's: stop. A block of AsyncClient is cancelled, a blocking one has to ask."""
+        """The lease was lost, so the block should stop. An async block is cancelled; a blocking one must check."""
         begin = settings.begin
         self._asked = pb.AcquireRequest(
             namespace=begin.address.namespace,
@@ -45,7 +45,7 @@ class Lease:
         self._next: Handle | None = None
 
     async def acquire(self) -> None:
-        """Takes the lease, and waits for it if it is held."""
+        """Acquires the lease, waiting if it is held."""
         try:
             await self._acquire()
         except NotRun as error:
@@ -71,7 +71,7 @@ class Lease:
                     raise NotRun(error.outcome, error.retry_delay, reason) from None
             else:
                 if response.outcome == pb.AcquireResponse.ACQUIRED:
-                    # Its time counts from the question, which may have waited. The same one at once says what is left.
+                    # The validity counts from the request. After a long wait, repeat the call to get the time left.
                     is_late = wait > 0 and monotonic() - asking > response.validity_ms / 1000 / 2
                     if not is_late:
                         self.token, self._id = response.fencing_token, response.lease_id
@@ -94,7 +94,7 @@ class Lease:
         self._until = asking + self._validity
 
     def keep(self, stop: Stop) -> None:
-        """Renews until `release`. `stop` is called before the lease may be somebody else's."""
+        """Renews the lease until `release` is called. Calls `stop` if it expires or is revoked."""
         self._stop = stop
         self._renew_in(self._validity / _RENEW_SHARE)
 
@@ -130,7 +130,7 @@ class Lease:
         return {**held, "lease_id": self._id, "fencing_token": self.token}
 
     async def release(self) -> None:
-        """Gives the lease back. Without an answer it runs out."""
+        """Releases the lease. Errors are ignored, because the lease will expire anyway."""
         self._ended = True
         if self._next is not None:
             self._next.cancel()
@@ -140,7 +140,7 @@ class Lease:
             return
 
     async def _give_up(self, response: Any) -> None:
-        """Releases a lease that was taken for nobody. Where its answer was lost, asks for it again."""
+        """Releases a lease that was acquired for a cancelled caller. If the response was lost, repeats Acquire."""
         self._asked.wait_ms = 0
         try:
             response = response or await self._call("Acquire", self._asked, CALL_TIMEOUT)
@@ -152,7 +152,7 @@ class Lease:
 
 
 class AsyncHolding:
-    """`async with client.lease(…) as lease`: the block runs while nobody else holds the resource."""
+    """`async with client.lease(…) as lease`: holds the lease while the block runs."""
 
     def __init__(self, lease: Lease, sidecar: Sidecar) -> None:
         self._lease = lease
@@ -175,7 +175,7 @@ class AsyncHolding:
 
 
 class Holding:
-    """`with client.lease(…) as lease`: the block runs while nobody else holds the resource, and asks `lease.lost`."""
+    """`with client.lease(…) as lease`: holds the lease while the block runs. The block should check `lease.lost`."""
 
     def __init__(self, lease: Lease) -> None:
         self._lease = lease
@@ -193,6 +193,6 @@ class Holding:
 
 
 def _check(lease: Lease, error: BaseException | None) -> None:
-    """A block that has ended does not know whether it was alone."""
+    """Raises if the lease was lost, because the block may then have overlapped with another holder."""
     if lease.lost and error is None:
         raise LeaseLost("the lease was lost before its block finished")

@@ -1,4 +1,4 @@
-"""What a call may ask for besides its effect."""
+"""The options of a call, and their conversion to a Begin request."""
 
 from __future__ import annotations
 
@@ -29,73 +29,80 @@ _OWNER = socket.gethostname()
 
 @dataclass(frozen=True)
 class Happened:
-    """Returned by an `ask`: the effect has happened, and would have returned this."""
+    """Return this from `ask` if the effect happened. `result` is what the effect would have returned."""
 
     result: Any = None
 
 
 class Options(TypedDict, total=False):
-    """Options of a call, or of a client for all of its calls. Durations are in seconds, or a `timedelta`."""
+    """Options of one call, or a client's defaults for all calls. Durations are seconds or a `timedelta`."""
 
     fingerprint: Any
-    """What the effect is asked to do, so that the same key with another request is refused as `MISMATCH`.
+    """The request, so that reusing the key for a different request is rejected as `MISMATCH`. Default: no check.
 
-    Bytes and text count as they are. Anything else is taken as JSON with its members in order, and has the same
-    fingerprint in every language. Leave out what differs between two tries, such as the time of sending. Fractions are
-    refused, since languages write them differently: pass an amount in cents, as text or as a Decimal.
+    Bytes and strings are used unchanged. Any other value is encoded as JSON with sorted fields, so it has the same
+    fingerprint in every language. Omit fields that change between retries, such as a timestamp. Fractional floats are
+    rejected, because languages format them differently: pass an amount in cents, as a string or as a Decimal.
     """
     repeatable: bool
-    """The effect may run again after a crash, since `first_time`, `downstream_key` or the target itself keeps it from
-    happening twice. Without it a crash holds the key until an operator has looked.
+    """Allows the effect to run again after a crash. Set it only if `first_time`, `downstream_key` or the target
+    prevents a duplicate. Default: False, so a crash blocks the key until an operator or `ask` resolves it.
     """
     ask: Callable[..., Any]
-    """Finds out what nobody knows, so that no operator has to: whether the effect of an attempt that crashed, or ended
-    with an error, has happened. It gets the effect's arguments, asks the target, such as a provider by
-    `onceward.attempt().downstream_key`, and returns `Happened(result)`, which is stored and returned, or False: then
-    the effect runs. Where it raises, the call ends as `UNRESOLVED`.
+    """Called with the effect's arguments when an earlier attempt crashed or failed with an unknown outcome.
 
-    A request of the crashed attempt may still be on its way to the target. Return False only if the target would then
-    refuse it or take it for the next one, as it does with the same key.
+    It checks with the target whether the effect happened, usually by `onceward.attempt().downstream_key`. If it returns
+    `Happened(result)`, that result is stored and returned. If it returns False, the effect runs. If it raises, the call
+    fails with `UNRESOLVED`. Default: an operator resolves the record.
+
+    A request of the crashed attempt may still be in flight. Return False only if the target would reject or deduplicate
+    that request, for example by its idempotency key.
     """
     wait: Duration
-    """How long a duplicate waits while the attempt of another caller runs: 10 s unless said otherwise."""
+    """How long a duplicate waits while another caller's attempt is running. Default: 10 s, or 0 in `handle`."""
     lease_time: Duration
-    """How long an attempt lives without a sign of its process: 30 s unless said otherwise. It is renewed for as long
-    as the effect runs, so make it longer than the longest pause of the process, not than the effect.
+    """How long an attempt stays valid without a renewal. Default: the namespace's lease, normally 30 s.
+
+    The lease is renewed while the effect runs, so it must exceed the longest pause of the process, but need not cover
+    the effect.
     """
     retention: Duration
-    """How long the result is replayed: 24 h unless said otherwise."""
+    """How long the result is replayed. Default: the namespace's retention, normally 24 hours."""
     tombstone: Duration
-    """How long a second run is prevented: 7 days unless said otherwise, up to a year. Make it longer than any queue may
-    take to deliver again.
+    """How long a second run is prevented, up to a year. Default: the namespace's value, normally 7 days.
+
+    Make it longer than the longest delay of a redelivery.
     """
     max_attempts: int
-    """How many attempts there may be before an operator has to look."""
+    """How many attempts may start before an operator must resolve the record. Default: 0, which is unlimited."""
     namespace: str
-    """The team, service or tenant that the keys belong to, instead of `default`."""
+    """The team, service or tenant that the keys belong to. Default: `default`."""
     stream: str
-    """What the effect has a place in: give `place`, `version` or `ordering`, too."""
+    """The stream of an ordered effect. Also pass one of `place`, `version` or `ordering`. Default: unordered."""
     place: int
-    """Place 1 of the stream runs first, and each one after the one before it."""
+    """The effect's sequence number in `stream`. Number 1 runs first, and each later one only after the previous one."""
     version: int
-    """The effect runs only if its version is above all that have run in the stream. An older one is `STALE`."""
+    """The effect runs only if this is higher than every version committed in `stream`. Otherwise it is `STALE`."""
     ordering: Ordering
-    """Every other way in which the contract orders a stream."""
+    """Any ordering that the sidecar supports, for cases that `place` and `version` do not cover."""
     detached: bool
-    """The effect goes on when its caller leaves, who leaves after it. Use it where somebody who hangs up must not stop
-    a payment half-way, and give whatever the effect calls a time-out of its own. Blocking effects always go on.
+    """Keeps the effect running if the calling task is cancelled. The cancellation takes effect after the effect ends.
+
+    Use it so that a client that disconnects cannot interrupt a payment, and set a timeout on each call that the effect
+    makes. Default: False. A blocking effect always runs to its end.
     """
     returns: Any
-    """The type of the result, where the effect has no return annotation to say it."""
+    """The type that a stored result is decoded to. Default: the effect's return annotation."""
     traceparent: Callable[[], str | None]
-    """Returns the W3C trace context of a call, where there is one. A call of a sampled trace is made by itself, which
-    costs more than one that shares a stream.
+    """Returns the W3C trace context of a call, or None. Default: no trace context is sent.
+
+    Calls of a sampled trace do not use the shared stream, so they cost more.
     """
 
 
 @dataclass
 class Settings:
-    """What one call asks for."""
+    """The validated options of one call."""
 
     begin: BeginRequest
     wait: float = DEFAULT_WAIT
@@ -104,7 +111,7 @@ class Settings:
     returns: Any = None
     ask: Callable[..., Any] | None = None
     is_message: bool = False
-    """Nobody wants the result."""
+    """The call comes from `handle`, so its result is not needed."""
     retry_complete: Callable[[NotStored], Awaitable[bool]] | None = None
     """Called when a Complete has failed. It pauses and returns True to have it sent again."""
     traceparent: str = ""
@@ -116,11 +123,11 @@ class Settings:
 
 
 def settings_of(operation: str, key: Key, *layers: Mapping[str, Any]) -> Settings:
-    """What a call asks for; later layers go first. Raises `NotRun` with everything that is wrong with it."""
+    """Merges the option layers, where later ones win. Raises `NotRun` with every invalid argument."""
     options: dict[str, Any] = {name: value for layer in layers for name, value in layer.items()}
     if unknown := options.keys() - Options.__annotations__.keys():
         raise TypeError(f"unknown onceward option: {', '.join(sorted(unknown))}")
-    # The nonce comes from chance alone: two callers with one id would share an attempt.
+    # The attempt id must be random, because two callers with the same id would share an attempt.
     settings = Settings(BeginRequest(attempt_id=secrets.token_hex(16), owner=_OWNER))
     settings.begin.lapse_policy = BeginRequest.TAKE_OVER if options.get("repeatable") else BeginRequest.HOLD
     settings.wait = seconds_of(options.get("wait", DEFAULT_WAIT))
@@ -195,10 +202,10 @@ def _set_ordering(settings: Settings, options: Mapping[str, Any]) -> None:
 
 
 def seconds_of(duration: Duration) -> float:
-    """The duration as a number."""
+    """Converts a duration to seconds."""
     return duration.total_seconds() if isinstance(duration, timedelta) else float(duration)
 
 
 def milliseconds_of(duration: Duration) -> int:
-    """A pause that somebody asked for, at least 1 ms: 0 would leave it to the sidecar."""
+    """Converts a retry delay to milliseconds. It is at least 1, because 0 would select the sidecar's backoff."""
     return max(int(seconds_of(duration) * 1000), 1)

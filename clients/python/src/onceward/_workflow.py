@@ -1,4 +1,4 @@
-"""Workflows: several steps, each of which happens once."""
+"""Workflows: several steps, each of which runs once."""
 
 from __future__ import annotations
 
@@ -18,14 +18,14 @@ T = TypeVar("T")
 
 
 def operation_of(name: str, step: str) -> str:
-    """What a step is known as."""
+    """Returns the operation name of a step."""
     if "/" in name:
         raise NotRun(Outcome.REFUSED, reason=f"the workflow name {name!r} must not contain a slash")
     return f"{name}/{step}"
 
 
 class AsyncWorkflow:
-    """One run of several steps, such as the checkout of one order."""
+    """One instance of a workflow, such as the checkout of an order. Each of its steps runs once."""
 
     def __init__(self, client: AsyncClient, name: str, instance: Key, options: Any) -> None:
         self._client = client
@@ -40,15 +40,16 @@ class AsyncWorkflow:
         *args: Unpack[Ts],
         **options: Unpack[Options],
     ) -> T:
-        """Runs one step, or returns what it returned before. So a workflow that is started again goes on where it had
-        got to. It is `once` with the operation `workflow/step` and the instance as its key.
+        """Runs a step, or returns its stored result, so a restarted workflow resumes where it stopped.
+
+        It calls `once` with the operation `<workflow>/<step>` and the instance as the key.
         """
         every: Any = {**self._options, **options}
         return await self._client.once(operation_of(self._name, step), self._instance, effect, *args, **every)
 
 
 class Workflow:
-    """One run of several steps, such as the checkout of one order."""
+    """One instance of a workflow, such as the checkout of an order. Each of its steps runs once."""
 
     def __init__(self, client: Client, name: str, instance: Key, options: Any) -> None:
         self._client = client
@@ -57,8 +58,9 @@ class Workflow:
         self._options = options
 
     def step(self, step: str, effect: Callable[[Unpack[Ts]], T], *args: Unpack[Ts], **options: Unpack[Options]) -> T:
-        """Runs one step, or returns what it returned before. So a workflow that is started again goes on where it had
-        got to. It is `once` with the operation `workflow/step` and the instance as its key.
+        """Runs a step, or returns its stored result, so a restarted workflow resumes where it stopped.
+
+        It calls `once` with the operation `<workflow>/<step>` and the instance as the key.
         """
         every: Any = {**self._options, **options}
         return self._client.once(operation_of(self._name, step), self._instance, effect, *args, **every)

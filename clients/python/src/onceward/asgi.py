@@ -1,4 +1,4 @@
-"""Answers repeated requests with the answer to the first one: for FastAPI, Starlette, Django and all others on ASGI."""
+"""The Idempotency-Key middleware for ASGI applications, such as FastAPI, Starlette and Django."""
 
 from __future__ import annotations
 
@@ -26,15 +26,16 @@ Complete = Literal["return", "response"]
 
 
 class IdempotencyKey:
-    """Guards POST and PATCH requests that have a header Idempotency-Key.
+    """Guards POST and PATCH requests that have an Idempotency-Key header.
 
-    The application runs once for each key, and later requests get its answer. Others pass. After an answer of 401, 408,
-    425 or 429 the next request runs the application, so answer so only if nothing has happened.
+    The application runs once per key, and retries get the stored response. Other requests pass through. A 401, 408, 425
+    or 429 lets a retry run the application again, so return those only if nothing has happened.
 
-    `scope` says whose keys they are, such as the id of the user or the tenant. Without it one customer would read the
-    answer of another. It is given the ASGI scope, and may be async. `required` refuses requests without a key.
-
-    `body_memory` limits the bytes of all request bodies together, and `body_timeout` the pause within one body.
+    `scope` returns the owner of the key, such as the id of the user or tenant, so that clients cannot read each other's
+    responses. It receives the ASGI scope, and may be async. `required` rejects requests without a key. `ambiguous`
+    selects what happens after a 5xx or an exception; the default, "hold", blocks the key until it is resolved.
+    `body_memory` limits the bytes of all buffered request bodies (default 32 MiB), and `body_timeout` the wait for the
+    next part of a body (default 30 s).
     """
 
     def __init__(
@@ -81,7 +82,7 @@ class IdempotencyKey:
             return await send_answer(error.answer, send)
 
     async def _guard(self, scope: Scope, send: Send, keys: list[bytes], read: Callable[[], Awaitable[bytes]]) -> None:
-        """Runs the application, or repeats what it answered."""
+        """Runs the application, or replays its response."""
         owner = self._scope(scope)
         key = record_key(keys, await owner if inspect.isawaitable(owner) else owner)
         body = await read()

@@ -1,4 +1,4 @@
-"""Answers repeated calls of a gRPC server with the answer to the first one."""
+"""gRPC server interceptors that run a call once and replay its response to retries."""
 
 from __future__ import annotations
 
@@ -22,11 +22,11 @@ if TYPE_CHECKING:
 __all__ = ["Ambiguous", "AsyncOnce", "Method", "Methods", "Once"]
 
 Methods = Mapping[str, "Method | Callable[[Any], str]"]
-"""By their full names, such as `/pay.v1.Payments/Charge`: what finds the key in a request, or a `Method`."""
+"""Maps a full method name, such as `/pay.v1.Payments/Charge`, to a function that returns the key, or to a `Method`."""
 
 
 class _Guard:
-    """What both interceptors know."""
+    """The configuration that both interceptors share."""
 
     def __init__(self, methods: Methods, options: Options) -> None:
         self._methods = {
@@ -38,7 +38,7 @@ class _Guard:
         self._options = options
 
     def _of(self, name: str, handler: Any) -> Method | None:
-        """How the method is guarded; None = it is not."""
+        """Returns the configuration of a guarded method, or None if the method is not guarded."""
         method = self._methods.get(name)
         if method is None or handler is None:
             return None
@@ -48,13 +48,13 @@ class _Guard:
 
 
 class AsyncOnce(_Guard, grpc.aio.ServerInterceptor):
-    """Runs the handler once for each key of the given methods, and gives later calls its answer. Other calls pass.
+    """Runs the handler of the given methods once per key, and replays its response to retries.
 
-    After UNAUTHENTICATED, ABORTED and RESOURCE_EXHAUSTED the next call runs the handler, so answer so only if nothing
-    has happened.
+    Other calls pass through. UNAUTHENTICATED, ABORTED and RESOURCE_EXHAUSTED let a retry run the handler again, so
+    return those only if nothing has happened.
 
-    `scope` says whose keys they are, such as the id of the user or the tenant. Without it one customer would read the
-    answer of another. It is given the context of the call, and may be async.
+    `scope` returns the owner of the key, such as the id of the user or tenant, so that clients cannot read each other's
+    responses. It receives the context of the call, and may be async.
     """
 
     def __init__(
@@ -108,7 +108,7 @@ class AsyncOnce(_Guard, grpc.aio.ServerInterceptor):
 
 
 class Once(_Guard, grpc.ServerInterceptor):
-    """The same as `AsyncOnce` for servers with threads."""
+    """Like `AsyncOnce`, for threaded servers."""
 
     def __init__(
         self, client: Client, methods: Methods, scope: Callable[[Any], str], **options: Unpack[Options]
@@ -158,5 +158,5 @@ _REPLAYED = (("idempotent-replayed", "true"),)
 
 
 def _handler(answer: Callable[[Any, Any], Any], handler: Any) -> Any:
-    """Its answers are bytes: the type of a stored one need not be known."""
+    """Builds a handler that returns serialized bytes, so that a replay does not need the response's type."""
     return grpc.unary_unary_rpc_method_handler(answer, handler.request_deserializer, None)

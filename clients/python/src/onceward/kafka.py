@@ -46,7 +46,7 @@ def consume(
 
     Each partition has a thread and keeps its order; up to `concurrency` run at a time. `dead_letters` is a topic, a
     function of the raw message and a `DeadLetter`, or "stop". `decode`, such as `json.loads`, replaces the message's
-    value; a record that it rejects is dead-lettered. So is one that waits `gap_timeout` for an earlier `place`.
+    value; a record that it rejects is dead-lettered. So is one that waits `gap_timeout` seconds for an earlier `place`.
 
     Raises `ConsumerStopped` if the sidecar rejects an option, and `KafkaException` for a fatal error of the consumer.
     """

@@ -17,11 +17,11 @@ if TYPE_CHECKING:
     Ts = TypeVarTuple("Ts")
 
 _SIGN_PAUSE = 0.5
-"""The time between signs that a message is being worked on. Its consumer's ack_wait has to be longer."""
+"""The interval between in-progress acknowledgements, in seconds. The consumer's ack_wait must be longer."""
 
 
 class Message(Protocol):
-    """A message of nats-py, as far as it is used here: this package does not depend on it."""
+    """The part of a nats-py message that this module uses, so that it does not depend on nats-py."""
 
     async def ack(self) -> None: ...
     async def nak(self, delay: float | None = None) -> None: ...
@@ -38,12 +38,12 @@ async def handle(
     *args: Unpack[Ts],
     **options: Unpack[Options],
 ) -> Verdict:
-    """Runs the effect of a message once, and tells the server what becomes of the message.
+    """Runs the effect of a message once, and then acknowledges, delays or terminates the message.
 
-    The key is the message's id, such as its header Nats-Msg-Id. While the effect runs the message is not delivered
-    again, if the consumer's `ack_wait` is 2 s or longer.
+    Use the message's id as the key, such as its Nats-Msg-Id header. The message is not redelivered while the effect
+    runs, provided that the consumer's `ack_wait` is at least 2 s.
 
-    The verdict needs no action, but say somewhere that a message is `DEAD`: the server does not deliver it again.
+    The verdict has already been applied, but log one that is `DEAD`, because the server never redelivers that message.
     """
     async with _kept_alive(message):
         verdict = await client.handle(operation, key, effect, *args, **options)
@@ -58,12 +58,12 @@ async def handle(
 
 @contextlib.asynccontextmanager
 async def _kept_alive(message: Message) -> AsyncIterator[None]:
-    """Says again and again that the message is being worked on."""
+    """Sends in-progress acknowledgements while the block runs."""
 
     async def sign() -> None:
         while True:
             await asyncio.sleep(_SIGN_PAUSE)
-            with contextlib.suppress(Exception):  # Without it the message comes again, and finds that the effect runs.
+            with contextlib.suppress(Exception):  # If this fails, the redelivery finds the effect in progress.
                 await message.in_progress()
 
     signing = asyncio.create_task(sign())

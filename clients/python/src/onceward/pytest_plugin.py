@@ -1,4 +1,4 @@
-"""Fixtures for pytest, which finds them by itself: clients that need no sidecar, see `onceward.testing`."""
+"""Fixtures that pytest discovers automatically: clients that need no sidecar. See `onceward.testing`."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-if TYPE_CHECKING:  # Whoever does not use the fixtures does not load gRPC with them.
+if TYPE_CHECKING:  # Tests that do not use the fixtures should not load gRPC.
     from . import AsyncClient, Client
 
 
@@ -22,7 +22,7 @@ def onceward_client() -> Iterator[Client]:
 
 @pytest.fixture
 def onceward_async_client() -> Iterator[AsyncClient]:
-    """The same for asyncio."""
+    """Like `onceward_client`, for asyncio."""
     from .testing import async_client, isolated  # noqa: PLC0415
 
     with isolated():

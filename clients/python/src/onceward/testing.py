@@ -1,7 +1,7 @@
 """Clients for tests, which need no sidecar.
 
-Their records are kept in the memory of the test, each client its own. They behave as those of a sidecar, but for the
-order of streams and for leases of resources, which need a real one.
+Each client has its own in-memory records, which behave like a sidecar's. Ordering, sequences, resource leases and
+`enqueue` need a real sidecar.
 """
 
 from __future__ import annotations
@@ -47,7 +47,7 @@ _TOKEN = "unused"
 """Hides ONCEWARD_TOKEN_FILE, which may name a file that exists only in production."""
 _LEASE_MS = 30_000
 _POLL_MS = 20
-"""How soon somebody who waits for another attempt asks again."""
+"""How often a duplicate polls while another attempt is running."""
 
 
 def async_client(**defaults: Unpack[Options]) -> AsyncClient:
@@ -88,7 +88,7 @@ def isolated() -> Iterator[None]:
 
 @dataclass
 class _Kept:
-    """What is known of one address."""
+    """The record of one address."""
 
     fingerprint: Fingerprint
     state: Any = Record.STATE_UNSPECIFIED
@@ -98,7 +98,7 @@ class _Kept:
     error: str = ""
     lease: float = 0.0
     until: float = 0.0
-    """When the lease lapses, or the back-off ends."""
+    """When the lease expires or the backoff ends, in `monotonic()` time."""
 
     def record(self) -> Record:
         omitted = not self.result.body and self.result.body_size > 0
@@ -112,7 +112,7 @@ class _Kept:
 
 
 class Memory:
-    """Decides as a sidecar does, one call at a time."""
+    """An in-memory replacement for the connection to a sidecar. It handles one call at a time."""
 
     address = _ADDRESS
     replays_uncommitted = True
@@ -124,7 +124,7 @@ class Memory:
         self._token = 0
 
     async def ask(self, request: SessionRequest, timeout: float, traceparent: str) -> SessionResponse:
-        """Answers a call."""
+        """Handles one call of IdempotencyService."""
         name = request.WhichOneof("call") or ""
         call = getattr(request, name)
         with self._lock:

@@ -1,4 +1,4 @@
-"""Answers repeated requests with the answer to the first one: for Flask, Django and all others on WSGI."""
+"""The Idempotency-Key middleware for WSGI applications, such as Flask and Django."""
 
 from __future__ import annotations
 
@@ -30,16 +30,16 @@ _HANDLED = "onceward.handled"
 
 
 class IdempotencyKey:
-    """Guards POST and PATCH requests that have a header Idempotency-Key.
+    """Guards POST and PATCH requests that have an Idempotency-Key header.
 
-    The application runs once for each key, and later requests get its answer. Others pass. After an answer of 401, 408,
-    425 or 429 the next request runs the application, so answer so only if nothing has happened. A guarded answer is
-    sent when the application has written all of it.
+    The application runs once per key, and retries get the stored response. Other requests pass through. A 401, 408, 425
+    or 429 lets a retry run the application again, so return those only if nothing has happened. A guarded response is
+    sent only after the application has written all of it.
 
-    `scope` says whose keys they are, such as the id of the user or the tenant. Without it one customer would read the
-    answer of another. It is given the environ. `required` refuses requests without a key.
-
-    `body_memory` limits the bytes of all request bodies together. The read timeout is the server's.
+    `scope` returns the owner of the key, such as the id of the user or tenant, so that clients cannot read each other's
+    responses. It receives the environ. `required` rejects requests without a key. `ambiguous` selects what happens
+    after a 5xx or an exception; the default, "hold", blocks the key until it is resolved. `body_memory` limits the
+    bytes of all buffered request bodies (default 32 MiB). The server's read timeout applies.
     """
 
     def __init__(
@@ -76,7 +76,7 @@ class IdempotencyKey:
             return self._answer(environ, start_response, name, body)
 
     def _answer(self, environ: Environ, start_response: StartResponse, key: str, body: bytes) -> Iterable[bytes]:
-        """Runs the application, or repeats what it answered."""
+        """Runs the application, or replays its response."""
         started = run_blocking(admit(self._client, _keyed(environ, key, body), self._options))
         if isinstance(started, Answer):
             return _send(started, "", start_response)
@@ -85,7 +85,7 @@ class IdempotencyKey:
             return _send(rejection, "", start_response)
         if call.error is not None:
             raise call.error
-        # Whether or not it was stored: the application has done what it says.
+        # The application ran, so its response is valid even if it was not stored.
         return _send(call.answer, call.reason, start_response)
 
 
@@ -102,7 +102,7 @@ class _Call:
         self.error: Exception | None = None
 
     def run(self, ambiguous: Ambiguous) -> Result:
-        """The effect: the application, judged by its answer."""
+        """Runs the application as the effect, and converts its response or error to a result."""
         try:
             written = self._app(self._environ, self._start)
             try:

@@ -8,9 +8,9 @@ from dataclasses import dataclass, field
 
 @dataclass(frozen=True)
 class Result:
-    """An effect's result as it is stored. An effect that returns one decides itself what is kept; others keep JSON."""
+    """A result in its stored form. Return one to control what is stored. Any other return value is stored as JSON."""
 
     body: bytes = b""
     content_type: str = ""
     metadata: Mapping[str, str] = field(default_factory=dict)
-    """Anything short that belongs to the result, such as a status code."""
+    """Short values that belong to the result, such as a status code."""
