@@ -9,7 +9,7 @@ from typing import Any
 
 from ._attempt import CURRENT, Attempt
 from ._complete import store, store_error
-from ._db.commits import Commit
+from ._db.commit_state import Commit
 from ._errors import NotStored, OncewardError, OpenTransaction, Retryable, told, warn_once
 from ._options import Settings
 from .v1.types_pb2 import Record, Result

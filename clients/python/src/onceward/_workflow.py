@@ -3,18 +3,23 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any, Protocol, TypeVar
 
 from ._errors import NotRun, Outcome
 
 if TYPE_CHECKING:
     from typing_extensions import TypeVarTuple, Unpack
 
-    from ._client import AsyncClient, Client
     from ._options import Key, Options
 
     Ts = TypeVarTuple("Ts")
 T = TypeVar("T")
+
+
+class _Client(Protocol):
+    """The part of `Client` and `AsyncClient` that a workflow uses."""
+
+    def once(self, operation: str, key: Key, effect: Any, /, *args: Any, **options: Any) -> Any: ...
 
 
 def operation_of(name: str, step: str) -> str:
@@ -27,7 +32,7 @@ def operation_of(name: str, step: str) -> str:
 class AsyncWorkflow:
     """One instance of a workflow, such as the checkout of an order. Each of its steps runs once."""
 
-    def __init__(self, client: AsyncClient, name: str, instance: Key, options: Any) -> None:
+    def __init__(self, client: _Client, name: str, instance: Key, options: Any) -> None:
         self._client = client
         self._name = name
         self._instance = instance
@@ -45,13 +50,14 @@ class AsyncWorkflow:
         It calls `once` with the operation `<workflow>/<step>` and the instance as the key.
         """
         every: Any = {**self._options, **options}
-        return await self._client.once(operation_of(self._name, step), self._instance, effect, *args, **every)
+        result: T = await self._client.once(operation_of(self._name, step), self._instance, effect, *args, **every)
+        return result
 
 
 class Workflow:
     """One instance of a workflow, such as the checkout of an order. Each of its steps runs once."""
 
-    def __init__(self, client: Client, name: str, instance: Key, options: Any) -> None:
+    def __init__(self, client: _Client, name: str, instance: Key, options: Any) -> None:
         self._client = client
         self._name = name
         self._instance = instance
@@ -63,4 +69,5 @@ class Workflow:
         It calls `once` with the operation `<workflow>/<step>` and the instance as the key.
         """
         every: Any = {**self._options, **options}
-        return self._client.once(operation_of(self._name, step), self._instance, effect, *args, **every)
+        result: T = self._client.once(operation_of(self._name, step), self._instance, effect, *args, **every)
+        return result

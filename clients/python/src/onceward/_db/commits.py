@@ -6,43 +6,17 @@ import asyncio
 import contextlib
 import sys
 import weakref
-from collections.abc import Callable
-from typing import Any, Literal
+from typing import Any
 
 from .._transport.runtime import run_blocking
+from .commit_state import Commit
 from .drivers import RowError, external_connection, is_async, is_django, is_idle, is_session, packages_of, style_of
 from .rows import Row
 
-State = Literal["open", "committed", "rolled back"]
 _TRANSACTION_START = "SELECT EXTRACT(EPOCH FROM now())::text"
 """Distinguishes the PostgreSQL transactions of one connection."""
 _IDLE, _IN_TRANSACTION, _IN_ERROR = 0, 2, 3
 """Values of libpq's transaction status."""
-
-
-class Commit:
-    """The commit that an effect's writes depend on."""
-
-    has_hook = True
-    """Whether `listeners` are called when the transaction ends."""
-
-    def __init__(self, row_id: str) -> None:
-        self.row_id = row_id
-        self.state: State = "open"
-        self.listeners: list[Callable[[], None]] = []
-
-    def _end(self, committed: bool) -> None:
-        if self.state == "open":
-            self.state = "committed" if committed else "rolled back"
-            while self.listeners:
-                self.listeners.pop(0)()
-
-    async def refresh(self) -> None:
-        """Updates `state` for a driver without a hook."""
-
-    def is_current(self) -> bool:
-        """Whether the caller is certain to be inside this transaction."""
-        return False
 
 
 async def follow(row: Row) -> Commit:

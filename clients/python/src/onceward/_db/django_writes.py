@@ -8,7 +8,8 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 from .._errors import UnguardedWrite, warn_once
-from .commits import Commit, DjangoCommit
+from .commit_state import Commit
+from .commits import DjangoCommit
 from .statements import is_write, may_write
 
 

@@ -13,7 +13,7 @@ from sqlalchemy.engine import Engine
 from sqlalchemy.pool import Pool
 
 from .._transport.runtime import run_blocking
-from .commits import Commit
+from .commit_state import Commit
 from .rows import Row
 
 _POLL = 0.05

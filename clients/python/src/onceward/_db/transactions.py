@@ -11,7 +11,8 @@ from typing import Any
 from .._errors import Fatal, NotRun, Outcome, Retryable, ending_of
 from .._results.codec import Codec, codec_of, warn_of
 from .._transport.runtime import checked_result
-from .commits import Commit, follow
+from .commit_state import Commit
+from .commits import follow
 from .django_writes import other_aliases
 from .drivers import RowError, TransactionMisuse, external_connection, is_django, now
 from .failures import is_temporary_failure

@@ -7,18 +7,17 @@ from collections.abc import Awaitable, Callable
 from functools import partial
 from random import random
 from time import monotonic
-from typing import TYPE_CHECKING, Any
+from typing import Any, Protocol
 from weakref import WeakValueDictionary
 
 from .._errors import Outcome
+from .._options import Settings
 from ..v1.idempotency_pb2 import BeginRequest, BeginResponse, ReleaseRequest, SessionRequest, SessionResponse
+from ..v1.types_pb2 import Record
 from .begin_window import BeginWindow
 from .recovery import Recovery, own_token
 from .runtime import Runtime, T, Work
 from .status import CallError
-
-if TYPE_CHECKING:
-    from .._pending import Pending
 
 CALL_TIMEOUT = 5.0
 """How long a call is repeated, besides what it waits, in seconds."""
@@ -30,6 +29,12 @@ _DENIED_LOG_PAUSE = 60.0
 """Seconds between logged denials. They are logged because a middleware turns them into a 503 that hides the cause."""
 
 
+class PendingResult(Protocol):
+    """A result that waits for the application's commit."""
+
+    async def duplicate(self, settings: Settings) -> Record | None: ...
+
+
 class Sidecar:
     """The sidecar as the rest of the client sees it."""
 
@@ -39,7 +44,7 @@ class Sidecar:
         self.begins = BeginWindow(runtime)
         self._has_answered = False
         self._quiet_until = 0.0
-        self.pending: WeakValueDictionary[bytes, Pending] = WeakValueDictionary()
+        self.pending: WeakValueDictionary[bytes, PendingResult] = WeakValueDictionary()
         """Results that wait for a commit, by serialized address."""
 
     def ask(
