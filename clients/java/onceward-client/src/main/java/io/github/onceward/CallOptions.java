@@ -7,9 +7,9 @@ import java.time.Duration;
 import java.util.function.Supplier;
 
 /**
- * What a call asks for, or every call of a client where the client's builder is told.
+ * The options of one call. Set on the client's builder, they are the defaults of every call.
  *
- * @param <S> the type that has the options
+ * @param <S> the subclass, which each option returns for chaining
  */
 public abstract class CallOptions<S extends CallOptions<S>> {
   final Settings settings;
@@ -23,16 +23,16 @@ public abstract class CallOptions<S extends CallOptions<S>> {
     return (S) this;
   }
 
-  /** Names the team, service or tenant that the keys belong to, instead of {@code default}. */
+  /** Sets the team, service or tenant that the keys belong to. The default is {@code default}. */
   public S namespace(String name) {
     settings.address.setNamespace(settings.checked("namespace", name, Settings.NAMESPACE_MAX));
     return self();
   }
 
   /**
-   * Says that the effect may run again after a crash, since {@link Attempt#firstTime}, {@link
-   * Attempt#downstreamKey} or the target itself keeps it from happening twice. Without it a crash
-   * holds the key until an operator has looked.
+   * Allows the effect to run again after a crash. Use it only if {@link Attempt#firstTime}, {@link
+   * Attempt#downstreamKey} or the target prevents a duplicate. By default, a crash blocks the key
+   * until it is resolved.
    */
   public S repeatable() {
     settings.begin.setLapsePolicy(BeginRequest.LapsePolicy.TAKE_OVER);
@@ -40,14 +40,14 @@ public abstract class CallOptions<S extends CallOptions<S>> {
   }
 
   /**
-   * Says what the effect is asked to do, so that the same key with another request is refused as
-   * {@link Outcome#MISMATCH}.
+   * Identifies the request, so that reusing the key for a different request is rejected as {@link
+   * Outcome#MISMATCH}. By default, requests are not compared.
    *
-   * <p>Text and byte arrays count as they are. Any other value is taken as the client's {@link
-   * JsonCodec} writes it, with its members in order, and has the same fingerprint in every
-   * language. Leave out what differs between two tries, such as the time of sending. Sets are
-   * sorted, and a {@code BigDecimal} counts as text without trailing zeros. Floating-point numbers
-   * are rejected, since languages write them differently.
+   * <p>Strings and byte arrays are used unchanged. Any other value is encoded with the client's
+   * {@link JsonCodec} and its fields are sorted, so it has the same fingerprint in every language.
+   * Omit fields that change between retries, such as a timestamp. Sets are sorted, and a {@code
+   * BigDecimal} is treated as a string without trailing zeros. Floating-point numbers are rejected,
+   * because languages format them differently.
    */
   public S fingerprint(Object value) {
     JsonCodec json = settings.json;
@@ -57,8 +57,8 @@ public abstract class CallOptions<S extends CallOptions<S>> {
   }
 
   /**
-   * The same after a change to what is fingerprinted: a record that was created with the previous
-   * value also counts as this request.
+   * Like {@link #fingerprint(Object)}, but also matches a record that was created with {@code
+   * previous}. Use it after you change what is fingerprinted.
    */
   public S fingerprint(Object value, Object previous) {
     fingerprint(value);
@@ -71,9 +71,9 @@ public abstract class CallOptions<S extends CallOptions<S>> {
   }
 
   /**
-   * How long a duplicate waits while the attempt of another caller runs: 10 s unless said
-   * otherwise, zero for not at all. It ends with the deadline of the current gRPC context, and when
-   * the thread is interrupted, too.
+   * Sets how long a duplicate waits while another caller's attempt is running. The default is 10 s,
+   * or zero (no wait) in {@link Handling}. The wait also ends at the deadline of the current gRPC
+   * context, or when the thread is interrupted.
    */
   public S waitAtMost(Duration duration) {
     settings.wait = Settings.capped(duration);
@@ -81,40 +81,42 @@ public abstract class CallOptions<S extends CallOptions<S>> {
   }
 
   /**
-   * How long an attempt lives without a sign of its process, 30 s unless said otherwise. It is
-   * renewed for as long as the effect runs, so make it longer than the longest pause of the
-   * process, not than the effect.
+   * Sets how long an attempt stays valid without a renewal. The default is the namespace's lease,
+   * normally 30 s. The lease is renewed while the effect runs, so it must exceed the longest pause
+   * of the process, but need not cover the effect.
    */
   public S leaseTime(Duration duration) {
     settings.begin.setLeaseMs(settings.milliseconds("leaseTime", duration));
     return self();
   }
 
-  /** How long the result is replayed, 24 h unless said otherwise. */
+  /** Sets how long the result is replayed. The default is the namespace's value, normally 24 h. */
   public S retention(Duration duration) {
     settings.begin.setRetentionMs(settings.milliseconds("retention", duration));
     return self();
   }
 
   /**
-   * How long a second run is prevented, 7 days unless said otherwise, up to a year. Make it longer
-   * than any queue may take to deliver again.
+   * Sets how long a second run is prevented, up to a year. The default is the namespace's value,
+   * normally 7 days. Make it longer than the longest delay of a redelivery.
    */
   public S tombstone(Duration duration) {
     settings.tombstoneMs = settings.milliseconds("tombstone", duration);
     return self();
   }
 
-  /** How many attempts there may be before an operator has to look: {@link Outcome#UNRESOLVED}. */
+  /**
+   * Limits the number of attempts. After the last one, calls fail with {@link Outcome#UNRESOLVED}
+   * until an operator resolves the record. The default is 0, which is unlimited.
+   */
   public S maxAttempts(int count) {
     settings.begin.setMaxAttempts((int) settings.notNegative("maxAttempts", count));
     return self();
   }
 
   /**
-   * Lets the effect go on when the gRPC call that it belongs to is cancelled, and beyond the
-   * deadline of that call. Give whatever the effect calls a time-out of its own: while it hangs,
-   * the key stays in progress.
+   * Keeps the effect running when the enclosing gRPC call is cancelled or passes its deadline. Set
+   * a timeout on each call that the effect makes, because the key stays in progress while it hangs.
    */
   public S detached() {
     settings.isDetached = true;
@@ -122,22 +124,22 @@ public abstract class CallOptions<S extends CallOptions<S>> {
   }
 
   /**
-   * Gives the effect its place in a stream: place 1 runs first, and each one after the one before
-   * it.
+   * Sets the effect's sequence number in a stream. Number 1 runs first, and each later number runs
+   * only after the previous one.
    */
   public S inOrder(String stream, long place) {
     return ordered(stream, placed("sequence number", place, Ordering.Mode.STRICT_NEXT));
   }
 
   /**
-   * Runs the effect only if its version is above all that have run in the stream. An older one is
-   * {@link Outcome#STALE}.
+   * Runs the effect only if its version is higher than every version committed in the stream. Any
+   * other version is {@link Outcome#STALE}.
    */
   public S newerOnly(String stream, long version) {
     return ordered(stream, placed("version", version, Ordering.Mode.MONOTONIC));
   }
 
-  /** For every other way in which the contract orders a stream. */
+  /** Sets any ordering that {@link #inOrder} and {@link #newerOnly} do not cover. */
   public S ordered(String stream, Ordering ordering) {
     settings.address.setStream(settings.checked("stream", stream, Settings.STREAM_MAX));
     settings.begin.setOrdering(ordering);
@@ -152,9 +154,9 @@ public abstract class CallOptions<S extends CallOptions<S>> {
   }
 
   /**
-   * Hands on the W3C trace context of a call: the supplier is asked once a call, on the caller's
-   * thread, and returns null or an empty text where there is none. A call of a sampled trace is
-   * made by itself, which costs more than one that shares a stream.
+   * Sets the supplier of a call's W3C trace context. It is called once per call, on the caller's
+   * thread, and returns null or an empty string if there is none. Calls of a sampled trace do not
+   * use the shared stream, so they cost more.
    */
   public S traceparent(Supplier<String> traceparent) {
     settings.traceparent = traceparent;

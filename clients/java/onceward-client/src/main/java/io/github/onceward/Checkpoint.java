@@ -1,9 +1,9 @@
 package io.github.onceward;
 
 /**
- * A recovery point.
+ * Progress that an attempt saved, so that the next attempt can resume.
  *
- * @param name where the effect had got to
- * @param data what it needs to go on from there
+ * @param name the stage that the effect had reached
+ * @param data what the effect needs to resume from that stage
  */
 public record Checkpoint(String name, byte[] data) {}

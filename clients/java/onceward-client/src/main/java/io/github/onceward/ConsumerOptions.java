@@ -35,8 +35,8 @@ public abstract class ConsumerOptions<S extends ConsumerOptions<S>> extends Call
   }
 
   /**
-   * A call for one message. It is judged as under {@link Handling#retryFor}, but never waits: the
-   * adapter schedules the retries.
+   * Creates the call for one message. Its verdict is that of {@link Handling#retryFor}, but it
+   * never waits, because the adapter schedules the retries.
    */
   protected final Handling handle(String operation, String key) {
     Settings call = settings.of(operationName(operation), keyName(key));

@@ -1,16 +1,16 @@
 package io.github.onceward;
 
 /**
- * Something that must happen once, such as a payment.
+ * An action that must happen once, such as a payment.
  *
- * @param <T> what it returns, for its caller and for all who ask later
- * @param <X> what it may throw
+ * @param <T> the result, which is stored and replayed to retries
+ * @param <X> the exception that it may throw
  */
 @FunctionalInterface
 public interface Effect<T, X extends Exception> {
   /**
-   * Runs the effect. An exception means that nobody knows whether it has happened, unless it is a
-   * {@link RetryableException} or a {@link FatalException}.
+   * Runs the effect. If it throws anything but a {@link RetryableException} or a {@link
+   * FatalException}, its outcome is unknown.
    */
   T run(Attempt attempt) throws X;
 }

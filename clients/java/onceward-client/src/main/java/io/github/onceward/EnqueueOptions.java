@@ -24,13 +24,16 @@ public final class EnqueueOptions {
         .setKey(settings.address.getKey());
   }
 
-  /** The topic's namespace, instead of the client's. */
+  /** Sets the topic's namespace. The default is the client's. */
   public EnqueueOptions namespace(String name) {
     request.setNamespace(settings.checked("namespace", name, Settings.NAMESPACE_MAX));
     return this;
   }
 
-  /** The {@code Content-Type} that targets receive, instead of the default for the body's type. */
+  /**
+   * Sets the {@code Content-Type} that targets receive. The default is text/plain for a string,
+   * none for bytes, and application/json for any other body.
+   */
   public EnqueueOptions contentType(String type) {
     request.setContentType(settings.checked("content type", type, CONTENT_TYPE_MAX));
     return this;

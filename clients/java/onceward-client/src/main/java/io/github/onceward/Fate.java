@@ -1,19 +1,19 @@
 package io.github.onceward;
 
 /**
- * What the target of an effect says has become of it.
+ * What the target reports about an effect whose outcome was unknown.
  *
- * @param happened whether it has happened
- * @param result what it came to; null where it has not happened
- * @param <T> what the effect returns
+ * @param happened whether the effect happened
+ * @param result the effect's result, or null if it did not happen
+ * @param <T> the type of the result
  */
 public record Fate<T>(boolean happened, T result) {
-  /** It has happened: the result is stored and returned, as if the attempt had returned it. */
+  /** The effect happened. The result is stored and returned as if the attempt had returned it. */
   public static <T> Fate<T> happened(T result) {
     return new Fate<>(true, result);
   }
 
-  /** It has not happened and cannot any more: it runs. */
+  /** The effect did not happen and no longer can, so it runs now. */
   public static <T> Fate<T> notHappened() {
     return new Fate<>(false, null);
   }

@@ -9,13 +9,13 @@ import java.util.List;
 import java.util.concurrent.ExecutionException;
 
 /**
- * What a consumer does with a message of a queue. Unless it is told otherwise it does not wait for
- * another consumer of the same message.
+ * A call that runs the effect of a queue message once. By default it does not wait for another
+ * consumer of the same message.
  */
 public final class Handling extends CallOptions<Handling> {
   /**
-   * The delay where nothing better is known. The next delivery is told how long the attempt may
-   * take.
+   * The minimum redelivery delay. If an attempt is still running, the next delivery gets its
+   * remaining lease.
    */
   private static final Duration PAUSE = Duration.ofSeconds(1);
 
@@ -31,20 +31,21 @@ public final class Handling extends CallOptions<Handling> {
   }
 
   /**
-   * What a message asks for.
+   * The effect of a message. It has no result.
    *
    * @see Effect
    */
   @FunctionalInterface
   public interface MessageEffect {
-    /** Runs the effect. An exception means what it means in {@link Effect#run}. */
+    /** Runs the effect. Exceptions are treated as in {@link Effect#run}. */
     void run(Attempt attempt) throws Exception;
   }
 
   /**
    * Keeps the message and retries in process instead of returning {@link Verdict.Action#LATER}, for
-   * this long or until the thread is interrupted. {@link Verdict.Outcome#GAP} is returned
-   * immediately, because the missing message may be behind this one.
+   * this long or until the thread is interrupted. The default is zero, for no retries. {@link
+   * Verdict.Outcome#GAP} is returned immediately, because the missing message may be behind this
+   * one.
    *
    * <p>After an exception with an unknown outcome, the delay doubles from 1 s to 1 min. Without
    * {@link #repeatable} no retry can help, so the verdict is {@link Verdict.Action#DEAD}.
@@ -58,8 +59,8 @@ public final class Handling extends CallOptions<Handling> {
   }
 
   /**
-   * Runs the effect if nobody has, and says what to do with the message. What goes wrong is in the
-   * verdict.
+   * Runs the effect unless it has already run, and returns what to do with the message. Exceptions
+   * are reported in the verdict instead of being thrown.
    */
   public Verdict run(MessageEffect effect) {
     long start = System.nanoTime();
@@ -121,7 +122,10 @@ public final class Handling extends CallOptions<Handling> {
         problem == null ? null : new OncewardNotStoredException(problem, null, null, null));
   }
 
-  /** A RetryableException has it as suppressed, and the effect may throw one for several keys. */
+  /**
+   * Finds this key's unconfirmed Complete in the error. A RetryableException lists it among its
+   * suppressed exceptions, possibly with those of other keys.
+   */
   private OncewardNotStoredException unreportedIn(Exception error) {
     List<Throwable> candidates =
         error instanceof RetryableException

@@ -2,11 +2,11 @@ package io.github.onceward;
 
 import java.lang.reflect.Type;
 
-/** Turns results into JSON and back. */
+/** Converts results to and from JSON. */
 public interface JsonCodec {
   /**
-   * Throws where it is known that values of the type cannot be written. It is asked before an
-   * effect runs, since afterwards it is too late.
+   * Throws if values of the type are known to be unwritable. It is called before the effect runs,
+   * because a failure afterwards would lose the result.
    */
   default void check(Type type) throws Exception {}
 
@@ -16,7 +16,7 @@ public interface JsonCodec {
   /** Reads a value of the type, which is a {@link Class} or a generic type. */
   Object read(String json, Type type) throws Exception;
 
-  /** Writes and reads as an {@code ObjectMapper} does, of Jackson 2 or 3. */
+  /** Returns a codec that uses an {@code ObjectMapper} of Jackson 2 or 3. */
   static JsonCodec jackson(Object objectMapper) {
     return new JacksonCodec(objectMapper);
   }

@@ -10,7 +10,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 
-/** A lease as its holder sees it. It is renewed until it is closed. */
+/** An exclusive lease that this process holds. It is renewed until it is closed. */
 public final class Lease implements AutoCloseable {
   private final Calls calls;
   private final LeaseCalls leases;
@@ -39,14 +39,14 @@ public final class Lease implements AutoCloseable {
   }
 
   /**
-   * Rises with every holder of the resource, as an unsigned number: pass it with each write, and
-   * let the resource refuse a lower one.
+   * Returns the fencing token, an unsigned number that increases with every holder of the resource.
+   * Pass it with each write, so that the resource can reject a lower one.
    */
   public long token() {
     return acquired.getFencingToken();
   }
 
-  /** Whether somebody else may hold the resource, so that its work has to stop. */
+  /** Whether another caller may now hold the resource. If so, stop using it. */
   public boolean isLost() {
     return lost.isDone() || System.nanoTime() - until >= 0;
   }
@@ -59,7 +59,7 @@ public final class Lease implements AutoCloseable {
     lost.thenRunAsync(action, lost.isDone() ? Runnable::run : Calls.WORKERS);
   }
 
-  /** Gives the lease back. */
+  /** Releases the lease. */
   @Override
   public void close() {
     if (isClosed) {
@@ -69,7 +69,7 @@ public final class Lease implements AutoCloseable {
     try {
       Caller.awaitAnyway(calls.beforeClose(leases.release(asked, acquired)));
     } catch (ExecutionException e) {
-      // It runs out.
+      // The lease will expire.
     }
   }
 

@@ -6,11 +6,11 @@ import java.time.Duration;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ThreadLocalRandom;
 
-/** Asks for a lease, which one process at a time holds. */
+/** A request for an exclusive lease on a resource. */
 public final class LeaseRequest {
   private static final Duration TTL = Duration.ofSeconds(30);
 
-  /** The longest that one call waits; what is longer are several. */
+  /** The longest wait of one Acquire call. A longer wait takes several calls. */
   private static final long WAIT_MAX_MS = 10_000;
 
   private final Calls calls;
@@ -24,15 +24,15 @@ public final class LeaseRequest {
     ttl(TTL);
   }
 
-  /** Names the team, service or tenant that the resource belongs to, instead of {@code default}. */
+  /** Sets the team, service or tenant that the resource belongs to. The default is the client's. */
   public LeaseRequest namespace(String name) {
     settings.address.setNamespace(settings.checked("namespace", name, Settings.NAMESPACE_MAX));
     return this;
   }
 
   /**
-   * How long the lease lives without a sign of its holder, 30 s unless said otherwise. It is
-   * renewed until it is closed.
+   * Sets how long the lease lasts without a renewal. The default is 30 s. The lease is renewed
+   * until it is closed.
    */
   public LeaseRequest ttl(Duration duration) {
     settings.begin.setLeaseMs(settings.milliseconds("ttl", duration));
@@ -40,8 +40,8 @@ public final class LeaseRequest {
   }
 
   /**
-   * How long to wait while somebody else holds the resource: 10 s unless said otherwise, zero for
-   * not at all.
+   * Sets how long to wait while another caller holds the resource. The default is the client's
+   * wait, normally 10 s. Zero means no wait.
    */
   public LeaseRequest waitAtMost(Duration duration) {
     settings.wait = Settings.capped(duration);
@@ -49,10 +49,10 @@ public final class LeaseRequest {
   }
 
   /**
-   * Takes the lease. Close it to give it back.
+   * Acquires the lease. Close the lease to release it.
    *
-   * @throws OncewardNotRunException if somebody else holds the resource for longer than {@link
-   *     #waitAtMost} says
+   * @throws OncewardNotRunException if another caller holds the resource for longer than {@link
+   *     #waitAtMost}
    */
   public Lease acquire() {
     com.onceward.v1.BeginRequest said = settings.request();
@@ -87,8 +87,7 @@ public final class LeaseRequest {
           if (request.getWaitMs() == 0 || isFresh) {
             return new Lease(calls, leases, request.build(), response, asked);
           }
-          // It may have been read long after it was made. The same question at once says what is
-          // left.
+          // After a wait, the start of the lease is unknown. Repeat the call to get the time left.
           isLate = true;
           continue;
         }

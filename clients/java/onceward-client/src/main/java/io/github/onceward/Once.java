@@ -6,10 +6,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * A call that runs its effect if nobody has run it for its operation and key, and returns what it
- * returned. Whoever asks later gets the same result, and the effect does not run.
+ * A call that runs an effect once for its operation and key, and returns its result. Later calls
+ * get the same result without running the effect.
  *
- * @param <T> what the effect returns
+ * @param <T> the type of the result
  */
 public final class Once<T> extends CallOptions<Once<T>> {
   private final Calls calls;
@@ -22,8 +22,8 @@ public final class Once<T> extends CallOptions<Once<T>> {
   }
 
   /**
-   * Asks the target where nobody knows whether the effect has happened, instead of leaving that to
-   * an operator.
+   * Sets the function that checks with the target whether the effect happened, when an earlier
+   * attempt's outcome is unknown. By default, an operator must resolve such a record.
    */
   public Once<T> ask(Question<T> question) {
     settings.question = question;
@@ -33,16 +33,16 @@ public final class Once<T> extends CallOptions<Once<T>> {
   /**
    * Runs the effect on this thread, or waits for another caller's attempt.
    *
-   * <p>An exception of the effect means that nobody knows whether it has happened, unless it is a
-   * {@link RetryableException} or a {@link FatalException}. What the effect returned is stored even
-   * if the caller has left by then.
+   * <p>If the effect throws anything but a {@link RetryableException} or a {@link FatalException},
+   * its outcome is unknown. Its result is stored even if the caller has been cancelled meanwhile.
    *
    * <p>In a Spring transaction the result is stored after the commit. If the effect returns a
    * future, its value is stored when it completes.
    *
-   * @throws X what the effect throws
-   * @throws OncewardNotRunException if there is no result
-   * @throws OncewardNotStoredException if later callers do not see the result
+   * @throws X if the effect throws it
+   * @throws OncewardNotRunException if the effect did not run and there is no result to replay
+   * @throws OncewardNotStoredException if the effect ran, but storing its result failed or was not
+   *     confirmed
    */
   @SuppressWarnings("unchecked")
   public <X extends Exception> T run(Effect<T, X> effect) throws X {

@@ -8,10 +8,10 @@ import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
-/** Asks a sidecar. One client serves all threads of a process. */
+/** A client of one sidecar. It is thread-safe, so a process needs only one. */
 public final class Onceward implements AutoCloseable {
   /**
-   * Makes the table that {@link Attempt#firstTime} writes to, in PostgreSQL, MySQL, MariaDB and
+   * The SQL that creates the table for {@link Attempt#firstTime}, in PostgreSQL, MySQL, MariaDB and
    * SQLite.
    */
   public static final String SCHEMA =
@@ -39,38 +39,38 @@ public final class Onceward implements AutoCloseable {
     this.defaults = defaults;
   }
 
-  /** Builds a client. Its options hold for every call, unless the call says otherwise. */
+  /** Returns a builder for a client. Its options are defaults that each call can override. */
   public static Builder builder() {
     return new Builder();
   }
 
   /**
-   * A call whose effect runs once for this operation and key. The type is that of the effect's
-   * result, {@link Void} where it has none.
+   * Creates a call whose effect runs once for this operation and key. The type is that of the
+   * effect's result, or {@link Void} if it has none.
    */
   public <T> Once<T> once(String operation, String key, Class<T> type) {
     return new Once<>(calls, defaults.of(operation, key), type);
   }
 
-  /** The same for a type with parameters, such as a list of receipts. */
+  /** Like {@link #once(String, String, Class)}, for a generic result type such as a list. */
   public <T> Once<T> once(String operation, String key, Type type) {
     return new Once<>(calls, defaults.of(operation, key), type);
   }
 
   /**
-   * A message of a queue, whose effect runs once whatever the queue delivers again. The key is the
-   * message's id.
+   * Creates a call that runs the effect of a queue message once, even if it is redelivered. Use the
+   * message's id as the key.
    */
   public Handling handle(String operation, String key) {
     return new Handling(calls, defaults.of(operation, key));
   }
 
-  /** A run of several steps, each of which happens once, such as the checkout of one order. */
+  /** Returns one instance of a workflow, such as the checkout of an order. */
   public Workflow workflow(String name, String instance) {
     return new Workflow(calls, defaults.copy(), name, instance);
   }
 
-  /** A lease, such as that of a job that one process at a time may do. */
+  /** Creates a request for an exclusive lease, such as for a job that must not run concurrently. */
   public LeaseRequest lease(String resource) {
     Settings settings = defaults.of("", resource);
     return new LeaseRequest(calls, new LeaseCalls(channel, settings.tracedBy()), settings);
@@ -94,7 +94,7 @@ public final class Onceward implements AutoCloseable {
     return enqueue(topic, key, body, options -> {});
   }
 
-  /** The same with options, as in {@code options -> options.stream(orderId).sequence(3)}. */
+  /** Enqueues with options, such as {@code options -> options.stream(orderId).sequence(3)}. */
   public Enqueued enqueue(String topic, String key, Object body, Consumer<EnqueueOptions> setUp) {
     EnqueueOptions options = new EnqueueOptions(defaults, topic, key);
     setUp.accept(options);
@@ -102,9 +102,9 @@ public final class Onceward implements AutoCloseable {
   }
 
   /**
-   * Ends the client, and its connection if it made it. Let every effect end first: what has run and
-   * is not stored counts as unknown. Results on their way are stored before, and attempts whose
-   * callers have left are given up, for 5 s at most.
+   * Closes the client, and its connection if the client created it. It waits up to 5 s to store
+   * pending results and release abandoned attempts. Let all effects finish first: an effect whose
+   * result is not stored has an unknown outcome.
    */
   @Override
   public void close() {
@@ -112,7 +112,7 @@ public final class Onceward implements AutoCloseable {
     channel.close();
   }
 
-  /** Says where the sidecar is, and what all calls ask for. */
+  /** Configures the connection to the sidecar, and the default options of all calls. */
   public static final class Builder extends CallOptions<Builder> {
     private String address = Connection.configuredAddress();
     private final Credentials credentials = new Credentials();
@@ -186,16 +186,16 @@ public final class Onceward implements AutoCloseable {
       return this;
     }
 
-    /** Turns results into JSON, such as {@link JsonCodec#jackson}. Without it Gson does. */
+    /** Sets the codec for results, such as {@link JsonCodec#jackson}. The default uses Gson. */
     public Builder json(JsonCodec codec) {
       settings.json = codec;
       return this;
     }
 
     /**
-     * How long {@link #build} waits for a sidecar that starts together with its service, 30 s
-     * unless said otherwise, zero for not at all. A JVM with little of a processor needs seconds of
-     * it for itself.
+     * Sets how long {@link #build} waits for a sidecar that is still starting. The default is 30 s,
+     * and zero means no wait. A JVM with little CPU needs several seconds of this for its own
+     * startup.
      */
     public Builder startTimeout(Duration timeout) {
       this.startTimeout = Settings.capped(timeout);
@@ -203,9 +203,9 @@ public final class Onceward implements AutoCloseable {
     }
 
     /**
-     * Connects to the sidecar, and returns once it answers.
+     * Connects to the sidecar, and returns once it responds.
      *
-     * @throws OncewardException if the credentials are invalid, or no sidecar answers at the
+     * @throws OncewardException if the credentials are invalid, or no sidecar responds at the
      *     address
      */
     public Onceward build() {

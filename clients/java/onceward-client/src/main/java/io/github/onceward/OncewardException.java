@@ -8,7 +8,7 @@ public class OncewardException extends RuntimeException {
     super(message, cause);
   }
 
-  /** The message of an error; the name of its class where it has none. */
+  /** Returns the exception's message, or its class name if it has none. */
   static String reasonOf(Throwable cause) {
     String message = cause.getMessage();
     return message == null ? cause.getClass().getSimpleName() : message;

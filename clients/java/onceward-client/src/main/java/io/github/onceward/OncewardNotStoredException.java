@@ -30,7 +30,7 @@ public final class OncewardNotStoredException extends OncewardException {
     return outcome;
   }
 
-  /** What the effect returned; null where it failed. */
+  /** The effect's return value, or null if the effect failed. */
   public Object result() {
     return result;
   }

@@ -1,20 +1,20 @@
 package io.github.onceward;
 
 /**
- * Finds out what nobody knows, so that no operator has to: whether the effect of an attempt that
- * crashed, or ended with an exception, has happened.
+ * Checks whether an effect happened, after an attempt crashed or failed with an unknown outcome.
+ * Without it, an operator must resolve the record.
  *
- * @param <T> what the effect returns
+ * @param <T> the type of the effect's result
  */
 @FunctionalInterface
 public interface Question<T> {
   /**
-   * Asks the target, such as a provider by the attempt's {@link Attempt#downstreamKey}. Throws
-   * where that is still not known: the call ends as {@link Outcome#UNRESOLVED}.
+   * Queries the target, usually by {@link Attempt#downstreamKey}. Throw if the outcome is still
+   * unknown; the call then fails with {@link Outcome#UNRESOLVED}.
    *
-   * <p>A request of the crashed attempt may still be on its way to the target. Say {@link
-   * Fate#notHappened} only if the target would then refuse it or take it for the next one, as it
-   * does with the same key.
+   * <p>A request of the crashed attempt may still be in flight. Return {@link Fate#notHappened}
+   * only if the target would reject or deduplicate that request, for example by its idempotency
+   * key.
    */
   Fate<T> ask(Attempt attempt) throws Exception;
 }

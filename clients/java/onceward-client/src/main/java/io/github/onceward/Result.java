@@ -3,12 +3,12 @@ package io.github.onceward;
 import java.util.Map;
 
 /**
- * An effect's result as it is stored. Any other type is kept as JSON; an effect that returns this
- * one decides itself what is kept. Null stands for empty.
+ * A result in its stored form. Return one to control what is stored; any other type is stored as
+ * JSON. A null component is treated as empty.
  *
- * @param body the result itself
+ * @param body the content
  * @param contentType the media type of the body
- * @param metadata anything short that belongs to the result, such as a status code
+ * @param metadata short values that belong to the result, such as a status code
  */
 public record Result(byte[] body, String contentType, Map<String, String> metadata) {
   public Result {

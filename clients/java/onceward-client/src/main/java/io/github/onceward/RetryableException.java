@@ -26,13 +26,13 @@ public non-sealed class RetryableException extends EndingException {
     this(message, cause, Duration.ZERO);
   }
 
-  /** The pause is how long the next attempt has to wait; zero leaves it to the sidecar. */
+  /** The pause is the delay before the next attempt. Zero selects the sidecar's backoff. */
   public RetryableException(String message, Throwable cause, Duration pause) {
     super(message, cause);
     this.pause = Settings.capped(pause);
   }
 
-  /** How long the next attempt has to wait; zero where that was not said. */
+  /** The delay before the next attempt, or zero if the sidecar's backoff applies. */
   public Duration pause() {
     return pause;
   }

@@ -38,7 +38,7 @@ public final class Sequences {
         AdvanceRequest.newBuilder().setStream(stream).setMode(mode).setSequence(sequence).build());
   }
 
-  /** The same with all options. An attempt id is generated if missing, so that retries are safe. */
+  /** Advances with all options. A missing attempt id is generated, so that retries are safe. */
   public AdvanceResponse advance(AdvanceRequest request) {
     AdvanceRequest.Builder full =
         request.toBuilder().setNamespace(namespace(request.getNamespace()));
@@ -53,7 +53,7 @@ public final class Sequences {
     return get(SequenceServiceGetRequest.newBuilder().setStream(stream).build());
   }
 
-  /** The same with a namespace. */
+  /** Reads the position of a stream, which may be in another namespace. */
   public SequenceServiceGetResponse get(SequenceServiceGetRequest request) {
     return call(
         "Get",

@@ -21,7 +21,7 @@ import javax.sql.DataSource;
 
 /**
  * Runs several effects in one transaction, without the sidecar. It writes the rows that {@link
- * Attempt#inTx} would write. Whatever is unusual fails the whole batch, and the caller then runs
+ * Attempt#inTx} would write. Any error or conflict fails the whole batch, and the caller then runs
  * each effect in its own attempt. This is for broker adapters.
  */
 public final class TxBatch {

@@ -3,16 +3,13 @@ package io.github.onceward;
 import java.sql.Connection;
 
 /**
- * What happens once in a transaction.
+ * An effect that runs once, inside a database transaction.
  *
- * @param <T> what it returns, which is kept beside it
- * @param <X> what it may throw
+ * @param <T> the result, which is stored in the same transaction
+ * @param <X> the exception that it may throw
  */
 @FunctionalInterface
 public interface TxEffect<T, X extends Exception> {
-  /**
-   * Runs the effect by the connection on which the transaction was begun. Leave commit and rollback
-   * to the caller.
-   */
+  /** Runs the effect on the transaction's connection. Do not commit or roll back. */
   T run(Connection tx) throws X;
 }

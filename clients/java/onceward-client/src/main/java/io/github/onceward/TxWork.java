@@ -3,15 +3,12 @@ package io.github.onceward;
 import java.sql.Connection;
 
 /**
- * What happens once in a transaction, and returns nothing.
+ * An effect without a result that runs once, inside a database transaction.
  *
- * @param <X> what it may throw
+ * @param <X> the exception that it may throw
  */
 @FunctionalInterface
 public interface TxWork<X extends Exception> {
-  /**
-   * Runs the effect by the connection on which the transaction was begun. Leave commit and rollback
-   * to the caller.
-   */
+  /** Runs the effect on the transaction's connection. Do not commit or roll back. */
   void run(Connection tx) throws X;
 }

@@ -3,24 +3,24 @@ package io.github.onceward;
 import java.time.Duration;
 
 /**
- * Says what to do with a message.
+ * What to do with a message, and why.
  *
  * @param action what to do
- * @param delay when to deliver it again; zero unless the action is {@link Action#LATER}
- * @param error why; null where the effect has happened. It may be set with {@link Action#ACK}, too:
- *     the effect has failed for good, or its result was not stored.
+ * @param delay the delay before a redelivery; zero unless the action is {@link Action#LATER}
+ * @param error the reason, or null if the effect succeeded. With {@link Action#ACK}, it is set if
+ *     the effect failed permanently, was stale, or its result was not stored.
  */
 public record Verdict(Action action, Duration delay, Exception error) {
   /** What to do with a message. */
   public enum Action {
     /**
-     * The message is done with: the effect has happened, now or before, has failed for good, or is
+     * Acknowledge the message: its effect succeeded now or earlier, failed permanently, or is
      * stale.
      */
     ACK,
-    /** The message has to be delivered again, after the delay. */
+    /** Redeliver the message after the delay. */
     LATER,
-    /** Delivering it again does not help: put it where somebody looks. */
+    /** Dead-letter the message, because a redelivery would not help. */
     DEAD
   }
 
@@ -70,7 +70,7 @@ public record Verdict(Action action, Duration delay, Exception error) {
         : Outcome.valueOf(outcome.name());
   }
 
-  /** Why, in words; empty where the effect has happened. */
+  /** The error's message, or an empty string if the effect succeeded. */
   public String reason() {
     return error == null ? "" : OncewardException.reasonOf(error);
   }

@@ -1,8 +1,8 @@
 package io.github.onceward;
 
 /**
- * One run of several steps, each of which happens once. Started again, it goes on behind the last
- * step that ended. Its options hold for all of its steps.
+ * One instance of a workflow. Each step runs once, so a restarted workflow resumes after its last
+ * finished step. The options apply to all its steps.
  */
 public final class Workflow extends CallOptions<Workflow> {
   private final Calls calls;
@@ -19,12 +19,15 @@ public final class Workflow extends CallOptions<Workflow> {
     }
   }
 
-  /** A step, whose operation is {@code workflow/step} and whose key is the instance. */
+  /**
+   * Creates the call for a step. Its operation is {@code workflow/step}, and its key is the
+   * instance.
+   */
   public <T> Once<T> step(String step, Class<T> type) {
     return new Once<>(calls, settings.of(name + "/" + step, instance), type);
   }
 
-  /** Runs a step, or returns what it returned before. */
+  /** Runs a step, or returns its stored result. */
   public <T, X extends Exception> T step(String step, Class<T> type, Effect<T, X> effect) throws X {
     return step(step, type).run(effect);
   }

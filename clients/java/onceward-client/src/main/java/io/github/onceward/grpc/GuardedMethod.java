@@ -6,33 +6,30 @@ import java.util.function.BiConsumer;
 import java.util.function.Function;
 
 /**
- * How the calls of one method are guarded.
+ * Configures the guard for one method.
  *
- * @param <Q> the type of its requests
- * @param key finds the idempotency key in a request
- * @param ambiguous what becomes of a call that ends with an error after which nobody knows
- * @param options sets what else a call of the sidecar asks for, by the request. Give a fingerprint
- *     where two tries of one call differ, as in the time of sending
+ * @param <Q> the request type
+ * @param key extracts the idempotency key from a request
+ * @param ambiguous what happens after an error that leaves the outcome unknown
+ * @param options sets further options from the request. Set a fingerprint if a field such as a
+ *     timestamp changes between retries
  */
 public record GuardedMethod<Q>(
     Function<Q, String> key, Ambiguous ambiguous, BiConsumer<Once<Result>, Q> options) {
-  /** Holds what is ambiguous, and takes the whole request for what is asked. */
+  /** Uses {@link Ambiguous#HOLD}, and the whole request as the fingerprint. */
   public GuardedMethod(Function<Q, String> key) {
     this(key, Ambiguous.HOLD, (once, request) -> {});
   }
 
-  /**
-   * What becomes of a call that ends with an error such as {@code INTERNAL}: nobody knows whether
-   * its effect happened.
-   */
+  /** What happens after an error that leaves the outcome unknown, such as {@code INTERNAL}. */
   public enum Ambiguous {
     /**
-     * Keeps it from running again until an operator has looked. Right for money, and the default.
+     * Blocks the key until an operator resolves it. The default, and the safe choice for payments.
      */
     HOLD,
-    /** Keeps the error, and repeats it. */
+    /** Stores the error and replays it to retries. */
     STORE,
-    /** Lets the next call run. */
+    /** Lets a retry run the handler again. */
     RETRY
   }
 }

@@ -12,9 +12,9 @@ import java.util.Objects;
 import java.util.function.Function;
 
 /**
- * Runs the handler once for each key of the given methods, and gives later calls its answer. Other
- * calls pass. After {@code UNAUTHENTICATED}, {@code ABORTED} and {@code RESOURCE_EXHAUSTED} the
- * next call runs the handler, so answer so only if nothing has happened.
+ * Runs the handler of the given methods once per key, and replays its response to retries. Other
+ * calls pass through. {@code UNAUTHENTICATED}, {@code ABORTED} and {@code RESOURCE_EXHAUSTED} let a
+ * retry run the handler again, so return those only if nothing has happened.
  */
 public final class OnceInterceptor implements ServerInterceptor {
   private final Onceward client;
@@ -28,11 +28,11 @@ public final class OnceInterceptor implements ServerInterceptor {
   }
 
   /**
-   * Builds an interceptor.
+   * Returns a builder for an interceptor.
    *
-   * @param scope says whose keys they are, such as the id of the user or the tenant, by the headers
-   *     of the call or by {@link io.grpc.Context#current}: without it one customer would read the
-   *     answer of another
+   * @param scope returns the owner of the key, such as the id of the user or tenant, so that
+   *     clients cannot read each other's responses. It can use the call's headers or {@link
+   *     io.grpc.Context#current}
    */
   public static Builder builder(Onceward client, Function<Metadata, String> scope) {
     return new Builder(client, scope);
@@ -47,12 +47,12 @@ public final class OnceInterceptor implements ServerInterceptor {
     if (method == null) {
       return next.startCall(call, headers);
     }
-    call.request(2); // One message, and the end of them.
+    call.request(2); // One request message, plus the end of the stream.
     return new GuardedCall<>(
         client, method, scope, new GuardedCall.Incoming<>(call, headers, next));
   }
 
-  /** Says which methods are guarded, and how. */
+  /** Selects and configures the guarded methods. */
   public static final class Builder {
     private final Onceward client;
     private final Function<Metadata, String> scope;
@@ -63,12 +63,12 @@ public final class OnceInterceptor implements ServerInterceptor {
       this.scope = Objects.requireNonNull(scope);
     }
 
-    /** Guards a method by the key that is found in its requests. */
+    /** Guards a unary method, using the idempotency key that the function extracts. */
     public <Q> Builder method(MethodDescriptor<Q, ?> method, Function<Q, String> key) {
       return method(method, new GuardedMethod<>(key));
     }
 
-    /** The same with more to say, such as what counts of a request. */
+    /** Guards a unary method with further options, such as a fingerprint. */
     public <Q> Builder method(MethodDescriptor<Q, ?> method, GuardedMethod<Q> guarded) {
       if (method.getType() != MethodDescriptor.MethodType.UNARY) {
         throw new IllegalArgumentException(

@@ -13,7 +13,7 @@ import org.apache.kafka.clients.producer.ProducerConfig;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
-/** Copies dead letters to a topic with {@code acks=all}. It connects at the first one. */
+/** Copies dead letters to a topic with {@code acks=all}. It connects on first use. */
 public final class DeadLetterTopic implements DeadLetters, AutoCloseable {
   /** Limits the wait for a missing topic or broker, after which the copy is logged and retried. */
   private static final int TIMEOUT_MS = 10_000;

@@ -32,7 +32,7 @@ public final class KafkaOnce<K, V> extends RecordCalls<KafkaOnce<K, V>> implemen
   /** The effect of a record. It is called on several threads, one per partition at a time. */
   @FunctionalInterface
   public interface Handler<K, V> {
-    /** An exception means what it means in {@link io.github.onceward.Effect#run}. */
+    /** Runs the effect. Exceptions are treated as in {@link io.github.onceward.Effect#run}. */
     void handle(ConsumerRecord<K, V> record, Attempt attempt) throws Exception;
   }
 
@@ -94,7 +94,7 @@ public final class KafkaOnce<K, V> extends RecordCalls<KafkaOnce<K, V>> implemen
     return this;
   }
 
-  /** Copies records that cannot be processed to this topic. One form of this is required. */
+  /** Copies records that cannot be processed to this topic. A destination is required. */
   public KafkaOnce<K, V> deadLetters(String topic) {
     deadLetterTopic = Objects.requireNonNull(topic);
     return this;
@@ -141,7 +141,10 @@ public final class KafkaOnce<K, V> extends RecordCalls<KafkaOnce<K, V>> implemen
     return this;
   }
 
-  /** How long a record waits for an earlier sequence number before it is dead-lettered: 1 min. */
+  /**
+   * How long a record waits for an earlier sequence number before it is dead-lettered. The default
+   * is 1 min.
+   */
   public KafkaOnce<K, V> gapTimeout(Duration timeout) {
     require(!timeout.isNegative(), "gapTimeout must not be negative");
     gapTimeout = timeout;

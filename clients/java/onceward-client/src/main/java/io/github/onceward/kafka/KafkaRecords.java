@@ -17,7 +17,7 @@ public final class KafkaRecords {
   /** The header with a producer's ID for the record, in any case. */
   public static final String KEY_HEADER = "idempotency-key";
 
-  /** The header that says why a record was dead-lettered. */
+  /** The header with the reason why a record was dead-lettered. */
   public static final String REASON_HEADER = "onceward-reason";
 
   /** The header with the topic, partition and offset of a dead letter's original, as JSON. */

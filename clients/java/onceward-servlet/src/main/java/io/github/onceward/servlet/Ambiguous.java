@@ -1,14 +1,16 @@
 package io.github.onceward.servlet;
 
 /**
- * What becomes of a request that ends with a status of 500 or above, or with an exception: nobody
- * knows whether its effect has happened.
+ * What happens when a request ends with an exception or a status of 500 or above. Its outcome is
+ * then unknown.
  */
 public enum Ambiguous {
-  /** Keeps it from running again until an operator has looked. Right for money, and the default. */
+  /**
+   * Blocks the key until an operator resolves it. The default, and the safe choice for payments.
+   */
   HOLD,
-  /** Keeps the answer, and repeats it. */
+  /** Stores the response and replays it to retries. */
   STORE,
-  /** Lets the next request run. */
+  /** Lets a retry run the handler again. */
   RETRY
 }

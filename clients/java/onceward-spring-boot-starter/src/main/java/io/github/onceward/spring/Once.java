@@ -18,7 +18,10 @@ public @interface Once {
   /** The {@link #deadLetters} that stops the listener instead, without committing the record. */
   String STOP = "<stop>";
 
-  /** Required with a key. Without a key it names one of several transactions of a request. */
+  /**
+   * The name of the effect, such as {@code charge}. Required with a key. Without a key, it
+   * distinguishes several transactions of one request.
+   */
   String operation() default "";
 
   /**

@@ -8,7 +8,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.UUID;
 
-/** Gives tests a client without a sidecar. */
+/** Provides a client for tests that needs no sidecar. */
 public final class InMemory {
   private final Records records = new Records();
 
@@ -21,8 +21,8 @@ public final class InMemory {
   }
 
   /**
-   * Builds a client whose records are kept in memory, each client its own. They behave as those of
-   * a sidecar, but for the order of streams and for leases of resources, which need a real one.
+   * Returns a builder for a client with its own in-memory records, which behave like a sidecar's.
+   * Ordering, sequences, resource leases and {@code enqueue} need a real sidecar.
    */
   public static Onceward.Builder builder() {
     return new InMemory().client();
