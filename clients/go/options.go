@@ -142,8 +142,8 @@ func Ordered(stream string, ordering *oncewardv1.Ordering) Option {
 }
 
 // Traceparent sets the function that returns the W3C trace context of a call, or "" if there is none. It is called once
-// per call. By default, the trace context comes from the context's gRPC metadata. Calls of a sampled trace do not use
-// the shared stream, so they cost more.
+// per call. By default, the trace context comes from the context's outgoing gRPC metadata. Calls of a sampled trace do
+// not use the shared stream, so they cost more.
 func Traceparent(get func(context.Context) string) Option {
 	return func(s *settings) { s.traceparent = get }
 }

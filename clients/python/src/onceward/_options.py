@@ -89,7 +89,7 @@ class Options(TypedDict, total=False):
     """Keeps the effect running if the calling task is cancelled. The cancellation takes effect after the effect ends.
 
     Use it so that a client that disconnects cannot interrupt a payment, and set a timeout on each call that the effect
-    makes. Default: False. A blocking effect always runs to its end.
+    makes. Default: False, or True in the HTTP middlewares and gRPC interceptors. A blocking effect is never cancelled.
     """
     returns: Any
     """The type that a stored result is decoded to. Default: the effect's return annotation."""
