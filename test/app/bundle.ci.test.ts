@@ -25,12 +25,12 @@ afterAll(async () => {
 });
 
 describe("the packaged program", () => {
-  it("knows its version", () => {
+  it("prints its version", () => {
     expect(existsSync(PROGRAM)).toBe(true);
     expect(execFileSync(process.execPath, [PROGRAM, "--version"]).toString().trim()).toBe(manifest.version);
   });
 
-  it("carries what V8 made of its code to wherever it is put", () => {
+  it("uses its V8 compile cache after it is copied to another directory", () => {
     const elsewhere = `${folder.path}/elsewhere`;
     cpSync("dist", elsewhere, { recursive: true });
     const env = { ...process.env, NODE_DEBUG_NATIVE: "COMPILE_CACHE" };
@@ -59,7 +59,7 @@ describe("the packaged program", () => {
   it.each([
     ["embedded", () => ({ ONCEWARD_STORE: `embedded:${folder.path}/store` })],
     ["redis", () => ({ ONCEWARD_STORE: redis.url(0), ONCEWARD_LEASE_NODES: redis.url(1) })],
-  ])("serves as the sources do, with all that it reads beside it: %s", async (_store, env) => {
+  ])("serves records and leases on the %s store", async (_store, env) => {
     const sidecar = await startProcess(env(), [process.execPath, PROGRAM, "serve"]);
     const client = openClient(sidecar.ready.listen);
     const address = fresh({ stream: "s" });

@@ -41,24 +41,24 @@ async function listening(server: Server): Promise<string> {
 }
 
 const COLLECTORS = {
-  /** Accepts connections and data, and never answers. */
+  /** Accepts connections and data, and never responds. */
   hangs: () => listening(createServer((socket) => socket.resume())),
   /** An address without a server. */
-  "is not there": async () => {
+  "is down": async () => {
     const url = await listening(createServer());
     for (const stop of servers.splice(0)) stop();
     return url;
   },
-  /** Closes every connection at once. */
-  "breaks off": () => listening(createServer((socket) => socket.destroy())),
-  /** Answers every request with an error. */
+  /** Closes every connection immediately. */
+  "drops connections": () => listening(createServer((socket) => socket.destroy())),
+  /** Responds to every request with an error. */
   refuses: () => listening(createHttpServer((_, response) => response.writeHead(503).end())),
-  /** Answers after two seconds. */
+  /** Responds after two seconds. */
   "is slow": () =>
     listening(createHttpServer((_, response) => void setTimeout(() => response.writeHead(200).end(), 2000))),
 } as const;
 
-/** Sends calls. Each makes two spans, and has to be answered as if there were no collector. */
+/** Sends calls that create two spans each, and checks that all succeed. */
 async function calls(client: Client, count: number): Promise<void> {
   for (let done = 0; done < count; done += AT_ONCE) {
     const answers = await Promise.all(Array.from({ length: AT_ONCE }, () => client.get({ address: secretAddress() })));
@@ -67,11 +67,11 @@ async function calls(client: Client, count: number): Promise<void> {
 }
 
 describe.each(Object.keys(COLLECTORS) as (keyof typeof COLLECTORS)[])("a collector that %s", (kind) => {
-  it.each(["http/protobuf", "grpc"])("costs no call by %s, and does not hold up the end", async (protocol) => {
+  it.each(["http/protobuf", "grpc"])("fails no call and does not delay shutdown, over %s", async (protocol) => {
     const { client, sidecar } = await start({
       OTEL_EXPORTER_OTLP_ENDPOINT: await COLLECTORS[kind](),
       OTEL_EXPORTER_OTLP_PROTOCOL: protocol,
-      // If the process waited for these time-outs, the test would not end.
+      // If the process waited for these timeouts, the test would not end.
       OTEL_EXPORTER_OTLP_TIMEOUT: "3600000",
       OTEL_BSP_EXPORT_TIMEOUT: "3600000",
       OTEL_METRIC_EXPORT_INTERVAL: "100",
@@ -96,7 +96,7 @@ describe("a collector that hangs", () => {
       const span = tracer?.start({ name: "call", traceparent: "", tracestate: "", attributes: { "rpc.method": "m" } });
       span?.set({ "onceward.namespace": `payments-${count}`, "onceward.outcome": "started" });
       span?.end();
-      // The exporter gets its turns, as it does between calls.
+      // Let the exporter run, as it would between calls.
       if (count % 1000 === 0) await new Promise((resolve) => setImmediate(resolve));
     }
     const grown = heapBytes() - before;
@@ -110,7 +110,7 @@ describe("a collector that hangs", () => {
     return process.memoryUsage().heapUsed;
   }
 
-  it("costs bounded memory, which one without a bound would not", async () => {
+  it("uses bounded memory because of the span queue's limit", async () => {
     expect(await growth({})).toBeLessThan(GROWTH_MAX);
     expect(await growth({ OTEL_BSP_MAX_QUEUE_SIZE: "1000000" })).toBeGreaterThan(2 * GROWTH_MAX);
   });

@@ -48,8 +48,8 @@ function serveAfter(lines: string): readonly [string, ...string[]] {
   return [...ALONE, "sh", "-c", script, "sh", folder.path, process.execPath, MAIN, "serve"];
 }
 
-describe("a sidecar whose store is taken away", SEVERAL_STARTS, () => {
-  it("is not ready, and starts nothing that a second one starts there", async () => {
+describe("a sidecar whose store directory is deleted", SEVERAL_STARTS, () => {
+  it("is not ready, and cannot start an attempt that a second sidecar started there", async () => {
     const first = await startProcess(env);
     rmSync(join(folder.path, "store"), { recursive: true });
     const second = await startProcess(env);
@@ -67,7 +67,7 @@ describe.runIf(mayMount)(
   "a sidecar on a disk of its own (skipped where only root may mount one)",
   SEVERAL_STARTS,
   () => {
-    it("says that a folder cannot be made since the file system is read-only", async () => {
+    it("reports that it cannot create its directory on a read-only file system", async () => {
       const sidecar = spawnSidecar(env, serveAfter('mount -t tmpfs -o ro none "$1"'));
       expect(await sidecar.exited).toEqual({ code: 78, signal: null });
       expect(sidecar.stderr()).toBe(
@@ -76,7 +76,7 @@ describe.runIf(mayMount)(
       );
     });
 
-    it("says the same of a store that it may only read", async () => {
+    it("reports that an existing store is on a read-only file system", async () => {
       const before = await startProcess(env);
       before.signal("SIGKILL");
       await before.exited;
@@ -87,8 +87,8 @@ describe.runIf(mayMount)(
       expect(readdirSync(join(folder.path, "store"))).toEqual(files);
     });
 
-    it("is not ready while the disk is full, and serves what it acknowledged once there is room", async () => {
-      // In strict mode the store would not open again if it took the failed write for damage.
+    it("is not ready while the disk is full, and keeps acknowledged records once there is space", async () => {
+      // In strict mode, the store would not reopen if it mistook the failed write for corruption.
       const strict = { ...env, ONCEWARD_STRICT: "true" };
       const sidecar = await startProcess(strict, serveAfter('mount -t tmpfs -o size=4m none "$1"'));
       const client = clientOf(sidecar);
@@ -112,7 +112,7 @@ describe.runIf(mayMount)(
       expect(await client.begin(kept)).toMatchObject({ outcome: "IN_PROGRESS" });
     });
 
-    it("refuses a full disk, and leaves what lies there", async () => {
+    it("does not start on a full disk, and leaves the store's files unchanged", async () => {
       const before = await startProcess(env);
       await clientOf(before).begin({ address: fresh(), leaseMs: LEASE });
       before.signal("SIGKILL");

@@ -23,7 +23,7 @@ afterAll(async () => {
 });
 
 describe("a sidecar with lease nodes", () => {
-  it("keeps leases on them and records in its store, and serves on while one of them is down", async () => {
+  it("keeps leases on them and records in its store, and keeps serving while one node is down", async () => {
     const { settings } = loadSettings({
       ONCEWARD_LISTEN: "127.0.0.1:0",
       ONCEWARD_OPS_LISTEN: "127.0.0.1:0",
@@ -51,7 +51,7 @@ describe("a sidecar with lease nodes", () => {
     await sidecar.stop();
   });
 
-  it("does not start on an even number of them, and says why without their passwords", async () => {
+  it("does not start with an even number of nodes, and reports why without their passwords", async () => {
     const nodesSetting = "redis://:hunter2@127.0.0.1:1,redis://:hunter2@127.0.0.1:2";
     const sidecar = spawnSidecar({
       ONCEWARD_STORE: `embedded:${folder.path}/none`,

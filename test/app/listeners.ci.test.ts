@@ -14,8 +14,8 @@ afterEach(async () => {
   folder.remove();
 });
 
-describe("a sidecar on every address of its machine", () => {
-  it("is reached by IPv4 and by IPv6", async () => {
+describe("a sidecar that listens on [::]", () => {
+  it("is reachable over IPv4 and IPv6", async () => {
     const everywhere = { ONCEWARD_LISTEN: "[::]:0", ONCEWARD_OPS_LISTEN: "[::]:0" };
     const { ready } = await startProcess({ ONCEWARD_STORE: `embedded:${folder.path}/store`, ...everywhere });
     const port = (address: string) => /^\[::\]:([1-9]\d*)$/.exec(address)?.[1];
@@ -28,9 +28,9 @@ describe("a sidecar on every address of its machine", () => {
   });
 });
 
-describe("an address that cannot be had", () => {
+describe("an address that cannot be bound", () => {
   it.each(["ONCEWARD_LISTEN", "ONCEWARD_OPS_LISTEN", "ONCEWARD_WEB_LISTEN"])(
-    "is told in one line that names %s",
+    "is reported in one line that names %s",
     async (setting) => {
       const other = createServer();
       const taken = await listenWith(other, { listen: "127.0.0.1:0", setting });
@@ -45,7 +45,7 @@ describe("an address that cannot be had", () => {
   );
 
   it.each(["ONCEWARD_LISTEN", "ONCEWARD_OPS_LISTEN", "ONCEWARD_WEB_LISTEN"])(
-    "is told to need a folder where %s has none",
+    "is reported when the socket directory of %s does not exist",
     async (setting) => {
       const listen = `unix:${folder.path}/none/socket`;
       const { exited, stderr } = spawnSidecar({ ONCEWARD_STORE: `embedded:${folder.path}/store`, [setting]: listen });
@@ -66,7 +66,7 @@ describe("an address that cannot be had", () => {
     ["ENOTFOUND", "shop:80", "cannot resolve the host in shop:80: set X to a local address"],
     ["ENOENT", "unix:/no/s", "the directory of unix:/no/s does not exist: create it, or set X"],
     ["EOTHER", "127.0.0.1:80", "cannot listen on 127.0.0.1:80 (EOTHER): set X to another address"],
-  ])("is told with what mends it: %s on %s", async (code, listen, words) => {
+  ])("is reported with a fix: %s on %s", async (code, listen, words) => {
     const asNodeSays = Object.assign(new Error(`listen ${code}`), { code });
     const asGrpcSays = new Error(`No address added out of total 1 resolved errors: [listen ${code}: not so]`);
     const ask = (error: Error) => openListener({ listen, setting: "X" }, () => Promise.reject(error));

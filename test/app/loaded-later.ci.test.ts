@@ -18,7 +18,7 @@ const SPY = `data:text/javascript,${encodeURIComponent(
 )}`;
 const MAIN = new URL("../../src/main.ts", import.meta.url).pathname;
 
-it("a sidecar loads nothing that reads proto files, whatever it is asked, since others would wait", async () => {
+it("serving calls loads no proto parser, which would block other calls", async () => {
   const { sidecar, client } = await start({}, "embedded", [process.execPath, "--import", SPY, MAIN, "serve"]);
   const address = fresh();
   const { attempt } = await client.begin({ address });

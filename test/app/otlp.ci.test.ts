@@ -18,8 +18,8 @@ afterAll(() => receiver.stop());
 const { start, close } = sidecars();
 afterEach(close);
 
-describe("metrics by OTLP", () => {
-  it.each(["grpc", "http/protobuf", "http/json"])("are the same as those served, by %s", async (protocol) => {
+describe("OTLP metrics", () => {
+  it.each(["grpc", "http/protobuf", "http/json"])("match the Prometheus metrics, over %s", async (protocol) => {
     const endpoint = protocol === "grpc" ? receiver.grpcUrl : receiver.httpUrl;
     const given = { OTEL_EXPORTER_OTLP_ENDPOINT: endpoint, OTEL_EXPORTER_OTLP_PROTOCOL: protocol };
     const { client, sidecar } = await start({
@@ -58,11 +58,11 @@ describe("metrics by OTLP", () => {
   });
 });
 
-describe("a collector behind TLS whose address is in numbers", () => {
+describe("a TLS collector at an IP address", () => {
   const folder = freshFolder();
   afterAll(() => folder.remove());
 
-  it("is told by gRPC", async () => {
+  it("receives spans over gRPC", async () => {
     const front = await openTlsFront("127.0.0.1", receiver.grpcUrl.replace("http://", ""));
     const certificate = join(folder.path, "certificate.pem");
     writeFileSync(certificate, CERTIFICATE);
@@ -109,26 +109,23 @@ describe("OpenTelemetry's SDK", () => {
     expect(sidecar.stderr().includes("LOADED @opentelemetry/")).toBe(loaded);
   });
 
-  it.each(["grpc", "http/protobuf"])(
-    "finds what the variables mean, whatever it would read in them: %s",
-    async (protocol) => {
-      const { sidecar, client } = await start({
-        ...{ OTEL_EXPORTER_OTLP_PROTOCOL: protocol.toUpperCase(), OTEL_METRICS_EXPORTER: "NONE" },
-        OTEL_EXPORTER_OTLP_ENDPOINT: protocol === "grpc" ? receiver.grpcUrl : receiver.httpUrl,
-        ...{ OTEL_EXPORTER_OTLP_COMPRESSION: "GZIP", OTEL_EXPORTER_OTLP_TIMEOUT: "0" },
-        ...{ OTEL_EXPORTER_OTLP_HEADERS: "no header=x,tenant=a%20b", OTEL_RESOURCE_ATTRIBUTES: `run=${protocol}%3D1` },
-      });
-      await client.begin({ address: address() });
-      const own = () => receiver.spans.find(({ resource }) => resource.run === `${protocol}=1`);
-      await vi.waitUntil(own, BOUND);
-      expect(receiver.headers()).toMatchObject({ tenant: "a b" });
-      expect(own()?.resource).toMatchObject({ "service.name": "onceward" });
-      expect(sidecar.stdout()).toContain("OTEL_EXPORTER_OTLP_HEADERS: entry 1 is not a percent-encoded header=value");
-      expect(sidecar.stdout()).not.toContain("telemetry export failed");
-    },
-  );
+  it.each(["grpc", "http/protobuf"])("accepts uppercase values and skips an invalid header: %s", async (protocol) => {
+    const { sidecar, client } = await start({
+      ...{ OTEL_EXPORTER_OTLP_PROTOCOL: protocol.toUpperCase(), OTEL_METRICS_EXPORTER: "NONE" },
+      OTEL_EXPORTER_OTLP_ENDPOINT: protocol === "grpc" ? receiver.grpcUrl : receiver.httpUrl,
+      ...{ OTEL_EXPORTER_OTLP_COMPRESSION: "GZIP", OTEL_EXPORTER_OTLP_TIMEOUT: "0" },
+      ...{ OTEL_EXPORTER_OTLP_HEADERS: "no header=x,tenant=a%20b", OTEL_RESOURCE_ATTRIBUTES: `run=${protocol}%3D1` },
+    });
+    await client.begin({ address: address() });
+    const own = () => receiver.spans.find(({ resource }) => resource.run === `${protocol}=1`);
+    await vi.waitUntil(own, BOUND);
+    expect(receiver.headers()).toMatchObject({ tenant: "a b" });
+    expect(own()?.resource).toMatchObject({ "service.name": "onceward" });
+    expect(sidecar.stdout()).toContain("OTEL_EXPORTER_OTLP_HEADERS: entry 1 is not a percent-encoded header=value");
+    expect(sidecar.stdout()).not.toContain("telemetry export failed");
+  });
 
-  it("is left alone where the address of the collector is none, which is told once", async () => {
+  it("is not started if the endpoint is not a URL, which is logged once", async () => {
     const { sidecar } = await start({ OTEL_EXPORTER_OTLP_ENDPOINT: "collector:4318" });
     const told = "OTEL_EXPORTER_OTLP_ENDPOINT=collector:4318 is not a URL: write http://collector:4318";
     await vi.waitUntil(() => sidecar.stdout().includes(told), BOUND); // it follows the ready line
@@ -136,7 +133,7 @@ describe("OpenTelemetry's SDK", () => {
     expect(sidecar.stdout()).not.toContain("telemetry");
   });
 
-  it("writes spans and metrics into the log where it is asked to, and no key", async () => {
+  it("logs spans and metrics with the console exporter, without keys", async () => {
     const { sidecar, client } = await start({
       ...{ OTEL_TRACES_EXPORTER: "console", OTEL_METRICS_EXPORTER: "console", OTEL_METRIC_EXPORT_INTERVAL: "200" },
     });
@@ -156,7 +153,7 @@ describe("OpenTelemetry's SDK", () => {
     expect(sidecar.stdout()).not.toContain(SECRET);
   });
 
-  it("tells of settings that it cannot follow, and serves all the same", async () => {
+  it("logs unsupported settings, and the sidecar still serves", async () => {
     const { sidecar, client } = await start({
       OTEL_TRACES_EXPORTER: "zipkin",
       OTEL_METRICS_EXPORTER: "otlp",

@@ -35,19 +35,17 @@ function waiters(client: Client, count: number) {
   return vi.waitUntil(async () => (await client.getStats({})).waiters === count, BOUND);
 }
 
-/**
- * Opens a call without sending its message, so that the sidecar cannot end it by answering. Resolves when it has begun.
- */
+/** Opens a call without sending its message, so that the sidecar cannot finish it. Resolves once the call is open. */
 async function openCall(client: Client) {
   const same = (bytes: Buffer) => bytes;
   const path = "/onceward.v1.IdempotencyService/Begin";
   const call = client.calls.makeClientStreamRequest(path, same, same, () => {});
-  await client.begin({ address: fresh() }); // on the same connection, behind the other
+  await client.begin({ address: fresh() }); // a round trip on the same connection, sent after the open call
   return call;
 }
 
 describe("a sidecar's output", () => {
-  it("has one JSON line first when it is ready, whatever else is logged", async () => {
+  it("starts with the JSON ready line, and contains only JSON lines", async () => {
     const sidecar = await startProcess({ ...env, ONCEWARD_LOG_LEVEL: "debug", ONCEWARD_LEAS: "1s" });
     const [first = ""] = sidecar.stdout().split("\n");
     expect(JSON.parse(first)).toEqual({
@@ -66,7 +64,7 @@ describe("a sidecar's output", () => {
     expect(sidecar.stderr()).toBe("");
   });
 
-  it("has the ready line also where nothing is logged", async () => {
+  it("has the ready line even with logging off", async () => {
     const sidecar = await startProcess({ ...env, ONCEWARD_LOG_LEVEL: "silent" });
     expect(sidecar.ready.msg).toBe("onceward is ready");
     sidecar.signal("SIGTERM");
@@ -74,7 +72,7 @@ describe("a sidecar's output", () => {
     expect(sidecar.stdout().trimEnd().split("\n")).toHaveLength(1);
   });
 
-  it("may be closed by whoever started it: the sidecar goes on, and ends as it should", async () => {
+  it("can be closed by the parent process without affecting service or shutdown", async () => {
     const sidecar = await startProcess(env);
     sidecar.closeOutput();
     const client = clientOf(sidecar);
@@ -86,8 +84,8 @@ describe("a sidecar's output", () => {
   });
 });
 
-describe("a sidecar that is told to stop", () => {
-  it.each(["SIGTERM", "SIGINT"] as const)("answers what runs on %s, and exits with 0", async (signal) => {
+describe("a sidecar that gets a stop signal", () => {
+  it.each(["SIGTERM", "SIGINT"] as const)("responds to waiting calls on %s, and exits with 0", async (signal) => {
     const sidecar = await startProcess({ ...env, ONCEWARD_DRAIN: "20s" });
     const client = clientOf(sidecar);
     const address = fresh();
@@ -108,14 +106,14 @@ describe("a sidecar that is told to stop", () => {
     expect(sidecar.stderr()).toBe("");
   });
 
-  it("waits for no call that never ends longer than the drain", async () => {
+  it("waits no longer than the drain time for a call that never ends", async () => {
     const sidecar = await startProcess({ ...env, ONCEWARD_DRAIN: "300ms" });
     await openCall(clientOf(sidecar));
     sidecar.signal("SIGTERM");
     expect(await sidecar.exited).toEqual(GOOD_END);
   });
 
-  it("has kept every attempt it answered in the middle of a burst", async () => {
+  it("keeps every attempt that it acknowledged during a burst", async () => {
     const sidecar = await startProcess(env);
     const client = clientOf(sidecar);
     const addresses = Array.from({ length: 300 }, () => fresh());
@@ -137,7 +135,7 @@ describe("a sidecar that is told to stop", () => {
     expect(answered.length).toBeGreaterThan(0);
   });
 
-  it("is not ready any more while it drains, and is not hurried by a second signal", async () => {
+  it("is not ready while it drains, and further signals do not shorten the drain", async () => {
     const sidecar = await startProcess({ ...env, ONCEWARD_DRAIN: "20s" });
     const ready = async () => (await fetch(`http://${sidecar.ready.ops}/readyz`)).status;
     expect(await ready()).toBe(200);
@@ -152,7 +150,7 @@ describe("a sidecar that is told to stop", () => {
     expect(await sidecar.exited).toEqual(GOOD_END);
   });
 
-  it("stops as a child of `npm start` too, which exits with 0 and leaves nothing behind", async () => {
+  it("stops under `npm start` too, with exit code 0 and no process left running", async () => {
     const npm = { npm_config_cache: folder.path, npm_config_update_notifier: "false" };
     const sidecar = await startProcess({ ...env, ...npm }, ["npm", "start"]);
     const client = clientOf(sidecar);
@@ -166,7 +164,7 @@ describe("a sidecar that is told to stop", () => {
 });
 
 describe("a sidecar that cannot start", () => {
-  it("exits with 78 for a bad configuration, every problem a line on stderr and nothing on stdout", async () => {
+  it("exits with 78 for a bad configuration, with one line per problem on stderr and nothing on stdout", async () => {
     const file = join(folder.path, "onceward.yaml");
     writeFileSync(file, "lease: 30\ncolour: red\nnamespaces:\n  A: {}\n");
     const bad = { ONCEWARD_CONFIG: file, ONCEWARD_STORE: "memory", ONCEWARD_LISTEN: "nowhere", ONCEWARD_DRAIN: "soon" };
@@ -184,7 +182,7 @@ describe("a sidecar that cannot start", () => {
     ]);
   });
 
-  it("says so when another process has its directory, which goes on", async () => {
+  it("reports that another sidecar uses its directory, and that sidecar keeps serving", async () => {
     const first = await startProcess(env);
     const second = spawnSidecar(env);
     expect(await second.exited).toEqual({ code: 78, signal: null });
@@ -194,8 +192,8 @@ describe("a sidecar that cannot start", () => {
   });
 });
 
-describe("a Unix socket left behind by a killed sidecar", () => {
-  it("is taken by the next one, and what was acknowledged is there", async () => {
+describe("an existing Unix socket", () => {
+  it("is reused after its sidecar was killed, and acknowledged records survive", async () => {
     const paths = { ONCEWARD_LISTEN: `unix:${folder.path}/s`, ONCEWARD_OPS_LISTEN: `unix:${folder.path}/ops` };
     const first = await startProcess({ ...env, ...paths });
     expect(first.ready).toMatchObject({ listen: paths.ONCEWARD_LISTEN, ops: paths.ONCEWARD_OPS_LISTEN });
@@ -208,7 +206,7 @@ describe("a Unix socket left behind by a killed sidecar", () => {
     expect(renewed.outcome).toBe("RENEWED");
   });
 
-  it("is left alone while it is served: a second sidecar does not start", async () => {
+  it("is not replaced while in use, so a second sidecar does not start", async () => {
     const listen = { ONCEWARD_LISTEN: `unix:${folder.path}/s` };
     const first = await startProcess({ ...env, ...listen });
     const second = spawnSidecar({ ONCEWARD_STORE: `embedded:${folder.path}/other`, ...listen });
@@ -218,7 +216,7 @@ describe("a Unix socket left behind by a killed sidecar", () => {
 });
 
 describe("the configuration of a process", () => {
-  it("is that of the file where the environment says nothing", async () => {
+  it("comes from the file for settings that the environment does not set", async () => {
     const file = join(folder.path, "onceward.yaml");
     writeFileSync(file, "lease: 7s\nnamespaces:\n  jobs:\n    lease: 9s\n");
     const client = clientOf(await startProcess({ ...env, ONCEWARD_CONFIG: file }));

@@ -4,7 +4,7 @@ import { AOF_ALWAYS, RedisServer } from "../support/redis-server.ts";
 import { killAll, type RunningSidecar, startProcess } from "../support/sidecar.ts";
 import { fresh } from "../support/wire.ts";
 
-/** Tests what callers of a sidecar process see while its Redis process is away. */
+/** Tests what callers of a sidecar process see while its Redis is unavailable. */
 const servers: RedisServer[] = [];
 let client: Client;
 afterEach(async () => {
@@ -75,7 +75,7 @@ describe("a sidecar whose Redis is down at the start", () => {
     sidecar = await start(server.url());
   });
 
-  it("starts, and says that it does not serve", async () => {
+  it("starts, and reports that it is not serving", async () => {
     expect(sidecar.ready).toMatchObject({ msg: "onceward is ready", store: "redis" });
     expect(await ask(sidecar, "/livez")).toMatchObject({ status: 200 });
     const { status, text } = await ask(sidecar, "/readyz");
@@ -87,7 +87,7 @@ describe("a sidecar whose Redis is down at the start", () => {
     ]);
   });
 
-  it("answers UNAVAILABLE within the caller's deadline, and serves by itself when Redis comes", async () => {
+  it("returns UNAVAILABLE within the caller's deadline, and recovers when Redis starts", async () => {
     for (const refusal of await everythingUnavailable()) expect(refusal).toMatchObject(UNAVAILABLE);
     await server.restart();
     await saysServing(sidecar, true);
@@ -96,14 +96,14 @@ describe("a sidecar whose Redis is down at the start", () => {
     expect((await sidecar.exited).code).toBe(0);
   });
 
-  it("stops in time although it is still looking for its Redis", async () => {
+  it("stops cleanly while it is still connecting to Redis", async () => {
     sidecar.signal("SIGTERM");
     expect(await sidecar.exited).toEqual({ code: 0, signal: null });
   });
 });
 
-describe("a sidecar whose Redis goes away while it serves", () => {
-  it("runs nothing unguarded meanwhile, and goes on with the same records afterwards", async () => {
+describe("a sidecar whose Redis fails while it serves", () => {
+  it("runs nothing unguarded during the outage, and has the same records afterwards", async () => {
     const server = await redis();
     const sidecar = await start(server.url());
     await saysServing(sidecar, true);
@@ -119,7 +119,7 @@ describe("a sidecar whose Redis goes away while it serves", () => {
     expect((await client.complete(done)).outcome).toBe("STORED");
   });
 
-  it("answers UNAVAILABLE within the caller's deadline when Redis hangs, too", async () => {
+  it("returns UNAVAILABLE within the caller's deadline when Redis hangs", async () => {
     const server = await redis();
     const sidecar = await start(server.url(), { ONCEWARD_REDIS_COMMAND_TIMEOUT: "1s" });
     await saysServing(sidecar, true);
@@ -130,7 +130,7 @@ describe("a sidecar whose Redis goes away while it serves", () => {
     expect((await client.begin({ address: fresh() })).outcome).toBe("STARTED");
   });
 
-  it("frees the places of those who waited", async () => {
+  it("fails its waiting calls and releases their permits", async () => {
     const server = await redis();
     await saysServing(await start(server.url()), true);
     const address = fresh();
@@ -143,10 +143,10 @@ describe("a sidecar whose Redis goes away while it serves", () => {
   });
 });
 
-describe("a sidecar one of whose shards is down", () => {
-  it("serves the keys of the others, and says which one is down", async () => {
+describe("a sidecar with one shard down", () => {
+  it("serves the other shards' keys, and reports which shard is down", async () => {
     const [a, b] = [await redis(), await redis()];
-    // A Redis that serves may be slow on a busy machine. One that is gone is noticed at once.
+    // A live Redis may be slow on a busy machine. A killed one is detected immediately despite the long timeout.
     const sidecar = await start(`a=${a.url()},b=${b.url()}`, { ONCEWARD_REDIS_COMMAND_TIMEOUT: "15s" });
     await saysServing(sidecar, true);
     await b.kill();

@@ -57,14 +57,14 @@ describe("a sidecar in this process", () => {
   });
 });
 
-describe("the embedded store behind the wire", () => {
+describe("the embedded store over gRPC", () => {
   let client: Client;
   beforeEach(async () => {
     client = openClient((await start()).listen);
   });
   afterEach(() => client.close());
 
-  it("goes through the life of a record", async () => {
+  it("serves a record's whole lifecycle", async () => {
     const { at, token } = await beginner({ client })({ fingerprint: { json: '{"a":1}' } });
     const held = { address: at, fencingToken: token };
     expect((await client.renew(held)).outcome).toBe("RENEWED");
@@ -82,7 +82,7 @@ describe("the embedded store behind the wire", () => {
     });
   });
 
-  it("wakes who waits", async () => {
+  it("wakes a waiting call", async () => {
     const { at, token } = await beginner({ client })();
     const waiting = client.begin({ address: at, waitMs: 30_000 });
     await vi.waitUntil(async () => (await client.getStats({})).waiters === 1, 20_000);
@@ -90,7 +90,7 @@ describe("the embedded store behind the wire", () => {
     expect((await waiting).outcome).toBe("REPLAY");
   });
 
-  it("lists unfinished records by pages, and refuses a page token that it did not make", async () => {
+  it("lists unfinished records in pages, and rejects an invalid page token", async () => {
     const namespace = freshNamespace();
     const begin = beginner({ client });
     for (let count = 0; count < 5; count++) await begin({}, { namespace });
@@ -107,7 +107,7 @@ describe("the embedded store behind the wire", () => {
     expect(badFields(refusal)).toEqual(["page_token"]);
   });
 
-  it("tells where it is and what an acknowledgement is worth", async () => {
+  it("reports its directory and durability", async () => {
     const { storeKind, durability, topology } = await client.getServerInfo({});
     expect(storeKind).toBe("embedded");
     expect(durability).toContain("disk");

@@ -19,18 +19,18 @@ const start = (more: Readonly<Record<string, string>> = {}) =>
 const modeOf = (file: string) => (statSync(file).mode & 0o777).toString(8);
 
 describe("a sidecar on a Unix socket", () => {
-  it("lets nobody else connect", async () => {
+  it("restricts the socket to its own user by default", async () => {
     await start();
     expect(modeOf(path())).toBe("600");
   });
 
-  it("lets everybody connect where that is said, as the containers of a pod need it", async () => {
+  it("applies ONCEWARD_SOCKET_MODE=666, which a pod's containers need", async () => {
     const ops = `${folder.path}/ops.sock`;
     await start({ ONCEWARD_SOCKET_MODE: "666", ONCEWARD_OPS_LISTEN: `unix:${ops}` });
     expect([modeOf(path()), modeOf(ops)]).toEqual(["666", "666"]);
   });
 
-  it("takes the place of one that was killed, as after a restart of its container", async () => {
+  it("replaces the socket of a killed sidecar, as after a container restart", async () => {
     const killed = await start();
     killed.signal("SIGKILL");
     await killed.exited;
@@ -42,7 +42,7 @@ describe("a sidecar on a Unix socket", () => {
     client.close();
   });
 
-  it("is told when its mode is none", async () => {
+  it("rejects an invalid ONCEWARD_SOCKET_MODE", async () => {
     await expect(start({ ONCEWARD_SOCKET_MODE: "rw" })).rejects.toThrow(/ONCEWARD_SOCKET_MODE: must be three octal/);
   });
 });

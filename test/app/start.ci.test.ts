@@ -37,29 +37,29 @@ async function start(command: "serve" | "inject", env: Readonly<Record<string, s
 const CANNOT = "onceward cannot start: ";
 const SERVE: readonly Start[] = [
   {
-    why: "a value is wrong",
+    why: "a value is invalid",
     env: { ONCEWARD_LEASE: "30", ONCEWARD_STORE: "localhost:6379" },
     told:
       "ONCEWARD_STORE: must include the store type: write redis://localhost:6379\n" +
       "ONCEWARD_LEASE: 30 has no unit: write 30s",
   },
   {
-    why: "its file is not there",
+    why: "its config file is missing",
     env: { ONCEWARD_CONFIG: at("none.yaml") },
     told: "ONCEWARD_CONFIG: cannot read DIR/none.yaml: there is no such file",
   },
   {
-    why: "its file is no YAML",
+    why: "its config file is invalid YAML",
     env: { ONCEWARD_CONFIG: at("bad.yaml") },
     told: "ONCEWARD_CONFIG: DIR/bad.yaml: line 2 is indented with a tab: use spaces",
   },
   {
-    why: "its file has a misspelt name",
+    why: "its config file has a misspelled setting",
     env: { ONCEWARD_CONFIG: at("misspelt.yaml") },
     told: "leese (in the file): is not a setting: did you mean lease?",
   },
   {
-    why: "a file is in the way of its store",
+    why: "its store path contains a file",
     env: { ONCEWARD_STORE: `embedded:${at("word")}/store` },
     told:
       `${CANNOT}cannot create the directory DIR/word/store: part of the path is a file (ENOTDIR): remove it, ` +
@@ -73,17 +73,17 @@ const SERVE: readonly Start[] = [
       "or set ONCEWARD_STORE to another directory",
   },
   {
-    why: "a file for its Redis is not there",
+    why: "its Redis CA file is missing",
     env: { ONCEWARD_STORE: "rediss://127.0.0.1:1", ONCEWARD_REDIS_CA: at("none.pem") },
     told: `${CANNOT}ONCEWARD_REDIS_CA: cannot read DIR/none.pem: there is no such file`,
   },
   {
-    why: "there is no folder for its socket",
+    why: "its socket directory is missing",
     env: { ONCEWARD_STORE: `embedded:${at("a")}`, ONCEWARD_LISTEN: `unix:${at("none/s")}` },
     told: `${CANNOT}the directory of unix:DIR/none/s does not exist: create it, or set ONCEWARD_LISTEN to another path`,
   },
   {
-    why: "its other socket has too long a path",
+    why: "its ops socket path is too long",
     env: { ONCEWARD_STORE: `embedded:${at("b")}`, ONCEWARD_OPS_LISTEN: `unix:${at("s".repeat(120))}` },
     told:
       `${CANNOT}the path of unix:DIR/${"s".repeat(120)} is too long for a socket: ` +
@@ -93,26 +93,26 @@ const SERVE: readonly Start[] = [
 
 const INJECT: readonly Start[] = [
   {
-    why: "a value is wrong",
+    why: "a value is invalid",
     env: { ONCEWARD_INJECT_LISTEN: "10250", ONCEWARD_INJECT_LOG_LEVEL: "warning" },
     told:
       "ONCEWARD_INJECT_LISTEN: must be host:port: write [::]:10250\n" +
       "ONCEWARD_INJECT_LOG_LEVEL: must be debug, info, warn, error or silent: write warn, not warning",
   },
   {
-    why: "its template is not there",
+    why: "its template is missing",
     env: { ONCEWARD_INJECT_TEMPLATE: at("none.json") },
     told: `${CANNOT}ONCEWARD_INJECT_TEMPLATE: cannot read DIR/none.json: there is no such file`,
   },
   {
-    why: "its template is no JSON",
+    why: "its template is invalid JSON",
     env: { ONCEWARD_INJECT_TEMPLATE: at("word") },
     told:
       `${CANNOT}the template is not valid JSON: line 1, column 1: invalid value; strings need double quotes ("): ` +
       "ONCEWARD_INJECT_TEMPLATE must point to the template rendered by this version's chart",
   },
   {
-    why: "its template is another's",
+    why: "its template does not match its version",
     env: { ONCEWARD_INJECT_TEMPLATE: at("empty.json") },
     told:
       `${CANNOT}the template does not match this version at version, native, transport, isEmbedded, ` +
@@ -120,30 +120,30 @@ const INJECT: readonly Start[] = [
       "ONCEWARD_INJECT_TEMPLATE must point to the template rendered by this version's chart",
   },
   {
-    why: "its certificate is none",
+    why: "its certificate is invalid",
     env: { ONCEWARD_INJECT_CERTIFICATE: at("word") },
     told: `${CANNOT}ONCEWARD_INJECT_CERTIFICATE must point to a PEM file with a certificate`,
   },
   {
-    why: "its key is none",
+    why: "its key is invalid",
     env: { ONCEWARD_INJECT_PRIVATE_KEY: at("word") },
     told: `${CANNOT}ONCEWARD_INJECT_PRIVATE_KEY must point to a PEM file with a private key without a passphrase`,
   },
   {
-    why: "its key is a folder",
+    why: "its key is a directory",
     env: { ONCEWARD_INJECT_PRIVATE_KEY: at("folder") },
     told: `${CANNOT}ONCEWARD_INJECT_PRIVATE_KEY: cannot read DIR/folder: it is a directory`,
   },
 ];
 
-describe("a start that fails says what is wrong, where it was set and what to do, in words of its own", () => {
-  it.each(SERVE)("of the sidecar, where $why", async ({ env, told }) => {
+describe("a failed start reports the problem, the setting and the fix", () => {
+  it.each(SERVE)("for the sidecar, when $why", async ({ env, told }) => {
     const { code, stdout, stderr } = await start("serve", env);
     expect({ stdout, stderr }).toEqual({ stdout: "", stderr: `${told}\n` });
     expect([1, 78]).toContain(code);
   });
 
-  it.each(INJECT)("of the injector, where $why", async ({ env, told }) => {
+  it.each(INJECT)("for the injector, when $why", async ({ env, told }) => {
     const good = {
       ONCEWARD_INJECT_LISTEN: "127.0.0.1:0",
       ONCEWARD_INJECT_OPS_LISTEN: "127.0.0.1:0",

@@ -15,8 +15,8 @@ function pipe(room: number) {
   return { state, out };
 }
 
-describe("the lines of a process", () => {
-  it("come out behind the first one, however early they were written", () => {
+describe("buffered stdout lines", () => {
+  it("follow the first line even if they were written earlier", () => {
     const { state, out } = pipe(1000);
     const lines = openStdoutBuffer(out);
     lines.write("a\n");
@@ -27,7 +27,7 @@ describe("the lines of a process", () => {
     expect(state.text).toBe("ready\na\nb\nc\n");
   });
 
-  it("come out without a first one when there is none", () => {
+  it("are flushed when begin is called without a first line", () => {
     const { state, out } = pipe(1000);
     const lines = openStdoutBuffer(out);
     lines.write("a\n");
@@ -35,7 +35,7 @@ describe("the lines of a process", () => {
     expect(state.text).toBe("a\n");
   });
 
-  it("wait, whole and in order, while the reader is slow", () => {
+  it("stay intact and in order while the reader is slow", () => {
     const { state, out } = pipe(5);
     const lines = openStdoutBuffer(out);
     lines.begin("one\n");
@@ -47,7 +47,7 @@ describe("the lines of a process", () => {
     expect(state.text).toBe("one\ntwo\nthree\nfour\n");
   });
 
-  it("are lost, and nothing else, when nobody reads", () => {
+  it("are dropped beyond a limit, without an error, when the reader is gone", () => {
     const { state, out } = pipe(-1);
     const lines = openStdoutBuffer(out);
     lines.begin("ready\n");

@@ -12,7 +12,7 @@ afterEach(async () => {
   folder.remove();
 });
 
-it("a sidecar told to stop says so first, serves whoever comes meanwhile, and ends at a second signal", async () => {
+it("during the stop notice a sidecar is not ready but still serves, and a second signal stops it", async () => {
   const sidecar = await startProcess({ ONCEWARD_STORE: `embedded:${folder.path}`, ONCEWARD_STOP_NOTICE: "10m" });
   const readiness = async () => {
     const response = await fetch(`http://${sidecar.ready.ops}/readyz`);

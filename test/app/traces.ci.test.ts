@@ -34,8 +34,8 @@ const linkTo = ({ traceId, spanId }: ReceivedSpan, outcome: string) => ({
 describe.each([
   ["embedded", "http/protobuf"],
   ["redis", "grpc"],
-] as const)("traces of a sidecar on %s, by %s", (store, protocol) => {
-  it("link a duplicate, a takeover, a zombie and a Get to the run that the record began with", async () => {
+] as const)("traces of a sidecar on %s, over %s", (store, protocol) => {
+  it("link a duplicate, a takeover, a fenced Complete and a Get to the first attempt's span", async () => {
     const endpoint = protocol === "grpc" ? receiver.grpcUrl : receiver.httpUrl;
     const given = { OTEL_EXPORTER_OTLP_ENDPOINT: endpoint, OTEL_EXPORTER_OTLP_PROTOCOL: protocol };
     const { client } = await start({ ...given, OTEL_METRICS_EXPORTER: "none" }, store);
@@ -110,7 +110,7 @@ describe.each([
 });
 
 describe("traces", () => {
-  it("are one span for a batch, with a link for each duplicate and the outcomes in numbers", async () => {
+  it("have one span per batch, with a link per duplicate and outcome counts", async () => {
     const { client } = await start({ OTEL_EXPORTER_OTLP_ENDPOINT: receiver.httpUrl });
     const [first, batch] = [trace(), trace()];
     const known = address();
@@ -124,7 +124,7 @@ describe("traces", () => {
     expect(span.attributes["onceward.batch.outcomes"]).toEqual(expect.arrayContaining(["in_progress 2", "started 1"]));
   });
 
-  it("are one span for each call on a Session", async () => {
+  it("have one span per call on a Session", async () => {
     const { client } = await start({ OTEL_EXPORTER_OTLP_ENDPOINT: receiver.httpUrl });
     const own = trace();
     const session = openSession(client, own);
@@ -140,7 +140,7 @@ describe("traces", () => {
     expect(spans[1]?.links).toMatchObject([{ spanId: spans[0]?.spanId }]);
   });
 
-  it("of a call that fails say why, by the reason alone", async () => {
+  it("record only the error type of a failed call", async () => {
     const { client } = await start({ OTEL_EXPORTER_OTLP_ENDPOINT: receiver.httpUrl });
     const own = trace();
     await expect(client.begin({ address: { ...address(), namespace: `${SECRET}!` } }, own)).rejects.toThrow(
@@ -153,7 +153,7 @@ describe("traces", () => {
     expect(receiver.raw().includes(SECRET)).toBe(false);
   });
 
-  it("respect that the caller does not sample: no span, and the record keeps the caller's context", async () => {
+  it("have no span for an unsampled caller, whose context the record still keeps", async () => {
     const { client } = await start({ OTEL_EXPORTER_OTLP_ENDPOINT: receiver.httpUrl });
     const [quiet, later] = [trace("00"), trace()];
     const at = address();
@@ -163,7 +163,7 @@ describe("traces", () => {
     expect(receiver.spans.filter(({ traceId }) => traceId === quiet.traceId)).toEqual([]);
   });
 
-  it("are sampled as OTEL_TRACES_SAMPLER says", async () => {
+  it("are sampled according to OTEL_TRACES_SAMPLER", async () => {
     const given = { OTEL_EXPORTER_OTLP_ENDPOINT: receiver.httpUrl, OTEL_EXPORTER_OTLP_PROTOCOL: "http/json" };
     const ratio = { OTEL_TRACES_SAMPLER: "parentbased_traceidratio", OTEL_TRACES_SAMPLER_ARG: "0" };
     const { client } = await start({ ...given, ...ratio, OTEL_SERVICE_NAME: "sampled-seldom" });
@@ -175,7 +175,7 @@ describe("traces", () => {
     expect(new Set(own.map(({ traceId }) => traceId))).toEqual(new Set([asked.traceId]));
   });
 
-  it("are named by the log lines of their calls, which hold no key either", async () => {
+  it("are referenced by their calls' log lines, which contain no key", async () => {
     const env = { OTEL_EXPORTER_OTLP_ENDPOINT: receiver.httpUrl, ONCEWARD_LOG_LEVEL: "debug" };
     const { client, sidecar } = await start(env);
     const own = trace();
@@ -192,7 +192,7 @@ describe("traces", () => {
     expect(sidecar.stdout()).not.toContain(SECRET);
   });
 
-  it("go out before the process ends", async () => {
+  it("are flushed before the process exits", async () => {
     const given = { OTEL_EXPORTER_OTLP_ENDPOINT: receiver.httpUrl, OTEL_BSP_SCHEDULE_DELAY: "3600000" };
     const { client, sidecar } = await start(given);
     const own = trace();

@@ -30,12 +30,12 @@ function growthAfter(first: string): number {
   return Number(LIMIT.exec(after)?.[1]) / survived - 1;
 }
 
-it("may become twice as large as what has survived, on Redis, and V8 would collect it long before", () => {
+it("the old generation may double between collections on Redis, far more than V8's default", () => {
   expect(growthAfter("")).toBeLessThan(0.5);
   expect(growthAfter('setHeapGrowth("redis")')).toBeGreaterThan(0.9);
 });
 
-it("may grow by half beside an embedded store, whose memory comes on top", () => {
+it("the old generation may grow by half with the embedded store, which needs memory of its own", () => {
   const growth = growthAfter('setHeapGrowth("embedded")');
   expect(growth).toBeGreaterThan(0.5);
   expect(growth).toBeLessThan(0.75);

@@ -24,8 +24,8 @@ const TIME_MS_MAX = 120_000;
 
 const COLLECTION = /"gc":"s".*"allocated":(\d+),"promoted":(\d+)/g;
 
-it("calls that are over leave nothing in the old generation, embedded", () => diesYoung("embedded"), TIME_MS_MAX);
-it("calls that are over leave nothing in the old generation, on Redis", () => diesYoung("redis"), TIME_MS_MAX);
+it("finished calls promote little to the old generation, embedded", () => diesYoung("embedded"), TIME_MS_MAX);
+it("finished calls promote little to the old generation, on Redis", () => diesYoung("redis"), TIME_MS_MAX);
 
 async function diesYoung(kind: "embedded" | "redis"): Promise<void> {
   const { sidecar, client } = await start({}, kind, COMMAND_LINE);

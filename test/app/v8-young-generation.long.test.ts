@@ -32,7 +32,7 @@ function sizesWith(flags: readonly string[], ...parts: readonly string[]): numbe
 const sizesAfter = (...parts: readonly string[]) => sizesWith([], ...parts);
 
 describe("V8's young generation", () => {
-  it("grows under load, and then no more", () => {
+  it("grows under load up to its limit", () => {
     const [grown, later] = sizesAfter("limitYoungGeneration()", "");
     for (const size of [grown, later]) {
       expect(size).toBeGreaterThan(GROWN - 1e6);
@@ -40,7 +40,7 @@ describe("V8's young generation", () => {
     }
   });
 
-  it("grows again, and no further, after V8 has taken it back", () => {
+  it("grows back to its limit after V8 has shrunk it", () => {
     const takenBack = `gc({ type: "major", flavor: "last-resort" });
       sizes.push(size())`;
     const [, taken, again, takenAgain, oncemore] = sizesAfter("limitYoungGeneration()", takenBack, takenBack);
@@ -52,8 +52,8 @@ describe("V8's young generation", () => {
   });
 
   it.each([
-    ["grows to four times that during a backlog", 32, 4],
-    ["grows to twice that during a backlog with the charts' default flag", 16, 2],
+    ["grows to four times its limit during a backlog", 32, 4],
+    ["grows to twice its limit during a backlog with the charts' default flag", 16, 2],
   ])("%s", (_, semiMib, factor) => {
     const flags = [`--max-semi-space-size=${semiMib}`];
     const size = sizesWith(flags, "limitYoungGeneration(() => true)", "await work(200_000)").at(-1);
@@ -62,7 +62,7 @@ describe("V8's young generation", () => {
     expect(size).toBeLessThan(factor * GROWN + 1e6);
   });
 
-  it("would grow beyond that by itself", () => {
+  it("exceeds the limit without the tuning", () => {
     const [natural] = sizesAfter("");
     expect(natural).toBeGreaterThan(20e6);
   });

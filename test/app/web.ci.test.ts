@@ -30,14 +30,14 @@ const start = (env: Readonly<Record<string, string>>) => {
   return startProcess({ ONCEWARD_STORE: `embedded:${folder.path}/store`, ...env }, commandLine);
 };
 
-describe("the listener for calls as JSON", () => {
-  it("is neither there nor loaded where nobody asks for it", async () => {
+describe("the HTTP RPC listener", () => {
+  it("is neither started nor loaded unless it is configured", async () => {
     const sidecar = await start({});
     expect(sidecar.ready).not.toHaveProperty("web");
     expect(sidecar.stderr()).toBe("");
   });
 
-  it("says where it listens, and on SIGTERM answers those that wait", async () => {
+  it("reports its address, and responds to waiting calls on SIGTERM", async () => {
     const sidecar = await start({ ONCEWARD_WEB_LISTEN: "127.0.0.1:0", ONCEWARD_DRAIN: "1m" });
     expect([sidecar.ready.web, sidecar.stderr()]).toEqual([
       expect.stringMatching(/^127\.0\.0\.1:[1-9]\d*$/),
@@ -59,7 +59,7 @@ describe("the listener for calls as JSON", () => {
     expect(await sidecar.exited).toEqual({ code: 0, signal: null });
   });
 
-  it("may be a socket in a folder", async () => {
+  it("can listen on a Unix socket", async () => {
     const path = `${folder.path}/web.sock`;
     await start({ ONCEWARD_WEB_LISTEN: `unix:${path}` });
     const curl = ["--silent", "--unix-socket", path, "http://localhost/"];
