@@ -5,7 +5,7 @@ import { AOF_ALWAYS, type RedisServer } from "../support/redis-server.ts";
 import { type Beside, labels, startBeside } from "./process.ts";
 
 const lab = redisLab();
-/** Each look starts a process. */
+/** Each poll starts a process. */
 const SLOWLY = { timeout: 3 * SOON.timeout, interval: 100 };
 
 async function strictSidecar(store: string): Promise<Beside> {

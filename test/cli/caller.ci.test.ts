@@ -17,13 +17,13 @@ describe("what a caller does on the command line", () => {
     rmSync(folder, { recursive: true, force: true });
   });
 
-  /** The token of a fresh attempt. */
+  /** Begins an attempt and returns its token. */
   async function begun(key: string, ...more: readonly string[]): Promise<string> {
     const { value } = await beside.json("begin", key, ...more);
     return value.attempt.fencingToken;
   }
 
-  it("begins, completes and replays, in words for people", async () => {
+  it("begin, complete and replay with human-readable output", async () => {
     const begin = await beside.onceward("begin", "order-1", "--operation", "charge", "--owner", "me");
     expect(begin).toMatchObject({ code: 0, stderr: "" });
     expect(begin.stdout).toMatch(/^STARTED: run the effect now/);
@@ -50,7 +50,7 @@ describe("what a caller does on the command line", () => {
     expect(replayed).not.toHaveProperty("token");
   });
 
-  it("answers programs with one JSON object in the names of the API", async () => {
+  it("print one JSON object with the API's field names under --json", async () => {
     const begin = await beside.json("begin", "order-2", "--attempt-id", "mine");
     expect(begin).toMatchObject({ code: 0, stderr: "" });
     expect(begin.stdout.trimEnd().split("\n")).toHaveLength(1);
@@ -73,7 +73,7 @@ describe("what a caller does on the command line", () => {
     expect(get.value.record.finishedAt).toMatch(/^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{3})?Z$/);
   });
 
-  it("says how long a second run is prevented", async () => {
+  it("apply --tombstone-retention in complete, run and resolve", async () => {
     const days = 30 * 86_400_000;
     const tombstone = ["--tombstone-retention", "30d"];
     const keptFor = async (key: string) => {
@@ -90,7 +90,7 @@ describe("what a caller does on the command line", () => {
     expect(await keptFor("resolved")).toBe(days);
   });
 
-  it("says with status 1 that an effect may not run", async () => {
+  it("exit with 1 when an effect may not run", async () => {
     await begun("order-3", "--payload", "10 EUR");
     const busy = await beside.onceward("begin", "order-3", "--payload", "10 EUR");
     expect(busy).toMatchObject({ code: 1, stdout: expect.stringMatching(/^IN_PROGRESS: /) });
@@ -99,7 +99,7 @@ describe("what a caller does on the command line", () => {
     expect(other).toMatchObject({ code: 1, value: { outcome: "MISMATCH" } });
   });
 
-  it("takes payloads and results from files and from stdin", async () => {
+  it("read payloads and results from files and stdin", async () => {
     const [request, reordered] = [join(folder, "request.json"), join(folder, "reordered.json")];
     writeFileSync(request, '{"amount": 10, "currency": "EUR"}');
     writeFileSync(reordered, '{"currency":"EUR","amount":10}');
@@ -119,7 +119,7 @@ describe("what a caller does on the command line", () => {
     expect(labels((await beside.onceward("get", "order-4")).stdout).body).toMatch(/^binary data/);
   });
 
-  it("takes JSON however an editor saved it, and says where a file is none", async () => {
+  it("accept JSON with a BOM or in UTF-16, and report why a file is invalid", async () => {
     const path = join(folder, "order.json");
     const begin = async (content: string | Uint8Array) => {
       writeFileSync(path, content);
@@ -137,7 +137,7 @@ describe("what a caller does on the command line", () => {
     expect(await begin(Buffer.from('{"name": "Käse"}', "latin1"))).toBe(latin);
   });
 
-  it("waits until a record is finished, and says with its status whether it is", async () => {
+  it("wait for a record with get --wait, and exit with 1 if it is unfinished", async () => {
     const token = await begun("order-5");
     expect(await beside.onceward("get", "order-5")).toMatchObject({ code: 0 });
     expect(await beside.onceward("get", "order-5", "--wait", "100ms")).toMatchObject({ code: 1 });
@@ -146,13 +146,13 @@ describe("what a caller does on the command line", () => {
     expect(await waiting).toMatchObject({ code: 0, value: { record: { state: "SUCCEEDED" } } });
   });
 
-  it("says that there is no record", async () => {
+  it("report a missing record with exit code 1", async () => {
     const absent = await beside.onceward("get", "nowhere");
     expect(absent).toMatchObject({ code: 1, stderr: "", stdout: expect.stringMatching(/^NOT_FOUND: /) });
     expect(await beside.json("get", "nowhere")).toMatchObject({ code: 1, value: { found: false } });
   });
 
-  it("renews, saves checkpoints and releases", async () => {
+  it("renew, save checkpoints and release", async () => {
     const token = await begun("order-6", "--lease", "10s");
     const renew = await beside.onceward("renew", "order-6", "--token", token, "--lease", "50s");
     expect(renew).toMatchObject({ code: 0, stdout: expect.stringMatching(/^RENEWED: /) });
@@ -173,7 +173,7 @@ describe("what a caller does on the command line", () => {
     expect(await beside.onceward("renew", "order-6", "--token", token)).toMatchObject({ code: 1 });
   });
 
-  it("completes as retryable, and tells when the next attempt may start", async () => {
+  it("complete as retryable, and print when the next attempt may start", async () => {
     const token = await begun("order-7");
     const end = ["complete", "order-7", "--token", token, "--retryable", "--error", "busy", "--retry-after", "1h"];
     expect(labels((await beside.onceward(...end)).stdout)).toMatchObject({ "next attempt": "in 1h" });
@@ -181,7 +181,7 @@ describe("what a caller does on the command line", () => {
     expect(begin).toMatchObject({ code: 1, stdout: expect.stringMatching(/^BACKING_OFF: /) });
   });
 
-  it("says with status 1 that something else was stored before", async () => {
+  it("exit with 1 when a different result is already stored", async () => {
     const token = await begun("order-8");
     const end = ["complete", "order-8", "--token", token];
     expect(await beside.onceward(...end, "--succeeded", "--result", "a")).toMatchObject({ code: 0 });
@@ -191,7 +191,7 @@ describe("what a caller does on the command line", () => {
     expect(other).toMatchObject({ code: 1, value: { outcome: "ALREADY_STORED", resultDiffers: true } });
   });
 
-  it("prints no escape codes into a pipe, and none that a caller sent", async () => {
+  it("print no escape codes into a pipe, even those that a caller sent", async () => {
     const key = "evil\u001b[31m\nSTARTED: fake";
     const begin = await beside.onceward("begin", key, "--owner", "\u009b2J");
     const get = await beside.onceward("get", key);
@@ -201,13 +201,13 @@ describe("what a caller does on the command line", () => {
     expect(json.value.record.address.key).toBe(key);
   });
 
-  it("shows what nobody sees of a key, in answers and in lists", async () => {
+  it("escape a key's invisible characters in records and lists", async () => {
     await begun("order\u200b-24");
     expect(labels((await beside.onceward("get", "order\u200b-24")).stdout).key).toBe("order\\u{200b}-24");
     expect((await beside.onceward("list")).stdout).toContain("order\\u{200b}-24");
   });
 
-  it("colours only where it is asked to, and not where NO_COLOR is set", async () => {
+  it("use color with FORCE_COLOR, but not with NO_COLOR", async () => {
     const env = { ONCEWARD_ADDRESS: beside.address, FORCE_COLOR: "1" };
     const coloured = await onceward(["begin", "order-9"], { env });
     expect(coloured.stdout).toContain("\u001b[32mSTARTED\u001b[39m");

@@ -4,7 +4,7 @@ import { table } from "../../src/cli/output.ts";
 
 const FAMILY = "👩‍👩‍👧";
 
-describe("the columns that a text takes", () => {
+describe("the display width", () => {
   it.each([
     ["order-17", 8],
     ["", 0],
@@ -18,12 +18,12 @@ describe("the columns that a text takes", () => {
     ["🇩🇪", 2],
     ["❤️", 2],
     ["\u001b[36mIN_PROGRESS\u001b[39m", 11],
-  ])("of %s are %i", (text, width) => {
+  ])("of %s is %i", (text, width) => {
     expect(widthOf(text)).toBe(width);
   });
 });
 
-describe("a text that is cut", () => {
+describe("truncating a string", () => {
   it.each([
     ["short enough", 12, "short enough"],
     ["a little too long", 8, "a little…"],
@@ -32,13 +32,13 @@ describe("a text that is cut", () => {
     ["fu\u0308r alle", 3, "fu\u0308r…"],
     ["東京都", 5, "東京…"],
     ["東京", 4, "東京"],
-  ])("%s, to %i columns, is %s", (text, columns, cut) => {
+  ])("%s to %i columns gives %s", (text, columns, cut) => {
     expect(cutToWidth(text, columns)).toBe(cut);
   });
 });
 
 describe("a table", () => {
-  it("lines its columns up by how wide they show", () => {
+  it("aligns its columns by display width", () => {
     const rows = [
       ["東京", "1", "a"],
       ["order-17", "", ""],
@@ -53,7 +53,7 @@ describe("a table", () => {
   });
 });
 
-/** CPU that this process takes for that, ms: what other programs do meanwhile is not in it. */
+/** The CPU time of `work` in ms, which does not depend on other programs' load. */
 function cpuMs(work: () => void): number {
   const before = process.cpuUsage();
   work();
@@ -61,9 +61,9 @@ function cpuMs(work: () => void): number {
   return (user + system) / 1000;
 }
 
-describe("what a list of 20 000 records takes", () => {
-  /** A tenth of a second, or two; a table that compares its cells with one another takes minutes. */
-  it("is no more for a table than for its rows one by one", () => {
+describe("a table of 20 000 rows", () => {
+  /** It normally takes 0.1 to 0.2 s. A quadratic algorithm would take minutes. */
+  it("is formatted without quadratic CPU time", () => {
     const rows = Array.from({ length: 20_000 }, (_, n) => [`order-${n}`, "charge", "IN_PROGRESS", "für alle"]);
     expect(cpuMs(() => table(["KEY", "OPERATION", "STATE", "OWNER"], rows))).toBeLessThan(5000);
   });

@@ -16,7 +16,7 @@ describe("onceward config", () => {
   });
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-  it("shows every setting, its value in force and where that came from", async () => {
+  it("shows every setting with its effective value and source", async () => {
     const { code, stdout, stderr } = await onceward(["config"], {
       env: { ONCEWARD_CONFIG: file, ONCEWARD_LEASE: "20s" },
     });
@@ -30,7 +30,7 @@ describe("onceward config", () => {
     expect(stdout).not.toContain("\u001b");
   });
 
-  it("shows programs the same as one JSON object", async () => {
+  it("prints the same as one JSON object with --json", async () => {
     const { stdout } = await onceward(["config", "--json"], { env: { ONCEWARD_CONFIG: file, ONCEWARD_LISEN: "x" } });
     const { settings, namespaces, unknown } = JSON.parse(stdout);
     expect(Object.keys(settings)).toEqual(Object.keys(SETTINGS));
@@ -39,7 +39,7 @@ describe("onceward config", () => {
     expect(unknown).toEqual(["ONCEWARD_LISEN"]);
   });
 
-  it("masks secrets, and warns of variables that are no settings", async () => {
+  it("masks secrets, and warns about unknown variables", async () => {
     const secret = Buffer.from("a secret of enough bytes").toString("base64");
     const env = {
       ONCEWARD_STORE: "redis://user:hunter2@redis.example:6379",
@@ -56,18 +56,18 @@ describe("onceward config", () => {
     }
   });
 
-  it("says that a good configuration is good", async () => {
+  it("reports a valid configuration with --check", async () => {
     const ended = await onceward(["config", "--check"], { env: { ONCEWARD_CONFIG: file } });
     expect(ended).toEqual({ code: 0, stdout: "", stderr: expect.stringContaining(`is valid: read ${file}\n`) });
   });
 
-  it("says that it read no file if none is named", async () => {
+  it("reports that it read no file if none is set", async () => {
     const stderr = expect.stringContaining("no file was read, because ONCEWARD_CONFIG is not set");
     expect(await onceward(["config", "--check"])).toEqual({ code: 0, stdout: "", stderr });
   });
 
   it.each(["config", "config --check", "config --json", "serve"])(
-    "names every problem of a bad one, one a line, and exits with 78: onceward %s",
+    "prints one line per configuration problem, and exits with 78: onceward %s",
     async (args) => {
       const bad = join(folder, "bad.yaml");
       writeFileSync(bad, "retension: 2h\nlog_level: loud\n");

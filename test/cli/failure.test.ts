@@ -9,7 +9,7 @@ import { statusOfFault } from "../support/grpc.ts";
 
 const ASKED = { address: "127.0.0.1:7600", timeout: durationMs(5000), deadlineMs: 5000, repeatWith: "--attempt-id a" };
 
-/** What a client is given when a sidecar throws this. */
+/** The error that a client receives when a sidecar throws `thrown`. */
 function received(thrown: OncewardError) {
   const { code, details, metadata } = toServiceError(statusOfFault(thrown));
   return errorOfCall({
@@ -24,7 +24,7 @@ function failure(thrown: OncewardError) {
   return { exitCode, lines };
 }
 
-describe("what a command says when a call fails", () => {
+describe("the CLI's message for a failed call", () => {
   it("lists every bad field", () => {
     const violations = [
       { field: "address.key", problem: "must not be empty" },
@@ -51,13 +51,13 @@ describe("what a command says when a call fails", () => {
     ["result.metadata", "--metadata"],
     ["tombstone_retention_ms", "--tombstone-retention"],
     ["every_ms", "every_ms"],
-  ])("names %s as it is typed: %s", (field, typed) => {
+  ])("names the field %s as the argument %s", (field, typed) => {
     expect(failure(invalidArgument([{ field, problem: "is wrong" }])).lines).toEqual([
       `the sidecar rejected ${typed}: it is wrong`,
     ]);
   });
 
-  it("says which shard does not answer, and when and how to call again", () => {
+  it("names the unavailable shard, and when and how to retry", () => {
     const thrown = new OncewardError("STORE_UNAVAILABLE", "the store does not answer", {
       shard: "b",
       retryAfterMs: 2500,
@@ -70,7 +70,7 @@ describe("what a command says when a call fails", () => {
     ]);
   });
 
-  it("says when an overloaded sidecar may be asked again", () => {
+  it("includes the retry delay of an overloaded sidecar", () => {
     const { exitCode, lines } = failure(new OncewardError("OVERLOADED", "too many calls", { retryAfterMs: 100 }));
     expect({ exitCode, lines }).toMatchObject({
       exitCode: 69,
@@ -78,21 +78,21 @@ describe("what a command says when a call fails", () => {
     });
   });
 
-  it("hands on the request id of a defect, and nothing else of it", () => {
+  it("includes an internal error's request id, but not its message", () => {
     const { exitCode, lines } = failure(new OncewardError("INTERNAL", "secret"));
     expect(exitCode).toBe(70);
     expect(lines).toEqual([expect.stringMatching(/Request id [\w-]{22}$/)]);
     expect(lines[0]).not.toContain("secret");
   });
 
-  it.each(Object.keys(ERRORS) as ErrorCode[])("says %s in one line with a status of its own kind", (code) => {
+  it.each(Object.keys(ERRORS) as ErrorCode[])("for %s is one line, with exit code 2, 69 or 70", (code) => {
     const { exitCode, lines } = failure(new OncewardError(code, "it went wrong"));
     expect([2, 69, 70]).toContain(exitCode);
     expect(lines).toHaveLength(1);
     expect(lines[0]).not.toMatch(/\n|undefined/);
   });
 
-  it("reads no details where there are none, and none where they are damaged", () => {
+  it("ignores missing or corrupt error details", () => {
     const none = { violations: [], retryAfterMs: undefined, reason: undefined, shard: undefined };
     const damaged = new grpc.Metadata();
     damaged.set("grpc-status-details-bin", Buffer.from([0xff, 0xff, 0xff]));

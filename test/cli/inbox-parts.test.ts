@@ -39,7 +39,7 @@ describe("a quoted shell argument", () => {
     ]);
   });
 
-  it("does not exist for a text with NUL", () => {
+  it("cannot represent a string with NUL", () => {
     expect(shellWord("a\0b")).toBeUndefined();
   });
 });

@@ -4,16 +4,16 @@ import { AOF_ALWAYS, RedisServer } from "../support/redis-server.ts";
 import { freshFolder } from "../support/sidecar.ts";
 import { labels, onceward, startBeside } from "./process.ts";
 
-it("onceward info knows no trouble where everything is served", async () => {
+it("onceward info reports no trouble for a healthy sidecar", async () => {
   const beside = await startBeside();
   const { code, stdout } = await beside.onceward("info");
   await beside.stop();
   expect({ code, ...labels(stdout) }).toMatchObject({ code: 0, trouble: "none known" });
 });
 
-it("onceward info tells what is not served, and why", async () => {
+it("onceward info reports what is not served, and why", async () => {
   const { path, remove } = freshFolder();
-  // Nobody listens there.
+  // No Redis listens on this socket.
   const beside = await startBeside({ ONCEWARD_STORE: `redis+unix://${path}/none.sock` });
   const { code, stdout } = await beside.onceward("info");
   await beside.stop();

@@ -24,26 +24,26 @@ const ORDER = `{
 
 const ALIKE: Readonly<Record<string, string | Uint8Array>> = {
   "with a byte order mark": `\ufeff${ORDER}`,
-  "as UTF-16 with its mark": Buffer.from(`\ufeff${ORDER}`, "utf16le"),
-  "as UTF-16 of the other order": Buffer.from(`\ufeff${ORDER}`, "utf16le").swap16(),
-  "as UTF-16 without a mark": Buffer.from(ORDER, "utf16le"),
-  "with lines that end as on Windows": ORDER.replaceAll("\n", "\r\n"),
-  "with lines that end with CR alone": ORDER.replaceAll("\n", "\r"),
-  "with blank lines round it": `\n\n${ORDER}\n \n`,
+  "as UTF-16LE with a byte order mark": Buffer.from(`\ufeff${ORDER}`, "utf16le"),
+  "as UTF-16BE with a byte order mark": Buffer.from(`\ufeff${ORDER}`, "utf16le").swap16(),
+  "as UTF-16 without a byte order mark": Buffer.from(ORDER, "utf16le"),
+  "with CRLF line endings": ORDER.replaceAll("\n", "\r\n"),
+  "with CR line endings": ORDER.replaceAll("\n", "\r"),
+  "with surrounding blank lines": `\n\n${ORDER}\n \n`,
   "without any white space": JSON.stringify(JSON.parse(ORDER)),
   "indented with tabs": JSON.stringify(JSON.parse(ORDER), undefined, "\t"),
   "with escapes": ORDER.replace("ä", "\\u00e4"),
-  "with a number that was counted with": ORDER.replace("1250", "1.25e3"),
-  "with its members in another order": ORDER.replace('  "order": "o-17",\n', "").replace("]\n", '],\n"order": "o-17"'),
+  "with a number in exponent notation": ORDER.replace("1250", "1.25e3"),
+  "with its fields in another order": ORDER.replace('  "order": "o-17",\n', "").replace("]\n", '],\n"order": "o-17"'),
 };
 
 const REFUSED: readonly (readonly [what: string, content: string | Uint8Array, told: string])[] = [
   [
-    "a fence",
+    "a Markdown code fence",
     `\`\`\`json\n${ORDER}\`\`\``,
     "is not valid JSON: line 1, column 1: unexpected `: remove the Markdown formatting",
   ],
-  ["a comma too many", ORDER.replace("]\n", "],\n"), "is not valid JSON: line 6, column 1: trailing comma before }"],
+  ["a trailing comma", ORDER.replace("]\n", "],\n"), "is not valid JSON: line 6, column 1: trailing comma before }"],
   ["a comment", `# ours\n${ORDER}`, "is not valid JSON: line 1, column 1: JSON has no comments"],
   [
     "curly quotes",
@@ -51,7 +51,7 @@ const REFUSED: readonly (readonly [what: string, content: string | Uint8Array, t
     'is not valid JSON: line 4, column 15: strings need double quotes (")',
   ],
   [
-    "a number that is none",
+    "NaN as a number",
     ORDER.replace("1250", "NaN"),
     'is not valid JSON: line 3, column 13: invalid value; strings need double quotes (")',
   ],
@@ -60,16 +60,16 @@ const REFUSED: readonly (readonly [what: string, content: string | Uint8Array, t
     ORDER.replace(": 1250", ":\u00a01250"),
     "is not valid JSON: line 3, column 12: \\u{a0} is not valid whitespace",
   ],
-  ["another encoding", Buffer.from(ORDER, "latin1"), "is not UTF-8 text: save it as UTF-8"],
-  ["nothing", "", "is empty: JSON was expected"],
+  ["Latin-1 encoding", Buffer.from(ORDER, "latin1"), "is not UTF-8 text: save it as UTF-8"],
+  ["no content", "", "is empty: JSON was expected"],
 ];
 
-describe("a file of JSON", () => {
-  it.each(Object.keys(ALIKE))("is read alike %s", async (way) => {
+describe("a JSON file", () => {
+  it.each(Object.keys(ALIKE))("has the same canonical form %s", async (way) => {
     expect(await read(ALIKE[way] ?? "")).toBe(await read(ORDER));
   });
 
-  it.each(REFUSED)("is refused by its cause, with %s", async (_what, content, told) => {
+  it.each(REFUSED)("is rejected with a specific message if it has %s", async (_what, content, told) => {
     await expect(read(content)).rejects.toThrow(`order.json ${told}`);
   });
 });

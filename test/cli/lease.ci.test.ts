@@ -9,9 +9,8 @@ import { RedisServer } from "../support/redis-server.ts";
 import { freshFolder, killAll, type SidecarProcess, spawnSidecar, startProcess } from "../support/sidecar.ts";
 import { type Beside, labels, startBeside } from "./process.ts";
 
-/** Longest that something is waited for, ms. */
 const BOUND = { timeout: 25_000, interval: 5 };
-/** A process that notes the monotonic time over and over, and does not end for a SIGTERM. */
+/** A process that keeps appending the monotonic time to a file, and ignores SIGTERM. */
 const BEAT = `
   const { appendFileSync } = require("node:fs");
   process.on("SIGTERM", () => {});
@@ -35,18 +34,18 @@ const folder = freshFolder();
 afterEach(killAll);
 afterAll(() => folder.remove());
 
-/** `onceward lease run`, to its end. */
+/** Runs `onceward lease run` until it exits. */
 function run(resource: string, ...rest: readonly string[]) {
   return beside.onceward("lease", "run", "--resource", resource, ...rest);
 }
 
-/** The same as a process that a test can send signals to. */
+/** Starts `onceward lease run` as a process that the test can signal. */
 function start(address: string, resource: string, ...rest: readonly string[]): SidecarProcess {
   const line = [process.execPath, MAIN, "lease", "run", "--address", address, "-r", resource, ...rest] as const;
   return spawnSidecar({}, line);
 }
 
-/** A command that beats, and what it has noted. */
+/** A heartbeat command, and a reader for the times that it has written. */
 function beating() {
   const file = join(folder.path, uniqueId());
   const beats = () => {
@@ -65,18 +64,18 @@ async function isHeld(resource: string): Promise<boolean> {
 
 describe("onceward lease run", () => {
   it.each([
-    ["what the command exits with", ["sh", "-c", "exit 7"], 7],
-    ["0 when it is done", ["true"], 0],
-    ["128 and the signal that ended it", ["sh", "-c", "kill -9 $$"], 137],
+    ["the command's exit code", ["sh", "-c", "exit 7"], 7],
+    ["0 on success", ["true"], 0],
+    ["128 plus the signal that killed the command", ["sh", "-c", "kill -9 $$"], 137],
     ["127 when there is no such command", ["no-such-command"], 127],
     ["126 when it cannot be run", [join(import.meta.dirname, "../../package.json")], 126],
-  ])("exits with %s, and gives the lease back", async (_what, command, code) => {
+  ])("exits with %s, and releases the lease", async (_what, command, code) => {
     const resource = uniqueId();
     expect((await run(resource, "--", ...command)).code).toBe(code);
     expect(await isHeld(resource)).toBe(false);
   });
 
-  it("hands on stdout, stderr and every argument, and tells the command what it holds", async () => {
+  it("passes on output and arguments, and sets the lease's environment variables", async () => {
     const resource = uniqueId();
     const script =
       'echo "$1 $ONCEWARD_RESOURCE $ONCEWARD_NAMESPACE $ONCEWARD_FENCING_TOKEN $ONCEWARD_LEASE_ID"; echo e >&2';
@@ -90,7 +89,7 @@ describe("onceward lease run", () => {
     expect(leaseId).toHaveLength(22);
   });
 
-  it("says who is in the way, and exits with 1", async () => {
+  it("names the current holder and exits with 1 if the lease is busy", async () => {
     const resource = uniqueId();
     await client.acquire({ resource, owner: "pod-7" });
     const { code, stdout, stderr } = await run(resource, "--", "echo", "ran");
@@ -100,7 +99,7 @@ describe("onceward lease run", () => {
     expect(JSON.parse(json.stdout)).toMatchObject({ outcome: "BUSY", owner: "pod-7" });
   });
 
-  it("waits for its turn when asked to", async () => {
+  it("waits for the lease with --wait", async () => {
     const resource = uniqueId();
     const { leaseId, fencingToken } = await client.acquire({ resource, ttlMs: 60_000 });
     const waiting = run(resource, "--wait", "30s", "--", "echo", "ran");
@@ -122,7 +121,7 @@ describe("onceward lease run", () => {
     expect((await running).code).toBe(0);
   });
 
-  it("ends the command when the lease is taken away, says so, and exits with 1", async () => {
+  it("terminates the command when the lease is force-released, reports LOST, and exits with 1", async () => {
     const resource = uniqueId();
     const { command, beats } = beating();
     const guard = start(beside.address, resource, "--ttl", "5s", ...command);
@@ -139,7 +138,7 @@ describe("onceward lease run", () => {
     ["SIGTERM", 143],
     ["SIGINT", 130],
     ["SIGHUP", 129],
-  ] as const)("hands %s on to the command, and gives the lease back when it has ended", async (signal, code) => {
+  ] as const)("forwards %s to the command, and releases the lease after it exits", async (signal, code) => {
     const resource = uniqueId();
     const script = 'console.log("up"); setInterval(() => {}, 1000)';
     const guard = start(beside.address, resource, "--", process.execPath, "-e", script);
@@ -149,7 +148,7 @@ describe("onceward lease run", () => {
     expect(await isHeld(resource)).toBe(false);
   });
 
-  it("leaves it to the command what a signal means", async () => {
+  it("lets the command handle a signal itself", async () => {
     const script = 'trap "echo bye; exit 5" TERM; echo up; while :; do sleep 0.05; done';
     const guard = start(beside.address, uniqueId(), "--", "sh", "-c", script);
     await vi.waitUntil(() => guard.stdout() === "up\n", BOUND);
@@ -158,7 +157,7 @@ describe("onceward lease run", () => {
     expect(guard.stdout()).toBe("up\nbye\n");
   });
 
-  it("leaves nothing of the command's group running without the lease", async () => {
+  it("leaves no process of the command's group running after it releases the lease", async () => {
     const { file, beats } = beating();
     const script = '"$0" -e "$1" "$2" & while [ ! -s "$2" ]; do sleep 0.02; done';
     const { code } = await run(uniqueId(), "--", "sh", "-c", script, process.execPath, BEAT, file);
@@ -168,7 +167,7 @@ describe("onceward lease run", () => {
     expect(beats()).toHaveLength(last);
   });
 
-  it("ends the command as soon as it goes on, when it was stopped itself for too long", async () => {
+  it("terminates the command when it resumes from a suspension longer than the TTL", async () => {
     const { command, beats } = beating();
     const guard = start(beside.address, uniqueId(), "--ttl", "4s", ...command);
     await vi.waitUntil(() => beats().length > 0, BOUND);
@@ -179,7 +178,7 @@ describe("onceward lease run", () => {
     expect(guard.stderr()).toMatch(/LOST/);
   });
 
-  it("says where no sidecar answers, runs nothing, and exits with 69", async () => {
+  it("reports an unreachable sidecar, runs nothing, and exits with 69", async () => {
     const guard = start("127.0.0.1:1", "r", "--", "echo", "ran");
     expect(await guard.exited).toEqual({ code: 69, signal: null });
     expect(guard.stdout()).toBe("");
@@ -195,7 +194,7 @@ describe("a command under a lease", () => {
   afterAll(() => redis.remove());
 
   it.each(["SIGSTOP", "SIGKILL"] as const)(
-    "is dead before the lease can be another's, when its sidecar is ended by %s",
+    "is killed before another caller can acquire the lease, when its sidecar gets %s",
     async (signal) => {
       const env = { ONCEWARD_STORE: redis.url(), ONCEWARD_LOG_LEVEL: "silent" };
       const [mine, other] = await Promise.all([startProcess(env), startProcess(env)]);
@@ -218,7 +217,7 @@ describe("a command under a lease", () => {
   );
 });
 
-/** Asks until the lease is given; tells when the call that got it was sent, ns on the machine's monotonic clock. */
+/** Retries until it acquires the lease. Returns when the successful call was sent, in ns on the monotonic clock. */
 async function takeOver(by: Client, resource: string): Promise<bigint> {
   for (;;) {
     const sentAt = process.hrtime.bigint();
@@ -229,7 +228,7 @@ async function takeOver(by: Client, resource: string): Promise<bigint> {
 }
 
 describe("onceward lease for operators", () => {
-  it("lists what is held, in a table or a line of JSON each", async () => {
+  it("lists held leases as a table or JSON lines", async () => {
     const [resource, namespace] = [uniqueId(), `ns-${Date.now()}`];
     expect((await beside.onceward("lease", "list", "-n", namespace)).stderr).toMatch(/no leases are held in namespace/);
     const { fencingToken } = await client.acquire({ namespace, resource, owner: "pod-7\u001b[31m" });
@@ -241,7 +240,7 @@ describe("onceward lease for operators", () => {
     expect(value).toMatchObject({ namespace, resource, fencingToken });
   });
 
-  it("shows who holds one, and exits with 1 when nobody does", async () => {
+  it("shows a lease's holder, and exits with 1 if it is free", async () => {
     const resource = uniqueId();
     const free = await beside.onceward("lease", "inspect", "-r", resource);
     expect(free).toMatchObject({ code: 1, stdout: expect.stringMatching(/^FREE: /) });
@@ -252,7 +251,7 @@ describe("onceward lease for operators", () => {
     expect((await beside.json("lease", "inspect", "-r", resource)).value).toMatchObject({ held: true });
   });
 
-  it("takes one away with a reason, and exits with 1 when nobody held it", async () => {
+  it("force-releases a lease with a reason, and exits with 1 if it was not held", async () => {
     const resource = uniqueId();
     await client.acquire({ resource });
     const args = ["lease", "force-release", "-r", resource];
@@ -262,7 +261,7 @@ describe("onceward lease for operators", () => {
     expect(again).toMatchObject({ code: 1, value: { outcome: "NOT_HELD" } });
   });
 
-  it.each(["run", "list", "inspect", "force-release"])("has a help with an example for lease %s", async (name) => {
+  it.each(["run", "list", "inspect", "force-release"])("has help with an example for lease %s", async (name) => {
     const { code, stdout } = await beside.onceward("lease", name, "--help");
     expect(code).toBe(0);
     expect(stdout).toMatch(new RegExp(`^Usage: onceward lease ${name} `));
@@ -274,7 +273,7 @@ describe("onceward lease for operators", () => {
     [["lease", "run", "-r", "x"], /missing required argument 'command'/],
     [["lease", "run", "-r", "x", "--ttl", "900ms", "--", "true"], /must be 1s to 1h/],
     [["lease", "nonsense"], /unknown command 'nonsense'/],
-  ])("refuses: onceward %s", async (args, why) => {
+  ])("rejects: onceward %s", async (args, why) => {
     const { code, stdout, stderr } = await beside.onceward(...args);
     expect({ code, stdout }).toEqual({ code: 2, stdout: "" });
     expect(stderr).toMatch(why);

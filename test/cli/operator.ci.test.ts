@@ -9,24 +9,24 @@ import { type Beside, labels, startBeside } from "./process.ts";
 const MANY = 1200;
 const BATCH = 400;
 
-/** Up to ten commands a test, each a start of Node: a second apiece, and several on a busy machine. */
+/** A test runs up to ten commands. Each starts Node, which takes a second, or several on a busy machine. */
 const COMMANDS_MS_MAX = 120_000;
 
-describe("what an operator does on the command line", { timeout: COMMANDS_MS_MAX }, () => {
+describe("the operator CLI", { timeout: COMMANDS_MS_MAX }, () => {
   let beside: Beside;
   beforeAll(async () => {
     beside = await startBeside();
   });
   afterAll(() => beside.stop());
 
-  /** Leaves a record whose lease has lapsed and that nobody may take over. */
+  /** Leaves a record whose lease has lapsed under the hold policy. */
   async function lapsed(key: string, ...more: readonly string[]): Promise<string> {
     const { value } = await beside.json("begin", key, "--hold", "--lease", "100ms", ...more);
     await sleep(150);
     return value.attempt.fencingToken;
   }
 
-  it("finds a record that nobody can settle, settles it, and gives callers the result", async () => {
+  it("lists an unknown record and resolves it, and callers then get the result", async () => {
     const token = await lapsed("stuck", "--operation", "charge");
     expect(await beside.onceward("begin", "stuck", "-o", "charge")).toMatchObject({
       code: 1,
@@ -47,7 +47,7 @@ describe("what an operator does on the command line", { timeout: COMMANDS_MS_MAX
     expect(await beside.onceward(...settle)).toMatchObject({ code: 1, stdout: expect.stringMatching(/^FINISHED: /) });
   });
 
-  it("settles by failing, and by letting it run again", async () => {
+  it("resolves with --failed and with --retry", async () => {
     await Promise.all([lapsed("fails"), lapsed("runs")]);
     const settle = (key: string, how: string) => beside.onceward("resolve", key, how, "--reason", "r");
     expect(await settle("fails", "--failed")).toMatchObject({ code: 0 });
@@ -75,7 +75,7 @@ describe("what an operator does on the command line", { timeout: COMMANDS_MS_MAX
     expect(await beside.json(...forget)).toMatchObject({ value: { deleteRow, deleteFingerprintRow } });
   });
 
-  it("forgets only what list showed, where it is told what that was", async () => {
+  it("forgets with --token only the unfinished record that has that token", async () => {
     const seen = await lapsed("was-dead", "-o", "charge");
     await beside.onceward("resolve", "was-dead", "-o", "charge", "--succeeded", "--reason", "seen at the bank");
     const forget = ["forget", "was-dead", "-o", "charge", "--reason", "was dead", "--token"];
@@ -90,7 +90,7 @@ describe("what an operator does on the command line", { timeout: COMMANDS_MS_MAX
     });
   });
 
-  it("takes away only the lease that list showed, where it is told which", async () => {
+  it("force-releases with --token only the lease that has that token", async () => {
     const client = openOnceward({ address: beside.address, timeoutMs: 10_000 });
     const { fencingToken } = await client.call("LeaseService/Acquire", { resource: "nightly" });
     client.close();
@@ -99,7 +99,7 @@ describe("what an operator does on the command line", { timeout: COMMANDS_MS_MAX
     expect(await beside.json(...force, fencingToken)).toMatchObject({ code: 0, value: { outcome: "RELEASED" } });
   });
 
-  it("says on stderr that a list is empty", async () => {
+  it("reports an empty list on stderr", async () => {
     const people = await beside.onceward("list", "-n", "empty");
     expect(people).toMatchObject({
       code: 0,
@@ -109,7 +109,7 @@ describe("what an operator does on the command line", { timeout: COMMANDS_MS_MAX
     expect(await beside.onceward("list", "--older-than", "1h", "--json")).toMatchObject({ code: 0, stdout: "" });
   });
 
-  it("follows every page of a list, a record a line, up to a limit", async () => {
+  it("lists all pages, one record per line, up to --limit", async () => {
     const client = openOnceward({ address: beside.address, timeoutMs: 10_000 });
     for (let first = 0; first < MANY; first += BATCH) {
       const items = Array.from({ length: BATCH }, (_, i) => ({ address: { namespace: "many", key: `k${first + i}` } }));
@@ -128,7 +128,7 @@ describe("what an operator does on the command line", { timeout: COMMANDS_MS_MAX
     expect(await lines("--state", "retryable", "--state", "in-progress", "--limit", "2", "--json")).toHaveLength(2);
   });
 
-  it("shows what the sidecar is and what it has answered", async () => {
+  it("shows the sidecar's info and call statistics", async () => {
     const info = await beside.onceward("info");
     expect(info.code).toBe(0);
     expect(labels(info.stdout)).toMatchObject({ store: "embedded", "default lease": "30s", "limit key max": "512B" });
@@ -142,7 +142,7 @@ describe("what an operator does on the command line", { timeout: COMMANDS_MS_MAX
     expect(counts.outcomes).toContainEqual({ rpc: "Begin", outcome: "STARTED", count: "1" });
   });
 
-  it("shows which effects and which records are asked for again and again", async () => {
+  it("shows the most retried operations and records", async () => {
     for (let count = 0; count < 3; count++)
       await beside.onceward("begin", "hot", "-n", "retried", "--operation", "mail");
     const { stdout } = await beside.onceward("stats");

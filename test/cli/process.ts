@@ -1,4 +1,4 @@
-/** Commands as people run them: processes of their own, beside a sidecar in this one. */
+/** Runs CLI commands as child processes, against a sidecar in the test's process. */
 
 import { spawn } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -21,10 +21,10 @@ interface Given {
   readonly stdin?: string | Uint8Array;
 }
 
-/** Nothing of this machine's settings, so that a run is the same everywhere; `CI` makes some programs colour a pipe. */
+/** A fixed environment, so that runs are the same on every machine. `CI` makes some programs use color in a pipe. */
 const ENVIRONMENT = { PATH: process.env.PATH ?? "", HOME: tmpdir(), TZ: "Etc/GMT-2", CI: "1", ...COMPILE_CACHE };
 
-/** Runs one command to its end. */
+/** Runs one command until it exits. */
 export function onceward(args: readonly string[], given: Given = {}): Promise<Ended> {
   return execute(process.execPath, [MAIN, ...args], given);
 }
@@ -48,7 +48,7 @@ function execute(program: string, args: readonly string[], { env = {}, stdin = "
   const err: Buffer[] = [];
   child.stdout.on("data", (chunk) => out.push(chunk));
   child.stderr.on("data", (chunk) => err.push(chunk));
-  // A command that refuses its arguments does not read.
+  // A command that rejects its arguments does not read stdin.
   child.stdin.on("error", () => {});
   child.stdin.end(stdin);
   const text = (chunks: readonly Buffer[]) => Buffer.concat(chunks).toString();
@@ -63,12 +63,12 @@ export interface Beside {
   readonly address: string;
   /** Runs one command against it. */
   onceward(...args: readonly string[]): Promise<Ended>;
-  /** The same with `--json`, and what it printed, parsed. */
+  /** Runs one command with `--json`, and parses its output. */
   json(...args: readonly string[]): Promise<Ended & { readonly value: Answer }>;
   stop(): Promise<void>;
 }
 
-/** Any JSON: tests name the members they expect. */
+/** Any JSON. Tests name the fields that they expect. */
 // biome-ignore lint/suspicious/noExplicitAny: what a command printed has no type; every test compares what it reads.
 type Answer = any;
 
@@ -98,7 +98,7 @@ export async function startBeside(environment: Readonly<Record<string, string>> 
   };
 }
 
-/** What labelled lines say, by label. */
+/** Parses lines of the form `label  value` into an object. */
 export function labels(stdout: string): Readonly<Record<string, string>> {
   const lines = stdout.split("\n").map((line) => /^(\S.*?) {2,}(.*)$/.exec(line));
   return Object.fromEntries(lines.filter((match) => match !== null).map(([, label, text]) => [label, text]));

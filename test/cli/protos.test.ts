@@ -12,7 +12,7 @@ describe("onceward protos", () => {
   const target = join(folder.path, "new", "protos");
   const types = join(target, "onceward/v1/types.proto");
 
-  it("writes all that a client is generated from, and says so", async () => {
+  it("writes and lists all files needed to generate a client", async () => {
     const { code, stdout, stderr } = await onceward(["protos", target]);
     expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
     const names = ["onceward/v1/types.proto", "google/rpc/status.proto", "google/rpc/error_details.proto"];
@@ -20,14 +20,14 @@ describe("onceward protos", () => {
     expect(run("buf", ["build", target], { output: "pipe", minutesMax: 1 })).toEqual({ ok: true, output: "" });
   });
 
-  it("writes nothing that is there already", async () => {
+  it("does not rewrite unchanged files", async () => {
     const { code, stdout } = await onceward(["protos", target]);
     expect(code).toBe(0);
     expect(stdout).toContain(`unchanged ${types}\n`);
     expect(stdout).not.toContain("wrote");
   });
 
-  it("replaces a file of another text only when it is told to", async () => {
+  it("overwrites a modified file only with --force", async () => {
     const text = readFileSync(types, "utf8");
     writeFileSync(types, "mine");
     expect(await onceward(["protos", target])).toEqual({
@@ -43,7 +43,7 @@ describe("onceward protos", () => {
     expect(readFileSync(types, "utf8")).toBe(text);
   });
 
-  it("says why it cannot write", async () => {
+  it("reports why it cannot write", async () => {
     const { code, stderr } = await onceward(["protos", join(types, "below-a-file")]);
     expect({ code, stderr }).toEqual({
       code: 2,

@@ -3,13 +3,13 @@ import { RedisServer } from "../support/redis-server.ts";
 import { freshFolder, killAll, type RunningSidecar, startProcess } from "../support/sidecar.ts";
 import { onceward } from "./process.ts";
 
-/** Nobody listens on it: it is kept for that (RFC 863), and not started anywhere. */
+/** The discard port (RFC 863), on which nothing normally listens. */
 const NOBODY = "127.0.0.1:9";
 
 const folder = freshFolder();
 let sidecar: RunningSidecar;
 let redis: RedisServer;
-/** One whose Redis is gone: it answers, and is not ready. */
+/** A sidecar whose Redis is gone. It responds, but is not ready. */
 let stranded: RunningSidecar;
 beforeAll(async () => {
   sidecar = await startProcess({ ONCEWARD_STORE: `embedded:${folder.path}/store` });
@@ -25,18 +25,18 @@ afterAll(async () => {
 });
 
 describe("onceward check", () => {
-  it("is content with a sidecar that is ready", async () => {
+  it("exits with 0 for a ready sidecar", async () => {
     const ended = await onceward(["check"], { env: { ONCEWARD_ADDRESS: sidecar.ready.listen } });
     expect(ended).toEqual({ code: 0, stdout: "serving\n", stderr: "" });
   });
 
-  it("says no of one that is not", async () => {
+  it("exits with 1 and prints the reason for a sidecar that is not ready", async () => {
     const ended = await onceward(["check", "--address", stranded.ready.listen]);
     const why = `shard main: nothing is listening at ${redis.socket} (ENOENT): start Redis, or fix ONCEWARD_STORE`;
     expect(ended).toEqual({ code: 1, stdout: `not serving\n${why}\n`, stderr: "" });
   });
 
-  it("asks about one service where it is named", async () => {
+  it("checks a single service with --service", async () => {
     const ask = (service: string) =>
       onceward(["check", "--json", "--address", sidecar.ready.listen, "--service", service]);
     const lease = await ask("onceward.v1.LeaseService");
@@ -46,7 +46,7 @@ describe("onceward check", () => {
     expect([none.code, JSON.parse(none.stdout).condition]).toEqual([1, "no such service"]);
   });
 
-  it("says who does not answer", async () => {
+  it("exits with 69 and names the address if there is no response", async () => {
     const { code, stdout, stderr } = await onceward(["check", "--address", NOBODY]);
     expect([code, stdout]).toEqual([69, ""]);
     expect(stderr).toContain(`no response from ${NOBODY}`);
@@ -54,12 +54,12 @@ describe("onceward check", () => {
 });
 
 describe("onceward wait", () => {
-  it("ends at once where the sidecar is ready", async () => {
+  it("exits with 0 if the sidecar is already ready", async () => {
     const ended = await onceward(["wait", "--address", sidecar.ready.listen]);
     expect(ended).toEqual({ code: 0, stdout: "", stderr: "" });
   });
 
-  it("goes on until one is there", async () => {
+  it("waits until a sidecar has started", async () => {
     const socket = `unix:${folder.path}/late.sock`;
     const waiting = onceward(["wait", "--address", socket, "--for", "25s"]);
     const late = await startProcess({ ONCEWARD_LISTEN: socket, ONCEWARD_STORE: `embedded:${folder.path}/late` });
@@ -68,7 +68,7 @@ describe("onceward wait", () => {
     expect(await late.exited).toMatchObject({ code: 0 });
   });
 
-  it("does not go on for ever, and says what it saw last", async () => {
+  it("times out and reports the last status", async () => {
     const nobody = await onceward(["wait", "--address", NOBODY, "--for", "2s"]);
     expect(nobody.code).toBe(69);
     expect(nobody.stderr).toContain(`the sidecar at ${NOBODY} was not ready within 2s: `);
@@ -78,7 +78,7 @@ describe("onceward wait", () => {
     expect(unready.stderr).toContain("reports not ready");
   });
 
-  it("is content with a sidecar that answers, ready or not, where that is asked", async () => {
+  it("with --live accepts a sidecar that responds but is not ready", async () => {
     expect((await onceward(["wait", "--live", "--address", stranded.ready.listen, "--for", "25s"])).code).toBe(0);
     expect((await onceward(["wait", "--live", "--address", NOBODY, "--for", "2s"])).code).toBe(69);
   });

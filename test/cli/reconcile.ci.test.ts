@@ -199,7 +199,7 @@ ch_6,Paid,104234,WC-77120
     expect(await Promise.all(addresses.map(stateAt))).toEqual(["SUCCEEDED", "RETRYABLE"]);
   });
 
-  it("does not advise to repeat a rejected bulk action unchanged", async () => {
+  it("does not advise repeating a rejected bulk action unchanged", async () => {
     await crash(at("g", "order-1"));
     const ended = await beside.onceward("forget", "--all", "-n", "g", "--reason", "r".repeat(10_000), "--yes");
     expect(ended).toMatchObject({ code: 2, stderr: expect.stringContaining("1 record left. Fix the error above") });

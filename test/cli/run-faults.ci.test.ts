@@ -1,4 +1,4 @@
-/** `onceward run` when a sidecar is away, or its answers are. */
+/** `onceward run` when the sidecar is unavailable or its responses are lost. */
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { status } from "@grpc/grpc-js";
@@ -17,7 +17,7 @@ import { serviceOver } from "../support/service.ts";
 import { freshFolder, killAll, spawnSidecar, startProcess } from "../support/sidecar.ts";
 import { type Beside, startBeside } from "./process.ts";
 
-/** Longest that something is waited for, and that a test of many processes takes on a busy machine, ms. */
+/** The timeouts are long because these tests start many processes on a busy machine. */
 const BOUND = { timeout: 60_000, interval: 5 };
 const TIME = { timeout: 120_000 };
 
@@ -30,15 +30,15 @@ function start(address: string, key: string, ...rest: readonly string[]) {
   return spawnSidecar({ ONCEWARD_ADDRESS: address }, [process.execPath, MAIN, "run", key, ...rest]);
 }
 
-/** What a shell's script runs for as long as a file is there. */
+/** A shell script that runs until `end` deletes a file. */
 function whileThere() {
   const file = join(folder.path, uniqueId());
   writeFileSync(file, "");
   return { script: `echo up; while [ -e ${file} ]; do sleep 0.02; done; echo done`, end: () => rmSync(file) };
 }
 
-describe("onceward run, its sidecar being restarted,", TIME, () => {
-  /** A sidecar that is always found at the same place, with the same records. */
+describe("onceward run while its sidecar restarts", TIME, () => {
+  /** Sidecars started through this share one socket path and one store. */
   function place() {
     const path = join(folder.path, uniqueId());
     const listen = `unix:${path}.sock`;
@@ -46,7 +46,7 @@ describe("onceward run, its sidecar being restarted,", TIME, () => {
     return { listen, startSidecar: () => startProcess(env) };
   }
 
-  it("leaves the command alone for longer than its lease, and completes it when there is a sidecar again", async () => {
+  it("lets the command outlive its lease, and completes it when the sidecar is back", async () => {
     const { listen, startSidecar } = place();
     const sidecar = await startSidecar();
     const [key, command] = [uniqueId(), whileThere()];
@@ -67,9 +67,9 @@ describe("onceward run, its sidecar being restarted,", TIME, () => {
   });
 
   it.each([
-    ["the time is over", "1s", undefined],
-    ["it is told to end", "1h", "SIGTERM"],
-  ] as const)("says what is not recorded, and how to make up for it, when %s", async (_when, timeout, signal) => {
+    ["--complete-timeout expires", "1s", undefined],
+    ["it gets SIGTERM", "1h", "SIGTERM"],
+  ] as const)("reports the unrecorded result and the command to record it when %s", async (_when, timeout, signal) => {
     const { listen, startSidecar } = place();
     const sidecar = await startSidecar();
     const [key, command] = [uniqueId(), whileThere()];
@@ -95,7 +95,7 @@ describe("onceward run, its sidecar being restarted,", TIME, () => {
   it("terminates the command before its lease lapses, if another attempt may then take over", async () => {
     const { listen, startSidecar } = place();
     await startSidecar();
-    // The command line's clock stands still, and at SIGUSR2 jumps to 10 s before the end of the lease.
+    // The CLI's clock is frozen, and on SIGUSR2 jumps to 10 s before the end of the lease.
     const clock = 'let now = 0; performance.now = () => now; process.on("SIGUSR2", () => (now = 3_590_000))';
     const node = [process.execPath, "--import", `data:text/javascript,${clock}`] as const;
     const command = ["--take-over", "--lease", "1h", "--", "sh", "-c", "echo up; exec sleep 600"];
@@ -106,7 +106,7 @@ describe("onceward run, its sidecar being restarted,", TIME, () => {
     expect(running.stderr()).toMatch(/^onceward: LOST: .*, so the command was terminated/m);
   });
 
-  it("terminates such a command if the sidecar stops responding", async () => {
+  it("terminates a --take-over command if the sidecar stops responding", async () => {
     const { listen, startSidecar } = place();
     const sidecar = await startSidecar();
     const script = "trap 'echo told; exit 0' TERM; echo up; while :; do sleep 0.02; done";
@@ -121,7 +121,7 @@ describe("onceward run, its sidecar being restarted,", TIME, () => {
   });
 });
 
-it("ends such a command also when its lease has come to the longest there is", TIME, async () => {
+it("terminates a --take-over command at the maximum total lease time", TIME, async () => {
   const beside = await startBeside({ ONCEWARD_LEASE_TOTAL: "7s" });
   const running = start(beside.address, uniqueId(), "--take-over", "--lease", "5s", "--", "sleep", "60");
   expect(await running.exited).toEqual({ code: 1, signal: null });
@@ -129,7 +129,7 @@ it("ends such a command also when its lease has come to the longest there is", T
   await beside.stop();
 });
 
-describe("onceward run, answers being lost,", TIME, () => {
+describe("onceward run with lost responses", TIME, () => {
   let beside: Beside;
   let client: Client;
   let relay: Awaited<ReturnType<typeof openRelay>>;
@@ -172,7 +172,7 @@ describe("onceward run, answers being lost,", TIME, () => {
     expect([await running.exited, running.stdout()]).toEqual([{ code: 0, signal: null }, "ran\n"]);
   });
 
-  it("gives an attempt up whose Begin was answered too late", async () => {
+  it("releases an attempt whose Begin timed out", async () => {
     const key = uniqueId();
     const late = start(relay.address, key, "--timeout", "1ms", "--", "echo", "ran");
     expect(await late.exited).toEqual({ code: 69, signal: null });
@@ -195,7 +195,7 @@ describe("onceward run, answers being lost,", TIME, () => {
     expect(running.stderr()).not.toContain("resolve --retry");
   });
 
-  it("says so when one may be left behind", async () => {
+  it("warns that an attempt may have been recorded if every response is lost", async () => {
     relay.fate = () => "lose";
     const running = start(relay.address, uniqueId(), "--timeout", "300ms", "--", "echo", "ran");
     expect(await running.exited).toEqual({ code: 69, signal: null });
@@ -205,7 +205,7 @@ describe("onceward run, answers being lost,", TIME, () => {
     );
   });
 
-  it("runs nothing, and leaves nothing behind, when Ctrl-C comes while it waits", async () => {
+  it("runs nothing and starts no attempt after Ctrl-C during --wait", async () => {
     const key = uniqueId();
     const { attempt } = await client.begin({ address: { key }, leaseMs: 600_000 });
     const waiting = start(beside.address, key, "--wait", "30s", "--", "echo", "ran");
@@ -217,7 +217,7 @@ describe("onceward run, answers being lost,", TIME, () => {
     expect(await stateOf(key)).toBe("RETRYABLE");
   });
 
-  it("goes on waiting when the sidecar ends its wait early", async () => {
+  it("keeps waiting when the sidecar ends its wait early", async () => {
     const key = uniqueId();
     const { attempt } = await client.begin({ address: { key }, leaseMs: 600_000 });
     relay.fate = () => (relay.asked.length > 2 ? "pass" : { answer: { outcome: "IN_PROGRESS", retryAfterMs: 20 } });
@@ -228,7 +228,7 @@ describe("onceward run, answers being lost,", TIME, () => {
     expect(waiting.stdout()).toBe("ran\n");
   });
 
-  it("says in one line where no sidecar answers, runs nothing, and exits with 69", async () => {
+  it("reports an unreachable sidecar in one line, runs nothing, and exits with 69", async () => {
     const running = start(`unix:${folder.path}/nobody.sock`, "k", "--timeout", "300ms", "--", "echo", "ran");
     expect(await running.exited).toEqual({ code: 69, signal: null });
     expect(running.stdout()).toBe("");
@@ -236,7 +236,7 @@ describe("onceward run, answers being lost,", TIME, () => {
   });
 });
 
-it("runs without a guard, and says so, where the store is away and a namespace wants it like that", TIME, async () => {
+it("runs a --take-over command unguarded, with a warning, if the store is down in fail-open mode", TIME, async () => {
   const redis = await RedisServer.start();
   const env = { ONCEWARD_STORE: redis.url(), ONCEWARD_FAIL_OPEN: "true", ONCEWARD_LOG_LEVEL: "silent" };
   const { ready } = await startProcess(env);

@@ -1,4 +1,4 @@
-/** What people who use a shell take for granted: signals, pipes, terminals. */
+/** Behavior that shell users expect: signals, pipes and terminals. */
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -10,7 +10,7 @@ import { MAIN } from "../support/program.ts";
 import { freshFolder, killAll, spawnSidecar } from "../support/sidecar.ts";
 import { type Beside, onceward, startBeside } from "./process.ts";
 
-/** Longest that something is waited for, and that a test of many processes takes on a busy machine, ms. */
+/** The timeouts are long because these tests start many processes on a busy machine. */
 const BOUND = { timeout: 60_000, interval: 5 };
 const TIME = { timeout: 120_000 };
 
@@ -28,7 +28,7 @@ const folder = freshFolder();
 afterEach(killAll);
 afterAll(() => folder.remove());
 
-/** Starts a program that finds the sidecar; `run` is `onceward run` in a shell's script. */
+/** Starts a program with the sidecar's address in its environment. */
 function start(...line: readonly [string, ...string[]]) {
   return spawnSidecar({ ONCEWARD_ADDRESS: beside.address }, line);
 }
@@ -37,7 +37,7 @@ function shell(script: string, ...given: readonly string[]) {
   return start("bash", "-c", run + script, "bash", ...given);
 }
 
-/** The process that a script has noted in a file. */
+/** Waits for a script to write a pid to the file, and returns it. */
 async function pidIn(file: string): Promise<number> {
   await vi.waitUntil(() => existsSync(file) && readFileSync(file, "utf8").endsWith("\n"), BOUND);
   return Number(readFileSync(file, "utf8"));
@@ -47,13 +47,13 @@ async function stateOf(key: string) {
   return (await client.get({ address: { key } })).record?.state;
 }
 
-describe("onceward run, when a signal comes,", TIME, () => {
+describe("onceward run on a signal", TIME, () => {
   it.each([
     ["SIGTERM", { code: 143, signal: null }],
     ["SIGHUP", { code: 129, signal: null }],
-    // A shell goes on with its loop unless Ctrl-C has ended the program in it.
+    // A shell continues its loop unless the program itself died of SIGINT.
     ["SIGINT", { code: null, signal: "SIGINT" }],
-  ] as const)("hands %s on, and does not complete what it has ended", async (signal, exit) => {
+  ] as const)("forwards %s, and does not complete the terminated command", async (signal, exit) => {
     const key = uniqueId();
     const running = start(process.execPath, MAIN, "run", key, "--", "sh", "-c", "echo up; exec sleep 60");
     await vi.waitUntil(() => running.stdout() === "up\n", BOUND);
@@ -65,9 +65,9 @@ describe("onceward run, when a signal comes,", TIME, () => {
 
   it.each([
     [5, 5, "FAILED"],
-    // As a Java program ends when SIGTERM stops it half-way.
+    // A Java program exits with 143 when SIGTERM interrupts it.
     [143, 143, "IN_PROGRESS"],
-  ])("leaves it to the command what the signal means: exit %i", async (status, code, state) => {
+  ])("lets the command handle the signal: exit %i", async (status, code, state) => {
     const key = uniqueId();
     const script = `trap "exit ${status}" TERM; echo up; while :; do sleep 0.05; done`;
     const running = start(process.execPath, MAIN, "run", key, "--", "sh", "-c", script);
@@ -78,15 +78,15 @@ describe("onceward run, when a signal comes,", TIME, () => {
   });
 });
 
-/** The state of a process as `ps` shows it: `T` = stopped. */
+/** The state of a process as `ps` shows it, where `T` means stopped. */
 function stateOfProcess(pid: number): string | undefined {
   return /^\d+ \(.*\) (\w)/s.exec(readFileSync(`/proc/${pid}/stat`, "utf8"))?.[1];
 }
 
-it("stops together with its command at Ctrl-Z, and both go on together", TIME, async () => {
+it("suspends with its command on Ctrl-Z, and both resume together", TIME, async () => {
   const [pid, beats] = [join(folder.path, uniqueId()), join(folder.path, uniqueId())];
   const script = `echo $$ > ${pid}.command; echo $PPID > ${pid}; while :; do echo >> ${beats}; sleep 0.01; done`;
-  // As a shell has it that people type into: only a process group that somebody can wake is stopped.
+  // Enable job control, as in an interactive shell. An orphaned process group ignores SIGTSTP.
   const running = shell('set -m; run "$1" -- sh -c "$2" & wait -f $!', uniqueId(), script);
   const guard = await pidIn(pid);
   const count = () => (existsSync(beats) ? readFileSync(beats).length : 0);
@@ -106,13 +106,13 @@ it("stops together with its command at Ctrl-Z, and both go on together", TIME, a
 });
 
 describe("onceward run in a pipe", TIME, () => {
-  it("hands stdin on", async () => {
+  it("passes stdin to the command", async () => {
     const running = shell('printf "a\\nb\\n" | run "$1" -- sort -r', uniqueId());
     expect(await running.exited).toEqual({ code: 0, signal: null });
     expect(running.stdout()).toBe("b\na\n");
   });
 
-  it("lets the command run to its end when the reader has had enough, and keeps all of its output", async () => {
+  it("lets the command finish after the reader closes the pipe, and stores all its output", async () => {
     const [key, file] = [uniqueId(), join(folder.path, uniqueId())];
     const script = 'run "$1" -- sh -c "seq 40000; echo done > $2; exit 3" | head -n 1; echo "$PIPESTATUS"';
     const running = shell(script, key, file);
@@ -126,14 +126,14 @@ describe("onceward run in a pipe", TIME, () => {
     expect({ out: again.stdout(), err: again.stderr() }).toEqual({ out: "1\n2\n3\n", err: "" });
   });
 
-  it("exits with the status of the command when nobody reads what it has to say either", async () => {
+  it("exits with the command's status when the reader of both stdout and stderr is gone", async () => {
     const line = 'run "$1" -- sh -c "head -c 300000 /dev/zero; exit 3" 2>&1 | true; echo "$PIPESTATUS"';
     const running = shell(line, uniqueId());
     await running.exited;
     expect(running.stdout()).toBe("3\n");
   });
 
-  it("does without mkfifo, which a small image does not have", async () => {
+  it("works without mkfifo, which minimal images lack", async () => {
     const env = { ONCEWARD_ADDRESS: beside.address, PATH: "/nowhere" };
     const args = ["run", uniqueId(), "--payload-file", "-", "--", "/bin/cat"];
     const ended = { code: 0, stdout: "pay", stderr: "" };
@@ -141,9 +141,9 @@ describe("onceward run in a pipe", TIME, () => {
     expect(await onceward(args, { env, stdin: "pay" })).toEqual(ended);
   });
 
-  it("records the result while nobody takes the output", async () => {
+  it("records the result while its output is not being read", async () => {
     const [key, file] = [uniqueId(), join(folder.path, uniqueId())];
-    // More than a pipe holds: the command has ended, and its output is still on its way.
+    // More than a pipe's buffer, so output is still pending when the command exits.
     writeFileSync(file, "");
     const running = shell('run "$1" -- seq 20000 | (while [ -e "$2" ]; do sleep 0.05; done; wc -l)', key, file);
     await vi.waitFor(async () => expect(await stateOf(key)).toBe("SUCCEEDED"), BOUND);
@@ -152,7 +152,7 @@ describe("onceward run in a pipe", TIME, () => {
     expect(running.stdout().trim()).toBe("20000");
   });
 
-  it("renews, and hears signals, while nobody takes the output", async () => {
+  it("renews and handles signals while its output is not being read", async () => {
     const [key, pid] = [uniqueId(), join(folder.path, uniqueId())];
     const line = 'run "$1" --lease 4s -- sh -c "$2" "$3" | (while [ -e "$3" ]; do sleep 0.05; done)';
     const running = shell(line, key, 'echo $PPID > "$0"; exec timeout 60 yes', pid);
@@ -165,7 +165,7 @@ describe("onceward run in a pipe", TIME, () => {
     await running.exited;
   });
 
-  it("says when its output does not fit on the disk, and has it for the next call", async () => {
+  it("reports a full disk on output, and replays the output to the next call", async () => {
     const key = uniqueId();
     const full = shell('run "$1" -- echo all > /dev/full', key);
     expect(await full.exited).toEqual({ code: 1, signal: null });
@@ -175,7 +175,7 @@ describe("onceward run in a pipe", TIME, () => {
     expect(again.stdout()).toBe("all\n");
   });
 
-  it("does not wait for what has left the command's process group with its output open", async () => {
+  it("does not wait for a detached process that keeps stdout open", async () => {
     const file = join(folder.path, uniqueId());
     const script = 'setsid sh -c "$1" "$0" 2> /dev/null & while [ ! -s "$0" ]; do sleep 0.02; done; echo main';
     const running = shell(
@@ -193,7 +193,7 @@ describe("onceward run in a pipe", TIME, () => {
 });
 
 describe("onceward run on a terminal", TIME, () => {
-  /** Runs a script on a terminal of its own, on which is typed what `typing` prints. */
+  /** Runs a script on its own terminal, with the output of `typing` as keyboard input. */
   function onTerminal(typing: string, key: string, script: string) {
     const file = join(folder.path, uniqueId());
     writeFileSync(file, script);
@@ -201,7 +201,7 @@ describe("onceward run on a terminal", TIME, () => {
     return start("bash", "-c", `(${typing}) | script -qefc "$0" /dev/null; exit \${PIPESTATUS[1]}`, run);
   }
 
-  it("leaves the command the terminal to read from, and ends it at Ctrl-C", async () => {
+  it("lets the command read from the terminal, and terminates it on Ctrl-C", async () => {
     const busy = join(folder.path, uniqueId());
     writeFileSync(busy, "");
     const typing = `echo hello; while [ -e ${busy} ]; do sleep 0.05; done; printf '\\003'`;
@@ -211,9 +211,9 @@ describe("onceward run on a terminal", TIME, () => {
     expect(running.stdout()).toMatch(/got hello\r\n.*onceward: SIGINT terminated the command/s);
   });
 
-  it("hears signals while the terminal is held", async () => {
+  it("handles signals while terminal output is paused", async () => {
     const [key, pid] = [uniqueId(), join(folder.path, uniqueId())];
-    // Ctrl-S, and Ctrl-Q when all is over.
+    // Types Ctrl-S, and Ctrl-Q at the end of the test.
     writeFileSync(`${pid}.held`, "");
     const typing = `printf '\\023'; while [ -e ${pid}.held ]; do sleep 0.05; done; printf '\\021'`;
     const running = onTerminal(typing, key, `trap "exit 7" TERM; echo $PPID > ${pid}; seq 1000000 & wait`);

@@ -10,7 +10,7 @@ import { MAIN } from "../support/program.ts";
 import { freshFolder, killAll, spawnSidecar } from "../support/sidecar.ts";
 import { type Beside, type Ended, onceward, startBeside } from "./process.ts";
 
-/** Longest that something is waited for, and that a test of many processes takes on a busy machine, ms. */
+/** The timeouts are long because these tests start many processes on a busy machine. */
 const BOUND = { timeout: 60_000, interval: 5 };
 const TIME = { timeout: 120_000 };
 
@@ -30,12 +30,12 @@ afterAll(async () => {
   folder.remove();
 });
 
-/** `onceward run`, to its end. */
+/** Runs `onceward run` until it exits. */
 function run(key: string, ...rest: readonly string[]): Promise<Ended> {
   return beside.onceward("run", key, ...rest);
 }
 
-/** What it prints, as bytes. */
+/** Runs `onceward run` and returns its stdout as bytes. */
 function printed(key: string, ...rest: readonly string[]): Promise<Buffer> {
   const env = { ...process.env, ONCEWARD_ADDRESS: beside.address };
   return new Promise((resolve, reject) => {
@@ -55,7 +55,7 @@ describe("onceward run", TIME, () => {
     [0, "SUCCEEDED"],
     [3, "FAILED"],
     [255, "FAILED"],
-  ])("runs a command once, and gives its output and status %i to every later call", async (status, state) => {
+  ])("runs a command once, and replays its output and status %i", async (status, state) => {
     const key = uniqueId();
     const script = `echo "$1 by $$"; echo aside >&2; exit ${status}`;
     const first = await run(key, "--", "sh", "-c", script, "sh", "--json");
@@ -70,7 +70,7 @@ describe("onceward run", TIME, () => {
     expect(record?.result?.body.toString()).toBe(first.stdout);
   });
 
-  it("replays bytes that are no text", async () => {
+  it("replays binary output", async () => {
     const [key, file] = [uniqueId(), join(folder.path, "bytes")];
     const bytes = randomBytes(200_000);
     writeFileSync(file, bytes);
@@ -78,7 +78,7 @@ describe("onceward run", TIME, () => {
     expect(all.map((one) => one.equals(bytes))).toEqual([true, true]);
   });
 
-  it("tells the command which attempt it is", async () => {
+  it("passes the address, token and maybe-executed flag in the environment", async () => {
     const key = `${uniqueId()} é`;
     const names = ["NAMESPACE", "OPERATION", "STREAM", "KEY", "FENCING_TOKEN", "MAYBE_EXECUTED"];
     const script = names.map((name) => `echo "$ONCEWARD_${name}"`).join(";");
@@ -90,13 +90,13 @@ describe("onceward run", TIME, () => {
     expect(token).toMatch(/^\d{16}$/);
   });
 
-  it.each(["-Vx9f_", "--help", "two words"])("takes the key %s, and every other text, for what it is", async (key) => {
+  it.each(["-Vx9f_", "--help", "two words"])("treats the key %s and option-like arguments literally", async (key) => {
     const args = ["--payload", "-V", "-o", uniqueId(), "--", "echo", "--version", "--"];
     expect(await run(key, ...args)).toEqual({ code: 0, stdout: "--version --\n", stderr: "" });
     expect(await recordOf(key, { operation: args[3] })).toMatchObject({ state: "SUCCEEDED" });
   });
 
-  it("leaves it to an operator whether a command happened that a signal ended", async () => {
+  it("leaves the outcome unknown if a signal kills the command", async () => {
     const key = uniqueId();
     const args = ["--lease", "1s", "--", "sh", "-c", "echo half; kill -9 $$"];
     const { code, stdout, stderr } = await run(key, ...args);
@@ -107,7 +107,7 @@ describe("onceward run", TIME, () => {
     expect(next).toMatchObject({ code: 1, stdout: "", stderr: expect.stringMatching(/^onceward: UNRESOLVED: /) });
   });
 
-  it("runs such a command again with --take-over, and says that it may have run", async () => {
+  it("reruns a killed command with --take-over, and sets ONCEWARD_MAYBE_EXECUTED", async () => {
     const key = uniqueId();
     const again = ["--take-over", "--wait", "20s", "--lease", "4s", "--", "sh", "-c"];
     expect((await run(key, ...again, "kill -9 $$")).code).toBe(137);
@@ -115,7 +115,7 @@ describe("onceward run", TIME, () => {
     expect({ code, stdout }).toEqual({ code: 0, stdout: "true\n" });
   });
 
-  it("lets the next call run it again after a status of --retry-on", async () => {
+  it("lets the next call retry after a status listed in --retry-on", async () => {
     const [key, file] = [uniqueId(), join(folder.path, uniqueId())];
     const args = ["--retry-on", "70,75", "--", "sh", "-c", `test -e ${file} && exit 4; echo 1 > ${file}; exit 75`];
     expect(await run(key, ...args)).toMatchObject({ code: 75, stderr: "" });
@@ -127,7 +127,7 @@ describe("onceward run", TIME, () => {
   it.each([
     ["no-such-command", 127],
     [join(import.meta.dirname, "../../package.json"), 126],
-  ])("gives the attempt up when there is no running %s", async (command, code) => {
+  ])("releases the attempt if it cannot execute %s", async (command, code) => {
     const key = uniqueId();
     const { stderr, ...ended } = await run(key, "--", command);
     expect(ended).toEqual({ code, stdout: "" });
@@ -136,8 +136,8 @@ describe("onceward run", TIME, () => {
   });
 });
 
-describe("what onceward run begins with", TIME, () => {
-  it("keeps a key from being used for something else", async () => {
+describe("the attempt of onceward run", TIME, () => {
+  it("is rejected if the key was used with a different payload", async () => {
     const key = uniqueId();
     await run(key, "--payload", "10 EUR", "--", "echo", "paid");
     expect((await run(key, "--payload", "10 EUR", "--", "echo", "ran")).stdout).toBe("paid\n");
@@ -148,7 +148,7 @@ describe("what onceward run begins with", TIME, () => {
     expect(JSON.parse(json.stdout)).toMatchObject({ outcome: "MISMATCH" });
   });
 
-  it.each(["--payload-file", "--json-file"])("hands the command what %s has read from stdin", async (option) => {
+  it.each(["--payload-file", "--json-file"])("passes the command the stdin that %s has read", async (option) => {
     const [key, text] = [uniqueId(), `{"cents":1000, "note":"é${"-".repeat(200_000)}"}`];
     const args = ["run", key, option, "-", "--", "sh", "-c", "cat /dev/stdin; echo end > /dev/stdout"];
     const env = { ONCEWARD_ADDRESS: beside.address };
@@ -156,7 +156,7 @@ describe("what onceward run begins with", TIME, () => {
     expect((await onceward(args, { env, stdin: "{}" })).stderr).toMatch(/MISMATCH/);
   });
 
-  it("says what is in the way, and waits for it when asked to", async () => {
+  it("is blocked by a running attempt, and waits for it with --wait", async () => {
     const key = uniqueId();
     const file = join(folder.path, uniqueId());
     const first = run(key, "--", "sh", "-c", `echo > ${file}; while test -e ${file}; do sleep 0.02; done; echo one`);
@@ -173,14 +173,14 @@ describe("what onceward run begins with", TIME, () => {
     expect(await Promise.all([first, waiting])).toEqual([1, 2].map(() => ({ code: 0, stdout: "one\n", stderr: "" })));
   });
 
-  it("keeps to the order of a stream", async () => {
+  it("respects the order of a stream", async () => {
     const stream = uniqueId();
     const place = (n: number) => run(`${stream}-${n}`, "-s", stream, "--sequence", String(n), "--", "echo", String(n));
     expect(await place(2)).toMatchObject({ code: 1, stderr: expect.stringMatching(/^onceward: GAP: /) });
     expect([await place(1), await place(2)].map(({ stdout }) => stdout)).toEqual(["1\n", "2\n"]);
   });
 
-  it("keeps the attempt for as long as the command runs", async () => {
+  it("is renewed for as long as the command runs", async () => {
     const key = uniqueId();
     const running = run(key, "--lease", "4s", "--", "sleep", "8");
     await vi.waitUntil(async () => (await recordOf(key)) !== null, BOUND);
@@ -191,7 +191,7 @@ describe("what onceward run begins with", TIME, () => {
     expect(await running).toMatchObject({ code: 0, stderr: "" });
   });
 
-  it("ends the command when the attempt is lost, and does not complete it", async () => {
+  it("terminates the command when it is lost, and is not completed", async () => {
     const [key, file] = [uniqueId(), join(folder.path, uniqueId())];
     const script = `trap "echo told >> ${file}; exit 0" TERM; echo up > ${file}; while :; do sleep 0.05; done`;
     const running = run(key, "--lease", "1s", "--", "sh", "-c", script);
@@ -205,8 +205,8 @@ describe("what onceward run begins with", TIME, () => {
   });
 });
 
-describe("what a command under onceward run prints", TIME, () => {
-  it("is passed on as it comes", async () => {
+describe("the output of a command under onceward run", TIME, () => {
+  it("is streamed as it is written", async () => {
     const file = join(folder.path, uniqueId());
     const script = `echo one; while [ ! -e ${file} ]; do sleep 0.02; done; echo two`;
     const args = ["run", uniqueId(), "--address", beside.address, "--", "sh", "-c", script] as const;
@@ -218,9 +218,9 @@ describe("what a command under onceward run prints", TIME, () => {
   });
 
   it.each([
-    ["a sidecar keeps", 300_000],
-    ["is sent to any", 3_000_000],
-  ])("is told to be missing when it is more than %s, and the status is replayed", async (_what, size) => {
+    ["the sidecar's inline limit", 300_000],
+    ["the most that the CLI sends", 3_000_000],
+  ])("is reported as not stored above %s, and only the status is replayed", async (_what, size) => {
     const key = uniqueId();
     const args = ["--", "sh", "-c", `head -c ${size} /dev/zero; exit 3`];
     const first = await run(key, ...args);
@@ -237,7 +237,7 @@ describe("what a command under onceward run prints", TIME, () => {
     });
   });
 
-  it("takes no more memory for being very much", async () => {
+  it("needs bounded memory even at 500 MB", async () => {
     const script = "head -c 500000000 /dev/zero; grep VmHWM /proc/$PPID/status >&2";
     const line = '"$0" "$1" run "$2" -- sh -c "$3" | wc -c';
     const args = ["sh", "-c", line, process.execPath, MAIN, uniqueId(), script] as const;
@@ -247,7 +247,7 @@ describe("what a command under onceward run prints", TIME, () => {
     expect(Number(/VmHWM:\s+(\d+) kB/.exec(running.stderr())?.[1])).toBeLessThan(250_000);
   });
 
-  it("is replayed for what others have recorded too", async () => {
+  it("is replayed from a record that another client completed", async () => {
     const [key, failed] = [uniqueId(), uniqueId()];
     for (const [at, kind] of [
       [key, "SUCCEEDED"],

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { type Beside, labels, startBeside } from "./process.ts";
 
-/** A dozen commands a test, each a start of Node: seconds apiece on a busy machine. */
+/** A test runs a dozen commands. Each starts Node, which takes seconds on a busy machine. */
 const COMMANDS_MS_MAX = 120_000;
 
 describe("a stream on the command line", { timeout: COMMANDS_MS_MAX }, () => {
@@ -11,7 +11,7 @@ describe("a stream on the command line", { timeout: COMMANDS_MS_MAX }, () => {
   });
   afterAll(() => beside.stop());
 
-  it("is seen to wait for a place that never comes, and goes on once an operator skips it", async () => {
+  it("shows a gap, and continues after an operator skips it", async () => {
     const at = ["--operation", "ship", "--stream", "order-17"];
     expect(await beside.onceward("sequence", "get", "order-17")).toMatchObject({
       code: 1,
@@ -41,7 +41,7 @@ describe("a stream on the command line", { timeout: COMMANDS_MS_MAX }, () => {
     });
   });
 
-  it("is made known where its state was lost, beyond what a number holds", async () => {
+  it("can be recreated by reset at a sequence number above 2^53", async () => {
     const to = String(2n ** 64n - 2n);
     const reset = ["sequence", "reset", "order-18", "--to", to, "--reason", "restored from a backup"];
     expect(await beside.json(...reset)).toMatchObject({ code: 0, value: { outcome: "RESET", last: to } });
@@ -49,7 +49,7 @@ describe("a stream on the command line", { timeout: COMMANDS_MS_MAX }, () => {
     expect(await beside.onceward(...reset)).toMatchObject({ code: 1 });
   });
 
-  it("takes the highest epoch that there is, and no place so high", async () => {
+  it("accepts the maximum uint64 as an epoch, but not as a sequence number", async () => {
     const highest = String(2n ** 64n - 1n);
     const reset = ["sequence", "reset", "order-19", "--reason", "r"];
     expect(await beside.json(...reset, "--to", "4", "--epoch", highest)).toMatchObject({ code: 0 });
@@ -57,7 +57,7 @@ describe("a stream on the command line", { timeout: COMMANDS_MS_MAX }, () => {
     expect(await beside.onceward(...reset, "--to", highest)).toMatchObject({ code: 2 });
   });
 
-  it("is not asked for by a number that is no place", async () => {
+  it("rejects a sequence number that is out of range", async () => {
     const wrong = await beside.onceward("sequence", "reset", "s", "--to", "-1", "--reason", "r");
     expect(wrong).toMatchObject({ code: 2, stdout: "" });
     expect(await beside.onceward("sequence", "skip", "s", "--to", String(2n ** 64n), "--reason", "r")).toMatchObject({

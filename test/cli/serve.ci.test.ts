@@ -19,7 +19,7 @@ describe("onceward serve", () => {
     rmSync(folder, { recursive: true, force: true });
   });
 
-  /** Starts a sidecar as a process of its own; what it first says tells where it listens. */
+  /** Starts a sidecar process, and reads its address from its first output line. */
   async function serve(listen: string) {
     const env = { ONCEWARD_LISTEN: listen, ONCEWARD_OPS_LISTEN: "127.0.0.1:0", ONCEWARD_STORE: `embedded:${folder}/s` };
     const started = spawn(process.execPath, [MAIN, "serve"], { env, stdio: ["ignore", "pipe", "inherit"] });
@@ -36,7 +36,7 @@ describe("onceward serve", () => {
     expect(await once(started, "exit")).toEqual([0, null]);
   });
 
-  it("is reached by a socket in a folder too", async () => {
+  it("also serves on a Unix socket", async () => {
     const socket = `unix:${join(folder, "onceward.sock")}`;
     const { ready } = await serve(socket);
     expect(ready.listen).toBe(socket);

@@ -35,12 +35,12 @@ describe("callers' text in the CLI", { timeout: 120_000 }, () => {
   it.each([
     [["list", "--csv"], `${SPELLED}\\nrow`],
     [["result", "SUCCEEDED", "--reason", "test", "--raw"], SPELLED],
-  ])("%j spells it out on a terminal, and keeps it in a pipe", async (words, spelled) => {
+  ])("%j escapes it on a terminal, and keeps it in a pipe", async (words, spelled) => {
     expect(await onTerminal(...words)).toContain(spelled);
     expect((await beside.onceward(...words)).stdout).toContain(HOSTILE);
   });
 
-  it("a replay of `run` spells it out on a terminal", async () => {
+  it("a replay of `run` escapes it on a terminal", async () => {
     const words = ["run", "job", "--", "printf", "%s", HOSTILE];
     expect((await beside.onceward(...words)).stdout).toBe(HOSTILE);
     expect(await onTerminal(...words)).toBe(SPELLED);

@@ -8,7 +8,7 @@ import { runCommandLine } from "../../src/cli/run.ts";
 import { MAIN } from "../support/program.ts";
 import { type Beside, type Ended, onceward, startBeside } from "./process.ts";
 
-/** Answers nothing: whatever is asked of it runs into its deadline. */
+/** A server that never responds, so every call reaches its deadline. */
 async function listenSilently() {
   const server = createServer((socket) => socket.on("error", () => {}).resume());
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
@@ -31,7 +31,7 @@ async function inProcess(args: readonly string[]): Promise<Ended> {
 
 const HELPED = COMMANDS.map(({ name }) => name);
 
-/** What is refused before anything is sent, and what is said about it. */
+/** Arguments that are rejected before any call, with the expected message. */
 const REFUSED: readonly (readonly [args: string, why: RegExp])[] = [
   ["bgin k", /unknown command 'bgin'\n\(Did you mean begin\?\)/],
   ["begin", /missing required argument 'key'/],
@@ -69,7 +69,7 @@ const REFUSED: readonly (readonly [args: string, why: RegExp])[] = [
 ];
 
 describe("the command line", () => {
-  it("tells the version of the package", async () => {
+  it("prints the package version", async () => {
     expect(await onceward(["--version"])).toEqual({ code: 0, stdout: `${manifest.version}\n`, stderr: "" });
   });
 
@@ -81,7 +81,7 @@ describe("the command line", () => {
     }
   });
 
-  it("prints its help and exits with 2 when it is given nothing to do", async () => {
+  it("prints its help and exits with 2 without arguments", async () => {
     expect(await onceward([])).toMatchObject({
       code: 2,
       stdout: "",
@@ -89,19 +89,19 @@ describe("the command line", () => {
     });
   });
 
-  it.each(HELPED)("has a help with an example for %s", async (name) => {
+  it.each(HELPED)("has help with an example for %s", async (name) => {
     const { code, stdout, stderr } = await inProcess([name, "--help"]);
     expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
     expect(stdout).toMatch(new RegExp(`^Usage: onceward ${name} `));
     expect(stdout).toMatch(new RegExp(`Example:\\n {2}\\$ .*onceward ${name}`));
   });
 
-  it("finds the help of a command by either way", async () => {
+  it("prints the same for `help get` and `get --help`", async () => {
     const [one, other] = await Promise.all([onceward(["help", "get"]), onceward(["get", "--help"])]);
     expect(one).toEqual(other);
   });
 
-  it.each(REFUSED)("refuses: onceward %s", async (args, why) => {
+  it.each(REFUSED)("rejects: onceward %s", async (args, why) => {
     vi.stubEnv("ONCEWARD_ADDRESS", `unix:${import.meta.dirname}/missing.sock`);
     const { code, stdout, stderr } = await inProcess(args.split(" "));
     expect({ code, stdout }).toEqual({ code: 2, stdout: "" });
@@ -110,23 +110,23 @@ describe("the command line", () => {
     expect(stderr).not.toMatch(/^ +at /m);
   });
 
-  it("takes nothing that stands behind a command for its own", async () => {
+  it("does not treat -V after a command as its version flag", async () => {
     const { code, stdout } = await onceward(["begin", "k", "--payload", "-V", "--address", "127.0.0.1:1"]);
     expect({ code, stdout }).toEqual({ code: 69, stdout: "" });
   });
 
-  it("says where no sidecar answers, and exits with 69", async () => {
+  it("reports an unreachable sidecar, and exits with 69", async () => {
     const { code, stdout, stderr } = await onceward(["get", "k", "--address", "127.0.0.1:1"]);
     expect({ code, stdout }).toEqual({ code: 69, stdout: "" });
     expect(stderr).toMatch(/^onceward: cannot reach a sidecar at 127\.0\.0\.1:1 \(ECONNREFUSED\): start one .*\n$/);
   });
 
-  it("takes an empty variable with the sidecar's address for one that is not set", async () => {
+  it("treats an empty ONCEWARD_ADDRESS as unset", async () => {
     const { code, stderr } = await onceward(["get", "--help"], { env: { ONCEWARD_ADDRESS: "" } });
     expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
   });
 
-  it("gives up at its deadline, and says how to repeat the call", async () => {
+  it("times out at its deadline, and explains how to retry", async () => {
     const silent = await listenSilently();
     const begin = await onceward(["begin", "k", "--address", silent.address, "--timeout", "300ms"]);
     await silent.stop();
@@ -136,21 +136,21 @@ describe("the command line", () => {
     expect(begin.stderr.trimEnd().split("\n")).toHaveLength(1);
   });
 
-  it("goes quietly when nobody reads what it prints", () => {
+  it("exits quietly when its output pipe is closed", () => {
     const script = '"$0" "$1" config | true';
     const { stderr } = spawnSync("sh", ["-c", script, process.execPath, MAIN], { encoding: "utf8" });
     expect(stderr).toBe("");
   });
 });
 
-describe("what only a sidecar can refuse", () => {
+describe("input that the sidecar rejects", () => {
   let beside: Beside;
   beforeAll(async () => {
     beside = await startBeside();
   });
   afterAll(() => beside.stop());
 
-  it("is told field by field, and exits with 2", async () => {
+  it("is reported per field, with exit code 2", async () => {
     const args = ["begin", "", "--namespace", "Not A Name", "--operation", "o".repeat(129)];
     const { code, stdout, stderr } = await beside.onceward(...args);
     expect({ code, stdout }).toEqual({ code: 2, stdout: "" });
@@ -161,7 +161,7 @@ describe("what only a sidecar can refuse", () => {
     ]);
   });
 
-  it("is told for JSON that says a thing twice", async () => {
+  it("is reported for JSON with a duplicate key", async () => {
     const args = ["begin", "k", "--json-file", "-"];
     const { code, stderr } = await onceward(args, {
       env: { ONCEWARD_ADDRESS: beside.address },

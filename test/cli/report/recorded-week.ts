@@ -5,13 +5,13 @@ import { formatHeader, formatObservation, type Observation } from "../../../src/
 const START = Date.UTC(2026, 10, 2);
 const WEEK_MS = 7 * 86_400_000;
 const ROUTES = ["POST /v1/charges", "POST /v1/orders/{id}/refunds", "POST /v1/orders", "PATCH /v1/customers/{id}"];
-/** How long after the first request its duplicates come, ms: double clicks, time-outs of clients, jobs run again. */
+/** Delays between a request and its duplicate, in ms: double clicks, client timeouts and rerun jobs. */
 const GAPS = [120, 400, 900, 2000, 3100, 5200, 10_100, 30_400, 31_000, 61_000, 900_000, 7_200_000];
 
 interface Planted {
   readonly requests: number;
   readonly duplicates: number;
-  /** Duplicates that succeeded after the first request had. */
+  /** Duplicates that succeeded after the first request had also succeeded. */
   readonly succeededTwice: number;
 }
 
@@ -20,7 +20,7 @@ export function digest(number: number): string {
   return number.toString(16).padStart(16, "0");
 }
 
-/** The same requests at each call, by the time of their end. */
+/** Generates deterministic requests, sorted by their end time. */
 export function recordedWeek({ requests, duplicates, succeededTwice }: Planted): Observation[] {
   const random = pseudoRandom();
   const first = Array.from({ length: requests - duplicates }, (_, n): Observation => {
@@ -33,9 +33,9 @@ export function recordedWeek({ requests, duplicates, succeededTwice }: Planted):
     };
   });
   const again = Array.from({ length: duplicates }, (_, n) => {
-    // Most on Thursday, when a client had a time-out that was too short.
+    // Most are on Thursday, when a client's timeout was too short.
     const share = (n % 3 === 0 ? random() : 0.53 + random() * 0.05) * 0.95;
-    // A neighbour of one that is repeated already would not do.
+    // Adding n to a multiple of `duplicates` ensures that no request is picked twice.
     const place = Math.floor((share * first.length) / duplicates) * duplicates + n;
     const one = first[place];
     if (one === undefined) throw new Error("too few requests for so many duplicates");

@@ -21,7 +21,7 @@ function file(name: string, content: string | Uint8Array): string {
 }
 
 const week = recordedWeek({ requests: 10_000, duplicates: 137, succeededTwice: 41 });
-/** What two sidecars have noted of that week. */
+/** The week's requests, split between the logs of two sidecars. */
 const logs = [0, 1].map((own) =>
   file(
     `sidecar-${own}.log`,
@@ -44,7 +44,7 @@ const later = (ms: number, given: Partial<Observation> = {}) => ({
 });
 
 describe("onceward report", () => {
-  it("counts over the logs of several sidecars, though a retry went to another one", async () => {
+  it("finds duplicates across the logs of several sidecars", async () => {
     const { code, stdout, stderr } = await onceward(["report", ...logs]);
     expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
     expect(labels(stdout)).toMatchObject({
@@ -87,7 +87,7 @@ describe("onceward report", () => {
     expect(settings).toContain("# retries with the same key but a different token: 1");
   });
 
-  it("leaves out a route that only reads, and knows cents", async () => {
+  it("excludes a route with --except, and converts amounts with --minor-units", async () => {
     const search = [later(1, { route: "POST /search" }), later(2, { route: "POST /search" })];
     const paid = { amount: "1250", currency: "EUR", request: digest(3) };
     const log = file("cents.log", logOf([...search, later(3, paid), later(4, paid)]));
@@ -99,7 +99,7 @@ describe("onceward report", () => {
     });
   });
 
-  it("reads a log from stdin, and tells of lines that it left out", async () => {
+  it("reads a log from stdin, and reports skipped lines", async () => {
     const log = `${logOf([REQUEST, later(5)])}{"at":5,"to\n${logOf([later(6)])}{"at":17`;
     const { code, stderr, stdout } = await onceward(["report", "-"], { stdin: log });
     expect({ code, stderr }).toEqual({
@@ -115,7 +115,7 @@ describe("onceward report", () => {
     expect([stderr, labels(stdout).duplicates]).toEqual(["", "1 (identical within 1d)"]);
   });
 
-  it("says of each file that it cannot read what is wrong with it", async () => {
+  it("reports the problem with each unreadable file", async () => {
     const [good = ""] = logs;
     const copy = join(folder.path, "copy.log");
     copyFileSync(good, copy);
@@ -135,7 +135,7 @@ describe("onceward report", () => {
     ]);
   });
 
-  it("says so when nothing was recorded yet", async () => {
+  it("reports that the logs contain no requests", async () => {
     const { code, stderr } = await onceward(["report", file("new.log", logOf([]))]);
     expect({ code, stderr }).toEqual({ code: 2, stderr: "onceward: these logs contain no requests yet\n" });
   });
@@ -144,7 +144,7 @@ describe("onceward report", () => {
 describe("onceward report --html", () => {
   const page = join(folder.path, "report.html");
 
-  it("writes one page that asks for nothing else, in which names stay text", async () => {
+  it("writes a self-contained page with names escaped", async () => {
     const title = '<script>alert("x")</script>';
     const { code } = await onceward(["report", ...logs, "--html", page, "--title", title]);
     const html = readFileSync(page, "utf8");
@@ -156,7 +156,7 @@ describe("onceward report --html", () => {
     expect(html).toContain(`default-src 'none'; style-src 'sha256-${sha256(style).toString("base64")}'`);
   });
 
-  it("writes over an earlier report, and over nothing else", async () => {
+  it("overwrites an earlier report, but no other file", async () => {
     const [log = ""] = logs;
     const before = readFileSync(log, "utf8");
     const refused = await onceward(["report", log, "--html", log]);
