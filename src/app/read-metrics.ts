@@ -71,8 +71,10 @@ function readTimes({ rpcs, transitions, waits, holds, admission, waiting, settin
     rpcDuration: rpcs.points((path, reason) => {
       const status = reason === "" ? "OK" : ERRORS[reason as ErrorCode].status; // RPCs are measured by these codes
       return {
-        ...{ "rpc.system.name": "grpc", "rpc.method": path.slice(1) },
-        ...{ "rpc.status_code": status, "rpc.response.status_code": status },
+        "rpc.system.name": "grpc",
+        "rpc.method": path.slice(1),
+        "rpc.status_code": status,
+        "rpc.response.status_code": status,
         ...(reason !== "" && { "error.type": reason }),
       };
     }),

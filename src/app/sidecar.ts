@@ -53,7 +53,8 @@ export async function startSidecar(settings: Settings, { logger, environment = {
   const closeAll = async () => {
     for (let close = opened.pop(); close !== undefined; close = opened.pop()) await close();
   };
-  const [leaving, stopping] = [new AbortController(), new AbortController()];
+  const leaving = new AbortController();
+  const stopping = new AbortController();
   logLibraryMessages(logger);
   try {
     const accessFiles = await AccessFiles.open({ settings, logger, clock: systemClock });
@@ -92,13 +93,9 @@ export async function startSidecar(settings: Settings, { logger, environment = {
     }
     const background = await startBackgroundIfNeeded(deps, environment, guard);
     if (background !== undefined) callServers.push(background);
-    const ops = await startOpsServer(
-      {
-        ...{ metrics: metricsReader(deps), settings, stopping: leaving.signal },
-        ...{ status: () => store.status(), leases: () => leases.status() },
-      },
-      settings.ops_listen,
-    );
+    const statuses = { status: () => store.status(), leases: () => leases.status() };
+    const opsDeps = { ...statuses, metrics: metricsReader(deps), settings, stopping: leaving.signal };
+    const ops = await startOpsServer(opsDeps, settings.ops_listen);
     setSocketMode(settings.ops_listen, settings.socket_mode);
     // The ops server is closed after those that take calls, so that /readyz reports the stop while calls drain.
     opened.splice(opened.length - 1, 0, () => ops.stop());

@@ -35,7 +35,8 @@ function countTypos(one: string, other: string): number {
         swapped ? (before[j - 2] ?? 0) + 1 : Number.POSITIVE_INFINITY,
       );
     }
-    [before, last] = [last, row];
+    before = last;
+    last = row;
   }
   return last[other.length] ?? 0;
 }

@@ -71,7 +71,9 @@ export function runEvery(ms: number, act: () => void): () => void {
  */
 export function afterRunning(ms: number, act: () => void): () => void {
   const checkMs = ms / CHECKS;
-  let [ranMs, checkedAt, isCancelled] = [0, monotonicMs(), false];
+  let ranMs = 0;
+  let checkedAt = monotonicMs();
+  let isCancelled = false;
   const stop = runEvery(checkMs, () => {
     const now = monotonicMs();
     ranMs += Math.min(now - checkedAt, 2 * checkMs);

@@ -81,16 +81,45 @@ function linesOf(error: OncewardError, asked: Asked): string[] {
 
 /** What people type for a field of the API that is called otherwise; the stream of an address is an option. */
 const TYPED: Readonly<Record<string, string>> = {
-  ...{ key: "<key>", fencing_token: "--token", ordering: "--sequence", "ordering.sequence": "--sequence" },
-  ...{ "fingerprint.json": "--json-file", "fingerprint.payload": "--payload", last_error: "--error" },
-  ...{ "result.body": "--result", expected: "--expected-last", stream: "<stream>" },
+  key: "<key>",
+  fencing_token: "--token",
+  ordering: "--sequence",
+  "ordering.sequence": "--sequence",
+  "fingerprint.json": "--json-file",
+  "fingerprint.payload": "--payload",
+  last_error: "--error",
+  "result.body": "--result",
+  expected: "--expected-last",
+  stream: "<stream>",
 };
 /** Those that go by their own name, but for its unit. */
 const SAME_NAME: ReadonlySet<string> = new Set([
-  ...["namespace", "operation", "stream", "resource", "attempt_id", "owner", "reason", "actor"],
-  ...["lease", "wait", "retention", "tombstone_retention", "ttl", "retry_after", "older_than", "max_attempts"],
-  ...["name", "data", "step", "to", "mode", "epoch", "tiebreak", "metadata"],
-  ...["content_type", "reference"],
+  "namespace",
+  "operation",
+  "stream",
+  "resource",
+  "attempt_id",
+  "owner",
+  "reason",
+  "actor",
+  "lease",
+  "wait",
+  "retention",
+  "tombstone_retention",
+  "ttl",
+  "retry_after",
+  "older_than",
+  "max_attempts",
+  "name",
+  "data",
+  "step",
+  "to",
+  "mode",
+  "epoch",
+  "tiebreak",
+  "metadata",
+  "content_type",
+  "reference",
 ]);
 
 function typedFor(field: string): string {

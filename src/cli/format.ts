@@ -48,12 +48,22 @@ let localFormat: Intl.DateTimeFormat | undefined;
 /** Formats an instant in ISO 8601 and the local time zone, to the second: `2026-11-22T14:07:06+01:00`. */
 export function localTime(ms: number): string {
   localFormat ??= new Intl.DateTimeFormat("en-GB-u-ca-iso8601-nu-latn", {
-    ...{ year: "numeric", month: "2-digit", day: "2-digit" },
-    ...{ hour: "2-digit", minute: "2-digit", second: "2-digit", hourCycle: "h23", timeZoneName: "longOffset" },
+    year: "numeric",
+    month: "2-digit",
+    day: "2-digit",
+    hour: "2-digit",
+    minute: "2-digit",
+    second: "2-digit",
+    hourCycle: "h23",
+    timeZoneName: "longOffset",
   });
   const parts = new Map(localFormat.formatToParts(ms).map(({ type, value }) => [type, value]));
-  const [year, month, day] = [parts.get("year"), parts.get("month"), parts.get("day")];
-  const [hour, minute, second] = [parts.get("hour"), parts.get("minute"), parts.get("second")];
+  const year = parts.get("year");
+  const month = parts.get("month");
+  const day = parts.get("day");
+  const hour = parts.get("hour");
+  const minute = parts.get("minute");
+  const second = parts.get("second");
   const offset = parts.get("timeZoneName")?.replace("GMT", "") ?? "";
   return `${year}-${month}-${day}T${hour}:${minute}:${second}${offset === "" ? "Z" : offset}`;
 }

@@ -21,7 +21,8 @@ interface Output {
 
 /** Reports the progress of long work on stderr. */
 export function openProgressLine(output: Output = process.stderr, now: () => number = monotonicMs): ProgressLine {
-  let [dueAt, isShown] = [now() + QUIET_MS, false];
+  let dueAt = now() + QUIET_MS;
+  let isShown = false;
   return {
     show(text) {
       if (now() < dueAt) return;

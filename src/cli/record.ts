@@ -77,7 +77,8 @@ function hasRecoveryPoint({ checkpoint }: Messages["Record"]): boolean {
 
 function endedAttemptField(attempt: Messages["EndedAttempt"]): OutputField {
   const { number, ending, startedAt = "", endedAt = "", owner, fencingToken, error, traceparent } = attempt;
-  const [from, to] = [timestampToMs(startedAt), timestampToMs(endedAt)];
+  const from = timestampToMs(startedAt);
+  const to = timestampToMs(endedAt);
   const parts = [
     `${String(ending).toLowerCase()} after ${showDuration(to - from)}`,
     `began ${localTime(from)}`,

@@ -30,7 +30,8 @@ const PART = /(\d(?:[\d.,'’_ ]*\d)?) *([a-z]+)(?: *, *| +and +| *)/giy;
 /** All amounts that a text may mean, in the smallest unit; none if it cannot be read. */
 export function possibleAmounts(text: string, units: Units): readonly number[] {
   let sums: readonly number[] = [0];
-  let [end, last] = [0, Number.POSITIVE_INFINITY];
+  let end = 0;
+  let last = Number.POSITIVE_INFINITY;
   for (const [part, number = "", name = ""] of text.matchAll(PART)) {
     const factor = factorOf(name, units);
     if (factor === undefined || factor >= last) return [];

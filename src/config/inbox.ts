@@ -19,7 +19,8 @@ import { duration, integer, oneOf, path, showDuration, size } from "./values.ts"
 import { parseSecretSources, readSecret, type SecretSource, type WebhookSecret } from "./webhook-secret.ts";
 import { SENDERS, type Sender, senderHeaders } from "./webhook-senders.ts";
 
-const [KIB, HOUR] = [1024, 3_600_000];
+const KIB = 1024;
+const HOUR = 3_600_000;
 const NAME_RULE = "up to 63 lowercase letters, digits and . _ -";
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -198,7 +199,8 @@ function readTarget(
   environment: Environment,
   problems: string[],
 ): TargetSettings | undefined {
-  const [label, before] = [`targets.${name}`, problems.length];
+  const label = `targets.${name}`;
+  const before = problems.length;
   if (!NAMESPACE_PATTERN.test(name)) problems.push(`${label}: the name must be ${NAME_RULE}`);
   const fields = readFields(targetFields(), readMapping(content ?? {}, label, problems), { label, problems });
   if (problems.length > before) return undefined;

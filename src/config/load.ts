@@ -164,7 +164,8 @@ function checkObserved(
   routes: readonly HttpRoute[],
   problems: string[],
 ): void {
-  const [observed, name] = [routes.findIndex(({ mode }) => mode === "observe"), variableName("http_observations")];
+  const observed = routes.findIndex(({ mode }) => mode === "observe");
+  const name = variableName("http_observations");
   if (values.http_observations !== "" || observed === -1) return;
   problems.push(`http.routes[${observed}].mode: observe needs ${name}: set it to a file path, such as ./observed.log`);
 }
@@ -172,7 +173,8 @@ function checkObserved(
 /** Checks that the listener in front of a service has one, since requests would pass it unguarded, or not at all. */
 function checkGuard(values: Partial<Settings>, file: object, problems: string[]): void {
   const { http_listen: listen, http_upstream: upstream, http_scope: scope, http } = values;
-  const [listenName, upstreamName] = [variableName("http_listen"), variableName("http_upstream")];
+  const listenName = variableName("http_listen");
+  const upstreamName = variableName("http_upstream");
   if (listen === undefined || upstream === undefined) return;
   if (listen !== "" && upstream === "") {
     const user = upstreamUser(values.webhooks ?? [], file);
@@ -257,9 +259,18 @@ function isPolicy(name: string): name is keyof Policies {
 const SERVICE_VARIABLE = /_(SERVICE_(HOST|PORT.*)|PORT(_\d+_.*)?)$/;
 /** Variables that clients, tests or the commands of `onceward lease run` read. The sidecar ignores them. */
 const NOT_SETTINGS = new Set([
-  ...[CONFIG_FILE_VARIABLE, "ONCEWARD_ADDRESS", "ONCEWARD_SEED", "ONCEWARD_RUNS"],
-  ...["ONCEWARD_NAMESPACE", "ONCEWARD_RESOURCE", "ONCEWARD_LEASE_ID", "ONCEWARD_FENCING_TOKEN"],
-  ...["ONCEWARD_OPERATION", "ONCEWARD_STREAM", "ONCEWARD_KEY", "ONCEWARD_MAYBE_EXECUTED"],
+  CONFIG_FILE_VARIABLE,
+  "ONCEWARD_ADDRESS",
+  "ONCEWARD_SEED",
+  "ONCEWARD_RUNS",
+  "ONCEWARD_NAMESPACE",
+  "ONCEWARD_RESOURCE",
+  "ONCEWARD_LEASE_ID",
+  "ONCEWARD_FENCING_TOKEN",
+  "ONCEWARD_OPERATION",
+  "ONCEWARD_STREAM",
+  "ONCEWARD_KEY",
+  "ONCEWARD_MAYBE_EXECUTED",
   ...CLIENT_VARIABLES,
 ]);
 

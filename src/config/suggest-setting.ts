@@ -3,9 +3,18 @@ import { nearest } from "../base/nearest.ts";
 
 /** What other programs call these settings. */
 const OTHER_NAMES: Readonly<Record<string, string>> = {
-  ...{ port: "listen", host: "listen", bind: "listen", grpc_port: "listen", ops_port: "ops_listen" },
-  ...{ web_port: "web_listen", web_host: "web_hosts" },
-  ...{ metrics_port: "ops_listen", redis: "store", redis_url: "store", url: "store", log: "log_level" },
+  port: "listen",
+  host: "listen",
+  bind: "listen",
+  grpc_port: "listen",
+  ops_port: "ops_listen",
+  web_port: "web_listen",
+  web_host: "web_hosts",
+  metrics_port: "ops_listen",
+  redis: "store",
+  redis_url: "store",
+  url: "store",
+  log: "log_level",
 };
 
 /** A hint for the operator. The process starts nevertheless. */

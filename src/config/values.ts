@@ -9,14 +9,36 @@ import { type DurationMs, durationMs } from "../base/units.ts";
 import { possibleAmounts, possibleNumbers, showAmount, type Units } from "./amount.ts";
 import { inputSchema, plainInputSchema } from "./input-schema.ts";
 
-const [SECOND, MINUTE, HOUR, DAY, WEEK] = [1000, 60_000, 3_600_000, 86_400_000, 604_800_000];
+const SECOND = 1000;
+const MINUTE = 60_000;
+const HOUR = 3_600_000;
+const DAY = 86_400_000;
+const WEEK = 604_800_000;
 const TIME_UNITS: Units = {
   factors: { ms: 1, s: SECOND, m: MINUTE, h: HOUR, d: DAY },
   aliases: {
-    ...{ msec: 1, msecs: 1, millis: 1, millisecond: 1, milliseconds: 1 },
-    ...{ sec: SECOND, secs: SECOND, second: SECOND, seconds: SECOND },
-    ...{ min: MINUTE, mins: MINUTE, minute: MINUTE, minutes: MINUTE },
-    ...{ hr: HOUR, hrs: HOUR, hour: HOUR, hours: HOUR, day: DAY, days: DAY, w: WEEK, week: WEEK, weeks: WEEK },
+    msec: 1,
+    msecs: 1,
+    millis: 1,
+    millisecond: 1,
+    milliseconds: 1,
+    sec: SECOND,
+    secs: SECOND,
+    second: SECOND,
+    seconds: SECOND,
+    min: MINUTE,
+    mins: MINUTE,
+    minute: MINUTE,
+    minutes: MINUTE,
+    hr: HOUR,
+    hrs: HOUR,
+    hour: HOUR,
+    hours: HOUR,
+    day: DAY,
+    days: DAY,
+    w: WEEK,
+    week: WEEK,
+    weeks: WEEK,
   },
 };
 const KIB = 1024;

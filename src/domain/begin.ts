@@ -149,7 +149,15 @@ function deadLetter(
     lastError: record.lastError,
     checkpoint: record.checkpoint,
     extensions: withLapse(record, context).extensions,
-    ...{ address, token, attempts, maybeExecuted, createdAt, fingerprint, traceparent, owner, ordering },
+    address,
+    token,
+    attempts,
+    maybeExecuted,
+    createdAt,
+    fingerprint,
+    traceparent,
+    owner,
+    ordering,
   } as const;
   const decision = { outcome: { kind: "unresolved", record: dead, now }, write: dead, duplicate: true } as const;
   if (ordering === undefined) return decision;

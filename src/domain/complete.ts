@@ -156,8 +156,16 @@ function toFinished(
   const { fingerprint, traceparent, owner, retentionMs } = before;
   return {
     ...completionFields(command, retentionMs, context, now),
-    ...{ address, token, attempts, maybeExecuted, createdAt, duplicates },
-    ...{ fingerprint, traceparent, owner, retentionMs },
+    address,
+    token,
+    attempts,
+    maybeExecuted,
+    createdAt,
+    duplicates,
+    fingerprint,
+    traceparent,
+    owner,
+    retentionMs,
     lastError: command.error === "" ? before.lastError : command.error,
     extensions: extensionsWhenFinished(before),
   };
@@ -221,7 +229,19 @@ export function endedAttemptFields(before: UnfinishedRecord) {
   const { fingerprint, traceparent, owner, retentionMs, lastError, ordering, checkpoint, extensions } = before;
   return {
     state: "retryable",
-    ...{ address, token, attempts, maybeExecuted, createdAt, duplicates },
-    ...{ fingerprint, traceparent, owner, retentionMs, lastError, ordering, checkpoint, extensions },
+    address,
+    token,
+    attempts,
+    maybeExecuted,
+    createdAt,
+    duplicates,
+    fingerprint,
+    traceparent,
+    owner,
+    retentionMs,
+    lastError,
+    ordering,
+    checkpoint,
+    extensions,
   } as const;
 }

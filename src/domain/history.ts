@@ -44,7 +44,11 @@ function withEnded(
   if (format < 2) return record;
   const { attempts: number, token, startedAt, extensions = NONE } = record;
   const attempt: EndedAttempt = {
-    ...{ number, token, startedAt, endedAt, ending },
+    number,
+    token,
+    startedAt,
+    endedAt,
+    ending,
     traceparent: attemptTraceparent(record),
     owner: truncateUtf8(record.owner, OWNER_BYTES_MAX),
     error: truncateUtf8(error, ERROR_BYTES_MAX),

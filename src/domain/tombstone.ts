@@ -29,9 +29,20 @@ export function reducedIfDue(record: StoredRecord | undefined, now: EpochMs): St
 export function reduced(record: FinishedRecord): FinishedRecord {
   const { address, token, attempts, maybeExecuted, finishedAt, expiresAt, fingerprint, result } = record;
   return {
-    ...{ address, token, attempts, maybeExecuted, finishedAt, expiresAt },
-    ...{ createdAt: finishedAt, updatedAt: finishedAt, resultUntil: finishedAt },
-    ...{ duplicates: 0, traceparent: "", owner: "", retentionMs: durationMs(0), lastError: "" },
+    address,
+    token,
+    attempts,
+    maybeExecuted,
+    finishedAt,
+    expiresAt,
+    createdAt: finishedAt,
+    updatedAt: finishedAt,
+    resultUntil: finishedAt,
+    duplicates: 0,
+    traceparent: "",
+    owner: "",
+    retentionMs: durationMs(0),
+    lastError: "",
     state: "succeeded",
     compaction: "done",
     fingerprint: fingerprint && hashedFingerprint(fingerprint),

@@ -163,7 +163,8 @@ async function trace(harness: Harness, baseline: Baseline): Promise<Baseline> {
 
 /** The state after the events in their given order. It is read for two keys, to check that it is reproducible. */
 export async function expectedState(harness: Harness, baseline: Baseline): Promise<string> {
-  const [first, second] = [await stateInOrder(harness, baseline), await stateInOrder(harness, baseline)];
+  const first = await stateInOrder(harness, baseline);
+  const second = await stateInOrder(harness, baseline);
   if (first === second) return first;
   throw new HarnessError(
     `the --state command printed ${quote(first)} and ${quote(second)} for the same events in the same order`,

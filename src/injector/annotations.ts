@@ -172,8 +172,16 @@ export function requestsIn(annotations: Readonly<Record<string, string>>): [name
  * `onceward.tuning` has the same list.
  */
 export const TUNING: readonly string[] = [
-  ...["transport", "native-sidecar", "position", "acknowledge-event-loss", "log-level"],
-  ...["cpu-request", "cpu-limit", "memory-request", "memory-limit", "heap-mib"],
+  "transport",
+  "native-sidecar",
+  "position",
+  "acknowledge-event-loss",
+  "log-level",
+  "cpu-request",
+  "cpu-limit",
+  "memory-request",
+  "memory-limit",
+  "heap-mib",
 ];
 const PROTECTING = Object.keys(ANNOTATIONS).filter((name) => !TUNING.includes(name));
 /** Words that start with this many equal letters count as the same word, such as `guard` and `guarded`. */

@@ -143,7 +143,8 @@ function annotate({ metadata }: Pod, entries: Record<string, string>, warnings: 
 
 /** Finds reasons why a pod cannot have its sidecar. */
 function findObstacles(pod: Pod, options: PodOptions, sidecar: SidecarSpec, template: Template): string[] {
-  const [{ spec }, { container }] = [pod, sidecar];
+  const { spec } = pod;
+  const { container } = sidecar;
   const found = [
     ...findResourceConflicts(options),
     ...findStoreProblems(options, container),

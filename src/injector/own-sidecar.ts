@@ -26,7 +26,8 @@ function findMetOptions(pod: Pod, { env, volumeMounts }: Container, options: Pod
       return guardedPortOf(pod, options) === portIn(`ONCEWARD_HTTP_${side}`);
     }
     if (name === "store-secret") {
-      const [found, wanted] = [variable("ONCEWARD_STORE")?.valueFrom?.secretKeyRef, options[name]];
+      const found = variable("ONCEWARD_STORE")?.valueFrom?.secretKeyRef;
+      const wanted = options[name];
       return found?.name === wanted?.name && found?.key === wanted?.key;
     }
     if (name.endsWith("-volume")) return isMounted(value);

@@ -29,9 +29,11 @@ function hasPodResources({ spec }: Pod): boolean {
  */
 export function resourcesFor(defaults: Resources, options: PodOptions, pod: Pod): Resources {
   const base: Resources = hasPodResources(pod) ? {} : defaults;
-  const [requests, limits] = [{ ...base.requests }, { ...base.limits }];
+  const requests = { ...base.requests };
+  const limits = { ...base.limits };
   for (const kind of KINDS) {
-    const [request, limit] = [options[`${kind}-request`], options[`${kind}-limit`]];
+    const request = options[`${kind}-request`];
+    const limit = options[`${kind}-limit`];
     if (request !== undefined) requests[kind] = request;
     if (limit !== undefined) limits[kind] = limit;
     const annotated = limit ?? request;
@@ -61,7 +63,8 @@ export function heapFlags(heapMiB: number): string {
 export function heapSetting(base: SidecarContainer, { limits }: Resources, options: PodOptions) {
   const variable = base.env.find(({ name }) => name === "NODE_OPTIONS");
   const flags = typeof variable?.value === "string" ? variable.value : "";
-  const [limit, defaultLimit] = [amountOf(limits?.memory), amountOf(base.resources.limits?.memory)];
+  const limit = amountOf(limits?.memory);
+  const defaultLimit = amountOf(base.resources.limits?.memory);
   const defaultMiB = Number(HEAP_FLAG.exec(flags)?.[1] ?? HEAP_MIB_MIN);
   let heapMiB = options["heap-mib"];
   // Flags that come from a Secret or ConfigMap cannot be edited here.

@@ -61,7 +61,8 @@ async function reload({ environment, settings: running, logger }: Watched, path:
   }
   apply({ ...settings, routes: settings.http.routes });
   for (const { name, text } of hints) logger.warn({ name }, text);
-  const [before, after] = [startupSettings(running), startupSettings(settings)];
+  const before = startupSettings(running);
+  const after = startupSettings(settings);
   const changed = Object.keys(after).filter((name) => !isDeepStrictEqual(before[name], after[name]));
   if (changed.length > 0) logger.warn({ path }, `restart the sidecar to apply changes to: ${changed.join(", ")}`);
   logger.info({ path }, "reloaded routes and webhooks from the settings file");

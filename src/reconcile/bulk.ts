@@ -222,7 +222,9 @@ export async function runChanges<Target, Failure extends Status>(
   { onProgress, signal }: Watch = {},
 ): Promise<Tally<Target>> {
   const { namespace, reason, actor } = run;
-  const [done, changed, errors]: [Target[], Target[], unknown[]] = [[], [], []];
+  const done: Target[] = [];
+  const changed: Target[] = [];
+  const errors: unknown[] = [];
   const counts = { succeeded: 0, failed: 0, released: 0, forgotten: 0 };
   let runId: string | undefined;
   const withDefaults = (target: Target): Change => {
@@ -275,7 +277,8 @@ function* batchesOf<Target>(
     const own = lengthOf(change);
     if (batch.length === changesMax || (batch.length > 0 && length + own > BATCH_LENGTH)) {
       yield batch;
-      [batch, length] = [[], 0];
+      batch = [];
+      length = 0;
     }
     batch.push({ target, change });
     length += own;

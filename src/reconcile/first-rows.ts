@@ -13,7 +13,8 @@ export class FirstRows {
 
   /** Returns the first row that had this key, which is `row` if the key is new. */
   add(key: string, row: number): number {
-    let [high, low] = [0x811c9dc5, key.length];
+    let high = 0x811c9dc5;
+    let low = key.length;
     for (let index = 0; index < key.length; index++) {
       const unit = key.charCodeAt(index);
       high = mixed(high ^ unit, 0x85ebca6b);
@@ -29,7 +30,9 @@ export class FirstRows {
     for (; slots[at + 2] !== 0; at = (at + SLOT_LENGTH) % slots.length) {
       if (slots[at] === high && slots[at + 1] === low) return slots[at + 2] ?? row;
     }
-    [slots[at], slots[at + 1], slots[at + 2]] = [high, low, row];
+    slots[at] = high;
+    slots[at + 1] = low;
+    slots[at + 2] = row;
     if (++this.#size > 0.75 * count) this.#grow();
     return row;
   }

@@ -216,13 +216,17 @@ class Comparison {
     const doubts = this.#changedKeys.doubts();
     const counts = ({ column, value }: Cell) =>
       value !== "" || roleOf(column) !== undefined || this.#values.hasSuccess(column);
-    const [found, failed, missing, undecided]: [Found[], Noted[], Missing[], Noted[]] = [[], [], [], []];
+    const found: Found[] = [];
+    const failed: Noted[] = [];
+    const missing: Missing[] = [];
+    const undecided: Noted[] = [];
     const keyHints = new Map<string, KeyHint>();
     let withFailure = 0;
     for (const evidence of this.#all) {
       const { record } = evidence;
       const absence = doubts.absence(evidence) ?? this.#otherColumns.doubt(evidence);
-      const [doubtsAbsence, doubtsPresence] = [absence?.note, doubts.presence(evidence)];
+      const doubtsAbsence = absence?.note;
+      const doubtsPresence = doubts.presence(evidence);
       const verdict = evidence.verdict({ ...options, savedAt, doubtsAbsence, doubtsPresence, counts });
       if (verdict.kind === "undecided" && verdict.note === absence?.note && absence.hint) {
         keyHints.set(JSON.stringify(absence.hint), absence.hint);
@@ -250,7 +254,12 @@ class Comparison {
       files: this.#files,
       rows: this.#files.reduce((sum, { rows }) => sum + rows, 0),
       selectedRows: this.#counts.selected,
-      ...{ columns, statuses, found, failed, missing, undecided },
+      columns,
+      statuses,
+      found,
+      failed,
+      missing,
+      undecided,
       knownStatuses,
       unnamedStatuses: byValues.filter(({ column }) => !this.#isNamed(column)),
       keyHints: [...keyHints.values()],

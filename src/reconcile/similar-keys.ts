@@ -189,7 +189,8 @@ export class SimilarKeys<Item> {
 
 /** The entries that sort after the text. */
 function* after<Item>(sorted: readonly Entry<Item>[], text: string, order: Order): Generator<Entry<Item>> {
-  let [low, high] = [0, sorted.length];
+  let low = 0;
+  let high = sorted.length;
   while (low < high) {
     const middle = (low + high) >> 1;
     if (order(sorted[middle]?.text ?? "", text) <= 0) low = middle + 1;

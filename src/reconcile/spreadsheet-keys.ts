@@ -45,7 +45,8 @@ export class SpreadsheetKeys {
 
   /** After the last row: returns a function that says why the file proves nothing about a key, if so. */
   doubts(): (key: string, isFound: boolean) => string | undefined {
-    const [ifMissing, ifFound] = [new Map<string, string>(), new Map<string, string>()];
+    const ifMissing = new Map<string, string>();
+    const ifFound = new Map<string, string>();
     for (const [key, { text, row }] of this.#keepsLeadingZeros ? [] : this.#cellByKey) {
       if (this.#keysInFile.has(key)) continue;
       const doubt = `${row} has ${text}, which is what a spreadsheet makes of the key ${key}. ${FIX}`;

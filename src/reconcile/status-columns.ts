@@ -10,8 +10,23 @@ export type Role = "status" | "type";
 /** A language needs both words here, or a condition on its type would be trusted without one on its status. */
 const ROLE_NAMES: Readonly<Record<Role, readonly string[]>> = {
   status: [
-    ...["status", "state", "outcome", "result", "transactionstatus", "paymentstatus", "chargestatus"],
-    ...["état", "statut", "estado", "stato", "stav", "tila", "статус", "ステータス", "状态", "狀態"],
+    "status",
+    "state",
+    "outcome",
+    "result",
+    "transactionstatus",
+    "paymentstatus",
+    "chargestatus",
+    "état",
+    "statut",
+    "estado",
+    "stato",
+    "stav",
+    "tila",
+    "статус",
+    "ステータス",
+    "状态",
+    "狀態",
   ],
   type: ["type", "recordtype", "transactiontype", "typ", "tipo", "tyyppi", "тип", "タイプ", "类型", "類型"],
 };

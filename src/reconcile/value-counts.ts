@@ -70,7 +70,8 @@ export class ValueCounts {
 
   #addRecord(tally: Tally, record: number): void {
     tally.seen ??= new Uint8Array(Math.ceil(this.#records / 8));
-    const [byte, bit] = [tally.seen[record >> 3] ?? 0, 1 << (record & 7)];
+    const byte = tally.seen[record >> 3] ?? 0;
+    const bit = 1 << (record & 7);
     if ((byte & bit) === 0) tally.records++;
     tally.seen[record >> 3] = byte | bit;
   }

@@ -8,8 +8,12 @@ type Deps = Pick<ServiceDeps, "tracing" | "rpcs">;
 
 /** The statuses that OpenTelemetry's conventions count as server errors. The others are the caller's errors. */
 const FAULTS: ReadonlySet<string> = new Set([
-  ...["UNKNOWN", "DEADLINE_EXCEEDED", "UNIMPLEMENTED"],
-  ...["INTERNAL", "UNAVAILABLE", "DATA_LOSS"],
+  "UNKNOWN",
+  "DEADLINE_EXCEEDED",
+  "UNIMPLEMENTED",
+  "INTERNAL",
+  "UNAVAILABLE",
+  "DATA_LOSS",
 ]);
 
 /** A running call. It is always timed, and has a span if it is sampled. */

@@ -86,7 +86,9 @@ export function recordMessage(record: StoredRecord, now: EpochMs, view: RecordVi
 function endedAttemptMessage(attempt: EndedAttempt, view: RecordView): EndedAttemptMessage {
   const { number, token, startedAt, endedAt, ending, traceparent, owner, error } = attempt;
   return {
-    ...{ number, traceparent, owner },
+    number,
+    traceparent,
+    owner,
     error: withoutResponse(error),
     fencingToken: view.token === true ? String(token) : 0,
     startedAt: timestamp(startedAt),

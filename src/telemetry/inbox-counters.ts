@@ -55,8 +55,15 @@ export class InboxCounters {
 
   points(): InboxPoints {
     const all: InboxPoints = {
-      ...{ inboxEvents: [], inboxBytes: [], inboxFill: [], inboxDeliveries: [] },
-      ...{ inboxEntries: [], inboxLag: [], inboxDelay: [], inboxBreaker: [], inboxHeld: [] },
+      inboxEvents: [],
+      inboxBytes: [],
+      inboxFill: [],
+      inboxDeliveries: [],
+      inboxEntries: [],
+      inboxLag: [],
+      inboxDelay: [],
+      inboxBreaker: [],
+      inboxHeld: [],
     };
     for (const [name, { events, bytes, fill, queues }] of this.#sources) {
       const source = { "onceward.inbox.source": name };

@@ -35,7 +35,8 @@ export const DELIVERY_RESULTS = {
 export type AcceptResult = keyof typeof ACCEPT_RESULTS;
 export type DeliveryResult = keyof typeof DELIVERY_RESULTS;
 
-const [SOURCE, TARGET] = ["onceward.inbox.source", "onceward.inbox.target"] as const;
+const SOURCE = "onceward.inbox.source";
+const TARGET = "onceward.inbox.target";
 const SHARED = "Sidecars that share a store report the same value.";
 
 export const INBOX_METRICS = {

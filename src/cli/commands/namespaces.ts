@@ -35,7 +35,8 @@ async function namespaces(options: ConnectionOptions) {
 
 /** Waits for first counts as long as the timeout allows. */
 async function counted(call: CallSidecar, timeoutMs: number): Promise<Messages["ListNamespacesResponse"]> {
-  const [progress, deadline] = [openProgressLine(), monotonicMs() + timeoutMs];
+  const progress = openProgressLine();
+  const deadline = monotonicMs() + timeoutMs;
   try {
     let response = await call("AdminService/ListNamespaces", { recount: true });
     while (response.namespaces.some(({ countedAt }) => countedAt === undefined) && monotonicMs() < deadline) {

@@ -152,7 +152,8 @@ class KeyAndCommand extends Command {
   override parseOptions(given: string[]): ParseOptionsResult {
     const at = given.indexOf(DASHES);
     if (at < 0) return super.parseOptions(given);
-    const [before, command] = [given.slice(0, at), given.slice(at + 1)];
+    const before = given.slice(0, at);
+    const command = given.slice(at + 1);
     const isKey = before[0]?.startsWith("-") === true && !this.#isOption(before[0]);
     const [key, options] = isKey ? [before.slice(0, 1), before.slice(1)] : [[], before];
     // Behind dashes commander takes everything as it is. Ours go along, so that a missing key is noticed.

@@ -16,7 +16,8 @@ import { startRelay } from "./relay.ts";
 export async function runConsoleDemo(json: true | undefined): Promise<ExitCode> {
   const interruption = new Interruption();
   const folder = mkdtempSync(join(tmpdir(), "onceward-demo-"));
-  const [config, csv] = [join(folder, "onceward.yaml"), join(folder, "provider-export.csv")];
+  const config = join(folder, "onceward.yaml");
+  const csv = join(folder, "provider-export.csv");
   const targets = await openTargets();
   const sidecar = new Sidecar(folder, undefined, { ONCEWARD_CONFIG: config });
   try {

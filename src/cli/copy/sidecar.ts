@@ -40,7 +40,9 @@ export function backUpSidecar(side: SidecarSide, path: string, onProgress: (now:
         do {
           const page = await call("AdminService/ReadBackup", { pageToken, actor: side.actor });
           pageToken = page.nextPageToken;
-          const [records, streams, events] = [page.recordCount, page.streamCount, page.eventCount];
+          const records = page.recordCount;
+          const streams = page.streamCount;
+          const events = page.eventCount;
           counts = { records: Number(records), streams: Number(streams), events: Number(events) };
           const survey = { ...emptySurvey(), records: Number(page.total) };
           const seen = Number(page.checked);
@@ -85,7 +87,9 @@ export function withSidecarTarget<Result>(
     };
     try {
       const result = await act({
-        ...{ name: `sidecar:${side.address}`, needsSlots: false, format: started.storeFormat === 1 ? 1 : 2 },
+        name: `sidecar:${side.address}`,
+        needsSlots: false,
+        format: started.storeFormat === 1 ? 1 : 2,
         ...remoteSteps(send),
         async isPaused({ namespace, source, target }) {
           const { queues } = await call("InboxService/ListQueues", { namespace });
@@ -160,7 +164,8 @@ function remoteSteps(send: Send): Steps {
 /** Encodes the items of one call. @param before values that are sent with the items */
 function encodePage(items: readonly Item[], from: number, before: readonly Stored[] = []) {
   const out = new ByteWriter();
-  let [end, otherBytes] = [from, 0];
+  let end = from;
+  let otherBytes = 0;
   for (const item of items.slice(from, from + ITEMS_MAX)) {
     if (out.end + otherBytes >= PAGE_BYTES) break;
     writeItem(out, item);

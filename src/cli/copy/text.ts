@@ -28,7 +28,8 @@ export function describeProgress(progress: Progress): string {
     case "changes":
       return `copying changes: ${progress.seen}`;
     case "records": {
-      const [done, total] = [sum(progress.counts), sum(progress.survey)];
+      const done = sum(progress.counts);
+      const total = sum(progress.survey);
       return `copied ${done} of about ${total}, ${Math.min(99, Math.floor((100 * done) / Math.max(1, total)))}%`;
     }
     case "rest":
@@ -43,7 +44,8 @@ function sum({ records, streams, events }: Counts): number {
 }
 
 export function describeResult(result: CopyResult, sides: { readonly from: string; readonly to?: string }): string {
-  const [from, to] = [printable(sides.from), printable(sides.to ?? "")];
+  const from = printable(sides.from);
+  const to = printable(sides.to ?? "");
   if ("added" in result) return describeMerge(result, { from, to });
   const headlines: Readonly<Record<typeof result.outcome, string>> = {
     CHECKED: `${from} can be copied${to && ` to ${to}`}`,
@@ -81,7 +83,8 @@ const REPEAT_WARNING =
 
 function describeMerge(result: MergeResult, { from, to }: { readonly from: string; readonly to: string }): string {
   const { outcome, added, ranAgain, ranAgainCount } = result;
-  const [isCheck, until] = [outcome === "CHECKED", timeText(result.lastWriteAt)];
+  const isCheck = outcome === "CHECKED";
+  const until = timeText(result.lastWriteAt);
   const count = (kind: keyof Counts) => `${result[kind]}, of which ${added[kind]} ${isCheck ? "would be " : ""}added`;
   const isCut = ranAgainCount > ranAgain.length;
   const lines = [

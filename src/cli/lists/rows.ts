@@ -50,7 +50,9 @@ export async function printPages<Item extends object>(
   const { limit = Number.POSITIVE_INFINITY } = options;
   const progress = openProgressLine();
   let held: Item[] = [];
-  let [count, pageToken, isFirst] = [0, "", true];
+  let count = 0;
+  let pageToken = "";
+  let isFirst = true;
   try {
     do {
       const [items, next] = await readPage({ pageToken, pageSize: Math.min(limit - count, PAGE_SIZE_MAX) });
@@ -61,7 +63,8 @@ export async function printPages<Item extends object>(
       if (options.json || options.csv || pageToken === "" || held.length >= ROWS_PER_TABLE) {
         progress.clear();
         printRows(options, layout, held, isFirst);
-        [held, isFirst] = [[], false];
+        held = [];
+        isFirst = false;
       }
       if (pageToken !== "" && taken.length < PAGE_SIZE_MAX) progress.show(() => `searching, ${count} found so far`);
     } while (pageToken !== "");

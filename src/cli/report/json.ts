@@ -10,7 +10,8 @@ export function reportJson(report: Report): object {
   const { route: _, ...totals } = routeJson(total);
   const suggested = suggestRoutes(report.routes);
   return {
-    ...{ from: instant(from), to: instant(to) },
+    from: instant(from),
+    to: instant(to),
     ...totals,
     ...others,
     routes: report.routes.map(routeJson),

@@ -40,7 +40,8 @@ function copiesAmong(logs: readonly LogFile[]): string[] {
 }
 
 function remarksOn({ name, unreadable, isCut }: LogFile): string[] {
-  const [count, cut] = [unreadable(), isCut()];
+  const count = unreadable();
+  const cut = isCut();
   return [
     ...(count === 0 ? [] : [`${name}: skipped ${count} corrupt ${count === 1 ? "line" : "lines"}`]),
     ...(cut ? [`${name}: skipped the incomplete last line`] : []),
@@ -76,7 +77,8 @@ function visitUntilOneIsEmpty(cursors: readonly Cursor[], visit: (observation: O
   const [only, ...others] = cursors;
   if (only === undefined) return;
   for (;;) {
-    let [earliest, end] = [only, endOf(only)];
+    let earliest = only;
+    let end = endOf(only);
     for (const other of others) {
       const otherEnd = endOf(other);
       if (otherEnd < end) [earliest, end] = [other, otherEnd];

@@ -4,7 +4,9 @@ import type { Observation } from "../../domain/observation/observation.ts";
 import { type RouteReport, RouteSummary } from "./route-summary.ts";
 import { type Timeline, TimeSeries } from "./time-series.ts";
 
-const [SECOND, MINUTE, HOUR] = [1000, 60_000, 3_600_000];
+const SECOND = 1000;
+const MINUTE = 60_000;
+const HOUR = 3_600_000;
 /** How soon a duplicate came: below 1 s, below 5 s, and so on, ms; the last count is of all that came later. */
 export const GAP_BOUNDS_MS = [SECOND, 5 * SECOND, 30 * SECOND, 2 * MINUTE, 10 * MINUTE, HOUR, 6 * HOUR] as const;
 /** Most routes that are told apart. A path whose ids look like words makes one route of each. */
@@ -76,7 +78,9 @@ export class ReportBuilder {
     const { retention, inMinorUnits } = this.#options;
     const routes = [...this.#routes.values()].map((summary) => summary.report(inMinorUnits));
     return {
-      ...{ from: epochMs(this.#first), to: epochMs(this.#last), retentionMs: retention },
+      from: epochMs(this.#first),
+      to: epochMs(this.#last),
+      retentionMs: retention,
       total: this.#total.report(inMinorUnits),
       routes: routes.sort(byHarm),
       timeline: this.#series.between(this.#first, this.#last),

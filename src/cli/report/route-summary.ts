@@ -47,8 +47,18 @@ export class RouteSummary {
   readonly #route: string;
   readonly #atStake = new MoneySums();
   readonly #counts = {
-    ...{ requests: 0, withKey: 0, duplicates: 0, duplicatesWithKey: 0, succeededTwice: 0, perhapsTwice: 0 },
-    ...{ slowestAnswerMs: 0, concurrent: 0, otherKey: 0, otherScope: 0, withoutScope: 0, expiringScope: 0 },
+    requests: 0,
+    withKey: 0,
+    duplicates: 0,
+    duplicatesWithKey: 0,
+    succeededTwice: 0,
+    perhapsTwice: 0,
+    slowestAnswerMs: 0,
+    concurrent: 0,
+    otherKey: 0,
+    otherScope: 0,
+    withoutScope: 0,
+    expiringScope: 0,
   };
   #shortestRetryMs: number | undefined;
   #settings: ObservedSettings | undefined;
@@ -89,7 +99,9 @@ export class RouteSummary {
   report(inMinorUnits: boolean): RouteReport {
     const shortest = this.#shortestRetryMs;
     return {
-      ...{ route: this.#route, ...this.#counts, atStake: this.#atStake.list(inMinorUnits) },
+      route: this.#route,
+      ...this.#counts,
+      atStake: this.#atStake.list(inMinorUnits),
       ...(shortest !== undefined && { shortestRetryMs: shortest }),
       settings: this.#settings,
       hasMixedSettings: this.#hasMixedSettings,

@@ -5,14 +5,16 @@ import { formatDuration } from "../format.ts";
 import { type RouteReport, sameSettings } from "./route-summary.ts";
 
 /** How long a duplicate waits for the first answer unless a route says otherwise, and at most, ms. */
-const [WAIT_DEFAULT_MS, WAIT_MS_MAX] = [10_000, 30_000];
+const WAIT_DEFAULT_MS = 10_000;
+const WAIT_MS_MAX = 30_000;
 /** Routes beyond these repeat so seldom that the file would only get long. */
 const ROUTES_MAX = 50;
 /** What is written into the file: anything else in a log is no route that a sidecar has recorded. */
 const ROUTE = /^([A-Z]{1,20}) (\/[\w.~:{}/-]*\*?)$/;
 const VARIABLE = /\{\w+\}/g;
 /** Above this share of duplicates without a key, of so many requests, a route seems to read, as a search does. */
-const [READING_SHARE, READING_REQUESTS_MIN] = [0.3, 100];
+const READING_SHARE = 0.3;
+const READING_REQUESTS_MIN = 100;
 
 /** What a human has to know of a route, and what to do about it where the settings alone do not help. */
 interface Note {
@@ -113,7 +115,8 @@ function notesOnScope({ withoutScope, expiringScope, otherScope }: RouteReport):
 function notesOnTime({ slowestAnswerMs, shortestRetryMs, concurrent, perhapsTwice }: RouteReport): Note[] {
   const notes: Note[] = [];
   if (concurrent > 0 && shortestRetryMs !== undefined) {
-    const [slowest, shortest] = [formatDuration(slowestAnswerMs), formatDuration(shortestRetryMs)];
+    const slowest = formatDuration(slowestAnswerMs);
+    const shortest = formatDuration(shortestRetryMs);
     const times = `slowest response ${slowest}, fastest retry ${shortest}`;
     notes.push({ fact: `concurrent duplicates: ${concurrent} (${times})` });
   }

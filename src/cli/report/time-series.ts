@@ -1,6 +1,8 @@
 import { type EpochMs, epochMs } from "../../base/units.ts";
 
-const [MINUTE, HOUR, DAY] = [60_000, 3_600_000, 86_400_000];
+const MINUTE = 60_000;
+const HOUR = 3_600_000;
+const DAY = 86_400_000;
 /** Lengths of time that people read easily, ms. */
 const WIDTHS = [MINUTE, 5 * MINUTE, 15 * MINUTE, HOUR, 3 * HOUR, 6 * HOUR, DAY, 7 * DAY, 28 * DAY];
 /** Most periods that are counted apart, so that a log of years takes no more memory than one of a day. */
@@ -37,9 +39,12 @@ export class TimeSeries {
     const fitting = WIDTHS.findIndex(isFew);
     this.#widen(Math.max(this.#width, fitting === -1 ? WIDTHS.length - 1 : fitting));
     const periodMs = this.#periodMs;
-    const [from, to] = [Math.floor(first / periodMs), Math.floor(last / periodMs)];
+    const from = Math.floor(first / periodMs);
+    const to = Math.floor(last / periodMs);
     const periods = Array.from({ length: to - from + 1 }, (_, n) => ({
-      ...{ from: epochMs((from + n) * periodMs), duplicates: 0, succeededTwice: 0 },
+      from: epochMs((from + n) * periodMs),
+      duplicates: 0,
+      succeededTwice: 0,
       ...this.#counts.get(from + n),
     }));
     return { periodMs, periods };
@@ -61,7 +66,8 @@ export class TimeSeries {
 
   #widen(width: number): void {
     if (width === this.#width || width >= WIDTHS.length) return;
-    const [old, oldMs] = [this.#counts, this.#periodMs];
+    const old = this.#counts;
+    const oldMs = this.#periodMs;
     this.#counts = new Map();
     this.#width = width;
     for (const [period, { duplicates, succeededTwice }] of old) this.#count(period * oldMs, duplicates, succeededTwice);

@@ -23,7 +23,8 @@ export const ENTRY_FIELDS = {
  */
 export function parseAccessFile(text: string, { hasClientCa }: { readonly hasClientCa: boolean }): Callers {
   const problems: string[] = [];
-  const [byDigest, byCertificate] = [new Map<string, Grant>(), new Map<string, Grant>()];
+  const byDigest = new Map<string, Grant>();
+  const byCertificate = new Map<string, Grant>();
   for (const [index, entry] of entriesOf(text, problems).entries()) {
     const label = `callers[${index}]`;
     const problemsBefore = problems.length;

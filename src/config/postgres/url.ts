@@ -34,8 +34,19 @@ export interface PostgresUrl {
 const SCHEME = /^(?:jdbc:)?(?:postgres(?:ql)?|postgis|pgsql|ecto)(?:\+\w+)?:\/\//i;
 
 const USED = [
-  ...["host", "port", "dbname", "user", "password", "options", "application_name"],
-  ...["ssl", "sslmode", "sslrootcert", "sslcert", "sslkey", "channel_binding"],
+  "host",
+  "port",
+  "dbname",
+  "user",
+  "password",
+  "options",
+  "application_name",
+  "ssl",
+  "sslmode",
+  "sslrootcert",
+  "sslcert",
+  "sslkey",
+  "channel_binding",
 ];
 /**
  * Options for an application's own pool, schema, types and timeouts, without their underscores. None of them affects

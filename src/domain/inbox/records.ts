@@ -9,7 +9,8 @@ import { operationOf } from "./operations.ts";
 import { withoutResponse } from "./response.ts";
 
 /** Checkpoint names. They are stored in records, so they must never change. Their data is a connection error. */
-export const [SENDING, NOT_SENT] = ["sending", "not sent"];
+export const SENDING = "sending";
+export const NOT_SENT = "not sent";
 
 /** Why a delivery last failed. A failure to connect is not an attempt, so it is not in `lastError`. */
 export function lastErrorOf(record: StoredRecord): string {

@@ -13,7 +13,8 @@ const NUMBER = /^(-?\d{1,30})(?:\.(\d{1,20}))?(?:e([+-]?\d{1,2}))?$/i;
 export function parseDecimal(text: string): Decimal | undefined {
   const [, whole, fraction = "", exponent = "0"] = NUMBER.exec(text) ?? [];
   if (whole === undefined) return undefined;
-  const [units, scale] = [BigInt(whole + fraction), fraction.length - Number(exponent)];
+  const units = BigInt(whole + fraction);
+  const scale = fraction.length - Number(exponent);
   return scale < 0 ? { units: units * 10n ** BigInt(-scale), scale: 0 } : { units, scale };
 }
 

@@ -42,7 +42,9 @@ export class DuplicateFinder {
   add(observation: Observation): RequestMatch | undefined {
     const { at, took, ended, request, scope, key, replayed } = observation;
     const sighting = { at, endedAt: at + took, effect: replayed ? "none" : effectOf(ended) };
-    const [ofRequest, ofScope, ofKey] = [halvesOf(request), halvesOf(scope), halvesOf(key)];
+    const ofRequest = halvesOf(request);
+    const ofScope = halvesOf(scope);
+    const ofKey = halvesOf(key);
     const earlier = this.#requests.add(combine(ofRequest, ofScope, ofKey), sighting);
     const [inOtherScope, withOtherKey] =
       key === undefined

@@ -29,7 +29,9 @@ const PLACES_MIN = 1024;
 const LOAD_MAX = 0.75;
 /** If no more than this share is still within the window, the table keeps its size. */
 const LOAD_AFTER = 0.5;
-const [TAKEN, DONE, UNKNOWN] = [1, 2, 4];
+const TAKEN = 1;
+const DONE = 2;
+const UNKNOWN = 4;
 
 function newColumns(places: number) {
   return {
@@ -70,8 +72,10 @@ export class RecentRequests {
       before === 0 || at - first > this.#windowMs
         ? undefined
         : {
-            ...{ lastAt: first + (lastAfter[place] ?? 0), endedAt: first + (endedAfter[place] ?? 0) },
-            ...{ hasDone: (before & DONE) !== 0, hasUnknown: (before & UNKNOWN) !== 0 },
+            lastAt: first + (lastAfter[place] ?? 0),
+            endedAt: first + (endedAfter[place] ?? 0),
+            hasDone: (before & DONE) !== 0,
+            hasUnknown: (before & UNKNOWN) !== 0,
           };
     const start = earlier === undefined ? at : first;
     if (before === 0) this.#taken++;

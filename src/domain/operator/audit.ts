@@ -12,8 +12,24 @@ const AUDIT_ROWS_MAX = 100_000;
 /** Stands for the namespace of actions that affect the whole store. */
 export const WHOLE_STORE = "*";
 export const AUDIT_ACTIONS = [
-  ...["resolve", "forget", "run", "erase", "read_result", "read_event", "skip", "reset", "force_release"],
-  ...["redrive", "discard", "replay", "pause", "resume", "upgrade", "accept_loss", "backup", "merge"],
+  "resolve",
+  "forget",
+  "run",
+  "erase",
+  "read_result",
+  "read_event",
+  "skip",
+  "reset",
+  "force_release",
+  "redrive",
+  "discard",
+  "replay",
+  "pause",
+  "resume",
+  "upgrade",
+  "accept_loss",
+  "backup",
+  "merge",
 ] as const;
 
 const TIME_LENGTH = 16;

@@ -55,7 +55,8 @@ function findStatusEnds(text: string): number[] {
   let unmarked: number[] = [];
   for (const { 0: status, index } of text.matchAll(STATUS)) {
     const end = index + status.length;
-    const [before, after] = [text.slice(Math.max(0, index - CONTEXT_LENGTH), index), text.slice(end)];
+    const before = text.slice(Math.max(0, index - CONTEXT_LENGTH), index);
+    const after = text.slice(end);
     const neighbors = [/\b([A-Z]{3}) $/.exec(before), /^ ([A-Z]{3})\b/.exec(after)];
     if (UNIT.test(after) || neighbors.some((word) => CURRENCIES.has(word?.[1] ?? ""))) continue;
     if (STATUS_LABEL.test(before)) marked.push(end);

@@ -89,7 +89,8 @@ async function verifyWith(
 function verifyWithShortRsa(token: string, key: KeyObject, options: JWTVerifyOptions): JWTPayload | undefined {
   const { alg = "", ...header } = decodeProtectedHeader(token);
   const end = token.lastIndexOf(".");
-  const [signed, signature] = [Buffer.from(token.slice(0, end)), Buffer.from(token.slice(end + 1), "base64url")];
+  const signed = Buffer.from(token.slice(0, end));
+  const signature = Buffer.from(token.slice(end + 1), "base64url");
   const padding = alg.startsWith("PS") ? constants.RSA_PKCS1_PSS_PADDING : constants.RSA_PKCS1_PADDING;
   if (!verify(`sha${alg.slice(2)}`, signed, { key, padding }, signature)) return undefined;
   const unsignedHeader = Buffer.from(JSON.stringify({ ...header, alg: "none" })).toString("base64url");

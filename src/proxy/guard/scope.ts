@@ -115,7 +115,8 @@ function expiresSoon(value: string, nowS: number): boolean {
   const [, token] = TOKEN.exec(value) ?? [];
   if (token === undefined) return false;
   const claims = parseJsonBody(payloadOf(token));
-  const [exp, iat] = [valueAtPointer(claims, ["exp"]), valueAtPointer(claims, ["iat"])];
+  const exp = valueAtPointer(claims, ["exp"]);
+  const iat = valueAtPointer(claims, ["iat"]);
   if (typeof exp !== "number") return false;
   // An expired token must not read stored responses, however long it was valid.
   return exp < nowS || exp - Math.min(typeof iat === "number" ? iat : nowS, nowS) < LASTING_S;

@@ -28,7 +28,12 @@ const HEADER = "header:";
 const HEADER_BASE64 = "header-base64:";
 /** Headers that are specific to one response or one client, and must not be replayed. */
 const NOT_STORED: ReadonlySet<string> = new Set([
-  ...["authorization", "content-length", "date", "set-cookie", "trailer", "www-authenticate"],
+  "authorization",
+  "content-length",
+  "date",
+  "set-cookie",
+  "trailer",
+  "www-authenticate",
 ]);
 /** Maximum size to which a stored body is decompressed for a client, bytes. */
 const UNPACKED_BYTES_MAX = 32 * 1024 * 1024;
@@ -59,7 +64,8 @@ export function toHttpResult({ status, headers, body }: EndedResponse): HttpResu
   const values = new Map<string, string[]>();
   let contentType = "";
   for (let n = 0; n + 1 < headers.length; n += 2) {
-    const [name = "", value = ""] = [headers[n], headers[n + 1]];
+    const name = headers[n] ?? "";
+    const value = headers[n + 1] ?? "";
     const lower = name.toLowerCase();
     if (NOT_STORED.has(lower)) continue;
     if (lower === "content-type") contentType = value;

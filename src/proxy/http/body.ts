@@ -97,7 +97,9 @@ export async function readGuardedBody(
   const pieces: Buffer[] = [];
   // Joining the pieces of a large body afterwards would need twice its size.
   const whole = announced > JOINED_BYTES_MAX ? Buffer.allocUnsafe(announced) : undefined;
-  let [length, taken, lengthBefore] = [0, announced, -1];
+  let length = 0;
+  let taken = announced;
+  let lengthBefore = -1;
   let growing: Promise<boolean> | undefined;
   /** A chunked body takes its memory piece by piece, and is paused while it waits. */
   const grow = async (): Promise<boolean> => {
@@ -126,7 +128,8 @@ export async function readGuardedBody(
       freeIfUnshared(piece);
     }
   };
-  const [onEnd, onClose] = [() => resolve(undefined), () => resolve("gone")];
+  const onEnd = () => resolve(undefined);
+  const onClose = () => resolve("gone");
   request.on("data", onData).on("end", onEnd).on("close", onClose);
   const stopStallCheck = runEvery(STALL_MS_MAX, () => {
     if (length === lengthBefore && growing === undefined) resolve(tooSlow());

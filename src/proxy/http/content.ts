@@ -64,7 +64,7 @@ export function onlyFormValue(form: Buffer, name: string): Buffer | undefined {
   let length = 0;
   for (let offset = start; offset < form.length; offset += escapeAt(offset) >= 0 ? 3 : 1) length++;
   const value = Buffer.allocUnsafe(length);
-  for (let [offset, n] = [start, 0]; n < length; n++) {
+  for (let offset = start, n = 0; n < length; n++) {
     const escaped = escapeAt(offset);
     value[n] = escaped >= 0 ? escaped : form[offset] === PLUS ? SPACE : (form[offset] ?? 0);
     offset += escaped >= 0 ? 3 : 1;
@@ -72,7 +72,9 @@ export function onlyFormValue(form: Buffer, name: string): Buffer | undefined {
   return value;
 }
 
-const [SPACE, PERCENT, PLUS] = [0x20, 0x25, 0x2b];
+const SPACE = 0x20;
+const PERCENT = 0x25;
+const PLUS = 0x2b;
 const HEX_DIGITS = Array.from({ length: 256 }, (_, byte) => Number.parseInt(String.fromCharCode(byte), 16));
 
 /** NaN if the byte is not a hexadecimal digit. */
@@ -97,7 +99,9 @@ const NUMBER = /[\d.eE+-]+/y;
  */
 export function parseJsonKeepingDigits(text: string): unknown {
   if (parseJsonBody(text) === undefined) return undefined;
-  let [quoted, copied, inString] = ["", 0, false];
+  let quoted = "";
+  let copied = 0;
+  let inString = false;
   for (let offset = 0; offset < text.length; offset++) {
     const character = text.charAt(offset);
     if (character === "\\") offset++;

@@ -3,8 +3,14 @@ export type RawHeaders = readonly string[];
 
 /** Headers that apply to one connection, and that a proxy must not forward (RFC 9110, section 7.6.1). */
 const HOP_BY_HOP: ReadonlySet<string> = new Set([
-  ...["connection", "keep-alive", "proxy-connection", "proxy-authenticate", "proxy-authorization"],
-  ...["te", "transfer-encoding", "upgrade"],
+  "connection",
+  "keep-alive",
+  "proxy-connection",
+  "proxy-authenticate",
+  "proxy-authorization",
+  "te",
+  "transfer-encoding",
+  "upgrade",
 ]);
 /** The guard passes the attempt to the upstream in these headers. They are removed from a client's request. */
 export const TOKEN_HEADER = "Onceward-Fencing-Token";

@@ -51,9 +51,15 @@ export const PROBLEMS = {
 
 /** The metric label of each problem. Those not listed are counted as `refused`. */
 const COUNTED: Partial<Readonly<Record<ProblemName, HttpOutcome>>> = {
-  ...{ in_progress: "in_progress", outcome_unknown: "outcome_unknown", answer_not_kept: "answer_not_kept" },
-  ...{ key_reused: "key_reused", service_unreachable: "service_unreachable", service_broke_off: "service_broke_off" },
-  ...{ store_unavailable: "unavailable", busy: "unavailable", not_guarded: "unavailable" },
+  in_progress: "in_progress",
+  outcome_unknown: "outcome_unknown",
+  answer_not_kept: "answer_not_kept",
+  key_reused: "key_reused",
+  service_unreachable: "service_unreachable",
+  service_broke_off: "service_broke_off",
+  store_unavailable: "unavailable",
+  busy: "unavailable",
+  not_guarded: "unavailable",
   request_failed: "answer_not_kept",
 };
 

@@ -19,7 +19,14 @@ export interface UpstreamFailure {
 
 /** Errors that mean that no connection was established. */
 const NEVER_SENT: ReadonlySet<string> = new Set([
-  ...["ECONNREFUSED", "ENOENT", "EACCES", "ENOTFOUND", "EAI_AGAIN", "EHOSTUNREACH", "ENETUNREACH", "EADDRNOTAVAIL"],
+  "ECONNREFUSED",
+  "ENOENT",
+  "EACCES",
+  "ENOTFOUND",
+  "EAI_AGAIN",
+  "EHOSTUNREACH",
+  "ENETUNREACH",
+  "EADDRNOTAVAIL",
 ]);
 
 /** System calls that run before anything is sent. A connect timeout is recognized this way. */

@@ -53,7 +53,8 @@ export class Dispatcher {
     );
     for (const [name, { worker }] of this.#targets)
       worker.configure(routes.filter(({ queue }) => queue.target === name));
-    const [previous, stop] = [this.#upkeep, new AbortController()];
+    const previous = this.#upkeep;
+    const stop = new AbortController();
     previous.stop.abort();
     const loops = this.#watch.configure().map((namespace) => {
       const own = routes.filter(({ queue }) => queue.namespace === namespace);

@@ -57,7 +57,8 @@ function decode(bytes: Buffer, contentType = ""): string {
  */
 export function withoutValues(text: string, values: readonly string[]): string {
   if (values.length === 0) return text;
-  let [shown, hiddenUntil] = ["", -1];
+  let shown = "";
+  let hiddenUntil = -1;
   for (let at = 0; at < Math.min(text.length, REDACTED_LENGTH_MAX); at++) {
     const wasHidden = at <= hiddenUntil;
     for (const value of values) {

@@ -73,7 +73,8 @@ export class QueueWatch {
     const exported = new Map(hub.sources.map((source) => [source.source, deliveredTargets(source)]));
     for (const [name, queues] of bySource) {
       exported.set(name, [...(exported.get(name) ?? []), ...queues.map(({ target }) => target)]);
-      const [metrics, settings] = [inboxCounters.source(name), hub.source(name)];
+      const metrics = inboxCounters.source(name);
+      const settings = hub.source(name);
       const stored = statuses.filter(({ source }) => source === name);
       metrics.bytes = { backlog: sum(stored, "backlogBytes"), kept: sum(stored, "keptBytes") };
       const own = settings && this.#snapshots.get(settings.namespace)?.sources.find(({ source }) => source === name);

@@ -69,8 +69,10 @@ export function openObserver({ settings, clock, logger }: ServiceDeps, upstream:
     const body = textOf(request, route, begun.body);
     const key = keyOf(request, route, body);
     return {
-      ...{ at: begun.at, took: durationMs(Math.round(monotonicMs() - begun.startedAt)) },
-      ...{ route: routeName(request.method ?? "", pathname, route), ended: endOf(end) },
+      at: begun.at,
+      took: durationMs(Math.round(monotonicMs() - begun.startedAt)),
+      route: routeName(request.method ?? "", pathname, route),
+      ended: endOf(end),
       request: digester.digest("request", begun.digest.fingerprint()?.payload ?? ""),
       ...scope,
       ...(key !== undefined && { key: digester.digest("key", key) }),

@@ -14,8 +14,13 @@ export interface PackedMessage {
 
 /** What each kind of value is when it is left out. */
 const ZERO: Readonly<Record<string, unknown>> = {
-  ...{ string: "", bytes: "", bool: false },
-  ...{ int32: 0, uint32: 0, int64: "0", uint64: "0" },
+  string: "",
+  bytes: "",
+  bool: false,
+  int32: 0,
+  uint32: 0,
+  int64: "0",
+  uint64: "0",
 };
 
 /** Makes what `JSON.stringify` writes a message from. */

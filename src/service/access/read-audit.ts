@@ -89,7 +89,8 @@ export class ReadAudit {
     const { actor = "", reason = "", chunk = 0, withoutPayload = false } = request;
     // The console polls an event's attempts. Their entry must not cover a read of the payload, or another operator.
     const poller = withoutPayload ? ` ${hash("sha256", JSON.stringify([actor, reason]))}` : "";
-    const [key, now] = [`${rpc} ${id} ${identity.name}${poller}`, deps.clock.now()];
+    const key = `${rpc} ${id} ${identity.name}${poller}`;
+    const now = deps.clock.now();
     if ((isList || chunk > 0 || withoutPayload) && now < (this.#covered.get(key) ?? 0)) return;
     const about = { audit: action, rpc, namespace: address.namespace, record: isList ? undefined : id };
     const who = { actor, credential: auditedCredential(identity), reason };

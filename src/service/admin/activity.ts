@@ -89,7 +89,8 @@ export class Activity {
 }
 
 function intervalOf(namespace: string, from: Snapshot, to: Snapshot): Interval {
-  const [before, after] = [from.byNamespace.get(namespace) ?? NOTHING, to.byNamespace.get(namespace) ?? NOTHING];
+  const before = from.byNamespace.get(namespace) ?? NOTHING;
+  const after = to.byNamespace.get(namespace) ?? NOTHING;
   const latencies = to.latencies.map((count, bucket) => count - (from.latencies[bucket] ?? 0));
   return {
     at: to.at,

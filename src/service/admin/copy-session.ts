@@ -72,7 +72,10 @@ export class CopySession<Request, Response> {
     };
     const audited = withAuditRows(deps, row, run, (ending) => ending).then(() => {}, opened.reject);
     const session: Session<Request, Response> = {
-      ...{ id: uniqueId(), credential: identity.name, work: await opened.promise, isBusy: false },
+      id: uniqueId(),
+      credential: identity.name,
+      work: await opened.promise,
+      isBusy: false,
       cancelTimer: () => {},
       end: (ending) => {
         session.cancelTimer();

@@ -23,7 +23,9 @@ export async function getStats(deps: ServiceDeps, _request: object, { identity }
       .filter(({ target }) => isVisible(target))
       .slice(0, RETRIED_MAX)
       .map(({ target, ...often }) => ({
-        ...{ namespace: target.namespace, operation: target.operation, duplicates: often.most },
+        namespace: target.namespace,
+        operation: target.operation,
+        duplicates: often.most,
         duplicatesAtLeast: often.least,
       })),
     retriedRecords: deps.retries
@@ -31,7 +33,9 @@ export async function getStats(deps: ServiceDeps, _request: object, { identity }
       .filter(({ target }) => isVisible(target))
       .slice(0, RETRIED_MAX)
       .map(({ target, most, least }) => ({
-        ...{ address: target, duplicates: most, duplicatesAtLeast: least },
+        address: target,
+        duplicates: most,
+        duplicatesAtLeast: least,
       })),
   };
 }

@@ -54,8 +54,13 @@ function addTo(groups: Map<string, Group>, { record, now }: RecordAsOf<Unfinishe
   const pattern = errorPattern(record.lastError);
   const name = `${pattern}\n${operation}`; // a pattern has no line break
   const group: Group = groups.get(name) ?? {
-    ...{ operation, pattern, firstAt, lastAt },
-    ...{ states: new Map(), examples: [], count: 0 },
+    operation,
+    pattern,
+    firstAt,
+    lastAt,
+    states: new Map(),
+    examples: [],
+    count: 0,
   };
   groups.set(name, group);
   const state = recordState(record, now) ?? record.state;

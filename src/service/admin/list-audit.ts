@@ -48,7 +48,8 @@ export async function listAudit(deps: ServiceDeps, request: ListAuditRequest__Ou
   if (runId === "" && (request.action === "" || isRead(request.action))) logs.push(readRowsOf(namespace));
   const names = logs.map((log) => `audit:${log}` as const);
   const entries: AuditEntry[] = [];
-  let [cursor, length] = [request.pageToken, 0];
+  let cursor = request.pageToken;
+  let length = 0;
   const isFull = () => length >= LENGTH_MAX || entries.length >= limit;
   for (let step = 0; step < STEPS_MAX && !isFull(); step++) {
     const from = cursor;

@@ -38,7 +38,9 @@ export async function readBackup(
 
 function backupWork({ source, takenAt }: StoreSnapshot): SessionWork<string, ReadBackupResponse> {
   const counts = noCounts();
-  let [pageNumber, checked, total] = [0, 0, 0];
+  let pageNumber = 0;
+  let checked = 0;
+  let total = 0;
   const prepare = async () => {
     const { backupBytes } = await import("../../store/copy/backup/write.ts");
     total = sum(await source.survey((seen) => (checked = seen)));

@@ -104,7 +104,8 @@ async function targetRecord(
   target: string,
 ): Promise<TargetRecord> {
   const { outcome } = await deliveryRecord(deps, { ...source, target }, head, "");
-  const [settings, { type }] = [deps.inbox.target(target), head.details];
+  const settings = deps.inbox.target(target);
+  const { type } = head.details;
   if (outcome.kind !== "found") return { target, record: null, filtered: !wantsType(settings, type) };
   const { record, now } = outcome;
   if (wasFiltered(record, settings, type)) return { target, record: recordMessage(record, now, {}), filtered: true };

@@ -54,7 +54,11 @@ function sourceMessage({ source, settings, status }: Known): InboxSource {
   const limits = settings?.targets.length ? settings.limits : undefined;
   const { backlogBytes = 0, backlogEntries = 0, keptBytes = 0, oldestKeptAt, shortage = "" } = status ?? {};
   return {
-    ...{ source, backlogBytes, backlogEntries, keptBytes, shortage },
+    source,
+    backlogBytes,
+    backlogEntries,
+    keptBytes,
+    shortage,
     backlogBytesMax: limits?.backlogBytes ?? 0,
     backlogEntriesMax: limits?.backlogEntries ?? 0,
     oldestKeptAt: oldestKeptAt === undefined ? null : timestamp(oldestKeptAt),

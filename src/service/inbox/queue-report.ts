@@ -33,7 +33,8 @@ export async function reportOn(
   let lastError = (status.waiting > 0 && health?.lastError) || "";
   for (const sample of samples) lastError ||= await storedError(deps, queue, sample);
   return {
-    ...{ ...queue, ...status },
+    ...queue,
+    ...status,
     configured: deps.inbox.isConfigured(queue),
     breakerOpen: health?.breaker.isOpen ?? false,
     lastError: truncateUtf8(lastError, ERROR_BYTES_MAX),

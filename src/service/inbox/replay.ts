@@ -86,7 +86,8 @@ async function addEntries(replay: Replay, heads: readonly EventHead[], changed: 
     if (outcome.kind === "full") rejected.set(head, outcome);
   });
   const stop = heads.findIndex((head, index) => index === fitting.length || rejected.has(head));
-  const [last, first] = [heads[stop - 1], heads[stop]];
+  const last = heads[stop - 1];
+  const first = heads[stop];
   if (last !== undefined) return entryOf(last.position);
   const full = first && rejected.get(first);
   if (full !== undefined) throw inboxFull(full, source);

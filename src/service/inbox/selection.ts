@@ -32,7 +32,8 @@ const CURSOR = new RegExp(`^[\\w-]{32}[0-9a-f]{28}[\\w-]{32}[a-z0-9._-]{0,${NAME
 /** @param cursor the part of `page_token` that is an entry */
 export function readSelection(fields: FieldChecks, request: SelectionRequest, cursor = request.pageToken): Selected {
   const queue = readQueue(fields, request);
-  const [fromMs, toMs] = [Number(request.fromMs) || undefined, Number(request.toMs) || undefined];
+  const fromMs = Number(request.fromMs) || undefined;
+  const toMs = Number(request.toMs) || undefined;
   if (fromMs !== undefined && toMs !== undefined && toMs <= fromMs) fields.reject("to_ms", "must be after from_ms");
   return {
     queue,

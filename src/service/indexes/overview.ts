@@ -65,8 +65,14 @@ export class Overview {
   /** Returns the summary, which a count in the background updates, and a promise that is worth waiting for. */
   summarize(namespace: string, recount: boolean): { readonly summary: Summary; readonly ready: Promise<void> } {
     const tracked = this.#tracked.get(namespace) ?? {
-      ...{ census: undefined, hasInbox: false, operations: [], blocked: 0 },
-      ...{ costMs: 0, endedAt: undefined, awaited: undefined, isOutdated: false },
+      census: undefined,
+      hasInbox: false,
+      operations: [],
+      blocked: 0,
+      costMs: 0,
+      endedAt: undefined,
+      awaited: undefined,
+      isOutdated: false,
     };
     this.#tracked.set(namespace, tracked);
     const reuseMs = Math.min(Math.max(tracked.costMs * REUSE_FACTOR * this.#tracked.size, REUSE_MS_MIN), REUSE_MS_MAX);
@@ -104,7 +110,8 @@ export class Overview {
 
   async #countBlocked(namespace: string, tracked: Tracked): Promise<number> {
     const { store } = this.#deps;
-    let [blocked, cursor] = [0, ""];
+    let blocked = 0;
+    let cursor = "";
     do {
       const { streams, next } = await readBlocked(store, { namespace, limit: BLOCKED_MAX, cursor });
       tracked.costMs += store.indexes.parts * CALL_COST_MS + streams.length * RECORD_COST_MS;
@@ -123,7 +130,8 @@ export class Overview {
     const { store, clock } = this.#deps;
     const at = clock.now();
     const totals = new CensusTotals();
-    let [records, cursor] = [0, ""];
+    let records = 0;
+    let cursor = "";
     const isInbox = isOperationOf(queues);
     const accepts = ({ address }: UnfinishedRecord) => {
       if (!isInbox(address.operation)) return true;

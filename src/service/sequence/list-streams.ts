@@ -24,8 +24,14 @@ export async function listStreams(
   const { streams, next } = await readBlocked(deps.store, { namespace, limit, cursor: request.pageToken });
   return {
     streams: streams.map(({ blockage: { stream, cause, at, next, sequence, operation, key }, status }) => ({
-      ...{ stream, cause: CAUSE[cause], blockedAt: timestamp(at), position: statusMessage(status) },
-      ...{ nextSequence: next, sequence, operation, key },
+      stream,
+      cause: CAUSE[cause],
+      blockedAt: timestamp(at),
+      position: statusMessage(status),
+      nextSequence: next,
+      sequence,
+      operation,
+      key,
     })),
     nextPageToken: next,
   };

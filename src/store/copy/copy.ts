@@ -158,7 +158,11 @@ async function claim(source: CopySource, target: CopyTarget, { plan, options, ma
   const id = source.backupId ?? (source.mark?.isMoved ? source.mark.id : uniqueId());
   const highest = Math.max(source.format, target.formatMin, options.format) as StoreFormat; // one of the three
   const mark: TargetMark = {
-    ...{ id, from: source.name, format: isRefill ? plan.mark.format : highest, position: "", counts: noCounts() },
+    id,
+    from: source.name,
+    format: isRefill ? plan.mark.format : highest,
+    position: "",
+    counts: noCounts(),
     // A refill that is interrupted must start again, and not open its shards.
     isAborted: isRefill,
     mayHaveServed: mayHaveServed || isRefill,

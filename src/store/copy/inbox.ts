@@ -52,7 +52,8 @@ export async function* readInboxSource(stored: StoredSource): AsyncGenerator<Pag
     }
     from = before;
   }
-  const [{ counts }, { paused }] = [builder, stored];
+  const { counts } = builder;
+  const { paused } = stored;
   yield { items: paused.length === 0 ? [counts] : [counts, { ...counts, kind: "pause", paused }] };
 }
 
@@ -82,13 +83,15 @@ async function readEvents(stored: StoredSource, listed: readonly Entry[], range:
 }
 
 function* inPages(events: readonly FoundEvent[]): Generator<FoundEvent[]> {
-  let [page, bytes]: [FoundEvent[], number] = [[], 0];
+  let page: FoundEvent[] = [];
+  let bytes: number = 0;
   for (const event of events) {
     page.push(event);
     bytes += event.head?.payloadBytes ?? 0;
     if (bytes < PAGE_BYTES) continue;
     yield page;
-    [page, bytes] = [[], 0];
+    page = [];
+    bytes = 0;
   }
   if (page.length > 0) yield page;
 }

@@ -19,7 +19,9 @@ export async function withRetries<Result>(
   attempt: (onProgress: () => void) => Promise<Result>,
   onRetry: (reason: string) => void,
 ): Promise<Result> {
-  let [hasConnected, progressAt, giveUpAt] = [false, 0, 0];
+  let hasConnected = false;
+  let progressAt = 0;
+  let giveUpAt = 0;
   const onProgress = () => {
     hasConnected = true;
     progressAt = monotonicMs();

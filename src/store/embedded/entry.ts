@@ -84,7 +84,8 @@ export function writeChange({ id, before, next, sweepAt, format, slot }: EntryCh
   if (moves) writes.push({ key: keys.recordKey(before.sweepAtS, id), value: undefined });
   if (moves || before === undefined) writes.push({ key: keys.sweepSecondKey(id), value: keys.encodeSecond(sweepAtS) });
   writes.push({ key: keys.recordKey(sweepAtS, id), value: record });
-  const [oldIndexed, newIndexed] = [asUnfinished(before?.record), asUnfinished(next)];
+  const oldIndexed = asUnfinished(before?.record);
+  const newIndexed = asUnfinished(next);
   if (oldIndexed?.createdAt !== newIndexed?.createdAt) {
     if (oldIndexed !== undefined) writes.push({ key: indexKey(oldIndexed, id), value: undefined });
     if (newIndexed !== undefined) writes.push({ key: indexKey(newIndexed, id), value: NO_BYTES });

@@ -164,8 +164,16 @@ export class EmbeddedStore extends TransitionStore implements IdempotencyStore {
       await this.#commit.addWrites([], this.#lastToken).done;
     };
     return new EmbeddedMergeTarget({
-      ...{ directory: this.#directory, format: this.formats.format, clock: this.#clock, inbox: this.inbox },
-      ...{ disk: this.#disk, commit: this.#commit, counts: this.#counts, losses: this.#losses, raiseToken, close },
+      directory: this.#directory,
+      format: this.formats.format,
+      clock: this.#clock,
+      inbox: this.inbox,
+      disk: this.#disk,
+      commit: this.#commit,
+      counts: this.#counts,
+      losses: this.#losses,
+      raiseToken,
+      close,
     });
   }
 
@@ -232,7 +240,8 @@ export class EmbeddedStore extends TransitionStore implements IdempotencyStore {
       return stream && this.#commit.addStream(stream, writes);
     }
     const next = duplicate ? { ...write, duplicates: write.duplicates + 1 } : write;
-    const [{ format }, streamSlot] = [this.formats, streamId === "" ? undefined : slot];
+    const { format } = this.formats;
+    const streamSlot = streamId === "" ? undefined : slot;
     const at = retention === undefined ? next.expiresAt : firstSweepTime(next, retention);
     const entry = writeChange({ id, before: found.entry, next, sweepAt: at, format, slot: streamSlot }, writes);
     if (decision.audit !== undefined) writes.push(this.indexes.auditWrite(decision.audit));

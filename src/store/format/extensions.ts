@@ -93,13 +93,18 @@ export function readExtensions(record: ByteReader): ExtensionBlock {
 function readHistory(parts: ByteReader): EndedAttempt[] {
   const history: EndedAttempt[] = [];
   while (!parts.isAtEnd) {
-    const [number, token] = [parts.number(4), fencingToken(parts.uint64())];
-    const [startedAt, endedAt] = [epochMs(parts.number(6)), epochMs(parts.number(6))];
+    const number = parts.number(4);
+    const token = fencingToken(parts.uint64());
+    const startedAt = epochMs(parts.number(6));
+    const endedAt = epochMs(parts.number(6));
     const ending = ENDINGS[parts.number(1) - 1];
     if (ending === undefined) throw new Error("an attempt has no valid ending");
-    const [traceBytes, ownerBytes, errorBytes] = [parts.number(1), parts.number(1), parts.number(1)];
+    const traceBytes = parts.number(1);
+    const ownerBytes = parts.number(1);
+    const errorBytes = parts.number(1);
     const traceparent = unpackTrace(parts.take(traceBytes));
-    const [owner, error] = [parts.text(ownerBytes), parts.text(errorBytes)];
+    const owner = parts.text(ownerBytes);
+    const error = parts.text(errorBytes);
     history.push({ number, token, startedAt, endedAt, ending, traceparent, owner, error });
   }
   return history;

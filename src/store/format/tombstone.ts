@@ -47,11 +47,19 @@ export function tombstoneExpiry(value: Buffer): EpochMs {
 export function tombstoneRecord(value: Buffer, slot?: Slot): Buffer {
   const hasHash = value.length === FIXED_BYTES + HASH_BYTES;
   if (!hasHash && value.length !== FIXED_BYTES) throw new Error(`a tombstone of ${value.length} bytes`);
-  const [flags, finishedAt] = [value.readUInt8(6), epochMs(value.readUIntBE(14, 6))];
+  const flags = value.readUInt8(6);
+  const finishedAt = epochMs(value.readUIntBE(14, 6));
   const result = reducedResult((flags & COMPACTION.hadBody) !== 0, omittedIn(flags));
   const record: FinishedRecord = {
-    ...{ finishedAt, createdAt: finishedAt, updatedAt: finishedAt, resultUntil: finishedAt },
-    ...{ duplicates: 0, traceparent: "", owner: "", retentionMs: durationMs(0), lastError: "" },
+    finishedAt,
+    createdAt: finishedAt,
+    updatedAt: finishedAt,
+    resultUntil: finishedAt,
+    duplicates: 0,
+    traceparent: "",
+    owner: "",
+    retentionMs: durationMs(0),
+    lastError: "",
     state: "succeeded",
     compaction: "done",
     address: { namespace: "", operation: "", stream: "", key: "" }, // a finished record does not store it

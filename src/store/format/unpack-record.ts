@@ -126,7 +126,8 @@ function unpack(bytes: Buffer, { address: requestedAddress, id, body }: RecordSo
 }
 
 function compactResult(bytes: Buffer): StoredResult | undefined {
-  const [flags, had] = [bytes.readUInt8(2), bytes.readUInt8(COMPACTION_OFFSET)];
+  const flags = bytes.readUInt8(2);
+  const had = bytes.readUInt8(COMPACTION_OFFSET);
   const hasResult = (flags & FLAG.result) !== 0 || bytes.readUInt32BE(CHECKSUM_OFFSET) !== 0;
   if (hasResult) throw new Error("a compact tombstone has a result");
   return (had & COMPACTION.hadResult) === 0

@@ -80,7 +80,8 @@ export class SortedList<Item> {
 
 /** Binary search: the first index below `end` for which `isBefore` is false, or else `end`. */
 function firstIndex(end: number, isBefore: (index: number) => boolean): number {
-  let [low, high] = [0, end];
+  let low = 0;
+  let high = end;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if (isBefore(middle)) low = middle + 1;

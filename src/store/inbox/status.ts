@@ -17,7 +17,8 @@ export function sourceStatus(source: Source, { now, headOf, countsOf, ...parts }
   const queues = [...new Set([...source.queues.keys(), ...(source.record.paused ?? [])])].map((target) => {
     const queue = source.queue(target);
     const waiting = sampleOf(queue.oldest);
-    const [lagMs, samples] = [lagOf(waiting[0]?.head, now), [...waiting, ...sampleOf(queue.firstDead)]];
+    const lagMs = lagOf(waiting[0]?.head, now);
+    const samples = [...waiting, ...sampleOf(queue.firstDead)];
     return { target, ...countsOf(target), paused: source.isPaused(target), lagMs, samples };
   });
   const { backlogBytes, backlogEntries, keptBytes } = source.record;

@@ -174,12 +174,15 @@ export class Batcher {
   #plan(nowUs: EpochUs): { planned: Plan[]; lastToken: FencingToken } {
     const planned: Plan[] = [];
     let { lastToken } = this.#session;
-    let [calls, bytes] = [0, 0];
+    let calls = 0;
+    let bytes = 0;
     for (const group of this.#groups.values()) {
       if (calls >= BATCH_CALLS_MAX || bytes >= BATCH_BYTES_MAX) break;
       if (this.#dropExpired(group)) continue; // if it has calls left, this loop reaches it again
       const draft = new Draft((id) => (group.rows?.has(id) ? group.rows.get(id) : this.#cache.get(id)));
-      const [steps, audits, ids]: [Step[], IndexRow[], string[]] = [[], [], [group.id]];
+      const steps: Step[] = [];
+      const audits: IndexRow[] = [];
+      const ids: string[] = [group.id];
       for (const { call } of group.calls) {
         if (calls++ >= BATCH_CALLS_MAX || bytes >= BATCH_BYTES_MAX) break;
         const step = decide(call, draft, { nowUs, lastToken });
@@ -254,7 +257,8 @@ export class Batcher {
 
   #readOnly(plans: readonly Plan[]): Promise<SwapResponse> {
     const { lastToken, deps } = this.#session;
-    const [reads, decidedUs] = [plans.flatMap(({ ids }) => ids), deps.time.nowUs()];
+    const reads = plans.flatMap(({ ids }) => ids);
+    const decidedUs = deps.time.nowUs();
     const request = { reads, writes: [], decidedUs, lastToken, rev: 0, isHeartbeat: false };
     return this.#session.run((fence) => swap({ session: this.#session, connection: this.#connection, fence }, request));
   }

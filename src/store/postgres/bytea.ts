@@ -1,6 +1,7 @@
 /** The id of `bytea` in `pg_type`. */
 export const BYTEA = 17;
-const [BACKSLASH, ZERO] = [0x5c, 0x30];
+const BACKSLASH = 0x5c;
+const ZERO = 0x30;
 
 /** With `bytea_output = escape`, the parser of `pg` blocks the process for seconds on a large event. */
 export function parseBytea(text: string): Buffer {

@@ -20,7 +20,8 @@ export class DatabaseClock {
 
   /** @param sentAt when the request was sent, by {@link monotonicMs} */
   sample(timeUs: number, sentAt: number): void {
-    const [offset, now] = [timeUs - sentAt * 1000, monotonicMs()];
+    const offset = timeUs - sentAt * 1000;
+    const now = monotonicMs();
     // The database's clock has stepped forward if it was ahead of where the estimate is even now.
     if (timeUs - SAMPLE_MS * 100 > now * 1000 + Math.min(...this.#offsets)) this.#offsets = [offset, offset];
     else if (now < this.#periodEnd) this.#offsets[0] = Math.min(this.#offsets[0], offset);

@@ -47,7 +47,8 @@ export class DuplicateCounter {
   }
 
   async write(query: Query): Promise<void> {
-    const [ids, counts] = [[...this.#counts.keys()], [...this.#counts.values()]];
+    const ids = [...this.#counts.keys()];
+    const counts = [...this.#counts.values()];
     this.#counts = new Map();
     const columns = [longArray(counts.map(({ createdAt }) => createdAt)), longArray(counts.map(({ count }) => count))];
     await query(`${UNLESS_LOCKED} SELECT`);

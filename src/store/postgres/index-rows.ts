@@ -79,7 +79,8 @@ export class PostgresIndexes implements IndexStore {
 
   /** Must be called for every audit row that was stored, so that its log is trimmed. */
   noteAudit({ log, rowsMax }: AuditWrite): void {
-    const [room, margin] = [this.#room.get(log) ?? 0, Math.floor(rowsMax * TRIM_SHARE)];
+    const room = this.#room.get(log) ?? 0;
+    const margin = Math.floor(rowsMax * TRIM_SHARE);
     this.#room.set(log, room > 0 ? room - 1 : margin);
     if (room > 0) return;
     const trim = `DELETE FROM onceward.index_rows WHERE name = $1

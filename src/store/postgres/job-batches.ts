@@ -58,7 +58,8 @@ export class Batches<Job extends { readonly bytes: number }, Result> {
     const now = monotonicMs();
     const expired = this.#waiting.splice(0, this.#waiting.findLastIndex(({ deadline }) => deadline < now) + 1);
     for (const { reject } of expired) reject(unavailable(timedOut(timeoutMs), url));
-    let [count, bytes] = [0, 0];
+    let count = 0;
+    let bytes = 0;
     while (count < BATCH_JOBS_MAX && bytes < BATCH_BYTES_MAX && count < this.#waiting.length) {
       bytes += this.#waiting[count++]?.job.bytes ?? 0;
     }

@@ -12,7 +12,8 @@ import type { CreationTimes, Session } from "./session.ts";
 const EXAMINED_MAX = 1000;
 const SLICE_ROWS = 100;
 /** A cursor is a row's creation time and its id. */
-const [TIME_BYTES, ID_BYTES] = [6, 24];
+const TIME_BYTES = 6;
+const ID_BYTES = 24;
 
 const SLICE = `
   SELECT id, created, data FROM onceward.records

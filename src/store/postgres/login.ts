@@ -103,7 +103,8 @@ async function connectTo(host: PostgresHost, login: Login, secrets: Secrets): Pr
     prefer: [tls, undefined],
   };
   const tries = host.host.startsWith("/") ? [undefined] : (orders[sslmode] ?? [tls]);
-  const [failures, signal]: [unknown[], AbortSignal] = [[], AbortSignal.timeout(login.timeoutMs)];
+  const failures: unknown[] = [];
+  const signal: AbortSignal = AbortSignal.timeout(login.timeoutMs);
   for (const options of tries) {
     try {
       return await logIn(await openSocket(host, options, signal), login, secrets);

@@ -374,7 +374,8 @@ function copyObstacle({ exporting, importing }: Meta): Obstacle | undefined {
 
 function strictObstacle({ isNew, unaccepted, recovery }: Meta, { findings }: ServerFacts): Obstacle | undefined {
   const refuse = (why: string, awaitsOperator = false): Obstacle => {
-    const [reason, details] = [`strict: ${why}`, { shard: SHARD, retryAfterMs: RETRY_AFTER_MS }];
+    const reason = `strict: ${why}`;
+    const details = { shard: SHARD, retryAfterMs: RETRY_AFTER_MS };
     const error = new OncewardError("STORE_UNAVAILABLE", `PostgreSQL: ${reason}`, details);
     return { state: "refused", reason, error, awaitsOperator };
   };

@@ -7,9 +7,14 @@ import { NoResponse, Rejection } from "./errors.ts";
 
 const SSL_REQUEST = Buffer.from("0000000804d2162f", "hex");
 /** The first bytes of the server's messages. */
-const [AUTHENTICATION, ERROR, NOTICE] = [0x52, 0x45, 0x4e];
+const AUTHENTICATION = 0x52;
+const ERROR = 0x45;
+const NOTICE = 0x4e;
 /** The codes of authentication messages. */
-const [OK, SASL, SASL_CONTINUE, SASL_FINAL] = [0, 10, 11, 12];
+const OK = 0;
+const SASL = 10;
+const SASL_CONTINUE = 11;
+const SASL_FINAL = 12;
 const BOUND_SCRAM = "SCRAM-SHA-256-PLUS";
 
 /** The server does not offer TLS. */

@@ -32,7 +32,8 @@ import { Waiters } from "./waiters.ts";
 /** How often a sidecar that does not serve checks the database, ms. */
 const CHECK_MS = 500;
 /** A sidecar without calls reads this often, and commits this often, ms. A lost commit shows a loss of others too. */
-const [PROBE_MS, HEARTBEAT_MS] = [1000, 5000];
+const PROBE_MS = 1000;
+const HEARTBEAT_MS = 5000;
 
 /** How often the background work runs, ms. */
 export interface Periods {

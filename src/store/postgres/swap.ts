@@ -62,7 +62,12 @@ export async function swap(
     for (const audit of group.audits) audits.push({ ...audit, id: idBytes(group.ids[0] ?? "") });
   }
   const values = [
-    ...[...fence.args, String(lastToken), login.timeoutMs, isHeartbeat, decidedUs, rev],
+    ...fence.args,
+    String(lastToken),
+    login.timeoutMs,
+    isHeartbeat,
+    decidedUs,
+    rev,
     bytesArray(reads.map(idBytes)),
     intArray(writes.map(({ ids }) => ids.length)),
     bytesArray(ids),

@@ -82,7 +82,7 @@ export function findHolder(
   majority: number,
 ): { readonly isSettled: boolean; readonly busy: AcquireOutcome } | undefined {
   const held = [...votes].filter((vote) => vote.kind === "held");
-  const [first, ...rest] = [...Map.groupBy(held, ({ id }) => id).values()];
+  const [first, ...rest] = Map.groupBy(held, ({ id }) => id).values();
   if (first === undefined) return undefined;
   const strongest = rest.reduce((best, one) => (one.length > best.length ? one : best), first);
   const lefts = strongest.map(({ leftMs }) => leftMs);

@@ -111,7 +111,8 @@ const TLS_ALERT = "21";
 
 /** Names the settings that the user and the password came from. */
 function loginSource({ endpoint, setting, secrets }: ServerRef): string {
-  const [inUrl, file] = [`the user and password in ${setting}`, "ONCEWARD_REDIS_PASSWORD_FILE"];
+  const inUrl = `the user and password in ${setting}`;
+  const file = "ONCEWARD_REDIS_PASSWORD_FILE";
   if (secrets?.().password === undefined) return inUrl;
   if (endpoint.options.password !== undefined) return `${inUrl}, which overrides ${file}`;
   return `the password in ${file} and the user in ${setting}`;

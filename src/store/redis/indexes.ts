@@ -47,7 +47,8 @@ export class RedisIndexes implements IndexStore {
 
   async read(name: IndexName, part: number, { after, before, reverse, limit }: RowRange): Promise<readonly string[]> {
     const shard = this.#shards.shardAt(part);
-    const [low, high] = [after === undefined ? "-" : `(${after}`, before === undefined ? "+" : `(${before}`];
+    const low = after === undefined ? "-" : `(${after}`;
+    const high = before === undefined ? "+" : `(${before}`;
     const range = reverse ? [high, low, "BYLEX", "REV"] : [low, high, "BYLEX"];
     const rows = await shard.send("zrange", shard.keys.index(name), ...range, "LIMIT", 0, limit);
     return (rows as readonly Buffer[]).map(String); // ZRANGE returns a list of strings

@@ -40,7 +40,12 @@ export class RedisSequences implements SequenceStore {
     const { mode, sequence, expected, epoch, tiebreak, attemptId } = command;
     const adopts = mode === "monotonic" || mode === "last_write_wins";
     const section = packOrdering({
-      ...{ mode, sequence, epoch, tiebreak, initial: ADVANCE_INITIAL, onTerminalFailure: "block" },
+      mode,
+      sequence,
+      epoch,
+      tiebreak,
+      initial: ADVANCE_INITIAL,
+      onTerminalFailure: "block",
       onUnknownStream: adopts ? "adopt" : "require_initial",
     });
     const answer = await this.#run("advance", at, [section, uint64Bytes(expected), attemptId]);

@@ -20,8 +20,14 @@ export interface OtlpExporter {
 
 /** Settings that both signals have. A value for one signal overrides the common one. */
 const SUFFIXES = [
-  ...["ENDPOINT", "HEADERS", "COMPRESSION", "TIMEOUT", "INSECURE"],
-  ...["CERTIFICATE", "CLIENT_CERTIFICATE", "CLIENT_KEY"],
+  "ENDPOINT",
+  "HEADERS",
+  "COMPRESSION",
+  "TIMEOUT",
+  "INSECURE",
+  "CERTIFICATE",
+  "CLIENT_CERTIFICATE",
+  "CLIENT_KEY",
 ] as const;
 type Suffix = (typeof SUFFIXES)[number];
 
@@ -38,10 +44,8 @@ export function readOtlpExporter(variables: Variables, signal: Signal): OtlpExpo
   const names = (form: Suffix | "PROTOCOL") => variableNames(signal, form);
   const protocol = variables.choice(names("PROTOCOL"), PROTOCOLS, "http/protobuf");
   const headers = [...readHeaders(variables, names("HEADERS").toReversed())];
-  const [certificate, key] = [
-    readFilePath(variables, names("CLIENT_CERTIFICATE")),
-    readFilePath(variables, names("CLIENT_KEY")),
-  ];
+  const certificate = readFilePath(variables, names("CLIENT_CERTIFICATE"));
+  const key = readFilePath(variables, names("CLIENT_KEY"));
   if ((certificate === "") !== (key === "")) {
     variables.report(
       `${names("CLIENT_CERTIFICATE")[1]} and ${names("CLIENT_KEY")[1]} must be set together: both are ignored`,

@@ -35,7 +35,10 @@ function toLogFields(span: ReadableSpan) {
   const { traceId, spanId } = span.spanContext();
   const [seconds, nanos] = span.duration;
   return {
-    ...{ name: span.name, kind: SpanKind[span.kind].toLowerCase(), trace_id: traceId, span_id: spanId },
+    name: span.name,
+    kind: SpanKind[span.kind].toLowerCase(),
+    trace_id: traceId,
+    span_id: spanId,
     parent_id: span.parentSpanContext?.spanId,
     duration_ms: seconds * 1000 + nanos / 1e6,
     failed: span.status.code === SpanStatusCode.ERROR,

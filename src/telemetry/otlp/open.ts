@@ -59,7 +59,8 @@ export async function openOtlpExport(deps: Deps): Promise<OtlpExport> {
     );
     const { otlp, batches, limits: spanLimits } = traces;
     const provider = new TracerProvider({
-      ...{ resource, spanLimits },
+      resource,
+      spanLimits,
       sampler: new AlwaysOnSampler(), // calls that are not sampled have been excluded before
       spanProcessors: [
         ...(otlp === undefined
@@ -86,7 +87,10 @@ export async function openOtlpExport(deps: Deps): Promise<OtlpExport> {
       const readers = exporters.map(([exporter, temporality]) => {
         const metricProducers = [metricProducer({ read, clock: deps.clock, resource, scope, temporality })];
         return new PeriodicExportingMetricReader({
-          ...{ exporter, metricProducers, exportIntervalMillis, exportTimeoutMillis },
+          exporter,
+          metricProducers,
+          exportIntervalMillis,
+          exportTimeoutMillis,
         });
       });
       const provider = new MeterProvider({ resource, readers });
@@ -126,7 +130,8 @@ async function metricExporter(protocol: Protocol) {
 
 /** Logs messages of OpenTelemetry's SDK; problems at most once in a while. */
 function sdkLogger(logger: Logger) {
-  let [suppressed, quietUntil] = [0, 0];
+  let suppressed = 0;
+  let quietUntil = 0;
   const logProblem = (message: string) => {
     const now = monotonicMs();
     if (now < quietUntil) {
@@ -134,7 +139,8 @@ function sdkLogger(logger: Logger) {
       return;
     }
     logger.warn({ cause: truncateUtf8(message, MESSAGE_BYTES_MAX), heldBack: suppressed }, "telemetry export failed");
-    [suppressed, quietUntil] = [0, now + PROBLEM_LOG_MS];
+    suppressed = 0;
+    quietUntil = now + PROBLEM_LOG_MS;
   };
   const logMessage = (message: string) =>
     logger.info({ word: truncateUtf8(message, MESSAGE_BYTES_MAX) }, "OpenTelemetry SDK message");

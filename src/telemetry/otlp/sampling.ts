@@ -1,8 +1,12 @@
 import type { Variables } from "./variables.ts";
 
 const SAMPLERS = [
-  ...["always_on", "always_off", "traceidratio"],
-  ...["parentbased_always_on", "parentbased_always_off", "parentbased_traceidratio"],
+  "always_on",
+  "always_off",
+  "traceidratio",
+  "parentbased_always_on",
+  "parentbased_always_off",
+  "parentbased_traceidratio",
 ] as const;
 
 /** Which calls are traced. */

@@ -27,8 +27,10 @@ export function retryPoints(analytics: RetryAnalytics, names: Namespaces): Recor
   const counts = Array.from({ length: RETRY_METRICS.duplicateDelay.bounds.length + 1 }, (_, bucket) =>
     delays.reduce((sum, delay) => sum + (delay.counts[bucket] ?? 0), 0),
   );
-  const [succeeded, failed] = [sumOf((one) => one.retriesSucceeded), sumOf((one) => one.retriesFailed)];
-  const [result, tombstone] = [sumOf((one) => one.lateForResult), sumOf((one) => one.lateForTombstone)];
+  const succeeded = sumOf((one) => one.retriesSucceeded);
+  const failed = sumOf((one) => one.retriesFailed);
+  const result = sumOf((one) => one.lateForResult);
+  const tombstone = sumOf((one) => one.lateForTombstone);
   return {
     retriedAttempts: [
       series("onceward.outcome", "succeeded", succeeded),

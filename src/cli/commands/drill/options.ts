@@ -124,7 +124,8 @@ function readHeaders(given: readonly string[]): Map<string, string> {
   const headers = new Map<string, string>();
   for (const [index, text] of given.entries()) {
     const [, typed = "", rest = ""] = /^([^:]*):(.*)$/s.exec(text) ?? [];
-    const [name, value] = [typed.toLowerCase(), Buffer.from(rest.trim()).toString("latin1")];
+    const name = typed.toLowerCase();
+    const value = Buffer.from(rest.trim()).toString("latin1");
     try {
       validateHeaderName(name);
       validateHeaderValue(name, value);

@@ -32,8 +32,14 @@ export type DeliveryState = (typeof STATES)[keyof typeof STATES];
 
 /** What the user typed for each field of a request. */
 export const TYPED: Readonly<Record<string, string>> = {
-  ...{ topic: "<topic>", source: "<source>", target: "--target", stream: "--stream", key: "--key" },
-  ...{ sequence: "--sequence", event_id: "--id", run: "--run" },
+  topic: "<topic>",
+  source: "<source>",
+  target: "--target",
+  stream: "--stream",
+  key: "--key",
+  sequence: "--sequence",
+  event_id: "--id",
+  run: "--run",
 };
 
 export const SOURCE_HELP = "webhook path or topic";

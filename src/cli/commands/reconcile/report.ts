@@ -59,7 +59,8 @@ export function reportText(
   const notes = (all: readonly Noted[]) => all.map(({ record, note }) => [record, note] as const);
   const section = (title: string, all: Parameters<typeof recordTable>[0], column: string) =>
     all.length === 0 ? `${title}: 0` : `${title}: ${all.length}\n${recordTable(all, column, ROWS_SHOWN_MAX)}`;
-  const [retried, left] = [missing.filter(({ retry }) => retry), missing.filter(({ retry }) => !retry)];
+  const retried = missing.filter(({ retry }) => retry);
+  const left = missing.filter(({ retry }) => !retry);
   const source = files.length > 1 ? `${files.length} files` : "the file";
   return [
     `Compared ${unknown} with the ${rows} ${rows === 1 ? "row" : "rows"} of ${source}.`,

@@ -54,11 +54,16 @@ type Retried = Pick<Messages["GetStatsResponse"], "retriedOperations" | "retried
 /** What was asked for again and again of late; nothing where nothing was. */
 function retriedTables({ retriedOperations, retriedRecords }: Retried): string[] {
   const operations = retriedOperations.map(({ namespace, operation, duplicatesAtLeast }) => [
-    ...[printable(namespace), printable(operation), duplicatesAtLeast],
+    printable(namespace),
+    printable(operation),
+    duplicatesAtLeast,
   ]);
   const records = retriedRecords.map(({ address, duplicatesAtLeast }) => [
-    ...[printable(address?.namespace ?? ""), printable(address?.operation ?? "")],
-    ...[printable(address?.stream ?? ""), printable(address?.key ?? ""), duplicatesAtLeast],
+    printable(address?.namespace ?? ""),
+    printable(address?.operation ?? ""),
+    printable(address?.stream ?? ""),
+    printable(address?.key ?? ""),
+    duplicatesAtLeast,
   ]);
   return [
     ...(operations.length === 0 ? [] : [table(["NAMESPACE", "OPERATION", "RECENT DUPLICATES"], operations)]),

@@ -6,7 +6,8 @@ import { countOf, formatCount, formatDay, formatPeriod, formatTime } from "./wor
 
 const DAY_MS = 86_400_000;
 /** Percentages of the height: free room above the highest bar, and where the bars stand. */
-const [TOP, FLOOR] = [6, 86];
+const TOP = 6;
+const FLOOR = 86;
 /** Percentage of the width that the numbers of the scale take. */
 const LEFT = 8;
 /** Fewer bars than this do not fill the width. */
@@ -20,8 +21,10 @@ export function timelineChart({ periodMs, periods }: Timeline): Markup {
   const width = (100 - LEFT) / Math.max(periods.length, BARS_MIN);
   const heightOf = (count: number) => (count / scale.max) * (FLOOR - TOP);
   const bars = periods.map(({ from, duplicates, succeededTwice }, n) => {
-    const [x, wide] = [percent(LEFT + width * (n + 0.1)), percent(width * 0.8)];
-    const [all, twice] = [heightOf(duplicates), heightOf(succeededTwice)];
+    const x = percent(LEFT + width * (n + 0.1));
+    const wide = percent(width * 0.8);
+    const all = heightOf(duplicates);
+    const twice = heightOf(succeededTwice);
     const told = `${countsInWords({ duplicates, succeededTwice })} ${formatPeriod(from, periodMs)}`;
     return duplicates === 0
       ? html``
@@ -47,7 +50,8 @@ ${labels}
 /** Labels for some periods, by their place: days where there are several, else times. */
 function labelsFor(periods: readonly Period[]): (readonly [place: number, label: string])[] {
   const isMidnight = ({ from }: Period) => from % DAY_MS === 0;
-  const [span, hasDays] = [(periods.at(-1)?.from ?? 0) - (periods[0]?.from ?? 0), periods.some(isMidnight)];
+  const span = (periods.at(-1)?.from ?? 0) - (periods[0]?.from ?? 0);
+  const hasDays = periods.some(isMidnight);
   const byDay = span > 1.5 * DAY_MS && hasDays;
   const labelled = [...periods.entries()].filter(([, period]) => !byDay || isMidnight(period));
   const every = Math.ceil(labelled.length / LABELS_MAX);
@@ -60,7 +64,8 @@ function labelsFor(periods: readonly Period[]): (readonly [place: number, label:
 export function gapChart(gaps: readonly GapCount[]): Markup {
   const most = Math.max(1, ...gaps.map(({ duplicates }) => duplicates));
   const rows = gaps.map(({ duplicates, succeededTwice }, n) => {
-    const [all, twice] = [(duplicates / most) * 100, (succeededTwice / most) * 100];
+    const all = (duplicates / most) * 100;
+    const twice = (succeededTwice / most) * 100;
     return html`<tr><th scope="row">${GAP_NAMES[n] ?? ""}</th><td class="bar"><svg aria-hidden="true">
 <rect class="twice" width="${percent(twice)}" height="100%"/>
 <rect class="harmless" x="${percent(twice)}" width="${percent(all - twice)}" height="100%"/>
@@ -78,8 +83,14 @@ function countsInWords({ duplicates, succeededTwice }: Pick<Period, "duplicates"
 
 /** One name for each of {@link GAP_BOUNDS_MS}, and one for what is later. */
 const GAP_NAMES = [
-  ...["under 1 second", "1 to 5 seconds", "5 to 30 seconds", "30 seconds to 2 minutes"],
-  ...["2 to 10 minutes", "10 minutes to 1 hour", "1 to 6 hours", "over 6 hours"],
+  "under 1 second",
+  "1 to 5 seconds",
+  "5 to 30 seconds",
+  "30 seconds to 2 minutes",
+  "2 to 10 minutes",
+  "10 minutes to 1 hour",
+  "1 to 6 hours",
+  "over 6 hours",
 ] as const satisfies { readonly length: 8 };
 GAP_BOUNDS_MS satisfies { readonly length: 7 };
 

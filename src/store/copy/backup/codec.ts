@@ -48,8 +48,15 @@ const SLOT = checked<number, Of<"record">["slot"]>(SHORT, (value) => value < SLO
 const AMOUNT = checked(NUMBER, Number.isSafeInteger);
 const SOURCE = { namespace: matching(NAMESPACE_PATTERN), source: TEXT };
 const SOURCE_COUNTS = {
-  ...{ ...SOURCE, targets: WORDS, arrival: AMOUNT, backlogBytes: AMOUNT, backlogEntries: AMOUNT },
-  ...{ keptBytes: AMOUNT, keptEvents: AMOUNT, keepMs: AMOUNT, keepBytes: AMOUNT },
+  ...SOURCE,
+  targets: WORDS,
+  arrival: AMOUNT,
+  backlogBytes: AMOUNT,
+  backlogEntries: AMOUNT,
+  keptBytes: AMOUNT,
+  keptEvents: AMOUNT,
+  keepMs: AMOUNT,
+  keepBytes: AMOUNT,
 };
 
 /** A backup is a full copy, so it has no removals. */
@@ -68,7 +75,9 @@ const LAYOUTS: { readonly [Kind in BackupItem["kind"]]: readonly [code: number, 
   entry: [
     6,
     {
-      ...{ ...SOURCE, target: matching(/^[!-~]+$/), entry: matching(/^[\w-]{32}[0-9a-f]{28}[\w-]{32}[\w.-]*$/) },
+      ...SOURCE,
+      target: matching(/^[!-~]+$/),
+      entry: matching(/^[\w-]{32}[0-9a-f]{28}[\w-]{32}[\w.-]*$/),
       state: matching<Of<"entry">["state"]>(/^(due|behind|dead)$/),
     },
   ],

@@ -47,7 +47,8 @@ export async function readFrame(file: FileHandle, size: number, { offset, checks
   if (offset + HEADER_BYTES > size) throw truncated();
   const header = await readBytes(file, offset, HEADER_BYTES);
   if (header.length < HEADER_BYTES) throw truncated();
-  const [length, type] = [header.readUInt32BE(0), header.readUInt8(TYPE_AT)];
+  const length = header.readUInt32BE(0);
+  const type = header.readUInt8(TYPE_AT);
   if (length > PAYLOAD_BYTES_MAX) throw new BadBackup(`is corrupt: the frame at byte ${offset} has an invalid length`);
   const end = offset + HEADER_BYTES + length;
   if (end > size) throw truncated();

@@ -62,7 +62,8 @@ function mayHaveRun(record: StoredRecord): boolean {
 /** The higher position wins. An attempt that runs on the target keeps others out until its lease ends. */
 function decideStream(item: StreamItem, stored: Buffer | undefined, now: EpochMs): MergeDecision {
   if (stored === undefined) return { write: item };
-  const [inSource, inTarget] = [readStream(item.bytes), readStream(stored)];
+  const inSource = readStream(item.bytes);
+  const inTarget = readStream(stored);
   if (inSource === undefined || inTarget === undefined || inSource.epoch < inTarget.epoch) return {};
   const isSameEpoch = inSource.epoch === inTarget.epoch;
   if (isSameEpoch && !isAfter(positionOf(inSource), positionOf(inTarget))) return {};

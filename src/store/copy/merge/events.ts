@@ -43,7 +43,8 @@ export class EventAssembler {
     // Later chunks are of no use without a lost one. The delivery reports that the payload is incomplete.
     const chunks = this.#chunks.filter(({ index }, n) => index === n).map(({ bytes }) => bytes);
     this.orphans += this.#entries.length - own.length;
-    [this.#entries, this.#chunks] = [[], []];
+    this.#entries = [];
+    this.#chunks = [];
     const retention = { keepMs: settings.keepMs, keepBytes: settings.keepBytes };
     return { namespace, source, head: { ...head, openEntries: entries.length }, chunks, entries, retention };
   }

@@ -120,7 +120,8 @@ export async function mergeStore(source: CopySource, target: MergeTarget, option
 async function addAll(source: CopySource, merge: Merge, showProgress: () => void): Promise<number> {
   // Events come last, so that the records of their finished deliveries prevent a second delivery.
   const assembler = new EventAssembler();
-  let [sourcesAmongRecords, sourcesRead] = [0, 0];
+  let sourcesAmongRecords = 0;
+  let sourcesRead = 0;
   for await (const { items } of inLargePages(source.readRecords(""))) {
     await merge.addItems(items);
     assembler.noteSources(items);

@@ -20,7 +20,11 @@ export async function storedSource(
   const read = (key: string) => database.read(keys.toKey(key));
   const eventPrefix = keys.eventKey(sourceId, "");
   return {
-    ...{ namespace, source, arrival, paused, ...retention },
+    namespace,
+    source,
+    arrival,
+    paused,
+    ...retention,
     targets: [...new Set([...(await targetsOf(database, sourceId)), ...paused])],
     async positions(from, limit) {
       const found = await database.keys(keys.rangeOf(eventPrefix, eventPrefix + from), limit);

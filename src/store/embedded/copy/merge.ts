@@ -102,7 +102,8 @@ export class EmbeddedMergeTarget implements MergeTarget {
     const stored = this.#onDisk(item);
     if (stored !== undefined && !before?.equals(stored)) return false;
     if (item.kind === "stream") {
-      const [stream, writes] = [readStream(item.bytes), [{ key: streamKey(id), value: item.bytes }]];
+      const stream = readStream(item.bytes);
+      const writes = [{ key: streamKey(id), value: item.bytes }];
       if (stream === undefined) commit.addWrites(writes);
       else commit.addStream({ id, stream }, writes);
       return true;

@@ -16,7 +16,9 @@ import { checkKeyKinds } from "./key-kinds.ts";
 import { type CopyDatabase, type EmbeddedPlace, hasDatabase, inboxDirectory, kindRange, openForCopy } from "./open.ts";
 
 /** The first letters of keys. A pointer says under which second its record is stored. */
-const [STREAMS, POINTERS, RECORDS] = ["s", "r", "e"];
+const STREAMS = "s";
+const POINTERS = "r";
+const RECORDS = "e";
 const ID_BYTES = 24;
 
 /** False for the sweep's entry about a body. */
@@ -89,7 +91,8 @@ export class EmbeddedSource implements CopySource {
     await checkKeyKinds(database, "records", this.name);
     for await (const keys of database.keyPages(kindRange(STREAMS))) survey.streams += keys.length;
     // The sum over the ids is 0 if every pointer has its record.
-    let [balance, compared] = [0, 0];
+    let balance = 0;
+    let compared = 0;
     for await (const keys of database.keyPages(kindRange(POINTERS))) {
       for (const key of keys) balance = (balance + key.readInt32BE(1)) | 0;
       survey.records += keys.length;
@@ -125,14 +128,16 @@ export class EmbeddedSource implements CopySource {
       const range = { ...kindRange(kind), ...(kind === lastKind && { gte: keyAfter(last) }) };
       for await (const page of database.keyPages(range)) {
         const keys = page.filter(isRecordKey);
-        let [items, bytes]: [Item[], number] = [[], 0];
+        let items: Item[] = [];
+        let bytes: number = 0;
         for (const key of keys) {
           const item = kind === STREAMS ? this.#stream(key) : this.#record(key);
           items.push(item);
           bytes += sizeOf(item);
           if (bytes < PAGE_BYTES && key !== keys.at(-1)) continue;
           yield { items, position: key.toString("hex") };
-          [items, bytes] = [[], 0];
+          items = [];
+          bytes = 0;
         }
       }
     }

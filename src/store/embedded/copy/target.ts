@@ -72,8 +72,10 @@ export class EmbeddedTarget implements CopyTarget {
   }
 
   async write(items: readonly Item[]): Promise<void> {
-    const [writes, inboxWrites]: [Write[], Write[]] = [[], []];
-    const [{ database, mark }, now] = [this.#claimed(), this.#place.clock.now()];
+    const writes: Write[] = [];
+    const inboxWrites: Write[] = [];
+    const { database, mark } = this.#claimed();
+    const now = this.#place.clock.now();
     for (const item of items) {
       if (item.kind === "record" || item.kind === "removal") removeRecord(item.id, lookUp(database, item.id), writes);
       if (item.kind === "record") addRecord({ ...item, bytes: bytesToStore(item, mark.format) }, now, writes);

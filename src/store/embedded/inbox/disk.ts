@@ -39,7 +39,8 @@ export class Writes implements SourceWrites {
   }
 
   setHead(eventId: string, head: EventHead | undefined): void {
-    const [key, value] = [headKey(this.#sourceId, eventId), head && packHead(head)];
+    const key = headKey(this.#sourceId, eventId);
+    const value = head && packHead(head);
     this.set(key, value);
     this.heads.set(key, value);
   }

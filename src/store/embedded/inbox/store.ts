@@ -108,7 +108,8 @@ export class EmbeddedInbox implements LoadedInbox {
     const source = this.#sourceAt(queue);
     const pace = this.#paces.get(`${namespace} ${target}`) ?? { nextUs: 0 };
     if (request.ratePerSecond !== undefined) this.#paces.set(`${namespace} ${target}`, pace);
-    const [writes, nowUs] = [new Writes(source.id), this.#deps.clock.nowUs()];
+    const writes = new Writes(source.id);
+    const nowUs = this.#deps.clock.nowUs();
     const headOf = (entry: Entry) => this.#disk.headOf(source.id, entry);
     const { applied, claimed, nextInMs } = decideStep({ source, target, pace, nowUs, headOf }, writes, request);
     await this.#disk.commit(writes);
@@ -248,7 +249,9 @@ export class EmbeddedInbox implements LoadedInbox {
     const { clock, space } = this.#deps;
     const [oldest] = await oldestKept(this.#disk, source, 1);
     return sourceStatus(source, {
-      ...{ now: clock.now(), oldestKeptAt: oldest && epochMs(oldest.acceptedAt), shortage: space.shortage() },
+      now: clock.now(),
+      oldestKeptAt: oldest && epochMs(oldest.acceptedAt),
+      shortage: space.shortage(),
       headOf: (entry) => this.#disk.headOf(source.id, entry),
       countsOf: (target) => source.queue(target).counts,
     });
@@ -256,7 +259,8 @@ export class EmbeddedInbox implements LoadedInbox {
 
   async #trim(namespace: string, retention: ReadonlyMap<string, Retention>): Promise<TrimOutcome> {
     const { clock, files, space } = this.#deps;
-    const [shortage, assertCurrent] = [space.shortage(), this.#guard()];
+    const shortage = space.shortage();
+    const assertCurrent = this.#guard();
     const total = { deleted: 0, more: false };
     for (const source of this.#sourcesIn(namespace)) {
       const rule = trimRule(retention.get(source.record.source) ?? source.record.retention, clock.now(), shortage);
@@ -273,7 +277,8 @@ export class EmbeddedInbox implements LoadedInbox {
   #compact(): void {
     if (!this.#hasGarbage || this.#isCompacting) return;
     const compacted = this.#database.database().compact(EVERY_KEY);
-    [this.#hasGarbage, this.#isCompacting] = [false, true];
+    this.#hasGarbage = false;
+    this.#isCompacting = true;
     // If it fails, so does the next write, which reports the cause.
     void compacted.catch(() => {}).then(() => (this.#isCompacting = false));
   }

@@ -36,7 +36,9 @@ export async function trimSource(
   const heads = oldest.map((kept) => (isDue(kept.acceptedAt) ? disk.headOf(source.id, kept.position) : undefined));
   const writes = new Writes(source.id);
   const uploadIds: string[] = [];
-  let [deleted, stoppedEarly, keptFrom] = [0, false, source.keptFrom];
+  let deleted = 0;
+  let stoppedEarly = false;
+  let keptFrom = source.keptFrom;
   for (const [n, kept] of oldest.entries()) {
     keptFrom = kept.acceptedAt;
     stoppedEarly = !isDue(kept.acceptedAt);

@@ -23,7 +23,8 @@ export async function* scanKeys(
   visit: (key: Buffer) => void,
 ): AsyncGenerator<unknown> {
   const files = await freezeTables(database, directory);
-  const [from, before] = [range.gte.toString("latin1"), range.lt.toString("latin1")];
+  const from = range.gte.toString("latin1");
+  const before = range.lt.toString("latin1");
   let blocks = 0;
   try {
     for (const table of files.tables.filter(({ first, last }) => last >= from && first < before)) {
@@ -57,24 +58,30 @@ function frozenDatabase(files: TableFiles): Database {
   };
   async function* keyPages(range: KeyRange, limit = Infinity): AsyncGenerator<Buffer[]> {
     const entries = currentEntries(files, range.gte.toString("latin1"), range.lt.toString("latin1"));
-    for (let [isDone, left] = [false, limit]; !isDone && left > 0; ) {
+    for (let isDone = false, left = limit; !isDone && left > 0; ) {
       await new Promise(setImmediate);
       const page = new Map<string, string>();
-      for (let [count, bytes] = [0, 0]; count < STEP_ENTRIES && bytes < STEP_BYTES && page.size < left; count++) {
+      for (let count = 0, bytes = 0; count < STEP_ENTRIES && bytes < STEP_BYTES && page.size < left; count++) {
         const entry = entries.next().value;
         isDone = entry === undefined;
         if (entry === undefined) break;
         if (!entry.isDeleted) page.set(entry.key, entry.value);
         bytes += entry.value.length;
       }
-      [recent, left] = [page, left - page.size];
+      recent = page;
+      left = left - page.size;
       if (page.size > 0) yield Array.from(page.keys(), (key) => Buffer.from(key, "latin1"));
     }
   }
   const readMany = async (keys: readonly Buffer[]) => keys.map(read);
   const readOnly = () => Promise.reject(new Error("broken invariant: a frozen database is only read forward"));
   return {
-    ...{ read, readMany, keyPages, write: readOnly, flush: readOnly, compact: readOnly },
+    read,
+    readMany,
+    keyPages,
+    write: readOnly,
+    flush: readOnly,
+    compact: readOnly,
     keys: async (range, limit) => (range.reverse ? readOnly() : (await Array.fromAsync(keyPages(range, limit))).flat()),
     preload: async () => {},
     snapshot: () => ({ readMany, close: async () => {} }),

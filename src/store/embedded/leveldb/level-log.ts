@@ -15,7 +15,11 @@ import { crc32c } from "./crc32c.ts";
 
 const BLOCK_BYTES = 32 * 1024;
 const HEADER_BYTES = 7;
-const [UNREADABLE, WHOLE, FIRST, MIDDLE, LAST] = [0, 1, 2, 3, 4] as const;
+const UNREADABLE = 0;
+const WHOLE = 1;
+const FIRST = 2;
+const MIDDLE = 3;
+const LAST = 4;
 /** The constant that LevelDB adds to a checksum, so that a log within a log is not taken for a part of it. */
 const MASK = 0xa282ead8;
 

@@ -69,7 +69,8 @@ export async function readScattered(level: Level, keys: readonly Buffer[]): Prom
 
 /** Reads the entries from the first of some sorted keys to the last. */
 export async function readAdjacent(level: Level, keys: readonly Buffer[]): Promise<Entry[]> {
-  const [gte, lte] = [keys[0], keys.at(-1)];
+  const gte = keys[0];
+  const lte = keys.at(-1);
   if (gte === undefined || lte === undefined) return [];
   const iterator = level.iterator({ gte, lte, highWaterMarkBytes: PAGE.bytes });
   const entries: Entry[] = [];

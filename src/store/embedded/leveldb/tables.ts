@@ -109,7 +109,9 @@ export class TableFiles {
     const length = block.readUInt32LE(block.length - 4);
     const at = (position: number) => {
       const fields = new LevelBytes(block, block.readUInt32LE(block.length - 4 * (length + 1 - position)));
-      const [, keyLength = 0] = [fields.number(), fields.number(), fields.number()];
+      fields.number(); // bytes shared with the previous key, always 0 here
+      const keyLength = fields.number();
+      fields.number(); // length of the value
       const key = block.toString("latin1", fields.at, fields.at + keyLength - TAG_BYTES);
       fields.at += keyLength;
       return { key, offset: fields.number(), length: fields.number() };
@@ -120,7 +122,10 @@ export class TableFiles {
   #indexHandle(table: Table): Handle {
     const footer = new LevelBytes(this.#readBytes(table, table.length - FOOTER_BYTES, FOOTER_BYTES));
     try {
-      const [, , offset = 0, length = 0] = [footer.number(), footer.number(), footer.number(), footer.number()];
+      footer.number(); // offset of the metaindex block
+      footer.number(); // its length
+      const offset = footer.number();
+      const length = footer.number();
       return { offset, length };
     } catch {
       throw damage(table, table.length - FOOTER_BYTES);
@@ -134,7 +139,9 @@ export class TableFiles {
     const entries: TableEntry[] = [];
     const fields = new LevelBytes(block);
     for (let key = ""; fields.at < end; ) {
-      const [shared, own, valueLength] = [fields.number(), fields.number(), fields.number()];
+      const shared = fields.number();
+      const own = fields.number();
+      const valueLength = fields.number();
       const valueAt = fields.at + own;
       key = key.slice(0, shared) + text.slice(fields.at, valueAt);
       const tagAt = key.length - TAG_BYTES;
@@ -226,7 +233,8 @@ function damage({ path }: Table, offset: number): TableDamage {
 
 /** The position of the first entry whose key is not below `key`. */
 function lowerBound(entries: Index | readonly TableEntry[], key: string): number {
-  let [low, high] = [0, entries.length];
+  let low = 0;
+  let high = entries.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if ((entries.at(middle)?.key ?? "") < key) low = middle + 1;

@@ -79,7 +79,8 @@ class PostgresMergeTarget implements MergeTarget {
   }
 
   async read(items: readonly KeyedItem[]): Promise<(Buffer | undefined)[]> {
-    const [sql, ids] = ["SELECT id, data FROM onceward.records WHERE id = ANY($1)", items.map(({ id }) => idBytes(id))];
+    const sql = "SELECT id, data FROM onceward.records WHERE id = ANY($1)";
+    const ids = items.map(({ id }) => idBytes(id));
     const rows = this.#hasSchema
       ? await this.#database.query<{ id: Buffer; data: Buffer }>(sql, [bytesArray(ids)])
       : [];

@@ -42,7 +42,8 @@ export async function* readRows(
   query: Query,
   { from = 0, since }: { from?: number; since?: string },
 ): AsyncGenerator<Page> {
-  const [end, step] = [await blockCount(query), since === undefined ? BLOCKS.all : BLOCKS.changed];
+  const end = await blockCount(query);
+  const step = since === undefined ? BLOCKS.all : BLOCKS.changed;
   const size = "octet_length(data) + coalesce(octet_length(body), 0)";
   // Large rows, and changed ones, are read by their ids, so that a page is never much larger than it should be.
   const inline = (column: string) => (since === undefined ? `CASE WHEN ${size} <= 1024 THEN ${column} END` : "NULL");
@@ -61,13 +62,15 @@ export async function* readRows(
 }
 
 function* inPages(rows: ReadonlyArray<{ readonly id: Buffer; readonly size: number }>): Generator<Buffer[]> {
-  let [ids, bytes]: [Buffer[], number] = [[], 0];
+  let ids: Buffer[] = [];
+  let bytes: number = 0;
   for (const { id, size } of rows) {
     ids.push(id);
     bytes += size;
     if (bytes < PAGE_BYTES) continue;
     yield ids;
-    [ids, bytes] = [[], 0];
+    ids = [];
+    bytes = 0;
   }
   if (ids.length > 0) yield ids;
 }
@@ -121,7 +124,11 @@ function readable(
   /** The first chunks of the last page of events. One statement each would make a copy slow. */
   let firstChunks = new Map<string, Buffer>();
   return {
-    ...{ namespace, source, arrival, paused, ...retention },
+    namespace,
+    source,
+    arrival,
+    paused,
+    ...retention,
     targets: [...new Set([...used, ...paused])],
     async positions(from, limit) {
       const sql =

@@ -99,7 +99,7 @@ class PostgresSource implements CopySource {
   async survey(onProgress: (seen: number) => void): Promise<Survey> {
     const { query } = this.#database;
     const survey = emptySurvey();
-    for (let [block, end] = [0, await blockCount(query)]; block < end; block += SURVEY_BLOCKS) {
+    for (let block = 0, end = await blockCount(query); block < end; block += SURVEY_BLOCKS) {
       const sql = `SELECT count(*) AS rows, count(expires) AS records
         FROM onceward.records WHERE ${inBlocks(block, SURVEY_BLOCKS)}`;
       const [counts] = await query<Record<"rows" | "records", string>>(sql);
@@ -161,7 +161,8 @@ class PostgresSource implements CopySource {
 
   async closing(): Promise<Closing> {
     const query = await this.#inSnapshot();
-    const [found, { writers, token }] = [await readMeta(query), await readWriters(query)];
+    const found = await readMeta(query);
+    const { writers, token } = await readWriters(query);
     const losses = withUncheckedRecovery({ ...found, writers });
     if (this.#export?.isMoved) this.#requireOwn(found.meta.exporting?.isMoved ? found.meta.exporting : undefined);
     return { token, losses, mayHaveLeases: mayHaveLeases({ ...found.meta, losses }) };

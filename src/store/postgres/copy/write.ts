@@ -55,7 +55,8 @@ export async function writeRows(query: Query, rows: readonly RowItem[]): Promise
 /** Replaces what the store has. No sidecar may be using it. */
 export async function writeItems(query: Query, items: readonly Item[], now: number): Promise<void> {
   const keyed = new Map<string, KeyedItem | undefined>();
-  const [rows, inbox]: [RowItem[], InboxItem[]] = [[], []];
+  const rows: RowItem[] = [];
+  const inbox: InboxItem[] = [];
   for (const item of items) {
     if (item.kind === "record" || item.kind === "stream") keyed.set(item.id, item);
     else if (item.kind === "removal") keyed.set(item.id, undefined);

@@ -120,7 +120,8 @@ export class LockedSource {
       const count = counts.get(target) ?? { target, waiting: 0, parked: 0, dead: 0, steps: 0 };
       counts.set(target, Object.assign(count, { steps: queue.steps }));
       for (const [entry, schedule] of queue.schedules()) {
-        const [{ dead, score }, before] = [columnsOf(schedule), left.get(`${entry} ${target}`)];
+        const { dead, score } = columnsOf(schedule);
+        const before = left.get(`${entry} ${target}`);
         count[stateOf({ dead, score })] += 1;
         if (before?.dead === dead) left.delete(`${entry} ${target}`);
         if (before?.dead !== dead || Number(before.score) !== score)

@@ -49,7 +49,8 @@ export function columnsOf(schedule: EntrySchedule): { readonly dead: boolean; re
 /** Puts the rows into the source's queues. A row may be given twice. */
 export function restoreEntries(source: Source, rows: readonly EntryRow[]): void {
   for (const row of rows) {
-    const [queue, state] = [source.queue(row.target), stateOf(row)];
+    const queue = source.queue(row.target);
+    const state = stateOf(row);
     if (!queue.has(row.entry)) queue.restore(row.entry, state === "waiting" ? Number(row.score) : state);
   }
 }

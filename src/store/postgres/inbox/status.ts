@@ -60,7 +60,9 @@ export async function readStatus(
     rows.map(({ entry }) => eventIdIn(entry)),
   );
   return sourceStatus(source, {
-    ...{ now, oldestKeptAt, shortage: undefined },
+    now,
+    oldestKeptAt,
+    shortage: undefined,
     headOf: (entry) => unpackHead(heads.get(eventIdIn(entry)), entry),
     countsOf(target) {
       const { waiting = 0, parked = 0, dead = 0 } = queues.find((queue) => queue.target === target) ?? {};

@@ -214,7 +214,8 @@ export class PostgresInbox implements LoadedInbox {
     const sourceId = sourceIdOf(queue);
     const values = [sourceId, namespace, target];
     const [row] = await poll<Next>(this.#session, { text: NEXT, values, sourceId, connection: this.#pool.polls });
-    const [source, nowUs] = [sourceIn(row?.record, queue), epochUs(Number(row?.now))];
+    const source = sourceIn(row?.record, queue);
+    const nowUs = epochUs(Number(row?.now));
     if (row?.entry) restoreEntries(source, [row]);
     const pace = { nextUs: Number(row?.pace ?? 0) };
     const storedUs = pace.nextUs;
@@ -255,7 +256,8 @@ async function trimSource(locked: LockedSource, query: Query, rule: TrimRule): P
     [source.id, TRIM_EVENTS_MAX],
   );
   await locked.loadHeads(oldest.map(({ position }) => eventIdIn(position)));
-  let [deleted, bytes] = [0, 0];
+  let deleted = 0;
+  let bytes = 0;
   for (const { position, kept } of oldest) {
     const acceptedAt = Number(kept);
     if (bytes >= TRIM_BYTES_MAX || !isTrimmable(rule, { acceptedAt, keptBytes: source.record.keptBytes })) break;

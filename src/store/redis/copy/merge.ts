@@ -248,12 +248,21 @@ class RedisMergeTarget implements MergeTarget {
     const { head, chunks, entries, retention, source } = event;
     const own = new SourceKeys(event, shard.keys);
     const keys = [
-      ...[own.queues, own.counts, own.events, own.kept, own.head(head.position.eventId)],
+      own.queues,
+      own.counts,
+      own.events,
+      own.kept,
+      own.head(head.position.eventId),
       ...chunks.map((_, index) => own.chunk(head.uploadId, index)),
       ...entries.flatMap(({ target }) => [...own.queue(target).slice(0, 3), own.pause(target)]),
     ];
     const args = [
-      ...[packHead(head), retention.keepMs, retention.keepBytes, `${ANY_TARGET} ${source}`, chunks.length, ...chunks],
+      packHead(head),
+      retention.keepMs,
+      retention.keepBytes,
+      `${ANY_TARGET} ${source}`,
+      chunks.length,
+      ...chunks,
       ...entries.flatMap((one) => [`${one.target} ${source}`, one.run, Number(one.isDead), Number(one.isPaused)]),
     ];
     return String(await this.#run(shard, SCRIPTS.addEvent, keys, args)) === "added";
@@ -268,7 +277,8 @@ class RedisMergeTarget implements MergeTarget {
   async #swap(shard: CopyShard, groups: readonly Group[]): Promise<boolean[]> {
     let written = "";
     for (let at = 0; at < groups.length; at += GROUPS_PER_SCRIPT) {
-      const [keys, args]: [string[], Argument[]] = [[shard.keys.compact], []];
+      const keys: string[] = [shard.keys.compact];
+      const args: Argument[] = [];
       for (const { key, before, tombstone, commands } of groups.slice(at, at + GROUPS_PER_SCRIPT)) {
         keys.push(key, tombstone?.[0] ?? key, ...commands.map((command) => command[1]));
         args.push(Number(before !== undefined), before ?? NO_BYTES, tombstone?.[1] ?? NO_BYTES, commands.length);

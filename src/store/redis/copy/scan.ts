@@ -127,7 +127,8 @@ export class KeyFinder {
   #classify(server: Server, keys: readonly string[]): ShardKey[] {
     const side = this.#side;
     return keys.filter(isStoreKey).map((key) => {
-      const [shard, kind] = [side.shardOfKey(key, server), kindOf(key, side.isCluster)];
+      const shard = side.shardOfKey(key, server);
+      const kind = kindOf(key, side.isCluster);
       if (shard === undefined || kind === undefined) throw unknownKey(side.name, key);
       const found = { ...kind, key, shard };
       if (found.kind === "queues" || found.kind === "index") this.#rest.set(`${shard.name} ${key}`, found);

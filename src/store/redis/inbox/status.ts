@@ -77,7 +77,8 @@ async function trimSource(
   const heads = await shard.heads(keys, positions);
   const scriptKeys = [keys.counts, keys.events, keys.kept];
   const args: Argument[] = [rule.expiredAt, rule.keepBytes];
-  let [listed, bytesLeft] = [0, keptBytes];
+  let listed = 0;
+  let bytesLeft = keptBytes;
   for (const [n, position] of positions.entries()) {
     const head = heads[n];
     if (scriptKeys.length >= TRIM_KEYS_MAX) break;

@@ -29,8 +29,9 @@ const COMMAND_OFFSET = 8;
 const NOTIFY = 1;
 const COUNT = 2;
 
-/** Token and instant of a first attempt until Redis has answered. */
-export const [NO_TOKEN, NO_INSTANT] = [fencingToken(0n), epochMs(0)];
+/** The token and time of a first attempt until Redis has replied. */
+export const NO_TOKEN = fencingToken(0n);
+export const NO_INSTANT = epochMs(0);
 
 /**
  * Writes the arguments of a Begin, and returns how many there are. `first` is the record that a first attempt would

@@ -157,7 +157,8 @@ export function completeOutcome(reply: StoreReply, context: ReplyContext, comman
 }
 
 /** Flags in the packed reply to a Complete. */
-const [MAYBE_EXECUTED, COMPACTS] = [1, 2];
+const MAYBE_EXECUTED = 1;
+const COMPACTS = 2;
 
 /**
  * Puts a finished record together from the command and from a packed reply, which has what the caller does not know.

@@ -127,7 +127,8 @@ export class ShardMonitor implements NodeListener {
 
   /** Stops serving a shard that has another stamp, or none. Returns the error for the calls that found that. */
   noteWrongStamp(reply: WrongStamp): OncewardError {
-    const [wasServed, isNew] = [this.isServed, reply !== null && this.#identity.kind !== "foreign"];
+    const wasServed = this.isServed;
+    const isNew = reply !== null && this.#identity.kind !== "foreign";
     // Do not wait for the probe: calls would get STORE_UNAVAILABLE meanwhile, which may fail open.
     if (isNew)
       this.#setIdentity(

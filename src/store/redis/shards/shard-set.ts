@@ -135,7 +135,8 @@ export class ShardSet implements ShardPeers {
   identitiesBeside(name: string) {
     const identities = (shards: readonly Shard[]) => shards.map(({ monitor }) => monitor.identity);
     const index = this.table.names.indexOf(name);
-    const [before, after] = [identities(this.all.slice(0, index)), identities(this.all.slice(index + 1))];
+    const before = identities(this.all.slice(0, index));
+    const after = identities(this.all.slice(index + 1));
     // Lanes belong to one table only, so after the first, all can be stamped concurrently.
     return { others: [...before, ...after], before: this.#cluster === undefined ? before : before.slice(0, 1) };
   }

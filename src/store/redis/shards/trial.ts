@@ -23,13 +23,23 @@ function trialArguments(): readonly Argument[] {
   const retention = { result: MINUTE, tombstone: MINUTE, unfinished: MINUTE, compact: false };
   const common = { token: fencingToken(LAST_TOKEN + 1n), leaseMs: MINUTE, retentionMs: MINUTE, retention };
   const begin: BeginCommand = {
-    ...{ ...common, fingerprints: [], attemptId: "trial", owner: "", traceparent: "" },
-    ...{ lapsePolicy: "hold", maxAttempts: 0, ordering: undefined },
+    ...common,
+    fingerprints: [],
+    attemptId: "trial",
+    owner: "",
+    traceparent: "",
+    lapsePolicy: "hold",
+    maxAttempts: 0,
+    ordering: undefined,
   };
   const complete: CompleteCommand = {
     ...common,
-    ...{ kind: "succeeded", result: undefined, error: "" },
-    ...{ retryAfterMs: MINUTE, backoff: { base: MINUTE, cap: MINUTE }, jitter: 0 },
+    kind: "succeeded",
+    result: undefined,
+    error: "",
+    retryAfterMs: MINUTE,
+    backoff: { base: MINUTE, cap: MINUTE },
+    jitter: 0,
   };
   const first = newAttempt(
     { namespace: "trial", operation: "", stream: "", key: "trial" },
