@@ -16,9 +16,9 @@ interface Reply {
 }
 
 /**
- * Ends the current lease, regardless of its holder, and raises the token counter above it. Each node does both atomically, and
- * a majority must succeed. A lease that is acquired meanwhile is ended too, or gets a higher token. The counter is
- * raised even if there was no lease.
+ * Ends the current lease, regardless of its holder, and raises the token counter above it. Each node does both
+ * atomically, and a majority must succeed. A lease that is acquired meanwhile is ended too, or gets a higher token. The
+ * counter is raised even if there was no lease.
  */
 export async function forceRelease(quorum: Quorum, keys: LeaseKeys): Promise<ForceReleaseOutcome> {
   const deadline = quorum.deadline();

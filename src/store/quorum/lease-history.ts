@@ -24,9 +24,7 @@ export class LeaseHistory {
     this.#deps = deps;
   }
 
-  /**
-   * True if no lease was ever granted. Queries the record store if it has not responded yet, and then calls `onResponse`.
-   */
+  /** True if no lease was ever granted. Queries the record store until it responds, and then calls `onResponse`. */
   areFirst(views: readonly NodeView[]): boolean {
     const { majority } = this.#deps;
     if (views.filter(({ probe }) => probe !== undefined).length >= majority) void this.#request();

@@ -179,7 +179,7 @@ export class LeaseNode {
     const given = JSON.stringify(Object.fromEntries(counters));
     const keys = [MARKER_KEY, FENCE_KEY, FORGOTTEN_KEY, NEW_KEY];
     const args = [text, runId, next, given, forgot ? 1 : 0];
-    const [tag] = (await this.#connection.run(this.#deps.scripts.mark, keys, args)) as NodeReply; // as every script replies
+    const [tag] = (await this.#connection.run(this.#deps.scripts.mark, keys, args)) as NodeReply;
     return String(tag) === "marked";
   }
 

@@ -247,7 +247,8 @@ export class ProtobufReader {
 
   /** The number read last, whatever its size. */
   #exact(): bigint {
-    let [exact, shift] = [0n, 0n];
+    let exact = 0n;
+    let shift = 0n;
     for (let at = this.#numberAt; at < this.#at; at++, shift += 7n)
       exact |= BigInt((this.#bytes[at] ?? 0) & 0x7f) << shift;
     return BigInt.asUintN(64, exact);

@@ -54,7 +54,9 @@ export class ProtobufWriter {
   /** Takes what was written since {@link begin}, which has to come before anything else is written. */
   take(): EncodedMessage {
     const at = this.#fillIn(this.#start, ITEM_LENGTH_BYTES);
-    const [bytes, itemAt, end] = [this.#bytes, this.#itemAt, this.#at];
+    const bytes = this.#bytes;
+    const itemAt = this.#itemAt;
+    const end = this.#at;
     if (bytes.length === ROOM_BYTES && end - itemAt <= SHARED_BYTES_MAX) {
       this.#itemAt = end;
       return { bytes, itemAt, at, end };
