@@ -12,21 +12,22 @@ import (
 	oncewardv1 "github.com/onceward/onceward/gen/go/onceward/v1"
 )
 
-// ErrLeaseLost is the cause of a context that ends because the attempt, or the lease, is somebody else's.
+// ErrLeaseLost is the cause of a context that ends because its attempt or lease was lost.
 var ErrLeaseLost = errors.New("onceward: the lease was lost")
 
-// Attempt is one try at an effect.
+// Attempt is one attempt to run an effect.
 type Attempt struct {
 	// Number is 1 for the first attempt.
 	Number int
-	// Token rises with each attempt of the key. It says who is newer, not whether the effect has happened.
+	// Token is the fencing token. It increases with each attempt of the key, and does not show whether the effect
+	// happened.
 	Token uint64
-	// MaybeExecuted says that an earlier attempt has crashed or was lost, so that the effect may have happened:
-	// FirstTime knows, or the target has to be asked.
+	// MaybeExecuted is set if an earlier attempt was lost, so the effect may have happened. Use [Attempt.FirstTime], or
+	// query the target.
 	MaybeExecuted bool
-	// Unguarded says that the sidecar's store cannot answer, and that the namespace runs effects all the same.
+	// Unguarded is set if the sidecar's store is unavailable and fail_open applies. Duplicates are then not detected.
 	Unguarded bool
-	// Reached is where an earlier attempt had got to, nil where it had saved nothing.
+	// Reached is the last checkpoint of an earlier attempt, or nil.
 	Reached *Checkpoint
 
 	client       *Client
@@ -42,7 +43,7 @@ type Attempt struct {
 	fingerprints [][]byte
 	// mismatch is set once an effect's row turns out to belong to a different request.
 	mismatch atomic.Pointer[NotRun]
-	// retryComplete is that of the settings. It may be nil.
+	// retryComplete is copied from the settings. It may be nil.
 	retryComplete func() bool
 
 	mu        sync.Mutex
@@ -60,14 +61,14 @@ type Attempt struct {
 
 type attemptKey struct{}
 
-// AttemptFrom returns the attempt that a context belongs to, such as that of a handler behind one of the middlewares;
-// nil where there is none.
+// AttemptFrom returns the attempt that a context belongs to, or nil if there is none. Use it in a handler behind one of
+// the middlewares.
 func AttemptFrom(ctx context.Context) *Attempt {
 	attempt, _ := ctx.Value(attemptKey{}).(*Attempt)
 	return attempt
 }
 
-// Checkpoint is a recovery point.
+// Checkpoint is progress that an attempt saved with [Attempt.Checkpoint].
 type Checkpoint struct {
 	Name string
 	Data []byte
@@ -130,13 +131,13 @@ func (a *Attempt) run(ctx context.Context, effect func(context.Context, *Attempt
 	}
 	unknown = !succeeded && endingOf(err) == nil
 	if isUnencodable {
-		// It has run, so nobody may run it again: that it has a result which is not kept is said by its length.
+		// The effect must not run again, so store a size without a body, which marks the result as omitted.
 		err := a.store(ctx, &oncewardv1.Result{BodySize: 1})
 		return &NotStored{Outcome: Refused, Err: errors.Join(unencodable, err)}
 	}
 	if err != nil {
 		if lost := context.Cause(running); errors.Is(lost, ErrLeaseLost) && !errors.Is(err, ErrLeaseLost) {
-			err = fmt.Errorf("%w: %w", lost, err) // By itself it may say no more than that a context has ended.
+			err = fmt.Errorf("%w: %w", lost, err) // err alone may only report a canceled context.
 		}
 		if notStored := a.storeError(ctx, err); notStored != nil {
 			return fmt.Errorf("%w; %w", effectErrorOf(err), notStored)
@@ -179,8 +180,8 @@ func (a *Attempt) setPending(work [2]string, isPending bool) {
 	a.pending[work] = true
 }
 
-// Checkpoint saves where the effect has got to, for the attempt that comes after a crash. Its error is ErrLeaseLost
-// where that attempt runs already.
+// Checkpoint saves progress, which the next attempt gets as Reached. It returns [ErrLeaseLost] if another attempt has
+// taken over.
 func (a *Attempt) Checkpoint(ctx context.Context, name string, data []byte) error {
 	if a.Unguarded {
 		return nil
@@ -209,13 +210,13 @@ func (a *Attempt) Checkpoint(ctx context.Context, name string, data []byte) erro
 }
 
 const (
-	// causePrefix marks a checkpoint that is no recovery point, in every language.
+	// causePrefix marks a checkpoint that holds a cause instead of progress. Every client uses the same prefix.
 	causePrefix       = "onceward:cause "
 	checkpointNameMax = 256
 )
 
-// SaveCause tells operators why the outcome is unknown. A middleware calls it before it gives up the attempt. It is best
-// effort, and saves nothing if the effect has a checkpoint. The cause must not contain a secret.
+// SaveCause records for operators why the outcome is unknown. A middleware calls it before it abandons the attempt. It
+// is best effort, and saves nothing if the effect has a checkpoint. The cause must not contain a secret.
 func (a *Attempt) SaveCause(ctx context.Context, cause string) {
 	a.mu.Lock()
 	hasCheckpoint := a.step > 0
@@ -239,8 +240,8 @@ func (a *Attempt) SaveCause(ctx context.Context, cause string) {
 }
 
 const (
-	// renewShare and renewShareAfterFailure are when to renew, as divisors of the lease. After a try without an answer
-	// the next one comes sooner.
+	// renewShare and renewShareAfterFailure are the renewal intervals, as divisors of the lease. After a failed
+	// renewal, the next one comes sooner.
 	renewShare             = 3
 	renewShareAfterFailure = 20
 )
@@ -309,7 +310,7 @@ func (a *Attempt) renew(ctx context.Context) {
 	if a.stopped {
 		return
 	}
-	// No answer is no loss: the lease may lapse, the token goes on guarding, and Complete still counts.
+	// A failed renewal does not stop the effect: even after the lease expires, a late Complete is accepted.
 	next := a.lease / renewShareAfterFailure
 	if err == nil {
 		if outcome := response.GetRenew().GetOutcome(); outcome != oncewardv1.RenewResponse_RENEWED {

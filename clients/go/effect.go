@@ -11,7 +11,8 @@ import (
 	"fmt"
 )
 
-// Schema makes the table that [Attempt.FirstTime] writes to, in PostgreSQL, MySQL, MariaDB and SQLite.
+// Schema is the SQL that creates the table for [InTx], [OnceIn] and [Attempt.FirstTime], in PostgreSQL, MySQL, MariaDB
+// and SQLite.
 const Schema = `CREATE TABLE IF NOT EXISTS onceward_effects (
   id CHAR(64) NOT NULL PRIMARY KEY,
   result TEXT,
@@ -36,8 +37,8 @@ var (
 		"do not commit or roll back inside InTx or OnceIn")
 )
 
-// DownstreamKey is the same for every attempt of the effect, and for no other: give it to a provider as its idempotency
-// key. Name the parts of an effect that calls several.
+// DownstreamKey returns a key that is unique to this effect and equal in all its attempts. Pass it to a provider as the
+// idempotency key. If the effect makes several provider calls, give each its own part name.
 func (a *Attempt) DownstreamKey(part ...string) string {
 	digest := sha256.New()
 	namespace := cmp.Or(a.address.Namespace, "default")
@@ -48,9 +49,9 @@ func (a *Attempt) DownstreamKey(part ...string) string {
 	return hex.EncodeToString(digest.Sum(nil))
 }
 
-// AmbiguousFromHere says that from here on an error means that nobody knows whether the effect has happened, even where
-// its transaction is undone. Say it right before what no rollback undoes, such as a provider's charge. What the effect
-// itself says by [Retryable] or [Fatal] still holds.
+// AmbiguousFromHere makes any later error leave the outcome unknown, even if the transaction is rolled back. Call it
+// just before an action that a rollback cannot undo, such as a provider's charge. An explicit [Retryable] or [Fatal]
+// still applies.
 func (a *Attempt) AmbiguousFromHere() { a.ambiguous.Store(true) }
 
 // undone classifies an error that rolls back the effect's transaction. The effect may have done other work before, so
@@ -63,13 +64,13 @@ func (a *Attempt) undone(err error) error {
 	return &ending{err: err, automatic: true}
 }
 
-// FirstTime reports whether the effect has not happened yet, and notes in the transaction that it has: both are
-// committed or neither. A second attempt waits for the transaction of the first. Ask first of all in the transaction,
-// then run the effect in it; where the answer is false, leave the effect out.
+// FirstTime reports whether the effect has not happened yet, and records in the transaction that it now has. Call it
+// first in the transaction, and run the effect in that transaction only if it returns true. A second attempt waits for
+// the transaction of the first.
 //
-// It writes a row into the table of [Schema]. Roll back after an error, which is classified as in [InTx]. Commit before
-// the effect returns, and return the commit's error: while the transaction is open, success is not stored. Give each
-// call within one effect its own part name.
+// It writes a row to the table of [Schema], which commits or rolls back with the effect. Roll back after an error,
+// which is classified as in [InTx]. Commit before the effect returns, and return the commit's error: while the
+// transaction is open, success is not stored. Give each call within one effect its own part name.
 func (a *Attempt) FirstTime(ctx context.Context, tx Tx, part ...string) (bool, error) {
 	row, err := a.insert(ctx, tx, part)
 	if err != nil {
@@ -98,8 +99,9 @@ func (a *Attempt) insert(ctx context.Context, tx Tx, part []string) (*effectRow,
 	return row, a.undone(err)
 }
 
-// OnceIn runs the effect in the transaction if it has not happened yet, and keeps what it returns beside it. If it has,
-// it returns what was kept: the number of a receipt survives a crash. The rules of [Attempt.FirstTime] apply.
+// OnceIn runs the effect in the transaction unless it has already happened, and stores its result in the effect's row.
+// If it has happened, OnceIn returns the stored result, so a value such as a receipt number survives a crash. The rules
+// of [Attempt.FirstTime] apply.
 func OnceIn[T any](
 	ctx context.Context, attempt *Attempt, tx Tx, effect func(context.Context) (T, error), part ...string,
 ) (T, error) {

@@ -13,10 +13,10 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// An Outcome says why an effect did not run, or why its result was not stored.
+// An Outcome is the reason why an effect did not run, or why its result was not stored.
 type Outcome string
 
-// Why an effect did not run. RetryAfter of [NotRun] says when to try again, where that helps.
+// Why an effect did not run. If a retry can help, the RetryAfter of [NotRun] has the delay.
 const (
 	// InProgress means that another attempt of the same key is running.
 	InProgress Outcome = "IN_PROGRESS"
@@ -133,7 +133,7 @@ var explanations = map[Outcome]string{
 	Differs:    "a different result was already stored",
 }
 
-// ending is what an effect says of its own error.
+// ending is an error that the effect has classified as Retryable or Fatal.
 type ending struct {
 	err       error
 	fatal     bool
@@ -152,7 +152,7 @@ func (e *ending) Unwrap() error { return e.err }
 // at the target, because the outcome is then unknown. It returns nil for nil.
 func Retryable(err error) error { return RetryableAfter(err, 0) }
 
-// RetryableAfter is Retryable with the pause before the next attempt.
+// RetryableAfter is [Retryable] with a delay before the next attempt. 0 selects the sidecar's exponential backoff.
 func RetryableAfter(err error, pause time.Duration) error {
 	if err == nil {
 		return nil
@@ -175,8 +175,8 @@ func endingOf(err error) *ending {
 	return said
 }
 
-// effectError is the error of an effect for whoever asked for it. What calls of this package said within the effect
-// holds for them alone: the effect around them may have done something before.
+// effectError wraps an effect's error for the caller of Once, and hides any Retryable, Fatal, NotRun or NotStored in
+// it. Those describe only the inner call: an enclosing effect may already have done other work.
 type effectError struct{ error }
 
 func effectErrorOf(err error) error {
@@ -188,7 +188,7 @@ func effectErrorOf(err error) error {
 	return effectError{err}
 }
 
-// Is and As find everything else that the effect's error is made of. There is no Unwrap, which would find all of it.
+// Is and As match every other error in the chain. There is no Unwrap, because it would expose the hidden ones.
 func (e effectError) Is(target error) bool { return errors.Is(e.error, target) }
 
 func (e effectError) As(target any) bool {
@@ -200,7 +200,7 @@ func (e effectError) As(target any) bool {
 	}
 }
 
-// failureOf says whether a call was wrong or found no answer, and what to mend.
+// failureOf returns the outcome of a failed call to the sidecar, and an error that names the fix if there is one.
 func failureOf(err error) (Outcome, error) {
 	var problems []string
 	for _, violation := range detailOf[*errdetails.BadRequest](err).GetFieldViolations() {
@@ -224,7 +224,7 @@ func failureOf(err error) (Outcome, error) {
 	}
 }
 
-// explained is an error in better words than its cause has.
+// explained replaces the message of its cause with a clearer one.
 type explained struct {
 	text  string
 	cause error

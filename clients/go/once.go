@@ -9,26 +9,25 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// Result is an effect's result as it is stored. Once keeps any other type as JSON; an effect that returns a Result
-// decides itself what is kept.
+// Result is a result in its stored form. Return one to control what is stored; [Once] stores any other type as JSON.
 type Result struct {
 	Body []byte
 	// ContentType is the media type of the body.
 	ContentType string
-	// Metadata is anything short that belongs to the result, such as a status code.
+	// Metadata holds short values that belong to the result, such as a status code.
 	Metadata map[string]string
 }
 
-// Once runs the effect if nobody has run it for this operation and key, and returns what it returned. Whoever asks
-// later gets the same result, and the effect does not run.
+// Once runs the effect once for this operation and key, and returns its result. Later calls get the same result without
+// running the effect.
 //
-// An error of the effect means that nobody knows whether it has happened, unless it is wrapped by [Retryable] or
-// [Fatal]. The effect's context ends with the caller's, and when the attempt is lost to another one. What the effect
-// returned is stored even if the caller has gone by then.
+// If the effect returns an error that is not wrapped by [Retryable] or [Fatal], its outcome is unknown. The effect's
+// context ends when the caller's does, or when the attempt is lost. The result is stored even if the caller's context
+// has ended.
 //
-// The error is that of the effect, a [*NotRun] if there is no result, or a [*NotStored] beside the result. An effect
-// that returns the error of another Once has ended with an error of its own: it may have done something before, and has
-// to say itself if that was [Retryable].
+// The error is the effect's own, a [*NotRun] if the effect did not run and there is no result to replay, or a
+// [*NotStored] together with the result. An effect that returns the error of a nested Once has an unknown outcome,
+// because it may already have done other work. Wrap that error in [Retryable] if a retry is safe.
 func Once[T any](
 	ctx context.Context, client *Client, operation, key string,
 	effect func(ctx context.Context, attempt *Attempt) (T, error), options ...Option,
@@ -53,7 +52,7 @@ func Once[T any](
 	return decode[T](stored)
 }
 
-// run is Once on results as they are stored. The record is set where the effect has run before.
+// run is Once for encoded results. It returns a record only for a replay.
 func (c *Client) run(
 	ctx context.Context, operation, key string,
 	effect func(context.Context, *Attempt) (Result, error), options []Option,
@@ -86,7 +85,7 @@ func (c *Client) run(
 	return nil, attempt.run(ctx, effect)
 }
 
-// replay returns the record of an effect that has happened.
+// replay returns the record of an effect that has succeeded, or a NotRun for any other outcome.
 func replay(response *oncewardv1.BeginResponse) (*oncewardv1.Record, error) {
 	not := &NotRun{Outcome: Unknown, RetryAfter: time.Duration(response.RetryAfterMs) * time.Millisecond}
 	switch response.Outcome {

@@ -78,7 +78,7 @@ func isMySQLSyntax(err error) bool {
 
 var errNoReturning = errors.New("the transaction cannot read several rows")
 
-// insertReturning inserts both rows in one round trip, and lets the database say which were new.
+// insertReturning inserts both rows in one round trip, and the database returns the new ones.
 func (r *effectRow) insertReturning(ctx context.Context, digest string) error {
 	values, args := `($1, NULL)`, []any{r.id}
 	if digest != "" {

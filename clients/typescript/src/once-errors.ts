@@ -6,42 +6,44 @@ import { isPassing } from "./retry.ts";
 import { RunError } from "./run.ts";
 import { brand } from "./shared.ts";
 
-/** Why an effect did not run, and has no result to give. */
+/** Why a call did not run the effect and has no result to replay. */
 export type NotRunOutcome =
   /** Another attempt of the same key is running. */
   | "inProgress"
-  /** The last attempt was `Retryable`, and its pause is not over. */
+  /** The last attempt threw `Retryable`, and its backoff has not expired. */
   | "backingOff"
-  /** The key was used for another request. */
+  /** The key was already used for a different request. */
   | "mismatch"
-  /** The effect may have happened, and an operator has to find out: see `onceward resolve`. */
+  /** The outcome of an earlier attempt is unknown. An operator must check it and run `onceward resolve`. */
   | "unresolved"
-  /** It has failed for good before. */
+  /** An earlier attempt failed permanently. */
   | "failed"
-  /** It has happened, and its result was not kept or is no JSON. */
+  /** The effect succeeded, but its result is no longer stored or cannot be decoded. */
   | "resultGone"
-  /** Its stream is past this place; an earlier place has to come first; the place belongs to another key. */
+  /** The stream is past this sequence number. */
   | "stale"
+  /** An earlier sequence number of the stream must run first. */
   | "gap"
+  /** The sequence number or version belongs to another key. */
   | "conflict"
-  /** The call is wrong; the message says what to mend. */
+  /** The call is invalid. The error's message names the fix. */
   | "refused"
   /** The sidecar rejected the credential, or the role or namespace is not granted. */
   | "denied"
-  /** The sidecar could not answer in time, or the caller has left. */
+  /** The sidecar did not respond in time, or the call was cancelled. */
   | "noAnswer"
-  /** This version of the client does not know what the sidecar said. */
+  /** The sidecar returned an outcome that this client does not recognize. */
   | "unknown";
 
-/** Why the result of an effect that ran is not the one that later callers get. */
+/** Why the result of an effect that ran was not stored. */
 export type NotStoredOutcome =
-  /** Another attempt took over, so that the effect may have happened twice. */
+  /** Another attempt took over, so the effect may have run twice. */
   | "fenced"
-  /** The record is gone. */
+  /** The record no longer exists. */
   | "notFound"
-  /** Another result had been stored before. */
+  /** A different result was already stored. */
   | "differs"
-  /** The result is no JSON, or the sidecar refuses it. */
+  /** The result cannot be written as JSON, or the sidecar rejected the call. */
   | "refused"
   | "denied"
   | "noAnswer"
@@ -73,7 +75,7 @@ interface NotRunDetails extends ErrorOptions {
 /** This call did not run the effect, and has no result to replay. An earlier call may have run it. */
 export class NotRun extends Error {
   readonly outcome: NotRunOutcome;
-  /** When to try again, ms. Undefined = there is no telling, or it does not help. */
+  /** How long to wait before a retry, in ms. Undefined if that is unknown, or if a retry does not help. */
   readonly retryAfterMs: number | undefined;
 
   constructor(outcome: NotRunOutcome, { cause, retryAfterMs }: NotRunDetails = {}) {
@@ -101,7 +103,7 @@ export function isTemporary(error: unknown): boolean {
   return error instanceof NotRun && !FINAL.has(error.outcome);
 }
 
-/** The effect ran, and its result is not what later callers get. */
+/** The effect ran, but storing its result failed or was not confirmed. */
 export class NotStored extends Error {
   readonly outcome: NotStoredOutcome;
   /** What the effect returned. */
@@ -126,7 +128,7 @@ function textOf(cause: unknown): string {
   return `: ${cause instanceof Error ? cause.message : cause}`;
 }
 
-/** What an error of `run` means where the effect did not run. */
+/** Converts an error of `run` for an effect that did not run. */
 export function notRun(error: unknown): NotRun {
   if (error instanceof NotRun) return error;
   if (error instanceof RunError && error.outcome !== undefined) return ofBegin(error.outcome as BeginOutcome);
@@ -141,7 +143,7 @@ function ofBegin(outcome: BeginOutcome): NotRun {
   return new NotRun(kind === "started" ? "unknown" : kind, { ...why, retryAfterMs });
 }
 
-/** What an error of `run` means where the effect ran and returned `result`. */
+/** Converts an error of `run` for an effect that ran and returned `result`. */
 export function notStored(error: unknown, result: unknown): NotStored {
   const { outcome, cause = error } = error instanceof RunError ? error : {};
   if (outcome === undefined) return new NotStored(outcomeOfError(cause), { cause, result });
@@ -153,7 +155,7 @@ function ofComplete({ kind }: CompleteOutcome): NotStoredOutcome {
   return kind === "fenced" || kind === "notFound" ? kind : "unknown";
 }
 
-/** `refused`: the call itself was wrong, so that making it again does not help. */
+/** `refused` means that the call is invalid, so a retry does not help. */
 function outcomeOfError(error: unknown): "refused" | "denied" | "noAnswer" {
   if (!(error instanceof OncewardError)) return "noAnswer";
   if (error.code === "UNAUTHENTICATED" || error.code === "PERMISSION_DENIED") return "denied";

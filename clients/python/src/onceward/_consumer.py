@@ -66,7 +66,7 @@ class ConsumerStopped(OncewardError):
 
 @dataclass(frozen=True)
 class DeadLetter:
-    """Why a message is given up."""
+    """Why a message is dead-lettered."""
 
     key: str
     """Its idempotency key. Empty if it has none."""
@@ -82,14 +82,14 @@ def is_replaced(name: str, letter: DeadLetter) -> bool:
 
 
 class ConsumerOptions(TypedDict, total=False):
-    """Options of a queue consumer. Those that `once` also has mean the same, and each function takes the message."""
+    """Options of a queue consumer. Those shared with `once` have the same meaning. Each function takes the message."""
 
     key: Callable[[Any], Key]
-    """Default: the header `idempotency-key`, or else the broker's id of the message."""
+    """Returns the idempotency key. Default: the header `idempotency-key`, or else the broker's id of the message."""
     operation: str
-    """Default: derived from the name of the queue."""
+    """The operation of the records. Default: derived from the name of the queue."""
     fingerprint: Callable[[Any], Any]
-    """Default: the raw body. Return None for no fingerprint."""
+    """Returns the fingerprint, or None for no fingerprint. Default: the raw body."""
     stream: str | Callable[[Any], Key]
     place: Callable[[Any], int]
     version: Callable[[Any], int]
@@ -99,9 +99,9 @@ class ConsumerOptions(TypedDict, total=False):
     lease_time: Duration
     retention: Duration
     tombstone: Duration
-    """Default: 30 days."""
+    """How long a redelivered message is recognized as a duplicate. Default: 30 days."""
     max_attempts: int
-    """Default: 10."""
+    """How many attempts may start before the message is dead-lettered. Default: 10."""
 
 
 @dataclass(frozen=True)

@@ -30,7 +30,7 @@ class Outcome(str, Enum):
     CONFLICT = "CONFLICT"
     """Another key holds this sequence number or version."""
     REFUSED = "REFUSED"
-    """The call is invalid. The error's `reason` says what to fix."""
+    """The call is invalid. The error's `reason` names the fix."""
     NO_ANSWER = "NO_ANSWER"
     """The sidecar did not respond in time."""
     DENIED = "DENIED"

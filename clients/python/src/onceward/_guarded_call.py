@@ -19,13 +19,14 @@ from ._options import Options
 from ._results.values import Result
 
 Ambiguous = Literal["hold", "store", "retry"]
-"""What becomes of a call that ends with an error after which nobody knows whether its effect has happened, such as
-INTERNAL. `hold` keeps it from running again until an operator has looked, which is right for money; `store` keeps the
-error and repeats it; `retry` lets the next call run.
+"""What happens when a handler returns an error that leaves its outcome unknown, such as INTERNAL.
+
+`hold` blocks the key until an operator resolves it; it is the default, and the safe choice for payments. `store`
+replays the error. `retry` lets a retry run the handler again.
 """
 
 _KEY_MAX = 479
-"""The longest idempotency key, in bytes: what a record's key may have, 512, without the scope before it."""
+"""The maximum length of an idempotency key, in bytes: the sidecar's limit of 512, minus the scope prefix."""
 _AT_ONCE = 0.001
 _DETAILS = "grpc-status-details-bin"
 _RETRYABLE = (grpc.StatusCode.UNAUTHENTICATED, grpc.StatusCode.ABORTED, grpc.StatusCode.RESOURCE_EXHAUSTED)
@@ -45,12 +46,12 @@ _CODES = {code.value[0]: code for code in grpc.StatusCode}
 
 @dataclass(frozen=True)
 class Method:
-    """How the calls of one method are guarded."""
+    """Configures the guard for one method."""
 
     key: Callable[[Any], str]
-    """Finds the idempotency key in a request."""
+    """Extracts the idempotency key from a request."""
     fingerprint: Callable[[Any], Any] | None = None
-    """What counts of a request: all of it, unless two tries of one call differ, as in the time of sending."""
+    """Returns the fingerprint. Set it if a field such as a timestamp changes between retries. Default: the request."""
     ambiguous: Ambiguous = "hold"
 
 
@@ -64,11 +65,11 @@ class _Failure(Exception):
 
 
 class Held(Exception):
-    """The handler has failed so that nobody knows what has happened."""
+    """The handler failed with an unknown outcome."""
 
 
 class GuardedCall:
-    """One call, and the context that its handler sees: gRPC's own sends an error before it is stored."""
+    """One call. It replaces the handler's context, because gRPC's own would send an error before it is stored."""
 
     def __init__(self, method: Method, handler: Any, request: Any, context: Any) -> None:
         self.request = request
@@ -87,7 +88,7 @@ class GuardedCall:
         return getattr(self._context, name)
 
     def abort(self, code: grpc.StatusCode, details: str = "", trailing_metadata: Any = ()) -> Any:
-        """Ends the call with an error. The async context's is awaited, which comes to the same."""
+        """Ends the call with an error. It raises immediately, so it also works if the handler awaits it."""
         raise _Failure(code, details, tuple(trailing_metadata) or self._trailing)
 
     def abort_with_status(self, status: Any) -> Any:
@@ -95,28 +96,28 @@ class GuardedCall:
         raise _Failure(status.code, status.details, tuple(status.trailing_metadata or ()))
 
     def set_code(self, code: grpc.StatusCode) -> None:
-        """The status with which the call ends when the handler returns."""
+        """Sets the status that the call ends with when the handler returns."""
         self._code = code if isinstance(code, grpc.StatusCode) else _CODES.get(code, grpc.StatusCode.UNKNOWN)
 
     def set_details(self, details: str) -> None:
-        """The text of that status."""
+        """Sets the message of that status."""
         self._text = details
 
     def code(self) -> grpc.StatusCode:
-        """What was set."""
+        """The code passed to `set_code`."""
         return self._code
 
     def details(self) -> str:
-        """What was set."""
+        """The message passed to `set_details`."""
         return self._text
 
     def set_trailing_metadata(self, trailing_metadata: Any) -> None:
-        """What is sent behind the answer."""
+        """Sets the metadata that is sent after the response."""
         self._trailing = tuple(trailing_metadata)
         self._context.set_trailing_metadata(self._trailing)
 
     def key_of(self, owner: str) -> str:
-        """The key of the record: that of the call behind whose it is, which may be a credential. Raises a status."""
+        """Returns the record's key, prefixed with a hash of the owner, which may be a credential. Raises `NotRun`."""
         key = self._method.key(self.request)
         if not key or not owner:
             text = "the call needs an idempotency key and a caller identity"
@@ -129,7 +130,7 @@ class GuardedCall:
         return f"{hashlib.sha256(owner.encode()).hexdigest()[:32]}:{key}"
 
     def options(self, given: Options, **others: Any) -> Options:
-        """What the guard asks for, and whoever set it up."""
+        """Returns the options of `once`. The application's options override the guard's."""
         fingerprint = self._method.fingerprint
         if fingerprint is not None:
             asked = fingerprint(self.request)
@@ -141,7 +142,7 @@ class GuardedCall:
         return options
 
     def fail(self, error: Exception) -> None:
-        """Takes what the handler raised for the status that the caller gets."""
+        """Converts the handler's exception to the status that the caller gets."""
         if isinstance(error, _Failure):
             self.failure = error
         else:
@@ -149,7 +150,7 @@ class GuardedCall:
             self.failure.__cause__ = error
 
     def result(self) -> Result:
-        """What is stored. Raises where the next call may run, or where nobody knows."""
+        """Returns the result to store. Raises if the call may be retried, or if its outcome is unknown."""
         if self.failure is None and self._code is not grpc.StatusCode.OK:
             self.failure = _Failure(self._code, self._text, self._trailing)
         failure = self.failure
@@ -174,11 +175,11 @@ class GuardedCall:
         return _result(status.SerializeToString(), status)
 
     def answer(self) -> bytes:
-        """What the caller gets."""
+        """The serialized response."""
         return self._body if self._body is not None else self._serialize(self.response)
 
     def replay(self, stored: Result) -> None:
-        """Takes what a handler answered before."""
+        """Uses a stored result as the response."""
         kind = stored.metadata.get("message")
         if kind is None:
             self.refuse(NotRun(Outcome.RESULT_GONE))
@@ -198,10 +199,10 @@ class GuardedCall:
         self.refuse(error)
 
     def refuse(self, error: NotRun) -> None:
-        """Says why there is no answer, unless that is known."""
+        """Converts `NotRun` to an error status, unless the call already has one."""
         if self.failure is not None:
             return
-        if error.outcome is Outcome.DENIED:  # The service's own role is not for its callers. The client has logged it.
+        if error.outcome is Outcome.DENIED:  # Hide the service's own access error. The client has logged it.
             error = NotRun(Outcome.NO_ANSWER)
         code = _REFUSALS.get(error.outcome, grpc.StatusCode.FAILED_PRECONDITION)
         trailing: tuple[tuple[str, str | bytes], ...] = ()

@@ -63,9 +63,10 @@ async def consume(
 ) -> None:
     """Runs `apply(message)` once for each message and acknowledges it, until cancelled or `stop` is set.
 
-    `dead_letters` is the name of an existing queue, a function of the message and a `DeadLetter`, or "stop".
-    Up to `concurrency` effects run at a time, and it becomes the prefetch count of the queue's channel. A message that
-    waits for a retry does not count, and is republished to the tail of the queue after `hold_for`.
+    `dead_letters` is the name of an existing queue, a function of the message and a `DeadLetter`, or "stop". Up to
+    `concurrency` effects run at a time, and it becomes the prefetch count of the queue's channel. A message that waits
+    for a retry does not count, and is republished to the tail of the queue after `hold_for` seconds, 20 minutes by
+    default.
 
     Raises `ConsumerStopped` if the sidecar rejects an option or a channel that is not robust closes.
     """

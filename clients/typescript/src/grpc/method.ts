@@ -1,4 +1,4 @@
-/** A method whose calls are guarded: what a call asks for, and what is stored of its answer. */
+/** A guarded gRPC method: the arguments of its `once` call, and how its response is stored. */
 import { createHash } from "node:crypto";
 import { type MethodDefinition, status } from "@grpc/grpc-js";
 import type { ResultInput } from "../arguments.ts";
@@ -9,35 +9,35 @@ import { isTemporary, NotRun } from "../once-errors.ts";
 import type { RunResult } from "../run.ts";
 import { fromStatusBytes, STATUS_TYPE, type Status, toStatusBytes } from "./status.ts";
 
-/** Besides these, the options of `once` hold for every call. */
+/** The options of a guarded method. The options of `once` apply to every call. */
 export interface MethodOptions<Request> extends Omit<OnceOptions, "ask" | "fingerprint" | "signal"> {
   /**
-   * What becomes of a call whose handler ends with an error after which nobody knows whether its effect has happened,
-   * such as `INTERNAL`. `hold`, the default and right for money, keeps it from running again until an operator has
-   * looked; `store` repeats the error; `retry` lets the next call run the handler.
+   * What happens when the handler returns an error that leaves its outcome unknown, such as `INTERNAL`. `hold` blocks
+   * the key until an operator resolves it; it is the default, and the safe choice for payments. `store` replays the
+   * error. `retry` lets a retry run the handler again.
    */
   readonly ambiguous?: "hold" | "store" | "retry" | undefined;
-  /** What the call asks for, as for `once`. Left out = the whole request. */
+  /** Returns the fingerprint of a request, as for `once`. Default: the whole request. */
   readonly fingerprint?: ((request: Request) => unknown) | undefined;
   /**
-   * The full name of the message that is answered, such as `pay.v1.Receipt`. A service in another language needs it to
-   * repeat the answer. Left out = what `@grpc/proto-loader` says, which other definitions do not.
+   * The full name of the response message, such as `pay.v1.Receipt`. A service in another language needs it to replay
+   * the response. Default: the name from `@grpc/proto-loader`; other definitions provide none.
    */
   readonly responseType?: string | undefined;
 }
 
-/** Methods of any messages stand in one list, so these have no types here. */
+/** A method that `keyIn` returns. Its message types are erased, so that different methods fit in one list. */
 export interface GuardedMethod {
   readonly definition: MethodDefinition<unknown, unknown>;
-  /** Finds the idempotency key in a request. */
+  /** Extracts the idempotency key from a request. */
   readonly keyOf: (request: unknown) => string;
   readonly options: MethodOptions<unknown>;
 }
 
-/** What a handler answers: a message, or an error. */
+/** A handler's response: a message or an error. */
 export type Answer = { readonly message: unknown } | { readonly failure: Parameters<typeof toStatusBytes>[0] };
 
-/** An answer to a call that cannot be guarded. */
+/** Rejects a call that cannot be guarded. */
 export class BadCall extends Error {
   readonly status: Pick<Status, "code" | "details">;
 
@@ -47,10 +47,10 @@ export class BadCall extends Error {
   }
 }
 
-/** Longest idempotency key, bytes: what a record's key may have, 512, without the scope before it. */
+/** The maximum length of an idempotency key, in bytes: the sidecar's limit of 512, minus the scope prefix. */
 const KEY_BYTES_MAX = 479;
 
-/** What `once` is asked for a call. @throws {BadCall} */
+/** Returns the arguments of `once` for a call. @throws {BadCall} */
 export function onceOf({ definition, keyOf, options }: GuardedMethod, request: unknown, scope: string | undefined) {
   const key = keyOf(request);
   if (!key || !scope) throw new BadCall("the call needs an idempotency key and a client identity");
@@ -71,7 +71,7 @@ function wholeOf(definition: MethodDefinition<unknown, unknown>) {
   return (request: unknown) => definition.requestSerialize(inOrder(request));
 }
 
-/** Entries of a map come in any order, and are written in that of their keys. The order of fields does not matter. */
+/** Sorts map entries by key, because they arrive in any order. Field order does not affect the serialization. */
 function inOrder(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(inOrder);
   if (value === null || typeof value !== "object" || Object.getPrototypeOf(value) !== Object.prototype) return value;
@@ -79,11 +79,11 @@ function inOrder(value: unknown): unknown {
   return Object.fromEntries(members.sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
-/** What the full name of the stored message is called in the metadata of a result. */
+/** The metadata entry of a result that holds the full name of the stored message. */
 const TYPE = "message";
 const CONTENT_TYPE = "application/protobuf";
 
-/** After these the next call runs the handler: whoever ends so says that nothing has happened. */
+/** These codes mean that nothing has happened, so a retry runs the handler again. */
 const NOTHING_HAPPENED: ReadonlySet<unknown> = new Set([
   status.UNAUTHENTICATED,
   status.ABORTED,
@@ -98,7 +98,7 @@ const NOBODY_KNOWS: ReadonlySet<unknown> = new Set([
   status.DATA_LOSS,
 ]);
 
-/** What is stored of an answer. @throws where it is not the last word. */
+/** Converts a response to the result to store. @throws if the response is not final. */
 export function judged({ definition, options }: GuardedMethod, answer: Answer): ResultInput {
   const { ambiguous = "hold", responseType } = options;
   if ("message" in answer) {
@@ -120,7 +120,7 @@ export function isFailure({ metadata }: ResultInput): boolean {
   return metadata?.[TYPE] === STATUS_TYPE;
 }
 
-/** What a handler answered before. @throws {NotRun} where that was not kept, or is of another type. */
+/** Decodes a stored response. @throws {NotRun} if its body was not stored, or is of another type. */
 export function repeated(
   { definition, options }: GuardedMethod,
   { result, resultOmitted }: RunResult,

@@ -1,4 +1,4 @@
-/** Runs the handler of a request once for each key, and gives later requests its answer. */
+/** Runs the handler of a request once per key, and replays its response to retries. */
 import { createHash } from "node:crypto";
 import type { ResultInput } from "../arguments.ts";
 import { causeName } from "../cause.ts";
@@ -19,22 +19,22 @@ import { BadRequest, keyOf, type RequestHead } from "./request.ts";
 import { type Answer, fromStored, type HandledAnswer, problem, refusalOf, toStored } from "./stored-answer.ts";
 
 /**
- * Says whose key it is, such as the id of the user or the tenant: without it one customer would read the answer of
- * another. A request for which it says nothing is refused.
+ * Returns the owner of the key, such as the id of the user or tenant, so that clients cannot read each other's
+ * responses. If it returns no value, the request is rejected with 400.
  */
 export type ScopeOf<Request> = (request: Request) => Maybe<string | number | bigint | null | undefined>;
 
-/** Besides these, the options of `once` hold for every request. */
+/** The options of `idempotencyKey`. The options of `once` apply to every request. */
 export interface IdempotencyOptions<Request> extends Omit<OnceOptions, "ask" | "fingerprint" | "signal">, BodyLimits {
-  /** Refuses requests without a key. Left out = they pass. */
+  /** Rejects POST and PATCH requests without a key with 400. Default: false, so they run unguarded. */
   readonly required?: boolean | undefined;
   /**
-   * What becomes of a request whose handler ends with a status of 500 or above, or breaks off: nobody knows whether its
-   * effect has happened. `hold`, the default and right for money, keeps it from running again until an operator has
-   * looked; `store` repeats the answer; `retry` lets the next request run the handler.
+   * What happens when the handler responds with a status of 500 or above, or fails without a response. Its outcome is
+   * then unknown. `hold` blocks the key until an operator resolves it; it is the default, and the safe choice for
+   * payments. `store` replays the response. `retry` lets a retry run the handler again.
    */
   readonly ambiguous?: "hold" | "store" | "retry" | undefined;
-  /** What the request asks for, as for `once`. Left out = its method, path, content type and the bytes of its body. */
+  /** Returns the fingerprint of a request, as for `once`. Default: its method, path, query, content type and body. */
   readonly fingerprint?: ((request: Request) => unknown) | undefined;
 }
 
@@ -51,7 +51,7 @@ export interface Handled {
 
 /** One request, as its framework sees it. */
 export interface Exchange<Request> {
-  /** What the functions of the service are given. */
+  /** The framework's request object, which is passed to `scope` and `fingerprint`. */
   readonly asked: Request;
   readonly head: RequestHead;
   /** Aborted when the client disconnects. That stops the wait for a duplicate, but never the handler. */
@@ -65,14 +65,14 @@ export interface Exchange<Request> {
   readonly onMismatch?: () => void;
 }
 
-/** What a service gives to its middleware. */
+/** The arguments of `idempotencyKey`. */
 export interface Guard<Request> {
   readonly onceward: Onceward;
   readonly scope: ScopeOf<Request>;
   readonly options: IdempotencyOptions<Request>;
 }
 
-/** @throws {TypeError} where something is missing, which the compiler does not say to everybody. */
+/** Checks the arguments for callers without type checking. @throws {TypeError} */
 export function checkGuard<Request>({ onceward, scope, options }: Guard<Request>): void {
   if (typeof onceward !== "object") {
     throw new TypeError("the first argument of idempotencyKey must be the client that openOnceward returns");
@@ -156,7 +156,7 @@ async function runOnce<Request>(
   const options = { ...given, fingerprint: keyed.fingerprint, signal: left.signal };
   try {
     for await (const key of hopKeys(guard.onceward, head, keyed, options)) {
-      // The path is in the fingerprint. What a router calls it would change with the place of the middleware.
+      // The path is in the fingerprint. The route's name is not used: it depends on where the middleware is mounted.
       const call = { operation: head.method, key, effect, options, ...hooks };
       const ended = await onceStored(guard.onceward, call).catch((error: unknown) => {
         if (hasRun || !isMismatch(error)) throw error;
@@ -168,10 +168,10 @@ async function runOnce<Request>(
   } catch (error) {
     if (error instanceof RolledBack) throw error;
     if (error instanceof RowMismatch) return refusalOf(error);
-    // Whether or not it was stored: the handler has done what it says.
+    // The handler ran, so its response is valid even if it was not stored.
     if (hasRun) return undefined;
     const why = notRun(error);
-    // What is wrong with a call is for the developer to see.
+    // An invalid call is a programming error, so the application must see it.
     if (why.outcome === "refused") throw why;
     return refusalOf(why);
   } finally {
@@ -194,7 +194,7 @@ function isFailure({ metadata }: ResultInput): boolean {
 
 const BROKEN_OFF: HandledAnswer = { status: 500, headers: {}, body: Buffer.alloc(0), isTooLong: false };
 
-/** After these the next request runs the handler: whoever answers so says that nothing has happened. */
+/** These statuses mean that nothing has happened, so a retry runs the handler again. */
 const NOTHING_HAPPENED = new Set([401, 408, 425, 429]);
 
 /** The application's errors that rolled back an `inTx`, each with whether the handler may run again. */
@@ -219,7 +219,7 @@ function judged({ answer, error, isAmbiguous }: Handled, ambiguous: "hold" | "st
     throw new Fatal(error.message);
   const failed = `the handler responded with ${answer.status}`;
   if (isUnknown ? ambiguous === "retry" : NOTHING_HAPPENED.has(answer.status)) {
-    throw new Retryable(failed, { retryAfterMs: 1 }); // when to come is said in the answer, if at all
+    throw new Retryable(failed, { retryAfterMs: 1 }); // no backoff: the client decides when to retry
   }
   if (isUnknown && ambiguous === "hold") throw new Error(failed);
   // The response may only reflect a database failure, or an inner `once` that has to wait. The handler may have had

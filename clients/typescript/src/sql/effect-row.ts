@@ -1,11 +1,11 @@
-/** A row for an effect, written in the transaction of the effect: both are there or neither. */
+/** The row that records an effect. It is written in the effect's transaction, so both commit or neither does. */
 import { hash, randomUUID } from "node:crypto";
 import { messageOf } from "../errors.ts";
 import { andThen, type Maybe, orElse } from "../maybe.ts";
 import { isAborted } from "./failures.ts";
 import { type Dialect, type Reply, type Session, UsageError, unsupported } from "./session.ts";
 
-/** Makes the table that `firstTime` and `onceIn` write to, in PostgreSQL, MySQL, MariaDB and SQLite. */
+/** The SQL that creates the table for `inTx`, `onceIn` and `firstTime`, in PostgreSQL, MySQL, MariaDB and SQLite. */
 export const SCHEMA = `CREATE TABLE IF NOT EXISTS onceward_effects (
   id CHAR(64) NOT NULL PRIMARY KEY,
   result TEXT,
@@ -21,10 +21,10 @@ export interface StoredRow {
   readonly isMismatch?: boolean;
 }
 
-/** The row of one effect in one transaction. What SQLite answers at once is no promise. */
+/** The row of one effect in one transaction. With SQLite, the methods are synchronous. */
 export interface EffectRow {
   readonly id: string;
-  /** False where the row was there before. */
+  /** Returns false if the row already existed. */
   insert(): Maybe<boolean>;
   save(result: string): Maybe<void>;
   read(): Maybe<StoredRow | undefined>;
@@ -32,7 +32,7 @@ export interface EffectRow {
   isIntact(): Maybe<boolean>;
 }
 
-/** Says what an error means for the effect whose transaction it has undone, or has to. */
+/** Classifies an error after which the effect's transaction is rolled back. */
 export type Undone = (error: unknown) => unknown;
 
 export const ENDED_EARLY =

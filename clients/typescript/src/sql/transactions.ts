@@ -1,4 +1,4 @@
-/** Lets an effect in a database happen once, whatever crashes: its transaction has a row that says that it has. */
+/** Makes a database effect happen exactly once despite crashes, by writing a row for it in the same transaction. */
 import { Fatal, Retryable } from "../effect-errors.ts";
 import { messageOf } from "../errors.ts";
 import { failedRows, isOfInnerRun } from "../inner-runs.ts";
@@ -16,7 +16,7 @@ import { hasTemporaryCode, isTemporaryFailure } from "./failures.ts";
 import { type Entry, Ledger } from "./ledger.ts";
 import { type Session, UsageError } from "./session.ts";
 
-/** What SQLite answers is there at once: its transaction can end before anything else runs on the connection. */
+/** An attempt's database methods. With SQLite they are synchronous, so no other code runs during the transaction. */
 export interface Transactions {
   /**
    * Runs the effect in a new transaction unless an earlier attempt has committed it, and returns the stored result.
@@ -34,20 +34,20 @@ export interface Transactions {
   ): Promise<T>;
   inTx<T>(connection: SyncTx, effect: () => T, part?: string): T;
   inTx<T>(connection: Tx, effect: () => PromiseLike<T> | T, part?: string): Promise<T>;
-  /** The same in a transaction of the caller's, which has to be rolled back where this throws. */
+  /** Like `inTx`, in a transaction that the caller has begun. If it throws, roll the transaction back. */
   onceIn<T>(tx: SyncTx, effect: () => T, part?: string): T;
   onceIn<T>(tx: Tx | OrmTransaction, effect: () => PromiseLike<T> | T, part?: string): Promise<T>;
   /**
-   * Whether the effect has not happened yet. Notes in the transaction that it has: both are committed or neither. Ask
-   * first of all in the transaction, and where the answer is false, leave the effect out. A second attempt waits for
-   * the transaction of the first.
+   * Returns true if the effect has not happened yet, and records in the transaction that it now has. That row commits
+   * or rolls back with the effect. Call it first in the transaction, and skip the effect if it returns false. A second
+   * attempt waits for the transaction of the first.
    */
   firstTime(tx: SyncTx, part?: string): boolean;
   firstTime(tx: Tx | OrmTransaction, part?: string): Promise<boolean>;
   /**
-   * From here on an error means that nobody knows whether the effect has happened, even where its transaction is
-   * undone: it is thrown as it is rather than as `Retryable`. Say it right before what no rollback undoes, such as a
-   * provider's charge. What the effect itself throws as `Retryable` or `Fatal` still holds.
+   * Makes any later error leave the outcome unknown, even if the transaction is rolled back: the error is rethrown
+   * unchanged instead of as `Retryable`. Call it just before an action that a rollback cannot undo, such as a
+   * provider's charge. An explicit `Retryable` or `Fatal` still applies.
    */
   ambiguousFromHere(): void;
 }
@@ -239,7 +239,7 @@ function afterRollback({ id, scope, thrown, failedRows }: Use, error: unknown): 
   return error;
 }
 
-/** A rollback says nothing about work outside the transaction, so only a repeatable effect becomes `Retryable`. */
+/** A rollback does not undo work outside the transaction, so only a repeatable effect becomes `Retryable`. */
 function undone({ canRetry, mismatch }: TransactionScope, error: unknown): unknown {
   if (!canRetry || error === mismatch || isOwn(error) || error instanceof UsageError || isHttpException(error))
     return error;
@@ -252,12 +252,12 @@ function isHttpException(error: unknown): boolean {
   return typeof status === "number" && (hasMethod(error, "getResponse") || typeof expose === "boolean");
 }
 
-/** Whether the effect itself has said what has become of it, and no `once` within it. */
+/** Whether the error is a `Fatal` or `Retryable` of this effect, and not of a nested `once`. */
 export function isOwn(error: unknown): boolean {
   return (error instanceof Fatal || error instanceof Retryable) && !isOfInnerRun(error);
 }
 
-/** Begins the result of an effect that has failed for good, in every language. No JSON begins so. */
+/** Prefixes the result of a permanently failed effect, in every client. No JSON text starts with it. */
 const FAILED = "failed: ";
 
 function resultOf({ encoding }: Use, { result }: StoredRow): unknown {

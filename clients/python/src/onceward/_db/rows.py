@@ -1,7 +1,7 @@
-"""The row of an effect, through whatever connection the effect uses.
+"""Reads and writes an effect's row on the effect's own connection.
 
-Drivers are known by what they can do, so none of them has to be installed. Each step may be awaited: where a connection
-blocks, the whole coroutine has run when it is started.
+Drivers are detected by their methods, so none has to be installed. Every step is a coroutine; on a blocking connection
+it finishes without suspending.
 """
 
 from __future__ import annotations
@@ -33,10 +33,10 @@ SCHEMA = """CREATE TABLE IF NOT EXISTS onceward_effects (
   result TEXT,
   created_at TIMESTAMP NOT NULL DEFAULT CURRENT_TIMESTAMP
 )"""
-"""Makes the table that `first_time`, `once_in` and `in_tx` write to, in PostgreSQL, MySQL, MariaDB and SQLite."""
+"""The SQL that creates the table for `first_time`, `once_in` and `in_tx`, in PostgreSQL, MySQL, MariaDB and SQLite."""
 
 _MYSQL_SYNTAX_ERROR = re.compile(r"\b1064\b")
-"""An error that leaves the transaction whole."""
+"""MySQL's syntax error, which does not abort the transaction."""
 _OLD_SQLITE_ERROR = 'near "RETURNING"'
 """SQLite has RETURNING since 3.35."""
 _HEX = re.compile("'([0-9a-f]{64})'")
@@ -75,7 +75,7 @@ class Row:
         return await begin(self.tx, self.probe is not None and await self.probe.autocommits())
 
     async def insert(self) -> bool:
-        """Writes the row; False where it was there before."""
+        """Inserts the row. Returns False if it already existed."""
         try:
             is_outside = await (autocommits(self.tx) if self.probe is None else self.probe.autocommits())
         except RowError:
@@ -168,7 +168,7 @@ class Row:
         return [str(value) for value in await self._values_of(self._select(columns))]
 
     async def save(self, result: str) -> None:
-        """Keeps what the effect has returned."""
+        """Stores the effect's result in the row."""
         if not await self._update(result, " AND result IS NULL"):
             raise TransactionMisuse(
                 "the effect's row is gone: do not roll back inside in_tx or once_in; raise an error or use a savepoint"
@@ -179,7 +179,7 @@ class Row:
         return await self._writes(sql, result)
 
     async def read(self) -> str | None:
-        """What was kept, None where the row has no result."""
+        """Returns the stored result, or None if the row has none."""
         kept: str | None = await self.value_of(self._select("result"))
         return kept
 
@@ -209,7 +209,7 @@ class Row:
         return bool(await self.value_of(self.count_query))
 
     def _select(self, columns: str) -> str:
-        # The row may be younger than what a transaction of MySQL sees of the table.
+        # The row may be newer than the snapshot of a MySQL transaction.
         lock = " LOCK IN SHARE MODE" if self._is_mysql and not self.is_new else ""
         return f"SELECT {columns} FROM onceward_effects WHERE id = '{self.id}'{lock}"
 

@@ -1,4 +1,4 @@
-"""What the middlewares for ASGI and WSGI share: which requests are guarded, and how answers are stored and refused."""
+"""Shared by the HTTP middlewares: keys, fingerprints, stored responses and rejections."""
 
 from __future__ import annotations
 
@@ -18,9 +18,10 @@ from .._errors import NotRun, Outcome, Retryable
 from .._results.values import Result
 
 Ambiguous = Literal["hold", "store", "retry"]
-"""What becomes of a request that ends with a status of 500 or above, or with an exception: nobody knows whether its
-effect has happened. `hold` keeps it from running again until an operator has looked, which is right for money; `store`
-keeps the answer and repeats it; `retry` lets the next request run.
+"""What happens when a request ends with an exception or a status of 500 or above. Its outcome is then unknown.
+
+`hold` blocks the key until an operator resolves it; it is the default, and the safe choice for payments. `store`
+replays the response. `retry` lets a retry run the handler again.
 """
 Headers = list[tuple[bytes, bytes]]
 
@@ -29,31 +30,31 @@ FORMS = ("application/x-www-form-urlencoded", "multipart/form-data")
 RETRY_STATUSES = (401, 408, 425, 429)
 """After these responses the next request runs the handler again."""
 ANSWER_MAX = 1 << 20
-"""The longest answer that waits until it is stored. A longer one is sent while it is written, and not kept."""
+"""The largest response that is buffered and stored, in bytes. A larger one is streamed, and its body is not stored."""
 _KEY = re.compile("[ -~]{1,255}")
 _KEY_TEXT = "The Idempotency-Key must be 1 to 255 printable ASCII characters."
 _AT_ONCE = 0.001
-"""The pause after an answer that asks for another request: when to send it is said there, if at all."""
+"""The backoff after a retryable response, in seconds. It is minimal, because the client decides when to retry."""
 _NOT_STORED = {
     *(b"authorization", b"connection", b"content-length", b"date", b"keep-alive", b"proxy-authenticate"),
     *(b"set-cookie", b"trailer", b"transfer-encoding", b"upgrade", b"www-authenticate"),
 }
-"""Headers that belong to one answer or one caller."""
+"""Headers that apply to only one response or one caller."""
 _METADATA_MAX = 8 << 10
-"""How many bytes of names and values a record keeps. Of more it would keep none, not even the status."""
+"""The sidecar's limit for metadata, in bytes. Above it, all metadata would be dropped, including the status."""
 _PREFIX, _BASE64_PREFIX = "header:", "header-base64:"
 
 
 @dataclass
 class Answer:
-    """An answer of HTTP."""
+    """An HTTP response."""
 
     status: int
     headers: Headers = field(default_factory=list)
-    """By their names in lower case."""
+    """The names are in lower case."""
     body: bytes = b""
     streamed: bool = False
-    """It was sent while it was written, and is not kept."""
+    """The body was streamed to the client, and is not stored."""
 
 
 class BadRequest(Exception):
@@ -65,7 +66,7 @@ class BadRequest(Exception):
 
 
 def record_key(keys: list[bytes], scope: object) -> str:
-    """The key of the record: that of the request behind whose it is, which may be a credential. Raises BadRequest."""
+    """Returns the record's key, prefixed with a hash of the scope, which may be a credential. Raises BadRequest."""
     if len(keys) != 1:
         raise missing_key()
     key = keys[0].decode("latin-1").strip(" \t")
@@ -88,9 +89,9 @@ def missing_key() -> BadRequest:
 
 
 def fingerprint(method: str, target: bytes, content_type: bytes, body: bytes) -> bytes:
-    """A digest of all that the request asks for."""
+    """Returns a digest of the request's method, target, content type and body."""
     if content_type[:10].lower() == b"multipart/":
-        # Whoever sends a form again makes another boundary.
+        # A client chooses a new boundary each time it sends a form.
         header = Message()
         header["Content-Type"] = content_type.decode("latin-1")
         content_type = header.get_content_type().encode("latin-1")
@@ -102,7 +103,7 @@ def fingerprint(method: str, target: bytes, content_type: bytes, body: bytes) ->
 def form_body(
     fields: Iterable[tuple[str, list[str]]], files: Iterable[tuple[str, list[Any]]], name_of: Callable[[Any], Any]
 ) -> bytes:
-    """Stands for the body of a parsed form in its fingerprint."""
+    """Returns a replacement for the body of a parsed form, for its fingerprint."""
 
     def digest(file: Any) -> tuple[str, str]:
         content = hashlib.sha256()
@@ -116,7 +117,7 @@ def form_body(
 
 
 def to_result(answer: Answer, ambiguous: Ambiguous) -> Result:
-    """The answer as it is stored. Raises where the next request may run, or where nobody knows."""
+    """Converts a response to the result to store. Raises if it may be retried, or if its outcome is unknown."""
     status = answer.status
     failed = f"the application responded with {status}"
     if status in RETRY_STATUSES or (status >= 500 and ambiguous == "retry"):
@@ -156,7 +157,7 @@ class Held(Exception):
 
 
 def of_result(stored: Result) -> Answer:
-    """A stored answer, to be sent again."""
+    """Converts a stored result to the response of a replay."""
     status = stored.metadata.get("status", "200" if stored.body else "")  # An operator's result may have only a body.
     if not status.isdecimal() or "streamed" in stored.metadata:
         return refusal(NotRun(Outcome.RESULT_GONE))
@@ -176,14 +177,14 @@ def _lines(name: str, joined: bytes) -> Iterable[tuple[bytes, bytes]]:
 
 
 def complete(answer: Answer) -> Answer:
-    """The same with its length, where it may have one."""
+    """Adds Content-Length if the status allows it."""
     if answer.status >= 200 and answer.status not in (204, 304):
         answer.headers.append((b"content-length", b"%d" % len(answer.body)))
     return answer
 
 
 def refusal(error: NotRun, *, is_inner: bool = False) -> Answer:
-    """Says why there is no answer. Before an inner call, the handler may have done other work."""
+    """Converts `NotRun` to an error response. Before an inner call, the handler may have done other work."""
     status, retry = HTTPStatus.CONFLICT, error.retry_after
     detail = "The first request with this key has no response that can be replayed."
     if error.outcome in (Outcome.IN_PROGRESS, Outcome.BACKING_OFF):
@@ -210,6 +211,6 @@ def refusal(error: NotRun, *, is_inner: bool = False) -> Answer:
 
 
 def problem(status: HTTPStatus, detail: str) -> Answer:
-    """An error as RFC 9457 has it."""
+    """Returns an RFC 9457 problem response."""
     body = json.dumps({"title": status.phrase, "status": status, "detail": detail}).encode()
     return complete(Answer(status, [(b"content-type", b"application/problem+json")], body))

@@ -21,11 +21,11 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicLong;
 import javax.sql.DataSource;
 
-/** One try at an effect. */
+/** One attempt to run an effect. */
 public final class Attempt {
   static final Context.Key<Attempt> CURRENT = Context.key("onceward.attempt");
 
-  /** Marks a checkpoint that is no recovery point, in every language. */
+  /** Marks a checkpoint that holds a cause instead of progress. Every client uses this prefix. */
   private static final String CAUSE_PREFIX = "onceward:cause ";
 
   private static final int CHECKPOINT_NAME_MAX = 256;
@@ -54,9 +54,9 @@ public final class Attempt {
   }
 
   /**
-   * The attempt that the current thread runs, such as that of a handler behind one of the
-   * middlewares; null where there is none. Other threads have it where the gRPC context is handed
-   * to them.
+   * Returns the attempt that the current thread is running, or null if there is none. Use it in a
+   * handler behind one of the middlewares. Other threads see it only if the gRPC context is
+   * propagated to them.
    */
   public static Attempt current() {
     return CURRENT.get();
@@ -68,27 +68,30 @@ public final class Attempt {
   }
 
   /**
-   * Rises with each attempt of the key, as an unsigned number. It says who is newer, not whether
-   * the effect has happened.
+   * Returns the fencing token, an unsigned number that increases with each attempt of the key. It
+   * does not show whether the effect happened.
    */
   public long token() {
     return given.getFencingToken();
   }
 
   /**
-   * Whether an earlier attempt has crashed or was lost, so that the effect may have happened:
-   * {@link #firstTime} knows, or the target has to be asked.
+   * Whether an earlier attempt was lost, so that the effect may have happened. Use {@link
+   * #firstTime}, or query the target.
    */
   public boolean maybeExecuted() {
     return given.getMaybeExecuted() || given.getTakeover();
   }
 
-  /** Whether the sidecar's store cannot answer, and the namespace runs effects all the same. */
+  /**
+   * Whether the sidecar's store is unavailable and {@code fail_open} applies. Duplicates are then
+   * not detected.
+   */
   public boolean isUnguarded() {
     return given.getUnguarded();
   }
 
-  /** Where an earlier attempt had got to; null where it had saved nothing. */
+  /** The last checkpoint of an earlier attempt, or null. */
   public Checkpoint reached() {
     com.onceward.v1.Checkpoint saved = given.getCheckpoint();
     return given.hasCheckpoint() && !saved.getName().startsWith(CAUSE_PREFIX)
@@ -113,15 +116,15 @@ public final class Attempt {
     transactions.noteFailed(Transactions.ANY_ROW);
   }
 
-  /** Whether another attempt has taken over, so that this one had better stop. */
+  /** Whether another attempt has taken over. If so, stop the effect if possible. */
   public boolean isLost() {
     return lost.isDone();
   }
 
   /**
    * Runs an action when another attempt takes over, such as {@code
-   * Thread.currentThread()::interrupt}. It runs on a background thread, or at once where the
-   * attempt is lost already.
+   * Thread.currentThread()::interrupt}. It runs on a background thread, or immediately if the
+   * attempt is already lost.
    */
   public void whenLost(Runnable action) {
     lost.thenRunAsync(action, isLost() ? Runnable::run : Calls.WORKERS);
@@ -132,9 +135,9 @@ public final class Attempt {
   }
 
   /**
-   * Saves where the effect has got to, for the attempt that comes after a crash.
+   * Saves progress, which the next attempt gets from {@link #reached}.
    *
-   * @throws OncewardException if it was not saved, or that attempt runs already: see {@link
+   * @throws OncewardException if it was not saved, or another attempt has taken over: see {@link
    *     #isLost}
    */
   public void checkpoint(String name, byte[] data) {
@@ -144,7 +147,7 @@ public final class Attempt {
   }
 
   /**
-   * Tells operators why the outcome is unknown. A middleware calls it before it gives up the
+   * Records for operators why the outcome is unknown. A middleware calls it before it abandons the
    * attempt. It is best effort, and saves nothing if the effect has a checkpoint. The cause must
    * not contain a secret.
    */
@@ -188,8 +191,9 @@ public final class Attempt {
   }
 
   /**
-   * The same for every attempt of the effect, and for no other: give it to a provider as its
-   * idempotency key. Name the parts of an effect that calls several.
+   * Returns a key that is unique to this effect and equal in all its attempts. Pass it to a
+   * provider as the idempotency key. If the effect makes several provider calls, give each its own
+   * part name.
    */
   public String downstreamKey(String... part) {
     return downstreamKeyOf(address, part);
@@ -209,12 +213,12 @@ public final class Attempt {
   }
 
   /**
-   * Whether the effect has not happened yet. Notes in the transaction that it has: both are
-   * committed or neither. Ask first of all in the transaction, and where the answer is false, leave
-   * the effect out. A second attempt waits for the transaction of the first.
+   * Returns true if the effect has not happened yet, and records in the transaction that it now
+   * has. Call it first in the transaction, and skip the effect if it returns false. A second
+   * attempt waits for the transaction of the first.
    *
-   * <p>It writes a row into the table of {@link Onceward#SCHEMA}. Name the parts of an effect that
-   * happen in one transaction but may each have happened before.
+   * <p>It writes a row to the table of {@link Onceward#SCHEMA}, which commits or rolls back with
+   * the effect. If the parts of an effect can each have happened separately, name them.
    *
    * @throws OncewardException if that fails: roll the transaction back. Under {@link
    *     CallOptions#repeatable} it is a {@link RetryableException}
@@ -224,22 +228,25 @@ public final class Attempt {
   }
 
   /**
-   * Runs the effect in a transaction of the caller's if it has not happened yet, and keeps what it
-   * returns beside it. If it has, returns what was kept: the number of a receipt survives a crash.
-   * Roll the transaction back if this throws. A Spring transaction can then no longer commit.
+   * Runs the effect in the caller's transaction unless it has already happened, and stores its
+   * result in the effect's row. If it has happened, returns the stored result, so a value such as a
+   * receipt number survives a crash. Roll the transaction back if this throws. A Spring transaction
+   * can then no longer commit.
    */
   public <T, X extends Exception> T onceIn(
       Connection tx, Class<T> type, TxEffect<T, X> effect, String... part) throws X {
     return transactions.onceIn(tx, type, effect, downstreamKey(part));
   }
 
-  /** The same for a generic type. */
+  /** Like {@link #onceIn(Connection, Class, TxEffect, String...)}, for a generic result type. */
   public <T, X extends Exception> T onceIn(
       Connection tx, Type type, TxEffect<T, X> effect, String... part) throws X {
     return transactions.onceIn(tx, type, effect, downstreamKey(part));
   }
 
-  /** The same for an effect that returns nothing. */
+  /**
+   * Like {@link #onceIn(Connection, Class, TxEffect, String...)}, for an effect without a result.
+   */
   public <X extends Exception> void onceIn(Connection tx, TxWork<X> effect, String... part)
       throws X {
     TxEffect<Void, X> returning =
@@ -251,20 +258,20 @@ public final class Attempt {
   }
 
   /**
-   * Runs the effect in a transaction of its own if it has not happened yet, and returns what it
-   * returned then. The transaction is committed or rolled back as a whole, and the row in it says
-   * whether it was. With {@link CallOptions#repeatable} any failure is thrown as a {@link
-   * RetryableException}; without it the outcome is unknown. After a {@link FatalException} only the
-   * row is written, and no attempt runs the effect again. Spring's {@code JdbcTemplate} joins the
-   * transaction.
+   * Runs the effect in a new transaction, together with a row that stores its result. If an earlier
+   * attempt has committed that row, returns the stored result instead. Spring's {@code
+   * JdbcTemplate} joins the transaction.
    *
-   * <p>That is said of the transaction alone: see {@link #ambiguousFromHere}.
+   * <p>With {@link CallOptions#repeatable} any failure is thrown as a {@link RetryableException};
+   * without it the outcome is unknown. After a {@link FatalException} only the row is written, and
+   * no attempt runs the effect again. A rollback does not undo work outside the transaction: see
+   * {@link #ambiguousFromHere}.
    */
   public <T> T inTx(DataSource database, Class<T> type, TxEffect<T, ?> effect, String... part) {
     return transactions.inTx(database, type, effect, downstreamKey(part));
   }
 
-  /** The same for an effect that returns nothing. */
+  /** Like {@link #inTx(DataSource, Class, TxEffect, String...)}, for an effect without a result. */
   public void inTx(DataSource database, TxWork<?> effect, String... part) {
     TxEffect<Void, Exception> returning =
         connection -> {
@@ -275,10 +282,9 @@ public final class Attempt {
   }
 
   /**
-   * Says that from here on an exception means that nobody knows whether the effect has happened,
-   * even where its transaction is undone. Say it right before what no rollback undoes, such as a
-   * provider's charge. What the effect itself says by a {@link RetryableException} or a {@link
-   * FatalException} still holds.
+   * Makes any later exception leave the outcome unknown, even if the transaction is rolled back.
+   * Call it just before an action that a rollback cannot undo, such as a provider's charge. An
+   * explicit {@link RetryableException} or {@link FatalException} still applies.
    */
   public void ambiguousFromHere() {
     transactions.ambiguousFromHere();

@@ -137,7 +137,7 @@ public final class Delivery {
     return deadLetter(tried, "BAD_MESSAGE: " + describe(error));
   }
 
-  /** Retries after an error that says nothing about the record. */
+  /** Retries after an error that the record did not cause. */
   public Duration afterError(Exception error) {
     return retry("ERROR: " + describe(error), nextBackoff());
   }

@@ -215,7 +215,7 @@ public final class KafkaOnce<K, V> extends RecordCalls<KafkaOnce<K, V>> implemen
     }
   }
 
-  /** Asks {@link #run} to return, without waiting for it. Any thread may call this. */
+  /** Makes {@link #run} return, without waiting for it. Any thread may call this. */
   @Override
   public void close() {
     isClosed = true;

@@ -26,11 +26,11 @@ import java.util.function.Function;
 import java.util.function.Predicate;
 
 /**
- * Guards POST and PATCH requests that have a header Idempotency-Key: the servlet runs once for each
- * key, and later requests get its answer. Others pass. After an answer of 401, 408, 425 or 429 the
- * next request runs the servlet, so answer so only if nothing has happened.
+ * Guards POST and PATCH requests that have an Idempotency-Key header. The servlet runs once per
+ * key, and retries get the stored response. Other requests pass through. A 401, 408, 425 or 429
+ * lets a retry run the servlet again, so return those only if nothing has happened.
  *
- * <p>Register it after authentication. A servlet finds its attempt with {@link
+ * <p>Register it after authentication. A servlet gets its attempt with {@link
  * io.github.onceward.Attempt#current}.
  */
 public final class IdempotencyKeyFilter implements Filter {
@@ -61,10 +61,10 @@ public final class IdempotencyKeyFilter implements Filter {
   }
 
   /**
-   * Builds a filter.
+   * Returns a builder for a filter.
    *
-   * @param scope says whose keys they are, such as the id of the user or the tenant: without it one
-   *     customer would read the answer of another
+   * @param scope returns the owner of the key, such as the id of the user or tenant, so that
+   *     clients cannot read each other's responses
    */
   public static Builder builder(Onceward client, Function<HttpServletRequest, String> scope) {
     return new Builder(client, scope);
@@ -172,7 +172,7 @@ public final class IdempotencyKeyFilter implements Filter {
     return once;
   }
 
-  /** Says which requests are guarded, and how. */
+  /** Selects and configures the guarded requests. */
   public static final class Builder {
     private final Onceward client;
     private final Function<HttpServletRequest, String> scope;
@@ -187,21 +187,21 @@ public final class IdempotencyKeyFilter implements Filter {
       this.scope = Objects.requireNonNull(scope);
     }
 
-    /** Refuses requests without a key. */
+    /** Rejects POST and PATCH requests without a key with 400. By default they run unguarded. */
     public Builder required() {
       isRequired = true;
       return this;
     }
 
-    /** Says what becomes of a request whose servlet fails. */
+    /** Sets what happens after an unknown outcome. The default is {@link Ambiguous#HOLD}. */
     public Builder onAmbiguous(Ambiguous mode) {
       ambiguous = Objects.requireNonNull(mode);
       return this;
     }
 
     /**
-     * Gives options to every call of the sidecar, such as {@code Once::repeatable} for servlets
-     * that ask firstTime.
+     * Sets the options of every call to the sidecar, such as {@code Once::repeatable} for servlets
+     * that use {@code firstTime}.
      */
     public Builder options(Consumer<Once<Result>> setter) {
       options = Objects.requireNonNull(setter);
