@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { sleep } from "../../src/base/wait.ts";
 import { type Beside, labels, onceward, startBeside } from "./process.ts";
 
-describe("what a caller does on the command line", () => {
+describe("the CLI commands for callers", () => {
   let beside: Beside;
   let folder: string;
   beforeAll(async () => {
