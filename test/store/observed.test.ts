@@ -9,7 +9,7 @@ import { openReference } from "../support/reference-store.ts";
 it.each([
   [1, undefined],
   [2, 2],
-])("a span of %i transitions at once has the size of a batch: %s", async (count, size) => {
+])("the span of %i batched transitions has the batch size %s", async (count, size) => {
   const { store, close } = await openReference();
   const { tracing, spans } = recordedSpans();
   const observed = observedStore(store, { tracing, durations: new LabelledHistogram(METRICS.storeDuration) });

@@ -38,7 +38,7 @@ describe("leases on records", () => {
     ["the reference store", openReference],
     ["the embedded store", openEmbedded],
     ["one Redis", () => openRedis(1)],
-  ])("wakes who watches when the lease is given back, and when it is taken away, on %s", async (_name, open) => {
+  ])("wake a watcher on release and on forced release, on %s", async (_name, open) => {
     const { store, close } = await open();
     const leases = new RecordLeases(store);
     const wake = vi.fn();
@@ -72,14 +72,14 @@ describe("leases on records", () => {
     await close();
   });
 
-  it("tells a lease that was taken away from one that was given back, though nobody has it", async () => {
+  it("return lost to a Release after a forced release, even if the resource is free", async () => {
     const leases = new RecordLeases((await openReference()).store);
     const { token } = narrow("acquired", await leases.acquire(AT, command("holder")));
     await leases.forceRelease(AT);
     expect(await leases.release(AT, { leaseId: "holder", token })).toEqual({ kind: "lost" });
   });
 
-  it("takes what the call took off the validity, and gives no lease that has run out on the way", async () => {
+  it("subtract the call's duration from the validity, and fail if none is left", async () => {
     vi.useFakeTimers({ toFake: ["performance"] });
     const { store } = await openReference();
     let took = 400;
@@ -95,7 +95,7 @@ describe("leases on records", () => {
     await expect(late).rejects.toMatchObject({ code: "STORE_UNAVAILABLE" });
   });
 
-  it("lets a lease be renewed for longer than any attempt may last", async () => {
+  it("can be renewed beyond the total limit of an attempt", async () => {
     const { store, advance } = await openReference();
     const leases = new RecordLeases(store);
     const { token } = narrow("acquired", await leases.acquire(AT, command("holder", 3600 * SECOND)));
@@ -106,7 +106,7 @@ describe("leases on records", () => {
     }
   });
 
-  it("counts no duplicates for those who ask in vain", async () => {
+  it("count no duplicates for busy callers", async () => {
     const { store } = await openReference();
     const leases = new RecordLeases(store);
     for (const leaseId of ["holder", "other", "third"]) await leases.acquire(AT, command(leaseId));

@@ -53,7 +53,7 @@ async function runAndKill(directory: string, { number, end, endsAfterMs }: Round
     if (!heard) setTimeout(() => child.kill(end === "at work" ? "SIGKILL" : "SIGTERM"), endsAfterMs);
     heard = true;
     const [what = "", key = "", token = "", length, mark] = line.split(" ");
-    if (mark === undefined) continue; // cut short by the kill: it was not said
+    if (mark === undefined) continue; // a line truncated by the kill is not an acknowledgement
     if (what === "begun") told.tokens.set(key, [...(told.tokens.get(key) ?? []), BigInt(token)]);
     else if (what === "completed") told.completed.set(key, { token: BigInt(token), length: Number(length) });
     else flush.push(what);
@@ -63,7 +63,7 @@ async function runAndKill(directory: string, { number, end, endsAfterMs }: Round
   return { signal: String(signal), flush };
 }
 
-describe(`an embedded store whose process is killed, at work and while it closes, seed ${SEED}`, () => {
+describe(`an embedded store that is killed under load and while closing, seed ${SEED}`, () => {
   const told: Acknowledged = { tokens: new Map(), completed: new Map() };
   const ended: Ended[] = [];
   let directory = "";
@@ -84,7 +84,7 @@ describe(`an embedded store whose process is killed, at work and while it closes
     await rm(directory, { recursive: true, force: true });
   });
 
-  it("was killed each time, in the middle of its work", () => {
+  it("was killed at the intended point in each round", () => {
     expect(ended.map(({ signal }) => signal)).toEqual(ENDS.map(() => "SIGKILL"));
     expect(ended.map(({ flush }) => flush.includes("flushing"))).toEqual(ENDS.map((end) => end !== "at work"));
     expect(ended[ENDS.indexOf(0)]?.flush).toEqual(["flushing"]);
@@ -102,7 +102,7 @@ describe(`an embedded store whose process is killed, at work and while it closes
     expect(wrong).toEqual([]);
   });
 
-  it("hands on every other address with a higher token than any it had, or replays what it was told last", async () => {
+  it("restarts every other address with a higher token, or replays its unacknowledged completion", async () => {
     const wrong: string[] = [];
     for (const [key, tokens] of told.tokens) {
       if (tokens.some((token, i) => token <= (tokens[i - 1] ?? 0n))) wrong.push(key);
@@ -116,7 +116,7 @@ describe(`an embedded store whose process is killed, at work and while it closes
     expect(wrong).toEqual([]);
   });
 
-  it("mints higher tokens than it ever did", async () => {
+  it("issues tokens above all earlier ones", async () => {
     const highest = [...told.tokens.values()].flat().reduce((a, b) => (a > b ? a : b));
     const { record } = await subjectOf(harness).start();
     expect(record.token).toBeGreaterThan(highest);

@@ -21,14 +21,14 @@ async function holdNextWrite(harness: EmbeddedHarness): Promise<() => void> {
   return mayWrite.resolve;
 }
 
-describe("the sweep, of what was damaged", () => {
+describe("the sweep with corrupt data", () => {
   let harness: EmbeddedHarness;
   beforeEach(async () => {
     harness = await openEmbedded({ sweepEveryMs: SWEEP_EVERY_MS });
   });
   afterEach(() => harness.close());
 
-  it("has a record that it cannot read refused, though its attempt runs, and leaves it", async () => {
+  it("keeps the corrupt record of a running attempt, and its Complete is rejected", async () => {
     const subject = subjectOf(harness);
     const { record } = await subject.start();
     const key = harness.keyOf(subject.at);
@@ -42,7 +42,7 @@ describe("the sweep, of what was damaged", () => {
     expect(await beginningWith(harness, "r")).toHaveLength(1);
   });
 
-  it("hands no result on to callers that is not what was stored, while it moves the entry of its record", async () => {
+  it("does not let a corrupt result be replayed while it moves the record's expiry entry", async () => {
     const subject = subjectOf(harness);
     await subject.finish((await subject.start()).record.token, { retentionMs: LONG });
     const key = harness.keyOf(subject.at);
@@ -58,7 +58,7 @@ describe("the sweep, of what was damaged", () => {
     await expect(subject.begin()).rejects.toMatchObject({ code: "STORE_DAMAGED" });
   });
 
-  it("leaves a record that cannot be read forgotten, though it was about to move it", async () => {
+  it("does not undo a concurrent Forget of a corrupt record", async () => {
     const subject = subjectOf(harness);
     await subject.finish((await subject.start()).record.token, { retentionMs: LONG });
     await harness.tamper([{ key: harness.keyOf(subject.at), value: Buffer.from("no record") }]);
@@ -71,7 +71,7 @@ describe("the sweep, of what was damaged", () => {
     await nothingIsLeft(harness);
   });
 
-  it("leaves a record that is not where it is said to be, which is refused until it is forgotten", async () => {
+  it("keeps a record with a wrong location pointer, which is rejected until it is forgotten", async () => {
     const [subject, sound] = [subjectOf(harness), subjectOf(harness)];
     await subject.finish((await subject.start()).record.token, { result: resultOf(0) });
     await harness.tamper([{ key: sweepSecondKey(locationOf(subject.at).id), value: encodeSecond(7) }]);
@@ -86,7 +86,7 @@ describe("the sweep, of what was damaged", () => {
     expect(await subject.begin()).toMatchObject({ kind: "started" });
   });
 
-  it("steps over what the disk cannot read, and sweeps the others", async () => {
+  it("skips a record with a disk read error, and sweeps the others", async () => {
     const [damaged, sound] = [subjectOf(harness), subjectOf(harness)];
     for (const subject of [damaged, sound]) await subject.finish((await subject.start()).record.token);
     const unread = harness.keyOf(damaged.at);
@@ -98,7 +98,7 @@ describe("the sweep, of what was damaged", () => {
     expect(await harness.keys()).toContain(unread.toString("latin1"));
   });
 
-  it("clears away what a lost record leaves", async () => {
+  it("deletes the leftover keys of a lost record", async () => {
     const subject = subjectOf(harness);
     await subject.finish((await subject.start()).record.token, { result: resultOf(5000) });
     await subject.lose();
@@ -106,7 +106,7 @@ describe("the sweep, of what was damaged", () => {
     await nothingIsLeft(harness);
   });
 
-  it("leaves a record that cannot be read to a human, and sweeps the others", async () => {
+  it("leaves a corrupt record for an operator to forget, and sweeps the others", async () => {
     const [damaged, sound] = [subjectOf(harness), subjectOf(harness)];
     for (const subject of [damaged, sound]) await subject.finish((await subject.start()).record.token);
     const key = harness.keyOf(damaged.at);

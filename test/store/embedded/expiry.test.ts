@@ -20,7 +20,7 @@ describe("the sweep", () => {
   });
   afterEach(() => harness.close());
 
-  it("leaves nothing of a record whose entry it had moved while its attempt ran", async () => {
+  it("fully deletes a record whose expiry entry it moved while the attempt ran", async () => {
     const subject = subjectOf(harness);
     const { record } = await subject.start();
     const [entry] = await beginningWith(harness, "e");
@@ -32,7 +32,7 @@ describe("the sweep", () => {
     await nothingIsLeft(harness);
   });
 
-  it("leaves nothing of any record, whatever became of it", async () => {
+  it("fully deletes expired records in every state", async () => {
     const started = async () => {
       const subject = subjectOf(harness);
       return { subject, token: (await subject.start()).record.token };
@@ -73,7 +73,7 @@ describe("the sweep", () => {
     await nothingIsLeft(harness);
   });
 
-  it("drops a body when its retention is over, and the record at the end of its tombstone", async () => {
+  it("deletes a body when its retention ends, and the record when its tombstone expires", async () => {
     const subject = subjectOf(harness);
     const { record } = await subject.start();
     await subject.finish(record.token, { result: resultOf(5000) });
@@ -89,7 +89,7 @@ describe("the sweep", () => {
     await nothingIsLeft(harness);
   });
 
-  it("makes no difference to anybody: what has expired is absent before", async () => {
+  it("is not needed for an expired record to count as absent", async () => {
     const subject = subjectOf(harness);
     const { record } = await subject.start();
     const { record: finished } = await subject.finish(record.token);
@@ -99,7 +99,7 @@ describe("the sweep", () => {
     expect(await subject.state()).toBe("absent");
   });
 
-  it("spares a record that was begun anew where one had expired", async () => {
+  it("keeps a new record at the address of an expired one", async () => {
     const subject = subjectOf(harness);
     await subject.finish((await subject.start()).record.token);
     await harness.advance(RETENTION.tombstone + HOUR);
@@ -109,7 +109,7 @@ describe("the sweep", () => {
     expect(await beginningWith(harness, "e")).toHaveLength(1);
   });
 
-  it("comes by what came due before it was on disk", async () => {
+  it("deletes a record that expired before it was written to disk", async () => {
     const [first, second] = [subjectOf(harness), subjectOf(harness)];
     const [firstMay, secondMay] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
     const gates = [firstMay, secondMay];
@@ -126,7 +126,7 @@ describe("the sweep", () => {
     await nothingIsLeft(harness);
   });
 
-  it("keeps one entry for a record, however often its lease is renewed", async () => {
+  it("keeps one expiry entry per record, however often its lease is renewed", async () => {
     const subject = subjectOf(harness);
     const { record } = await subject.start({ leaseMs: LEASE });
     for (let beat = 0; beat < 50; beat++) {
@@ -137,7 +137,7 @@ describe("the sweep", () => {
     expect(await beginningWith(harness, "u")).toHaveLength(1);
   });
 
-  it("comes by a record that lives longer than was thought, and moves its entry", async () => {
+  it("postpones the expiry entry of a record that is not yet due", async () => {
     const subject = subjectOf(harness);
     const { record } = await subject.start({ retention: { tombstone: HOUR, unfinished: 30 * DAY } });
     const [before] = await beginningWith(harness, "e");
@@ -151,7 +151,7 @@ describe("the sweep", () => {
     await nothingIsLeft(harness);
   });
 
-  it("moves an entry forward in time that would have kept a record much too long", async () => {
+  it("brings an expiry entry forward when the record's retention is shortened", async () => {
     const subject = subjectOf(harness);
     const { record } = await subject.start({ retention: { tombstone: 30 * DAY } });
     const { record: finished } = await subject.finish(record.token, {
@@ -163,7 +163,7 @@ describe("the sweep", () => {
     expect(second).toBe(Math.ceil(finished.expiresAt / 1000));
   });
 
-  it("deals with thousands at a time", async () => {
+  it("deletes thousands of records that expire together", async () => {
     const subjects = Array.from({ length: 3000 }, () => subjectOf(harness));
     await Promise.all(subjects.map(async (subject) => subject.finish((await subject.start()).record.token)));
     const lasting = subjectOf(harness);
@@ -173,7 +173,7 @@ describe("the sweep", () => {
     expect(await lasting.state()).toBe("succeeded");
   });
 
-  it("does not wait for the disk between its steps, and takes more at a time where it falls behind", async () => {
+  it("does not wait for the disk between steps, and uses larger batches when it falls behind", async () => {
     const subjects = Array.from({ length: 5000 }, () => subjectOf(harness));
     const withoutBody = { result: resultOf(0) }; // one entry to sweep for each record
     await Promise.all(subjects.map(async (one) => one.finish((await one.start()).record.token, withoutBody)));
@@ -199,7 +199,7 @@ describe("the sweep", () => {
     await nothingIsLeft(harness);
   });
 
-  it("goes on after the clock was set back and forward again", async () => {
+  it("continues after the clock was set back and forward again", async () => {
     await harness.advance(10 * DAY);
     await sweptTwice();
     await harness.advance(-10 * DAY);
@@ -210,7 +210,7 @@ describe("the sweep", () => {
     await nothingIsLeft(harness);
   });
 
-  it("goes on after the database had to be opened again", async () => {
+  it("continues after the database was reopened", async () => {
     const subject = subjectOf(harness);
     await subject.finish((await subject.start()).record.token);
     harness.beforeWrite = async () => {

@@ -29,7 +29,7 @@ describe("a failed write", () => {
   });
   afterEach(() => harness.close());
 
-  it("leaves everybody it concerns without an answer, those too who only read what it would have stored", async () => {
+  it("fails every call in its batch, including reads of the unwritten data", async () => {
     const subject = subjectOf(harness);
     const other = subjectOf(harness);
     failOnce(harness);
@@ -39,7 +39,7 @@ describe("a failed write", () => {
     for (const call of calls) await expect(call).rejects.toMatchObject(UNKNOWN);
   });
 
-  it("takes along what gathered behind it, which was decided on top of it", async () => {
+  it("also fails the calls queued behind it, which depend on it", async () => {
     const [subject, other] = [subjectOf(harness), subjectOf(harness)];
     const { promise, reject } = Promise.withResolvers<void>();
     harness.beforeWrite = () => promise;
@@ -51,7 +51,7 @@ describe("a failed write", () => {
     for (const call of [first, ...behind]) await expect(call).rejects.toMatchObject(UNKNOWN);
   });
 
-  it("stops the store, says why, and is over once the database could be opened again", async () => {
+  it("makes the store unavailable, with a reason, until the database is reopened", async () => {
     const subject = subjectOf(harness);
     failOnce(harness);
     await expect(subject.begin()).rejects.toMatchObject({ ...UNKNOWN, isNotStored: false });
@@ -68,7 +68,7 @@ describe("a failed write", () => {
     expect(harness.store.status()).toMatchObject({ reason: "", warnings: [], shards: [{ state: "serving" }] });
   });
 
-  it("leaves nothing behind of what it did not store, and everything of what was acknowledged", async () => {
+  it("stores nothing, and loses no acknowledged record", async () => {
     const [kept, lost] = [subjectOf(harness), subjectOf(harness)];
     const { record } = await kept.start();
     await kept.finish(record.token);
@@ -79,7 +79,7 @@ describe("a failed write", () => {
     expect(bodyOf(narrow("replay", await kept.begin()))).toBe("done");
   });
 
-  it("can be repeated by its caller, with a higher token than any before", async () => {
+  it("can be retried, and the retry gets a new higher token", async () => {
     const subject = subjectOf(harness);
     const { record: before } = await subjectOf(harness).start();
     failOnce(harness);
@@ -91,7 +91,7 @@ describe("a failed write", () => {
     expect(record.token).toBeGreaterThan(before.token + 1n);
   });
 
-  it("may have reached the disk after all: then the repetition resumes it", async () => {
+  it("is resumed by the retry if it did reach the disk", async () => {
     const subject = subjectOf(harness);
     harness.beforeWrite = async (writes) => {
       harness.beforeWrite = async () => {};
@@ -103,7 +103,7 @@ describe("a failed write", () => {
     expect((await subject.start({ attemptId: "one" })).resumed).toBe(true);
   });
 
-  it("is followed by further tries until the database can be opened", async () => {
+  it("is followed by retries until the database reopens", async () => {
     const subject = subjectOf(harness);
     let tries = 0;
     harness.beforeOpen = async () => {
@@ -118,7 +118,7 @@ describe("a failed write", () => {
     expect((await subject.start()).record.attempts).toBe(1);
   });
 
-  it("is told with what mends it, once, however long that takes", async () => {
+  it("is reported with its fix, also while reopening fails", async () => {
     const fail = () => Promise.reject(new Error("ENOTDIR: not a directory"));
     Object.assign(harness, { beforeWrite: fail, beforeOpen: fail });
     const remedy = "part of the path is a file (ENOTDIR): remove it, or set ONCEWARD_STORE to another directory";
@@ -130,7 +130,7 @@ describe("a failed write", () => {
     harness.beforeOpen = async () => {};
   });
 
-  it("does not keep the store from being closed", async () => {
+  it("does not prevent the store from closing", async () => {
     harness.beforeOpen = async () => {
       throw new Error("Read-only file system");
     };
@@ -142,7 +142,7 @@ describe("a failed write", () => {
 });
 
 describe("closing", () => {
-  it("puts what is in memory into files, unless the disk is in trouble", async () => {
+  it("flushes memory to table files unless the disk has failed", async () => {
     const [well, ill] = [await openEmbedded(), await openEmbedded()];
     for (const { store } of [well, ill]) await subjectOf({ ...well, store }).start();
     failOnce(ill);
@@ -155,8 +155,8 @@ describe("closing", () => {
   });
 });
 
-describe("a write that gives no answer", () => {
-  it("is none that ended while this process did not run: a paused container has a disk that is well", async () => {
+describe("a write that does not finish", () => {
+  it("does not time out because of time in which the process was paused", async () => {
     const failures: unknown[] = [];
     const commit = new GroupCommit({
       running: new RunningRecordCache(),
@@ -172,7 +172,7 @@ describe("a write that gives no answer", () => {
     expect(failures).toEqual([]);
   });
 
-  it("counts as failed after a while, and what it says later is not heard", async () => {
+  it("fails after the timeout, and its late completion is ignored", async () => {
     const failures: unknown[] = [];
     const { promise, resolve } = Promise.withResolvers<void>();
     const commit = new GroupCommit({

@@ -38,7 +38,7 @@ describe("the embedded store", () => {
   });
   afterEach(() => harness.close());
 
-  it("answers no call before what it wrote is on disk", async () => {
+  it("does not respond to a call before its write is on disk", async () => {
     const subject = subjectOf(harness);
     const disk = hold(harness);
     const begun = subject.start();
@@ -52,7 +52,7 @@ describe("the embedded store", () => {
     expect((await Promise.all(calls)).map(({ kind }) => kind)).toEqual(["renewed", "saved", "stored"]);
   });
 
-  it("answers no call before what it read is on disk", async () => {
+  it("does not respond to a call before the data that it read is on disk", async () => {
     const subject = subjectOf(harness);
     const disk = hold(harness);
     const begun = subject.start({ attemptId: "one" });
@@ -76,7 +76,7 @@ describe("the embedded store", () => {
     await finished;
   });
 
-  it("answers at once what it read from disk, whoever else is being written", async () => {
+  it("serves reads of durable data without waiting for other records' writes", async () => {
     const [subject, other] = [subjectOf(harness), subjectOf(harness)];
     const { record } = await subject.start();
     await subject.finish(record.token);
@@ -89,14 +89,14 @@ describe("the embedded store", () => {
     await begun;
   });
 
-  it("writes the transitions of one turn together", async () => {
+  it("combines the transitions of one event-loop turn into one write", async () => {
     const disk = hold(harness);
     disk.letGo();
     await Promise.all(Array.from({ length: 100 }, () => subjectOf(harness).start()));
     expect(disk.writes()).toBe(1);
   });
 
-  it("gathers what comes while a write is under way", async () => {
+  it("combines transitions that arrive during a write into the next write", async () => {
     const disk = hold(harness);
     const first = subjectOf(harness).start();
     expect(await standing(first)).toBe("waiting");
@@ -111,7 +111,7 @@ describe("the embedded store", () => {
     expect(disk.writes()).toBe(2);
   });
 
-  it("keeps one write from growing without bound", async () => {
+  it("limits the size of one write", async () => {
     const subjects = await Promise.all(
       Array.from({ length: 20 }, async () => {
         const subject = subjectOf(harness);
@@ -128,7 +128,7 @@ describe("the embedded store", () => {
     expect(Math.max(...sizes)).toBeLessThan(6 * MIB);
   });
 
-  it("finishes what was asked before it is closed, and refuses what comes after", async () => {
+  it("finishes pending calls when it closes, and rejects later ones", async () => {
     const subject = subjectOf(harness);
     const begun = subject.start();
     const closed = harness.store.close();
@@ -139,7 +139,7 @@ describe("the embedded store", () => {
     expect(harness.store.status().serving).toBe(false);
   });
 
-  it("says what an acknowledgement is worth, and where the records are", async () => {
+  it("reports its durability and directory", async () => {
     const status = harness.store.status();
     expect(status).toMatchObject({
       ...{ kind: "embedded", serving: true, reason: "", warnings: [], gaps: [] },

@@ -23,7 +23,7 @@ function read(file: Buffer) {
   return { entries: all.filter((one) => "parts" in one).length, lostBytes };
 }
 
-describe(`reading the files to which LevelDB appends, seed ${SEED}`, () => {
+describe(`the reader of LevelDB's log format, seed ${SEED}`, () => {
   let parent = "";
   let log: Buffer;
   let seed = SEED;
@@ -67,7 +67,7 @@ describe(`reading the files to which LevelDB appends, seed ${SEED}`, () => {
     expect(read(log)).toEqual({ entries: VALUE_BYTES.length, lostBytes: 0 });
   });
 
-  it("misses as many bytes as LevelDB does, wherever a bit is wrong, or zeros are", async () => {
+  it("drops as many bytes as LevelDB after a flipped bit or a zeroed range", async () => {
     let lost = 0;
     for (let n = 0; n < DAMAGES; n++) {
       const damaged = Buffer.from(log);
@@ -81,7 +81,7 @@ describe(`reading the files to which LevelDB appends, seed ${SEED}`, () => {
     expect(lost).toBeGreaterThan(0);
   });
 
-  it("misses nothing wherever a crash cuts it off, or leaves room that was never written", async () => {
+  it("reports no loss for a truncated log or trailing zeros", async () => {
     for (let n = 0; n < DAMAGES; n++) {
       const cut = log.subarray(0, below(log.length));
       expect(read(cut).lostBytes).toBe(0);
@@ -89,7 +89,7 @@ describe(`reading the files to which LevelDB appends, seed ${SEED}`, () => {
     expect(read(Buffer.concat([log, Buffer.alloc(100_000)]))).toEqual({ entries: VALUE_BYTES.length, lostBytes: 0 });
   });
 
-  it("does not read a MANIFEST that LevelDB refuses", async () => {
+  it("rejects exactly the corrupt MANIFESTs that LevelDB rejects", async () => {
     const manifest = await readFile(join(parent, "crashed", MANIFEST));
     expect(readManifest(manifest)).toEqual({ log: Number.parseInt(LOG, 10), tables: new Map() });
     for (let at = 0; at < manifest.length; at++) {

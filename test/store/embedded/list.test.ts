@@ -44,7 +44,7 @@ describe("the list of unfinished records", () => {
     return all;
   }
 
-  it("begins with those that were created first, and goes on where the page before ended", async () => {
+  it("pages through records in creation order", async () => {
     const namespace = freshNamespace();
     const keys = await begin(namespace, 25);
     const all = await pages({ namespace, limit: 10 });
@@ -52,7 +52,7 @@ describe("the list of unfinished records", () => {
     expect(all.flat()).toEqual(keys);
   });
 
-  it("looks at a bounded number of entries for a page, and then says where to go on", async () => {
+  it("scans a bounded number of entries per page, and returns a cursor", async () => {
     const namespace = freshNamespace();
     const keys = await begin(namespace, 1500);
     const wanted = subjectOf(harness, { namespace });
@@ -64,7 +64,7 @@ describe("the list of unfinished records", () => {
     expect((await pages({ namespace })).flat()).toEqual([...keys, wanted.at.key]);
   });
 
-  it("does not look at what is too young to be asked for", async () => {
+  it("does not scan records that are newer than the age filter", async () => {
     const namespace = freshNamespace();
     const old = await begin(namespace, 3);
     await harness.advance(MINUTE);
@@ -74,14 +74,14 @@ describe("the list of unfinished records", () => {
     expect(page.next).toBe("");
   });
 
-  it("has what was begun just before, though it is not on disk yet", async () => {
+  it("includes a record whose write is still pending", async () => {
     const subject = subjectOf(harness, { namespace: freshNamespace() });
     const begun = subject.start();
     const { records } = await harness.store.list(query({ namespace: subject.at.namespace }));
     expect(records.map(({ record }) => record.token)).toEqual([(await begun).record.token]);
   });
 
-  it("leaves out a record that cannot be read", async () => {
+  it("omits a corrupt record", async () => {
     const namespace = freshNamespace();
     const [key] = await begin(namespace, 2);
     const place = (await harness.keys()).filter((one) => one.startsWith("u") && one.includes(namespace))[1] ?? "";
@@ -90,12 +90,12 @@ describe("the list of unfinished records", () => {
     expect(await pages({ namespace })).toEqual([[key]]);
   });
 
-  it("refuses a cursor that no page ended with", async () => {
+  it("rejects an invalid cursor", async () => {
     const fault = { code: "INVALID_ARGUMENT", violations: [expect.objectContaining({ field: "page_token" })] };
     await expect(harness.store.list(query({ cursor: "nonsense" }))).rejects.toMatchObject(fault);
   });
 
-  it("misses none that is moved to another second while it looks", async () => {
+  it("finds a record that the sweep moves during the lookup", async () => {
     const subject = subjectOf(harness);
     await subject.start();
     const { id } = locationOf(subject.at);

@@ -66,7 +66,7 @@ describe("the filter of absent keys", () => {
     return database;
   };
 
-  it("answers for absent keys without LevelDB, and hides no key in a table or the log", async () => {
+  it("detects absent keys without LevelDB, and hides no key in a table or the log", async () => {
     const db = await open();
     await db.write(puts(keysOf(0, 1000)));
     await db.flush();

@@ -7,7 +7,7 @@ import { HOUR, MINUTE } from "../../support/commands.ts";
 import { type EmbeddedHarness, openEmbedded } from "../../support/embedded-harness.ts";
 import { type Subject, subjectOf } from "../../support/subject.ts";
 
-describe("what an embedded store knows to have lost", () => {
+describe("the embedded store's list of data losses", () => {
   let directory: string;
   let harness: EmbeddedHarness;
   beforeEach(async () => {
@@ -28,11 +28,11 @@ describe("what an embedded store knows to have lost", () => {
   /** The same address on the store that is open now. */
   const again = (subject: Subject) => subjectOf(harness, subject.at);
 
-  it("is nothing at first, and no trouble to anybody", () => {
+  it("is empty for a new store", () => {
     expect(harness.store.status()).toMatchObject({ gaps: [], warnings: [] });
   });
 
-  it("outlives a restart: it is told, and completions still bring back what is gone", async () => {
+  it("survives a restart, and completions still restore lost records", async () => {
     await harness.advance(MINUTE);
     const subject = subjectOf(harness);
     const { record } = await subject.start();
@@ -48,15 +48,15 @@ describe("what an embedded store knows to have lost", () => {
     expect(await again(subject).finish(record.token)).toMatchObject({ restored: true });
   });
 
-  it("lets nobody begin with a token of then", async () => {
+  it("does not cover tokens issued after a restart", async () => {
     await harness.noticeLoss(0);
-    await restart(); // within the same instant of the clock
+    await restart(); // at the same clock time
     const subject = subjectOf(harness);
     const { record } = await subject.start();
     expect(await subjectOf(harness).complete(record.token)).toEqual({ kind: "not_found" });
   });
 
-  it("is told for as long as anybody may ask for a result of then", async () => {
+  it("keeps a loss for the maximum retention", async () => {
     await harness.noticeLoss(0);
     await harness.advance(HOUR);
     expect(harness.store.status().gaps).toHaveLength(1);
@@ -66,7 +66,7 @@ describe("what an embedded store knows to have lost", () => {
     expect(JSON.parse(String(harness.database().read(LOSSES_KEY)))).toHaveLength(1);
   });
 
-  it("is all that was before a new store: an attempt that another has begun is completed here", async () => {
+  it("lets a new store restore a completion that an earlier store began", async () => {
     const subject = subjectOf(harness);
     const { record } = await subject.start();
     await harness.close();
@@ -76,7 +76,7 @@ describe("what an embedded store knows to have lost", () => {
     expect(harness.store.status()).toMatchObject({ gaps: [], warnings: [] });
   });
 
-  it("is nothing where its list cannot be read, which stops nobody", async () => {
+  it("counts as empty if it is corrupt, and the store still serves", async () => {
     await harness.tamper([{ key: LOSSES_KEY, value: Buffer.from('{"from":1') }]);
     await restart();
     expect(harness.store.status()).toMatchObject({ serving: true, gaps: [] });

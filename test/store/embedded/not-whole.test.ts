@@ -53,7 +53,7 @@ async function contents(directory: string): Promise<Record<string, string>> {
   return Object.fromEntries(await Promise.all(read));
 }
 
-describe("an embedded store that is not whole", () => {
+describe("an embedded store with missing or corrupt files", () => {
   let parent = "";
   /** Start of the store's first and second life, ms since 1970. */
   let [firstLife, secondLife] = [0, 0];
@@ -107,7 +107,7 @@ describe("an embedded store that is not whole", () => {
     return reasons[0] ?? "";
   }
 
-  it("is what a crash leaves where nothing is missing", async () => {
+  it("opens normally after a crash that damaged nothing", async () => {
     const store = await open((await copy()).directory, true);
     expect(await runAgain(store)).toBe(0);
     expect(store.status()).toMatchObject({ serving: true, warnings: [], gaps: [] });
@@ -115,19 +115,19 @@ describe("an embedded store that is not whole", () => {
   });
 
   it.each([
-    ["CURRENT is gone", "CURRENT is missing", async ({ directory }) => rm(join(directory, "CURRENT"))],
+    ["CURRENT is missing", "CURRENT is missing", async ({ directory }) => rm(join(directory, "CURRENT"))],
     [
       "CURRENT is empty",
       "CURRENT does not name a MANIFEST",
       async ({ directory }) => truncate(join(directory, "CURRENT")),
     ],
-    ["its MANIFEST is gone", /MANIFEST-\d+ is missing/, async ({ manifest }) => rm(manifest)],
-    ["its MANIFEST is damaged", /MANIFEST-\d+ is damaged/, async ({ manifest }) => damage(manifest)],
-    ["a table is gone", /table \d+\.ldb is missing/, async ({ table }) => rm(table)],
-    ["a table was copied in part", /table \d+\.ldb has 1000 bytes/, async ({ table }) => truncate(table, 1000)],
+    ["its MANIFEST is missing", /MANIFEST-\d+ is missing/, async ({ manifest }) => rm(manifest)],
+    ["its MANIFEST is corrupt", /MANIFEST-\d+ is damaged/, async ({ manifest }) => damage(manifest)],
+    ["a table is missing", /table \d+\.ldb is missing/, async ({ table }) => rm(table)],
+    ["a table is truncated", /table \d+\.ldb has 1000 bytes/, async ({ table }) => truncate(table, 1000)],
   ] satisfies ReadonlyArray<
     readonly [string, string | RegExp, (files: Awaited<ReturnType<typeof copy>>) => Promise<void>]
-  >)("is refused and left as it is where %s", async (_title, what, harm) => {
+  >)("does not open, and changes no file, if %s", async (_title, what, harm) => {
     const files = await copy();
     await harm(files);
     const why = await refusal(files.directory);
@@ -136,7 +136,7 @@ describe("an embedded store that is not whole", () => {
     expect(why).toContain("Copy it again with all its files, or set ONCEWARD_STORE to another directory");
   });
 
-  it("is refused where its log is gone, until an operator says that it may go on without", async () => {
+  it("does not open without its log until an operator accepts the loss", async () => {
     const { directory, log } = await copy();
     await rm(log);
     const why = await refusal(directory);
@@ -157,7 +157,7 @@ describe("an embedded store that is not whole", () => {
     expect(await readdir(directory)).not.toContain("accept-loss");
   });
 
-  it("does not take the tokens of a later log for the last ones before a log that is gone", async () => {
+  it("does not take the start of a gap window from a log that follows the missing one", async () => {
     const { directory, log } = await copy();
     const later = String(Number.parseInt(basename(log), 10) + 1).padStart(6, "0");
     await rename(log, join(directory, `${later}.log`));
@@ -167,7 +167,7 @@ describe("an embedded store that is not whole", () => {
     await store.close();
   });
 
-  it("goes on without what it cannot read of its log, and says so, now and after a restart", async () => {
+  it("opens without the corrupt part of its log, and reports the loss, also after a restart", async () => {
     const { directory, log } = await copy();
     await damage(log);
     const damaged = await readFile(log);
@@ -202,7 +202,7 @@ describe("an embedded store that is not whole", () => {
       },
     ],
   ] satisfies ReadonlyArray<readonly [string, (files: Awaited<ReturnType<typeof copy>>) => Promise<void>]>)(
-    "says that its log was %s though the start that noticed it came to nothing",
+    "reports that its log was %s even if the start that detected it failed",
     async (what, harm) => {
       const files = await copy();
       await harm(files);
@@ -216,7 +216,7 @@ describe("an embedded store that is not whole", () => {
     },
   );
 
-  it("remembers what a start that came to nothing has found, though the next is killed as it adds to it", async () => {
+  it("keeps a failed start's findings if the next start is killed while updating them", async () => {
     const { directory, log } = await copy();
     await damage(log);
     await expect(open(directory, false, openOnFullDisk)).rejects.toThrow("the disk is full");
@@ -226,13 +226,13 @@ describe("an embedded store that is not whole", () => {
     await store.close();
   });
 
-  it("is refused where nobody can read what earlier starts have found", async () => {
+  it("does not open if the file of unreported losses is corrupt", async () => {
     const { directory } = await copy();
     await writeFile(join(directory, "untold-losses"), "[");
     expect(await refusal(directory, false)).toMatch(/untold-losses cannot be read: make it readable, or remove it/);
   });
 
-  it("says what it has lost though another onceward is started beside it", async () => {
+  it("reports its loss even if another process tries to open it concurrently", async () => {
     const { directory, log } = await copy();
     await damage(log);
     const store = await open(directory, false, openBesideAnother);
@@ -240,7 +240,7 @@ describe("an embedded store that is not whole", () => {
     await store.close();
   });
 
-  it("is refused under `strict` where its log is damaged, until an operator accepts that", async () => {
+  it("does not open with a corrupt log in strict mode until an operator accepts the loss", async () => {
     const { directory, log } = await copy();
     await damage(log);
     const why = await refusal(directory, true);
@@ -252,7 +252,7 @@ describe("an embedded store that is not whole", () => {
     expect(await readdir(directory)).not.toContain("accept-loss");
   });
 
-  it("is known to be ours though the first thing ever written is lost", async () => {
+  it("is recognized as onceward's even if its very first write is lost", async () => {
     const directory = join(parent, "young");
     const young = await open(directory);
     await finish(young, KEYS);
@@ -266,7 +266,7 @@ describe("an embedded store that is not whole", () => {
     await store.close();
   });
 
-  it("is none where LevelDB has served nothing: such a directory is new", async () => {
+  it("opens as new if LevelDB never finished creating it", async () => {
     const directory = await mkdtemp(join(parent, "broken-off-"));
     for (const name of ["LOCK", "LOG", "MANIFEST-000001", "000001.dbtmp", "notes.txt"]) {
       await writeFile(join(directory, name), "");

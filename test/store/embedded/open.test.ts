@@ -33,13 +33,13 @@ describe("opening the embedded store", () => {
     return error.message;
   }
 
-  it("makes the directory, for its owner alone", async () => {
+  it("creates the directory with mode 700", async () => {
     const store = await open();
     await store.close();
     expect((await stat(directory)).mode & 0o777).toBe(0o700);
   });
 
-  it("is refused to a second one while the first has the directory, and granted afterwards", async () => {
+  it("fails while another store has the directory, and succeeds after that one closes", async () => {
     const first = await open();
     const why = await refusal();
     expect(why).toContain(directory);
@@ -48,7 +48,7 @@ describe("opening the embedded store", () => {
     await (await open()).close();
   });
 
-  it("is refused where a newer onceward has written", async () => {
+  it("fails for a layout from a newer version", async () => {
     await (await open()).close();
     const database = await openDatabase(directory, { create: false });
     await database.write([{ key: LAYOUT_KEY, value: Buffer.from("4") }]);
@@ -60,21 +60,21 @@ describe("opening the embedded store", () => {
     await (await openDatabase(directory, { create: false })).close();
   });
 
-  it("is refused where somebody else's database lies", async () => {
+  it("fails for another program's database", async () => {
     const database = await openDatabase(directory, { create: true });
     await database.write([{ key: Buffer.from("theirs"), value: Buffer.from("1") }]);
     await database.close();
     expect(await refusal()).toContain("not onceward's");
   });
 
-  it("is refused where no directory can be made", async () => {
+  it("fails if the directory cannot be created", async () => {
     await writeFile(join(parent, "some"), "a file in the way");
     const why = await refusal();
     expect(why).toContain(`cannot create the directory ${directory}`);
     expect(why).toContain("ENOTDIR");
   });
 
-  it("is refused where a file stands in place of the directory", async () => {
+  it("fails if the path is a file", async () => {
     directory = join(parent, "file");
     await writeFile(directory, "not a directory");
     expect(await refusal()).toContain(`cannot open the database in ${directory}`);

@@ -7,7 +7,7 @@ import { type EmbeddedHarness, openEmbedded } from "../../support/embedded-harne
 import { plain } from "../../support/plain.ts";
 import { freshFolder } from "../../support/sidecar.ts";
 
-describe.each(RELEASES)("a directory that $version has written", ({ folder, stored }) => {
+describe.each(RELEASES)("a directory written by $version", ({ folder, stored }) => {
   const { path: directory, remove } = freshFolder();
   let harness: EmbeddedHarness | undefined;
   beforeAll(async () => {
@@ -19,7 +19,7 @@ describe.each(RELEASES)("a directory that $version has written", ({ folder, stor
     remove();
   });
 
-  it.each(Object.keys(stored.tokens))("holds the record that is %s, as it was", async (name) => {
+  it.each(Object.keys(stored.tokens))("returns the stored record unchanged: %s", async (name) => {
     const seen = await harness?.store.get(addressOf(name));
     if (seen?.kind !== "found") return expect(stored.answers).toMatchObject({ records: { [name]: { found: false } } });
     const { address, attempts, owner, lastError, traceparent, duplicates, token, ...rest } = seen.record;

@@ -9,7 +9,7 @@ const UNKNOWN = { code: "STORE_UNAVAILABLE", shard: "main" };
 /** Longest time until the store checks its directory, ms. It does so every second, but the machine may be busy. */
 const SOON = { timeout: 20_000 };
 
-describe("an embedded store whose directory is taken away while it serves", () => {
+describe("an embedded store whose directory is removed or replaced while it serves", () => {
   let parent: string;
   let directory: string;
   let harness: EmbeddedHarness;
@@ -24,7 +24,7 @@ describe("an embedded store whose directory is taken away while it serves", () =
     await rm(parent, { recursive: true, force: true });
   });
 
-  it("notices by itself, serves no more, and says why", async () => {
+  it("detects that without a call, stops serving, and reports why", async () => {
     await rm(directory, { recursive: true });
     await expect.poll(() => harness.store.status().serving, SOON).toBe(false);
     const { reason, shards, warnings } = harness.store.status();
@@ -33,7 +33,7 @@ describe("an embedded store whose directory is taken away while it serves", () =
     expect(warnings).toMatchObject([{ code: "DISK_TROUBLE", message: reason }]);
   });
 
-  it("starts nothing from then on, and does not open a new one", async () => {
+  it("starts no more attempts, and does not create a new database", async () => {
     await rm(directory, { recursive: true });
     await expect(subjectOf(harness).begin()).rejects.toMatchObject(UNKNOWN);
     let opened = 0;
@@ -46,7 +46,7 @@ describe("an embedded store whose directory is taken away while it serves", () =
     expect(await readdir(directory)).toEqual([]);
   });
 
-  it("leaves the store that lies there by now to its owner, also when it closes", async () => {
+  it("does not touch a store that replaced it, even on close", async () => {
     const other = await openEmbedded({ directory: join(parent, "other") });
     const subject = subjectOf(other);
     await subject.finish((await subject.start()).record.token);
@@ -54,20 +54,20 @@ describe("an embedded store whose directory is taken away while it serves", () =
     await rename(directory, join(parent, "moved"));
     await rename(other.directory, directory);
     const files = await readdir(directory);
-    await harness.close(); // which would put what is in memory into files
+    await harness.close(); // would normally flush memory to files
     expect(await readdir(directory)).toEqual(files);
     const again = await openEmbedded({ directory });
     expect(await subjectOf(again, subject.at).state()).toBe("succeeded");
     await again.close();
   });
 
-  it("is as careful where only the file LOCK was taken away, which lets another process in", async () => {
+  it("also stops if only LOCK is deleted, which would let another process in", async () => {
     await rm(join(directory, "LOCK"));
     await expect(subjectOf(harness).begin()).rejects.toMatchObject(UNKNOWN);
     expect(harness.store.status().reason).toContain(`${join(directory, "LOCK")} was removed or replaced`);
   });
 
-  it("does not open what lies there after a write has failed", async () => {
+  it("does not reopen the path after a failed write", async () => {
     harness.beforeWrite = async () => {
       await rm(directory, { recursive: true });
       throw new Error("No such file or directory");

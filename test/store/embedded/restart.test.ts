@@ -52,7 +52,7 @@ describe("a restarted embedded store", () => {
     expect((await again(running).start({ attemptId: "one" })).resumed).toBe(true);
   });
 
-  it("finds no log that it has to read, once it was closed", async () => {
+  it("has no log to replay after a clean close", async () => {
     const logBytes = async () => {
       const logs = (await readdir(directory)).filter((name) => /^\d+\.log$/.test(name));
       const sizes = await Promise.all(logs.map(async (name) => (await stat(join(directory, name))).size));
@@ -70,7 +70,7 @@ describe("a restarted embedded store", () => {
     for (const subject of subjects) expect(await again(subject).state()).toBe("succeeded");
   });
 
-  it("has the duplicates that were counted, once it was closed", async () => {
+  it("keeps its duplicate counts after a clean close", async () => {
     const subject = subjectOf(harness);
     await subject.start();
     for (let n = 0; n < 7; n++) await subject.begin();
@@ -78,7 +78,7 @@ describe("a restarted embedded store", () => {
     expect((await again(subject).read()).duplicates).toBe(7);
   });
 
-  it("mints higher tokens than before, though its clock was set back", async () => {
+  it("issues higher tokens than before, even if its clock was set back", async () => {
     let highest = 0n;
     for (let round = 0; round < 3; round++) {
       const { record } = await subjectOf(harness).start();
@@ -88,7 +88,7 @@ describe("a restarted embedded store", () => {
     }
   });
 
-  it("mints a higher token for an address that was forgotten before", async () => {
+  it("issues a higher token for a previously forgotten address", async () => {
     const subject = subjectOf(harness);
     const { record } = await subject.start();
     await subject.forget();
@@ -99,7 +99,7 @@ describe("a restarted embedded store", () => {
     expect(narrow("fenced", await again(subject).complete(record.token)).record.token).toBe(next.token);
   });
 
-  it("goes on counting the time of leases", async () => {
+  it("counts its downtime against leases", async () => {
     const subject = subjectOf(harness);
     await subject.start({ leaseMs: 10 * SECOND });
     await restart(9 * SECOND);
@@ -109,7 +109,7 @@ describe("a restarted embedded store", () => {
     expect((await again(subject).start()).takeover).toBe(true);
   });
 
-  it("lists what was unfinished", async () => {
+  it("still lists unfinished records", async () => {
     const at = subjectOf(harness).at;
     await subjectOf(harness, at).start();
     await restart();

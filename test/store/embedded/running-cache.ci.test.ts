@@ -10,7 +10,7 @@ import { type Subject, subjectOf } from "../../support/subject.ts";
 /** More attempts than the cache holds. */
 const MANY = 10_000;
 
-describe("the embedded store, of an attempt that runs", () => {
+describe("the embedded store's cache of running attempts", () => {
   let harness: EmbeddedHarness;
   beforeEach(async () => {
     harness = await openEmbedded();
@@ -24,7 +24,7 @@ describe("the embedded store, of an attempt that runs", () => {
     return harness.reads(at) - from;
   }
 
-  it("need not read it back to end it, and reads from disk what has ended", async () => {
+  it("serves a running attempt without a disk read, but not a finished one", async () => {
     const subject = subjectOf(harness);
     const { record } = await subject.start();
     expect(await readsOf(subject, () => subject.renew(record.token))).toBe(0);
@@ -33,14 +33,14 @@ describe("the embedded store, of an attempt that runs", () => {
     expect(await readsOf(subject, () => subject.begin())).toBe(1);
   });
 
-  it("finds it in memory when some thousand others have begun since", async () => {
+  it("still holds an attempt after 3000 others have begun", async () => {
     const subject = subjectOf(harness);
     const { record } = await subject.start();
     await Promise.all(Array.from({ length: 3000 }, () => subjectOf(harness).start()));
     expect(await readsOf(subject, () => subject.finish(record.token))).toBe(0);
   });
 
-  it("holds its digest by itself, not the message in which it came", async () => {
+  it("copies the digest instead of retaining the whole request buffer", async () => {
     const subject = subjectOf(harness);
     const message = Buffer.alloc(100_000, 7);
     await subject.start({ fingerprints: [{ algorithm: "sha256", digest: message.subarray(10, 42) }] });
@@ -49,7 +49,7 @@ describe("the embedded store, of an attempt that runs", () => {
     expect(Buffer.from(fingerprint?.digest ?? [])).toEqual(message.subarray(10, 42));
   });
 
-  it("reads it from disk where an earlier attempt has left an error, which may be long", async () => {
+  it("excludes a record with an earlier attempt's error, which may be long", async () => {
     const subject = subjectOf(harness);
     await subject.fail((await subject.start()).record.token);
     await harness.advance(HOUR);
@@ -58,7 +58,7 @@ describe("the embedded store, of an attempt that runs", () => {
     expect(await readsOf(subject, () => subject.renew(record.token))).toBe(1);
   });
 
-  it("reads it from disk once it has a checkpoint, which may be large", async () => {
+  it("excludes a record with a checkpoint, which may be large", async () => {
     const subject = subjectOf(harness);
     const { record } = await subject.start();
     await subject.checkpoint(record.token);
@@ -66,7 +66,7 @@ describe("the embedded store, of an attempt that runs", () => {
     expect((await subject.read()).state).toBe("in_progress");
   });
 
-  it("keeps count of its duplicates", async () => {
+  it("keeps the duplicate count, which also reaches the disk", async () => {
     const subject = subjectOf(harness);
     const { record } = await subject.start();
     for (let n = 0; n < 3; n++) await subject.begin();
@@ -78,7 +78,7 @@ describe("the embedded store, of an attempt that runs", () => {
     expect((await subject.read()).duplicates).toBe(3);
   });
 
-  it("does not believe what it had in memory once a write has failed", async () => {
+  it("is cleared after a failed write", async () => {
     const [subject, other] = [subjectOf(harness), subjectOf(harness)];
     await subject.start();
     // Another process may change the database meanwhile.
@@ -92,7 +92,7 @@ describe("the embedded store, of an attempt that runs", () => {
     expect((await subject.get()).kind).toBe("not_found");
   });
 
-  it("keeps a bounded number of them, and finds the others on disk", async () => {
+  it("is bounded, and evicted attempts are read from disk", async () => {
     const all = Array.from({ length: MANY }, () => subjectOf(harness));
     const begun = await Promise.all(all.map((subject) => subject.start()));
     const [first, last] = [all[0] as Subject, all[MANY - 1] as Subject];

@@ -75,7 +75,7 @@ const REFUSED = {
   message: expect.stringMatching(/^unreadable record in shard main, slot \d+$/),
 };
 
-describe.each(Object.entries(STORES))("a record that is not what was stored: %s", (_name, open) => {
+describe.each(Object.entries(STORES))("a corrupt record: %s", (_name, open) => {
   let close: (() => Promise<void>) | undefined;
   afterEach(() => close?.());
 
@@ -99,7 +99,7 @@ describe.each(Object.entries(STORES))("a record that is not what was stored: %s"
   it.each([
     ["its digest", 0],
     ["its inline body", RETENTION.tombstone],
-  ])("is replayed by nobody when a byte of %s has changed, and can be forgotten", async (_what, retentionMs) => {
+  ])("is not replayed if a byte of %s has changed, and can be forgotten", async (_what, retentionMs) => {
     const { one, read, write, expectRefused } = await opened();
     const { token } = (await one.start()).record;
     await one.finish(token, { result: resultOf(100), retentionMs });
@@ -112,7 +112,7 @@ describe.each(Object.entries(STORES))("a record that is not what was stored: %s"
     expect(await one.begin()).toMatchObject({ kind: "started" });
   });
 
-  it("is replayed by nobody when another record's bytes lie in its place", async () => {
+  it("is not replayed if it holds another record's bytes", async () => {
     const { harness, one, read, write, expectRefused } = await opened();
     const other = subjectOf(harness);
     const { token } = (await one.start()).record;
@@ -123,7 +123,7 @@ describe.each(Object.entries(STORES))("a record that is not what was stored: %s"
     await expectRefused(token, record);
   });
 
-  it.each([100, 5000])("is replayed by nobody when its body of %i bytes is another", async (size) => {
+  it.each([100, 5000])("is not replayed if its body of %i bytes has changed", async (size) => {
     const { one, read, changeBody, expectRefused } = await opened();
     const { token } = (await one.start()).record;
     await one.finish(token, { result: resultOf(size) });
@@ -132,7 +132,7 @@ describe.each(Object.entries(STORES))("a record that is not what was stored: %s"
   });
 
   const others = STATES.filter((state) => state !== "succeeded");
-  it.each(others)("does not go from succeeded to %s by itself", async (state) => {
+  it.each(others)("is rejected if its state byte changes from succeeded to %s", async (state) => {
     const { one, read, write, expectRefused } = await opened();
     const { token } = (await one.start()).record;
     await one.finish(token, { result: undefined });
@@ -142,10 +142,10 @@ describe.each(Object.entries(STORES))("a record that is not what was stored: %s"
   });
 });
 
-describe("an attempt whose record in Redis says another state", () => {
+describe("a Redis record with a corrupt state byte", () => {
   const others = STATES.filter((state) => state !== "in_progress");
   // The embedded store is left out, because it reads the record from memory.
-  it.each(others)("does not become %s by it", async (state) => {
+  it.each(others)("is rejected if it changes from in_progress to %s", async (state) => {
     const { harness, read, write } = await STORES.redis();
     try {
       const one = subjectOf(harness);
@@ -172,7 +172,7 @@ describe("an attempt whose record in Redis says another state", () => {
   const changes = Object.keys(endings).flatMap((ending) =>
     (["retryable", "in_progress"] as const).map((state) => ({ ending: ending as keyof typeof endings, state })),
   );
-  it.each(changes)("is not tried again as $state when it had $ending, and been given up", async ({ ending, state }) => {
+  it.each(changes)("is not retried as $state if it had $ending and was dead-lettered", async ({ ending, state }) => {
     const { harness, read, write } = await STORES.redis();
     try {
       const one = subjectOf(harness);

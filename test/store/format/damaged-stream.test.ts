@@ -25,11 +25,11 @@ const STORES = {
   },
 } satisfies Record<string, () => Promise<{ harness: Harness; damage: (at: At) => Promise<unknown> }>>;
 
-describe.each(Object.entries(STORES))("a stream that cannot be read: %s", (_name, open) => {
+describe.each(Object.entries(STORES))("a corrupt stream: %s", (_name, open) => {
   let harness: Harness | undefined;
   afterEach(() => harness?.close());
 
-  it("is told as damaged, and is put right by a reset that expects nothing", async () => {
+  it("is reported as damaged, and is repaired by a reset without an expected position", async () => {
     const { damage, ...opened } = await open();
     harness = opened.harness;
     const stream = streamOf(harness, "strict_next");
@@ -72,7 +72,7 @@ describe.each(Object.entries(STORES))("a stream that cannot be read: %s", (_name
     expect(items).toMatchObject([{ error: { code: 13 } }, { response: replay }]);
   });
 
-  it("keeps no record from being forgotten", async () => {
+  it("does not prevent a Forget of its records", async () => {
     const { damage, ...opened } = await open();
     harness = opened.harness;
     const stream = streamOf(harness, "strict_next");

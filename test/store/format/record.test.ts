@@ -50,7 +50,7 @@ describe("a packed record", () => {
     );
   });
 
-  it("is the same bytes for equal records, however they came about", () => {
+  it("has identical bytes when it is unpacked and packed again", () => {
     fc.assert(
       fc.property(anyRecord, (one) => {
         const again = pack(readBack(one).record);
@@ -73,7 +73,7 @@ describe("a packed record", () => {
     );
   });
 
-  it("has its count of duplicates where a store can raise it", () => {
+  it("has its duplicate count at a fixed offset, where a store can increment it", () => {
     fc.assert(
       fc.property(anyRecord, anyU32, (one, duplicates) => {
         const packed = pack(one).record;
@@ -93,8 +93,8 @@ describe("a packed record", () => {
   });
 });
 
-describe("damaged bytes", () => {
-  it("are refused when any of them are missing", () => {
+describe("a corrupt packed record", () => {
+  it("is rejected if it is truncated", () => {
     fc.assert(
       fc.property(anyRecord, fc.nat(), (one, at) => {
         const packed = pack(one).record;
@@ -105,7 +105,7 @@ describe("damaged bytes", () => {
     );
   });
 
-  it("are refused when there are too many of them", () => {
+  it("is rejected if it has trailing bytes", () => {
     fc.assert(
       fc.property(anyRecord, anyBytes(8), (one, more) => {
         fc.pre(more.length > 0);
@@ -114,7 +114,7 @@ describe("damaged bytes", () => {
     );
   });
 
-  it("are refused when the length of a section is off", () => {
+  it("is rejected if a section length is wrong", () => {
     const lengths = [60, 61, 63, 64, 66, 67, 69, 73];
     fc.assert(
       fc.property(anyRecord, fc.constantFrom(...lengths), fc.integer({ min: 1, max: 255 }), (one, offset, by) => {
@@ -126,7 +126,7 @@ describe("damaged bytes", () => {
     );
   });
 
-  it("are refused in a state or a layout that is not known", () => {
+  it("is rejected with an unknown state or layout", () => {
     fc.assert(
       fc.property(anyRecord, fc.nat({ max: 255 }), (one, byte) => {
         const [state, layout] = [pack(one).record, pack(one).record];
@@ -138,7 +138,7 @@ describe("damaged bytes", () => {
     );
   });
 
-  it("never make a record look finished, unfinished or forgotten that is not, when only its state is off", () => {
+  it("is rejected if its state byte changes between finished, unfinished and forgotten", () => {
     const kindOf = (state: string) =>
       state === "succeeded" || state === "failed" ? "finished" : state === "forgotten" ? state : "unfinished";
     fc.assert(
@@ -152,7 +152,7 @@ describe("damaged bytes", () => {
     );
   });
 
-  it("are never read as a finished record by any change of one byte of an unfinished one", () => {
+  it("never changes from unfinished to finished through one changed byte", () => {
     fc.assert(
       fc.property(anyRecord, fc.nat(), fc.integer({ min: 1, max: 255 }), (one, at, by) => {
         fc.pre(one.state === "in_progress" || one.state === "retryable" || one.state === "dead_lettered");
@@ -167,7 +167,7 @@ describe("damaged bytes", () => {
     );
   });
 
-  it("are never replayed as another result, whatever is changed of a finished record", () => {
+  it("is never replayed with a different result", () => {
     const anyChange = fc.tuple(fc.nat(), fc.integer({ min: 1, max: 255 }));
     const anyChanges = fc.array(anyChange, { minLength: 1, maxLength: 4 });
     fc.assert(
@@ -185,7 +185,7 @@ describe("damaged bytes", () => {
     );
   });
 
-  it("are refused when any byte of what a finished record replays is another", () => {
+  it("is rejected if any byte of its result section has changed", () => {
     fc.assert(
       fc.property(anyRecord.filter(isFinished), fc.nat(), fc.integer({ min: 1, max: 255 }), (one, at, by) => {
         const packed = pack(one).record;
@@ -199,7 +199,7 @@ describe("damaged bytes", () => {
     );
   });
 
-  it("are refused when a success has become a failure, or a failure a success", () => {
+  it("is rejected if succeeded and failed are swapped", () => {
     fc.assert(
       fc.property(anyRecord.filter(isFinished), (one) => {
         const packed = pack(one).record;
@@ -209,7 +209,7 @@ describe("damaged bytes", () => {
     );
   });
 
-  it("are refused where a finished record lies in the place of another", () => {
+  it("is rejected if it is finished and stored under another address", () => {
     fc.assert(
       fc.property(anyRecord.filter(isFinished), fc.string({ minLength: 1 }), (one, more) => {
         const address = { ...one.address, key: one.address.key + more };
@@ -219,7 +219,7 @@ describe("damaged bytes", () => {
     );
   });
 
-  it("are refused with a body of another length", () => {
+  it("is rejected with a body of the wrong length", () => {
     const large = toStoredResult({ body: Buffer.alloc(1500, 1), contentType: "", metadata: {}, reference: "" }, 2048);
     fc.assert(
       fc.property(anyRecord.filter(isFinished), anyBytes(2000), (one, other) => {
@@ -231,12 +231,12 @@ describe("damaged bytes", () => {
     );
   });
 
-  it("are named by the place they lie in, and never by what they hold", () => {
+  it("is reported by its location, never by its content", () => {
     const read = () => unpackRecord(Buffer.from("a secret key"), { id: "", name: NAME });
     expect(read).toThrow(`unreadable record in ${NAME}`);
   });
 
-  it("never make a fault of another kind, whatever they are", () => {
+  it("never causes an error other than STORE_DAMAGED", () => {
     fc.assert(
       fc.property(anyRecord, fc.uint8Array({ maxLength: HEADER_BYTES + 64 }), (one, noise) => {
         const read = readOrRefused(one, Buffer.from(noise));

@@ -1,4 +1,4 @@
-/** What format 2 stores, read and changed behind the back of each store. */
+/** What format 2 stores. These tests read and change the bytes directly, bypassing each store. */
 import { randomBytes } from "node:crypto";
 import { deflateRawSync } from "node:zlib";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
@@ -142,7 +142,7 @@ describe.each(Object.entries({ embedded, redis }))("in the %s store", (_name, op
     ["256 KiB of JSON", json(256 * 1024), true],
     ["random bytes", randomBytes(64 * 1024), false],
     ["bytes that shrink by less than an eighth", Buffer.concat([randomBytes(3700), Buffer.alloc(300)]), false],
-  ])("%s is replayed whole, and compressed only if that pays", async (_case, body, isCompressed) => {
+  ])("%s is replayed whole, and compressed only if that saves enough", async (_case, body, isCompressed) => {
     const effect = await finished(body);
     expect((await store.read("body", effect.at)).length < body.length).toBe(isCompressed);
     expect(narrow("replay", await effect.begin()).record.result?.body).toEqual(body);

@@ -141,7 +141,7 @@ describe("the format of a Redis", () => {
     await expect.poll(() => reader.get(GENERATION_KEY), SOON).toContain('"format":2');
   });
 
-  it("stops this version if it is higher than 2, and the error says to update", async () => {
+  it("stops this version if it is higher than 2, with an error that asks for an update", async () => {
     const server = await lab.server();
     const store = await lab.open(main(server));
     const stamp = await stampOf(server);

@@ -16,7 +16,7 @@ interface Seen {
   /** The marker is of an earlier run of the server. */
   readonly restarted?: boolean;
   readonly keepsAll?: boolean;
-  /** What the marker says of it, where that differs. */
+  /** The marker's `keeps` value, if it differs from `keepsAll`. */
   readonly keeps?: NodeMarker["keeps"];
   readonly generation?: string;
   readonly isMaster?: boolean;
@@ -40,15 +40,15 @@ const SILENT: NodeView = { probe: undefined, seenForMs: 0 };
 const VOTING = { kind: "voting" } as const;
 const JOINED = { kind: "joining", seenForMs: WAIT_MS } as const;
 
-/** In a word each. */
+/** Each node's decision as a short string. */
 function words(views: readonly NodeView[], parts: Partial<typeof RULES> = {}): string[] {
   const word = (decision: VoterDecision) =>
     decision.kind === "mark" ? `${decision.as}, ${decision.copy}` : decision.kind;
   return decideVoters(views, { ...RULES, ...parts }).map(word);
 }
 
-describe("who votes", () => {
-  it("is begun together: all nodes are marked as new, and then as voting, with the counters of all", () => {
+describe("decideVoters", () => {
+  it("initializes all nodes together: first as new, then as voting with the merged counters", () => {
     expect(words([node(), node(), node()])).toEqual(["first, nothing", "first, nothing", "first, nothing"]);
     const first = { kind: "first" } as const;
     expect(words([node(first), node(), node(first)])).toEqual(["keep_out", "first, nothing", "keep_out"]);
@@ -56,12 +56,12 @@ describe("who votes", () => {
     expect(words([node(VOTING), node(first), SILENT])).toEqual(["vote", "voting, seen", "keep_out"]);
   });
 
-  it("is not begun before all nodes answer, nor again once they have served", () => {
+  it("does not initialize before all nodes respond, or again after they have served", () => {
     expect(words([node(), node(), SILENT])).toEqual(["keep_out", "keep_out", "keep_out"]);
     expect(words([node(), node(), node()], { hasServed: true })).toEqual(["keep_out", "keep_out", "keep_out"]);
   });
 
-  it("keeps out a node that may have lost data, until it has waited and a majority of others can teach it", () => {
+  it("excludes a node that may have lost data until it has waited and can copy from a majority", () => {
     expect(words([node(VOTING), node(VOTING), node()])[2]).toBe("joining, nothing");
     expect(words([node(VOTING), node(VOTING), node({ ...VOTING, restarted: true })])[2]).toBe("joining, nothing");
     expect(words([node(VOTING), node(VOTING), node({ kind: "joining", seenForMs: WAIT_MS - 1 })])[2]).toBe("keep_out");
@@ -70,7 +70,7 @@ describe("who votes", () => {
     expect(words([node(VOTING), node(JOINED), node(JOINED)])).toEqual(["vote", "keep_out", "keep_out"]);
   });
 
-  it("takes a node back at once that kept all its data, in its last run and in this one", () => {
+  it("readmits a restarted node immediately if it synced every write in both runs", () => {
     const kept = { ...VOTING, keepsAll: true, restarted: true };
     expect(words([node(kept), node(kept), node(kept)])).toEqual(Array(3).fill("voting, nothing"));
     const [view] = [node(kept)];
@@ -78,21 +78,21 @@ describe("who votes", () => {
     expect(words([sometime, node(VOTING), node(VOTING)])[0]).toBe("joining, nothing");
   });
 
-  it("notes at once that a node keeps no longer all, and then does not take it back as one that did", () => {
+  it("records that a node stopped syncing every write, and then makes it wait after a restart", () => {
     const weak = { ...VOTING, keeps: "all", keepsAll: false } as const;
     expect(words([node(weak), node(VOTING), node(VOTING)])[0]).toBe("voting, nothing");
     expect(words([node({ ...weak, keeps: "less" }), node(VOTING), node(VOTING)])[0]).toBe("vote");
     const restarted = { ...VOTING, keepsAll: true, restarted: true, generation: "g1" };
     const others = [node(VOTING), node(VOTING)] as const;
     expect(words([node({ ...restarted, keeps: "less" }), ...others])[0]).toBe("joining, nothing");
-    // What it noted of itself may have been lost with the rest: then the others know.
+    // The node may have lost its own marker update, so the other nodes record it too.
     const weakened = new Set(["g1"]);
     expect(words([node(restarted), ...others], { weakened })[0]).toBe("joining, nothing");
     expect(words([node({ ...restarted, restarted: false }), ...others], { weakened })[0]).toBe("joining, nothing");
     expect(words([node({ ...restarted, generation: "g2" }), ...others], { weakened })[0]).toBe("voting, nothing");
   });
 
-  it("waits before it begins nodes that may have been emptied, unless they ran for long or are said to be new", () => {
+  it("waits before initializing possibly emptied nodes, unless they ran long enough or are marked new", () => {
     const young = { ranForMs: WAIT_MS - 1 };
     expect(words([node(), node(), node(young)])).toEqual(Array(3).fill("keep_out"));
     expect(words([node(), node(), node({ ...young, seenForMs: WAIT_MS })])).toEqual(Array(3).fill("first, nothing"));
@@ -102,7 +102,7 @@ describe("who votes", () => {
     expect(words([node(first), node(first), node(first)])).toEqual(Array(3).fill("voting, seen"));
   });
 
-  it("takes back a majority that lost its memory where clocks keep tokens rising, once all of it has waited", () => {
+  it("with a clock floor readmits a majority that lost its data, once all of it has waited", () => {
     const anew = { clockFloor: true, hasServed: true };
     expect(words([node(VOTING), node(JOINED), node(JOINED)], anew)).toEqual(["vote", "voting, seen", "voting, seen"]);
     const early = node({ kind: "joining", seenForMs: WAIT_MS - 1 });
@@ -111,7 +111,7 @@ describe("who votes", () => {
     expect(words([node(VOTING), node(JOINED), node(JOINED)])).toEqual(["vote", "keep_out", "keep_out"]);
   });
 
-  it("begins anew where the clock keeps tokens rising, once every node has waited", () => {
+  it("with a clock floor reinitializes once every node has waited", () => {
     const anew = { clockFloor: true, hasServed: true };
     const waited = { seenForMs: WAIT_MS };
     expect(words([node(waited), node(JOINED), node(waited)], anew)).toEqual(Array(3).fill("first, nothing"));
@@ -125,7 +125,7 @@ describe("who votes", () => {
     expect(words([one, { ...one }, node(VOTING)])).toEqual(["vote", "keep_out", "vote"]);
   });
 
-  it("holds a marker for none of ours that is not written as ours are", () => {
+  it("ignores a malformed marker", () => {
     expect(parseMarker("voting:all:zz:x:y")).toBeUndefined();
     expect(parseMarker("voting:all:0af:x")).toBeUndefined();
     expect(parseMarker("")).toBeUndefined();

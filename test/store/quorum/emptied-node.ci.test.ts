@@ -7,17 +7,17 @@ import { AOF_ALWAYS, type RedisServer } from "../../support/redis-server.ts";
 
 /** A node that lost its data is kept out for a little over eight node timeouts or the longest lease. */
 const QUICK = { nodeTimeout: durationMs(200), ttlMax: durationMs(1700) };
-/** So long that no test sees it end. */
+/** A wait longer than any test. */
 const NEVER = { ttlMax: durationMs(3_600_000) };
 const SOON = { timeout: 25_000, interval: 10 };
 const UNAVAILABLE = expect.objectContaining({ code: "STORE_UNAVAILABLE" });
 
-describe("nodes that come back", () => {
+describe("lease nodes after a restart", () => {
   const lab = leaseLab();
   const states = (store: LeaseStore) => store.status().nodes.map(({ state }) => state);
   const allVote = (store: LeaseStore) => expect.poll(() => new Set(states(store)), SOON).toEqual(new Set(["voting"]));
 
-  /** Some leases on one resource, one after the other; the last one's token. */
+  /** Acquires and releases one resource `count` times, and returns the last token. */
   const wear = async (store: LeaseStore, count: number): Promise<FencingToken> => {
     let last = 0n as FencingToken;
     for (let n = 0; n < count; n++) {
@@ -39,7 +39,7 @@ describe("nodes that come back", () => {
     }
   };
 
-  it("without their data, one after the other, keep tokens rising, and are kept out meanwhile", async () => {
+  it("that lose their data one at a time keep tokens rising, and do not vote while they rejoin", async () => {
     const nodes = await lab.nodes(3);
     const store = await lab.open(nodes, QUICK);
     const before = await wear(store, 5);
@@ -49,17 +49,17 @@ describe("nodes that come back", () => {
     expect(await wear(store, 1)).toBeGreaterThan(before);
   });
 
-  it("without their data, all at once, are refused with what to do", async () => {
+  it("that all lose their data stop serving and report the fix", async () => {
     const nodes = await lab.nodes(3);
     const store = await lab.open(nodes, QUICK);
     await wear(store, 2);
-    for (const node of nodes) await node.kill(); // none is there to see another come back
+    for (const node of nodes) await node.kill(); // so that no node sees another return
     for (const node of nodes) await node.restart();
     await expect.poll(() => store.status().reason, SOON).toMatch(/all nodes have lost their data; to reinitialize/);
     await expect(store.acquire(ADDRESS, leaseOf(1000))).rejects.toEqual(UNAVAILABLE);
   });
 
-  it("without their data, all at once, begin anew where the clock keeps tokens rising", async () => {
+  it("that all lose their data reinitialize with a clock floor", async () => {
     const nodes = await lab.nodes(3);
     const store = await lab.open(nodes, { ...QUICK, clockFloor: true });
     const before = await wear(store, 2);
@@ -70,7 +70,7 @@ describe("nodes that come back", () => {
     expect(await wear(store, 1)).toBeGreaterThan(before);
   });
 
-  it("without their data, all at once, wait for the leases of before, though no sidecar remembers them", async () => {
+  it("that all lose their data wait for earlier leases to expire, even with a new sidecar", async () => {
     const nodes = await lab.nodes(3);
     const store = await lab.open(nodes, NEVER);
     await wear(store, 1);
@@ -84,7 +84,7 @@ describe("nodes that come back", () => {
     acquired(await soon.acquire(ADDRESS, leaseOf(1000)));
   });
 
-  it("without their data, a majority of them, come back after the wait where clocks keep tokens rising", async () => {
+  it("of which a majority lost its data rejoin after the wait with a clock floor", async () => {
     const nodes = await lab.nodes(3);
     const store = await lab.open(nodes, { ...QUICK, clockFloor: true });
     const before = await wear(store, 2);
@@ -94,7 +94,7 @@ describe("nodes that come back", () => {
     expect(await wear(store, 1)).toBeGreaterThan(before);
   });
 
-  it("without their data, a majority of them, are refused with what to do", async () => {
+  it("of which a majority lost its data stop serving and report the fix", async () => {
     const nodes = await lab.nodes(3);
     const store = await lab.open(nodes, QUICK);
     await wear(store, 2);
@@ -103,7 +103,7 @@ describe("nodes that come back", () => {
     expect(store.status().serving).toBe(false);
   });
 
-  it("are begun anew with the counters that survived, once the operator has removed the markers", async () => {
+  it("reinitialize with the surviving counters once an operator deletes the markers", async () => {
     const nodes = await lab.nodes(3);
     const store = await lab.open(nodes, QUICK);
     const before = await wear(store, 3);
@@ -116,7 +116,7 @@ describe("nodes that come back", () => {
     expect(await wear(next, 1)).toBeGreaterThan(before);
   });
 
-  it("with all their data vote at once", async () => {
+  it("that kept all their data vote immediately", async () => {
     const nodes = await lab.nodes(3, { args: AOF_ALWAYS });
     const store = await lab.open(nodes, NEVER);
     expect(store.status().warnings).toEqual([]);
@@ -128,7 +128,7 @@ describe("nodes that come back", () => {
     expect(acquired(await store.acquire({ ...ADDRESS, resource: "held" }, command)).token).toBe(token);
   });
 
-  it("that stopped syncing every write are not taken back as if they had, whatever their disk says", async () => {
+  it("that had stopped syncing every write must wait, even if their stored marker is outdated", async () => {
     const nodes = await lab.nodes(3, { args: AOF_ALWAYS });
     const store = await lab.open(nodes, NEVER);
     const [first, second] = nodes;
@@ -142,14 +142,14 @@ describe("nodes that come back", () => {
     acquired(await store.acquire(ADDRESS, leaseOf()));
     await first!.restart();
     await expect.poll(() => store.status().nodes[0]?.reason, SOON).toMatch(/may have lost data, and joins in/);
-    // A sidecar that was not there knows it from the others.
+    // A new sidecar learns this from the other nodes.
     const after = await lab.open(nodes, { ...NEVER, firstVerifyTimeout: durationMs(300) });
     await expect.poll(() => states(after), SOON).toEqual(["joining", "voting", "voting"]);
     await second!.restart();
     await expect.poll(() => store.status().nodes[1]?.reason, SOON).toMatch(/may have lost data/);
   });
 
-  it("with an older snapshot are kept out until they have learnt what they missed", async () => {
+  it("from an older snapshot do not vote until they have caught up", async () => {
     const nodes = await lab.nodes(3);
     const store = await lab.open(nodes, QUICK);
     await wear(store, 1);
@@ -161,7 +161,7 @@ describe("nodes that come back", () => {
     expect(Number(await lab.client(nodes[0]!).hvals("onceward:lease:fence"))).toBeGreaterThanOrEqual(Number(before));
   });
 
-  it("are noticed when they were emptied while they ran", async () => {
+  it("are also detected if they were flushed without a restart", async () => {
     const nodes = await lab.nodes(3);
     const store = await lab.open(nodes, NEVER);
     const before = await wear(store, 3);
@@ -171,7 +171,7 @@ describe("nodes that come back", () => {
     expect(states(store)).toEqual(["voting", "joining", "voting"]);
   });
 
-  it("are learnt from by a sidecar that was not there before", async () => {
+  it("rejoin for every sidecar, and tokens rise across sidecars", async () => {
     const nodes = await lab.nodes(3);
     const [store, other] = [await lab.open(nodes, QUICK), await lab.open(nodes, QUICK)];
     const before = await wear(store, 3);
@@ -181,7 +181,7 @@ describe("nodes that come back", () => {
     expect(await wear(store, 1)).toBeGreaterThan(before + 1n);
   });
 
-  it("get a lease back that was renewed meanwhile", async () => {
+  it("get back a lease that is renewed", async () => {
     const nodes = await lab.nodes(3);
     const store = await lab.open(nodes, { ...QUICK, ttlMax: durationMs(2000) });
     const command = leaseOf(2000);
@@ -197,7 +197,7 @@ describe("nodes that come back", () => {
     expect(await store.inspect(ADDRESS)).toMatchObject({ owner: command.owner, token });
   });
 
-  it("start together: none votes before all are there", async () => {
+  it("do not vote at the first start until all are reachable", async () => {
     const nodes = await lab.nodes(3);
     await nodes[2]!.kill();
     const store = await lab.open(nodes, { ...NEVER, firstVerifyTimeout: durationMs(500) });
@@ -209,7 +209,7 @@ describe("nodes that come back", () => {
     acquired(await store.acquire(ADDRESS, leaseOf()));
   });
 
-  it("are begun and taken back once, however many sidecars see to it", async () => {
+  it("are initialized and readmitted consistently by five concurrent sidecars", async () => {
     const nodes = await lab.nodes(3);
     const stores = await Promise.all(Array.from({ length: 5 }, () => lab.open(nodes, QUICK)));
     await Promise.all(stores.map(allVote));
@@ -226,7 +226,7 @@ describe("nodes that come back", () => {
     }
   });
 
-  it("vote once, however often they are named", async () => {
+  it("do not serve if several URLs lead to one server", async () => {
     const [node] = await lab.nodes(1);
     const proxies = [await lab.proxy(node!), await lab.proxy(node!), await lab.proxy(node!)];
     const store = await lab.open(proxies, { ...NEVER, firstVerifyTimeout: durationMs(300) });

@@ -4,9 +4,9 @@ import { StoreOpenError } from "../../../src/store/port.ts";
 import { ADDRESS, acquired, leaseLab, leaseOf } from "../../support/lease-lab.ts";
 import type { RedisServer } from "../../support/redis-server.ts";
 
-/** Short enough that a silent node is given up in a test. */
+/** Short enough for a silent node to time out during a test. */
 const IMPATIENT = { nodeTimeout: durationMs(400) };
-/** So long that a test in which anybody waits for it runs out of time. */
+/** So long that a test fails if any call waits for this timeout. */
 const FOR_EVER = { nodeTimeout: durationMs(600_000) };
 const SOON = { timeout: 20_000, interval: 10 };
 const UNAVAILABLE = expect.objectContaining({ code: "STORE_UNAVAILABLE" });
@@ -16,17 +16,17 @@ describe("a quorum", () => {
   const locks = (node: RedisServer) => lab.client(node).keys("onceward:lease:lock:*");
 
   it.each([
-    ["an even number", ["redis://a", "redis://b"], /must be an odd number of nodes/],
+    ["an even number of nodes", ["redis://a", "redis://b"], /must be an odd number of nodes/],
     ["a node named twice", ["redis://a", "redis://b", "redis://a/1"], /two nodes are on the same Redis/],
-    ["too many", Array.from({ length: 9 }, (_, n) => `redis://h${n}`), /at most 7/],
-    ["none", [], /no lease nodes/],
-  ])("is refused with %s of nodes", async (_what, urls, reason) => {
+    ["too many nodes", Array.from({ length: 9 }, (_, n) => `redis://h${n}`), /at most 7/],
+    ["no nodes", [], /no lease nodes/],
+  ])("is rejected with %s", async (_what, urls, reason) => {
     const opening = lab.open(urls.map((url) => ({ url: () => url })));
     await expect(opening).rejects.toThrow(StoreOpenError);
     await expect(opening).rejects.toThrow(reason);
   });
 
-  it("goes on when a minority is gone", async () => {
+  it("keeps serving when a minority is down", async () => {
     const nodes = await lab.nodes(5);
     const store = await lab.open(nodes);
     await nodes[0]!.kill();
@@ -41,7 +41,7 @@ describe("a quorum", () => {
     expect(store.status().serving).toBe(true);
   });
 
-  it("says that a majority is gone and does not wait for it, and leaves nothing on the survivors", async () => {
+  it("fails every call when a majority is down, and leaves no new lock on the survivors", async () => {
     const nodes = await lab.nodes(3);
     const store = await lab.open(nodes, IMPATIENT);
     const command = leaseOf();
@@ -73,7 +73,7 @@ describe("a quorum", () => {
     nodes[1]!.letGo();
   });
 
-  it("reports replies that were dropped: unknown, and the lease is there for its id alone", async () => {
+  it("fails an Acquire whose replies were dropped, and a retry with the same id gets the lease", async () => {
     const nodes = await lab.nodes(3);
     const proxies = await Promise.all(nodes.map((node) => lab.proxy(node)));
     const store = await lab.open(proxies, IMPATIENT);
@@ -92,7 +92,7 @@ describe("a quorum", () => {
     expect(acquired(await store.acquire(ADDRESS, command)).token).toBe(token);
   });
 
-  it("hands out no lease that was over before the votes were in", async () => {
+  it("does not grant a lease that expired before the votes arrived", async () => {
     const nodes = await lab.nodes(3);
     const proxies = await Promise.all(nodes.map((node) => lab.proxy(node)));
     const store = await lab.open(proxies);
@@ -104,7 +104,7 @@ describe("a quorum", () => {
     for (const node of nodes) expect(await locks(node)).toEqual([]);
   });
 
-  it("gives back a split vote, and says busy only while it lasts", async () => {
+  it("releases its part of a split vote, and returns busy only while the split lasts", async () => {
     const nodes = await lab.nodes(3);
     const store = await lab.open(nodes);
     const plant = (node: RedisServer, id: string) =>
@@ -117,7 +117,7 @@ describe("a quorum", () => {
     acquired(await store.acquire(ADDRESS, leaseOf()));
   });
 
-  it("does not say busy for a lock on one node of three while another is silent, nor keeps anything", async () => {
+  it("is unavailable, not busy, with one foreign lock and one node down, and keeps no lock", async () => {
     const nodes = await lab.nodes(3);
     const store = await lab.open(nodes);
     const orphan = { id: "nobody", owner: "nobody", token: "7", try: "" };
@@ -128,7 +128,7 @@ describe("a quorum", () => {
     expect(await locks(nodes[1]!)).toEqual([]);
   });
 
-  it("says busy of a tie, two against two, and keeps nothing of its own", async () => {
+  it("returns busy for a tie of two against two, and keeps no lock", async () => {
     const nodes = await lab.nodes(5);
     const store = await lab.open(nodes);
     for (const [n, id] of ["one", "one", "two", "two"].entries()) {
@@ -139,7 +139,7 @@ describe("a quorum", () => {
     expect(await locks(nodes[4]!)).toEqual([]);
   });
 
-  it("gives one of many contenders the lease, and the tokens of all rise", async () => {
+  it("grants the lease to one contender at a time, with rising tokens", async () => {
     const nodes = await lab.nodes(3);
     const stores = [await lab.open(nodes), await lab.open(nodes)];
     const tokens: FencingToken[] = [];
@@ -160,7 +160,7 @@ describe("a quorum", () => {
     expect(new Set(tokens).size).toBe(tokens.length);
   });
 
-  it("gives no lease away whose end came early on one node, and fences it where it does", async () => {
+  it("keeps a lease that expired early on one node, and fences it if it did on a majority", async () => {
     const nodes = await lab.nodes(3);
     const [store, other] = [await lab.open(nodes), await lab.open(nodes)];
     const command = leaseOf();
@@ -178,7 +178,7 @@ describe("a quorum", () => {
     expect(await store.checkFence(ADDRESS, token)).toEqual({ kind: "stale" });
   });
 
-  it("takes the nodes' time as the least token where it is set to, whatever one of their clocks says", async () => {
+  it("with a clock floor issues rising tokens although the nodes' clocks disagree", async () => {
     const nodes = await lab.nodes(3);
     const clock = `local now_us = tonumber(redis.call('GET', 'test:clock'))\n`;
     const times = [2_000_000_000_000_000, 1_000_000_000_000_000, 1_000_000_000_000_000];

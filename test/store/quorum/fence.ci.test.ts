@@ -20,7 +20,7 @@ describe("the fence", () => {
     return token;
   };
 
-  it("holds the latest token for current, also after its release, and each before it for stale", async () => {
+  it("reports the latest token as current even after release, and earlier tokens as stale", async () => {
     const { store } = await open();
     const [first, second] = [await lease(store), await lease(store)];
     expect(await store.checkFence(ADDRESS, second)).toEqual({ kind: "current" });
@@ -28,7 +28,7 @@ describe("the fence", () => {
     expect(await store.checkFence(ADDRESS, fencingToken(0n))).toEqual({ kind: "stale" });
   });
 
-  it("does not judge a token above all that is known", async () => {
+  it("fails the check of a token above all known tokens", async () => {
     const { store } = await open();
     const token = await lease(store);
     await expect(store.checkFence(ADDRESS, fencingToken(token + 1n))).rejects.toEqual(UNAVAILABLE);
@@ -36,18 +36,18 @@ describe("the fence", () => {
     await expect(store.checkFence(nowhere, fencingToken(5n))).rejects.toEqual(UNAVAILABLE);
   });
 
-  it("holds a token for stale of a resource that nobody knows, when its bucket has reached it", async () => {
+  it("reports a token as stale if its resource is unknown but its bucket has reached it", async () => {
     const { store, nodes } = await open();
     const token = await lease(store);
     for (const node of nodes) await lab.client(node).del(leaseKeysOf(ADDRESS).last);
     expect(await store.checkFence(ADDRESS, token)).toEqual({ kind: "stale" });
   });
 
-  it("does not vouch for a token where nodes may have forgotten a later one", async () => {
+  it("fails the check of a token if nodes may have forgotten a later one", async () => {
     const { store, nodes } = await open();
     const { bucket, last } = leaseKeysOf(ADDRESS);
     const token = await lease(store);
-    // Two nodes accepted a later token, and have come back since with the counters alone.
+    // Two nodes accepted a later token, and have since rejoined with only the counters.
     for (const node of nodes.slice(1)) {
       await lab.client(node).del(last);
       await lab.client(node).hset("onceward:lease:fence", bucket, String(token + 1n));
@@ -57,7 +57,7 @@ describe("the fence", () => {
     expect(await store.checkFence(ADDRESS, await lease(store))).toEqual({ kind: "current" });
   });
 
-  it("does not call a token current on the word of a node that came back with an older one", async () => {
+  it("does not report a token as current based on a node restored from an older snapshot", async () => {
     const nodes = await lab.nodes(3);
     const store = await lab.open(nodes, { nodeTimeout: durationMs(200), ttlMax: durationMs(1700) });
     const state = (n: number) => store.status().nodes[n]?.state;
@@ -73,7 +73,7 @@ describe("the fence", () => {
     await nodes[2]!.restart();
     await expect.poll(() => state(2), SOON).not.toBe("voting");
     await vote();
-    await nodes[1]!.kill(); // the only one left that remembers the second
+    await nodes[1]!.kill(); // the only remaining node that has the second token
     await expect.poll(() => state(1), SOON).not.toBe("voting");
     await expect(store.checkFence(ADDRESS, first)).rejects.toEqual(UNAVAILABLE);
     await expect(store.checkFence(ADDRESS, second)).rejects.toEqual(UNAVAILABLE);
@@ -92,7 +92,7 @@ describe("the fence", () => {
     expect(await lease(store)).toBeGreaterThan(neighbour);
   });
 
-  it("counts beyond 2^52 without losing one", async () => {
+  it("counts exactly just below 2^53", async () => {
     const { store, nodes } = await open();
     const high = 2n ** 53n - 100n;
     for (const node of nodes) {
@@ -102,7 +102,7 @@ describe("the fence", () => {
     expect(await lease(store)).toBe(high + 2n);
   });
 
-  it("survives servers that forget their scripts", async () => {
+  it("survives SCRIPT FLUSH on all nodes", async () => {
     const { store, nodes } = await open();
     const before = await lease(store);
     for (const node of nodes) await lab.client(node).script("FLUSH");
@@ -117,7 +117,7 @@ describe("the fence", () => {
     expect(await lease(store)).toBeGreaterThan(before);
   });
 
-  it("warns of nodes that may forget", async () => {
+  it("warns about nodes that can lose data", async () => {
     const nodes = await lab.nodes(1, { args: ["--maxmemory-policy", "allkeys-lru"] });
     const store = await lab.open(nodes, { ttlMax: durationMs(1000) });
     expect(

@@ -10,19 +10,19 @@ const [records, leases] = [redisLab(), leaseLab()];
 
 const newNodes = () => Promise.all([1, 2, 3].map(() => records.server()));
 
-/** Leases of a sidecar whose records lie in that Redis. */
+/** Opens the leases of a sidecar that stores its records on `server`. */
 async function sidecar(nodes: readonly RedisServer[], server: RedisServer): Promise<LeaseStore> {
   const store = await records.open(main(server));
   return leases.open(nodes, { firstLeases: store.firstLeases?.bind(store), firstVerifyTimeout: BRIEF });
 }
 
-/** Longest that a test waits for leases that are not served. */
+/** How long opening waits for leases that are not served. */
 const BRIEF = durationMs(1000);
 
 const WAITS = /starts voting in \d+ s; if no lease can still be held, SET onceward:lease:new 1 on each node/;
 
-describe("new lease nodes beside a new store", () => {
-  it("serve at once, for all sidecars", async () => {
+describe("new lease nodes with a new store", () => {
+  it("serve all sidecars immediately", async () => {
     const [nodes, server] = [await newNodes(), await records.server()];
     const both = await Promise.all([sidecar(nodes, server), sidecar(nodes, server)]);
     for (const one of both) await expect.poll(() => one.status().serving, SOON).toBe(true);
@@ -30,19 +30,19 @@ describe("new lease nodes beside a new store", () => {
     expect(await both[1].acquire(ADDRESS, leaseOf())).toMatchObject({ kind: "busy" });
   });
 
-  it("wait when they are emptied later, though every sidecar was restarted", async () => {
+  it("wait if they are emptied later, even after every sidecar has restarted", async () => {
     const [nodes, server] = [await newNodes(), await records.server()];
     const first = await sidecar(nodes, server);
     await expect.poll(() => first.status().serving, SOON).toBe(true);
     acquired(await first.acquire(ADDRESS, leaseOf()));
     await first.close();
-    for (const node of nodes) await node.restart(); // they keep nothing
+    for (const node of nodes) await node.restart(); // they have no persistence
     const second = await sidecar(nodes, server);
     await expect.poll(() => second.status().reason, SOON).toMatch(WAITS);
   });
 });
 
-it("new lease nodes wait beside a store that was begun by a version without that record", async () => {
+it("new lease nodes wait if the store was created by a version that did not record lease use", async () => {
   const [nodes, server] = [await newNodes(), await records.server()];
   await (await records.open(main(server))).close();
   const client = records.client(server);

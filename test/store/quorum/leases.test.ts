@@ -11,7 +11,7 @@ describe.each([1, 3, 5])("a lease on %i nodes", (count) => {
     return { nodes, store: await lab.open(nodes), other: await lab.open(nodes) };
   };
 
-  it("is given to one, and to the next with a higher token after its release", async () => {
+  it("is granted to one caller, and to the next with a higher token after its release", async () => {
     const { store, other } = await open();
     const first = leaseOf();
     const { token, validityMs } = acquired(await store.acquire(ADDRESS, first));
@@ -25,7 +25,7 @@ describe.each([1, 3, 5])("a lease on %i nodes", (count) => {
     expect(await store.release(ADDRESS, { leaseId: first.leaseId, token })).toEqual({ kind: "lost" });
   });
 
-  it("is given back, not extended, to who asks again with its id", async () => {
+  it("is returned, not extended, to a retry with its lease id", async () => {
     const { store, other } = await open();
     const command = leaseOf();
     const first = acquired(await store.acquire(ADDRESS, command));
@@ -34,20 +34,20 @@ describe.each([1, 3, 5])("a lease on %i nodes", (count) => {
     expect(again.validityMs).toBeLessThanOrEqual(command.ttlMs);
   });
 
-  it("is one lease for two that ask with one id at once", async () => {
+  it("is shared by two concurrent calls with the same lease id", async () => {
     const { store } = await open();
     const command = leaseOf();
     const both = await Promise.all([store.acquire(ADDRESS, command), store.acquire(ADDRESS, command)]);
     expect(acquired(both[0]).token).toBe(acquired(both[1]).token);
   });
 
-  it("is renewed by its holder alone, and never made shorter", async () => {
+  it("is renewed only by its holder, and never shortened", async () => {
     const { nodes, store, other } = await open();
     const { leaseId, ...command } = leaseOf();
     const { token } = acquired(await store.acquire(ADDRESS, { leaseId, ...command }));
     const longer = await other.renew(ADDRESS, { leaseId, token, ttlMs: durationMs(60_000) });
     expect(longer).toMatchObject({ kind: "renewed" });
-    // It is answered when a majority has extended; the last node may still hold it for the time before.
+    // Renew returns once a majority has extended the lease, so the last node may still have the old TTL.
     const clients = nodes.map((node) => lab.client(node));
     const shortest = async () => Math.min(...(await Promise.all(clients.map((client) => client.pttl(LOCK)))));
     await expect.poll(shortest).toBeGreaterThan(30_000);
@@ -58,13 +58,13 @@ describe.each([1, 3, 5])("a lease on %i nodes", (count) => {
     expect(await store.renew(ADDRESS, { ...wrongToken, leaseId: "another" })).toEqual({ kind: "lost" });
   });
 
-  it("is refused when it is longer than nodes wait that have lost their data", async () => {
+  it("is rejected above the maximum TTL, which is how long emptied nodes wait", async () => {
     const { store } = await open();
     const refused = expect.objectContaining({ code: "INVALID_ARGUMENT" });
     await expect(store.acquire(ADDRESS, leaseOf(60_001))).rejects.toEqual(refused);
   });
 
-  it("ends by itself", async () => {
+  it("expires", async () => {
     const { store } = await open();
     const { leaseId, ttlMs, owner } = leaseOf(200);
     const { token } = acquired(await store.acquire(ADDRESS, { leaseId, ttlMs: ttlMs, owner }));
@@ -92,7 +92,7 @@ describe.each([1, 3, 5])("a lease on %i nodes", (count) => {
     expect(await other.inspect({ namespace: "other", resource: "r1" })).toBeUndefined();
   });
 
-  it("is to be had as before after a token was mistyped that was to be ended by force", async () => {
+  it("is unaffected by a forced release with a mistyped huge token", async () => {
     const { store } = await open();
     for (const typed of [2n ** 53n, 2n ** 64n - 1n]) {
       expect(await store.forceRelease(ADDRESS, fencingToken(typed))).toEqual({ kind: "not_held" });
@@ -100,7 +100,7 @@ describe.each([1, 3, 5])("a lease on %i nodes", (count) => {
     expect(acquired(await store.acquire(ADDRESS, leaseOf())).token).toBe(1n);
   });
 
-  it("is ended by force, its holder fenced", async () => {
+  it("can be force-released, which fences its holder", async () => {
     const { store, other } = await open();
     const command = leaseOf();
     const { token } = acquired(await store.acquire(ADDRESS, command));
@@ -112,7 +112,7 @@ describe.each([1, 3, 5])("a lease on %i nodes", (count) => {
     expect(acquired(await store.acquire(ADDRESS, leaseOf())).token).toBeGreaterThan(token + 1n);
   });
 
-  it("leaves nothing behind but its last token", async () => {
+  it("leaves only its last token after release", async () => {
     const { store, nodes } = await open();
     const command = leaseOf();
     const { token } = acquired(await store.acquire(ADDRESS, command));

@@ -11,7 +11,7 @@ const lab = redisLab();
 let leases: LeaseStore | undefined;
 afterEach(() => leases?.close());
 
-/** Leases on such nodes, and what the log says of them. */
+/** Opens leases on the nodes, and collects the log messages. */
 async function opened(nodes: readonly string[]) {
   const said: string[] = [];
   const line = ({ reason }: { readonly reason?: string }, what: string) => said.push(reason ?? what);
@@ -31,7 +31,7 @@ const acquire = (store: LeaseStore) =>
   );
 
 describe("lease nodes that do not vote", () => {
-  it("are reported with the reason of each, to the caller and once in the log", async () => {
+  it("are reported with each node's reason, to the caller and once in the log", async () => {
     const nodes = await Promise.all([1, 2, 3].map(() => lab.server({ args: ["--requirepass", "right"] })));
     const { store, said } = await opened(nodes.map((node) => node.url()));
     const reason = "Redis requires a password (NOAUTH): add it to ONCEWARD_LEASE_NODES";
@@ -42,7 +42,7 @@ describe("lease nodes that do not vote", () => {
     expect(said).toEqual(Array(3).fill(reason));
   });
 
-  it("since they may have been emptied say when they begin, and how to begin now", async () => {
+  it("because they may have been emptied report when they start, and how to start them now", async () => {
     const nodes = await Promise.all([1, 2, 3].map(() => lab.server()));
     const { store, said } = await opened(nodes.map((node) => node.url()));
     const waiting = /starts voting in \d+ s; if no lease can still be held, SET onceward:lease:new 1 on each node/;

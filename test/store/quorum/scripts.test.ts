@@ -4,7 +4,7 @@ import { leaseLab } from "../../support/lease-lab.ts";
 import { sources } from "../../support/tree.ts";
 
 const scripts = readNodeScripts();
-const names = Object.keys(scripts) as NodeScriptName[]; // the keys of a record of them
+const names = Object.keys(scripts) as NodeScriptName[]; // Object.keys loses the key type
 const pieces = sources("src/store/quorum/scripts/lib/*.lua");
 const whole = sources("src/store/quorum/scripts/*.lua");
 const HEADER = /^--\[\[\n([\s\S]*?)\n\]\]/;
@@ -12,24 +12,24 @@ const HEADER = /^--\[\[\n([\s\S]*?)\n\]\]/;
 describe("the Lua scripts of a lease node", () => {
   const lab = leaseLab();
 
-  it("are all composed, with nothing left to include", () => {
+  it("have all includes expanded", () => {
     expect(names.length).toBe(whole.length);
     for (const name of names) expect(scripts[name].text, name).not.toContain("@include");
   });
 
-  it("use every piece there is", () => {
+  it("use every file in lib/", () => {
     const used = whole.flatMap(({ text }) => [...text.matchAll(/@include lib\/(\S+)/g)].map((match) => match[1]));
     expect(pieces.map(({ path }) => path.replace(/^.*\//, "")).filter((name) => !used.includes(name))).toEqual([]);
   });
 
   it.each(whole.map(({ path, text }) => [path.replace(/^.*\/|\.lua$/g, ""), text] as const))(
-    "says at the head of %s what it takes, returns and writes",
+    "document the keys, arguments, result and writes of %s in its header",
     (name, text) => {
       const said = HEADER.exec(text)?.[1] ?? "";
       expect(said.startsWith(`${name}: `)).toBe(true);
       expect(said).toMatch(/^Returns {2}/m);
       expect(said).toMatch(/^Writes {3}/m);
-      const body = scripts[name as NodeScriptName].text; // the test above: each file is a script
+      const body = scripts[name as NodeScriptName].text; // the first test checks that each file is a script
       for (const list of ["KEYS", "ARGV"]) {
         const listed = [...said.matchAll(new RegExp(`^${list}\\[(\\d+)\\]`, "gm"))].map((match) => Number(match[1]));
         const used = [...body.matchAll(new RegExp(`\\b${list}\\[(\\d+)\\]`, "g"))].map((match) => Number(match[1]));
@@ -39,13 +39,13 @@ describe("the Lua scripts of a lease node", () => {
     },
   );
 
-  it("are named by Redis as they are here", async () => {
+  it("have the SHA that Redis computes", async () => {
     const [node] = await lab.nodes(1);
     for (const name of names)
       expect(await lab.client(node!).script("LOAD", scripts[name].text)).toBe(scripts[name].sha);
   });
 
-  it("never turn a number into text in Lua's own way, which keeps 14 digits", () => {
+  it("never use tostring, which keeps only 14 digits", () => {
     for (const { path, text } of [...pieces, ...whole]) expect(text, path).not.toMatch(/\btostring\b/);
   });
 });

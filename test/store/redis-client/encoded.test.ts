@@ -7,7 +7,7 @@ import { EncodedCommand } from "../../../src/store/redis-client/encoded.ts";
 setFlagsFromString("--expose-gc");
 const collect: () => void = runInNewContext("gc");
 
-/** A command that somebody still has, and what became of its bytes. */
+/** Creates a command, and a weak reference to its bytes. */
 function made(send: boolean) {
   const bytes = Buffer.alloc(100_000);
   const command = new EncodedCommand("evalsha", bytes);
@@ -15,17 +15,17 @@ function made(send: boolean) {
   return { command, bytes: new WeakRef(bytes) };
 }
 
-it("holds its bytes until they are sent, and no longer", async () => {
+it("an encoded command holds its bytes only until they are sent", async () => {
   const waiting = made(false);
   const sent = made(true);
-  await pause(1); // what a WeakRef was made of lives on until then
+  await pause(1); // a WeakRef's target stays alive until the current turn ends
   collect();
   expect(waiting.bytes.deref()?.length).toBe(100_000);
   expect(sent.bytes.deref()).toBeUndefined();
-  expect(waiting.command.name).toBe(sent.command.name); // so that both are still held
+  expect(waiting.command.name).toBe(sent.command.name); // keeps both commands alive
 });
 
-it("is sent once: the driver would wait for a second reply, and take the next one for it", () => {
+it("an encoded command cannot be sent twice, which would mismatch later replies", () => {
   const { command } = made(true);
   expect(() => command.toWritable()).toThrow(/sent once/);
 });

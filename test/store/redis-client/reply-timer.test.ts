@@ -6,14 +6,14 @@ import { ReplyTimeout, ReplyTimer } from "../../../src/store/redis-client/reply-
 
 const TIMEOUT = durationMs(80);
 
-/** Holds this process up, as a limit on its CPU does. */
+/** Blocks this process, as CPU throttling does. */
 function holdUp(ms: number): void {
   const end = monotonicMs() + ms;
   while (monotonicMs() < end);
 }
 
-describe("waiting for an answer", () => {
-  it("ends after its time where none comes, and a peer that says nothing for long is reported once", async () => {
+describe("the reply timer", () => {
+  it("times out without a reply, and later reports the peer as silent", async () => {
     const silent = vi.fn();
     const timer = new ReplyTimer({ timeout: TIMEOUT, onSilent: silent });
     const from = monotonicMs();

@@ -11,7 +11,7 @@ const argument = fc.oneof(
   fc.integer(),
 );
 
-it("a command is the bytes that the driver would write, in one piece or in two", () => {
+it("a command encodes to the same bytes as in the driver, also when appended in two parts", () => {
   const [whole, front, back] = [new RespWriter(), new RespWriter(), new RespWriter()];
   fc.assert(
     fc.property(fc.array(argument, { maxLength: 20 }), fc.nat(), (args, cut) => {
@@ -30,7 +30,7 @@ it("a command is the bytes that the driver would write, in one piece or in two",
   );
 });
 
-it("room that is claimed is filled in by the caller, and counts as written", () => {
+it("claimed space that the caller fills in counts as written", () => {
   const [claimed, whole] = [new RespWriter(), new RespWriter()];
   fc.assert(
     fc.property(fc.array(fc.string({ maxLength: 3000 }), { maxLength: 20 }), (values) => {

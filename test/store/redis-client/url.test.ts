@@ -19,11 +19,11 @@ describe("the URL of a Redis", () => {
     expect(parseRedisUrl(url)).toEqual({ options, address });
   });
 
-  it("is shown to people without user and password", () => {
+  it("is displayed without user and password", () => {
     expect(parseRedisUrl("rediss://operator:secret@h:1/2").address).not.toMatch(/operator|secret/);
   });
 
-  it("is refused in any other scheme", () => {
+  it("is rejected with any other scheme", () => {
     expect(() => parseRedisUrl("http://h")).toThrow("not the URL of a Redis");
   });
 });

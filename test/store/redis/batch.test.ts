@@ -9,7 +9,7 @@ import { live, main, redisLab } from "../../support/redis-lab.ts";
 import { RedisServer } from "../../support/redis-server.ts";
 import { subjectOf } from "../../support/subject.ts";
 
-/** More than one batch takes. */
+/** More calls than fit in one batch. */
 const MANY = 350;
 
 const lab = redisLab();
@@ -25,14 +25,14 @@ beforeEach(async () => {
 
 const subjects = (count: number) => Array.from({ length: count }, () => subjectOf(live(store)));
 
-/** How often Redis was called since the last time, by command. */
+/** The number of EVALSHA calls that Redis has run. */
 async function called(): Promise<number> {
   const stats = await lab.client(server).info("commandstats");
   return Number(/cmdstat_evalsha:calls=(\d+)/.exec(stats)?.[1] ?? 0);
 }
 
-describe("calls of one turn", () => {
-  it("go to Redis as few, and each is answered as if it had come alone", async () => {
+describe("calls of one event-loop turn", () => {
+  it("are sent in batches of 100, and each gets its own outcome", async () => {
     const many = subjects(MANY);
     const before = await called();
     const begun = await Promise.all(many.map((one) => one.start()));
@@ -46,7 +46,7 @@ describe("calls of one turn", () => {
     }
   });
 
-  it("share messages with those of the next turns while Redis is busy", async () => {
+  it("share batches with later turns while Redis is busy", async () => {
     const many = subjects(MANY / 10);
     const before = await called();
     const admin = lab.client(server);
@@ -60,13 +60,13 @@ describe("calls of one turn", () => {
     expect((await called()) - before).toBeLessThan(many.length / 2);
   });
 
-  it("keep the order in which they were asked for", async () => {
+  it("keep their order", async () => {
     const stream = streamOf(live(store), "strict_next");
     const begun = await Promise.all([3n, 1n, 2n, 1n].map((place, n) => stream.effect(place, {}, `key ${n}`).begin()));
     expect(begun.map(({ kind }) => kind)).toEqual(["gap", "started", "gap", "conflict"]);
   });
 
-  it("do not suffer from one among them that fails", async () => {
+  it("are unaffected when one of them fails", async () => {
     const stream = streamOf(live(store), "strict_next");
     const client = lab.client(server);
     await client.lpush(streamKey(streamLocationOf(stream.at)), "no stream");
@@ -78,7 +78,7 @@ describe("calls of one turn", () => {
     expect(settled[10]).toMatchObject({ reason: { code: "STORE_UNAVAILABLE", shard: "main" } });
   });
 
-  it("do not suffer from another namespace whose index cannot be written", async () => {
+  it("are unaffected by another namespace whose index cannot be written", async () => {
     const [one, two] = [freshNamespace(), freshNamespace()];
     await lab.client(server).set(unfinishedKey(one), "no index");
     const calls = [one, two, one, two].map((namespace) => subjectOf(live(store), address({ namespace })).start());
@@ -88,7 +88,7 @@ describe("calls of one turn", () => {
     expect(await lab.client(server).zcard(unfinishedKey(two))).toBe(2);
   });
 
-  it("tell of a damaged record to its own caller only", async () => {
+  it("report a corrupt record only to its own caller", async () => {
     const [damaged, ...others] = subjects(5);
     if (damaged === undefined) throw new Error("no subject");
     await lab.client(server).set(recordKey(locationOf(damaged.at)), "too short");
@@ -97,13 +97,13 @@ describe("calls of one turn", () => {
     expect(settled.slice(1).every(({ status }) => status === "fulfilled")).toBe(true);
   });
 
-  it("are sent again to a Redis that has forgotten their script", async () => {
+  it("are sent again after SCRIPT FLUSH", async () => {
     await lab.client(server).script("FLUSH");
     const begun = await Promise.all(subjects(10).map((one) => one.begin()));
     expect(begun.every(({ kind }) => kind === "started")).toBe(true);
   });
 
-  it("are not held up by large bodies: what is over the bound goes with the next batch", async () => {
+  it("are split into more batches when large bodies exceed the size limit", async () => {
     const many = subjects(12);
     const begun = await Promise.all(many.map((one) => one.start()));
     const before = await called();

@@ -10,10 +10,10 @@ import { LastServed } from "../../../src/store/redis/shards/last-served.ts";
 import type { Connection } from "../../../src/store/redis-client/connection.ts";
 import { Refusal } from "../../../src/store/redis-client/refusal.ts";
 
-/** Answers of one length, and the number of the write. */
+/** Concatenated replies of equal length, followed by the write number. */
 const alike = (answers: string) => Buffer.concat([Buffer.from(answers), Buffer.alloc(8)]);
 
-/** A batcher whose Redis gives this answer, and what was sent. */
+/** A batcher whose Redis returns `answer`, and the commands that it has sent. */
 function batcherAnswering(answer: unknown, ran = { ms: 0 }) {
   const sent: string[] = [];
   const connection = {
@@ -67,8 +67,8 @@ function call(key: string, { script = "begin", args = ["x"] }: Partial<Options> 
   return { asked, outcome: outcome.promise };
 }
 
-describe("answers that are bytes of one length and come as one", () => {
-  it("go to each call in its order", async () => {
+describe("equal-length replies that are concatenated into one string", () => {
+  it("go to their calls in order", async () => {
     const { batcher, noteWrite } = batcherAnswering(alike("onetwosix"));
     const calls = ["1", "2", "3"].map((key) => call(key));
     for (const { asked } of calls) batcher.add(asked);
@@ -76,7 +76,7 @@ describe("answers that are bytes of one length and come as one", () => {
     expect(noteWrite).toHaveBeenCalledTimes(1);
   });
 
-  it("fail all calls where they cannot be outcome apart", async () => {
+  it("fail all calls if the string cannot be split evenly", async () => {
     const { batcher } = batcherAnswering(alike("onetw"));
     const calls = ["1", "2"].map((key) => call(key));
     for (const { asked } of calls) batcher.add(asked);
@@ -85,7 +85,7 @@ describe("answers that are bytes of one length and come as one", () => {
   });
 });
 
-it("a write that a replica has refused is outcome once for each, and fails its call alone", async () => {
+it("a write that a replica rejects is noted once, and fails only its own call", async () => {
   const said = "READONLY You can't write against a read only replica.";
   const { batcher, noteRefusal } = batcherAnswering([[Buffer.from("fault"), Buffer.from(said)], Buffer.from("found")]);
   const calls = ["1", "2"].map((key) => call(key));
@@ -104,7 +104,7 @@ it.each([
   expect(error).toMatchObject({ code: "STORE_UNAVAILABLE", isNotStored });
 });
 
-it("turns away what begins, and not what ends, while others wait for answers that take nearly too long", async () => {
+it("rejects Begins, but not Completes, while pending replies are close to the timeout", async () => {
   const answers: ((answer: Buffer) => void)[] = [];
   const ran = { ms: 0 };
   const { batcher, sent } = batcherAnswering(() => new Promise((resolve) => answers.push(resolve)), ran);
@@ -118,7 +118,7 @@ it("turns away what begins, and not what ends, while others wait for answers tha
   ran.ms = 800;
   answers[0]?.(alike("one"));
   expect(await first).toBe("one");
-  const second = asked("begin", "second"); // nobody waits by then
+  const second = asked("begin", "second"); // no call is pending by then
   await expect.poll(() => answers.length).toBe(2);
   expect(await asked("begin", "third")).toContain("more calls are queued for shard a than it can serve in time");
   const ending = asked("complete", "fourth");
@@ -128,7 +128,7 @@ it("turns away what begins, and not what ends, while others wait for answers tha
   expect(sent.join()).not.toContain("third");
 });
 
-describe("a call that cannot be written", () => {
+describe("a call that cannot be encoded", () => {
   const broken: BatchedCall = {
     script: "begin",
     namespace: "default",
@@ -141,7 +141,7 @@ describe("a call that cannot be written", () => {
     fail: () => expect.unreachable(),
   };
 
-  it("throws, and leaves nothing of itself among the others", async () => {
+  it("throws, and leaves no partial bytes in the batch", async () => {
     const { batcher, sent } = batcherAnswering(alike("onetwo"));
     const calls = ["first", "second"].map((key) => call(key));
     const [first, second] = calls;
@@ -155,7 +155,7 @@ describe("a call that cannot be written", () => {
     expect(sent[0]).not.toContain("half a call");
   });
 
-  it("is one with more arguments than can be told", () => {
+  it("throws if it has more than 255 arguments", () => {
     const { batcher } = batcherAnswering(Buffer.from(""));
     const { asked } = call("1", { args: Array(256).fill("x") });
     expect(() => batcher.add(asked)).toThrow("256 arguments: at most 255 can be told");

@@ -1,4 +1,4 @@
-/** A sidecar that is held up, by a limit on its CPU or by its own work, blames nobody else for it. */
+/** A sidecar that is blocked by CPU throttling or its own work must not mistake that for a Redis timeout. */
 import { expect, it } from "vitest";
 import { monotonicMs } from "../../../src/base/clock.ts";
 import { durationMs } from "../../../src/base/units.ts";
@@ -8,7 +8,7 @@ import { subjectOf } from "../../support/subject.ts";
 
 const [records, leases] = [redisLab(), leaseLab()];
 
-/** Time-out of a store and of lease nodes, ms. This process is held up for several times as long. */
+/** Timeout of the store and the lease nodes, in ms. This process is blocked for several times as long. */
 const TIMEOUT = durationMs(150);
 
 function holdUp(): void {
@@ -16,21 +16,21 @@ function holdUp(): void {
   while (monotonicMs() < end);
 }
 
-it("calls of a sidecar that was held up are answered, since Redis was not silent", async () => {
+it("calls do not time out because the sidecar itself was blocked", async () => {
   const server = await records.server();
   const store = await records.open(main(server), { commandTimeout: TIMEOUT });
   const many = Array.from({ length: 500 }, () => subjectOf(live(store)).begin());
-  await new Promise((resolve) => setImmediate(resolve)); // they have gone out
+  await new Promise((resolve) => setImmediate(resolve)); // the calls have been sent
   holdUp();
   expect((await Promise.all(many)).every(({ kind }) => kind === "started")).toBe(true);
 });
 
-it("leases of a sidecar that was held up are given out, since the nodes were not silent", async () => {
+it("Acquires do not time out because the sidecar itself was blocked", async () => {
   const store = await leases.open(await leases.nodes(3), { nodeTimeout: TIMEOUT });
   const many = Array.from({ length: 100 }, (_, n) => {
     return store.acquire({ ...ADDRESS, resource: `report ${n}` }, leaseOf());
   });
-  await new Promise((resolve) => setImmediate(resolve)); // they have gone out
+  await new Promise((resolve) => setImmediate(resolve)); // the calls have been sent
   holdUp();
   holdUp();
   const settled = await Promise.allSettled(many);

@@ -8,15 +8,15 @@ import { live, main, redisLab, SOON } from "../../support/redis-lab.ts";
 import { subjectOf } from "../../support/subject.ts";
 
 const lab = redisLab();
-/** Short, where a test waits for it to pass, ms. */
+/** A short timeout for tests that wait for it. */
 const BRIEF = durationMs(300);
 /** Long enough for several attempts at a connection. */
 const A_WHILE = durationMs(2000);
 const refusalIn = (setting: string) =>
   `Redis rejected database 99 (ERR DB index is out of range): set an existing database in ${setting}`;
 
-describe("a database that Redis refuses", () => {
-  it("is not served, is logged once, and leaves nothing in another one", async () => {
+describe("a database number that Redis rejects", () => {
+  it("is not served, is logged once, and causes no write to another database", async () => {
     const server = await lab.server();
     const said: string[] = [];
     const logger = { warn: (about: { reason?: string }) => said.push(about.reason ?? "") } as unknown as Logger;
@@ -32,7 +32,7 @@ describe("a database that Redis refuses", () => {
     expect(await lab.client(server).info("commandstats")).not.toContain("cmdstat_get:");
   });
 
-  it("keeps a lease node from voting, and leaves nothing in another one", async () => {
+  it("keeps a lease node from voting, and causes no write to another database", async () => {
     const nodes = await Promise.all([lab.server(), lab.server(), lab.server()]);
     const { logger, clock, random, connectTimeout } = storeOptions([]);
     const leases = await openQuorumLeases({
@@ -48,7 +48,7 @@ describe("a database that Redis refuses", () => {
     }
   });
 
-  it("is asked for anew at each connection: a server that has fewer by then gets nothing", async () => {
+  it("is detected after a reconnect to a server with fewer databases, which gets no writes", async () => {
     const [many, few] = [await lab.server(), await lab.server({ args: ["--databases", "1"] })];
     const proxy = await lab.proxy(many);
     const store = await lab.open(main(proxy, 3));

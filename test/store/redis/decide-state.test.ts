@@ -18,9 +18,9 @@ const FOREIGN: ShardIdentity = { kind: "foreign", what: "it is stamped for the t
 const SINCE = epochMs(NOW - 90_000);
 const UNKNOWN = epochMs(0);
 const RUN = { id: "r1", history: "h1", persistence: "aof_always" } as const;
-/** All that wrote to the last run of the server have looked at this one. */
+/** Every sidecar that wrote to the server's last run has checked the current run. */
 const ALL_HERE = { sidecarIndex: 0, own: SINCE * 1000, latest: SINCE * 1000, before: SINCE * 1000, absent: 0 };
-/** One that wrote lately has not. */
+/** A sidecar that wrote recently has not checked it. */
 const ONE_GONE = { ...ALL_HERE, absent: SINCE * 1000 - 1_000_000 };
 const RESTARTED = { runId: "r2", history: "h2" };
 const FACTS: ServerFacts = {
@@ -67,17 +67,17 @@ function decide(parts: Parts) {
 }
 
 describe("a replica", () => {
-  it.each([OURS, EMPTY, PARTIAL])("is left for the server at its address, whatever data it has: %j", (identity) => {
+  it.each([OURS, EMPTY, PARTIAL])("causes a reconnect, whatever data it has: %j", (identity) => {
     const left = { kind: "reconnect", reason: expect.stringContaining("replica") };
     expect(decide({ identity, isReplica: true, servedGeneration: "one" })).toEqual(left);
     expect(decide({ identity, isReplica: true, strict: true, findings: [REPLICA] })).toEqual(left);
   });
 });
 
-describe("a shard that carries our stamp, whole", () => {
+describe("an intact shard with our stamp", () => {
   it.each([
     ["alone", []],
-    ["beside shards that nobody has seen yet", [UNSEEN, UNSEEN]],
+    ["beside shards that have not been reached yet", [UNSEEN, UNSEEN]],
     ["beside an empty one", [EMPTY]],
   ])("is served %s", (_where, others) => {
     expect(decide({ others })).toEqual({ kind: "serve", loss: undefined });
@@ -92,7 +92,7 @@ describe("a shard that carries our stamp, whole", () => {
     });
   });
 
-  it("is stamped anew, with a loss since its last write, where it lacks what was acknowledged to us", () => {
+  it("is restamped, with a loss since its last write, if it lacks acknowledged writes", () => {
     const loss = lossOf(/has lost the writes acknowledged since 2027-01-15T07:58:30Z/, SINCE);
     for (const facts of [{}, RESTARTED]) {
       expect(decide({ servedGeneration: "one", missingSince: SINCE, facts })).toMatchObject({ kind: "stamp", loss });
@@ -100,7 +100,7 @@ describe("a shard that carries our stamp, whole", () => {
   });
 
   it.each(["aof_always", "aof_everysec", "snapshots", "none", "unknown"] as const)(
-    "is served without a word after a restart with %s where all that wrote are here, or wrote long ago",
+    "is served without a loss after a restart with %s if all recent writers have checked it",
     (persistence) => {
       const lastRun = { ...RUN, persistence };
       for (const writes of [ALL_HERE, { ...ALL_HERE, absent: (SINCE - 7_200_000) * 1000 }]) {
@@ -112,7 +112,7 @@ describe("a shard that carries our stamp, whole", () => {
   );
 
   it.each(["aof_paused", "aof_everysec", "aof_no", "aof_unknown", "snapshots", "none", "unknown"] as const)(
-    "is served with a gap behind its last write after a restart with %s where one that wrote is gone",
+    "is served with a gap since its last write after a restart with %s if a writer is gone",
     (persistence) => {
       const restarted = { facts: RESTARTED, lastRun: { ...RUN, persistence }, writes: ONE_GONE };
       const loss = lossOf(/a sidecar that wrote to it is gone/, SINCE);
@@ -131,7 +131,7 @@ describe("a shard that carries our stamp, whole", () => {
     },
   );
 
-  it("has kept all after a restart with a log of every write, whichever sidecar is gone; a replica may not", () => {
+  it("has no loss after a restart with appendfsync always even if a writer is gone, unlike a replica", () => {
     const gone = { lastRun: RUN, writes: ONE_GONE };
     expect(decide({ ...gone, facts: RESTARTED })).toEqual({ kind: "serve", loss: undefined });
     const facts = { runId: "r2", history: "h2", historyBefore: "h1" };
@@ -139,7 +139,7 @@ describe("a shard that carries our stamp, whole", () => {
     expect(decide({ lastRun: RUN, facts })).toEqual({ kind: "serve", loss: undefined });
   });
 
-  it("is served once all others carry the stamp too, where no table was won yet", () => {
+  it("completes a claimed table only once all other shards have the stamp", () => {
     expect(decide({ identity: CLAIMED })).toEqual({ kind: "complete_table", loss: undefined });
     expect(decide({ identity: CLAIMED, others: [CLAIMED, CLAIMED] }).kind).toBe("complete_table");
     expect(decide({ identity: CLAIMED, others: [OURS, UNSEEN] }).kind).toBe("complete_table");
@@ -150,24 +150,24 @@ describe("a shard that carries our stamp, whole", () => {
 });
 
 describe("an empty shard", () => {
-  it("waits while some shard of the table has not been seen, which may be another table's", () => {
+  it("waits while another shard is unreached, because it may belong to another table", () => {
     expect(decide({ identity: EMPTY, others: [EMPTY, UNSEEN] })).toMatchObject({ kind: "wait", soon: false });
   });
 
-  it("is claimed, in the order of names, once the whole table has been seen unused", () => {
+  it("is claimed in name order once all shards are known to be unused", () => {
     expect(decide({ identity: EMPTY })).toEqual({ kind: "claim" });
     expect(decide({ identity: EMPTY, others: [CLAIMED, EMPTY], before: [CLAIMED] }).kind).toBe("claim");
     expect(decide({ identity: EMPTY, others: [EMPTY, CLAIMED], before: [EMPTY] }).kind).toBe("wait");
     expect(decide({ identity: EMPTY, others: [CLAIMED, UNSEEN], before: [CLAIMED] }).kind).toBe("wait");
   });
 
-  it.each([OURS, PARTIAL])("beside a stamped one is looked at twice, then stamped with a loss", (other) => {
+  it.each([OURS, PARTIAL])("beside a stamped one is checked twice, then stamped with a loss", (other) => {
     expect(decide({ identity: EMPTY, others: [other] })).toMatchObject({ kind: "wait", soon: true });
     const second = decide({ identity: EMPTY, others: [other], isStillEmpty: true });
     expect(second).toMatchObject({ kind: "stamp", loss: lossOf(/empty while/) });
   });
 
-  it("that this process has served is stamped anew with a loss, whatever the others say", () => {
+  it("that this process has served is restamped with a loss, regardless of other shards", () => {
     for (const others of [[], [UNSEEN], [EMPTY], [OURS]]) {
       expect(decide({ identity: EMPTY, servedGeneration: "one", others })).toMatchObject({
         kind: "stamp",
@@ -177,8 +177,8 @@ describe("an empty shard", () => {
   });
 });
 
-describe("a shard that is not whole", () => {
-  it("is stamped anew with a loss", () => {
+describe("a shard without its header", () => {
+  it("is restamped with a loss", () => {
     expect(decide({ identity: PARTIAL })).toMatchObject({
       kind: "stamp",
       loss: lossOf(/its header is missing/),
@@ -188,7 +188,7 @@ describe("a shard that is not whole", () => {
 });
 
 describe("another stamp", () => {
-  it("is refused, and the reason says whose it is", () => {
+  it("is rejected with the name of its table", () => {
     expect(decide({ identity: FOREIGN })).toEqual({ kind: "refuse", reason: "it is stamped for the table of x, y" });
   });
 
@@ -200,7 +200,7 @@ describe("another stamp", () => {
 describe("a strict sidecar", () => {
   const loss = { identity: EMPTY, servedGeneration: "one", strict: true };
 
-  it("refuses after a loss, and says how to go on", () => {
+  it("stops serving after a loss, and explains how to accept it", () => {
     expect(decide(loss)).toMatchObject({
       kind: "refuse",
       reason: expect.stringMatching(/SET onceward:accept-loss yes/),
@@ -217,7 +217,7 @@ describe("a strict sidecar", () => {
     );
   });
 
-  it("goes on once an operator has accepted it, here or through another sidecar", () => {
+  it("resumes once an operator has accepted the loss, here or through another sidecar", () => {
     expect(decide({ ...loss, acceptLoss: true })).toMatchObject({ kind: "stamp", loss: lossOf(/all its data/) });
     const identity: ShardIdentity = { kind: "ours", generation: "two", accepted: true, tableWon: true };
     expect(decide({ identity, servedGeneration: "one", strict: true })).toMatchObject({
@@ -226,18 +226,18 @@ describe("a strict sidecar", () => {
     });
   });
 
-  it("does not take an acceptance of long ago for one of a loss of today", () => {
+  it("does not apply an old acceptance to a new loss", () => {
     const identity: ShardIdentity = { ...OURS, accepted: true };
     expect(decide({ identity, servedGeneration: "one", missingSince: SINCE, strict: true }).kind).toBe("block");
   });
 
-  it("leaves those that wrote to the last run of a server a moment to see whether all is there", () => {
+  it("waits briefly after a restart so that earlier writers can check for a loss", () => {
     const another = { facts: RESTARTED, lastRun: RUN, strict: true };
     expect(decide({ ...another, isSettled: false })).toMatchObject({ kind: "wait", soon: true });
     expect(decide(another).kind).toBe("serve");
   });
 
-  it("refuses what an inspection finds, but for a clock that is off", () => {
+  it("rejects a server with an inspection finding, except for clock skew", () => {
     const finding: Finding = { code: "NO_PERSISTENCE", message: "no AOF" };
     expect(decide({ strict: true, findings: [finding] })).toMatchObject({
       kind: "refuse",
@@ -247,7 +247,7 @@ describe("a strict sidecar", () => {
     expect(decide({ findings: [finding] }).kind).toBe("serve");
   });
 
-  it("takes an empty shard over only with a person's word, since a lost one looks the same", () => {
+  it("claims an empty shard only after confirmation, because a lost one looks the same", () => {
     const refused = { kind: "refuse", reason: expect.stringContaining("SET onceward:accept-loss yes on it") };
     for (const others of [[], [EMPTY], [CLAIMED], [UNSEEN]]) {
       expect(decide({ identity: EMPTY, strict: true, others })).toEqual(refused);

@@ -15,7 +15,7 @@ const start = (store: IdempotencyStore, at = address()) => subjectOf(live(store)
 
 const QUICK = ["--repl-diskless-sync-delay", "0"];
 
-/** A master and its replica, which has all of it. */
+/** A master and a fully synced replica. */
 async function pair() {
   const first = await lab.server({ tcp: true, args: [...QUICK, ...AOF_ALWAYS] });
   const second = await lab.server({
@@ -24,13 +24,13 @@ async function pair() {
   });
   const [master, next] = [lab.client(first), lab.client(second)];
   await expect.poll(() => master.info("replication"), SOON).toContain("state=online");
-  // What it was given at first is on its disk too.
+  // Wait until the initial sync is also on the replica's disk.
   const onDisk = async () => /aof_enabled:1[\s\S]*aof_rewrite_in_progress:0/.test(await next.info("persistence"));
   await expect.poll(onDisk, SOON).toBe(true);
   return [first, second] as const;
 }
 
-/** An attempt that both know, and a replica that is away from then on until it is promoted. */
+/** Starts an attempt that both servers have, then stops the replica until it is promoted. */
 async function missingReplica(strict = false) {
   const [first, second] = await pair();
   if (strict) await lab.accept(first);
@@ -54,7 +54,7 @@ async function missingReplica(strict = false) {
 }
 
 describe("a failover", () => {
-  it.each([false, true])("that was planned, and lost nothing, is no word (strict: %s)", async (strict) => {
+  it.each([false, true])("that is planned and loses nothing causes no warning (strict: %s)", async (strict) => {
     const [first, second] = await pair();
     if (strict) await lab.accept(first);
     const proxy = await lab.proxy(first);
@@ -73,20 +73,20 @@ describe("a failover", () => {
     for (const store of stores) expect(store.status()).toMatchObject({ gaps: [], warnings: [] });
   });
 
-  it("to a replica that missed a result is a gap from the last write that it has", async () => {
+  it("to a replica that missed a result is a gap from the replica's last write", async () => {
     const { proxy, record, lastKept, promote } = await missingReplica();
     const [store, idle] = [await lab.open(main(proxy)), await lab.open(main(proxy))];
     const subject = subjectOf(live(store), record.address);
     expect((await subject.complete(record.token)).kind).toBe("stored");
     await promote();
-    await expect.poll(() => idle.status().gaps.length, SOON).toBe(1); // one of the two, whichever comes back first
+    await expect.poll(() => idle.status().gaps.length, SOON).toBe(1); // whichever reconnects first
     await expect.poll(() => store.status().gaps.length, SOON).toBe(1);
     expect(store.status().gaps[0]?.from).toBeLessThanOrEqual(lastKept);
     expect(store.status().gaps[0]?.from).toBeGreaterThan(lastKept - 60_000);
     await expect.poll(() => store.status().serving, SOON).toBe(true);
   });
 
-  it("to a replica is a gap from the last write before it, though others have written since", async () => {
+  it("to a replica is a gap from its last earlier write, even if other sidecars have written since", async () => {
     const { first, proxy, lastKept, promote } = await missingReplica();
     const late = await lab.proxy(first);
     const [writer, other] = [await lab.open(main(late)), await lab.open(main(proxy))];
@@ -101,7 +101,7 @@ describe("a failover", () => {
     await subjectOf(live(writer), record.address).finish(record.token);
   });
 
-  it("to a replica that missed a result is refused under strict, by those that did not write too", async () => {
+  it("to a replica that missed a result stops all strict sidecars until the loss is accepted", async () => {
     const { proxy, record, promote } = await missingReplica(true);
     const strict = { strict: true };
     const [writer, idle] = [await lab.open(main(proxy), strict), await lab.open(main(proxy), strict)];
@@ -122,7 +122,7 @@ describe("a failover", () => {
     }
   });
 
-  it("to a new server on an old volume is a gap from the last write that it has", async () => {
+  it("to a new server on an old volume is a gap from the volume's last write", async () => {
     const server = await lab.server({ args: AOF_ALWAYS });
     const proxy = await lab.proxy(server);
     const store = await lab.open(main(proxy));
@@ -142,9 +142,9 @@ describe("a failover", () => {
   });
 
   it.each([
-    ["says so", "+@all"],
-    ["may not say so", "+@all -info"],
-  ])("that cuts no connection is followed: the old master is a replica now, and %s", async (_what, rights) => {
+    ["reports its role", "+@all"],
+    ["denies INFO", "+@all -info"],
+  ])("that closes no connection is followed when the old master becomes a replica and %s", async (_what, rights) => {
     const quick = ["--repl-diskless-sync-delay", "0"];
     const first = await lab.server({ tcp: true, args: quick });
     const second = await lab.server({ tcp: true, args: quick });

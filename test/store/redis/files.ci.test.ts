@@ -56,7 +56,7 @@ const opened = (url: string, tls: Partial<RedisFiles> = {}) =>
   lab.open([{ name: "main", url }], { firstVerifyTimeout: BRIEF, connectTimeout: BRIEF, files: filesOf(tls) });
 
 describe("a Redis that is reached over TLS", () => {
-  it("is served where its CA is named, and reported as not trusted where it is not", async () => {
+  it("is served with its CA, and reported as untrusted without it", async () => {
     const { port } = await secured("no");
     const url = `rediss://localhost:${port}`;
     await expect.poll(async () => (await opened(url, { ca: file("ca") })).status().serving, SOON).toBe(true);
@@ -65,7 +65,7 @@ describe("a Redis that is reached over TLS", () => {
     await expect.poll(() => stranger.status().reason, SOON).toMatch(reason);
   });
 
-  it("is served where it wants a certificate and is shown one, and says so where it is not", async () => {
+  it("is served with a required client certificate, and reports a missing one", async () => {
     const { port } = await secured("yes");
     const url = `rediss://localhost:${port}`;
     const known = await opened(url, shown());
@@ -76,7 +76,7 @@ describe("a Redis that is reached over TLS", () => {
     await expect.poll(() => unknown.status().reason, SOON).toMatch(reason);
   });
 
-  it("learns from the name in the URL which of its hosts is asked for", async () => {
+  it("gets the URL's host name through SNI", async () => {
     const redis = await lab.server();
     const identity = { cert: host.certificate, key: host.privateKey };
     const asked: (string | false | null)[] = [];
@@ -87,7 +87,7 @@ describe("a Redis that is reached over TLS", () => {
         [socket, far],
         [far, socket],
       ] as const) {
-        end.on("error", () => {}); // whichever goes first
+        end.on("error", () => {}); // either end may close first
         end.on("close", () => other.destroy());
       }
       socket.pipe(far).pipe(socket);
@@ -103,20 +103,20 @@ describe("a Redis that is reached over TLS", () => {
     proxy.close();
   });
 
-  it("is distinguished from one without, whichever way the URL is wrong", async () => {
+  it("is reported if the URL's scheme does not match, in either direction", async () => {
     const plain = await lab.server({ tcp: true });
     const wrong = await opened(`rediss://localhost:${plain.port}`);
     const noTls = /does not respond over TLS \(ETIMEDOUT\): .+ without TLS, use redis:\/\//;
     await expect.poll(() => wrong.status().reason, SOON).toMatch(noTls);
     const { port } = await secured("no");
     const bare = await opened(`redis://localhost:${port}`);
-    const wants = /write rediss:\/\/ /; // it hangs up, mostly before its word of TLS is read
+    const wants = /write rediss:\/\/ /; // Redis usually disconnects before its TLS alert is read
     await expect.poll(() => bare.status().reason, SOON).toMatch(wants);
   });
 });
 
 describe("a password in a file", () => {
-  it("is that of a URL that has none, and is read anew for each connection", async () => {
+  it("is used if the URL has none, and is reloaded for each connection", async () => {
     const server = await lab.server({ args: ["--requirepass", "first"] });
     await writeFile(file("password"), "first\n");
     const store = await opened(server.url(), { password: file("password") });
@@ -141,7 +141,7 @@ describe("a password in a file", () => {
 });
 
 describe("files for TLS", () => {
-  it("are read anew for each connection, and the last good ones stay where the new are bad", async () => {
+  it("are reloaded for each connection, and the last valid ones stay in use", async () => {
     const { port, server } = await secured("yes");
     await writeFile(file("renewed"), client.certificate);
     const said: string[] = [];
@@ -159,11 +159,15 @@ describe("files for TLS", () => {
   });
 
   it.each([
-    ["a CA that is none", { ca: "empty" }, "ONCEWARD_REDIS_CA"],
-    ["a file that is not there", { ca: "nowhere" }, "there is no such file"],
+    ["an empty CA file", { ca: "empty" }, "ONCEWARD_REDIS_CA"],
+    ["a missing file", { ca: "nowhere" }, "there is no such file"],
     ["a certificate without its key", { certificate: "client" }, "must be set together"],
-    ["a key that is another's", { certificate: "client", privateKey: "server-key" }, "a PEM certificate and its key"],
-  ])("end the start where one is bad from the beginning: %s", async (_what, named, message) => {
+    [
+      "a key of another certificate",
+      { certificate: "client", privateKey: "server-key" },
+      "a PEM certificate and its key",
+    ],
+  ])("fail the start if one is invalid: %s", async (_what, named, message) => {
     const paths = Object.fromEntries(Object.entries(named).map(([which, name]) => [which, file(name)]));
     await expect(opened("rediss://localhost:1", paths)).rejects.toThrow(message);
   });

@@ -13,7 +13,7 @@ import { subjectOf } from "../../support/subject.ts";
 const lab = redisLab();
 /** Each sidecar starts first in one round. Every round has its own database, as a fresh Redis. */
 const ROUNDS = 2;
-/** Longest the rounds may take, ms: each waits for two stores to open, on a busy machine. */
+/** Time limit for all rounds, in ms. Each round opens two stores on a busy machine. */
 const ROUNDS_MS_MAX = 120_000;
 /** Longer than the pause between two probes of a shard that waits, ms. */
 const A_WHILE = durationMs(3000);
@@ -36,7 +36,7 @@ const ownerOf = (names: readonly string[], at: ReturnType<typeof address>) => {
   return table.names[table.ownerOf(locationOf(at).slot)];
 };
 
-/** An address that two tables give to two shards, neither of them shared. */
+/** An address that each of two tables assigns to a shard that the other table lacks. */
 function disputed(one: readonly string[], two: readonly string[]) {
   for (;;) {
     const at = address();
@@ -47,7 +47,7 @@ function disputed(one: readonly string[], two: readonly string[]) {
 const start = (store: IdempotencyStore, at = address()) => subjectOf(live(store), at).start();
 const states = (store: IdempotencyStore) => store.status().shards.map(({ state }) => state);
 
-describe("two sidecars with two tables that start together on Redis nobody has used", () => {
+describe("two sidecars with different shard tables that start together on unused servers", () => {
   it.each([
     [
       ["a", "b"],
@@ -69,7 +69,7 @@ describe("two sidecars with two tables that start together on Redis nobody has u
       for (let db = 0; db < ROUNDS; db++) {
         const at = disputed(one, two);
         const run = async (names: readonly string[]) => {
-          // Asks from the first moment on: a loser that served for an instant would answer.
+          // Calls from the start, to catch a loser that serves even briefly.
           const store = await lab.open(on(servers, names, db), { firstVerifyTimeout: durationMs(1) });
           for (let left = TRIES; ; left--) {
             try {
@@ -91,8 +91,8 @@ describe("two sidecars with two tables that start together on Redis nobody has u
   );
 });
 
-describe("a table that is not won", () => {
-  it("is not served by who lost the race, also when the shard that was lost goes away", async () => {
+describe("a shard table that is not fully claimed", () => {
+  it("is not served by the loser of the race, even after the contested shard goes down", async () => {
     const servers = await threeServers();
     await servers.c?.stop();
     const loser = await lab.open(on(servers, ["a", "c"]), { firstVerifyTimeout: BRIEF });
@@ -105,10 +105,10 @@ describe("a table that is not won", () => {
     expect(await lab.stamped(servers.c as RedisServer)).toBe(false);
   });
 
-  it("is not served from the shards it has, also not by a sidecar that finds them stamped", async () => {
+  it("is not served from its stamped shards until all are stamped", async () => {
     const servers = await threeServers();
     await (await lab.open(on(servers, ["a", "c"]))).close();
-    // As a sidecar leaves it that ended between stamping the first shard and the second.
+    // The state after a sidecar exits between stamping the first shard and the second.
     const [a, c] = [lab.client(servers.a as RedisServer), lab.client(servers.c as RedisServer)];
     const marker = JSON.parse((await a.get(GENERATION_KEY)) ?? "");
     expect(marker.tableWon).toBe(true);

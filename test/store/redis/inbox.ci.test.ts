@@ -111,7 +111,7 @@ describe("commands", () => {
     expect([...used].sort()).toEqual(["onceward", expect.stringMatching(/^\{ow\d{4}\}$/)]);
   });
 
-  it("stores the events of one turn with one script", async () => {
+  it("stores the events of one event-loop turn with one script", async () => {
     const server = await lab.server();
     const queue = await openQueue(await lab.open(main(server)));
     await queue.add("loads the script");

@@ -11,18 +11,18 @@ const lab = redisLab();
 
 const on = (store: IdempotencyStore, at = address()) => subjectOf(live(store), at);
 
-/** Ends every connection to a server but this client's: stores reconnect at once, and probe it. */
+/** Closes all other connections to a server, so that stores reconnect and probe it. */
 const cut = (server: RedisServer) => lab.client(server).call("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes");
 
-/** Empties a server, and has a store notice. */
+/** Empties a server, and waits until the store has detected that and serves again. */
 async function flush(server: RedisServer, store: IdempotencyStore): Promise<void> {
   await lab.client(server).flushall();
   await expect(on(store).begin()).rejects.toMatchObject({ code: "STORE_UNAVAILABLE" });
   await expect.poll(() => store.status().serving, SOON).toBe(true);
 }
 
-describe("what a shard knows to have lost", () => {
-  it("brings back what is completed later, also through a sidecar that has started since and reports it", async () => {
+describe("a shard's list of data losses", () => {
+  it("lets later completions restore records, also through a new sidecar, which reports the loss", async () => {
     const server = await lab.server();
     const first = await lab.open(main(server));
     const [one, two] = [on(first), on(first)];
@@ -40,7 +40,7 @@ describe("what a shard knows to have lost", () => {
     expect((await on(second, one.at).begin()).kind).toBe("replay");
   });
 
-  it("says nothing of what has begun since", async () => {
+  it("does not cover attempts that began after the loss", async () => {
     const server = await lab.server();
     const store = await lab.open(main(server));
     await flush(server, store);
@@ -48,7 +48,7 @@ describe("what a shard knows to have lost", () => {
     expect(await on(store).complete(record.token)).toEqual({ kind: "not_found" });
   });
 
-  it("may be any attempt while nobody can say yet what a restart has cost", async () => {
+  it("covers every attempt until a restart has been checked for losses", async () => {
     const server = await lab.server({ args: ["--appendonly", "yes"] });
     const gone = await lab.open(main(server));
     const one = on(gone);
@@ -62,7 +62,7 @@ describe("what a shard knows to have lost", () => {
     expect(await on(later, one.at).finish(record.token)).toMatchObject({ restored: true });
   });
 
-  it("is reported by a sidecar that missed it, and grows no longer by that", async () => {
+  it("is reported by a sidecar that missed the loss, without adding it again", async () => {
     const server = await lab.server();
     const [one, two] = [await lab.open(main(server)), await lab.open(main(server))];
     await flush(server, one);
@@ -73,7 +73,7 @@ describe("what a shard knows to have lost", () => {
     expect(await lab.client(server).get(LOSSES_KEY)).toBe(known);
   });
 
-  it("is added by a sidecar that knew the data, if another one has taken the shard for a new one", async () => {
+  it("is updated by a sidecar that knew the data after another treated the shard as new", async () => {
     const server = await lab.server();
     const store = await lab.open(main(server));
     const subject = on(store);
@@ -89,7 +89,7 @@ describe("what a shard knows to have lost", () => {
     await expect.poll(() => other.status().gaps, SOON).toEqual(store.status().gaps);
   });
 
-  it("is recorded once Redis takes writes again, and until then it is no reason to serve nothing", async () => {
+  it("is stored once Redis accepts writes again, and results are replayed until then", async () => {
     const server = await lab.server();
     const store = await lab.open(main(server));
     const [lost, done] = [on(store), on(store)];
@@ -103,14 +103,14 @@ describe("what a shard knows to have lost", () => {
     await cut(server);
     await expect.poll(() => store.status().gaps.length, SOON).toBe(1);
     await expect.poll(() => done.begin().catch(() => undefined), SOON).toMatchObject({ kind: "replay" });
-    expect(await lost.finish(token)).toMatchObject({ restored: true }); // which a full Redis takes
+    expect(await lost.finish(token)).toMatchObject({ restored: true }); // a full Redis accepts a Complete
     expect(await client.exists(LOSSES_KEY)).toBe(0);
     await client.config("SET", "maxmemory", "0");
     await expect.poll(() => client.exists(LOSSES_KEY), SOON).toBe(1);
     await expect.poll(() => store.status().gaps.length, SOON).toBe(1);
   });
 
-  it("is all that was before an empty Redis, though nobody was there to notice a flush", async () => {
+  it("covers everything before an empty Redis, even if no sidecar saw the flush", async () => {
     const server = await lab.server();
     const first = await lab.open(main(server));
     const subject = on(first);
@@ -122,7 +122,7 @@ describe("what a shard knows to have lost", () => {
     expect(await on(second, subject.at).finish(record.token)).toMatchObject({ restored: true });
   });
 
-  it("is nothing where somebody else's bytes lie in its place, which stops nobody", async () => {
+  it("counts as empty if it is corrupt, and the store still serves", async () => {
     const server = await lab.server();
     const store = await lab.open(main(server));
     const subject = on(store);
@@ -139,8 +139,8 @@ describe("what a shard knows to have lost", () => {
   });
 });
 
-describe("a Redis that evicts", () => {
-  it("may have lost any record, but none that is there, until it is set to keep them", async () => {
+describe("a Redis with an eviction policy", () => {
+  it("lets completions restore absent records only, until it is set to noeviction", async () => {
     const server = await lab.server({ args: ["--maxmemory-policy", "allkeys-lru"] });
     const store = await lab.open(main(server));
     const [lost, running] = [on(store), on(store)];

@@ -39,8 +39,8 @@ function keysOf({ at }: Subject) {
 
 const subject = () => subjectOf(live(store));
 
-describe("what a record leaves in Redis", () => {
-  it("while it is unfinished: itself until its retention ends, and when it was created in the index", async () => {
+describe("a record in Redis", () => {
+  it("expires with its retention and is indexed by creation time while unfinished", async () => {
     const one = subject();
     const { record } = await one.start();
     const keys = keysOf(one);
@@ -51,7 +51,7 @@ describe("what a record leaves in Redis", () => {
     expect(header.readBigUInt64BE(16)).toBe(record.token);
   });
 
-  it("follows every move of its lease", async () => {
+  it("has its expiry updated by Renew and Checkpoint", async () => {
     const one = subject();
     const { record } = await one.start({ leaseMs: MINUTE });
     const keys = keysOf(one);
@@ -64,7 +64,7 @@ describe("what a record leaves in Redis", () => {
     }
   });
 
-  it("while it backs off: itself until its retention ends, and still in the index", async () => {
+  it("expires with its retention and stays indexed while backing off", async () => {
     const one = subject();
     await one.fail((await one.start()).record.token, { retryAfterMs: MINUTE });
     const failed = await one.read();
@@ -74,7 +74,7 @@ describe("what a record leaves in Redis", () => {
     expect(await redis.pexpiretime(keys.record)).toBe(failed.retryAt + RETENTION.unfinished);
   });
 
-  it("is back in an index that was lost as soon as anything happens to it", async () => {
+  it("is added back to a lost index by its next change", async () => {
     const one = subject();
     const { record } = await one.start();
     const keys = keysOf(one);
@@ -91,7 +91,7 @@ describe("what a record leaves in Redis", () => {
     }
   });
 
-  it("once it is finished: itself until its tombstone ends, and nothing in the index", async () => {
+  it("expires with its tombstone and leaves the index once finished", async () => {
     const one = subject();
     const done = await one.finish((await one.start()).record.token);
     const keys = keysOf(one);
@@ -99,7 +99,7 @@ describe("what a record leaves in Redis", () => {
     expect(await redis.zscore(keys.index, keys.record)).toBeNull();
   });
 
-  it.each([1, 5000])("with a result of %i bytes: its body, until the retention ends or Forget", async (size) => {
+  it.each([1, 5000])("keeps a body of %i bytes in a separate key until its retention ends or Forget", async (size) => {
     const one = subject();
     const done = await one.finish((await one.start()).record.token, { result: resultOf(size) });
     const keys = keysOf(one);
@@ -112,7 +112,7 @@ describe("what a record leaves in Redis", () => {
     expect(await redis.exists(keys.record)).toBe(1);
   });
 
-  it("is still replayed, without its body, once Redis has swept that", async () => {
+  it("is still replayed without its body after the body has expired", async () => {
     const one = subject();
     await one.finish((await one.start()).record.token, { result: resultOf(5000) });
     await redis.del(keysOf(one).body);
@@ -122,7 +122,7 @@ describe("what a record leaves in Redis", () => {
     expect(await one.complete(replay.record.token, { result: resultOf(5001) })).toMatchObject({ differs: true });
   });
 
-  it("counts duplicates without touching its time to live", async () => {
+  it("counts duplicates without changing its expiry", async () => {
     const one = subject();
     const { record } = await one.start();
     const before = await redis.pexpiretime(keysOf(one).record);
@@ -132,7 +132,7 @@ describe("what a record leaves in Redis", () => {
     expect((await one.finish(record.token)).record.duplicates).toBe(3);
   });
 
-  it("counts duplicates up to what its field holds", async () => {
+  it("caps its duplicate count at 2^32 - 1", async () => {
     const one = subject();
     await one.start();
     await redis.setrange(keysOf(one).record, 56, Buffer.from([0xff, 0xff, 0xff, 0xfe]));
@@ -140,7 +140,7 @@ describe("what a record leaves in Redis", () => {
     expect((await one.read()).duplicates).toBe(0xffffffff);
   });
 
-  it("is no other key than these", async () => {
+  it("creates only the expected keys", async () => {
     await redis.flushdb();
     await redis.call("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes");
     await expect.poll(() => store.status().gaps.length).toBe(1);
@@ -157,14 +157,17 @@ describe("what a record leaves in Redis", () => {
   });
 });
 
-describe("a record that cannot be read", () => {
+describe("a corrupt record", () => {
   it.each([
-    ["of a newer layout", (bytes: Buffer) => Buffer.concat([Buffer.from([2]), bytes.subarray(1)])],
-    ["cut short", (bytes: Buffer) => bytes.subarray(0, 100)],
-    ["with bytes behind its end", (bytes: Buffer) => Buffer.concat([bytes, Buffer.from("more")])],
-    ["of a few bytes", () => Buffer.from("hello")],
-    ["of no state", (bytes: Buffer) => Buffer.concat([bytes.subarray(0, 1), Buffer.from([9]), bytes.subarray(2)])],
-  ])("%s: every call says where it lies and changes nothing, until it is forgotten", async (_what, damage) => {
+    ["with a newer layout", (bytes: Buffer) => Buffer.concat([Buffer.from([2]), bytes.subarray(1)])],
+    ["truncated", (bytes: Buffer) => bytes.subarray(0, 100)],
+    ["with trailing bytes", (bytes: Buffer) => Buffer.concat([bytes, Buffer.from("more")])],
+    ["only a few bytes long", () => Buffer.from("hello")],
+    [
+      "with an unknown state",
+      (bytes: Buffer) => Buffer.concat([bytes.subarray(0, 1), Buffer.from([9]), bytes.subarray(2)]),
+    ],
+  ])("%s: every call reports its location and changes nothing, until it is forgotten", async (_what, damage) => {
     const one = subject();
     const { record } = await one.start();
     const key = keysOf(one).record;

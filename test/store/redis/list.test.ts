@@ -59,7 +59,7 @@ describe("the list of one namespace", () => {
     expect(found.every((page) => page.length <= limit)).toBe(true);
   });
 
-  it("goes from the oldest record to the youngest, whatever has happened to them since", async () => {
+  it("is in creation order, regardless of later changes", async () => {
     const namespace = freshNamespace();
     const started: RecordAddress[] = [];
     for (let n = 0; n < 10; n++) {
@@ -71,7 +71,7 @@ describe("the list of one namespace", () => {
     expect((await pages(namespace, 3)).flat()).toEqual(started.map(({ key }) => key));
   });
 
-  it("distinguishes entries of one millisecond, however many there are", async () => {
+  it("pages through many entries with the same timestamp", async () => {
     const namespace = freshNamespace();
     const started = await startMany(400, { namespace, stream: "one" });
     const index = unfinishedKey(namespace);
@@ -81,7 +81,7 @@ describe("the list of one namespace", () => {
     expect((await pages(namespace, 399)).flat().sort()).toEqual(keysOf(started));
   });
 
-  it.each([1, 2, 10, 1000])("goes through several shards, in pages of %i", async (limit) => {
+  it.each([1, 2, 10, 1000])("covers several shards, in pages of %i", async (limit) => {
     const servers = await Promise.all([lab.server(), lab.server(), lab.server()]);
     store = await lab.open(servers.map((one, n) => ({ name: `shard-${n}`, url: one.url() })));
     const namespace = freshNamespace();
@@ -94,7 +94,7 @@ describe("the list of one namespace", () => {
     expect(in_progress?.records).toBe(started.length);
   });
 
-  it("keeps each record that does not change while others come and go between the pages", async () => {
+  it("has each unchanged record once while others are added and removed between pages", async () => {
     const namespace = freshNamespace();
     const staying = await startMany(120, { namespace });
     const leaving = await startMany(120, { namespace });
@@ -107,7 +107,7 @@ describe("the list of one namespace", () => {
     expect(counts).toEqual(staying.map(() => 1));
   });
 
-  it("ends a page early after as many entries as it may read, and goes on from there", async () => {
+  it("ends a page early at the scan limit, and continues from there", async () => {
     const namespace = freshNamespace();
     const started = await startMany(1500, { namespace });
     const none = query(namespace, { states: new Set(["dead_lettered"]) });
@@ -120,7 +120,7 @@ describe("the list of one namespace", () => {
     expect((await pages(namespace, 1000)).flat()).toHaveLength(started.length);
   });
 
-  it.each(["list", "census"])("takes out of the index what is no longer there, and only that (%s)", async (by) => {
+  it.each(["list", "census"])("removes only absent and finished records from the index (%s)", async (by) => {
     const namespace = freshNamespace();
     const [gone, finished, damaged, foreign, there] = await startMany(5, { namespace, stream: "one" });
     if (!gone || !finished || !damaged || !foreign || !there) throw new Error();
@@ -143,7 +143,7 @@ describe("the list of one namespace", () => {
     await expect.poll(async () => (await redis.zrange(index, "0", "-1")).sort(), SOON).toEqual(kept);
   });
 
-  it("refuses a cursor that it has not made", async () => {
+  it("rejects an invalid cursor", async () => {
     for (const cursor of ["x", "!!", Buffer.from("4096:1:").toString("base64url"), "a".repeat(500)]) {
       await expect(store.list(query("default", { cursor }))).rejects.toMatchObject({
         code: "INVALID_ARGUMENT",

@@ -17,21 +17,21 @@ const start = (store: IdempotencyStore, at = address()) => subjectOf(live(store)
 const codes = (store: IdempotencyStore) => store.status().warnings.map(({ code }) => code);
 const lost = (store: IdempotencyStore) => codes(store).includes("DATA_LOST");
 
-/** Waits until it is known in the shard that nothing is missing in this run of the server, or what. */
+/** Waits until the shard has recorded whether the server's current run lacks any data. */
 async function settled(server: RedisServer): Promise<void> {
   const client = lab.client(server);
   const run = /run_id:(\w+)/.exec(await client.info("server"))?.[1] ?? "";
   await expect.poll(() => client.get(RUN_KEY), SOON).toContain(run);
 }
 
-/** Ends every connection to a server but this client's: stores reconnect at once, and probe it. */
+/** Closes all other connections to a server, so that stores reconnect and probe it. */
 const cut = (server: RedisServer) => lab.client(server).call("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes");
 
-/** Has a server forget the last tokens that it gave out, by so many µs; when the only one was given, ms. */
+/** Sets the last write recorded on a server back by `us` µs, and returns the new value in ms. */
 async function fallBack(server: RedisServer, us: bigint): Promise<number> {
   const client = lab.client(server);
   const tokens = (await client.getBuffer(TOKENS_KEY)) ?? Buffer.alloc(0);
-  const at = tokens.length - 8; // nobody else has one
+  const at = tokens.length - 8; // only one sidecar has an entry
   const token = tokens.readBigUInt64BE(at) - us;
   tokens.writeBigUInt64BE(token, at);
   await client.set(TOKENS_KEY, tokens);
@@ -39,7 +39,7 @@ async function fallBack(server: RedisServer, us: bigint): Promise<number> {
 }
 
 describe("a loss", () => {
-  it("by a flush is noticed by the next call and reported as a gap; the shard is stamped anew and served", async () => {
+  it("by a flush is detected by the next call and reported as a gap, and the shard serves again", async () => {
     const server = await lab.server();
     const store = await lab.open(main(server));
     const at = address();
@@ -56,13 +56,13 @@ describe("a loss", () => {
     expect((await start(store, at)).record.token).toBeGreaterThan(record.token);
   });
 
-  it("leaves no token below one that was given out, though the server's clock is an hour behind it", async () => {
+  it("does not cause lower tokens, even if the server's clock is an hour behind them", async () => {
     const server = await lab.server();
     const store = await lab.open(main(server));
     const client = lab.client(server);
     const ahead = Buffer.alloc(8);
     ahead.writeBigUInt64BE(BigInt(Date.now() + 3_600_000) * 1000n);
-    await client.setrange(HEADER_KEY, 16, ahead); // as a clock leaves it that was ahead for one call
+    await client.setrange(HEADER_KEY, 16, ahead); // as if the clock had been ahead for one call
     const at = address();
     const { record: before } = await start(store, at);
     expect(before.token).toBeGreaterThan(ahead.readBigUInt64BE());
@@ -75,7 +75,7 @@ describe("a loss", () => {
     expect(await subjectOf(live(store), at).complete(after.token)).toMatchObject({ kind: "stored" });
   });
 
-  it("of the place for last tokens stops no call", async () => {
+  it("of the last-writes key, by a value of the wrong type, fails no call", async () => {
     const server = await lab.server();
     const store = await lab.open(main(server));
     await lab.client(server).lpush(TOKENS_KEY, "somebody else's");
@@ -95,7 +95,7 @@ describe("a loss", () => {
     expect(one.status().gaps).toHaveLength(1);
   });
 
-  it("by a restart without data is noticed at the reconnection, before any call", async () => {
+  it("by a restart without data is detected on reconnect, before any call", async () => {
     const server = await lab.server();
     const store = await lab.open(main(server));
     await start(store);
@@ -106,7 +106,7 @@ describe("a loss", () => {
     expect(store.status().gaps).toHaveLength(1);
   });
 
-  it("of the header, or of the marker, alone, is noticed", async () => {
+  it("of only the header or only the marker is detected", async () => {
     for (const key of [HEADER_KEY, GENERATION_KEY]) {
       const server = await lab.server();
       const store = await lab.open(main(server));
@@ -118,7 +118,7 @@ describe("a loss", () => {
     }
   });
 
-  it("of tokens that were given out is noticed, though stamps and marker are whole", async () => {
+  it("of acknowledged writes is detected although stamp and marker are intact", async () => {
     const server = await lab.server();
     const store = await lab.open(main(server));
     await start(store);
@@ -129,7 +129,7 @@ describe("a loss", () => {
     expect(store.status().gaps[0]?.from).toBe(from);
   });
 
-  it("of writes that one sidecar knew is noticed though another has been given tokens since", async () => {
+  it("of one sidecar's writes is detected although another has written since", async () => {
     const server = await lab.server();
     // Each draws another sidecarIndex for its last token.
     const one = await lab.open(main(server), { random: () => 0.2 });
@@ -145,7 +145,7 @@ describe("a loss", () => {
     expect(two.status().warnings.at(-1)?.message).toContain("has lost the writes acknowledged since");
   });
 
-  it("can be noticed by each of two sidecars that drew the same place for their last writes", async () => {
+  it("stays detectable for two sidecars that first drew the same last-writes index", async () => {
     const server = await lab.server();
     for (let opened = 0; opened < 2; opened++) {
       let drawn = 0;
@@ -156,7 +156,7 @@ describe("a loss", () => {
     expect(places.filter((number) => number > 0n)).toHaveLength(2);
   });
 
-  it("is not suspected where an attempt was begun through one sidecar and resumed through another", async () => {
+  it("is not reported if one sidecar began an attempt and another resumed it", async () => {
     const server = await lab.server();
     const one = await lab.open(main(server), { random: () => 0.2 });
     const two = await lab.open(main(server), { random: () => 0.7 });
@@ -164,7 +164,7 @@ describe("a loss", () => {
     await subjectOf(live(one), at).start({ attemptId: "mine" });
     expect((await subjectOf(live(two), at).start({ attemptId: "mine" })).resumed).toBe(true);
     await cut(server);
-    // What is answered now came through a new connection, and so after a probe.
+    // A response now comes through a new connection, and therefore after a probe.
     await expect
       .poll(
         () =>
@@ -177,17 +177,17 @@ describe("a loss", () => {
     expect(two.status().gaps).toEqual([]);
   });
 
-  it("is not suspected where calls come while a shard is looked at", async () => {
+  it("is not reported if calls arrive while a shard is probed", async () => {
     for (let round = 0; round < 3; round++) {
       const store = await lab.open(shardsOn([await lab.server(), await lab.server()]));
-      // Each of the two is looked at again once the other has been seen: they serve by then.
+      // Each shard is probed again once the other has been reached. Both serve by then.
       for (let n = 0; n < 50; n++) await start(store);
       expect(store.status().gaps).toEqual([]);
       expect(lost(store)).toBe(false);
     }
   });
 
-  it("of the last token alone is noticed on the shard that it was on, of two", async () => {
+  it("of the last write is reported only for the affected shard", async () => {
     const two = [await lab.server(), await lab.server()] as const;
     const store = await lab.open(shardsOn(two));
     const all = Array.from({ length: 20 }, () => address());
@@ -199,7 +199,7 @@ describe("a loss", () => {
     expect(store.status().warnings.at(-1)?.message).toContain("has lost the writes acknowledged since");
   });
 
-  it("of one shard of three, found by a sidecar that had never seen it, is a gap since nobody knows when", async () => {
+  it("of one of three shards, found by a new sidecar, is a gap with an unknown start", async () => {
     const three = await Promise.all([lab.server(), lab.server(), lab.server()]);
     await (await lab.open(shardsOn(three))).close();
     await lab.client(three[1]).flushall();
@@ -210,7 +210,7 @@ describe("a loss", () => {
     expect(store.status().gaps).toEqual([{ shard: "b", from: 0, to: expect.any(Number) }]);
   });
 
-  it("is none where a server that syncs now and then has the last write of each sidecar", async () => {
+  it("is not reported if a server without fsync kept every sidecar's last write", async () => {
     const server = await lab.server({ args: AOF_UNSYNCED });
     const stores = [await lab.open(main(server)), await lab.open(main(server))];
     const at = address();
@@ -223,43 +223,49 @@ describe("a loss", () => {
     for (const store of stores) expect(store.status()).toMatchObject({ serving: true, gaps: [] });
   });
 
-  it.each([false, true])("is none of a sidecar that had ended in order before it (strict: %s)", async (strict) => {
-    const server = await lab.server({ args: AOF_UNSYNCED });
-    if (strict) await lab.accept(server);
-    const [ended, stays] = [await lab.open(main(server), { strict }), await lab.open(main(server), { strict })];
-    await start(ended);
-    await ended.close();
-    await server.kill();
-    await server.restart();
-    await settled(server);
-    expect(stays.status()).toMatchObject({ serving: true, gaps: [] });
-  });
+  it.each([false, true])(
+    "is not suspected for a sidecar that shut down cleanly before a restart (strict: %s)",
+    async (strict) => {
+      const server = await lab.server({ args: AOF_UNSYNCED });
+      if (strict) await lab.accept(server);
+      const [ended, stays] = [await lab.open(main(server), { strict }), await lab.open(main(server), { strict })];
+      await start(ended);
+      await ended.close();
+      await server.kill();
+      await server.restart();
+      await settled(server);
+      expect(stays.status()).toMatchObject({ serving: true, gaps: [] });
+    },
+  );
 
-  it.each([false, true])("may be that of a sidecar that was killed with such a server (strict: %s)", async (strict) => {
-    const server = await lab.server({ args: AOF_UNSYNCED });
-    if (strict) await lab.accept(server);
-    const way = await lab.proxy(server);
-    const [gone, stays] = [await lab.open(main(way), { strict }), await lab.open(main(server), { strict })];
-    await start(stays);
-    await start(gone);
-    const last = Date.now();
-    await way.close();
-    await server.kill();
-    await server.restart();
-    const later = await lab.open(main(server), { strict });
-    if (strict) {
-      for (const store of [stays, later]) await expect.poll(() => store.status().reason, SOON).toContain("is gone");
-      await lab.accept(server);
-    } else await expect.poll(() => start(stays).catch(() => "not yet"), SOON).toMatchObject({ kind: "started" });
-    for (const store of [stays, later]) {
-      await expect.poll(() => store.status().gaps.length, SOON).toBe(1);
-      await expect.poll(() => store.status().serving, SOON).toBe(true);
-      expect(store.status().gaps[0]?.from).toBeLessThanOrEqual(last);
-      expect(store.status().gaps[0]?.from).toBeGreaterThan(last - 60_000);
-    }
-  });
+  it.each([false, true])(
+    "is assumed if a sidecar vanished with a server without fsync (strict: %s)",
+    async (strict) => {
+      const server = await lab.server({ args: AOF_UNSYNCED });
+      if (strict) await lab.accept(server);
+      const way = await lab.proxy(server);
+      const [gone, stays] = [await lab.open(main(way), { strict }), await lab.open(main(server), { strict })];
+      await start(stays);
+      await start(gone);
+      const last = Date.now();
+      await way.close();
+      await server.kill();
+      await server.restart();
+      const later = await lab.open(main(server), { strict });
+      if (strict) {
+        for (const store of [stays, later]) await expect.poll(() => store.status().reason, SOON).toContain("is gone");
+        await lab.accept(server);
+      } else await expect.poll(() => start(stays).catch(() => "not yet"), SOON).toMatchObject({ kind: "started" });
+      for (const store of [stays, later]) {
+        await expect.poll(() => store.status().gaps.length, SOON).toBe(1);
+        await expect.poll(() => store.status().serving, SOON).toBe(true);
+        expect(store.status().gaps[0]?.from).toBeLessThanOrEqual(last);
+        expect(store.status().gaps[0]?.from).toBeGreaterThan(last - 60_000);
+      }
+    },
+  );
 
-  it("is noticed though only a result is missing, since the log was switched off for a moment", async () => {
+  it("of a single result is detected after AOF was briefly turned off", async () => {
     const server = await lab.server({ args: AOF_ALWAYS });
     const store = await lab.open(main(server));
     const { record } = await start(store);
@@ -272,10 +278,10 @@ describe("a loss", () => {
   });
 
   it.each([
-    ["is right", 0],
+    ["is correct", 0],
     ["steps back", -3_600_000],
     ["steps ahead", 3_600_000],
-  ])("does not come from a restart with the log of every write while the clock %s", async (_what, step) => {
+  ])("is not reported after a restart with appendfsync always while the clock %s", async (_what, step) => {
     const server = await lab.server({ args: AOF_ALWAYS });
     let ahead = 0;
     const clock = { ...systemClock, now: () => epochMs(systemClock.now() + ahead) };

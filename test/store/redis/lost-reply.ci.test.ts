@@ -8,10 +8,10 @@ import { live, main, redisLab, SOON } from "../../support/redis-lab.ts";
 import { type Subject, subjectOf } from "../../support/subject.ts";
 
 const lab = redisLab();
-/** Short, since a lost reply is noticed by it alone, ms. */
+/** Short, because only this timeout detects a lost reply. */
 const COMMAND_TIMEOUT = durationMs(300);
 
-/** Commands of calls only: each probe of the shard runs a script of its own, and asks for three settings. */
+/** Counts the scripts run for calls. Each probe runs one script and three CONFIG GETs, and is subtracted. */
 async function scriptsRun(client: Redis): Promise<number> {
   const stats = await client.info("commandstats");
   const calls = (name: string) => Number(stats.split(`cmdstat_${name}:calls=`)[1]?.split(",")[0] ?? 0);
@@ -46,14 +46,14 @@ async function reconnected(store: IdempotencyStore): Promise<void> {
 }
 
 describe("a call whose reply is lost", () => {
-  it("Begin: is carried out once, fails in time, and is resumed when it is repeated", async () => {
+  it("Begin: executes once, times out, and is resumed by a retry", async () => {
     const { losing, subject } = await setting();
     expect(await losing(() => subject.begin({ attemptId: "mine" }))).toBe(1);
     const { record, resumed } = await subject.start({ attemptId: "mine" });
     expect({ resumed, attempts: record.attempts }).toEqual({ resumed: true, attempts: 1 });
   });
 
-  it("Begins of one turn: are carried out once together, and each is resumed when it is repeated", async () => {
+  it("batched Begins: execute once, and each is resumed by a retry", async () => {
     const { store, losing } = await setting();
     const many = Array.from({ length: 20 }, () => subjectOf(live(store)));
     const begin = (one: Subject) => one.begin({ attemptId: "mine" });
@@ -70,7 +70,7 @@ describe("a call whose reply is lost", () => {
     }
   });
 
-  it("Complete: is carried out once, and is already stored when it is repeated", async () => {
+  it("Complete: executes once, and a retry returns already_stored", async () => {
     const { losing, subject } = await setting();
     const { record } = await subject.start();
     const result = resultOf(5000);
@@ -87,14 +87,14 @@ describe("a call whose reply is lost", () => {
     ["Forget", (subject) => subject.forget(), "not_found"],
     ["Get", (subject) => subject.get(), "found"],
     ["Resolve", (subject) => subject.resolve({ resolution: "failed" }), "in_progress"],
-  ])("%s: is carried out once, and its repeat says what it did", async (_call, call, repeated) => {
+  ])("%s: executes once, and a retry returns the expected outcome", async (_call, call, repeated) => {
     const { losing, subject } = await setting();
     const { record } = await subject.start();
     expect(await losing(() => call(subject, record.token))).toBe(1);
     expect((await call(subject, record.token)).kind).toBe(repeated);
   });
 
-  it("is carried out once also when many are lost together, on a connection that is then cut", async () => {
+  it("executes once when many replies are lost together and the connection is closed", async () => {
     const { store, proxy } = await setting();
     const subjects = Array.from({ length: 64 }, () => subjectOf(live(store)));
     proxy.swallowReplies();
@@ -108,8 +108,8 @@ describe("a call whose reply is lost", () => {
   });
 });
 
-describe("a server that is silent", () => {
-  it("fails calls in time, and is connected to anew when it stays so", async () => {
+describe("a server that does not respond", () => {
+  it("makes calls time out, and the store reconnects", async () => {
     const { store, proxy, subject } = await setting();
     const before = proxy.connections;
     proxy.hold();

@@ -170,7 +170,7 @@ describe("evictions", () => {
 describe("an older copy of the directory of a server with appendfsync always", () => {
   it.each([
     ["is reported by a sidecar that kept running", false, 1],
-    ["cannot be detected if every sidecar was stopped, as the manual says", true, 0],
+    ["cannot be detected if every sidecar was stopped, as documented", true, 0],
   ])("%s", async (_title, isStopped, gapCount) => {
     const server = await lab.server({ args: AOF_ALWAYS });
     const [log, older] = [join(server.directory, "appendonlydir"), join(server.directory, "older")];

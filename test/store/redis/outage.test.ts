@@ -12,11 +12,11 @@ import { subjectOf } from "../../support/subject.ts";
 
 const lab = redisLab();
 const UNAVAILABLE = { code: "STORE_UNAVAILABLE" } as const;
-/** Short, where a test waits for it to pass, ms. */
+/** A short timeout for tests that wait for it. */
 const BRIEF = durationMs(200);
 
 describe("a Redis that is down", () => {
-  it("is no error when a store is opened, and is served by itself once it is up", async () => {
+  it("does not prevent opening the store, which serves once Redis is up", async () => {
     const server = await lab.server();
     await server.stop();
     const store = await lab.open(main(server), { firstVerifyTimeout: BRIEF });
@@ -27,7 +27,7 @@ describe("a Redis that is down", () => {
     expect((await subjectOf(live(store)).start()).record.attempts).toBe(1);
   });
 
-  it("fails every call at once while it is away, and says when to come back in no word of the driver's", async () => {
+  it("fails every call with a retry delay and without the driver's error text", async () => {
     const server = await lab.server();
     const store = await lab.open(main(server));
     const subject = subjectOf(live(store));
@@ -81,7 +81,7 @@ describe("a Redis that is down", () => {
     expect(errors.filter((message) => message.includes("closed the connection"))).toEqual([]);
   });
 
-  it("settles what was in flight when it goes", async () => {
+  it("fails the calls in flight when it is killed", async () => {
     const server = await lab.server();
     const store = await lab.open(main(server));
     server.hold();
@@ -96,7 +96,7 @@ describe("a Redis that is down", () => {
     }
   });
 
-  it("keeps what it acknowledged over kill -9 when it logs every write", async () => {
+  it("keeps acknowledged records through SIGKILL with appendfsync always", async () => {
     const server = await lab.server({ args: AOF_ALWAYS });
     const store = await lab.open(main(server));
     expect(store.status().durability).toContain("aof always");
@@ -119,7 +119,7 @@ describe("a Redis that is down", () => {
 });
 
 describe("a Redis that is full", () => {
-  it("takes nothing new in, not even half of it, and still answers what it knows", async () => {
+  it("rejects new records without partial writes, and still serves existing ones", async () => {
     const server = await lab.server();
     const store = await lab.open(main(server));
     const client = lab.client(server);
@@ -140,7 +140,7 @@ describe("a Redis that is full", () => {
 });
 
 describe("one shard of three that is down", () => {
-  it("takes its own addresses away and no others, and brings them back", async () => {
+  it("affects only its own addresses, which return when it restarts", async () => {
     const servers = await Promise.all([lab.server(), lab.server({ args: AOF_ALWAYS }), lab.server()]);
     const store = await lab.open(shardsOn(servers));
     const table = shardTable(["a", "b", "c"]);
@@ -156,7 +156,7 @@ describe("one shard of three that is down", () => {
       else expect(await reading).toBe("in_progress");
     }
     expect(subjects.filter(isOnB).length).toBeGreaterThan(0);
-    // A list goes from shard to shard: it returns what it can, then names the missing one, and goes on from there.
+    // A list reads shard by shard. It returns what it can, fails with the missing shard's name, and can resume there.
     const before = subjects.filter(({ at }) => table.ownerOf(locationOf(at).slot) === 0);
     const query = { namespace: "default", states: new Set<RecordState>(), olderThan: durationMs(0) };
     const first = await store.list({ ...query, limit: before.length, cursor: "" });
@@ -174,8 +174,8 @@ function keysOf({ records }: ListPage): readonly string[] {
   return records.map(({ record }) => record.address.key).sort();
 }
 
-describe("a server that forgets its scripts", () => {
-  it("gets them again, and every call is carried out once", async () => {
+describe("a server after SCRIPT FLUSH", () => {
+  it("gets its scripts again, and every call executes once", async () => {
     const server = await lab.server();
     const store = await lab.open(main(server));
     const client = lab.client(server);
@@ -194,7 +194,7 @@ describe("a server that forgets its scripts", () => {
 });
 
 describe("a store that is closed", () => {
-  it("answers nothing, and may be closed again", async () => {
+  it("rejects calls, and can be closed again", async () => {
     const store = await lab.open(main(await lab.server()));
     await store.close();
     await store.close();

@@ -16,11 +16,11 @@ const header = (stamp = TABLE.stamp) => Buffer.concat([stamp, Buffer.alloc(8)]);
 const OTHER_STAMP = Buffer.alloc(16, 1);
 const older = JSON.stringify({ ...marker(), stamp: OTHER_STAMP.toString("hex") });
 
-/** What is seen of shard `a` when this is its header and this its marker. */
+/** Identifies shard `a` from the given header and marker. */
 const identify = (seen: Buffer | undefined, text: string) => identifyShard(seen, text, TABLE, "a");
 
-describe("what is seen of a shard", () => {
-  it("is ours, and which data, when the header carries our stamp and the marker says so", () => {
+describe("a shard's identity", () => {
+  it("is ours, with its generation, if header and marker match our table", () => {
     const ours = marker();
     expect(identify(header(), JSON.stringify(ours))).toEqual({
       ...{ kind: "ours", generation: ours.generation, accepted: false, lossTold: false, tableWon: true, format: 1 },
@@ -33,17 +33,17 @@ describe("what is seen of a shard", () => {
 
   it.each([
     ["its header", undefined, JSON.stringify(marker()), "its header is missing"],
-    ["generation marker", header(), "", "its generation marker is missing"],
-    ["what the marker says", header(), "{}", "its generation marker is missing"],
-    ["a marker in JSON", header(), "x", "its generation marker is missing"],
+    ["its generation marker", header(), "", "its generation marker is missing"],
+    ["the marker's fields", header(), "{}", "its generation marker is missing"],
+    ["valid JSON in the marker", header(), "x", "its generation marker is missing"],
   ])("is partial without %s", (_what, seen, text, what) => {
     expect(identify(seen, text)).toMatchObject({ kind: "partial", lacks: { what, from: 0 } });
   });
 
   it.each([
     ["a header of another table", header(shardTable(["x"]).stamp), JSON.stringify(marker()), "stamped for"],
-    ["a header that is none", Buffer.from("?"), "", "stamped for an unknown table"],
-    ["a header that is cut short", TABLE.stamp, JSON.stringify(marker()), "stamped for"],
+    ["an invalid header", Buffer.from("?"), "", "stamped for an unknown table"],
+    ["a truncated header", TABLE.stamp, JSON.stringify(marker()), "stamped for"],
     ["another table's marker", undefined, JSON.stringify(marker(shardTable(["x", "y"]))), "the table of x, y"],
     ["another version's marker", header(OTHER_STAMP), older, "data in the format of another version"],
     ["another shard's marker", undefined, JSON.stringify(marker(TABLE, "b")), "it holds shard b of this table"],
@@ -51,7 +51,7 @@ describe("what is seen of a shard", () => {
     expect(identify(seen, text)).toMatchObject({ kind: "foreign", what: expect.stringContaining(what) });
   });
 
-  it("is another set of data at every stamping", () => {
+  it("gets a new generation with every stamp", () => {
     expect(marker().generation).not.toBe(marker().generation);
   });
 });

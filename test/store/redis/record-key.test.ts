@@ -7,7 +7,7 @@ import { writeRecordKey } from "../../../src/store/redis/scripts/record-key.ts";
 import { RespWriter } from "../../../src/store/redis-client/resp-writer.ts";
 import "../../support/seeded.ts";
 
-it("the key of a record goes out as it is, whatever its slot", () => {
+it("writeRecordKey encodes the same key as recordKey for every slot", () => {
   const [out, expected] = [new RespWriter(), new RespWriter()];
   fc.assert(
     fc.property(fc.nat(SLOT_COUNT - 1), fc.string(), (n, key) => {
@@ -19,6 +19,6 @@ it("the key of a record goes out as it is, whatever its slot", () => {
   );
 });
 
-it("a digest that is shorter than an id is refused rather than sent with what was there before", () => {
+it("writeRecordKey rejects a short digest instead of sending stale bytes", () => {
   expect(() => writeRecordKey(new RespWriter(), slot(1), "short")).toThrow("a whole id");
 });

@@ -12,14 +12,14 @@ import { StrangeRedis } from "../../support/strange-redis.ts";
 import { subjectOf } from "../../support/subject.ts";
 
 const lab = redisLab();
-/** Longest that a test waits for a store that is not served, ms: long enough for several attempts. */
+/** How long opening waits for a store that is not served. It allows several connection attempts. */
 const BRIEF = durationMs(1500);
 
 type Told = (fault: Error) => void;
 
 const on = (store: IdempotencyStore) => subjectOf(live(store));
 
-/** A store, and what the log says of its shard: a line for each reason. */
+/** Opens a store, and collects the reasons that it logs for its shard. */
 async function opened(url: string) {
   const said: string[] = [];
   const line = ({ reason, code }: { readonly reason?: string; readonly code?: string }, what: string) => {
@@ -29,7 +29,7 @@ async function opened(url: string) {
   return { store: await lab.open([{ name: "main", url }], { firstVerifyTimeout: BRIEF, logger }), said };
 }
 
-/** Expects the same reason in the fault of a call, in the state of the store, and once in the log. */
+/** Expects the same reason in a call's error, in the store's status, and once in the log. */
 async function isNotServed({ store, said }: Awaited<ReturnType<typeof opened>>, reason: string, refusal: string) {
   const told = { code: "STORE_UNAVAILABLE", refusal, message: `shard main is not served: ${reason}` };
   await expect
@@ -46,7 +46,7 @@ async function isNotServed({ store, said }: Awaited<ReturnType<typeof opened>>, 
   expect(said.filter((line) => line === reason)).toHaveLength(1);
 }
 
-describe("a Redis that refuses writes", () => {
+describe("a Redis that rejects writes", () => {
   it.each([
     ["OOM", { maxmemory: "1" }, { maxmemory: "0" }, "Redis is out of memory (OOM): raise its maxmemory"],
     [
@@ -55,7 +55,7 @@ describe("a Redis that refuses writes", () => {
       { "min-replicas-to-write": "0" },
       "too few replicas are reachable (NOREPLICAS): restore them, or lower min-replicas-to-write on the master",
     ],
-  ])("says so with %s, replays results, and serves again by itself", async (word, worse, mended, cause) => {
+  ])("is reported with %s, still replays results, and recovers automatically", async (word, worse, mended, cause) => {
     const server = await lab.server();
     const { store, said } = await opened(server.url());
     const [done, next] = [on(store), on(store)];
@@ -82,7 +82,7 @@ describe("a Redis that refuses writes", () => {
 });
 
 describe("a Redis that is full", () => {
-  it("records what has run, and lets it be renewed and given back; only what begins is refused", async () => {
+  it("accepts Complete, Renew, Checkpoint and Release, and rejects only new attempts", async () => {
     const server = await lab.server();
     const { store } = await opened(server.url());
     const [ran, runs, other] = [on(store), on(store), on(store)];
@@ -101,7 +101,7 @@ describe("a Redis that is full", () => {
   });
 });
 
-describe("a Redis that refuses the login", () => {
+describe("a Redis that rejects the login", () => {
   it("is reported with what to check, and never with the password", async () => {
     const server = await lab.server({ tcp: true, args: ["--requirepass", "right"] });
     const wrong = await opened(`redis://:wr0ng@127.0.0.1:${server.port}`);
@@ -136,8 +136,8 @@ describe("a Redis that refuses the login", () => {
   });
 });
 
-describe("a Redis that wants no password", () => {
-  it("is served, and the log says once that the one that is given protects nothing", async () => {
+describe("a Redis that requires no password", () => {
+  it("is served, with one warning that the configured password protects nothing", async () => {
     const server = await lab.server({ tcp: true });
     const { store, said } = await opened(`redis://:secret@127.0.0.1:${server.port}`);
     await lab.client(server).call("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes");
@@ -148,8 +148,8 @@ describe("a Redis that wants no password", () => {
   });
 });
 
-describe("an address where no Redis is", () => {
-  it("is reported with its name, and served once there is one", async () => {
+describe("an address without a Redis", () => {
+  it("is named in the error, and served once Redis starts", async () => {
     const port = await reservePort();
     const nobody = await opened(`redis://127.0.0.1:${port}`);
     const reason = `nothing is listening at 127.0.0.1:${port} (ECONNREFUSED): start Redis, or fix ONCEWARD_STORE`;
@@ -164,9 +164,9 @@ describe("an address where no Redis is", () => {
     expect(stopped.said).toEqual([missing, "the shard is served"]);
   });
 
-  it("is reported where its name is unknown", async () => {
+  it("is reported if its host name cannot be resolved", async () => {
     const port = await reservePort();
-    // As the system's resolver says it, which nobody is asked for here.
+    // Imitates the system resolver's error without a real lookup.
     const unknown = Object.assign(new Error("getaddrinfo ENOTFOUND localhost"), {
       code: "ENOTFOUND",
       syscall: "getaddrinfo",
@@ -182,11 +182,11 @@ describe("an address where no Redis is", () => {
     }
   });
 
-  it("is reported where something else listens", async () => {
+  it("is reported if another kind of server listens there", async () => {
     const web = createServer((_request, response) => response.end("hello")).listen(0, "127.0.0.1");
     await once(web, "listening");
     try {
-      const { port } = web.address() as AddressInfo; // it listens on a port
+      const { port } = web.address() as AddressInfo; // a TCP listener
       const { store } = await opened(`redis://127.0.0.1:${port}`);
       const reason = `the server at 127.0.0.1:${port} is not Redis: check ONCEWARD_STORE`;
       await expect.poll(() => store.status().reason, SOON).toBe(`shard main: ${reason}`);
@@ -197,8 +197,8 @@ describe("an address where no Redis is", () => {
   });
 });
 
-describe("a Redis that refuses in words that nobody has heard of", () => {
-  it("is reported with its word, and with nothing that it repeats of a command", async () => {
+describe("a Redis that returns an unknown error", () => {
+  it("is reported with the error code only, without command arguments", async () => {
     const strange = await StrangeRedis.start("MOONPHASE is wrong for key order-1 and password hunter2");
     try {
       const reason = "Redis returned an error (MOONPHASE): see its log and documentation";
@@ -208,7 +208,7 @@ describe("a Redis that refuses in words that nobody has heard of", () => {
     }
   });
 
-  it("is reported with the whole sentence where that says what is wrong", async () => {
+  it("is reported with the full message if that is known to be informative", async () => {
     const server = await lab.server();
     const client = lab.client(server);
     await client.config("SET", "maxclients", "1");
@@ -221,20 +221,20 @@ describe("a Redis that refuses in words that nobody has heard of", () => {
 });
 
 describe("a replica", () => {
-  it("is reported once, however often it is left for whatever stands at its address", async () => {
+  it("is logged once, however often the store reconnects", async () => {
     const master = await lab.server({ tcp: true });
     const replica = await lab.server({ args: ["--replicaof", "127.0.0.1", String(master.port)] });
     const found = await opened(replica.url());
     await expect.poll(() => found.store.status().reason, SOON).toContain("it is a read-only replica");
     const client = lab.client(replica);
     const connections = async () => Number(/connections_received:(\d+)/.exec(await client.info("stats"))?.[1]);
-    await expect.poll(connections, SOON).toBeGreaterThan(3); // this one, and the second that was looked at
+    await expect.poll(connections, SOON).toBeGreaterThan(3); // the store has reconnected
     expect(found.said.filter((line) => line.includes("replica"))).toHaveLength(1);
   });
 });
 
 describe("a replica that has lost its master", () => {
-  it("is left for whatever stands at its address by then", async () => {
+  it("makes the store reconnect until its address leads to a master", async () => {
     const master = await lab.server();
     const args = ["--replicaof", "127.0.0.1", String(await reservePort()), "--replica-serve-stale-data", "no"];
     const proxy = await lab.proxy(await lab.server({ args }));
@@ -248,7 +248,7 @@ describe("a replica that has lost its master", () => {
 });
 
 describe("a Redis that closes idle connections", () => {
-  it("finds none: nothing says that the shard is away", async () => {
+  it("never closes the store's connection", async () => {
     const server = await lab.server({ args: ["--timeout", "4"] });
     const { store, said } = await opened(server.url());
     const before = said.length;
@@ -261,14 +261,14 @@ describe("a Redis that closes idle connections", () => {
     const [id] = /^id=\d+ /.exec((await others())[0] ?? "") ?? ["none"];
     const ofStore = async () => (await others()).find((line) => line.startsWith(id));
     const age = async () => Number(/ age=(\d+)/.exec((await ofStore()) ?? "")?.[1]);
-    await expect.poll(age, { ...SOON, interval: 500 }).toBeGreaterThan(8); // twice as long as it is let be idle
+    await expect.poll(age, { ...SOON, interval: 500 }).toBeGreaterThan(8); // twice the idle timeout
     expect(store.status()).toMatchObject({ serving: true });
     expect(said).toHaveLength(before);
   });
 });
 
-describe("a connection that is lost and back at once", () => {
-  it("is no line in the log", async () => {
+describe("a lost connection that reconnects immediately", () => {
+  it("is not logged", async () => {
     const server = await lab.server();
     const { store, said } = await opened(server.url());
     const before = said.length;

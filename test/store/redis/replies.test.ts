@@ -23,27 +23,27 @@ function answered(letter: string, what: Buffer = record) {
   return read(Buffer.concat([head, what]));
 }
 
-describe("what begin.lua answers of a record in one string", () => {
-  it("is the word that the letter stands for, the instant and the record", () => {
+describe("the compact reply of begin.lua", () => {
+  it("decodes to the outcome, the timestamp and the record", () => {
     expect(answered("i")).toMatchObject({ kind: "in_progress", now: 5000, record: { expiresAt: 9000 } });
     expect(answered("m")).toMatchObject({ kind: "mismatch" });
     expect(answered("u")).toMatchObject({ kind: "unresolved" });
   });
 
   const unreadable = [
-    { what: "a letter of no word", reply: () => answered("x") },
-    { what: "a word that does not fit the record", reply: () => answered("r") },
+    { what: "an unknown outcome letter", reply: () => answered("x") },
+    { what: "an outcome that does not match the record", reply: () => answered("r") },
     { what: "no record", reply: () => answered("i", Buffer.alloc(0)) },
-    { what: "less than an instant", reply: () => read(Buffer.from("i")) },
-    { what: "nothing", reply: () => read(Buffer.alloc(0)) },
+    { what: "a truncated timestamp", reply: () => read(Buffer.from("i")) },
+    { what: "no bytes", reply: () => read(Buffer.alloc(0)) },
   ];
-  it.each(unreadable)("is refused with $what", ({ reply }) => {
+  it.each(unreadable)("is rejected with $what", ({ reply }) => {
     const damaged = { code: "STORE_DAMAGED", message: "unreadable record in shard main, slot 1" };
     expect(reply).toThrow(expect.objectContaining(damaged));
   });
 });
 
-describe("what complete.lua answers of a final completion in time", () => {
+describe("the compact reply of complete.lua for a timely final completion", () => {
   const read = (reply: Buffer, kind: "succeeded" | "retryable" = "succeeded") =>
     completeOutcome(reply, { address: at, location, source: "shard main, slot 1" }, completeCommand(77n, { kind }));
   const numbers = Buffer.from(
@@ -52,7 +52,7 @@ describe("what complete.lua answers of a final completion in time", () => {
   );
   const reply = Buffer.concat([numbers, Buffer.from("cookwhy")]);
 
-  it("is the record but for what the caller has said", () => {
+  it("decodes to the record, together with the caller's own fields", () => {
     expect(read(reply)).toMatchObject({
       ...{ kind: "stored", late: false, restored: false, now: 5000 },
       record: {
@@ -63,12 +63,12 @@ describe("what complete.lua answers of a final completion in time", () => {
   });
 
   const unreadable = [
-    { what: "less than its numbers", refused: () => read(numbers.subarray(0, -1)) },
-    { what: "less than the owner that it announces", refused: () => read(reply.subarray(0, numbers.length + 3)) },
-    { what: "nothing", refused: () => read(Buffer.alloc(0)) },
-    { what: "anything, where the attempt is to be tried again", refused: () => read(reply, "retryable") },
+    { what: "truncated numbers", refused: () => read(numbers.subarray(0, -1)) },
+    { what: "a truncated owner", refused: () => read(reply.subarray(0, numbers.length + 3)) },
+    { what: "no bytes", refused: () => read(Buffer.alloc(0)) },
+    { what: "a retryable completion", refused: () => read(reply, "retryable") },
   ];
-  it.each(unreadable)("is refused with $what", ({ refused }) => {
+  it.each(unreadable)("is rejected with $what", ({ refused }) => {
     const damaged = { code: "STORE_DAMAGED", message: "unreadable record in shard main, slot 1" };
     expect(refused).toThrow(expect.objectContaining(damaged));
   });

@@ -12,7 +12,7 @@ import { subjectOf } from "../../support/subject.ts";
 
 const lab = redisLab();
 
-/** Has a server know the user that the manual names, with no other rights; as that user its URL is. */
+/** Creates a user with exactly the ACL from the manual, and returns its URL. */
 async function withUser(server: RedisServer, name: string): Promise<string> {
   const manual = readFileSync(new URL("../../../docs/redis.md", import.meta.url), "utf8");
   const lines = manual.split("\n").filter((text) => text.startsWith(`ACL SETUSER ${name} `));
@@ -32,7 +32,7 @@ function openLeases(nodes: readonly string[], options: { readonly firstVerifyTim
 
 const denied = (server: RedisServer) => lab.client(server).call("ACL", "LOG");
 
-it("the rights that the manual names are enough for a store", async () => {
+it("the documented ACL is enough for a store", async () => {
   const server = await lab.server();
   const store = await lab.open([{ name: "main", url: await withUser(server, "onceward") }]);
   await expect.poll(() => store.status().serving, SOON).toBe(true);
@@ -52,7 +52,7 @@ it("the rights that the manual names are enough for a store", async () => {
   expect(await denied(server)).toEqual([]);
 });
 
-it("the rights that the manual names are enough for lease nodes", async () => {
+it("the documented ACL is enough for lease nodes", async () => {
   const servers = await Promise.all([1, 2, 3].map(() => lab.server()));
   for (const server of servers) await lab.client(server).set("onceward:lease:new", "1");
   const nodes = await Promise.all(servers.map((server) => withUser(server, "leases")));

@@ -6,13 +6,13 @@ import { sources } from "../../support/tree.ts";
 
 const scripts = readStoreScripts();
 
-const names = Object.keys(scripts) as StoreScriptName[]; // the keys of a record of them
+const names = Object.keys(scripts) as StoreScriptName[]; // Object.keys loses the key type
 const pieces = sources(
   "src/store/redis/scripts/lib/*.lua",
   "src/store/redis/scripts/record/*.lua",
   "src/store/redis/scripts/indexes/audit.lua",
 );
-/** The piece that every transition is put into. */
+/** The template that wraps every transition. */
 const BATCH = "batch.lua";
 const whole = sources(
   "src/store/redis/scripts/*.lua",
@@ -23,12 +23,12 @@ const whole = sources(
 describe("the Lua scripts", () => {
   const lab = redisLab();
 
-  it("are all composed, with nothing left to include", () => {
+  it("have all includes expanded", () => {
     expect(names.length).toBe(whole.length);
     for (const name of names) expect(scripts[name].text, name).not.toMatch(/@include|@transition/);
   });
 
-  it("use every piece there is", () => {
+  it("use every include file", () => {
     const used = [
       BATCH,
       ...[...whole, ...pieces].flatMap(({ text }) =>
@@ -38,7 +38,7 @@ describe("the Lua scripts", () => {
     expect(pieces.map(({ path }) => path.replace(/^.*\//, "")).filter((name) => !used.includes(name))).toEqual([]);
   });
 
-  it("are named by Redis as they are here", async () => {
+  it("have the SHA that Redis computes", async () => {
     const client = lab.client(await lab.server());
     for (const name of names) expect(await client.script("LOAD", scripts[name].text)).toBe(scripts[name].sha);
   });
@@ -48,7 +48,7 @@ describe("the Lua scripts", () => {
     expect(wake?.text).toContain(`'${ENDED_CHANNEL}'`);
   });
 
-  it("ask for the time once, and nowhere but in the piece that can be replaced", () => {
+  it("call TIME at most once, and only in the replaceable clock include", () => {
     for (const { path, text } of [...pieces, ...whole]) {
       expect(text.match(/'TIME'/g)?.length ?? 0, path).toBe(path.endsWith("lib/clock.lua") ? 1 : 0);
     }
@@ -57,13 +57,13 @@ describe("the Lua scripts", () => {
     }
   });
 
-  it("take another clock where a test gives one", () => {
+  it("use a test's clock snippet instead of TIME", () => {
     const frozen = readStoreScripts("local now_us, sweep_after = 1000000, 0\n");
     expect(frozen.time.text).toContain("now_us, sweep_after = 1000000, 0");
     for (const name of names) expect(frozen[name].text, name).not.toContain("'TIME'");
   });
 
-  it("never turn a number into text in Lua's own way, which keeps 14 digits", () => {
+  it("never use tostring, which keeps only 14 digits", () => {
     for (const { path, text } of [...pieces, ...whole]) expect(text, path).not.toMatch(/\btostring\b/);
   });
 });

@@ -146,7 +146,7 @@ describe("authentication with Sentinel", () => {
     await reasonOf(await open(sentinel.url().replace("rediss", "redis"))).toContain("write rediss-sentinel://");
   });
 
-  it("tells a wrong sentinel password from a wrong master password, and rereads the file", async () => {
+  it("distinguishes a wrong sentinel password from a wrong master password, and reloads the file", async () => {
     const sentinel = await lab.sentinel({ password: "data", sentinelPassword: "sentinels" });
     const setting = "ONCEWARD_REDIS_SENTINEL_PASSWORD_FILE";
     await reasonOf(await open(sentinel.url())).toContain(`it requires a password (NOAUTH): set ${setting}`);

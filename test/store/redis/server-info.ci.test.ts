@@ -13,8 +13,8 @@ function warnings(store: IdempotencyStore): Record<string, string> {
   return Object.fromEntries(store.status().warnings.map(({ code, message }) => [code, message]));
 }
 
-describe("a Redis that is set up well", () => {
-  it("gets no warning, and its durability says what an acknowledgement is worth", async () => {
+describe("a correctly configured Redis", () => {
+  it("gets no warning, and is reported as durable on disk", async () => {
     const server = await lab.server({ args: AOF_ALWAYS });
     await lab.accept(server);
     const store = await lab.open(main(server), { strict: true });
@@ -33,14 +33,14 @@ describe("an inspection", () => {
   it.each([
     ["nothing is persisted", [], true, "none: a restart loses everything"],
     ["snapshots are taken", ["--save", "3600 1"], false, "snapshots only"],
-    ["a log is synced every second", ["--appendonly", "yes"], false, "aof everysec"],
+    ["AOF is synced every second", ["--appendonly", "yes"], false, "aof everysec"],
     [
-      "a log is synced when the system likes",
+      "AOF syncing is left to the operating system",
       ["--appendonly", "yes", "--appendfsync", "no"],
       false,
       "operating system",
     ],
-  ])("says how much a crash loses when %s", async (_what, args, warned, durability) => {
+  ])("reports how much a crash loses when %s", async (_what, args, warned, durability) => {
     const store = await lab.open(main(await lab.server({ args })));
     expect("NO_PERSISTENCE" in warnings(store)).toBe(warned);
     expect(store.status().durability).toContain(durability);
@@ -71,7 +71,7 @@ describe("an inspection", () => {
     expect(store.status().serving).toBe(true);
   });
 
-  it("says so when it is not allowed to inspect, and needs no right to read the configuration", async () => {
+  it("reports that INFO is denied, and does not need CONFIG", async () => {
     const server = await lab.server({ args: AOF_ALWAYS });
     const client = lab.client(server);
     const as = (user: string) => [{ name: "main", url: `redis+unix://${user}:pw@localhost${server.socket}` }];
@@ -86,7 +86,7 @@ describe("an inspection", () => {
   });
 });
 
-describe("what a server says of itself", () => {
+describe("the facts about a server", () => {
   const facts = (parts: Partial<ServerFacts>): ServerFacts => ({
     ...{
       runId: "r",
@@ -112,7 +112,7 @@ describe("what a server says of itself", () => {
     expect(codes({ version })).toEqual(old ? ["OLD_VERSION"] : []);
   });
 
-  it("is read from INFO, and from the configuration where that may be read", () => {
+  it("are read from INFO, and from CONFIG if it is allowed", () => {
     const info = "# Server\r\nrun_id:abc\r\nredis_version:7.2.4\r\nrole:master\r\naof_enabled:1\r\n";
     expect(serverFacts(info, new Map([["appendfsync", "no"]]))).toMatchObject({
       ...{
@@ -132,7 +132,7 @@ describe("what a server says of itself", () => {
     expect(serverFacts("aof_enabled:0\r\nrdb_saves:2", undefined).persistence).toBe("unknown");
   });
 
-  it("is never blamed for the worst where it does not say: that is a finding of its own", () => {
+  it("give NOT_INSPECTED, not a worse finding, if they are missing", () => {
     const found = findingsOf(serverFacts("run_id:abc", undefined), 0, 0);
     const message =
       "INFO does not report maxmemory_policy: cannot check whether a full Redis evicts records; " +
@@ -140,7 +140,7 @@ describe("what a server says of itself", () => {
     expect(found).toEqual([{ code: "NOT_INSPECTED", message }]);
   });
 
-  it("is not blamed for a clock that the round trip alone may explain", () => {
+  it("give no CLOCK_SKEW for an offset that the round trip can explain", () => {
     expect(findingsOf(facts({}), 1500, 600)).toEqual([]);
     expect(findingsOf(facts({}), 1700, 600).map(({ code }) => code)).toEqual(["CLOCK_SKEW"]);
   });

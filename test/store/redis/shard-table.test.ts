@@ -25,7 +25,7 @@ describe("the shard table", () => {
     fc.assert(fc.property(names, deal), { numRuns: 20 });
   });
 
-  it("follows from the names alone, in whatever order they are given", () => {
+  it("depends only on the names, not on their order", () => {
     const shuffled = fc.property(names, fc.infiniteStream(fc.nat()), (given, order) => {
       const other = given.map((name) => ({ name, at: order.next().value ?? 0 })).sort((a, b) => a.at - b.at);
       const [one, two] = [shardTable(given), shardTable(other.map(({ name }) => name))];
@@ -51,21 +51,21 @@ describe("the shard table", () => {
     expect(moved.map((at) => holder(before, at))).toEqual(moved.map(() => "c"));
   });
 
-  it.each([2, 3, 5, 8])("deals %i shards about equal shares", (count) => {
+  it.each([2, 3, 5, 8])("gives %i shards roughly equal shares", (count) => {
     const table = shardTable(Array.from({ length: count }, (_, n) => `shard-${n}`));
     const shares = table.names.map((name) => table.slotsOf(name).length);
     expect(Math.max(...shares)).toBeLessThan((SLOT_COUNT / count) * UNFAIRNESS_MAX);
   });
 
-  it("has a stamp of its own for every set of names", () => {
+  it("has a different stamp for every set of names", () => {
     const sets = [["main"], ["a"], ["a", "b"], ["a", "b", "c"], ["ab"], ["a", "bc"], ["ab", "c"]];
     const stamps = sets.map((set) => shardTable(set).stamp.toString("hex"));
     expect(new Set(stamps).size).toBe(sets.length);
     expect(stamps.every((stamp) => stamp.length === 32)).toBe(true);
   });
 
-  // Data is stamped with these. Should one change, every sidecar of a newer version refuses the data of an older one.
-  it("is for ever the same", () => {
+  // Stored data carries these stamps. If one changed, newer versions would reject the data of older ones.
+  it("keeps its released stamps and slot assignment", () => {
     expect(shardTable(["main"]).stamp.toString("hex")).toBe("5e2a84b0319baebb41efca7b2a3c4db9");
     const table = shardTable(["a", "b", "c"]);
     expect(table.stamp.toString("hex")).toBe("196fc75f05129582be878f24e9aa852c");

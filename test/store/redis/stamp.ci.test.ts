@@ -32,7 +32,7 @@ async function servers(count: number): Promise<RedisServer[]> {
 const codes = (store: IdempotencyStore) => store.status().warnings.map(({ code }) => code);
 const lost = (store: IdempotencyStore) => codes(store).includes("DATA_LOST");
 
-describe("a Redis that nobody has used", () => {
+describe("an unused Redis", () => {
   it("is stamped and marked, and served without a gap", async () => {
     const server = await lab.server();
     const store = await lab.open(main(server));
@@ -73,7 +73,7 @@ describe("a Redis that nobody has used", () => {
     expect(await lab.client(server).get(GENERATION_KEY)).toBe(before);
   });
 
-  it("keeps data of another database of the same server apart", async () => {
+  it("keeps the data of two databases separate", async () => {
     const server = await lab.server();
     const [zero, one] = [await lab.open(main(server, 0)), await lab.open(main(server, 1))];
     const at = address();
@@ -84,11 +84,11 @@ describe("a Redis that nobody has used", () => {
 
 describe("a shard that carries another table's stamp", () => {
   it.each([
-    ["a single Redis", ["main"], ["a"]],
-    ["a shard fewer", ["a", "b"], ["a"]],
-    ["a shard more", ["a"], ["a", "b"]],
-    ["another name", ["a", "b"], ["a", "z"]],
-  ])("is refused at the start, and the reason names both tables: %s", async (_what, before, after) => {
+    ["an unsharded Redis", ["main"], ["a"]],
+    ["one shard removed", ["a", "b"], ["a"]],
+    ["one shard added", ["a"], ["a", "b"]],
+    ["a renamed shard", ["a", "b"], ["a", "z"]],
+  ])("is rejected at startup with both tables named: %s", async (_what, before, after) => {
     const two = await servers(2);
     const on = (names: readonly string[]) => names.map((name, n) => ({ name, url: two[n]?.url() ?? "" }));
     await lab.open(on(before));
@@ -98,7 +98,7 @@ describe("a shard that carries another table's stamp", () => {
     await expect(lab.open(on(after))).rejects.toThrow(new RegExp(tables));
   });
 
-  it("is refused when two addresses of the table are swapped, which moves no stamp", async () => {
+  it("is rejected if two addresses are swapped, although the stamp is the same", async () => {
     const [one, two] = await servers(2);
     const on = (a = one, b = two) => [
       { name: "a", url: a?.url() ?? "" },
@@ -108,7 +108,7 @@ describe("a shard that carries another table's stamp", () => {
     await expect(lab.open(on(two, one))).rejects.toThrow("two addresses are swapped or equal");
   });
 
-  it("is refused when two shards of the table are one Redis", async () => {
+  it("is rejected if two shards of the table are the same Redis", async () => {
     const server = await lab.server();
     const store = await lab
       .open([
@@ -120,7 +120,7 @@ describe("a shard that carries another table's stamp", () => {
     else await expect.poll(() => (store as IdempotencyStore).status().serving, SOON).toBe(false);
   });
 
-  it("stops a store that already serves, also on its other shards, with a fault that says so", async () => {
+  it("stops a running store on all its shards with SHARD_TABLE_CHANGED", async () => {
     const three = await servers(3);
     const store = await lab.open(shardsOn(three));
     const client = lab.client(three[1] as RedisServer);
@@ -135,10 +135,10 @@ describe("a shard that carries another table's stamp", () => {
   });
 
   it.each([
-    ["of our length", 24],
+    ["of the normal length", 24],
     ["that is empty", 0],
-    ["longer than a byte can tell", 1000],
-  ])("lets the store serve again by itself once the right data is back: a header %s", async (_what, length) => {
+    ["longer than 255 bytes", 1000],
+  ])("is served again once the right data replaces a header %s", async (_what, length) => {
     const server = await lab.server();
     const store = await lab.open(main(server));
     const client = lab.client(server);
@@ -151,8 +151,8 @@ describe("a shard that carries another table's stamp", () => {
   });
 });
 
-describe("a table of which a shard is down", () => {
-  it("is not stamped before the whole of it has been seen", async () => {
+describe("a table with one shard down", () => {
+  it("is not stamped until every shard has been reached", async () => {
     const three = await servers(3);
     await three[2]?.stop();
     const store = await lab.open(shardsOn(three), { firstVerifyTimeout: durationMs(300) });
@@ -164,7 +164,7 @@ describe("a table of which a shard is down", () => {
     expect(store.status().gaps).toEqual([]);
   });
 
-  it("serves from the others where they carry the stamp", async () => {
+  it("serves from the other shards if they are stamped", async () => {
     const three = await servers(3);
     await (await lab.open(shardsOn(three))).close();
     await three[2]?.stop();

@@ -17,7 +17,7 @@ const EMPTY = `strict: it is empty. If it had data, ${MERGE_FIRST}. If it is new
 const on = (store: IdempotencyStore) => subjectOf(live(store));
 
 describe("a strict sidecar", () => {
-  it("asks once in a store's life for a person's word, and never again for that store", async () => {
+  it("needs an operator's confirmation once for a new store, and never again", async () => {
     const server = await lab.server(AOF);
     const first = await lab.open(main(server), STRICT);
     await expect(on(first).begin()).rejects.toMatchObject({ message: `shard main is not served: ${EMPTY}` });
@@ -30,7 +30,7 @@ describe("a strict sidecar", () => {
     expect((await lab.open(main(server), STRICT)).status().serving).toBe(true);
   });
 
-  it("remembers a flush when it is started anew: what has run does not start again", async () => {
+  it("does not serve a flushed Redis after its own restart, so nothing runs twice", async () => {
     const server = await lab.server(AOF);
     await lab.accept(server);
     const first = await lab.open(main(server), STRICT);
@@ -43,7 +43,7 @@ describe("a strict sidecar", () => {
     await expect(subjectOf(live(second), subject.at).begin()).rejects.toMatchObject({ code: "STORE_UNAVAILABLE" });
   });
 
-  it("wants the word of each shard that is empty", async () => {
+  it("needs a confirmation for each empty shard", async () => {
     const servers = [await lab.server(AOF), await lab.server(AOF)] as const;
     await lab.accept(servers[0]);
     const store = await lab.open(shardsOn(servers), { ...STRICT, firstVerifyTimeout: durationMs(300) });
@@ -53,7 +53,7 @@ describe("a strict sidecar", () => {
     await expect.poll(() => store.status().shards.map(({ state }) => state), SOON).toEqual(["serving", "serving"]);
   });
 
-  it("refuses after a loss until an operator accepts it, and all sidecars then go on", async () => {
+  it("stops serving after a loss until an operator accepts it, and all sidecars then resume", async () => {
     const server = await lab.server(AOF);
     await lab.accept(server);
     const stores = [await lab.open(main(server), STRICT), await lab.open(main(server), STRICT)] as const;
@@ -68,7 +68,7 @@ describe("a strict sidecar", () => {
     expect(await lab.client(server).exists(ACCEPT_LOSS_KEY)).toBe(0);
   });
 
-  it("refuses a Redis without persistence, and serves it as soon as that is mended", async () => {
+  it("rejects a Redis without persistence, and serves once AOF is turned on", async () => {
     const server = await lab.server();
     await lab.accept(server);
     const store = await lab.open(main(server), STRICT);

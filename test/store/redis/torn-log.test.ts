@@ -9,7 +9,7 @@ import { subjectOf } from "../../support/subject.ts";
 
 const lab = redisLab();
 
-/** Leaves of the last transaction what a kill may: its first `writes`, and a part of the next. */
+/** Truncates the last transaction as a kill can: it keeps the first `writes` writes and part of the next. */
 function cutLog(server: RedisServer, writes: number): void {
   const [log = ""] = globSync(join(server.directory, "appendonlydir", "*.incr.aof"));
   const text = readFileSync(log, "latin1");
@@ -18,7 +18,7 @@ function cutLog(server: RedisServer, writes: number): void {
   truncateSync(log, cutAt + "\r\nSET\r\n$1".length);
 }
 
-/** A store, and how its Redis comes to take half of the last transaction: at the start after next. */
+/** Opens a store. `tear` makes its Redis load half of the last transaction, which happens at the second restart. */
 async function setting() {
   const server = await lab.server({ args: AOF_ALWAYS });
   const store = await lab.open(main(server));
@@ -30,15 +30,15 @@ async function setting() {
     await server.kill();
     cutLog(server, writes);
     await again();
-    await subjectOf(live(store)).start(); // written behind the half
+    await subjectOf(live(store)).start(); // appended after the partial transaction
     await server.kill();
     await again();
   };
   return { stream: streamOf(live(store), "strict_next"), tear };
 }
 
-describe("a Redis that takes half a transaction out of a torn log", () => {
-  it("has the record of half a Complete, and the stream catches up", async () => {
+describe("a Redis that loads half a transaction from a torn AOF", () => {
+  it("replays a partly written Complete, and the stream catches up", async () => {
     const { stream, tear } = await setting();
     await stream.commit(1n);
     const second = stream.effect(2n);
@@ -59,7 +59,7 @@ describe("a Redis that takes half a transaction out of a torn log", () => {
     expect(await first.begin()).toMatchObject({ kind: "replay", record: { result: { body: result().body } } });
   });
 
-  it("lets the event of half a Begin begin again", async () => {
+  it("lets the event of a partly written Begin start again", async () => {
     const { stream, tear } = await setting();
     await stream.commit(1n);
     await stream.effect(2n).start();

@@ -8,11 +8,11 @@ import { bodyOf, narrow, subjectOf } from "../../support/subject.ts";
 
 const lab = redisLab();
 
-/** Farther off than two clocks of one machine can be, µs. */
+/** More than two clocks on one machine can differ by, in µs. */
 const ANY_MINUTE = 60_000_000;
 
 describe("under the server's own clock", () => {
-  it("tokens are its time, and a lease lapses by itself and is taken over", async () => {
+  it("tokens match its time, and a lease lapses and is taken over", async () => {
     const store = await lab.open(main(await lab.server()));
     const subject = subjectOf(live(store));
     const first = await subject.start({ leaseMs: 100 });
@@ -24,7 +24,7 @@ describe("under the server's own clock", () => {
     expect((await subject.complete(first.record.token)).kind).toBe("fenced");
   });
 
-  it("a backoff holds, and expires", async () => {
+  it("a backoff blocks retries until it expires", async () => {
     const store = await lab.open(main(await lab.server()));
     const afterFailure = async (retryAfterMs: number) => {
       const subject = subjectOf(live(store));

@@ -8,7 +8,7 @@ import { subjectOf } from "../../support/subject.ts";
 
 const lab = redisLab();
 
-/** Counts wakes, from the first on, which says that the store has begun to listen. */
+/** Waits for the first wake, which signals that the store is subscribed, and counts the later ones. */
 async function watching(store: IdempotencyStore, at: RecordAddress) {
   let wakes = 0;
   const watch = store.watch(at, () => {
@@ -32,7 +32,7 @@ describe("a watcher in another process", () => {
     await expect.poll(watcher.wakes, SOON).toBe(1);
   });
 
-  it("is woken on whichever shard its address lives", async () => {
+  it("is woken for an address on any shard", async () => {
     const servers = await Promise.all([lab.server(), lab.server(), lab.server()]);
     const [one, two] = [await lab.open(shardsOn(servers)), await lab.open(shardsOn(servers))];
     for (let n = 0; n < 12; n++) {
@@ -50,7 +50,7 @@ describe("a watcher in another process", () => {
     }
   });
 
-  it("is woken when the connection that would have woken it comes back", async () => {
+  it("is woken when its subscriber reconnects", async () => {
     const server = await lab.server();
     const store = await lab.open(main(server));
     const watcher = await watching(store, address());
@@ -59,8 +59,8 @@ describe("a watcher in another process", () => {
   });
 });
 
-describe("a store that nobody waits on", () => {
-  it("keeps no connection for it, and publishes nothing", async () => {
+describe("a store without waiting calls", () => {
+  it("neither subscribes nor publishes", async () => {
     const server = await lab.server();
     const store = await lab.open(main(server));
     const subject = subjectOf(live(store));

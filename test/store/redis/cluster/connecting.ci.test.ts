@@ -82,7 +82,7 @@ describe("announced addresses", () => {
     });
   });
 
-  it("mean the asked host if they are empty", async () => {
+  it("default to the queried host if they are empty", async () => {
     const cluster = await startCluster({ config: ["cluster-preferred-endpoint-type unknown-endpoint"] });
     const store = await expectWorking(`redis-cluster://localhost:${firstNode(cluster).port}`);
     expect(store.status().shards.map(({ name }) => name)).toEqual(cluster.nodes.map(({ port }) => `localhost:${port}`));
@@ -108,13 +108,13 @@ describe("announced addresses", () => {
 });
 
 describe("a wrong scheme", () => {
-  it.each([1, 3])("redis:// for a cluster of %i says to write redis-cluster://", async (masters) => {
+  it.each([1, 3])("redis:// for a cluster of %i suggests redis-cluster://", async (masters) => {
     const { port } = firstNode(await startCluster({ masters }));
     for (const db of [0, 1])
       await expectReason(`redis://127.0.0.1:${port}/${db}`, "write redis-cluster:// in ONCEWARD_STORE");
   });
 
-  it("redis-cluster:// for a standalone Redis says to write redis://, and writes nothing", async () => {
+  it("redis-cluster:// for a standalone Redis suggests redis://, and writes nothing", async () => {
     const server = await lab.server({ tcp: true });
     await expectReason(
       `redis-cluster://127.0.0.1:${server.port}`,
@@ -126,7 +126,7 @@ describe("a wrong scheme", () => {
     expect(await lab.client(server).dbsize()).toBe(0);
   });
 
-  it("redis-cluster:// for a sentinel says to write redis-sentinel://", async () => {
+  it("redis-cluster:// for a sentinel suggests redis-sentinel://", async () => {
     const { sentinels } = await lab.sentinel();
     await expectReason(
       `redis-cluster://127.0.0.1:${sentinels[0]?.port}`,

@@ -42,7 +42,7 @@ it("a promoted replica is found although the only seed is dead", async () => {
   expect(store.status().gaps).toEqual([]);
 });
 
-it("a planned failover fails no call, and an idle sidecar follows it at once to check its writes", async () => {
+it("a planned failover fails no call, and an idle sidecar follows it promptly to check its writes", async () => {
   const cluster = await startCluster({ masters: 1, replicas: 1 });
   const master = cluster.nodes[0] as RedisServer;
   const [busy, idle] = [await openStore(cluster.url()), await openStore(cluster.url())];

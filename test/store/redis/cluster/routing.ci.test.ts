@@ -41,7 +41,7 @@ describe("lanes", () => {
     `);
   });
 
-  it("lie in the middle of 64 equal slot ranges, by the server's own calculation", async () => {
+  it("are in the middle of 64 equal slot ranges, by the server's own calculation", async () => {
     for (const { keys, clusterSlot, index } of LANES) {
       expect(await cluster.slotOf(keys.header)).toBe(clusterSlot);
       expect(Math.abs(clusterSlot - (index * 256 + 128))).toBeLessThan(8);
@@ -71,7 +71,7 @@ describe("lanes", () => {
     expect(stores.flatMap((store) => store.status().gaps)).toEqual([]);
   });
 
-  it("share one connection per master, and one subscriber per sidecar that hears all masters", async () => {
+  it("share one connection per master, and one subscriber per sidecar for all masters", async () => {
     const [store, other] = [await openStore(cluster.url()), await openStore(cluster.url())];
     const clients = async (type: string) => {
       const lists = await Promise.all(
