@@ -47,7 +47,7 @@ describe(`the reader of LevelDB's log format, seed ${SEED}`, () => {
 
   /**
    * Lets LevelDB open the crashed database with one file replaced. Returns the number of bytes that it drops; undefined
-   * if it refuses.
+   * if it fails to open.
    */
   async function droppedByLevelDb(name: string, content: Buffer): Promise<number | undefined> {
     const directory = await mkdtemp(join(parent, "damaged-"));

@@ -84,7 +84,7 @@ describe.each(Object.entries(STORES))("a corrupt record: %s", (_name, open) => {
     close = damaged.harness.close;
     const one = subjectOf(damaged.harness);
     /**
-     * Expects every call to be refused and the record to stay as it is, except for the duplicates that Redis counts.
+     * Expects every call to fail and the record to stay as it is, except for the duplicates that Redis counts.
      */
     const expectRefused = async (token: bigint, record: Buffer) => {
       await expect(one.begin()).rejects.toMatchObject(REFUSED);

@@ -15,7 +15,7 @@ const FORMS: readonly (readonly [url: string, options: object, address: string])
 ];
 
 describe("the URL of a Redis", () => {
-  it.each(FORMS)("%s is understood", (url, options, address) => {
+  it.each(FORMS)("%s is parsed", (url, options, address) => {
     expect(parseRedisUrl(url)).toEqual({ options, address });
   });
 
