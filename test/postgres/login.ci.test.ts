@@ -170,6 +170,17 @@ describe("a login", () => {
     ["08006", "connection failure", false],
     ["08P01", "no more connections allowed (max_client_conn)", false],
     ["08P01", "pgbouncer cannot connect to server", false],
+    ["08P01", "client connections exceeded (max_db_client_connections)", false],
+    ["08P01", "server DNS lookup failed", false],
+    ["08P01", "the database system is in recovery mode", false],
+    ["08P01", "remaining connection slots are reserved for roles with the SUPERUSER attribute", false],
+    ["XX000", "Couldn't connect to compute node", false],
+    ["XX000", "Max client connections reached", false],
+    ["XX000", "Connection failed {:error, :econnrefused}", false],
+    ["XX000", "DbHandler exited", false],
+    ["XX000", "too many failed attempts to connect to the database", false],
+    ["XX000", "Circuit breaker open: Too many authentication errors", true],
+    ["XX000", "Failed to connect to database: password authentication failed", true],
   ])("that a pooler rejects with %s, %s, has neverFailOpen = %s", async (code, message, neverFailOpen) => {
     const fields = Buffer.from(`SFATAL\0C${code}\0M${message}\0\0`);
     const reply = Buffer.concat([Buffer.from([0x45, 0, 0, 0, 4 + fields.length]), fields]);
@@ -179,6 +190,34 @@ describe("a login", () => {
     const store = await storeAt(`postgres://app@127.0.0.1:${(mock.address() as AddressInfo).port}/db?sslmode=disable`);
     await expect(begin(store, "k")).rejects.toMatchObject({ refusal: code, neverFailOpen });
     expect(store.status().isUnsupported).toBe(neverFailOpen);
+  });
+
+  it("may fail open behind PgBouncer while the server is full or down", async () => {
+    const own = await server({ settings: ["fsync = off"] });
+    const database = await own.newDatabase();
+    const expectOutage = async (message: RegExp, timeoutMs: number) => {
+      const store = await storeAt(owned(await startPooler(own)).url(database), { timeoutMs });
+      const error = { message: expect.stringMatching(message), neverFailOpen: false };
+      await expect(begin(store, "k")).rejects.toMatchObject(error);
+      await store.close();
+    };
+    await own.sql(`ALTER ROLE ${ROLE} CONNECTION LIMIT 0`);
+    await expectOutage(/too many connections|been failing|cannot connect/, 30_000);
+    await own.stop("SIGINT");
+    await expectOutage(/no response|timeout|been failing|cannot connect/, 500);
+  });
+
+  it.each(["end", "resetAndDestroy"] as const)("may fail open after %s during the TLS handshake", async (close) => {
+    const mock = createServer((socket) =>
+      socket.on("error", () => {}).once("data", () => socket.once("data", () => socket[close]()).write("S")),
+    );
+    onTestFinished(() => void mock.close());
+    await once(mock.listen(0, "127.0.0.1"), "listening");
+    const root = db.file("root.pem", authority("ca").certificate);
+    const store = await storeAt(
+      `postgres://app@127.0.0.1:${(mock.address() as AddressInfo).port}/db?sslrootcert=${root}`,
+    );
+    await expect(begin(store, "k")).rejects.toMatchObject({ code: "STORE_UNAVAILABLE", neverFailOpen: false });
   });
 
   it("reads its password file again for each connection", async () => {

@@ -82,9 +82,16 @@ export function isMisconfigured(error: unknown): boolean {
 
 /** A lost connection, a lack of resources, a server that starts or stops, and a failure of its storage. */
 const OUTAGE_CODES = /^(0800[0136]|25006|53|55|57|58|XX00[12])/;
-/** PgBouncer's messages for a server that it cannot reach, and for its own limits. */
-const POOLER_OUTAGES =
-  /cannot connect|connect failed|been failing|conn crashed|no more connections|time ?out|shutting down|disabled/i;
+/** PgBouncer reports failures as 08P01, often also those of the server. The proxies of Supabase and Neon use XX000. */
+const POOLER_CODES: readonly string[] = ["08P01", "XX000"];
+/** Their messages for a server that is unreachable, for one that starts or stops, and for a connection limit. */
+const POOLER_OUTAGES = [
+  /(cannot|couldn't|could not|(failed|attempts) to) connect|(connect|connection|lookup) failed|been failing|time ?out/i,
+  /the database system is|shutting down|conn crashed|handler exited|disabled/i,
+  /(no more|too many)( database)? (connection|client)|connection slots|(connections|clients|count) (exceeded|reached)/i,
+];
+/** A pooler also says that it cannot connect if the server has rejected the login. */
+const LOGIN_WORDS = /authentication|password|pg_hba|permission denied|not permitted/i;
 /** The errors of `pg` for a connection that ends or stalls. They have no code. */
 const DRIVER_OUTAGES = /^(Connection terminated|timeout expired)/;
 
@@ -92,8 +99,10 @@ const DRIVER_OUTAGES = /^(Connection terminated|timeout expired)/;
 export function isOutage(error: unknown): boolean {
   if (!(error instanceof Error) || isMisconfigured(error)) return false;
   const code = codeOf(error);
-  if (error instanceof DatabaseError)
-    return code === "08P01" ? POOLER_OUTAGES.test(error.message) : OUTAGE_CODES.test(code);
+  if (POOLER_CODES.includes(code)) {
+    return !LOGIN_WORDS.test(error.message) && POOLER_OUTAGES.some((pattern) => pattern.test(error.message));
+  }
+  if (error instanceof DatabaseError) return OUTAGE_CODES.test(code);
   const isNetworkError = "syscall" in error || Object.hasOwn(constants.errno, code);
   return isNetworkError || error instanceof NoResponse || DRIVER_OUTAGES.test(error.message);
 }
