@@ -86,6 +86,23 @@ it.each([20_000, 200_000])(
   },
 );
 
+it("a census under a snapshot counts a record behind 100,000 others that share their creation times", async () => {
+  const database = await db.newDatabase();
+  const store = await storeAt(db.url(database), { ...PERIODS, timeoutMs: 20_000 });
+  await begin(store, "last");
+  await db.sql(
+    `UPDATE onceward.records SET created = 60000;
+    INSERT INTO onceward.records SELECT 1, NULL, NULL, n / 2, int4send(n), 'default', 'x'
+    FROM generate_series(1, 100000) n`,
+    database,
+  );
+  await holdSnapshot(database);
+  await afterInspections();
+  await store.census({ namespace: "default", limit: 1, cursor: "" });
+  await db.sql("DELETE FROM onceward.records WHERE data = 'x'", database);
+  expect(await census(store)).toBe(1);
+});
+
 it("polls see every change under a snapshot, and the sweep catches up after it", async () => {
   const database = await db.newDatabase();
   const [store, other] = [await storeAt(db.url(database), PERIODS), await storeAt(db.url(database))];

@@ -39,7 +39,7 @@ const TIMES = `
     LATERAL (SELECT FROM onceward.records
       WHERE namespace = $1 AND created BETWEEN time AND time ORDER BY created LIMIT 1) r
   WHERE time < $4
-  UNION (SELECT created FROM onceward.records WHERE namespace = $1 AND created >= $3 AND created < $4
+  UNION (SELECT DISTINCT created FROM onceward.records WHERE namespace = $1 AND created >= $3 AND created < $4
     ORDER BY created LIMIT ${TIMES_MAX})`;
 
 /**
