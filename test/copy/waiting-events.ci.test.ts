@@ -1,8 +1,9 @@
 /** Copies of a store with waiting inbox events. Each test follows the steps that the command prints. */
+import { Client } from "pg";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { follow, onceward } from "../cli/process.ts";
 import { openReceiver } from "../proxy/inbox/lab.ts";
-import { PostgresServer } from "../support/postgres-server.ts";
+import { PostgresServer, startPooler } from "../support/postgres-server.ts";
 import { MAIN } from "../support/program.ts";
 import { spawnSidecar } from "../support/sidecar.ts";
 import {
@@ -117,6 +118,20 @@ describe.each(KINDS)("a merge on %s", SLOW, (kind) => {
     await enqueue(strict, "second");
     await expect.poll(() => delivered, POLL).toEqual(["second"]);
   });
+});
+
+it("merges a restored dump behind PgBouncer, whose idle connections have onceward's name", SLOW, async () => {
+  const [live, restored, to] = [await db.newDatabase(), await db.newDatabase(), await STORES.Redis()];
+  const pooler = await startPooler(db);
+  onTestFinished(() => pooler.remove());
+  await storeWithEvent(pooler.url(live));
+  expect(await rejection(pooler.url(live), to, "--merge")).toContain("both stores would deliver");
+  await db.client("psql", "-f", db.file("dump", await db.client("pg_dump", live)), restored);
+  // The pooler then keeps two connections, and the command's own statements name both.
+  const readers = [new Client(pooler.url(restored)), new Client(pooler.url(restored))];
+  for (const reader of readers) await reader.connect().then(() => reader.query("BEGIN"));
+  for (const reader of readers) await reader.query("COMMIT").then(() => reader.end());
+  expect(await copy(pooler.url(restored), to, "--merge")).toMatchObject({ queues: [{ ...QUEUE, waiting: 1 }] });
 });
 
 it("warns if it cannot tell whether the source is served", SLOW, async () => {

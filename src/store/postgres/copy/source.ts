@@ -80,7 +80,10 @@ class PostgresSource implements CopySource {
     this.#export = exporting;
   }
 
-  /** A restored dump has the writers of a served store too, so it also takes a connection with onceward's name. */
+  /**
+   * Requires a writer, a connection with onceward's name, and a sidecar's check since the last recovery. A restored
+   * dump has writers too, and a pooler's idle connections keep the name of this command.
+   */
   async isServed(): Promise<boolean | undefined> {
     const { query } = this.#database;
     const others = await query<{ ours: boolean }>(`
@@ -88,7 +91,8 @@ class PostgresSource implements CopySource {
       WHERE datname = current_database() AND usesysid IS NOT NULL AND pid <> pg_backend_pid()`);
     if (others.length === 0) return false;
     const { writers } = await readWriters(query);
-    return (others.some(({ ours }) => ours) && writers.some(({ closed }) => !closed)) || undefined;
+    const isSameRun = (await this.#database.read())?.isSameRun;
+    return (isSameRun && others.some(({ ours }) => ours) && writers.some(({ closed }) => !closed)) || undefined;
   }
 
   async lastWriteAt(): Promise<number> {
