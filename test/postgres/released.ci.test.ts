@@ -61,6 +61,23 @@ withRelease("the owner of the tables drops the samples in pg_stats, and 0.2.0 ke
   expect(await sampledColumns(database)).toEqual([]);
 });
 
+withRelease("calls are served while a reader delays dropping the samples, and no table is rewritten", async () => {
+  const database = await db.newDatabase();
+  await fill(await releasedStoreAt(db.url(database)), "before");
+  const files = () => db.sql("SELECT pg_relation_filenode('onceward.records') AS file", database);
+  const before = await files();
+  const reader = await db.connect(database);
+  onTestFinished(() => reader.end());
+  await reader.query("BEGIN; LOCK onceward.records IN ACCESS SHARE MODE");
+  const store = await storeAt(db.url(database), SOON);
+  const waiting = () => db.sql("SELECT FROM pg_locks WHERE mode = 'AccessExclusiveLock' AND NOT granted");
+  await expect.poll(waiting, POLL).not.toEqual([]);
+  for (let round = 0; round < 20; round++) await effects(store, `during-${round}-`, 5);
+  await reader.query("COMMIT");
+  await expect.poll(() => sampledColumns(database), POLL).toEqual([]);
+  expect(await files()).toEqual(before);
+});
+
 withRelease("another role logs the statements that drop the samples", async () => {
   const database = await createdByAdministrator();
   const warn = vi.fn();
