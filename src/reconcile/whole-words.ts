@@ -18,7 +18,8 @@ export function wholeWords(text: string, lengths: Iterable<number>, isKey: (word
     for (const from of starts) {
       if (!ends.has(from + length)) continue;
       const word = text.slice(from, from + length);
-      if (isKey(word) && standsAlone(text, from, word) && !hasRivalNumber(text, word)) keys.push(word);
+      if (!isKey(word) || hasSuffix(text, from, from + length)) continue;
+      if (standsAlone(text, from, word) && !hasRivalNumber(text, word)) keys.push(word);
     }
   }
   return keys;
@@ -33,6 +34,11 @@ function standsAlone(text: string, from: number, word: string): boolean {
     return `-_${word}`.includes(separator) && /[\p{L}\p{N}_-]/u.test(text.charAt(at + outward));
   };
   return !joins(from - 1, -1) && !joins(from + word.length, 1);
+}
+
+/** True for `ord-1` in `ord-1:refund` and `ord-1/2`, which may be other keys, but not in `/EREF/ord-1/REMI`. */
+function hasSuffix(text: string, from: number, end: number): boolean {
+  return /^[.:/#][\p{L}\p{N}]/u.test(text.slice(end, end + 2)) && text[from - 1] !== text[end];
 }
 
 /** In `Order 1001, 2 boxes`, the key is not `2`. And of two numbers of one length, either may be the key. */
