@@ -1,4 +1,5 @@
 import { type DurationMs, timeLeft } from "../base/units.ts";
+import { CAUSE_PREFIX } from "./cause.ts";
 import type { Checkpoint, Decision, StoredRecord } from "./record.ts";
 import {
   attemptNow,
@@ -34,10 +35,16 @@ export function decideCheckpoint(
   const renewal = extendLease(before, command, now);
   const reservation = renewReservation(renewal, context, now);
   if (reservation === "gone") return { outcome: { kind: "fenced" } };
-  if (command.step > 0n && before.checkpoint !== undefined && command.step < before.checkpoint.step) {
+  if (before.checkpoint !== undefined && isStale(command, before.checkpoint)) {
     return { outcome: { kind: "stale", leaseLeftMs: timeLeft(before.leaseUntil, now) } };
   }
   const checkpoint: Checkpoint = { name: command.name, step: command.step, data: command.data, savedAt: now };
   const write = { ...renewal, checkpoint };
   return { outcome: { kind: "saved", leaseLeftMs: timeLeft(write.leaseUntil, now) }, write, ...reservation };
+}
+
+/** The cause of an unknown outcome never replaces a recovery point, or the next attempt would repeat finished steps. */
+function isStale({ name, step }: CheckpointCommand, saved: Checkpoint): boolean {
+  if (name.startsWith(CAUSE_PREFIX) && !saved.name.startsWith(CAUSE_PREFIX)) return true;
+  return step > 0n && step < saved.step;
 }

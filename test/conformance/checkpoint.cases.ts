@@ -101,6 +101,14 @@ function steps(on: () => Harness): void {
     expect((await subject.checkpoint(subject.token, { name: "first", step: 1n })).kind).toBe("saved");
   });
 
+  it("is stale for the cause of an unknown outcome, unless only another cause is saved", async () => {
+    const subject = await reach(on(), "with a live lease");
+    const save = async (name: string, step: bigint) => (await subject.checkpoint(subject.token, { name, step })).kind;
+    expect([await save("onceward:cause a", 1n), await save("onceward:cause b", 1n)]).toEqual(["saved", "saved"]);
+    expect([await save("charged", 0n), await save("onceward:cause c", 1n)]).toEqual(["saved", "stale"]);
+    expect(await subject.read()).toMatchObject({ checkpoint: { name: "charged" } });
+  });
+
   it("is compared across the attempts of a record", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.checkpoint(subject.token, { name: "fifth", step: 5n });

@@ -19,6 +19,11 @@ if n_checkpoint > 0 and (high > 0 or low > 0) then
   local kept_high, kept_low = unpack('>I4I4', bytes, at_checkpoint)
   stale = high < kept_high or (high == kept_high and low < kept_low)
 end
+-- The cause of an unknown outcome (domain/cause.ts) never replaces a recovery point.
+local function is_cause(section, at)
+  return sub((unpack('>I2c0', section, at + 14)), 1, 15) == 'onceward:cause '
+end
+if n_checkpoint > 0 and is_cause(ARGV[5], 1) and not is_cause(bytes, at_checkpoint) then stale = true end
 local asked, total, unfinished = tonumber(ARGV[2]), tonumber(ARGV[3]), tonumber(ARGV[4])
 local lease_until, record_until
 if n_ordering > 0 then
