@@ -11,7 +11,7 @@ import type { OutputRelay } from "../process/output.ts";
 import type { Outcome } from "../process/run-while-held.ts";
 import { endAs, Interruption } from "../process/signals.ts";
 import { completeAttempt, type HeldAttempt } from "./attempt.ts";
-import { statusAfter } from "./replay.ts";
+import { flushAndGetStatus } from "./replay.ts";
 import { toResult } from "./result.ts";
 
 /** Time after which a message explains what the command is waiting for, ms. */
@@ -31,14 +31,14 @@ export interface ConclusionOptions extends ConnectionOptions {
 /** Completes the attempt if it is known how the command ended. Returns the exit code. */
 export async function conclude(
   held: HeldAttempt,
-  { code, signal, lostFor }: Outcome,
+  { code, signal, lossReason }: Outcome,
   relay: OutputRelay,
   options: ConclusionOptions,
 ): Promise<number> {
   await relay.finish();
   const next = options.takeOver ? "the next call may run it again" : 'record the outcome with "onceward resolve"';
-  if (lostFor !== undefined) {
-    printError(`LOST: ${printable(lostFor)}, so the command was terminated. Its outcome is unknown: ${next}`);
+  if (lossReason !== undefined) {
+    printError(`LOST: ${printable(lossReason)}, so the command was terminated. Its outcome is unknown: ${next}`);
     return EXIT_CODE.no;
   }
   if (signal !== undefined) {
@@ -50,7 +50,7 @@ export async function conclude(
   if (response?.resultOmitted) {
     printError(`the output, ${relay.size} bytes, is too large to store: later calls get only the exit status`);
   }
-  return await statusAfter(relay, code);
+  return await flushAndGetStatus(relay, code);
 }
 
 /**

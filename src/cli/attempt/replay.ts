@@ -14,15 +14,16 @@ export async function replay(record: Messages["Record"]): Promise<number> {
     printError("the command has run before; its output is not stored: it was too large, has expired or was erased");
   const relay = new OutputRelay(openStdout());
   if (output !== undefined) relay.write(commandOutputFor(process.stdout, output));
-  return statusAfter(relay, status);
+  return flushAndGetStatus(relay, status);
 }
 
 /**
- * Returns the command's exit status, or a failure if its output could not be written to a reader that is still there.
+ * Waits for the output to be written, and returns `status`. If writing failed, other than because the reader closed
+ * the pipe, it reports that and returns a failure instead.
  */
-export async function statusAfter(relay: OutputRelay, status: number): Promise<number> {
+export async function flushAndGetStatus(relay: OutputRelay, status: number): Promise<number> {
   await relay.finish();
-  if (relay.trouble === undefined) return status;
-  printError(`the output could not be written (${printable(relay.trouble)}): call again to get it`);
+  if (relay.writeError === undefined) return status;
+  printError(`the output could not be written (${printable(relay.writeError)}): call again to get it`);
   return EXIT_CODE.no;
 }

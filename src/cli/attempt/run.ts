@@ -40,7 +40,7 @@ export async function runAttempt(held: HeldAttempt, started: Started): Promise<n
   try {
     const outcome = await runWhileHeld(heartbeat, { command, env, input, onOutput: relay.read });
     if (outcome.hasRun) return await conclude(held, outcome, relay, started.options);
-    printError(`LOST: ${printable(outcome.lostFor ?? "")}, before the command was started`);
+    printError(`LOST: ${printable(outcome.lossReason ?? "")}, before the command was started`);
     return await releaseAndExit(held, EXIT_CODE.no);
   } catch (error) {
     if (!(error instanceof NotStarted)) throw error;

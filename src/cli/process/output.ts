@@ -20,7 +20,7 @@ export class OutputRelay {
   #kept = Buffer.alloc(KEPT_BYTES_FIRST);
   #size = 0;
   #open = true;
-  #trouble: string | undefined;
+  #writeError: string | undefined;
 
   constructor(to: Writable, { keptBytesMax = 0 } = {}) {
     this.#to = to;
@@ -28,7 +28,7 @@ export class OutputRelay {
     to.on("drain", () => this.#from?.resume());
     to.on("error", (error: NodeJS.ErrnoException) => {
       this.#open = false;
-      if (!READER_GONE.includes(error.code ?? "")) this.#trouble ??= error.message;
+      if (!READER_GONE.includes(error.code ?? "")) this.#writeError ??= error.message;
       this.#from?.resume();
     });
   }
@@ -44,8 +44,8 @@ export class OutputRelay {
   }
 
   /** The error that stopped the forwarding; undefined if there was none, or if the reader closed its end. */
-  get trouble(): string | undefined {
-    return this.#trouble;
+  get writeError(): string | undefined {
+    return this.#writeError;
   }
 
   readonly read = (from: Readable): void => {

@@ -26,17 +26,18 @@ export interface Outcome {
   /** Exit status of the command, as a shell reports it. */
   readonly code: number;
   /**
-   * The signal that ended the command, if any. That includes a signal that only its exit status shows, as with Java.
+   * The signal that ended the command, if any. It is also set if the command caught a forwarded signal and exited
+   * with 128 plus its number, as the JVM does.
    */
   readonly signal: NodeJS.Signals | undefined;
   /** Why the lease was lost; undefined if it was not. */
-  readonly lostFor: string | undefined;
+  readonly lossReason: string | undefined;
 }
 
 /**
  * Runs a command, and kills it before the heartbeat's lease can expire. Any processes that it leaves in its group are
- * killed when it exits, because the lease is then released. Nothing is printed meanwhile, because a blocked reader must
- * not delay the signals.
+ * killed when it exits, because the lease is then released. Nothing is printed meanwhile, because writing to a full
+ * pipe could delay the kill.
  * @throws {NotStarted}
  */
 export async function runWhileHeld(heartbeat: Heartbeat, line: CommandLine): Promise<Outcome> {
@@ -46,13 +47,14 @@ export async function runWhileHeld(heartbeat: Heartbeat, line: CommandLine): Pro
   const stopChecks = runEvery(TICK_MS, () => group.checkDeadlines());
   try {
     group.checkDeadlines();
-    if (group.lostFor !== undefined) return { hasRun: false, code: 0, signal: undefined, lostFor: group.lostFor };
+    if (group.lossReason !== undefined)
+      return { hasRun: false, code: 0, signal: undefined, lossReason: group.lossReason };
     const child = await startChild(line);
     group.attach(child);
     heartbeat.signal.addEventListener("abort", () => group.lose(heartbeat.signal.reason.message), { once: true });
     heartbeat.start();
     const { status, signal } = await child.ended;
-    return { hasRun: true, code: status, signal: signal ?? group.signalOf(status), lostFor: group.lostFor };
+    return { hasRun: true, code: status, signal: signal ?? group.signalOf(status), lossReason: group.lossReason };
   } finally {
     stopChecks();
     heartbeat.close();
@@ -70,7 +72,7 @@ class Group {
   readonly #forwarded = new Set<NodeJS.Signals>();
   #child: Child | undefined;
   #killAt = Number.POSITIVE_INFINITY;
-  #lostFor: string | undefined;
+  #lossReason: string | undefined;
 
   constructor(heartbeat: Heartbeat) {
     this.#heartbeat = heartbeat;
@@ -78,8 +80,8 @@ class Group {
     this.#grace = partOf(heartbeat.lengthMs, GRACE);
   }
 
-  get lostFor(): string | undefined {
-    return this.#lostFor;
+  get lossReason(): string | undefined {
+    return this.#lossReason;
   }
 
   /** Sets the started command, and sends it the signals that arrived while it was starting. */
@@ -114,8 +116,8 @@ class Group {
 
   /** Sends SIGTERM now, and SIGKILL after the grace period, or sooner if the lease would end first. */
   lose(reason: string): void {
-    if (this.#lostFor !== undefined) return;
-    this.#lostFor = reason;
+    if (this.#lossReason !== undefined) return;
+    this.#lossReason = reason;
     this.#killAt = Math.min(monotonicMs() + this.#grace, this.#heartbeat.validUntil - this.#killMargin);
     this.#child?.signal("SIGTERM");
     this.#heartbeat.close();

@@ -1,3 +1,4 @@
+/** Acquires a lease on a majority of the lease nodes. A vote is one node's reply to the request for the lock. */
 import { monotonicMs } from "../../base/clock.ts";
 import { OncewardError } from "../../base/errors.ts";
 import { uniqueId } from "../../base/random.ts";

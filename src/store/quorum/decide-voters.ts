@@ -7,6 +7,9 @@
  * has seen every issued token (the read phase of the ABD algorithm). It then gets a new marker.
  *
  * The invariant: for every issued token, fewer than a majority of the voting nodes have a counter below it.
+ *
+ * A probe reads a node's settings and marker. A generation is a random id of a node's data. A server's run id changes
+ * with each restart.
  */
 
 import type { NodeMarkerKind } from "./marker.ts";

@@ -1,3 +1,7 @@
+/**
+ * Ends a lease for an operator. Each node has 1,024 token counters (the fence); a resource shares the one numbered
+ * `bucket` with other resources.
+ */
 import { type FencingToken, fencingToken } from "../../base/units.ts";
 import { type ForceReleaseOutcome, LAST_TOKEN_RETENTION_MS, type LeaseHandle } from "../../domain/lease.ts";
 import type { LeaseNode } from "./node.ts";

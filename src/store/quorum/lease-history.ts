@@ -1,3 +1,7 @@
+/**
+ * A node's marker is a stored value that shows whether it still has all its data (marker.ts). A probe reads a node's
+ * settings and marker.
+ */
 import { monotonicMs } from "../../base/clock.ts";
 import type { NodeView } from "./decide-voters.ts";
 import type { LeaseNode } from "./node.ts";

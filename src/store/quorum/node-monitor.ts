@@ -1,3 +1,8 @@
+/**
+ * A node votes, meaning that it counts toward a majority, only while it is known to have its data. A node's marker is a
+ * stored value that shows whether it still has all its data (marker.ts). A probe reads a node's settings and marker. A
+ * generation is a random id of a node's data; it is weakened if that node stopped syncing every write to disk.
+ */
 import { assertNever } from "../../base/assert.ts";
 import { type Clock, monotonicMs } from "../../base/clock.ts";
 import type { EpochMs } from "../../base/units.ts";
@@ -146,7 +151,7 @@ export class NodeMonitor {
     if (missing.length === 0) return;
     const failed = (err: unknown) =>
       this.#deps.logger.debug({ err, node: node.address }, "a lease node could not be notified");
-    await node.note(missing).catch(failed); // the next probe tries again
+    await node.storeWeakened(missing).catch(failed); // the next probe tries again
   }
 
   async #apply(node: LeaseNode, decision: VoterDecision, probed: NodeProbe | undefined): Promise<void> {
@@ -175,7 +180,7 @@ export class NodeMonitor {
     node.keepOut(reason);
     try {
       const counters = await this.#highestCounters(node, copy);
-      const isOurs = await node.mark(probed, as, { counters, forgot: copy !== "nothing" });
+      const isOurs = await node.mark(probed, as, { counters, hasLostData: copy !== "nothing" });
       if (isOurs) this.#deps.logger.warn(about, "a lease node is marked");
     } catch (err) {
       this.#deps.logger.debug({ err, ...about }, "a lease node could not be marked");

@@ -1,3 +1,8 @@
+/**
+ * A node votes, meaning that it counts toward a majority, only while it is known to have its data. A node's marker is a
+ * stored value that shows whether it still has all its data (marker.ts). A probe reads a node's settings and marker. A
+ * generation is a random id of a node's data; it is weakened if that node stopped syncing every write to disk.
+ */
 import { monotonicMs } from "../../base/clock.ts";
 import { OncewardError } from "../../base/errors.ts";
 import type { Random } from "../../base/random.ts";
@@ -44,6 +49,7 @@ export class LeaseNode {
   #lastProbe: NodeProbe | undefined;
   /** Since when the server's run id and marker have been unchanged, by {@link monotonicMs}. */
   #seenSince = 0;
+  /** That run id and marker, joined by a space. */
   #seenAs = "";
   #connected = false;
   /** Counts connections, so that the result of a probe on an earlier connection is ignored. */
@@ -56,8 +62,11 @@ export class LeaseNode {
   #missed = false;
   /** The marker with which the node votes; empty if it does not vote. */
   #votingAs = "";
+  /** Why the node does not vote. */
   #reason = UNREACHED;
+  /** The Redis error code behind that reason, if any. */
   #refusal = "";
+  /** Why the last script failed while the node was voting. */
   #fault = "";
 
   constructor(deps: LeaseNodeDeps) {
@@ -168,23 +177,24 @@ export class LeaseNode {
 
   /**
    * Replaces the marker that the probe found. Returns false, and changes nothing, if the marker or run id has changed.
+   * `counters` are lower bounds for the node's token counters, and `hasLostData` starts a new generation.
    */
   async mark(
     probe: NodeProbe,
     as: NodeMarkerKind,
-    { counters, forgot }: { readonly counters: Counters; readonly forgot: boolean },
+    { counters, hasLostData }: { readonly counters: Counters; readonly hasLostData: boolean },
   ): Promise<boolean> {
     const { text, runId, marker, keepsAll } = probe;
-    const next = markerAfter(as === "voting" && !forgot ? marker : undefined, { kind: as, keepsAll, runId });
+    const next = markerAfter(as === "voting" && !hasLostData ? marker : undefined, { kind: as, keepsAll, runId });
     const given = JSON.stringify(Object.fromEntries(counters));
     const keys = [MARKER_KEY, FENCE_KEY, FORGOTTEN_KEY, NEW_KEY];
-    const args = [text, runId, next, given, forgot ? 1 : 0];
+    const args = [text, runId, next, given, hasLostData ? 1 : 0];
     const [tag] = (await this.#connection.run(this.#deps.scripts.mark, keys, args)) as NodeReply;
     return String(tag) === "marked";
   }
 
   /** Stores the generations of nodes that no longer sync every write. Rejects if the node does not respond. */
-  async note(weakened: readonly string[]): Promise<void> {
+  async storeWeakened(weakened: readonly string[]): Promise<void> {
     await this.#connection.send("sadd", WEAKENED_KEY, ...weakened);
   }
 
@@ -231,7 +241,8 @@ export class LeaseNode {
   }
 
   /**
-   * Keeps the time since which a marker was unchanged, because markers are unique. For a missing marker, it restarts.
+   * Forgets the last probe, and stops the node's votes. `#seenSince` is kept, because finding the same marker later
+   * proves that nothing was lost meanwhile. A node without a marker has no such proof, so its wait starts again.
    */
   #clearProbe(reason: string, refusal?: string): void {
     this.#tried = true;

@@ -1,3 +1,7 @@
+/**
+ * Opens the lease store on independent Redis nodes. A node votes, meaning that it counts toward a majority, only while
+ * it is known to have its data.
+ */
 import type { Clock } from "../../base/clock.ts";
 import { quorumProblem } from "../../base/lease-nodes.ts";
 import type { Random } from "../../base/random.ts";

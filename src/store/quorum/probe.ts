@@ -1,4 +1,8 @@
-/** Reads a lease node's settings and marker, and finds the problems that an operator should know about. */
+/**
+ * Reads a lease node's settings and marker, and finds the problems that an operator should know about. The marker is a
+ * stored value that shows whether the node still has all its data (marker.ts). A generation is a random id of a node's
+ * data; it is weakened if that node stopped syncing every write to disk.
+ */
 
 import { type Connection, refusalIn } from "../redis-client/connection.ts";
 import type { Permission } from "../redis-client/permissions.ts";

@@ -1,3 +1,7 @@
+/**
+ * Reads leases from the nodes. Each node has 1,024 token counters (the fence); a resource shares the one numbered
+ * `bucket` with other resources.
+ */
 import { monotonicMs } from "../../base/clock.ts";
 import { durationMs, epochMs, type FencingToken } from "../../base/units.ts";
 import type { CheckFenceOutcome, HeldLease } from "../../domain/lease.ts";

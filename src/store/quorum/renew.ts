@@ -1,3 +1,4 @@
+/** Renews and releases leases on the nodes. */
 import { monotonicMs } from "../../base/clock.ts";
 import { durationMs } from "../../base/units.ts";
 import type { LeaseHandle, LeaseReleaseOutcome } from "../../domain/lease.ts";

@@ -1,3 +1,7 @@
+/**
+ * The first phase of acquiring a lease: each node votes, by granting its lock or reporting the holder. Every vote also
+ * carries the node's token counter and time (`Fence`), from which the first token is chosen.
+ */
 import { type FencingToken, fencingToken } from "../../base/units.ts";
 import type { AcquireCommand, AcquireOutcome } from "../../domain/lease.ts";
 import type { LeaseNode } from "./node.ts";

@@ -116,7 +116,7 @@ async function runHolding(command: readonly string[], holding: Holding): Promise
   const { heartbeat, lease, options } = holding;
   try {
     const { namespace, resource, leaseId, fencingToken } = lease;
-    const { code, lostFor } = await runWhileHeld(heartbeat, {
+    const { code, lossReason } = await runWhileHeld(heartbeat, {
       command,
       env: {
         ...process.env,
@@ -126,7 +126,7 @@ async function runHolding(command: readonly string[], holding: Holding): Promise
         ONCEWARD_FENCING_TOKEN: fencingToken,
       },
     });
-    if (lostFor !== undefined) return lost(options, `${lostFor}, so the command was terminated`);
+    if (lossReason !== undefined) return lost(options, `${lossReason}, so the command was terminated`);
     return (await giveBack(holding)) ? code : lost(options, "it was no longer held when the command exited");
   } catch (error) {
     if (!(error instanceof NotStarted)) throw error;

@@ -1,9 +1,9 @@
 --[[
 extend: extends a lease if this id has the lock with this token. It never becomes shorter.
-KEYS[1]  marker of the node
+KEYS[1]  the node's marker, a value that changes if the node restarts or loses data
 KEYS[2]  lock of the resource
-KEYS[3]  last token of the resource
-ARGV[1]  the marker with which the node votes
+KEYS[3]  the resource's last token
+ARGV[1]  the expected marker; if the stored one differs, the script does nothing
 ARGV[2]  id of the lease
 ARGV[3]  its token, decimal string
 ARGV[4]  lease length, ms

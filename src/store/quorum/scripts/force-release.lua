@@ -1,13 +1,13 @@
 --[[
-force-release: ends the current lease, if any, and raises the fence above it, in one step.
-KEYS[1]  marker of the node
+force-release: ends the current lease, if any, and raises the token counter above it, in one step.
+KEYS[1]  the node's marker, a value that changes if the node restarts or loses data
 KEYS[2]  lock of the resource
-KEYS[3]  token counters (the fence)
+KEYS[3]  hash of token counters, each shared by many resources
 KEYS[4]  the namespace's locks by name
 KEYS[5]  the same locks by expiry time
-KEYS[6]  last token of the resource
-ARGV[1]  the marker with which the node votes
-ARGV[2]  bucket of the resource in the fence
+KEYS[6]  the resource's last token
+ARGV[1]  the expected marker; if the stored one differs, the script does nothing
+ARGV[2]  the field (bucket) of the resource's counter in that hash
 ARGV[3]  token proposed, decimal string, at most 2^53
 ARGV[4]  resource
 ARGV[5]  how long the resource's last token is remembered, ms

@@ -1,10 +1,10 @@
 --[[
 list: returns a page of the locks of a namespace on this node, by name.
-KEYS[1]  marker of the node
+KEYS[1]  the node's marker, a value that changes if the node restarts or loses data
 KEYS[2]  lock of a resource with an empty name: the prefix of all locks of the namespace
 KEYS[3]  the namespace's locks by name
 KEYS[4]  the same locks by expiry time
-ARGV[1]  the marker with which the node votes
+ARGV[1]  the expected marker; if the stored one differs, the script does nothing
 ARGV[2]  name after which to begin, or empty
 ARGV[3]  maximum number of names to read
 Returns  {"list", last name read or "", 1 when there may be more, else 0,

@@ -1,15 +1,15 @@
 --[[
 mark: replaces a node's marker, by compare-and-set on marker and run, so that any number of sidecars may try, however
 late.
-KEYS[1]  marker of the node
-KEYS[2]  token counters (the fence)
-KEYS[3]  the counters as they were when the node last lost data about single resources
+KEYS[1]  the node's marker, a value that changes if the node restarts or loses data
+KEYS[2]  hash of token counters, each shared by many resources
+KEYS[3]  a copy of the counters from when the node last lost its data
 KEYS[4]  set by an operator: the node is new
 ARGV[1]  marker that the caller read, or empty
 ARGV[2]  run id of the server that the caller read
 ARGV[3]  marker to set
 ARGV[4]  lower bounds for the counters: JSON, decimal strings by bucket
-ARGV[5]  1 if the node may have lost data about single resources, else 0
+ARGV[5]  1 if the node may have lost its data, else 0
 Returns  {"marked"} | {"changed"}
 Writes   marker, counters and KEYS[3], and removes KEYS[4], on "marked"; nothing otherwise
 ]]

@@ -1,15 +1,15 @@
 --[[
-propose: accepts a token for the lease that has the lock here, if the fence has not reached it yet. A node accepts a
+propose: accepts a token for the lease that has the lock here, if the counter has not reached it yet. A node accepts a
 number once, and none below one it accepted before.
-KEYS[1]  marker of the node
+KEYS[1]  the node's marker, a value that changes if the node restarts or loses data
 KEYS[2]  lock of the resource
-KEYS[3]  token counters (the fence)
-KEYS[4]  last token of the resource
-ARGV[1]  the marker with which the node votes
+KEYS[3]  hash of token counters, each shared by many resources
+KEYS[4]  the resource's last token
+ARGV[1]  the expected marker; if the stored one differs, the script does nothing
 ARGV[2]  id of the lease
-ARGV[3]  unique id of this try
+ARGV[3]  unique id of this attempt to acquire
 ARGV[4]  lease length, ms
-ARGV[5]  bucket of the resource in the fence
+ARGV[5]  the field (bucket) of the resource's counter in that hash
 ARGV[6]  token proposed, decimal string, at most 2^53
 ARGV[7]  token that this try read in the lock, or empty; another token belongs to another try, and stays
 ARGV[8]  how long the resource's last token is remembered, ms

@@ -1,12 +1,12 @@
 --[[
 read: returns what this node knows of one resource.
-KEYS[1]  marker of the node
+KEYS[1]  the node's marker, a value that changes if the node restarts or loses data
 KEYS[2]  lock of the resource
-KEYS[3]  token counters (the fence)
-KEYS[4]  last token of the resource
-KEYS[5]  the counters as they were when the node last lost data about single resources
-ARGV[1]  the marker with which the node votes
-ARGV[2]  bucket of the resource in the fence
+KEYS[3]  hash of token counters, each shared by many resources
+KEYS[4]  the resource's last token
+KEYS[5]  a copy of the counters from when the node last lost its data
+ARGV[1]  the expected marker; if the stored one differs, the script does nothing
+ARGV[2]  the field (bucket) of the resource's counter in that hash
 Returns  {"read", counter, last_token, 1 when the node has lost nothing since it accepted that one, else 0,
          forgotten_to, id or "", owner or "", token or "", acquired_at_ms or "", left_ms} | {"marker_changed"}
 Writes   nothing

@@ -1,10 +1,10 @@
 --[[
 release: releases a lease if this id has the lock with this token, or with none yet.
-KEYS[1]  marker of the node
+KEYS[1]  the node's marker, a value that changes if the node restarts or loses data
 KEYS[2]  lock of the resource
 KEYS[3]  the namespace's locks by name
 KEYS[4]  the same locks by expiry time
-ARGV[1]  the marker with which the node votes
+ARGV[1]  the expected marker; if the stored one differs, the script does nothing
 ARGV[2]  id of the lease
 ARGV[3]  its token, decimal string
 ARGV[4]  resource

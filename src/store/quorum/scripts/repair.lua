@@ -1,16 +1,16 @@
 --[[
 repair: stores a lease that a majority has on a node that lacks it, unless a later lease is or was there.
-KEYS[1]  marker of the node
+KEYS[1]  the node's marker, a value that changes if the node restarts or loses data
 KEYS[2]  lock of the resource
-KEYS[3]  token counters (the fence)
+KEYS[3]  hash of token counters, each shared by many resources
 KEYS[4]  the namespace's locks by name
 KEYS[5]  the same locks by expiry time
-KEYS[6]  last token of the resource
-ARGV[1]  the marker with which the node votes
+KEYS[6]  the resource's last token
+ARGV[1]  the expected marker; if the stored one differs, the script does nothing
 ARGV[2]  id of the lease
 ARGV[3]  its token, decimal string
 ARGV[4]  its remaining time, ms
-ARGV[5]  bucket of the resource in the fence
+ARGV[5]  the field (bucket) of the resource's counter in that hash
 ARGV[6]  owner
 ARGV[7]  namespace
 ARGV[8]  resource

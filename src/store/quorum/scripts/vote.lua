@@ -1,15 +1,15 @@
 --[[
 vote: grants a lock that is free, or that has this id already.
-KEYS[1]  marker of the node
+KEYS[1]  the node's marker, a value that changes if the node restarts or loses data
 KEYS[2]  lock of the resource
-KEYS[3]  token counters (the fence)
+KEYS[3]  hash of token counters, each shared by many resources
 KEYS[4]  the namespace's locks by name
 KEYS[5]  the same locks by expiry time
-ARGV[1]  the marker with which the node votes
+ARGV[1]  the expected marker; if the stored one differs, the script does nothing
 ARGV[2]  id of the lease
-ARGV[3]  unique id of this try, by which it can undo its vote
+ARGV[3]  unique id of this attempt to acquire, with which undo.lua can remove the lock
 ARGV[4]  lease length, ms
-ARGV[5]  bucket of the resource in the fence
+ARGV[5]  the field (bucket) of the resource's counter in that hash
 ARGV[6]  owner
 ARGV[7]  namespace
 ARGV[8]  resource

@@ -1,3 +1,7 @@
+/**
+ * A probe reads a shard's metadata and its server's settings. The generation is a random id of a shard's data, which
+ * changes after a loss. Each write has a number, its time in µs, which the shard stores per sidecar.
+ */
 import { monotonicMs } from "../../../base/clock.ts";
 import { type EpochMs, epochMs, type FencingToken } from "../../../base/units.ts";
 import type { ShardEvidence } from "./decide-state.ts";

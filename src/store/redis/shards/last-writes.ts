@@ -2,6 +2,8 @@
  * Each sidecar has an index, under which a shard stores the number of that sidecar's last write in 8 bytes. The number
  * is the time of the write in µs, or 0 for none. It needs only 7 bytes, so the first byte marks a sidecar that has shut
  * down cleanly.
+ *
+ * A run is the time from one start of a Redis server to the next.
  */
 import type { Random } from "../../../base/random.ts";
 import { SIDECAR_INDEX_COUNT, TOKEN_BYTES } from "../scripts/keys.ts";

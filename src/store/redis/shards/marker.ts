@@ -1,3 +1,7 @@
+/**
+ * The stamp is a digest of the list of shard names (the shard table), stored in each shard's header key. The marker is
+ * stored beside it.
+ */
 import { uniqueId } from "../../../base/random.ts";
 import type { EpochMs } from "../../../base/units.ts";
 import type { StoreFormat } from "../../../domain/store-format.ts";

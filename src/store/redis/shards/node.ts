@@ -1,3 +1,7 @@
+/**
+ * A lane is a group of Redis Cluster slots that acts as one shard. A probe reads a shard's metadata and its server's
+ * settings.
+ */
 import type { Clock } from "../../../base/clock.ts";
 import { runEvery } from "../../../base/wait.ts";
 import type { Logger } from "../../../telemetry/logger.ts";

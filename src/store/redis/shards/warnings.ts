@@ -1,3 +1,7 @@
+/**
+ * A shard's marker is the JSON metadata that a sidecar writes when it first uses the shard. An entry without a
+ * description in its list of losses records when its data began.
+ */
 import type { Clock } from "../../../base/clock.ts";
 import { type DurationMs, type EpochMs, type EpochUs, epochUs, toEpochMs } from "../../../base/units.ts";
 import { withLoss } from "../../../domain/loss.ts";

@@ -1,3 +1,4 @@
+/** The barrier delays replies until the replicas have the write (ONCEWARD_DURABILITY). */
 import { type Durability, formatDurability } from "../../../../config/redis/durability.ts";
 import type { Connection } from "../../../redis-client/connection.ts";
 import type { Finding, ServerFacts } from "../server-info.ts";

@@ -1,3 +1,7 @@
+/**
+ * Reads and upgrades a shard's store format. The format is encoded in the stamp in the shard's header key (stamps.ts),
+ * and repeated in its JSON metadata, the marker. Each sidecar registers its highest format under its own index.
+ */
 import { type EpochMs, epochMs } from "../../../../base/units.ts";
 import { LATEST_FORMAT, type StoreFormat } from "../../../../domain/store-format.ts";
 import type { Connection } from "../../../redis-client/connection.ts";
