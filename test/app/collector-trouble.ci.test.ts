@@ -52,7 +52,7 @@ const COLLECTORS = {
   /** Closes every connection immediately. */
   "drops connections": () => listening(createServer((socket) => socket.destroy())),
   /** Responds to every request with an error. */
-  refuses: () => listening(createHttpServer((_, response) => response.writeHead(503).end())),
+  "returns 503": () => listening(createHttpServer((_, response) => response.writeHead(503).end())),
   /** Responds after two seconds. */
   "is slow": () =>
     listening(createHttpServer((_, response) => void setTimeout(() => response.writeHead(200).end(), 2000))),
@@ -66,8 +66,8 @@ async function calls(client: Client, count: number): Promise<void> {
   }
 }
 
-describe.each(Object.keys(COLLECTORS) as (keyof typeof COLLECTORS)[])("a collector that %s", (kind) => {
-  it.each(["http/protobuf", "grpc"])("fails no call and does not delay shutdown, over %s", async (protocol) => {
+describe.each(Object.keys(COLLECTORS) as (keyof typeof COLLECTORS)[])("an OpenTelemetry collector that %s", (kind) => {
+  it.each(["http/protobuf", "grpc"])("neither fails calls nor delays shutdown, over %s", async (protocol) => {
     const { client, sidecar } = await start({
       OTEL_EXPORTER_OTLP_ENDPOINT: await COLLECTORS[kind](),
       OTEL_EXPORTER_OTLP_PROTOCOL: protocol,
@@ -84,7 +84,7 @@ describe.each(Object.keys(COLLECTORS) as (keyof typeof COLLECTORS)[])("a collect
   });
 });
 
-describe("a collector that hangs", () => {
+describe("the exporter to an OpenTelemetry collector that hangs", () => {
   /** Growth of the heap after many spans have ended and garbage was collected, in bytes. */
   async function growth(environment: Readonly<Record<string, string>>): Promise<number> {
     vi.stubEnv("OTEL_EXPORTER_OTLP_ENDPOINT", await COLLECTORS.hangs());
@@ -110,7 +110,7 @@ describe("a collector that hangs", () => {
     return process.memoryUsage().heapUsed;
   }
 
-  it("uses bounded memory because of the span queue's limit", async () => {
+  it("uses bounded memory, because its queue of spans has a size limit", async () => {
     expect(await growth({})).toBeLessThan(GROWTH_MAX);
     expect(await growth({ OTEL_BSP_MAX_QUEUE_SIZE: "1000000" })).toBeGreaterThan(2 * GROWTH_MAX);
   });

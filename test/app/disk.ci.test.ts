@@ -49,7 +49,7 @@ function serveAfter(lines: string): readonly [string, ...string[]] {
 }
 
 describe("a sidecar whose store directory is deleted", SEVERAL_STARTS, () => {
-  it("is not ready, and cannot start an attempt that a second sidecar started there", async () => {
+  it("is not ready, and fails a Begin that a second sidecar started in the recreated directory", async () => {
     const first = await startProcess(env);
     rmSync(join(folder.path, "store"), { recursive: true });
     const second = await startProcess(env);
@@ -87,7 +87,7 @@ describe.runIf(mayMount)(
       expect(readdirSync(join(folder.path, "store"))).toEqual(files);
     });
 
-    it("is not ready while the disk is full, and keeps acknowledged records once there is space", async () => {
+    it("is not ready while the disk is full, and still has its records when space is freed", async () => {
       // In strict mode, the store would not reopen if it mistook the failed write for corruption.
       const strict = { ...env, ONCEWARD_STRICT: "true" };
       const sidecar = await startProcess(strict, serveAfter('mount -t tmpfs -o size=4m none "$1"'));

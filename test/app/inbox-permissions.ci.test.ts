@@ -10,7 +10,7 @@ import { killAll, startProcess } from "../support/sidecar.ts";
 const lab = redisLab();
 afterEach(killAll);
 
-it("a sidecar whose inbox lacks a Redis permission names it in its log, /readyz and `onceward check`", async () => {
+it("a Redis permission that the inbox lacks is named in the log, /readyz and `onceward check`", async () => {
   const server = await lab.server();
   await lab.client(server).acl("SETUSER", "app", "on", ">password", "~*", "&*", "+@all", "-zcard");
   const file = join(server.directory, "onceward.yaml");

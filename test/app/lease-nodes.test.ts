@@ -22,8 +22,9 @@ afterAll(async () => {
   folder.remove();
 });
 
+// Lease nodes are separate Redis servers. A lease on a named resource needs a majority of them.
 describe("a sidecar with lease nodes", () => {
-  it("keeps leases on them and records in its store, and keeps serving while one node is down", async () => {
+  it("keeps leases on the nodes and records in its store, and still serves while one node is down", async () => {
     const { settings } = loadSettings({
       ONCEWARD_LISTEN: "127.0.0.1:0",
       ONCEWARD_OPS_LISTEN: "127.0.0.1:0",

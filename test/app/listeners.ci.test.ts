@@ -28,7 +28,7 @@ describe("a sidecar that listens on [::]", () => {
   });
 });
 
-describe("an address that cannot be bound", () => {
+describe("a listen address that cannot be bound", () => {
   it.each(["ONCEWARD_LISTEN", "ONCEWARD_OPS_LISTEN", "ONCEWARD_WEB_LISTEN"])(
     "is reported in one line that names %s",
     async (setting) => {

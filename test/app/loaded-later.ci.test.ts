@@ -18,7 +18,7 @@ const SPY = `data:text/javascript,${encodeURIComponent(
 )}`;
 const MAIN = new URL("../../src/main.ts", import.meta.url).pathname;
 
-it("serving calls loads no proto parser, which would block other calls", async () => {
+it("serving calls does not load a .proto parser, because loading it would block other calls", async () => {
   const { sidecar, client } = await start({}, "embedded", [process.execPath, "--import", SPY, MAIN, "serve"]);
   const address = fresh();
   const { attempt } = await client.begin({ address });

@@ -101,7 +101,7 @@ describe("OpenTelemetry's SDK", () => {
     [{ OTEL_TRACES_EXPORTER: "none", OTEL_METRICS_EXPORTER: "none" }, false],
     [{ OTEL_TRACES_EXPORTER: "otlp" }, true],
     [{ OTEL_EXPORTER_OTLP_METRICS_ENDPOINT: "http://127.0.0.1:1" }, true],
-  ] as const)("with %j is loaded: %s", async (env, loaded) => {
+  ] as const)("is loaded only if an export is configured: %j (loaded: %s)", async (env, loaded) => {
     const commandLine = [process.execPath, "--import", SPY, MAIN, "serve"] as const;
     const { sidecar } = await start(env, "embedded", commandLine);
     sidecar.signal("SIGTERM");

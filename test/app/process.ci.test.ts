@@ -45,7 +45,7 @@ async function openCall(client: Client) {
 }
 
 describe("a sidecar's output", () => {
-  it("starts with the JSON ready line, and contains only JSON lines", async () => {
+  it("consists only of JSON lines, and starts with the message `onceward is ready`", async () => {
     const sidecar = await startProcess({ ...env, ONCEWARD_LOG_LEVEL: "debug", ONCEWARD_LEAS: "1s" });
     const [first = ""] = sidecar.stdout().split("\n");
     expect(JSON.parse(first)).toEqual({
@@ -64,7 +64,7 @@ describe("a sidecar's output", () => {
     expect(sidecar.stderr()).toBe("");
   });
 
-  it("has the ready line even with logging off", async () => {
+  it("contains the message `onceward is ready` even with logging off", async () => {
     const sidecar = await startProcess({ ...env, ONCEWARD_LOG_LEVEL: "silent" });
     expect(sidecar.ready.msg).toBe("onceward is ready");
     sidecar.signal("SIGTERM");
@@ -106,14 +106,14 @@ describe("a sidecar that gets a stop signal", () => {
     expect(sidecar.stderr()).toBe("");
   });
 
-  it("waits no longer than the drain time for a call that never ends", async () => {
+  it("waits no longer than ONCEWARD_DRAIN for a call that never ends", async () => {
     const sidecar = await startProcess({ ...env, ONCEWARD_DRAIN: "300ms" });
     await openCall(clientOf(sidecar));
     sidecar.signal("SIGTERM");
     expect(await sidecar.exited).toEqual(GOOD_END);
   });
 
-  it("keeps every attempt that it acknowledged during a burst", async () => {
+  it("still has, after a restart, every attempt that it started during a burst of Begins", async () => {
     const sidecar = await startProcess(env);
     const client = clientOf(sidecar);
     const addresses = Array.from({ length: 300 }, () => fresh());
@@ -135,7 +135,7 @@ describe("a sidecar that gets a stop signal", () => {
     expect(answered.length).toBeGreaterThan(0);
   });
 
-  it("is not ready while it drains, and further signals do not shorten the drain", async () => {
+  it("is not ready while it waits for open calls, and further signals do not shorten that wait", async () => {
     const sidecar = await startProcess({ ...env, ONCEWARD_DRAIN: "20s" });
     const ready = async () => (await fetch(`http://${sidecar.ready.ops}/readyz`)).status;
     expect(await ready()).toBe(200);
@@ -215,7 +215,7 @@ describe("an existing Unix socket", () => {
   });
 });
 
-describe("the configuration of a process", () => {
+describe("the configuration of a sidecar process", () => {
   it("comes from the file for settings that the environment does not set", async () => {
     const file = join(folder.path, "onceward.yaml");
     writeFileSync(file, "lease: 7s\nnamespaces:\n  jobs:\n    lease: 9s\n");

@@ -103,7 +103,7 @@ describe("a sidecar whose Redis is down at the start", () => {
 });
 
 describe("a sidecar whose Redis fails while it serves", () => {
-  it("runs nothing unguarded during the outage, and has the same records afterwards", async () => {
+  it("rejects all calls during the outage, and has the same records afterwards", async () => {
     const server = await redis();
     const sidecar = await start(server.url());
     await saysServing(sidecar, true);
@@ -130,7 +130,7 @@ describe("a sidecar whose Redis fails while it serves", () => {
     expect((await client.begin({ address: fresh() })).outcome).toBe("STARTED");
   });
 
-  it("fails its waiting calls and releases their permits", async () => {
+  it("fails its waiting calls, and no longer counts them as waiting or in flight", async () => {
     const server = await redis();
     await saysServing(await start(server.url()), true);
     const address = fresh();

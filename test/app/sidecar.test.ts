@@ -35,7 +35,7 @@ async function takenPort() {
   return { listen: `127.0.0.1:${port}`, free: () => new Promise((resolve) => other.close(resolve)) };
 }
 
-describe("a sidecar in this process", () => {
+describe("a sidecar started inside the test process", () => {
   it("leaves nothing open when one of its listeners cannot be opened", async () => {
     const taken = await takenPort();
     const ops = `unix:${folder.path}/ops`;
@@ -57,7 +57,7 @@ describe("a sidecar in this process", () => {
   });
 });
 
-describe("the embedded store over gRPC", () => {
+describe("a sidecar with the embedded store, called over gRPC", () => {
   let client: Client;
   beforeEach(async () => {
     client = openClient((await start()).listen);
@@ -82,7 +82,7 @@ describe("the embedded store over gRPC", () => {
     });
   });
 
-  it("wakes a waiting call", async () => {
+  it("returns REPLAY to a waiting Begin when the running attempt completes", async () => {
     const { at, token } = await beginner({ client })();
     const waiting = client.begin({ address: at, waitMs: 30_000 });
     await vi.waitUntil(async () => (await client.getStats({})).waiters === 1, 20_000);
@@ -107,7 +107,7 @@ describe("the embedded store over gRPC", () => {
     expect(badFields(refusal)).toEqual(["page_token"]);
   });
 
-  it("reports its directory and durability", async () => {
+  it("reports the store's directory and durability", async () => {
     const { storeKind, durability, topology } = await client.getServerInfo({});
     expect(storeKind).toBe("embedded");
     expect(durability).toContain("disk");

@@ -24,7 +24,7 @@ describe("a sidecar on a Unix socket", () => {
     expect(modeOf(path())).toBe("600");
   });
 
-  it("applies ONCEWARD_SOCKET_MODE=666, which a pod's containers need", async () => {
+  it("applies ONCEWARD_SOCKET_MODE=666, so that a pod's other containers can connect", async () => {
     const ops = `${folder.path}/ops.sock`;
     await start({ ONCEWARD_SOCKET_MODE: "666", ONCEWARD_OPS_LISTEN: `unix:${ops}` });
     expect([modeOf(path()), modeOf(ops)]).toEqual(["666", "666"]);

@@ -143,7 +143,7 @@ describe("a failed start reports the problem, the setting and the fix", () => {
     expect([1, 78]).toContain(code);
   });
 
-  it.each(INJECT)("for the injector, when $why", async ({ env, told }) => {
+  it.each(INJECT)("for the Kubernetes sidecar injector, when $why", async ({ env, told }) => {
     const good = {
       ONCEWARD_INJECT_LISTEN: "127.0.0.1:0",
       ONCEWARD_INJECT_OPS_LISTEN: "127.0.0.1:0",

@@ -16,7 +16,7 @@ function pipe(room: number) {
 }
 
 describe("buffered stdout lines", () => {
-  it("follow the first line even if they were written earlier", () => {
+  it("are held back until begin(), and follow the line that is passed to begin()", () => {
     const { state, out } = pipe(1000);
     const lines = openStdoutBuffer(out);
     lines.write("a\n");
@@ -27,7 +27,7 @@ describe("buffered stdout lines", () => {
     expect(state.text).toBe("ready\na\nb\nc\n");
   });
 
-  it("are flushed when begin is called without a first line", () => {
+  it("are also written when begin() is called without a line", () => {
     const { state, out } = pipe(1000);
     const lines = openStdoutBuffer(out);
     lines.write("a\n");
@@ -47,7 +47,7 @@ describe("buffered stdout lines", () => {
     expect(state.text).toBe("one\ntwo\nthree\nfour\n");
   });
 
-  it("are dropped beyond a limit, without an error, when the reader is gone", () => {
+  it("are dropped without an error once the buffer is full, if the pipe's reader is gone", () => {
     const { state, out } = pipe(-1);
     const lines = openStdoutBuffer(out);
     lines.begin("ready\n");

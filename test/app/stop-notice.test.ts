@@ -12,7 +12,7 @@ afterEach(async () => {
   folder.remove();
 });
 
-it("during the stop notice a sidecar is not ready but still serves, and a second signal stops it", async () => {
+it("for ONCEWARD_STOP_NOTICE after SIGTERM a sidecar is not ready but serves; another SIGTERM stops it", async () => {
   const sidecar = await startProcess({ ONCEWARD_STORE: `embedded:${folder.path}`, ONCEWARD_STOP_NOTICE: "10m" });
   const readiness = async () => {
     const response = await fetch(`http://${sidecar.ready.ops}/readyz`);

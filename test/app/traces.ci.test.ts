@@ -35,7 +35,7 @@ describe.each([
   ["embedded", "http/protobuf"],
   ["redis", "grpc"],
 ] as const)("traces of a sidecar on %s, over %s", (store, protocol) => {
-  it("link a duplicate, a takeover, a fenced Complete and a Get to the first attempt's span", async () => {
+  it("link a duplicate, a takeover, a Get and a Complete with an old token to the first attempt's span", async () => {
     const endpoint = protocol === "grpc" ? receiver.grpcUrl : receiver.httpUrl;
     const given = { OTEL_EXPORTER_OTLP_ENDPOINT: endpoint, OTEL_EXPORTER_OTLP_PROTOCOL: protocol };
     const { client } = await start({ ...given, OTEL_METRICS_EXPORTER: "none" }, store);
@@ -110,7 +110,7 @@ describe.each([
 });
 
 describe("traces", () => {
-  it("have one span per batch, with a link per duplicate and outcome counts", async () => {
+  it("have one span per batch, which counts the outcomes and links to each duplicate's first attempt", async () => {
     const { client } = await start({ OTEL_EXPORTER_OTLP_ENDPOINT: receiver.httpUrl });
     const [first, batch] = [trace(), trace()];
     const known = address();
@@ -124,7 +124,7 @@ describe("traces", () => {
     expect(span.attributes["onceward.batch.outcomes"]).toEqual(expect.arrayContaining(["in_progress 2", "started 1"]));
   });
 
-  it("have one span per call on a Session", async () => {
+  it("have one span per call on a Session stream", async () => {
     const { client } = await start({ OTEL_EXPORTER_OTLP_ENDPOINT: receiver.httpUrl });
     const own = trace();
     const session = openSession(client, own);
@@ -140,7 +140,7 @@ describe("traces", () => {
     expect(spans[1]?.links).toMatchObject([{ spanId: spans[0]?.spanId }]);
   });
 
-  it("record only the error type of a failed call", async () => {
+  it("record a failed call's error type, but no value from its request", async () => {
     const { client } = await start({ OTEL_EXPORTER_OTLP_ENDPOINT: receiver.httpUrl });
     const own = trace();
     await expect(client.begin({ address: { ...address(), namespace: `${SECRET}!` } }, own)).rejects.toThrow(
@@ -153,7 +153,7 @@ describe("traces", () => {
     expect(receiver.raw().includes(SECRET)).toBe(false);
   });
 
-  it("have no span for an unsampled caller, whose context the record still keeps", async () => {
+  it("have no span for an unsampled caller, but a later duplicate still links to that caller's trace", async () => {
     const { client } = await start({ OTEL_EXPORTER_OTLP_ENDPOINT: receiver.httpUrl });
     const [quiet, later] = [trace("00"), trace()];
     const at = address();
@@ -175,7 +175,7 @@ describe("traces", () => {
     expect(new Set(own.map(({ traceId }) => traceId))).toEqual(new Set([asked.traceId]));
   });
 
-  it("are referenced by their calls' log lines, which contain no key", async () => {
+  it("are referenced by ID in a call's log line, and the log contains no idempotency key", async () => {
     const env = { OTEL_EXPORTER_OTLP_ENDPOINT: receiver.httpUrl, ONCEWARD_LOG_LEVEL: "debug" };
     const { client, sidecar } = await start(env);
     const own = trace();

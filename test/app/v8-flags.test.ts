@@ -7,7 +7,7 @@ const MODULE = new URL("../../src/app/v8-tuning.ts", import.meta.url).href;
 it.each([
   ["embedded", 50],
   ["redis", 100],
-])("sets only flags that V8 accepts, for the %s store", (store, growth) => {
+])("tuneV8 sets only flags that V8 accepts, for the %s store", (store, growth) => {
   const program = `
     const v8 = process.getBuiltinModule("node:v8");
     const { setFlagsFromString } = v8;

@@ -24,10 +24,10 @@ function cacheStates(setup: string): string[] {
   return [...new Set(printed.match(/(?<=DefineKeyedOwnPropertyInLiteral )[A-Z]+/g))];
 }
 
-it("keeps process.nextTick on its fast path after an idle period", () => {
+it("keepNextTickFast keeps process.nextTick on V8's fast path after an idle period", () => {
   expect(cacheStates("keepNextTickFast()")).toEqual(["MONOMORPHIC"]);
 });
 
-it("still needs that workaround on this version of Node", () => {
+it("without keepNextTickFast, process.nextTick still becomes slow on this version of Node", () => {
   expect(cacheStates("")).toContain("MEGAMORPHIC");
 });

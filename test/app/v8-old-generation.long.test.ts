@@ -30,12 +30,12 @@ function growthAfter(first: string): number {
   return Number(LIMIT.exec(after)?.[1]) / survived - 1;
 }
 
-it("the old generation may double between collections on Redis, far more than V8's default", () => {
+it("with a Redis store, V8's old generation may double between collections, far more than by default", () => {
   expect(growthAfter("")).toBeLessThan(0.5);
   expect(growthAfter('setHeapGrowth("redis")')).toBeGreaterThan(0.9);
 });
 
-it("the old generation may grow by half with the embedded store, which needs memory of its own", () => {
+it("with the embedded store, which needs memory too, V8's old generation may grow by only about half", () => {
   const growth = growthAfter('setHeapGrowth("embedded")');
   expect(growth).toBeGreaterThan(0.5);
   expect(growth).toBeLessThan(0.75);

@@ -24,8 +24,8 @@ const TIME_MS_MAX = 120_000;
 
 const COLLECTION = /"gc":"s".*"allocated":(\d+),"promoted":(\d+)/g;
 
-it("finished calls promote little to the old generation, embedded", () => diesYoung("embedded"), TIME_MS_MAX);
-it("finished calls promote little to the old generation, on Redis", () => diesYoung("redis"), TIME_MS_MAX);
+it("few objects reach V8's old generation with the embedded store", () => diesYoung("embedded"), TIME_MS_MAX);
+it("few objects reach V8's old generation with a Redis store", () => diesYoung("redis"), TIME_MS_MAX);
 
 async function diesYoung(kind: "embedded" | "redis"): Promise<void> {
   const { sidecar, client } = await start({}, kind, COMMAND_LINE);

@@ -32,7 +32,7 @@ function sizesWith(flags: readonly string[], ...parts: readonly string[]): numbe
 const sizesAfter = (...parts: readonly string[]) => sizesWith([], ...parts);
 
 describe("V8's young generation", () => {
-  it("grows under load up to its limit", () => {
+  it("grows under load up to the limit that limitYoungGeneration sets", () => {
     const [grown, later] = sizesAfter("limitYoungGeneration()", "");
     for (const size of [grown, later]) {
       expect(size).toBeGreaterThan(GROWN - 1e6);
@@ -52,8 +52,8 @@ describe("V8's young generation", () => {
   });
 
   it.each([
-    ["grows to four times its limit during a backlog", 32, 4],
-    ["grows to twice its limit during a backlog with the charts' default flag", 16, 2],
+    ["may grow to four times its limit while the sidecar has a backlog of calls", 32, 4],
+    ["may grow to only twice its limit during a backlog with the Helm charts' --max-semi-space-size", 16, 2],
   ])("%s", (_, semiMib, factor) => {
     const flags = [`--max-semi-space-size=${semiMib}`];
     const size = sizesWith(flags, "limitYoungGeneration(() => true)", "await work(200_000)").at(-1);
@@ -62,7 +62,7 @@ describe("V8's young generation", () => {
     expect(size).toBeLessThan(factor * GROWN + 1e6);
   });
 
-  it("exceeds the limit without the tuning", () => {
+  it("exceeds that limit if limitYoungGeneration is not called", () => {
     const [natural] = sizesAfter("");
     expect(natural).toBeGreaterThan(20e6);
   });

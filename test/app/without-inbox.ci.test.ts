@@ -24,7 +24,7 @@ const WATCH_MS = 1500;
 const start = (store: string) =>
   startProcess({ ONCEWARD_STORE: store }, [process.execPath, "--import", SPY, MAIN, "serve"]);
 
-it("a sidecar without an inbox loads none of it and creates no directory for it", async () => {
+it("a sidecar without an inbox loads no inbox code and creates no inbox directory", async () => {
   const { path, remove } = freshFolder();
   onTestFinished(remove);
   const sidecar = await start(`embedded:${path}`);
@@ -36,7 +36,7 @@ it("a sidecar without an inbox loads none of it and creates no directory for it"
   ]);
 });
 
-it("a sidecar without an inbox does not poll Redis for one", async () => {
+it("a sidecar without an inbox sends no inbox commands to Redis", async () => {
   const server = await lab.server();
   const monitor = await lab.client(server).monitor();
   onTestFinished(() => monitor.disconnect());

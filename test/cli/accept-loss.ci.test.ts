@@ -19,7 +19,8 @@ function waiting(beside: Beside) {
   return expect.poll(async () => (await beside.json("accept-loss", "--check")).value.shards?.length, SLOWLY);
 }
 
-it("confirms a new cluster, and later only the lanes that have lost data", async () => {
+// In strict mode, a new shard or one that lost data is not served until an operator confirms it with accept-loss.
+it("accept-loss confirms all lanes of a new cluster, and later only the lanes that have lost data", async () => {
   const cluster = await RedisCluster.start({ aof: "everysec" });
   onTestFinished(() => cluster.remove());
   const beside = await strictSidecar(cluster.url());
@@ -44,7 +45,7 @@ it("confirms a new cluster, and later only the lanes that have lost data", async
   expect(await cluster.client(second).keys("*accept-loss")).toEqual([]);
 });
 
-it("confirms a standalone Redis and audits that, and does nothing if no shard waits", async () => {
+it("accept-loss confirms a new standalone Redis with an audit entry, and does nothing the second time", async () => {
   const server = await lab.server({ args: AOF_ALWAYS });
   const beside = await strictSidecar(server.url());
   await waiting(beside).toBe(1);

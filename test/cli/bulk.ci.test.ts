@@ -26,7 +26,8 @@ async function listed({ client, namespace }: Lab, filter: object = {}): Promise<
 }
 
 onBothStores("the records of inbox deliveries", (open) => {
-  it("are left out of counts and causes: topics, webhooks and replays, even without their settings", async () => {
+  // Covers deliveries of topics, webhooks and replays, also after the topic is removed from the configuration.
+  it("are left out of namespace counts, and out of lists and groups with excludeInbox", async () => {
     const lab = await open({ webhook: { scheme: "github" } });
     const { namespace } = lab;
     await lab.enqueue("sent");
@@ -54,7 +55,7 @@ onBothStores("the records of inbox deliveries", (open) => {
 });
 
 describe("resolve --all and forget --all", () => {
-  it("neither drop a waiting event nor send a dead letter, unless -o names their operation", async () => {
+  it("leave the inbox's waiting deliveries and dead letters alone, unless -o names their operation", async () => {
     const lab = await openLab({ target: { max_attempts: 1 }, webhook: { scheme: "github" } });
     lab.respond = () => 500;
     await lab.post(sendNow("github", {}, "dead"));
@@ -82,7 +83,7 @@ describe("resolve --all and forget --all", () => {
     expect(single).toMatchObject({ code: 0, stderr: expect.stringContaining("dropped without being delivered") });
   });
 
-  it("filter by key and start time, and are one entry in the audit log, with the filters", async () => {
+  it("filter by key and start time, and write one audit log entry that includes the filters", async () => {
     const lab = await openLab({ topic: null });
     const startOf = async (key: string) => {
       const createdAt = (await fail(lab, key))?.createdAt ?? "";

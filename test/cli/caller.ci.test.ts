@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { sleep } from "../../src/base/wait.ts";
 import { type Beside, labels, onceward, startBeside } from "./process.ts";
 
-describe("the CLI commands for callers", () => {
+describe("the CLI commands that callers use, such as begin, complete and get,", () => {
   let beside: Beside;
   let folder: string;
   beforeAll(async () => {
@@ -152,7 +152,7 @@ describe("the CLI commands for callers", () => {
     expect(await beside.json("get", "nowhere")).toMatchObject({ code: 1, value: { found: false } });
   });
 
-  it("renew, save checkpoints and release", async () => {
+  it("renew a lease, save a checkpoint and release an attempt", async () => {
     const token = await begun("order-6", "--lease", "10s");
     const renew = await beside.onceward("renew", "order-6", "--token", token, "--lease", "50s");
     expect(renew).toMatchObject({ code: 0, stdout: expect.stringMatching(/^RENEWED: /) });
@@ -173,7 +173,7 @@ describe("the CLI commands for callers", () => {
     expect(await beside.onceward("renew", "order-6", "--token", token)).toMatchObject({ code: 1 });
   });
 
-  it("complete as retryable, and print when the next attempt may start", async () => {
+  it("complete an attempt as retryable, and print when the next attempt may start", async () => {
     const token = await begun("order-7");
     const end = ["complete", "order-7", "--token", token, "--retryable", "--error", "busy", "--retry-after", "1h"];
     expect(labels((await beside.onceward(...end)).stdout)).toMatchObject({ "next attempt": "in 1h" });
@@ -201,7 +201,7 @@ describe("the CLI commands for callers", () => {
     expect(json.value.record.address.key).toBe(key);
   });
 
-  it("escape a key's invisible characters in records and lists", async () => {
+  it("escape a key's invisible characters in the output of get and list", async () => {
     await begun("order\u200b-24");
     expect(labels((await beside.onceward("get", "order\u200b-24")).stdout).key).toBe("order\\u{200b}-24");
     expect((await beside.onceward("list")).stdout).toContain("order\\u{200b}-24");

@@ -30,7 +30,7 @@ describe("onceward config", () => {
     expect(stdout).not.toContain("\u001b");
   });
 
-  it("prints the same as one JSON object with --json", async () => {
+  it("prints the settings and their sources as one JSON object with --json", async () => {
     const { stdout } = await onceward(["config", "--json"], { env: { ONCEWARD_CONFIG: file, ONCEWARD_LISEN: "x" } });
     const { settings, namespaces, unknown } = JSON.parse(stdout);
     expect(Object.keys(settings)).toEqual(Object.keys(SETTINGS));
@@ -84,7 +84,7 @@ describe("onceward config", () => {
   );
 });
 
-describe("onceward config for a proxy", () => {
+describe("onceward config with guard routes and webhooks", () => {
   const folder = freshFolder();
   afterAll(() => folder.remove());
   const env = {
@@ -98,7 +98,7 @@ describe("onceward config for a proxy", () => {
   const http = { jwks: join(folder.path, "missing.json"), routes: [route] };
   writeFileSync(env.ONCEWARD_CONFIG, JSON.stringify({ http, webhooks: [webhook] }));
 
-  it("shows routes and webhooks with their defaults, and only the location of a secret", async () => {
+  it("shows them with their defaults, and shows where a secret is read from but not its value", async () => {
     const [text, json] = [await onceward(["config"], { env }), await onceward(["config", "--json"], { env })];
     expect(text.stdout).toMatch(/http\.routes\[0\]\.match\.methods\W+POST,PATCH,DELETE\W+default/);
     expect(text.stdout).toMatch(/webhooks\[0\]\.secrets\W+env:HOOK_SECRET\W+file/);
@@ -109,7 +109,7 @@ describe("onceward config for a proxy", () => {
     expect(text.stdout + json.stdout).not.toContain(env.HOOK_SECRET);
   });
 
-  it("fails the check if the key file is unusable", async () => {
+  it("fails with --check if the file in http.jwks cannot be read", async () => {
     const { code, stderr } = await onceward(["config", "--check"], { env });
     expect([code, stderr]).toEqual([78, expect.stringContaining(`http.jwks: cannot read ${http.jwks}`)]);
   });

@@ -2,8 +2,8 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { fromProtoJson, toProtoJson } from "../../src/cli/console/proto-json.ts";
 
-describe("the console's JSON", () => {
-  it("fills in default values, but not optional fields", () => {
+describe("the JSON conversion of messages for the web console", () => {
+  it("fills in default values for missing fields, except for fields that are declared optional", () => {
     expect(fromProtoJson("SkipResponse", {})).toEqual({ outcome: "OUTCOME_UNSPECIFIED" });
     expect(fromProtoJson("SkipResponse", { last: "0" })).toMatchObject({ last: "0" });
     expect(fromProtoJson("ListRecordsResponse", { records: [{}] }).records).toMatchObject([
@@ -15,7 +15,7 @@ describe("the console's JSON", () => {
     expect(toProtoJson("SkipRequest", { to: 2n ** 64n - 2n })).toEqual({ to: "18446744073709551614" });
   });
 
-  it("keeps any bytes, also text that starts with a byte order mark", () => {
+  it("preserves any bytes in a round trip, including text that starts with a byte order mark", () => {
     const texts = fc.string({ unit: "binary" }).map((text) => Buffer.from(`\ufeff${text}`));
     const property = fc.property(fc.oneof(fc.uint8Array(), texts), (bytes) => {
       const base64 = Buffer.from(bytes).toString("base64");

@@ -51,7 +51,7 @@ describe("the CLI's message for a failed call", () => {
     ["result.metadata", "--metadata"],
     ["tombstone_retention_ms", "--tombstone-retention"],
     ["every_ms", "every_ms"],
-  ])("names the field %s as the argument %s", (field, typed) => {
+  ])("refers to the request field %s as %s", (field, typed) => {
     expect(failure(invalidArgument([{ field, problem: "is wrong" }])).lines).toEqual([
       `the sidecar rejected ${typed}: it is wrong`,
     ]);
@@ -85,7 +85,7 @@ describe("the CLI's message for a failed call", () => {
     expect(lines[0]).not.toContain("secret");
   });
 
-  it.each(Object.keys(ERRORS) as ErrorCode[])("for %s is one line, with exit code 2, 69 or 70", (code) => {
+  it.each(Object.keys(ERRORS) as ErrorCode[])("is one line, with exit code 2, 69 or 70, for the error %s", (code) => {
     const { exitCode, lines } = failure(new OncewardError(code, "it went wrong"));
     expect([2, 69, 70]).toContain(exitCode);
     expect(lines).toHaveLength(1);

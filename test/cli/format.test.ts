@@ -39,7 +39,7 @@ describe("JSON output", () => {
   });
 });
 
-describe("a token from the command line", () => {
+describe("a fencing token from the command line", () => {
   it.each(["1", "9007199254740993", "9223372036854775808", "18446744073709551615"])(
     "is encoded without losing precision: %s",
     (text) => {

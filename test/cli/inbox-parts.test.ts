@@ -6,7 +6,7 @@ import { parseTime } from "../../src/cli/commands/inbox/time.ts";
 import { openProgressLine } from "../../src/cli/progress.ts";
 import { shellWord } from "../../src/cli/shell-word.ts";
 
-describe("--from and --to", () => {
+describe("the time options --from and --to", () => {
   const now = Date.UTC(2026, 2, 10);
 
   it.each([
@@ -15,7 +15,7 @@ describe("--from and --to", () => {
     ["2026-03-01 14:00:05.250+01:00", Date.UTC(2026, 2, 1, 13, 0, 5, 250)],
     ["2024-02-29", new Date(2024, 1, 29).getTime()],
     ["2026-03-01T14:00", new Date(2026, 2, 1, 14).getTime()],
-  ])("read %s", (text, time) => {
+  ])("accept %s", (text, time) => {
     expect(parseTime(text, now)).toBe(time);
   });
 
@@ -28,7 +28,7 @@ describe("--from and --to", () => {
 });
 
 describe("a quoted shell argument", () => {
-  it("is safe to print, and reaches the program unchanged", () => {
+  it("is safe to print, and bash passes the original string to the program", () => {
     const unit = fc.constantFrom(..."a1 '\"\\$`#!*~;&|(){}\n\t\u001b\u0085\u202e\u200dé🎉");
     const texts = fc.sample(fc.string({ unit, maxLength: 12 }), { numRuns: 300, seed: 1 });
     const line = texts.map(shellWord).join(" ");
@@ -39,7 +39,7 @@ describe("a quoted shell argument", () => {
     ]);
   });
 
-  it("cannot represent a string with NUL", () => {
+  it("is undefined for a string with NUL, which no argument can contain", () => {
     expect(shellWord("a\0b")).toBeUndefined();
   });
 });
@@ -59,7 +59,7 @@ describe("the progress line", () => {
     expect(written(true)).toEqual(texts.map((text) => `\r\u001b[K${text}`));
   });
 
-  it("is a plain line every five seconds in a log", () => {
+  it("is printed as a new line every five seconds if the output is not a terminal", () => {
     expect(written(false)).toEqual(["onceward: at 1000\n", "onceward: at 6000\n"]);
   });
 });

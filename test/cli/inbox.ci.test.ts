@@ -27,7 +27,7 @@ function commandsOf(lab: InboxLab) {
 }
 
 describe("onceward inbox", { timeout: 180_000 }, () => {
-  it("shows the last attempts with their responses as text, and lists delivered events", async () => {
+  it("shows an event's delivery attempts with the target's responses, and lists delivered events", async () => {
     const lab = await openLab();
     const { inbox } = commandsOf(lab);
     const statuses = [422, 200];
@@ -41,7 +41,7 @@ describe("onceward inbox", { timeout: 180_000 }, () => {
     expect(listed.stdout).toMatch(/^e1 +orders +a +DELIVERED +2 /m);
   });
 
-  it("pauses a target, shows why it waits, retries now and resumes", async () => {
+  it("pauses and resumes a target, shows its last error, and ends a delivery's backoff with redrive", async () => {
     const lab = await openLab({ target: { backoff_base: "1d", backoff_cap: "1d" } });
     const { inbox } = commandsOf(lab);
     lab.respond = () => 503;
@@ -61,7 +61,7 @@ describe("onceward inbox", { timeout: 180_000 }, () => {
     await lab.settle();
   });
 
-  it("prints a command that retries only the event that it shows", async () => {
+  it("prints, in `show`, a command that retries only the event shown", async () => {
     const lab = await openLab({ target: { backoff_base: "24h", backoff_cap: "24h" } });
     const { inbox, shell } = commandsOf(lab);
     lab.respond = () => 503;
@@ -139,7 +139,7 @@ describe("onceward inbox", { timeout: 180_000 }, () => {
     expect(await json("status")).toMatchObject([{ queues: [{ dead: "0" }, { dead: "0" }] }]);
   });
 
-  it("prints commands that unblock a stream with any name, and none that would skip an undelivered event", async () => {
+  it("prints commands that unblock a stream, whatever its name, but none that skips a pending delivery", async () => {
     const lab = await openLab({ topic: { order: "next" } });
     const { inbox, json, shell } = commandsOf(lab);
     lab.respond = () => 500;
@@ -163,7 +163,7 @@ describe("onceward inbox", { timeout: 180_000 }, () => {
     expect((await json("gaps"))[0].command).toMatch(/^onceward sequence skip .* --expected-last 2 --to 4 /);
   });
 
-  it("rejects a selection that is a typo or would select too much, and explains a full backlog", async () => {
+  it("rejects mistyped or incomplete arguments, and names the limit when the inbox is full", async () => {
     const lab = await openLab({ topic: { inbox: { backlog_entries: 1 } } });
     const { inbox } = commandsOf(lab);
     lab.respond = () => 500;

@@ -4,14 +4,14 @@ import { AOF_ALWAYS, RedisServer } from "../support/redis-server.ts";
 import { freshFolder } from "../support/sidecar.ts";
 import { labels, onceward, startBeside } from "./process.ts";
 
-it("onceward info reports no trouble for a healthy sidecar", async () => {
+it("onceward info reports no problems for a healthy sidecar", async () => {
   const beside = await startBeside();
   const { code, stdout } = await beside.onceward("info");
   await beside.stop();
   expect({ code, ...labels(stdout) }).toMatchObject({ code: 0, trouble: "none known" });
 });
 
-it("onceward info reports what is not served, and why", async () => {
+it("onceward info reports that a shard and the leases are unavailable, and why", async () => {
   const { path, remove } = freshFolder();
   // No Redis listens on this socket.
   const beside = await startBeside({ ONCEWARD_STORE: `redis+unix://${path}/none.sock` });
@@ -24,7 +24,7 @@ it("onceward info reports what is not served, and why", async () => {
   expect(stdout).not.toContain("none known");
 });
 
-it("onceward info gives the fix for a store that strict mode does not serve", async () => {
+it("onceward info suggests accept-loss for an empty store that strict mode does not serve", async () => {
   const redis = await RedisServer.start({ args: AOF_ALWAYS });
   onTestFinished(() => redis.remove());
   const beside = await startBeside({ ONCEWARD_STORE: redis.url(), ONCEWARD_STRICT: "true" });
@@ -34,7 +34,7 @@ it("onceward info gives the fix for a store that strict mode does not serve", as
     .toMatch(/^trouble +shard main is not served: strict: it is empty.*accept-loss/m);
 });
 
-it("onceward info shows the master behind Sentinel, the durability and a missing spare replica", async () => {
+it("onceward info shows Sentinel's master and the durability, and warns that no replica is spare", async () => {
   const sentinel = await RedisSentinel.start({ aof: "always" });
   onTestFinished(() => sentinel.remove());
   const beside = await startBeside({ ONCEWARD_STORE: sentinel.url(), ONCEWARD_DURABILITY: "replicas:1" });
@@ -49,7 +49,7 @@ it("onceward info shows the master behind Sentinel, the durability and a missing
     });
 });
 
-it("onceward serve exits with 78 if replicas are required of the embedded store", async () => {
+it("onceward serve exits with 78 if ONCEWARD_DURABILITY requires replicas of the embedded store", async () => {
   const { path, remove } = freshFolder();
   onTestFinished(remove);
   const listeners = { ONCEWARD_LISTEN: "127.0.0.1:0", ONCEWARD_OPS_LISTEN: "127.0.0.1:0" };

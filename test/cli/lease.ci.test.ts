@@ -75,7 +75,7 @@ describe("onceward lease run", () => {
     expect(await isHeld(resource)).toBe(false);
   });
 
-  it("passes on output and arguments, and sets the lease's environment variables", async () => {
+  it("forwards the command's arguments and output, and sets the lease's environment variables", async () => {
     const resource = uniqueId();
     const script =
       'echo "$1 $ONCEWARD_RESOURCE $ONCEWARD_NAMESPACE $ONCEWARD_FENCING_TOKEN $ONCEWARD_LEASE_ID"; echo e >&2';
@@ -157,7 +157,7 @@ describe("onceward lease run", () => {
     expect(guard.stdout()).toBe("up\nbye\n");
   });
 
-  it("leaves no process of the command's group running after it releases the lease", async () => {
+  it("leaves no process of the command's process group running after it releases the lease", async () => {
     const { file, beats } = beating();
     const script = '"$0" -e "$1" "$2" & while [ ! -s "$2" ]; do sleep 0.02; done';
     const { code } = await run(uniqueId(), "--", "sh", "-c", script, process.execPath, BEAT, file);
@@ -167,7 +167,7 @@ describe("onceward lease run", () => {
     expect(beats()).toHaveLength(last);
   });
 
-  it("terminates the command when it resumes from a suspension longer than the TTL", async () => {
+  it("terminates the command after the CLI itself was suspended for longer than the lease's TTL", async () => {
     const { command, beats } = beating();
     const guard = start(beside.address, uniqueId(), "--ttl", "4s", ...command);
     await vi.waitUntil(() => beats().length > 0, BOUND);
@@ -273,7 +273,7 @@ describe("onceward lease for operators", () => {
     [["lease", "run", "-r", "x"], /missing required argument 'command'/],
     [["lease", "run", "-r", "x", "--ttl", "900ms", "--", "true"], /must be 1s to 1h/],
     [["lease", "nonsense"], /unknown command 'nonsense'/],
-  ])("rejects: onceward %s", async (args, why) => {
+  ])("rejects the invalid command line: onceward %s", async (args, why) => {
     const { code, stdout, stderr } = await beside.onceward(...args);
     expect({ code, stdout }).toEqual({ code: 2, stdout: "" });
     expect(stderr).toMatch(why);

@@ -8,7 +8,7 @@ const SHOP = ["--namespace", "shop"];
 
 const csvRows = (text: string) => Papa.parse<Record<string, string>>(text.trimEnd(), { header: true }).data;
 
-describe("the commands that find and list", { timeout: 120_000 }, () => {
+describe("the lookup commands:", { timeout: 120_000 }, () => {
   let beside: Beside;
   beforeAll(async () => {
     beside = await startBeside();
@@ -28,14 +28,14 @@ describe("the commands that find and list", { timeout: 120_000 }, () => {
   });
   afterAll(() => beside.stop());
 
-  it("namespaces shows the counts, and sequence list the blocked stream", async () => {
+  it("`namespaces` shows record counts, and `sequence list` shows a stream that is blocked by a gap", async () => {
     const overview = await beside.onceward("namespaces");
     expect(overview.stdout).toMatch(/^shop +0 +0 +3 +0 +\S+ +1 +.*charge, mail$/m);
     const streams = await beside.onceward("sequence", "list", ...SHOP);
     expect(streams.stdout).toMatch(/^cart-7 +GAP +.* 1 +2 +3$/m);
   });
 
-  it("list groups by cause, and exports a group as CSV without formulas", async () => {
+  it("`list` groups records by error, and exports a group as CSV with spreadsheet formulas escaped", async () => {
     const { stdout } = await beside.onceward("list", "--group", ...SHOP);
     const [, id = ""] = /^([\da-f]{12}) +2 retryable +charge +timeout after \* /m.exec(stdout) ?? [];
     expect(stdout).not.toContain("\u001b");
@@ -46,7 +46,7 @@ describe("the commands that find and list", { timeout: 120_000 }, () => {
     expect(filtered.value).toMatchObject({ address: { key: "order-2" } });
   });
 
-  it("find shows every record of a key without results, or what it tried", async () => {
+  it("`find` shows a key's records without result bodies, or the operations searched if it finds none", async () => {
     const found = await beside.onceward("find", "order-1", ...SHOP);
     expect(found.stdout.split("\n\n").map(labels)).toMatchObject([
       { operation: "charge", state: "RETRYABLE" },
@@ -58,7 +58,7 @@ describe("the commands that find and list", { timeout: 120_000 }, () => {
     expect(labels(missing.stdout)).toMatchObject({ "operations tried": "(none), charge, mail" });
   });
 
-  it("result prints the body, and audit shows who read it", async () => {
+  it("`result` prints a result's body, and `audit` shows who read it", async () => {
     const read = (operation: string) =>
       beside.onceward("result", "order-1", "-o", operation, "--raw", "--reason", FORMULA, "--actor", "desk", ...SHOP);
     expect(await read("mail")).toEqual({ code: 0, stdout: "sent\n", stderr: "" });

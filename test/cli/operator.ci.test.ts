@@ -26,7 +26,7 @@ describe("the operator CLI", { timeout: COMMANDS_MS_MAX }, () => {
     return value.attempt.fencingToken;
   }
 
-  it("lists an unknown record and resolves it, and callers then get the result", async () => {
+  it("lists a record in state UNKNOWN and resolves it, and callers then get the operator's result", async () => {
     const token = await lapsed("stuck", "--operation", "charge");
     expect(await beside.onceward("begin", "stuck", "-o", "charge")).toMatchObject({
       code: 1,
@@ -65,7 +65,7 @@ describe("the operator CLI", { timeout: COMMANDS_MS_MAX }, () => {
     expect(await beside.json(...forget)).toMatchObject({ code: 1, value: { outcome: "NOT_FOUND" } });
   });
 
-  it("prints the statements that delete an effect's row and its fingerprint row", async () => {
+  it("prints, on forget, the SQL that deletes the effect's rows from the table onceward_effects", async () => {
     const forget = ["forget", "paid", "-o", "charge", "--reason", "a test"];
     const id = effectIdOf({ namespace: "default", operation: "charge", stream: "", key: "paid" });
     const [deleteRow, deleteFingerprintRow] = [id, hash("sha256", `fingerprint:${id}`)].map(
@@ -75,7 +75,7 @@ describe("the operator CLI", { timeout: COMMANDS_MS_MAX }, () => {
     expect(await beside.json(...forget)).toMatchObject({ value: { deleteRow, deleteFingerprintRow } });
   });
 
-  it("forgets with --token only the unfinished record that has that token", async () => {
+  it("forgets a record with --token only if the record is unfinished and has that token", async () => {
     const seen = await lapsed("was-dead", "-o", "charge");
     await beside.onceward("resolve", "was-dead", "-o", "charge", "--succeeded", "--reason", "seen at the bank");
     const forget = ["forget", "was-dead", "-o", "charge", "--reason", "was dead", "--token"];
@@ -90,7 +90,7 @@ describe("the operator CLI", { timeout: COMMANDS_MS_MAX }, () => {
     });
   });
 
-  it("force-releases with --token only the lease that has that token", async () => {
+  it("force-releases a lease with --token only if the lease has that token", async () => {
     const client = openOnceward({ address: beside.address, timeoutMs: 10_000 });
     const { fencingToken } = await client.call("LeaseService/Acquire", { resource: "nightly" });
     client.close();
@@ -99,7 +99,7 @@ describe("the operator CLI", { timeout: COMMANDS_MS_MAX }, () => {
     expect(await beside.json(...force, fencingToken)).toMatchObject({ code: 0, value: { outcome: "RELEASED" } });
   });
 
-  it("reports an empty list on stderr", async () => {
+  it("reports on stderr that no records match, and leaves stdout empty", async () => {
     const people = await beside.onceward("list", "-n", "empty");
     expect(people).toMatchObject({
       code: 0,

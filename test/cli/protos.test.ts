@@ -43,7 +43,7 @@ describe("onceward protos", () => {
     expect(readFileSync(types, "utf8")).toBe(text);
   });
 
-  it("reports why it cannot write", async () => {
+  it("reports why it cannot write to the target directory", async () => {
     const { code, stderr } = await onceward(["protos", join(types, "below-a-file")]);
     expect({ code, stderr }).toEqual({
       code: 2,

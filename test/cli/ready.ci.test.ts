@@ -68,7 +68,7 @@ describe("onceward wait", () => {
     expect(await late.exited).toMatchObject({ code: 0 });
   });
 
-  it("times out and reports the last status", async () => {
+  it("exits with 69 when --for expires, and reports the sidecar's last status", async () => {
     const nobody = await onceward(["wait", "--address", NOBODY, "--for", "2s"]);
     expect(nobody.code).toBe(69);
     expect(nobody.stderr).toContain(`the sidecar at ${NOBODY} was not ready within 2s: `);

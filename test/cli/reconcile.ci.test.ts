@@ -11,7 +11,9 @@ import { type Beside, onceward, startBeside } from "./process.ts";
 
 const DAY_MS = 86_400_000;
 
-describe.each(["embedded", "redis"])("operator commands for many records, on %s", (store) => {
+// `onceward reconcile` compares records in state UNKNOWN with an export, which is a payment provider's CSV file.
+// It resolves a record as succeeded if the effect happened, and releases it for a retry if it did not.
+describe.each(["embedded", "redis"])("bulk operator commands on the %s store:", (store) => {
   const folder = freshFolder();
   let [redis, beside, client] = [] as unknown as [RedisServer | undefined, Beside, Onceward];
   beforeAll(async () => {
@@ -47,7 +49,7 @@ describe.each(["embedded", "redis"])("operator commands for many records, on %s"
       stdin: csv,
     });
 
-  it("reports until --apply, then resolves only what the provider has", async () => {
+  it("reconcile changes nothing without --apply, and with it resolves only records that were paid", async () => {
     const [paid, declined, other] = [at("a", "007"), at("a", "7"), at("a", "007", "refund")];
     await crash(paid, declined, other);
     const csv = "key,status\n007,paid\n7,declined\n";
@@ -67,7 +69,7 @@ describe.each(["embedded", "redis"])("operator commands for many records, on %s"
     expect(effect).not.toHaveBeenCalled();
   });
 
-  it("resolves and releases in one audited run, and does not release a new attempt by the old export", async () => {
+  it("reconcile resolves and releases with one audit entry, but does not release a later attempt", async () => {
     const addresses = ["a", "b", "c", "d"].map((key) => at("h", key));
     await crash(...addresses);
     const csv = "id,Status,key\nch_1,Paid,a\nch_2,Partially Refunded,b\nch_3,Failed,c\n";
@@ -90,7 +92,7 @@ describe.each(["embedded", "redis"])("operator commands for many records, on %s"
     ["short", [], 30],
     ["long", [], 90],
     ["long", ["--tombstone-retention", "2d"], 2],
-  ])("keeps the tombstone in namespace %s with %j for %i days", async (namespace, args, days) => {
+  ])("reconcile in namespace %s with %j keeps the tombstone for %i days", async (namespace, args, days) => {
     const address = at(namespace, `key-${days}`);
     await crash(address);
     await reconcile(`key\n${address.key}\n`, "-n", namespace, "--apply", "--reason", "r", ...args);
@@ -98,7 +100,7 @@ describe.each(["embedded", "redis"])("operator commands for many records, on %s"
     expect(Date.parse(expiresAt) - Date.parse(finishedAt)).toBe(days * DAY_MS);
   });
 
-  it("matches the downstream key that the client sent, and replays the result column", async () => {
+  it("reconcile matches the key that the client sent to the provider, and stores --result-column", async () => {
     const address = at("b", "order-1");
     let sent = "";
     const charge = (attempt: OnceAttempt) => {
@@ -115,7 +117,7 @@ describe.each(["embedded", "redis"])("operator commands for many records, on %s"
     expect(await client.once("charge", "order-1", () => "charged again", { namespace: "b" })).toBe("ch_1");
   });
 
-  it("resolves neither a failed row nor a retryable record, and reports both", async () => {
+  it("reconcile reports, but does not change, a RETRYABLE record or one whose payment failed", async () => {
     const [declined, retryable] = [at("f", "declined"), at("f", "retryable")];
     const [, fencingToken] = await crash(declined, retryable);
     await client.call("IdempotencyService/Complete", { address: retryable, fencingToken, kind: "RETRYABLE" });
@@ -134,7 +136,7 @@ describe.each(["embedded", "redis"])("operator commands for many records, on %s"
   }
   const APPLY = ["--apply", "--reason=r"];
 
-  it("does not release a record whose key is in another column, and its advice decides it", async () => {
+  it("reconcile does not release a record whose key is in another column, and suggests how to match it", async () => {
     const addresses = ["ord-1001", "ord-1002", "ord-1003", "ord-1004", "104234"].map((key) => at("other", key));
     await crash(...addresses);
     const csv = `id,Status,Description,key
@@ -156,7 +158,7 @@ ch_6,Paid,104234,WC-77120
     expect(second.stdout).toContain("--where 'Status=Pending' if it happened");
   });
 
-  it("shows a type column with another name, and its advice keeps a payment from resolving a refund", async () => {
+  it("reconcile warns of an Event Type column, and suggests a filter so that only refund rows count", async () => {
     const [lost, refunded] = [at("square", "ord-1001", "refund"), at("square", "ord-0990", "refund")];
     await crash(lost, refunded);
     const csv = "Event Type,Transaction Status,key\nPayment,Complete,ord-1001\nRefund,Complete,ord-0990\n";
@@ -172,7 +174,7 @@ ch_6,Paid,104234,WC-77120
     expect(await stateAt(lost)).toBe("RETRYABLE");
   });
 
-  it("names the options that match a key inside a text", async () => {
+  it("reconcile suggests the options that match a key inside a longer string", async () => {
     const address = at("text", "ord-1001");
     await crash(address);
     const [csv, args] = ["Status,key\nPaid,Order ORD-1001\n", ["-n", "text", ...APPLY]];
@@ -186,7 +188,7 @@ ch_6,Paid,104234,WC-77120
   it.each([
     ["checkout", "Client Name,Response Description", ["Shop Ltd,Approved", "Shop Ltd,Declined"]],
     ["vietnamese", "STT,Trạng thái,Cửa hàng", ["1,Thành công,Trà", "2,Thất bại,Trà"]],
-  ])("advises the status of a %s export, and then --all-succeeded", async (namespace, header, [paid, declined]) => {
+  ])("reconcile suggests options that resolve a %s export", async (namespace, header, [paid, declined]) => {
     const addresses = [at(namespace, "ord-a"), at(namespace, "ord-b")];
     await crash(...addresses);
     const csv = `${header},key\n${paid},ord-a\n${declined},ord-b\n`;
@@ -199,20 +201,20 @@ ch_6,Paid,104234,WC-77120
     expect(await Promise.all(addresses.map(stateAt))).toEqual(["SUCCEEDED", "RETRYABLE"]);
   });
 
-  it("does not advise repeating a rejected bulk action unchanged", async () => {
+  it("forget --all tells the operator to fix the error first if the sidecar rejects the request", async () => {
     await crash(at("g", "order-1"));
     const ended = await beside.onceward("forget", "--all", "-n", "g", "--reason", "r".repeat(10_000), "--yes");
     expect(ended).toMatchObject({ code: 2, stderr: expect.stringContaining("1 record left. Fix the error above") });
   });
 
-  it("changes nothing if a later row is damaged", async () => {
+  it("reconcile changes nothing if a later row has a key in scientific notation", async () => {
     await crash(at("c", "order-1"));
     const ended = await reconcile("key\norder-1\n1.2E+15\n", "-n", "c", "--apply", "--reason", "r");
     expect(ended).toMatchObject({ code: 2, stdout: "", stderr: expect.stringContaining("row 3 has the key 1.2E+15") });
     expect(await stateAt(at("c", "order-1"))).toBe("UNKNOWN");
   });
 
-  it("previews, needs a confirmation, and spares live attempts and other operations", async () => {
+  it("resolve and forget --all skip running attempts; resolve also previews, needs --yes and obeys -o", async () => {
     const lapsed = Array.from({ length: 40 }, (_, n) => at("d", `order-${n}`));
     const [live, refund] = [at("d", "live"), at("d", "order-1", "refund")];
     await crash(...lapsed, refund);
@@ -242,7 +244,7 @@ ch_6,Paid,104234,WC-77120
     expect(await Promise.all([live, refund].map(stateAt))).toEqual(["IN_PROGRESS", undefined]);
   });
 
-  it.each(["Resolve", "Forget"] as const)("%s skips every record that changed after the preview", async (rpc) => {
+  it.each(["Resolve", "Forget"] as const)("bulk %s skips every record that changed after the preview", async (rpc) => {
     const namespace = rpc.toLowerCase();
     const [revived, ended, finished, same] = ["revived", "ended", "finished", "same"].map((key) => at(namespace, key));
     const tokens = await crash(...([revived, ended, finished, same] as At[]));
@@ -264,7 +266,7 @@ ch_6,Paid,104234,WC-77120
     expect(tally).toMatchObject({ done: [{ address: { key: "same" } }], left: 0 });
   });
 
-  it("names the caller that replays one request under new keys, and the one whose payments are declined", async () => {
+  it("stats --retries names a caller that repeats a request under new keys, and one that always fails", async () => {
     const pay = async (caller: string, key: string, payload: string, status = "201") => {
       const [address, fingerprint] = [at("e", key), { payload: Buffer.from(payload) }];
       const { attempt } = await client.call("IdempotencyService/Begin", { address, owner: caller, fingerprint });
@@ -295,7 +297,7 @@ it.each([
   ["forget --reason r", /missing required argument 'key'/],
   ["reconcile f.csv -o charge --key-column k --apply", /--reason is required with --apply/],
   ["reconcile f.csv -o charge --key-column k --apply --reason=", /--reason is required with --apply/],
-])("rejects onceward %s", async (line, message) => {
+])("the CLI rejects onceward %s", async (line, message) => {
   const { code, stderr } = await onceward([...line.split(" "), "--address", "unix:/nonexistent/onceward.sock"]);
   expect([code, stderr]).toEqual([2, expect.stringMatching(message)]);
 });

@@ -46,7 +46,7 @@ describe("onceward run while its sidecar restarts", TIME, () => {
     return { listen, startSidecar: () => startProcess(env) };
   }
 
-  it("lets the command outlive its lease, and completes it when the sidecar is back", async () => {
+  it("lets the command outlive its lease, and records the result when the sidecar is back", async () => {
     const { listen, startSidecar } = place();
     const sidecar = await startSidecar();
     const [key, command] = [uniqueId(), whileThere()];
@@ -69,7 +69,7 @@ describe("onceward run while its sidecar restarts", TIME, () => {
   it.each([
     ["--complete-timeout expires", "1s", undefined],
     ["it gets SIGTERM", "1h", "SIGTERM"],
-  ] as const)("reports the unrecorded result and the command to record it when %s", async (_when, timeout, signal) => {
+  ] as const)("prints the unrecorded result and how to record it when %s", async (_when, timeout, signal) => {
     const { listen, startSidecar } = place();
     const sidecar = await startSidecar();
     const [key, command] = [uniqueId(), whileThere()];
@@ -92,7 +92,7 @@ describe("onceward run while its sidecar restarts", TIME, () => {
     expect(await start(listen, key, "--", "false").exited).toEqual({ code: 0, signal: null });
   });
 
-  it("terminates the command before its lease lapses, if another attempt may then take over", async () => {
+  it("terminates a --take-over command shortly before its lease would lapse", async () => {
     const { listen, startSidecar } = place();
     await startSidecar();
     // The CLI's clock is frozen, and on SIGUSR2 jumps to 10 s before the end of the lease.
@@ -129,7 +129,7 @@ it("terminates a --take-over command at the maximum total lease time", TIME, asy
   await beside.stop();
 });
 
-describe("onceward run with lost responses", TIME, () => {
+describe("onceward run with an unreliable connection to the sidecar", TIME, () => {
   let beside: Beside;
   let client: Client;
   let relay: Awaited<ReturnType<typeof openRelay>>;
@@ -149,7 +149,7 @@ describe("onceward run with lost responses", TIME, () => {
   });
   const stateOf = async (key: string) => (await client.get({ address: { key } })).record?.state;
 
-  it("runs the command once, and completes it once", async () => {
+  it("runs the command once and records its result, if the first response to each call is lost", async () => {
     const lost = new Set<string>();
     relay.fate = ({ rpc }) => (lost.size < lost.add(rpc).size ? "lose" : "pass");
     const [key, file] = [uniqueId(), join(folder.path, uniqueId())];
@@ -161,7 +161,7 @@ describe("onceward run with lost responses", TIME, () => {
     expect(await stateOf(key)).toBe("SUCCEEDED");
   });
 
-  it("runs the command after an outage that outlasted the lease of its own lost Begin", async () => {
+  it("runs the command even if Begin's response was lost and the lease lapsed before a retry succeeded", async () => {
     const key = uniqueId();
     relay.fate = () => "lose";
     const running = start(relay.address, key, "--lease", "1s", "--timeout", "1m", "--", "echo", "ran");
@@ -183,7 +183,7 @@ describe("onceward run with lost responses", TIME, () => {
     expect(await stateOf(key)).toBe("RETRYABLE");
   });
 
-  it("does not suggest a resolve after an error that changed nothing", async () => {
+  it("does not suggest `resolve --retry` after an error that cannot have started an attempt", async () => {
     const error = toErrorStatus(
       serviceOver((await openReference()).store),
       new OncewardError("STORE_DAMAGED", "corrupt"),
@@ -217,7 +217,7 @@ describe("onceward run with lost responses", TIME, () => {
     expect(await stateOf(key)).toBe("RETRYABLE");
   });
 
-  it("keeps waiting when the sidecar ends its wait early", async () => {
+  it("keeps waiting when the sidecar returns IN_PROGRESS before --wait has expired", async () => {
     const key = uniqueId();
     const { attempt } = await client.begin({ address: { key }, leaseMs: 600_000 });
     relay.fate = () => (relay.asked.length > 2 ? "pass" : { answer: { outcome: "IN_PROGRESS", retryAfterMs: 20 } });
@@ -236,7 +236,7 @@ describe("onceward run with lost responses", TIME, () => {
   });
 });
 
-it("runs a --take-over command unguarded, with a warning, if the store is down in fail-open mode", TIME, async () => {
+it("in fail-open mode without a store, runs a --take-over command without deduplication and warns", TIME, async () => {
   const redis = await RedisServer.start();
   const env = { ONCEWARD_STORE: redis.url(), ONCEWARD_FAIL_OPEN: "true", ONCEWARD_LOG_LEVEL: "silent" };
   const { ready } = await startProcess(env);

@@ -53,7 +53,7 @@ describe("onceward run on a signal", TIME, () => {
     ["SIGHUP", { code: 129, signal: null }],
     // A shell continues its loop unless the program itself died of SIGINT.
     ["SIGINT", { code: null, signal: "SIGINT" }],
-  ] as const)("forwards %s, and does not complete the terminated command", async (signal, exit) => {
+  ] as const)("forwards %s, and records no result for the command that the signal terminated", async (signal, exit) => {
     const key = uniqueId();
     const running = start(process.execPath, MAIN, "run", key, "--", "sh", "-c", "echo up; exec sleep 60");
     await vi.waitUntil(() => running.stdout() === "up\n", BOUND);
@@ -67,7 +67,7 @@ describe("onceward run on a signal", TIME, () => {
     [5, 5, "FAILED"],
     // A Java program exits with 143 when SIGTERM interrupts it.
     [143, 143, "IN_PROGRESS"],
-  ])("lets the command handle the signal: exit %i", async (status, code, state) => {
+  ])("lets a command trap SIGTERM and exit with %i", async (status, code, state) => {
     const key = uniqueId();
     const script = `trap "exit ${status}" TERM; echo up; while :; do sleep 0.05; done`;
     const running = start(process.execPath, MAIN, "run", key, "--", "sh", "-c", script);
@@ -83,7 +83,7 @@ function stateOfProcess(pid: number): string | undefined {
   return /^\d+ \(.*\) (\w)/s.exec(readFileSync(`/proc/${pid}/stat`, "utf8"))?.[1];
 }
 
-it("suspends with its command on Ctrl-Z, and both resume together", TIME, async () => {
+it("onceward run and its command are both suspended by Ctrl-Z, and resume together", TIME, async () => {
   const [pid, beats] = [join(folder.path, uniqueId()), join(folder.path, uniqueId())];
   const script = `echo $$ > ${pid}.command; echo $PPID > ${pid}; while :; do echo >> ${beats}; sleep 0.01; done`;
   // Enable job control, as in an interactive shell. An orphaned process group ignores SIGTSTP.
@@ -152,7 +152,7 @@ describe("onceward run in a pipe", TIME, () => {
     expect(running.stdout().trim()).toBe("20000");
   });
 
-  it("renews and handles signals while its output is not being read", async () => {
+  it("renews the lease and handles signals while its output is not being read", async () => {
     const [key, pid] = [uniqueId(), join(folder.path, uniqueId())];
     const line = 'run "$1" --lease 4s -- sh -c "$2" "$3" | (while [ -e "$3" ]; do sleep 0.05; done)';
     const running = shell(line, key, 'echo $PPID > "$0"; exec timeout 60 yes', pid);
@@ -165,7 +165,7 @@ describe("onceward run in a pipe", TIME, () => {
     await running.exited;
   });
 
-  it("reports a full disk on output, and replays the output to the next call", async () => {
+  it("reports that it cannot write the output to a full disk, and replays the output to the next call", async () => {
     const key = uniqueId();
     const full = shell('run "$1" -- echo all > /dev/full', key);
     expect(await full.exited).toEqual({ code: 1, signal: null });

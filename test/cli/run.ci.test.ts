@@ -78,7 +78,7 @@ describe("onceward run", TIME, () => {
     expect(all.map((one) => one.equals(bytes))).toEqual([true, true]);
   });
 
-  it("passes the address, token and maybe-executed flag in the environment", async () => {
+  it("passes the address, fencing token and ONCEWARD_MAYBE_EXECUTED in the command's environment", async () => {
     const key = `${uniqueId()} é`;
     const names = ["NAMESPACE", "OPERATION", "STREAM", "KEY", "FENCING_TOKEN", "MAYBE_EXECUTED"];
     const script = names.map((name) => `echo "$ONCEWARD_${name}"`).join(";");
@@ -115,7 +115,7 @@ describe("onceward run", TIME, () => {
     expect({ code, stdout }).toEqual({ code: 0, stdout: "true\n" });
   });
 
-  it("lets the next call retry after a status listed in --retry-on", async () => {
+  it("runs the command again on the next call after an exit status listed in --retry-on", async () => {
     const [key, file] = [uniqueId(), join(folder.path, uniqueId())];
     const args = ["--retry-on", "70,75", "--", "sh", "-c", `test -e ${file} && exit 4; echo 1 > ${file}; exit 75`];
     expect(await run(key, ...args)).toMatchObject({ code: 75, stderr: "" });
@@ -136,7 +136,7 @@ describe("onceward run", TIME, () => {
   });
 });
 
-describe("the attempt of onceward run", TIME, () => {
+describe("an attempt started by onceward run", TIME, () => {
   it("is rejected if the key was used with a different payload", async () => {
     const key = uniqueId();
     await run(key, "--payload", "10 EUR", "--", "echo", "paid");
@@ -148,7 +148,7 @@ describe("the attempt of onceward run", TIME, () => {
     expect(JSON.parse(json.stdout)).toMatchObject({ outcome: "MISMATCH" });
   });
 
-  it.each(["--payload-file", "--json-file"])("passes the command the stdin that %s has read", async (option) => {
+  it.each(["--payload-file", "--json-file"])("gives its command the stdin that `%s -` has read", async (option) => {
     const [key, text] = [uniqueId(), `{"cents":1000, "note":"é${"-".repeat(200_000)}"}`];
     const args = ["run", key, option, "-", "--", "sh", "-c", "cat /dev/stdin; echo end > /dev/stdout"];
     const env = { ONCEWARD_ADDRESS: beside.address };
@@ -191,7 +191,7 @@ describe("the attempt of onceward run", TIME, () => {
     expect(await running).toMatchObject({ code: 0, stderr: "" });
   });
 
-  it("terminates the command when it is lost, and is not completed", async () => {
+  it("has its command terminated, and records no result, if its record is deleted while it runs", async () => {
     const [key, file] = [uniqueId(), join(folder.path, uniqueId())];
     const script = `trap "echo told >> ${file}; exit 0" TERM; echo up > ${file}; while :; do sleep 0.05; done`;
     const running = run(key, "--lease", "1s", "--", "sh", "-c", script);
@@ -219,8 +219,8 @@ describe("the output of a command under onceward run", TIME, () => {
 
   it.each([
     ["the sidecar's inline limit", 300_000],
-    ["the most that the CLI sends", 3_000_000],
-  ])("is reported as not stored above %s, and only the status is replayed", async (_what, size) => {
+    ["the largest result that the CLI sends", 3_000_000],
+  ])("is not stored if it exceeds %s: the CLI warns, and replays only the exit status", async (_what, size) => {
     const key = uniqueId();
     const args = ["--", "sh", "-c", `head -c ${size} /dev/zero; exit 3`];
     const first = await run(key, ...args);
@@ -237,7 +237,7 @@ describe("the output of a command under onceward run", TIME, () => {
     });
   });
 
-  it("needs bounded memory even at 500 MB", async () => {
+  it("passes through with bounded memory, even if it is 500 MB", async () => {
     const script = "head -c 500000000 /dev/zero; grep VmHWM /proc/$PPID/status >&2";
     const line = '"$0" "$1" run "$2" -- sh -c "$3" | wc -c';
     const args = ["sh", "-c", line, process.execPath, MAIN, uniqueId(), script] as const;

@@ -4,14 +4,14 @@ import { type Beside, labels, startBeside } from "./process.ts";
 /** A test runs a dozen commands. Each starts Node, which takes seconds on a busy machine. */
 const COMMANDS_MS_MAX = 120_000;
 
-describe("a stream on the command line", { timeout: COMMANDS_MS_MAX }, () => {
+describe("a stream managed with the CLI", { timeout: COMMANDS_MS_MAX }, () => {
   let beside: Beside;
   beforeAll(async () => {
     beside = await startBeside();
   });
   afterAll(() => beside.stop());
 
-  it("shows a gap, and continues after an operator skips it", async () => {
+  it("returns GAP for a missing sequence number, and continues after an operator skips that number", async () => {
     const at = ["--operation", "ship", "--stream", "order-17"];
     expect(await beside.onceward("sequence", "get", "order-17")).toMatchObject({
       code: 1,
@@ -41,7 +41,7 @@ describe("a stream on the command line", { timeout: COMMANDS_MS_MAX }, () => {
     });
   });
 
-  it("can be recreated by reset at a sequence number above 2^53", async () => {
+  it("can be created by `sequence reset` at a sequence number above 2^53", async () => {
     const to = String(2n ** 64n - 2n);
     const reset = ["sequence", "reset", "order-18", "--to", to, "--reason", "restored from a backup"];
     expect(await beside.json(...reset)).toMatchObject({ code: 0, value: { outcome: "RESET", last: to } });

@@ -10,7 +10,7 @@ import { type Beside, startBeside } from "./process.ts";
 const HOSTILE = "a\u001b]0;title\u0007\u009b2J\r\u202ez";
 const SPELLED = String.raw`a\u{1b}]0;title\u{7}\u{9b}2J\u{d}\u{202e}z`;
 
-describe("callers' text in the CLI", { timeout: 120_000 }, () => {
+describe("control characters in text that callers stored", { timeout: 120_000 }, () => {
   let beside: Beside;
   beforeAll(async () => {
     beside = await startBeside();
@@ -35,18 +35,18 @@ describe("callers' text in the CLI", { timeout: 120_000 }, () => {
   it.each([
     [["list", "--csv"], `${SPELLED}\\nrow`],
     [["result", "SUCCEEDED", "--reason", "test", "--raw"], SPELLED],
-  ])("%j escapes it on a terminal, and keeps it in a pipe", async (words, spelled) => {
+  ])("are escaped by %j on a terminal, but not in a pipe", async (words, spelled) => {
     expect(await onTerminal(...words)).toContain(spelled);
     expect((await beside.onceward(...words)).stdout).toContain(HOSTILE);
   });
 
-  it("a replay of `run` escapes it on a terminal", async () => {
+  it("are escaped on a terminal when `run` replays a command's output", async () => {
     const words = ["run", "job", "--", "printf", "%s", HOSTILE];
     expect((await beside.onceward(...words)).stdout).toBe(HOSTILE);
     expect(await onTerminal(...words)).toBe(SPELLED);
   });
 
-  it("--json escapes C1 controls and bidi marks", async () => {
+  it("are escaped by --json, including C1 controls and bidirectional marks", async () => {
     expect(await onTerminal("get", "SUCCEEDED", "--json")).toContain(String.raw`\u009b2J\r\u202ez`);
   });
 });
@@ -55,13 +55,13 @@ describe("output for a terminal", () => {
   const terminal = { isTTY: true };
   const colored = "\u001b[31mred\tcell\n";
 
-  it("keeps line breaks and tabs, and colors except in a body", () => {
+  it("keeps line breaks and tabs, and keeps color codes except in a result's body", () => {
     expect(textFor(terminal, colored + HOSTILE)).toBe(colored + SPELLED);
     expect(String(commandOutputFor(terminal, Buffer.from(colored)))).toBe(`${colored}\u001b[0m`);
     expect(String(bodyFor(terminal, Buffer.from(colored)))).toBe("\\u{1b}[31mred\tcell\n");
   });
 
-  it("replaces bytes that are not UTF-8, which a pipe gets unchanged", () => {
+  it("has invalid UTF-8 replaced, whereas output for a pipe is unchanged", () => {
     const bytes = Buffer.from([0x9b, 0x32, 0x4a]);
     expect([String(bodyFor(terminal, bytes)), bodyFor({}, bytes)]).toEqual(["\ufffd2J", bytes]);
   });

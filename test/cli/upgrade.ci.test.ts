@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished } from "vitest";
 import { labels, startBeside } from "./process.ts";
 
-it("onceward upgrade changes the format only when confirmed, and get then shows earlier attempts", async () => {
+it("onceward upgrade changes the store format only when confirmed, and get then shows earlier attempts", async () => {
   const { onceward, json, stop } = await startBeside({ ONCEWARD_STORE_FORMAT: "1" });
   onTestFinished(stop);
   const checked = await onceward("upgrade", "--check");

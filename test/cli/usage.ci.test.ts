@@ -81,7 +81,7 @@ describe("the command line", () => {
     }
   });
 
-  it("prints its help and exits with 2 without arguments", async () => {
+  it("prints its help and exits with 2 when it is run without arguments", async () => {
     expect(await onceward([])).toMatchObject({
       code: 2,
       stdout: "",
@@ -161,7 +161,7 @@ describe("input that the sidecar rejects", () => {
     ]);
   });
 
-  it("is reported for JSON with a duplicate key", async () => {
+  it("includes JSON with a duplicate field name", async () => {
     const args = ["begin", "k", "--json-file", "-"];
     const { code, stderr } = await onceward(args, {
       env: { ONCEWARD_ADDRESS: beside.address },

@@ -55,7 +55,7 @@ describe("onceward report", () => {
     });
   });
 
-  it("prints settings that can be pasted as they are", async () => {
+  it("prints suggested route settings that are valid when pasted into the configuration file", async () => {
     const log = file(
       "settings.log",
       logOf([
@@ -115,7 +115,7 @@ describe("onceward report", () => {
     expect([stderr, labels(stdout).duplicates]).toEqual(["", "1 (identical within 1d)"]);
   });
 
-  it("reports the problem with each unreadable file", async () => {
+  it("reports, for each file that it cannot use, what is wrong with the file", async () => {
     const [good = ""] = logs;
     const copy = join(folder.path, "copy.log");
     copyFileSync(good, copy);
@@ -144,7 +144,7 @@ describe("onceward report", () => {
 describe("onceward report --html", () => {
   const page = join(folder.path, "report.html");
 
-  it("writes a self-contained page with names escaped", async () => {
+  it("writes a self-contained page, and escapes HTML in its title", async () => {
     const title = '<script>alert("x")</script>';
     const { code } = await onceward(["report", ...logs, "--html", page, "--title", title]);
     const html = readFileSync(page, "utf8");

@@ -24,8 +24,8 @@ function reportOf(...requests: readonly Partial<Observation>[]): Report {
 
 const suggest = (...requests: readonly Partial<Observation>[]) => suggestRoutes(reportOf(...requests).routes);
 
-describe("suggested routes", () => {
-  it("put specific paths first, and require no key on a path that also matches requests without one", () => {
+describe("the routes that onceward report suggests", () => {
+  it("list specific paths first, and require no key on a path that also matches a request without one", () => {
     const routes = suggest(
       { route: "POST /orders/{id}" },
       { route: "POST /orders/{id}:cancel" },
@@ -38,30 +38,30 @@ describe("suggested routes", () => {
     ]);
   });
 
-  it.each([undefined, {}])("use the latest settings and require no key if the earlier settings were %j", (settings) => {
+  it.each([undefined, {}])("use the latest key setting, but require no key, after settings of %j", (settings) => {
     const [route] = suggest({ settings }, { settings: { key: "json:/id" } });
     expect([route?.key, route?.required]).toEqual(["json:/id", undefined]);
   });
 
-  it("override the acp preset's required key if requests had none", () => {
+  it("set `required: false` for the preset `acp` if the recorded requests had no key", () => {
     expect(suggest({ settings: { preset: "acp" }, key: undefined })).toMatchObject([
       { preset: "acp", required: false },
     ]);
   });
 
-  it.each(["form:order[id]", "json:/a: b #c", "json:/a:"])("keep the key %s in YAML", (key) => {
+  it.each(["form:order[id]", "json:/a: b #c", "json:/a:"])("keep the key setting %s intact in YAML", (key) => {
     expect(parseYaml(formatSettings(suggest({ settings: { key } })))).toMatchObject([{ key }]);
   });
 });
 
-describe("the amount at stake", () => {
+describe("the amount of money in duplicate requests", () => {
   it.each(
     Object.entries({ HUF: "1000.00", IDR: "1000.00", COP: "1000.00", JPY: "100000", IQD: "100.000", CLF: "10.0000" }),
   )("for 100000 minor units of %s is %s", (currency, amount) => {
     expect(reportOf({ amount: "100000", currency }).total.atStake).toEqual([{ currency, amount }]);
   });
 
-  it("starts with the currency that has the most duplicates, but is alphabetical in JSON", () => {
+  it("is listed by currency, with the most duplicates first, but alphabetically in JSON", () => {
     const report = reportOf({ amount: "900", currency: "AUD" }, ...Array(2).fill({ amount: "1", currency: "USD" }));
     expect(report.total.atStake).toMatchObject([{ currency: "USD" }, { currency: "AUD" }]);
     expect(reportJson(report)).toMatchObject({ atStake: [{ currency: "AUD" }, { currency: "USD" }] });
@@ -69,7 +69,7 @@ describe("the amount at stake", () => {
 });
 
 // Both files were written by the release: the log with `key: header:x-request-id`, and its report with `--json`.
-it("a released log gives the released figures, and routes that require no key", async () => {
+it("a log from a released version gives that version's figures, and suggested routes that require no key", async () => {
   const sample = join(import.meta.dirname, "b3cb2b8");
   const { code, stdout, stderr } = await onceward(["report", "--json", join(sample, "observed.jsonl")]);
   const released = JSON.parse(readFileSync(join(sample, "report.json"), "utf8"));

@@ -28,7 +28,7 @@ describe("Resolve", () => {
     });
   });
 
-  it("with RETRY returns RESOLVED and resets the attempt count", async () => {
+  it("with RETRY returns RESOLVED, and the next Begin starts attempt 1 again", async () => {
     const { at } = await wire.begun();
     await wire.advance(LEASE);
     await wire.client.begin({ address: at, maxAttempts: 1 });
@@ -88,7 +88,7 @@ describe("Forget", () => {
   });
 });
 
-describe("a conditional Forget", () => {
+describe("a Forget with a fencing token or only_unfinished", () => {
   it("returns FENCED with the current record and deletes nothing unless its conditions match", async () => {
     const { at, token } = await wire.begun();
     const done = {
@@ -110,7 +110,7 @@ describe("a conditional Forget", () => {
 });
 
 describe("ListRecords", () => {
-  it("lists the unfinished records of one namespace with their tokens, by state and age", async () => {
+  it("lists the unfinished records of one namespace with their tokens, filtered by state and age", async () => {
     const namespace = freshNamespace();
     const lapsed = await wire.begun({}, { namespace });
     await wire.client.checkpoint({ address: lapsed.at, fencingToken: lapsed.token, name: "charged" });

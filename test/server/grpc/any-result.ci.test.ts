@@ -34,7 +34,7 @@ describe.each(["embedded", "redis"] as const)("on the %s store", (kind) => {
   });
   afterAll(close);
 
-  describe.each(Object.entries(WAYS))("a completion in %s", (_way, complete) => {
+  describe.each(Object.entries(WAYS))("a Complete sent in %s", (_way, complete) => {
     const completed = async (request: CompleteRequest) => {
       const { at, token } = await beginner({ client })();
       const answer = await complete(client, { address: at, fencingToken: token, kind: "SUCCEEDED", ...request });
@@ -44,7 +44,7 @@ describe.each(["embedded", "redis"] as const)("on the %s store", (kind) => {
       return { answer, record };
     };
 
-    it("is stored without its oversized fields, and lists them as omitted", async () => {
+    it("is stored without its oversized result fields, which are listed in `omitted`", async () => {
       const long = "x".repeat(9 * KIB);
       const result = { body: Buffer.from("paid"), metadata: { trace: long }, reference: "s3://b", contentType: long };
       const { answer, record } = await completed({ result });
@@ -63,14 +63,14 @@ describe.each(["embedded", "redis"] as const)("on the %s store", (kind) => {
       expect(record).toMatchObject({ resultOmitted: true, result: { omitted, bodySize: String(300 * KIB) } });
     });
 
-    it("is stored with size and digest of a body that was not sent", async () => {
+    it("stores the size and digest that the caller gives in place of a body", async () => {
       const bodySha256 = createHash("sha256").update("elsewhere").digest();
       const { answer, record } = await completed({ result: { bodySize: 9, bodySha256 } });
       expect(answer).toMatchObject({ outcome: "STORED", resultOmitted: true, record: { result: null } });
       expect(record).toMatchObject({ resultOmitted: true, result: { omitted: ["body"], bodySize: "9", bodySha256 } });
     });
 
-    it("is stored with a capped size and no invalid digest for a body that was not sent", async () => {
+    it("caps the size at 2^32 - 1 and drops an invalid digest, if they are given in place of a body", async () => {
       const { record } = await completed({ result: { bodySize: 2 ** 40, bodySha256: Buffer.from("no digest") } });
       const result = { omitted: ["body"], bodySize: String(2 ** 32 - 1), bodySha256: Buffer.alloc(0) };
       expect(record).toMatchObject({ resultOmitted: true, result });
@@ -88,13 +88,13 @@ describe.each(["embedded", "redis"] as const)("on the %s store", (kind) => {
     it.each([
       [1, 1000],
       ["18446744073709551615", 90 * DAY],
-    ])("is stored with a retention of %s ms clamped to the allowed range", async (retentionMs, kept) => {
+    ])("has its retention of %s ms clamped to the allowed range", async (retentionMs, kept) => {
       const { record } = await completed({ retentionMs });
       const lasted = Number(record?.expiresAt?.seconds) - Number(record?.finishedAt?.seconds);
       expect(lasted).toBe(Math.max(kept, 7 * DAY) / 1000);
     });
 
-    it("is stored as retryable with its backoff capped at the maximum", async () => {
+    it("of kind RETRYABLE has its retry delay capped at 30 days", async () => {
       const { at, token } = await beginner({ client })();
       const request = { address: at, fencingToken: token, kind: "RETRYABLE", retryAfterMs: 99 * DAY } as const;
       const answer = await complete(client, { ...request, error: HALF });

@@ -5,7 +5,7 @@ import { openReference } from "../../support/reference-store.ts";
 import { serveStore } from "../../support/sidecar.ts";
 import { fresh } from "../../support/wire.ts";
 
-it("a closed HTTP/2 stream keeps no listener of its call", async () => {
+it("a closed HTTP/2 stream has no data or end listener left that would keep its call in memory", async () => {
   const served = await serveStore((await openReference()).store);
   onTestFinished(() => served.stop());
   const streams: ServerHttp2Stream[] = [];

@@ -57,7 +57,7 @@ describe("text that is not UTF-8", () => {
     expect(reached).toEqual([]);
   });
 
-  it("is reported for all fields together, under their proto names", async () => {
+  it("is reported in one error that lists every affected field by its proto name", async () => {
     const bytes = Buffer.concat([
       bytesField(1, bytesField(1, LATIN_1), bytesField(2, LATIN_1), bytesField(4, "k")),
       bytesField(2, bytesField(3, LATIN_1)),
@@ -80,7 +80,7 @@ describe("text that is not UTF-8", () => {
     expect(reached).toEqual([]);
   });
 
-  it("is reported under a long map key that is truncated at a character boundary", async () => {
+  it("in a map value is reported under its key, and a long key is truncated at a character boundary", async () => {
     const name = "notification.title.for.customer.of.the.region.e🎉";
     const refusal = await refusalOf(served.client.raw(RESOLVE, resolveBytes([name, LATIN_1])));
     expect(badFields(refusal)).toEqual([`result.metadata.${name.replace("🎉", "")}`]);
@@ -116,7 +116,7 @@ describe("text that is not UTF-8", () => {
     }
   });
 
-  it("is found in a long field that resembles a valid one", async () => {
+  it("is detected in a long field, even if another field has the same text without the invalid bytes", async () => {
     const row = Buffer.alloc(500_000, "a");
     const bytes = Buffer.concat([
       ...[bytesField(1, bytesField(4, "k")), numberField(2, 1n)],
@@ -154,7 +154,7 @@ describe("a message", () => {
     expect(answer.outcome).toBe("STARTED");
   });
 
-  it("with more invalid elements than a status can list is still rejected", async () => {
+  it("with more invalid list elements than an error can name is still rejected with INVALID_ARGUMENT", async () => {
     const states = bytesField(2, Buffer.alloc(100_000, 99));
     const refusal = await refusalOf(served.client.raw(LIST_RECORDS, states));
     expect(refusal.code).toBe("INVALID_ARGUMENT");
@@ -174,7 +174,7 @@ describe("an unknown RPC", () => {
   });
 });
 
-describe("a session", () => {
+describe("a Session stream", () => {
   it("stays open after rejecting a message that contains no call", async () => {
     const session = openSession(served.client);
     const answer = await session.call({});

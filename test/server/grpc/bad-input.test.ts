@@ -27,7 +27,7 @@ const AT = fresh();
 const MAX_UINT64 = "18446744073709551615";
 const text = (bytes: number) => "x".repeat(bytes);
 
-describe("a bad Begin", () => {
+describe("an invalid Begin", () => {
   const cases: readonly (readonly [what: string, request: BeginRequest, fields: readonly string[]])[] = [
     ["no address", {}, ["address"]],
     ["an empty key", { address: { key: "" } }, ["address.key"]],
@@ -197,7 +197,7 @@ describe("other invalid calls", () => {
   });
 });
 
-describe("ordering", () => {
+describe("a Begin with invalid ordering", () => {
   it("is rejected with all invalid fields listed", async () => {
     const highest = String(2n ** 64n - 1n);
     const refusal = await refusalOf(
@@ -217,7 +217,7 @@ describe("ordering", () => {
     ]);
   });
 
-  it("is rejected in EXACT mode with an initial version of 0, which has no predecessor", async () => {
+  it("is rejected in EXACT mode if `initial` is 0, because that mode needs a preceding version", async () => {
     const ordering = { sequence: 1, mode: "EXACT", initial: 0 } as const;
     const refusal = await refusalOf(client.begin({ address: { ...AT, stream: "s" }, ordering }));
     expect(badFields(refusal)).toEqual(["ordering.initial"]);

@@ -30,7 +30,7 @@ async function finished(bytes: number) {
 }
 
 describe("BeginBatch", () => {
-  it("returns the outcome of a single Begin for each item, in order", async () => {
+  it("returns, in order, the outcome that each item would get from a separate Begin", async () => {
     const [running, done] = [await wire.begun(), await finished(4)];
     const items = [{ address: fresh() }, { address: running.at }, { address: done }, { address: fresh() }];
     expect(await beginAll(items)).toEqual(["STARTED", "IN_PROGRESS", "REPLAY", "STARTED"]);
@@ -96,7 +96,7 @@ describe("BeginBatch", () => {
     expect((await wire.client.begin({ address: addresses[4] ?? null })).record?.result?.body).toHaveLength(large);
   });
 
-  it("returns the attempt id for resuming a started attempt that does not fit in the response", async () => {
+  it("reports the attempt id of a started attempt that does not fit in the response, so it can resume", async () => {
     const addresses = [];
     for (let count = 0; count < 70; count++) {
       const { at, token } = await wire.begun({ leaseMs: 100 });
@@ -148,7 +148,7 @@ describe("BeginBatch", () => {
 });
 
 describe("CompleteBatch", () => {
-  it("returns the outcome of a single Complete for each item, in order", async () => {
+  it("returns, in order, the outcome that each item would get from a separate Complete", async () => {
     const [one, two] = [await wire.begun(), await wire.begun()];
     const items: CompleteItems = [
       { address: one.at, fencingToken: one.token, kind: "SUCCEEDED", result: { body: Buffer.from("1") } },
@@ -183,7 +183,7 @@ describe("CompleteBatch", () => {
     expect(new Set(items.map(({ response }) => response?.outcome))).toEqual(new Set(["NOT_FOUND"]));
   });
 
-  it("returns an error for each result that does not fit, and that item can be retried alone", async () => {
+  it("returns an error for each item that does not fit in the response, and it can be retried alone", async () => {
     const body = Buffer.alloc(1024 * 1024, 1);
     const items: CompleteItems = [];
     for (let count = 0; count < 5; count++) {

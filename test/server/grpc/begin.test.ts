@@ -93,7 +93,7 @@ describe("Begin", () => {
     expect(answer.record?.result?.bodySha256.toString("hex")).toMatch(/^[0-9a-f]{64}$/);
   });
 
-  it("returns REPLAY without a body after the retention, and STARTED after the tombstone expires", async () => {
+  it("returns REPLAY without a body once the result expires, and STARTED once the tombstone expires", async () => {
     const { at, token } = await wire.begun();
     const result = { body: Buffer.from("done"), reference: "s3://bucket/17" };
     await wire.client.complete({ address: at, fencingToken: token, kind: "FAILED", result, error: "declined" });
@@ -124,7 +124,7 @@ describe("Begin", () => {
     });
   });
 
-  it("returns UNRESOLVED with state UNKNOWN when a lease lapsed under HOLD", async () => {
+  it("returns UNRESOLVED with state UNKNOWN after a lapse, if the lapse policy is HOLD", async () => {
     const { at, token } = await wire.begun({ lapsePolicy: "HOLD" });
     await wire.client.checkpoint({ address: at, fencingToken: token, name: "charged" });
     await wire.advance(LEASE);
@@ -149,7 +149,7 @@ describe("Begin", () => {
     expect(await settle({ kind: "RETRYABLE", retryAfterMs: "60000" })).toEqual(["STORED", "BACKING_OFF"]);
   });
 
-  it("sets ownAttempt only for the caller of the lapsed attempt, which can then release it", async () => {
+  it("sets ownAttempt only for the caller whose attempt lapsed, and that caller can then release it", async () => {
     const request = { lapsePolicy: "HOLD", attemptId: "response-lost" } as const;
     const { at: address } = await wire.begun(request);
     await wire.advance(LEASE);
@@ -175,7 +175,7 @@ describe("Begin", () => {
     });
   });
 
-  it("takes a lapsed attempt over with its checkpoint", async () => {
+  it("takes over after a lapse, and returns the checkpoint of the lapsed attempt", async () => {
     const { at, token } = await wire.begun();
     const data = Buffer.from([1, 2, 3]);
     await wire.client.checkpoint({ address: at, fencingToken: token, name: "charged", data, step: "7" });

@@ -14,10 +14,10 @@ const DECLARED_WITHIN = /\.[A-Z]\w*\.[A-Z]/;
 const LIST_OF_HEALTH = "grpc.health.v1.HealthListResponse";
 const ALIKE = Object.keys(MESSAGES).filter((type) => !DECLARED_WITHIN.test(type) && type !== LIST_OF_HEALTH);
 
-describe.each(ALIKE)("%s", (type) => {
+describe.each(ALIKE)("the message %s", (type) => {
   const theirs = loadedMessage(type);
 
-  it("is read and written as proto-loader does it", () => {
+  it("is decoded and encoded with the same result as by @grpc/proto-loader", () => {
     fc.assert(
       fc.property(anyMessage(type), (message) => {
         const written = theirs.serialize(message);
@@ -28,7 +28,7 @@ describe.each(ALIKE)("%s", (type) => {
     );
   });
 
-  it("decodes identically when it is encoded as several merged parts", () => {
+  it("decodes identically when its fields are split into parts that protobuf must merge", () => {
     fc.assert(
       fc.property(anyMessage(type), fc.gen(), (message, gen) => {
         const written = theirs.serialize(message);

@@ -24,7 +24,7 @@ describe("Complete", () => {
     });
   });
 
-  it("returns ALREADY_STORED to a retry, with the stored result if it differs", async () => {
+  it("returns ALREADY_STORED to a retry, and includes the stored result if the retry's result differs", async () => {
     const { at, token } = await wire.begun();
     const own = { address: at, fencingToken: token, kind: "SUCCEEDED", result: { body: Buffer.from("A") } } as const;
     await wire.client.complete(own);
@@ -70,7 +70,7 @@ describe("Complete", () => {
     expect(await wire.client.complete(nothing)).toMatchObject({ outcome: "NOT_FOUND", record: null });
   });
 
-  it("sets late if the lease had lapsed, and restored if the record was lost", async () => {
+  it("sets `late` if the lease had lapsed, and `restored` if the store had lost the record", async () => {
     const lapsed = await wire.begun();
     await wire.advance(LEASE);
     expect(

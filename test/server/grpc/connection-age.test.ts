@@ -20,13 +20,13 @@ describe("a connection that has reached its maximum age", () => {
 
   const isOver = () => wire.client.calls.getChannel().getConnectivityState(false) !== connectivityState.READY;
 
-  it("accepts no new calls, which use a new connection", async () => {
+  it("is closed, and the next call uses a new connection", async () => {
     expect(await wire.client.begin({ address: fresh() })).toMatchObject({ outcome: "STARTED" });
     await vi.waitUntil(isOver, BOUND);
     expect(await wire.client.begin({ address: fresh() })).toMatchObject({ outcome: "STARTED" });
   });
 
-  it("stays open for an active KeepAlive and for a Session with a pending call", async () => {
+  it("stays open for an active KeepAlive stream, and for a Session stream with a pending call", async () => {
     const { at, token } = await wire.begun();
     const session = openSession(wire.client);
     const waiting = session.call({ begin: { address: at, waitMs: 20 * SECOND } });

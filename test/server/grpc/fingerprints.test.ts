@@ -42,32 +42,32 @@ async function outcome(created: Fingerprint | null, given: Fingerprint | null) {
 const payload = (text: string): Fingerprint => ({ payload: Buffer.from(text) });
 const digest = (algorithm: string, text: string): Fingerprint => ({ algorithm, digest: Buffer.from(text) });
 
-describe("a fingerprint on the wire", () => {
+describe("the fingerprint of a second Begin", () => {
   it.each([
-    ["the same payload", payload("A"), payload("A")],
-    ["the same empty payload", payload(""), payload("")],
+    ["for the same payload", payload("A"), payload("A")],
+    ["for the same empty payload", payload(""), payload("")],
     [
-      "JSON in another order and spacing",
+      "for JSON with other field order and spacing",
       { json: '{"a":1,"b":[1,2]}' },
       { json: ' { "b" : [1, 2.0], "\\u0061": 1e0 }' },
     ],
-    ["the same digest", digest("sha512", "x"), digest("sha512", "x")],
-    ["the payload's own SHA-256 as a digest", payload("A"), sha256("A")],
-    ["a missing fingerprint to a stored one", payload("A"), null],
-    ["any fingerprint if none was stored", null, payload("A")],
-    ["any fingerprint if an empty one was stored", {}, payload("A")],
+    ["for the same digest", digest("sha512", "x"), digest("sha512", "x")],
+    ["if it is the SHA-256 digest of the first payload", payload("A"), sha256("A")],
+    ["if it is missing", payload("A"), null],
+    ["if the first Begin had no fingerprint", null, payload("A")],
+    ["if the first Begin had an empty fingerprint", {}, payload("A")],
   ])("matches %s", async (_what, created, given) => {
     expect(await outcome(created, given)).toBe("IN_PROGRESS");
   });
 
   it.each([
-    ["another payload", payload("A"), payload("B")],
-    ["an empty payload to a non-empty one", payload("A"), payload("")],
-    ["JSON of another value", { json: '{"a":1}' }, { json: '{"a":"1"}' }],
-    ["JSON with a list in another order", { json: "[1,2]" }, { json: "[2,1]" }],
-    ["the same text as a payload", { json: "{}" }, payload("{}")],
-    ["the same digest with another algorithm", digest("sha512", "x"), digest("blake3", "x")],
-    ["another digest", digest("sha512", "x"), digest("sha512", "y")],
+    ["for another payload", payload("A"), payload("B")],
+    ["for an empty payload after a non-empty payload", payload("A"), payload("")],
+    ["for JSON with another value", { json: '{"a":1}' }, { json: '{"a":"1"}' }],
+    ["for JSON with a list in another order", { json: "[1,2]" }, { json: "[2,1]" }],
+    ["for the same text sent first as JSON and then as a payload", { json: "{}" }, payload("{}")],
+    ["for the same digest with another algorithm", digest("sha512", "x"), digest("blake3", "x")],
+    ["for another digest", digest("sha512", "x"), digest("sha512", "y")],
   ])("does not match %s", async (_what, created, given) => {
     expect(await outcome(created, given)).toBe("MISMATCH");
   });
@@ -77,6 +77,7 @@ describe("a fingerprint on the wire", () => {
   }
 });
 
+// The sidecar computes a fingerprint as a keyed hash if ONCEWARD_FINGERPRINT_SECRETS is set.
 describe("fingerprint secrets", () => {
   it.each([
     ["a payload", payload("A")],
@@ -87,12 +88,12 @@ describe("fingerprint secrets", () => {
     expect(await outcomesUnder([`${NEW},${OLD}`, `${OLD},${NEW}`], given, given)).toEqual(["IN_PROGRESS"]);
   });
 
-  it("detect a different payload before and during rotation", async () => {
+  it("still let Begin detect a different payload, before and during a rotation", async () => {
     const outcomes = await outcomesUnder([OLD, OLD, `${NEW},${OLD}`], payload("A"), payload("B"));
     expect(outcomes).toEqual(["MISMATCH", "MISMATCH"]);
   });
 
-  it("cause MISMATCH once the record's secret is removed", async () => {
+  it("cause MISMATCH for the same payload once the secret that the record used is removed", async () => {
     expect(await outcomesUnder([OLD, NEW, ""], payload("A"), payload("A"))).toEqual(["MISMATCH", "MISMATCH"]);
   });
 

@@ -101,7 +101,7 @@ describe("the health service", () => {
     await vi.waitUntil(async () => (await check("")) === "SERVING", BOUND);
   });
 
-  it("reports SERVING for the process and IdempotencyService without a store in fail-open mode", async () => {
+  it("reports SERVING for the process and IdempotencyService if the store is down in fail-open mode", async () => {
     serving = false;
     const open = await serveStore(withStatus((await openReference()).store), { env: { ONCEWARD_FAIL_OPEN: "true" } });
     const health = new standard.grpc.health.v1.Health(open.address, grpc.credentials.createInsecure());

@@ -38,7 +38,7 @@ describe("Renew", () => {
     expect(last).toEqual({ outcome: "RENEWED", leaseMs: String(10 * SECOND) });
   });
 
-  it("returns FENCED, FINISHED and NOT_FOUND without a lease", async () => {
+  it("returns FENCED, FINISHED or NOT_FOUND, with leaseMs 0, if the token's attempt is not running", async () => {
     const { at, token, next } = await takenOver();
     expect(await wire.client.renew({ address: at, fencingToken: token })).toEqual({ outcome: "FENCED", leaseMs: "0" });
     await wire.client.complete({ address: at, fencingToken: next, kind: "SUCCEEDED" });
@@ -63,7 +63,7 @@ describe("Checkpoint", () => {
     expect(record?.checkpoint?.savedAt).not.toBeNull();
   });
 
-  it("returns FENCED, FINISHED and NOT_FOUND without a lease", async () => {
+  it("returns FENCED, FINISHED or NOT_FOUND, with leaseMs 0, if the token's attempt is not running", async () => {
     const { at, token, next } = await takenOver();
     const save = (fencingToken: string, address = at) =>
       wire.client.checkpoint({ address, fencingToken, name: "charged" });
@@ -83,7 +83,7 @@ describe("Release", () => {
     expect(next).toMatchObject({ outcome: "STARTED", attempt: { number: 1, takeover: false, maybeExecuted: false } });
   });
 
-  it("returns FENCED, FINISHED and NOT_FOUND", async () => {
+  it("returns FENCED for an old token, FINISHED after Complete, and NOT_FOUND without a record", async () => {
     const { at, token, next } = await takenOver();
     expect(await wire.client.release({ address: at, fencingToken: token })).toEqual({ outcome: "FENCED" });
     await wire.client.complete({ address: at, fencingToken: next, kind: "FAILED" });

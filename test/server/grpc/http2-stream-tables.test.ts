@@ -35,6 +35,7 @@ async function bodyOf(stream: ClientHttp2Stream): Promise<string> {
   return body;
 }
 
+// The stream tables are the Map `streams` and the Set `pendingStreams` in the internal state of a Node session.
 describe("a Node HTTP/2 session with replaced stream tables", () => {
   it("serves repeated rounds of concurrent streams", async () => {
     const { server, client, replaced } = await connected();
@@ -46,7 +47,7 @@ describe("a Node HTTP/2 session with replaced stream tables", () => {
     expect(replaced).toEqual([true]);
   });
 
-  it("destroys the streams that are open when it is destroyed, or its socket closes", async () => {
+  it("destroys its open streams when the session is destroyed or its socket closes", async () => {
     for (const end of ["session", "socket"] as const) {
       const { server, client, sessions } = await connected();
       const closed: Promise<unknown>[] = [];
@@ -78,7 +79,7 @@ describe("a Node HTTP/2 session with replaced stream tables", () => {
     await closed;
   });
 
-  it("keeps its own tables if they are in use or have an unexpected shape", async () => {
+  it("replaceStreamTables returns false if the tables are in use or have an unexpected shape", async () => {
     const unlike = { [Symbol("state")]: { streams: new Map() }, [Symbol("other")]: null };
     expect(replaceStreamTables(unlike as unknown as ServerHttp2Session)).toBe(false);
     const inUse = { [Symbol("state")]: { streams: new Map([[1, {}]]), pendingStreams: new Set() } };

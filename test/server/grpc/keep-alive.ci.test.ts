@@ -34,8 +34,8 @@ async function keep(ttlMs: number, more: { everyMs?: number } = {}) {
   return { lease, ...openKeepAlive(served.client, { ...lease, ttlMs, ...more }) };
 }
 
-describe("a KeepAlive", () => {
-  it("renews on every message, and keeps the TTL that a message sets", async () => {
+describe("a KeepAlive stream", () => {
+  it("renews the lease on every message, and reuses the last TTL if a message sets none", async () => {
     const { told, send, halfClose } = await keep(60 * SECOND);
     await vi.waitUntil(() => told.length === 1, BOUND);
     send();
@@ -66,7 +66,7 @@ describe("a KeepAlive", () => {
     expect(told).toMatchObject([{ outcome: "LOST" }]);
   });
 
-  it("reports LOST when the holder's stated validity expires, not the full TTL", async () => {
+  it("reports LOST if no renewal succeeds within the caller's validity_ms, without waiting for the TTL", async () => {
     const { leaseId, fencingToken } = await served.client.acquire({ resource: RESOURCE, ttlMs: 300 * SECOND });
     broken.fault = unavailable();
     const { told, ended } = openKeepAlive(served.client, {
@@ -79,7 +79,7 @@ describe("a KeepAlive", () => {
     expect(told).toMatchObject([{ outcome: "LOST", reason: expect.stringMatching(/no renewal succeeded/) }]);
   });
 
-  it("reports LOST when the holder misses its heartbeat interval", async () => {
+  it("reports LOST when the holder sends no message within every_ms", async () => {
     const { told, ended } = await keep(600, { everyMs: 100 });
     await ended;
     expect(told.at(-1)).toMatchObject({ outcome: "LOST", reason: "no message from the holder for 100 ms" });
@@ -128,7 +128,7 @@ describe("a KeepAlive", () => {
     expect(Number(lease?.ttlMs)).toBeLessThanOrEqual(600);
   });
 
-  it("counts each outcome that it reports", async () => {
+  it("counts each outcome that it reports in the call statistics", async () => {
     const { told, send, ended } = await keep(60 * SECOND);
     await vi.waitUntil(() => told.length === 1, BOUND);
     await served.client.forceRelease({ resource: RESOURCE, reason: "stuck" });

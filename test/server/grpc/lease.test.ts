@@ -25,7 +25,7 @@ async function held(parts: { namespace?: string; ttlMs?: number; owner?: string 
 }
 
 describe("LeaseService", () => {
-  it("acquires, renews and releases", async () => {
+  it("acquires, renews and releases a lease", async () => {
     const { answer, ...lease } = await held();
     expect(answer).toMatchObject({ owner: "", retryAfterMs: "0" });
     expect(answer.leaseId).toHaveLength(22);
@@ -82,7 +82,7 @@ describe("LeaseService", () => {
     expect(await wire.client.inspect({ namespace, resource: "free" })).toEqual({ held: false, lease: null });
   });
 
-  it("checks a fencing token before and after a forced release", async () => {
+  it("reports a fencing token as CURRENT before a forced release and as STALE after it", async () => {
     const { answer: _, leaseId, ...fence } = await held();
     expect(await wire.client.checkFence(fence)).toEqual({ outcome: "CURRENT" });
     const { namespace, resource } = fence;
@@ -163,7 +163,7 @@ describe("a bad request to LeaseService", () => {
     expect(badFields(refusal)).toEqual(fields);
   });
 
-  it("reports page_size first in List, as ListRecords does", async () => {
+  it("to List reports invalid fields in the same order as ListRecords, with page_size first", async () => {
     const bad = { namespace: "lease:x", pageSize: 1001 };
     for (const call of [wire.client.listLeases(bad), wire.client.listRecords(bad)]) {
       expect((await refusalOf(call)).message).toMatch(/^page_size: .*; namespace: /);
@@ -179,7 +179,7 @@ describe("a bad request to LeaseService", () => {
   });
 });
 
-describe("a lease stored as a record", () => {
+describe("a lease on a resource, although it is stored as a record,", () => {
   it("is invisible to ListRecords, record counts, Get, Resolve and Forget", async () => {
     const namespace = freshNamespace();
     const { resource, leaseId, fencingToken } = await held({ namespace });
@@ -202,7 +202,7 @@ describe("a lease stored as a record", () => {
     expect(renewed.outcome).toBe("RENEWED");
   });
 
-  it("is counted by RPC and outcome under its own namespace", async () => {
+  it("has its calls counted by RPC and outcome under the caller's namespace", async () => {
     const namespace = freshNamespace();
     const { answer: _, ...lease } = await held({ namespace });
     await wire.client.acquire({ namespace, resource: lease.resource });
@@ -219,7 +219,7 @@ describe("a lease stored as a record", () => {
 });
 
 describe("GetServerInfo", () => {
-  it("reports the lease store, its fencing mechanism and the lease limits", async () => {
+  it("reports the kind of lease store, how it issues fencing tokens, and the lease limits", async () => {
     const info = await wire.client.getServerInfo({});
     expect(info.leases).toMatchObject({ kind: "store", serving: true, reason: "", nodes: [] });
     expect(info.leases?.fence).toMatch(/one node/);

@@ -22,7 +22,7 @@ async function crowded() {
 }
 
 describe("at the limit of calls in flight", () => {
-  it("an ordinary call is rejected with RetryInfo, and running calls are unaffected", async () => {
+  it("Begin, Get and GetStats are rejected with RetryInfo, and running calls are unaffected", async () => {
     const { gate, calls } = await crowded();
     const address = fresh();
     for (const call of [served.client.begin({ address }), served.client.get({ address }), served.client.getStats({})]) {
@@ -40,7 +40,7 @@ describe("at the limit of calls in flight", () => {
     expect((await served.client.begin({ address })).outcome).toBe("STARTED");
   });
 
-  it("Complete, Renew, Checkpoint and Release use the reserved capacity", async () => {
+  it("Complete, Renew, Checkpoint and Release are served from the capacity reserved for them", async () => {
     const { gate, calls } = await crowded();
     const held = { address: fresh(), fencingToken: 1 };
     expect((await served.client.complete({ ...held, kind: "SUCCEEDED" })).outcome).toBe("NOT_FOUND");
@@ -53,7 +53,7 @@ describe("at the limit of calls in flight", () => {
     await Promise.all(calls);
   });
 
-  it("a call on a session is rejected, and the session stays open", async () => {
+  it("a Begin on a Session stream is rejected, and the stream stays open", async () => {
     const { gate, calls } = await crowded();
     const session = openSession(served.client);
     const { error } = await session.call({ begin: { address: fresh() } });
@@ -69,7 +69,7 @@ describe("at the limit of calls in flight", () => {
     await session.halfClose();
   });
 
-  it("a session message without a call gets INVALID_ARGUMENT and no RetryInfo", async () => {
+  it("a Session message without a call gets INVALID_ARGUMENT and no RetryInfo", async () => {
     const { gate, calls } = await crowded();
     const session = openSession(served.client);
     const { error } = await session.call({});
@@ -83,13 +83,13 @@ describe("at the limit of calls in flight", () => {
     await session.halfClose();
   });
 
-  it("an invalid call releases its permit when it is rejected", async () => {
+  it("an invalid call no longer counts as in flight once it is rejected", async () => {
     served = await serveStore((await openReference()).store, { env: { ONCEWARD_IN_FLIGHT: "8" } });
     for (let count = 0; count < 20; count++) await refusalOf(served.client.begin({}));
     expect(served.deps.admission.inFlight).toBe(0);
   });
 
-  it("a call past its deadline keeps its permit until the store responds", async () => {
+  it("a call past its deadline still counts as in flight until the store responds", async () => {
     const { store, gate } = gated((await openReference()).store, "begin");
     served = await serveStore(store, { env: { ONCEWARD_IN_FLIGHT: "8" } });
     const refusal = await refusalOf(served.client.begin({ address: fresh() }, { deadlineMs: 500 }));
@@ -132,7 +132,7 @@ describe("while the store is unavailable", () => {
     expect((await client.begin({ address })).outcome).toBe("STARTED");
   });
 
-  it("a fail-open namespace gets STARTED, unguarded and without a token", async () => {
+  it("Begin in a fail-open namespace returns STARTED with `unguarded` set and no fencing token", async () => {
     const namespace = freshNamespace();
     const { store, broken } = breakable((await openReference()).store);
     served = await serveStore(store, { namespaces: { [namespace]: { fail_open: true } } });

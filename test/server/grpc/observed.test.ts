@@ -20,14 +20,14 @@ function spanOf(reason?: ErrorCode) {
 }
 
 describe("the span of a call", () => {
-  it.each(["INVALID_ARGUMENT", "OVERLOADED", "RESPONSE_TOO_LARGE"] as const)("is not an error after %s", (reason) => {
+  it.each(["INVALID_ARGUMENT", "OVERLOADED", "RESPONSE_TOO_LARGE"] as const)("has no error set after %s", (reason) => {
     const status = ERRORS[reason].status;
     const attributes = { "rpc.status_code": status, "rpc.response.status_code": status, "error.type": reason };
     expect(spanOf(reason)).toMatchObject({ ended: true, error: undefined, attributes });
   });
 
   it.each(["INTERNAL", "STORE_DAMAGED", "STORE_UNAVAILABLE", "SHUTTING_DOWN"] as const)(
-    "is an error after the server fault %s",
+    "has its error set after the server failure %s",
     (reason) => {
       const attributes = { "rpc.status_code": ERRORS[reason].status, "error.type": reason };
       expect(spanOf(reason)).toMatchObject({ ended: true, error: reason, attributes });

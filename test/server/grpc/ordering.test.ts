@@ -31,7 +31,7 @@ function stream(mode: Ordering["mode"] = "STRICT_NEXT") {
 }
 
 describe("an ordered Begin", () => {
-  it("returns GAP with the expected sequence, and a retry delay only while that one is running", async () => {
+  it("returns GAP with the expected sequence number, and a retry delay only while that event runs", async () => {
     const { begin } = stream();
     expect(await begin("2")).toEqual({
       outcome: "GAP",
@@ -49,7 +49,7 @@ describe("an ordered Begin", () => {
     expect(Number(retryAfterMs)).toBeLessThanOrEqual(LEASE);
   });
 
-  it("returns STALE, CONFLICT and IN_PROGRESS", async () => {
+  it("returns STALE for a past sequence number or epoch, CONFLICT or IN_PROGRESS if another event runs", async () => {
     const { begin, commit } = stream();
     await commit("1");
     expect(await begin("1", {}, "other")).toMatchObject({ outcome: "STALE", expectedSequence: "2", retryAfterMs: "0" });
@@ -63,7 +63,7 @@ describe("an ordered Begin", () => {
     expect(Number(busy.retryAfterMs)).toBeGreaterThanOrEqual(1);
   });
 
-  it("by default blocks a STRICT_NEXT stream on a failure, and advances a MONOTONIC one", async () => {
+  it("that ends as FAILED by default blocks a STRICT_NEXT stream, but advances a MONOTONIC stream", async () => {
     for (const [mode, last] of [["STRICT_NEXT", "0"] as const, ["MONOTONIC", "1"] as const]) {
       const { name, request, begin } = stream(mode);
       const { attempt } = await begin("1");
@@ -73,7 +73,8 @@ describe("an ordered Begin", () => {
     }
   });
 
-  it("gets SUPERSEDED from Complete if a newer epoch took its sequence number", async () => {
+  // A producer sends a higher epoch when it has restarted its sequence numbers.
+  it("gets SUPERSEDED from its Complete if a Begin with a higher epoch took its sequence number", async () => {
     const { request, begin } = stream();
     const { attempt } = await begin("1");
     await begin("1", { epoch: 1 }, "next");
@@ -100,7 +101,7 @@ describe("an ordered Begin", () => {
     });
   });
 
-  it("is decided in the order of the items in a batch", async () => {
+  it("in a batch is evaluated in item order, not in sequence order", async () => {
     const { request } = stream();
     const [third, first, second] = (await wire.client.beginBatch({ items: [request("3"), request("1"), request("2")] }))
       .items;

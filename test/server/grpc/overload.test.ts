@@ -9,14 +9,14 @@ import { fresh } from "../../support/wire.ts";
 const POLL = { timeout: 60_000 };
 
 describe("a sidecar with a backlog of Begins", { timeout: 120_000 }, () => {
-  it("serves more unary Begins than it starts in one event-loop turn", async () => {
+  it("serves all of 400 concurrent unary Begins, although it starts only some per event-loop turn", async () => {
     const served = await serveStore((await openReference()).store);
     onTestFinished(() => served.stop());
     const begun = await Promise.all(Array.from({ length: 400 }, () => served.client.begin({ address: fresh() })));
     expect(new Set(begun.map(({ outcome }) => outcome))).toEqual(new Set(["STARTED"]));
   });
 
-  it("keeps the backlog away from the store, and lets Renew and Complete pass it", async () => {
+  it("limits how many Begins reach the store at a time, and serves Renew and Complete meanwhile", async () => {
     const { store, gate } = gated((await openReference()).store, "beginMany");
     const served = await serveStore(store);
     onTestFinished(() => served.stop());
@@ -32,7 +32,7 @@ describe("a sidecar with a backlog of Begins", { timeout: 120_000 }, () => {
     await batches;
   });
 
-  it("rejects a unary Begin and a batch as OVERLOADED, and starts no attempt", async () => {
+  it("rejects Begin and BeginBatch as OVERLOADED when the backlog is full, and starts no attempt", async () => {
     const served = await serveStore((await openReference()).store);
     onTestFinished(() => served.stop());
     const rejects = vi.spyOn(BeginQueue.prototype, "rejects").mockReturnValue(true);

@@ -71,7 +71,7 @@ describe("server reflection", () => {
     expect(ours.sort()).toEqual(served.map(({ path }) => path.slice(1)).sort());
   });
 
-  it("is enough to Begin and Complete, with enums, bytes and 64-bit numbers", async () => {
+  it("lets a generic client call Begin and Complete, with enums, bytes and 64-bit numbers", async () => {
     const address = fresh();
     const begin = await curl(
       "/onceward.v1.IdempotencyService/Begin",
@@ -85,7 +85,7 @@ describe("server reflection", () => {
     expect(JSON.parse(complete.stdout)).toMatchObject({ outcome: "STORED", record: { state: "SUCCEEDED" } });
   });
 
-  it("shows an error with its status, its message and its details", async () => {
+  it("lets a generic client show an error's status, message and details", async () => {
     const { code, stderr } = await curl("/onceward.v1.IdempotencyService/Begin", "--data", "{}");
     expect(code).not.toBe(0);
     expect(JSON.parse(stderr)).toMatchObject({

@@ -17,7 +17,7 @@ const HIGHEST_PLACE = String(2n ** 64n - 2n);
 const AUDIT = { reason: "never sent", actor: "kim" };
 
 describe("Advance", () => {
-  it("returns ADVANCED, DUPLICATE, STALE, GAP and FENCED, with the stream's position", async () => {
+  it("returns ADVANCED, DUPLICATE, STALE, GAP or FENCED, with the last sequence number and the epoch", async () => {
     const at = { stream: uniqueId(), mode: "STRICT_NEXT" } as const;
     const advance = (sequence: number, more = {}) => wire.client.advance({ ...at, sequence, ...more });
     expect(await advance(1, { epoch: 2, attemptId: "mine" })).toEqual({
@@ -30,7 +30,7 @@ describe("Advance", () => {
     expect(await advance(2, { epoch: 1 })).toMatchObject({ outcome: "FENCED", streamEpoch: "2" });
   });
 
-  it("returns CONFLICT, with a retry delay while an attempt runs", async () => {
+  it("returns CONFLICT for a wrong `expected`, and also, with a retry delay, while an attempt runs", async () => {
     const exact = { stream: uniqueId(), mode: "EXACT", sequence: HIGHEST_PLACE } as const;
     expect(await wire.client.advance({ ...exact, expected: 1 })).toMatchObject({ outcome: "CONFLICT", last: "0" });
     expect(await wire.client.advance({ ...exact, expected: 0 })).toMatchObject({ outcome: "ADVANCED" });
@@ -55,7 +55,7 @@ describe("Advance", () => {
 });
 
 describe("Get of a stream", () => {
-  it("distinguishes an unknown stream from one that has not yet committed sequence 0", async () => {
+  it("distinguishes a stream that does not exist from one whose first event, number 0, is running", async () => {
     const stream = uniqueId();
     expect(await wire.client.getSequence({ stream })).toMatchObject({ found: false });
     const ordering = { sequence: 0, initial: 0, mode: "STRICT_NEXT" } as const;
@@ -69,7 +69,7 @@ describe("Get of a stream", () => {
 });
 
 describe("Reset and Skip", () => {
-  it("move a stream only from the expected position, and write the audit log", async () => {
+  it("change a stream's last sequence number only if it equals expected_last, and write the audit log", async () => {
     const stream = uniqueId();
     const at = { stream, ...AUDIT };
     expect(await wire.client.skip({ ...at, to: 4 })).toMatchObject({ outcome: "NOT_FOUND" });
@@ -99,7 +99,7 @@ describe("Reset and Skip", () => {
     expect(counted.map(({ outcome }) => outcome).sort()).toEqual(["CONFLICT", "NOT_FOUND", "SKIPPED"]);
   });
 
-  it("Reset restores a lost stream with its producer's epoch", async () => {
+  it("can restore a lost stream: Reset sets both its last sequence number and its epoch", async () => {
     const at = { stream: uniqueId(), ...AUDIT };
     await wire.client.reset({ ...at, to: 41, epoch: String(2n ** 64n - 1n) });
     expect(await wire.client.getSequence(at)).toMatchObject({ found: true, last: "41", epoch: String(2n ** 64n - 1n) });

@@ -16,6 +16,7 @@ afterEach(() => wire.stop());
 
 const BOUND = { timeout: 20_000 };
 
+// A Session is a bidirectional gRPC stream that carries many calls, each with a correlation id.
 describe("a session", () => {
   it("serves each non-batch call", async () => {
     const session = openSession(wire.client);
@@ -66,7 +67,7 @@ describe("a session", () => {
     expect(await session.halfClose()).toMatchObject({ code: "OK" });
   });
 
-  it("echoes each correlation id, including the maximum and duplicates", async () => {
+  it("echoes each correlation id, including the maximum uint64 and an id that is used twice", async () => {
     const session = openSession(wire.client);
     const ids = ["18446744073709551615", "0", "7", "7"];
     for (const correlationId of ids) session.stream.write({ correlationId, get: { address: fresh() } });
@@ -145,7 +146,7 @@ describe("a session", () => {
   });
 });
 
-describe("a session that breaks", () => {
+describe("a session that is cancelled or reaches its deadline", () => {
   it("cancels its waiting calls, but keeps the attempts that it started", async () => {
     const { at } = await wire.begun();
     const session = openSession(wire.client);
@@ -171,7 +172,7 @@ describe("a session that breaks", () => {
     expect((await session.ended).code).toBe("DEADLINE_EXCEEDED");
   });
 
-  it("lets calls that reached the store take effect", async () => {
+  it("lets calls that have already reached the store take effect", async () => {
     const reference = await openReference();
     const { store, gate } = gated(reference.store, "begin");
     const served = await serveStore(store);

@@ -48,7 +48,7 @@ describe("the memory of a sidecar", { timeout: TEST_MS_MAX }, () => {
     return counts.reduce((sum, { count }) => sum + Number(count), 0);
   }
 
-  it("stays bounded while sessions are not read, and they get all responses later", async () => {
+  it("stays bounded while clients do not read their Session streams, and no response is lost", async () => {
     const calls = 300;
     const sessions = [1, 2, 3].map(() => client.calls.session());
     for (const session of sessions) {
@@ -106,7 +106,7 @@ describe("while a client does not read its unary responses", () => {
   });
   afterEach(() => wire.stop());
 
-  it("ordinary calls are rejected but Renew is served, and service resumes once it reads", async () => {
+  it("other clients' Begins are rejected but Renew is served, and Begin works again once it reads", async () => {
     const address = await replayed(wire.client);
     const held = await wire.begun();
     const connection = connect(`http://${wire.address}`);

@@ -7,7 +7,7 @@ import { protos } from "../../support/protos.ts";
 
 const WORDS = ["订", "🎉", " ", "x", "\ud83c"];
 
-it.each(WORDS)("trailers stay under 8 KiB and well-formed for a huge error message of %j", (word) => {
+it.each(WORDS)("trailers stay well-formed and under 8 KiB for an error message that repeats %j", (word) => {
   const words = word.repeat(20_000);
   const details = { shard: words, attemptId: words, refusal: words, retryAfterMs: 1 };
   const error = new OncewardError("STORE_UNAVAILABLE", words, details);
@@ -27,7 +27,7 @@ it.each([
   expect(metadata?.get("grpc-retry-pushback-ms")).toEqual(pushback);
 });
 
-it("ErrorInfo includes the error code from the store's server", () => {
+it("ErrorInfo includes the error code that the database returned, such as Redis's OOM", () => {
   const error = new OncewardError("STORE_UNAVAILABLE", "shard main refuses", { shard: "main", refusal: "OOM" });
   const { details = [] } = statusOfFault(error);
   const { ErrorInfo } = protos().google.rpc;

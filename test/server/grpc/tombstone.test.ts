@@ -75,7 +75,7 @@ describe("tombstone_retention_ms", () => {
     expect(await keptFor(at)).toBe(30 * DAY);
   });
 
-  it("lets the effect run again when it expires", async () => {
+  it("is the time after which the effect can run again", async () => {
     const request = await succeeded({ tombstoneRetentionMs: 2 * DAY });
     await wire.client.complete(request);
     await wire.advance(2 * DAY - 1);

@@ -20,8 +20,8 @@ function everything(answers: readonly unknown[]): string {
   });
 }
 
-describe("the token of a live attempt", () => {
-  it("is returned only to its holder and by ListRecords", async () => {
+describe("the fencing token of a running attempt", () => {
+  it("appears in no response to another caller, except in that of ListRecords", async () => {
     const { client } = wire;
     const fingerprint = { payload: Buffer.from("A") };
     const { at, token } = await wire.begun({ attemptId: "mine", fingerprint });
@@ -54,7 +54,7 @@ describe("the token of a live attempt", () => {
   });
 });
 
-describe("a caller that does not get the attempt", () => {
+describe("a caller whose Begin does not start an attempt", () => {
   it("sees neither the result nor the checkpoint after a fingerprint mismatch", async () => {
     const { client } = wire;
     const { at, token } = await wire.begun({ fingerprint: { payload: Buffer.from("A") } });
@@ -87,8 +87,8 @@ describe("a caller that does not get the attempt", () => {
   });
 });
 
-describe("a caller that takes over", () => {
-  it("gets the checkpoint in the attempt, and not again in the record", async () => {
+describe("a caller that takes over after a lapse", () => {
+  it("gets the checkpoint in the response's `attempt` field, and not again in its `record` field", async () => {
     const { client } = wire;
     const { at, token } = await wire.begun();
     await client.checkpoint({ address: at, fencingToken: token, name: "half", data: DATA, step: 3 });
@@ -103,7 +103,7 @@ describe("the trace context of the first attempt", () => {
   const first = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
   const second = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-00";
 
-  it("is stored with the record and returned to later callers, regardless of their own", async () => {
+  it("is stored with the record and returned to later callers, even if they send another trace context", async () => {
     const { client } = wire;
     const address = fresh();
     const { attempt } = await client.begin({ address }, { metadata: { traceparent: first } });
@@ -120,7 +120,7 @@ describe("the trace context of the first attempt", () => {
     ["a malformed value", "hello"],
     ["a trace id of zeros", "00-00000000000000000000000000000000-00f067aa0ba902b7-01"],
     ["a span id of zeros", "00-4bf92f3577b34da6a3ce929d0e0e4736-0000000000000000-01"],
-    ["capitals", first.toUpperCase()],
+    ["uppercase hex digits", first.toUpperCase()],
     ["an oversized value", `${first}-${"a".repeat(5000)}`],
   ])("is left empty when the caller sends %s", async (_what, traceparent) => {
     const address = fresh();

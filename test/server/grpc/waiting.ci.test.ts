@@ -26,8 +26,8 @@ function framed(message: Buffer): Buffer {
   return Buffer.concat([head, message]);
 }
 
-describe("a waiting call", () => {
-  it("is woken by a completion on another connection", async () => {
+describe("a call that waits for a running attempt", () => {
+  it("returns the result when the attempt completes", async () => {
     const { at, token } = await wire.begun();
     const [begin, get] = [wire.client.begin({ address: at, ...WAIT }), wire.client.get({ address: at, ...WAIT })];
     await waiters(2);
@@ -43,7 +43,7 @@ describe("a waiting call", () => {
     await waiters(0);
   });
 
-  it("returns before a deadline that is shorter than its wait", async () => {
+  it("returns the current state before its deadline, if the deadline is shorter than wait_ms", async () => {
     const { at } = await wire.begun();
     const answers = await Promise.all([
       wire.client.begin({ address: at, ...WAIT }, { deadlineMs: 4000 }),

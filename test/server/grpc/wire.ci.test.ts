@@ -134,7 +134,7 @@ describe.each([
     );
   });
 
-  it("decodes identically when it is encoded as several merged parts", () => {
+  it("decodes identically when its fields are split into parts that protobuf must merge", () => {
     const type = `onceward.v1.${name}Request`;
     fc.assert(
       fc.property(message as fc.Arbitrary<never>, fc.gen(), (one, gen) => {
@@ -157,7 +157,7 @@ describe.each([
     );
   });
 
-  it("decodes or throws Unreadable when it is truncated or corrupt", () => {
+  it("either decodes or throws Unreadable, but no other error, when it is truncated or corrupt", () => {
     fc.assert(
       fc.property(message as fc.Arbitrary<never>, fc.nat(), fc.nat(255), (one, place, byte) => {
         const written = method.requestSerialize(one);
@@ -198,7 +198,8 @@ describe.each([
 describe("a string in a request", () => {
   const broken = Buffer.from([0x6b, 0xff, 0xfe]);
 
-  it("is reported as invalid UTF-8 between requests with valid strings of the same length", () => {
+  // The decoder caches recent strings, and must not confuse a cached string with an invalid one.
+  it("is reported if it is invalid UTF-8, even after requests with a valid string of the same length", () => {
     const owner = (value: Buffer) => requests.readBeginRequest(bytesField(4, value));
     const [good, bad] = [Buffer.from("a worker"), Buffer.from("a w\xffrker", "latin1")];
     const told = [good, good, bad, bad, good].map((value) => invalidUtf8Fields(owner(value)));
@@ -219,7 +220,7 @@ describe("a string in a request", () => {
     expect(items.map(invalidUtf8Fields)).toEqual([[], ["address.key"], []]);
   });
 
-  it("is reported under the name of its session call if it is invalid UTF-8", () => {
+  it("on a Session stream is reported with the call's name as a prefix if it is invalid UTF-8", () => {
     const message = requests.readSessionRequest(
       bytesField(5, Buffer.concat([bytesField(1, bytesField(4, broken)), bytesField(3, broken)])),
     );

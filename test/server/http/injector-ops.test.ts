@@ -24,7 +24,7 @@ async function ready(notAfter: number, stopping = false): Promise<[number, strin
   return [response.status, await response.text()];
 }
 
-describe("the injector's readiness", () => {
+describe("the readiness check of the Kubernetes sidecar injector", () => {
   it("succeeds while its certificate is valid", async () => {
     expect(await ready(NOW + 1)).toEqual([200, "ok\n"]);
   });
@@ -38,7 +38,7 @@ describe("the injector's readiness", () => {
   });
 });
 
-describe("the injector's ops listener", () => {
+describe("the injector's listener for health checks and metrics", () => {
   it("rejects POST with 405", async () => {
     await ready(NOW + 1);
     const response = await fetch(`http://${ops?.address}/livez`, { method: "POST" });

@@ -48,12 +48,12 @@ describe("a request in JSON", () => {
     expect(readJsonMessage(BEGIN, text)).toMatchObject({ leaseMs });
   });
 
-  it.each(["_-8=", "_-8", "/+8=", "/+8"])("has bytes in either alphabet of base64: %s", (data) => {
+  it.each(["_-8=", "_-8", "/+8=", "/+8"])("may use standard or URL-safe base64: %s", (data) => {
     const read = readJsonMessage("onceward.v1.CheckpointRequest", JSON.stringify({ data }));
     expect(read).toMatchObject({ data: Buffer.from([0xff, 0xef]) });
   });
 
-  it.each(["\n", "\r\n"])("may have base64 in lines that end in %j", (end) => {
+  it.each(["\n", "\r\n"])("may wrap base64 in lines ending in %j", (end) => {
     const body = Buffer.from("receipt ".repeat(20));
     const wrapped = body.toString("base64").replace(/.{1,60}/g, `$&${end}`);
     expect(readJsonMessage(COMPLETE, JSON.stringify({ result: { body: wrapped } }))).toMatchObject({
@@ -102,7 +102,7 @@ describe("a request in JSON", () => {
     ["onceward.v1.BeginBatchRequest", '{"items":{}}', "items: must be a list, in [ ]"],
     ["onceward.v1.BeginBatchRequest", '{"items":[{},{"ownr":""}]}', "items[1].ownr: is unknown: did you mean owner?"],
     ["onceward.v1.ForgetRequest", '{"onlyUnfinished":"true"}', "onlyUnfinished: must be true or false, without quotes"],
-  ])("is rejected with a helpful message, %s: %s", (type, text, why) => {
+  ])("of type %s is rejected with a message that explains the mistake: %s", (type, text, why) => {
     expect(mistakeIn(type, text)).toContain(why);
   });
 

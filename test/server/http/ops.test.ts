@@ -46,23 +46,23 @@ function askRaw(bytes: string): Promise<string> {
   });
 }
 
-describe("the ops listener", () => {
+describe("the ops listener, which serves health checks and metrics,", () => {
   it("reports the port that the system picked", () => {
     expect(ops.address).toMatch(/^127\.0\.0\.1:[1-9]\d*$/);
   });
 
-  it("is live even when the store is down", async () => {
+  it("reports live even when the store is down", async () => {
     status = { ...status, serving: false, reason: "down" };
     expect(await ask("/livez")).toMatchObject({ status: 200, text: "ok\n" });
     expect(await ask("/livez?verbose")).toMatchObject({ status: 200 });
   });
 
-  it("is ready when only the lease store is down, and reports that", async () => {
+  it("reports ready when only the lease store is down, and names that problem", async () => {
     leases = { kind: "quorum", serving: false, reason: "0 of 3 lease nodes vote" };
     expect(await ask("/readyz")).toMatchObject({ status: 200, text: "ok\nleases: 0 of 3 lease nodes vote\n" });
   });
 
-  it("is ready while the store serves, and otherwise reports the reason", async () => {
+  it("reports ready while the store is available, and otherwise reports the reason", async () => {
     expect(await ask("/readyz")).toMatchObject({ status: 200, text: "ok\n" });
     const shards = [
       { name: "main", address: "h1:6379", state: "unavailable", reason: "no route", slots: 4096 },
@@ -71,13 +71,13 @@ describe("the ops listener", () => {
     expect(await ask("/readyz")).toMatchObject({ status: 503, text: "no shard serves\nmain: no route\n" });
   });
 
-  it("is ready with some of its shards, and names those that are down", async () => {
+  it("reports ready while only some shards are available, and names those that are down", async () => {
     const shards = [...status.shards, { ...status.shards[0], name: "b", state: "refused", reason: "another table" }];
     status = { ...status, shards: shards as StoreStatus["shards"] };
     expect(await ask("/readyz")).toMatchObject({ status: 200, text: "ok\nb: another table\n" });
   });
 
-  it("is ready without its store in fail-open mode, unless the shard table is wrong", async () => {
+  it("reports ready without a store in fail-open mode, unless the store has another shard list", async () => {
     settings.fail_open = true;
     const shards = [{ ...status.shards[0], state: "unavailable", reason: "no route" }] as StoreStatus["shards"];
     status = { ...status, serving: false, reason: "no shard serves", shards };
@@ -87,7 +87,7 @@ describe("the ops listener", () => {
     expect((await ask("/readyz")).status).toBe(503);
   });
 
-  it("is live but not ready during shutdown", async () => {
+  it("reports live but not ready during shutdown", async () => {
     stopping.abort();
     expect(await ask("/readyz")).toMatchObject({ status: 503, text: "stopping\n" });
     expect((await ask("/livez")).status).toBe(200);

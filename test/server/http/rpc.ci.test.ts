@@ -101,7 +101,7 @@ describe("a call over HTTP", () => {
     expect(await plain.json()).toMatchObject({ message: expect.stringContaining("is not valid gzip") });
   });
 
-  it("reaches each service, and its duration is recorded", async () => {
+  it("works for the admin, lease, sequence and idempotency services, and its duration is recorded", async () => {
     const observed = vi.spyOn(wire.deps.rpcs, "observe");
     expect((await ask("AdminService/GetServerInfo", {})).body).toMatchObject({ limits: { messageMaxBytes: 4194304 } });
     expect((await ask("LeaseService/Acquire", { resource: "r" })).body).toMatchObject({ outcome: "ACQUIRED" });
@@ -144,7 +144,7 @@ describe("a call over HTTP", () => {
   });
 });
 
-describe("a waiting call over HTTP", () => {
+describe("an HTTP call that waits for a running attempt", () => {
   const waiting = (count: number) => vi.waitUntil(() => wire.deps.waiting.waiting === count, BOUND);
 
   it("stops waiting when the client disconnects", async () => {
@@ -179,13 +179,13 @@ describe("a waiting call over HTTP", () => {
   });
 });
 
-describe("a body over the limit", () => {
+describe("a request body over the size limit", () => {
   const TOO_LONG = {
     code: "invalid_argument",
     message: "the body is longer than 4194304 bytes: send a smaller request",
   };
 
-  it("is rejected by its Content-Length before it is sent", async () => {
+  it("is rejected because of its Content-Length header, before the client sends the body", async () => {
     const { hostname, port } = new URL(`http://${web.address}`);
     const socket = connect(Number(port), hostname);
     const head = `POST ${BEGIN} HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n`;
