@@ -34,7 +34,7 @@ const TWINS: readonly (readonly [string, Parts, Parts])[] = [
 ];
 
 function apart(on: () => Harness): void {
-  it.each(TWINS)("are two records: %s", async (_what, one, other) => {
+  it.each(TWINS)("identify two separate records although they look alike: %s", async (_what, one, other) => {
     const fresh = freshNamespace();
     const named = ([namespace, operation, stream, key]: Parts): RecordAddress => {
       return { namespace: `${fresh}${namespace}`, operation, stream, key };
@@ -68,7 +68,7 @@ function apart(on: () => Harness): void {
     expect((await mine.renew(record.token)).kind).toBe("renewed");
   });
 
-  it("in one stream share a slot but are independent records", async () => {
+  it("in one stream identify independent records, each with its own token", async () => {
     const scope = { namespace: freshNamespace(), stream: "order-7" };
     const subjects = Array.from({ length: 20 }, () => subjectOf(on(), scope));
     const started = await Promise.all(subjects.map((subject) => subject.start()));
@@ -97,7 +97,7 @@ function whole(on: () => Harness): void {
     expect((await subject.read()).address).toEqual(longest);
   });
 
-  it("is distinct if only the last of 512 key bytes differs", async () => {
+  it("differs from another address even if only the last of the key's 512 bytes differs", async () => {
     const key = `${uniqueId()}${"k".repeat(489)}`;
     await subjectOf(on(), { key: `${key}1` }).start();
     expect(await subjectOf(on(), { key: `${key}2` }).get()).toEqual({ kind: "not_found" });

@@ -4,6 +4,10 @@ import { reach, type Situation } from "../support/situations.ts";
 import { narrow, type Subject } from "../support/subject.ts";
 import type { Harness } from "./harness.ts";
 
+// A call is "fenced" if it is rejected because its fencing token is outdated. A stale attempt is one that a later
+// attempt has replaced. The "total limit" (`leaseTotalMs`) caps how long one attempt may hold its lease, renewals
+// included.
+
 /** Renew and Release, and what they share with Checkpoint, beyond the decision tables in the docs. */
 export function attemptCases(on: () => Harness): void {
   describe("a call with an attempt's token", () => table(on));
@@ -83,7 +87,7 @@ function zombies(on: () => Harness): void {
     expect(await subject.read()).toMatchObject({ state: "succeeded", token: fourth, attempts: 3 });
   });
 
-  it("is fenced even if the takeover has the same attempt id", async () => {
+  it("is fenced even if the attempt that took over has the same attempt id", async () => {
     const subject = await reach(on(), "with a lapsed lease", { attemptId: "same" });
     await subject.start({ attemptId: "same" });
     expect(await everyCall(subject, subject.token)).toEqual(FENCED);
@@ -122,7 +126,7 @@ function renewals(on: () => Harness): void {
     expect(await subject.start()).toMatchObject({ takeover: true });
   });
 
-  it("defaults to Begin's lease length, not that of the last renewal", async () => {
+  it("defaults to the lease length that Begin requested, not to the length of the last renewal", async () => {
     const subject = await reach(on(), "with a live lease", { leaseMs: 7 * SECOND });
     await subject.renew(subject.token, { leaseMs: 9 * SECOND });
     await on().advance(8 * SECOND);
@@ -152,7 +156,7 @@ function renewals(on: () => Harness): void {
     expect(await subject.start()).toMatchObject({ takeover: true });
   });
 
-  it("counts the total limit of a takeover from the takeover", async () => {
+  it("counts the total limit from the takeover, for an attempt that took over", async () => {
     const subject = await reach(on(), "with a lapsed lease");
     const second = await subject.start();
     const outcome = await subject.renew(second.record.token, { leaseMs: DAY, leaseTotalMs: LEASE + MINUTE });
@@ -183,7 +187,7 @@ function renewals(on: () => Harness): void {
 }
 
 function releases(on: () => Harness): void {
-  it("ends the attempt without a backoff and without counting it", async () => {
+  it("ends the attempt without a backoff, and does not add it to the attempt count", async () => {
     const print = { algorithm: "sha256", digest: Buffer.alloc(32, 3) };
     const subject = await reach(on(), "with a live lease", { fingerprints: [print] });
     await subject.fail(subject.token, { error: "busy", jitter: 0 });

@@ -4,15 +4,18 @@ import { reach, type Situation } from "../support/situations.ts";
 import { bodyOf, narrow, resultOf, subjectOf } from "../support/subject.ts";
 import type { Harness } from "./harness.ts";
 
+// A Begin "resumes" an attempt if it repeats the attempt id of the running attempt: it gets that attempt back, and no
+// new attempt starts.
+
 const TRACE = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
 
 /** Begin: absent, fingerprint, finished and live records. */
 export function beginCases(on: () => Harness): void {
-  describe("a Begin of an absent record", () => absent(on));
-  describe("a Begin with a different fingerprint", () => fingerprints(on));
-  describe("a Begin of a finished record", () => finished(on));
-  describe("a Begin under a live lease", () => live(on));
-  describe("the duplicate count", () => duplicates(on));
+  describe("a Begin for an address without a record", () => absent(on));
+  describe("a Begin whose fingerprint differs from the record's", () => fingerprints(on));
+  describe("a Begin for a finished record", () => finished(on));
+  describe("a Begin while an attempt holds a live lease", () => live(on));
+  describe("a record's count of duplicate Begins", () => duplicates(on));
 }
 
 function absent(on: () => Harness): void {
@@ -38,7 +41,7 @@ function absent(on: () => Harness): void {
     expect(await subject.start(names)).toMatchObject({ resumed: true, record: names });
   });
 
-  it("starts a new record with any fingerprint after an unfinished one has expired", async () => {
+  it("starts a new record with any fingerprint after an unfinished record has expired", async () => {
     const subject = subjectOf(on());
     const first = await subject.start({ fingerprints: [fingerprint("A")], lapsePolicy: "hold" });
     await on().advance(LEASE + RETENTION.unfinished - 1);
@@ -87,7 +90,7 @@ function fingerprints(on: () => Harness): void {
     expect(outcome.kind).toBe("mismatch");
   });
 
-  it("is a mismatch before the lapse and the attempt limit are checked", async () => {
+  it("is a mismatch even if the lease has lapsed and the attempt limit is reached", async () => {
     const subject = await reach(on(), "with a lapsed lease", { fingerprints: [fingerprint("A")] });
     const outcome = await subject.begin({ fingerprints: [fingerprint("B")], maxAttempts: 1 });
     expect(outcome.kind).toBe("mismatch");
@@ -105,7 +108,7 @@ function fingerprints(on: () => Harness): void {
     expect((await subject.begin()).kind).toBe("replay");
   });
 
-  it("is not a mismatch if the record has no fingerprint, and does not add one", async () => {
+  it("is not a mismatch if the record has no fingerprint, and the record stays without one", async () => {
     const subject = await reach(on(), "with a lapsed lease");
     const second = await subject.start({ fingerprints: [fingerprint("A")] });
     expect(second.record.fingerprint).toBeUndefined();
@@ -113,7 +116,7 @@ function fingerprints(on: () => Harness): void {
     expect((await subject.begin({ fingerprints: [fingerprint("B")] })).kind).toBe("replay");
   });
 
-  it("matches under an older secret, and the record keeps its original fingerprint", async () => {
+  it("matches if the Begin also has the fingerprint of an older secret, which the record keeps", async () => {
     const old = fingerprint("A", "hmac-2023");
     const subject = await reach(on(), "with a lapsed lease", { fingerprints: [old, fingerprint("A", "hmac-2022")] });
     const second = await subject.start({ fingerprints: [fingerprint("A", "hmac-2024"), old] });
@@ -165,7 +168,7 @@ function finished(on: () => Harness): void {
     expect(bodyOf(narrow("replay", await subject.begin()))).toBe("");
   });
 
-  it("replays to the attempt that finished it, regardless of lapse policy and attempt limit", async () => {
+  it("replays even to the attempt that finished it, whatever the lapse policy and attempt limit", async () => {
     const subject = await reach(on(), "succeeded", { attemptId: "mine" });
     const outcome = await subject.begin({ attemptId: "mine", lapsePolicy: "hold", maxAttempts: 1 });
     expect(outcome).toMatchObject({ kind: "replay", record: { token: subject.token } });
@@ -173,7 +176,7 @@ function finished(on: () => Harness): void {
 }
 
 function live(on: () => Harness): void {
-  it("returns the same attempt's lease without extending it", async () => {
+  it("resumes the attempt if the attempt id is the same, without extending the lease", async () => {
     const subject = await reach(on(), "with a live lease", { attemptId: "mine" });
     await on().advance(LEASE - 1);
     const before = await subject.snapshot();
@@ -194,7 +197,7 @@ function live(on: () => Harness): void {
     expect(await subject.start({ attemptId: "mine" })).toMatchObject({ record: { checkpoint: { name: "sent" } } });
   });
 
-  it("resumes a takeover as the same attempt", async () => {
+  it("resumes an attempt that took over, without counting another attempt", async () => {
     const subject = await reach(on(), "with a lapsed lease");
     const second = await subject.start({ attemptId: "second" });
     const again = await subject.start({ attemptId: "second" });
@@ -230,7 +233,7 @@ function duplicates(on: () => Harness): void {
     await expect.poll(async () => (await subject.read()).duplicates).toBe(3);
   });
 
-  it("does not increase when a waiting Begin checks again", async () => {
+  it("does not increase when a Begin that waits for the attempt checks the record again", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.begin({}, { notifyWhenEnded: true });
     await subject.begin({}, { notifyWhenEnded: true, isRepeat: true });
@@ -249,7 +252,7 @@ function duplicates(on: () => Harness): void {
     expect((await subject.read()).duplicates).toBe(0);
   });
 
-  it("survives a failure, dead-lettering and completion", async () => {
+  it("is kept when the attempt fails, the record is dead-lettered, and the record is completed", async () => {
     const subject = await reach(on(), "with a live lease");
     const count = () => expect.poll(async () => (await subject.read()).duplicates);
     await subject.begin();
@@ -262,7 +265,7 @@ function duplicates(on: () => Harness): void {
     await count().toBe(3);
   });
 
-  it("survives a takeover and resets for a new record", async () => {
+  it("is kept through a takeover, and starts at zero for a new record", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.begin();
     await expect.poll(async () => (await subject.read()).duplicates).toBe(1);

@@ -4,12 +4,15 @@ import { reach } from "../support/situations.ts";
 import { narrow } from "../support/subject.ts";
 import type { Harness } from "./harness.ts";
 
+// A checkpoint's step is a number that orders the checkpoints of a record. A checkpoint that is rejected as outdated
+// has the outcome `stale`.
+
 const STEP_MAX = 2n ** 64n - 1n;
 
 /** Checkpoint, beyond what it shares with Renew and Release. */
 export function checkpointCases(on: () => Harness): void {
   describe("a checkpoint", () => saving(on));
-  describe("the step of a checkpoint", () => steps(on));
+  describe("a checkpoint with a step number", () => steps(on));
 }
 
 function saving(on: () => Harness): void {
@@ -24,7 +27,7 @@ function saving(on: () => Harness): void {
     expect([...("checkpoint" in record ? (record.checkpoint?.data ?? []) : [])]).toEqual([0, 1, 254, 255]);
   });
 
-  it("renews by Begin's lease length by default, and never past the total limit", async () => {
+  it("renews the lease by Begin's lease length by default, up to the attempt's total lease limit", async () => {
     const subject = await reach(on(), "with a live lease");
     await on().advance(10 * SECOND);
     expect(await subject.checkpoint(subject.token)).toMatchObject({ leaseLeftMs: LEASE });
@@ -56,7 +59,7 @@ function saving(on: () => Harness): void {
   });
 
   it.each(["lapse", "release", "failure", "operator"] as const)(
-    "is passed to the next attempt after: %s",
+    "is passed to the next attempt after the previous attempt was ended by: %s",
     async (how) => {
       const subject = await reach(on(), "with a live lease");
       await subject.checkpoint(subject.token, { name: "sent", step: 9n });
@@ -77,7 +80,7 @@ function saving(on: () => Harness): void {
 }
 
 function steps(on: () => Harness): void {
-  it("is stale if it is below the saved step, and neither saves nor renews", async () => {
+  it("is stale if its step is below the saved step, and is not saved and does not renew the lease", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.checkpoint(subject.token, { name: "fifth", step: 5n });
     await on().advance(SECOND);
@@ -87,13 +90,13 @@ function steps(on: () => Harness): void {
     expect(await subject.snapshot()).toEqual(before);
   });
 
-  it("is saved again if it is the same, because the response may have been lost", async () => {
+  it("is saved again if its step equals the saved step, because a response may have been lost", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.checkpoint(subject.token, { name: "fifth", step: 5n });
     expect((await subject.checkpoint(subject.token, { name: "fifth", step: 5n })).kind).toBe("saved");
   });
 
-  it("of 0 is always saved, and any step may follow it", async () => {
+  it("is always saved if its step is 0, and any step may follow it", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.checkpoint(subject.token, { name: "fifth", step: 5n });
     expect((await subject.checkpoint(subject.token, { name: "last", step: 0n })).kind).toBe("saved");
@@ -101,7 +104,8 @@ function steps(on: () => Harness): void {
     expect((await subject.checkpoint(subject.token, { name: "first", step: 1n })).kind).toBe("saved");
   });
 
-  it("is stale for the cause of an unknown outcome, unless only another cause is saved", async () => {
+  // A checkpoint named "onceward:cause …" records why an attempt's outcome is unknown. It holds no progress.
+  it("that only records a cause replaces another cause, but is stale after a real recovery point", async () => {
     const subject = await reach(on(), "with a live lease");
     const save = async (name: string, step: bigint) => (await subject.checkpoint(subject.token, { name, step })).kind;
     expect([await save("onceward:cause a", 1n), await save("onceward:cause b", 1n)]).toEqual(["saved", "saved"]);
@@ -109,7 +113,7 @@ function steps(on: () => Harness): void {
     expect(await subject.read()).toMatchObject({ checkpoint: { name: "charged" } });
   });
 
-  it("is compared across the attempts of a record", async () => {
+  it("is stale if its step is below a step that an earlier attempt saved", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.checkpoint(subject.token, { name: "fifth", step: 5n });
     await on().advance(LEASE);
@@ -124,7 +128,7 @@ function steps(on: () => Harness): void {
     ["2^53 + 1, which a double cannot hold", 2n ** 53n + 1n, 2n ** 53n],
     ["2^32", 2n ** 32n, 2n ** 32n - 1n],
     ["10^17, which sorts before 9 * 10^16 as a string", 10n ** 17n, 9n * 10n ** 16n],
-  ])("is compared exactly: %s", async (_what, newer, older) => {
+  ])("is ordered by its exact step, without rounding: %s", async (_what, newer, older) => {
     const subject = await reach(on(), "with a live lease");
     expect((await subject.checkpoint(subject.token, { step: older })).kind).toBe("saved");
     expect((await subject.checkpoint(subject.token, { step: newer })).kind).toBe("saved");

@@ -5,11 +5,14 @@ import { reach } from "../support/situations.ts";
 import { narrow, type Subject, subjectOf } from "../support/subject.ts";
 import type { Harness } from "./harness.ts";
 
+// Tokens come from the store's clock. Addresses are hashed to slots, and all records of one stream share a slot. An
+// "ending" is any way in which an attempt ends so that its address can be started again.
+
 /** Tokens always increase, and a wrong clock alone breaks no guarantee. */
 export function clockCases(on: () => Harness): void {
-  describe("the tokens of an address", () => tokens(on));
-  describe("a clock that is set back", () => back(on));
-  describe("a clock that jumps forward", () => forward(on));
+  describe("the fencing tokens of an address", () => tokens(on));
+  describe("a store whose clock is set back", () => back(on));
+  describe("a store whose clock jumps forward", () => forward(on));
 }
 
 /** Runs `act` with the clock set back by `ms`, and sets it forward again by as much. */
@@ -62,7 +65,7 @@ function tokens(on: () => Harness): void {
     expect(await tokenOf(subjectOf(on()))).toBe(nowUs);
   });
 
-  it.each(ENDING_NAMES)("increase after %s without the test advancing the clock", async (how) => {
+  it.each(ENDING_NAMES)("increase after %s, without any further passing of time", async (how) => {
     const subject = subjectOf(on());
     const first = await tokenOf(subject);
     await end(how, subject, first);
@@ -130,7 +133,7 @@ function back(on: () => Harness): void {
     expect(await subject.state()).toBe("unknown");
   });
 
-  it("freezes only leases written before the step, so a new lease in the same slot lapses on time", async () => {
+  it("pauses only the leases that began before the change, so a new lease still lapses on time", async () => {
     const scope = { namespace: freshNamespace(), stream: "s" };
     const [late, other] = [subjectOf(on(), scope), subjectOf(on(), scope)];
     await late.start();
@@ -180,7 +183,7 @@ function back(on: () => Harness): void {
     });
   });
 
-  it("still restores a lost completion whose token is now ahead of the clock", async () => {
+  it("still accepts a Complete for a lost record although its token is now ahead of the clock", async () => {
     const subject = subjectOf(on());
     const token = await tokenOf(subject);
     await subject.lose();
@@ -191,7 +194,7 @@ function back(on: () => Harness): void {
     });
   });
 
-  it("hides no record from the list", async () => {
+  it("still lists a record that was created before the change", async () => {
     const namespace = freshNamespace();
     const subject = subjectOf(on(), { namespace });
     await subject.start();

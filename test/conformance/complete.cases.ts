@@ -5,13 +5,18 @@ import { reach, type Situation } from "../support/situations.ts";
 import { bodyOf, narrow, subjectOf } from "../support/subject.ts";
 import type { Harness } from "./harness.ts";
 
+// A completion is a Complete call. It is "final" if it reports success or a permanent failure, and "retryable" if it
+// reports a failure that may be retried. It is "late" if the attempt's lease had already ended. It is "fenced" if its
+// token is rejected. It "restores" a record if the store has lost the attempt and stores the result anyway. In titles,
+// "record: …" is the record's situation before the call.
+
 /** Complete of an existing record. `loss.cases.ts` covers missing records. */
 export function completeCases(on: () => Harness): void {
   describe("a final completion with the current token", () => final(on));
   describe("a retryable completion with the current token", () => retryable(on));
-  describe("the first final completion", () => first(on));
-  describe("a completion with a token below the current one", () => fenced(on));
-  describe("a completion with a token above the current one", () => above(on));
+  describe("a second final completion of a finished record", () => first(on));
+  describe("a completion with a token below the record's token", () => fenced(on));
+  describe("a completion with a token above the record's token", () => above(on));
 }
 
 const RUNNING_OR_ENDED: readonly (readonly [Situation, { readonly late: boolean }])[] = [
@@ -53,7 +58,7 @@ function final(on: () => Harness): void {
       begun: { fingerprints: [PRINT], traceparent: TRACE, owner: "Jürgen", retentionMs: 3 * MINUTE },
       ended: { result: result({ contentType: "text/plain", metadata: { a: "1" }, reference: "s3://b" }), error: "é" },
     },
-  ])("returns the record as it is stored, $what", async ({ begun, ended }) => {
+  ])("returns the same record that a later read returns, $what", async ({ begun, ended }) => {
     const subject = subjectOf(on());
     const { record } = await subject.start(begun);
     await subject.begin(begun); // a duplicate is counted
@@ -61,7 +66,7 @@ function final(on: () => Harness): void {
     expect(plain(outcome.record)).toEqual(plain(await subject.read()));
   });
 
-  it("is stored as not late in the lease's last millisecond, and as late in the next", async () => {
+  it("is not late in the lease's last millisecond, and is late one millisecond after that", async () => {
     const [early, tardy] = [await reach(on(), "with a live lease"), await reach(on(), "with a live lease")];
     await on().advance(LEASE - 1);
     expect(await early.finish(early.token)).toMatchObject({ late: false });
@@ -69,7 +74,7 @@ function final(on: () => Harness): void {
     expect(await tardy.finish(tardy.token)).toMatchObject({ late: true });
   });
 
-  it("keeps an earlier attempt's error if it has none, and drops the checkpoint", async () => {
+  it("keeps an earlier attempt's error if it reports no error itself, and deletes the checkpoint", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.fail(subject.token, { error: "gateway busy", jitter: 0 });
     const second = await subject.start();
@@ -116,7 +121,7 @@ function retryable(on: () => Harness): void {
     ["failed", { differs: true }],
     ["succeeded, its body gone", { differs: true }],
     ["resolved as succeeded", { differs: true }],
-  ] as const)("is already stored and changes nothing (record: %s, %o)", async (situation, { differs }) => {
+  ] as const)("returns already_stored and changes nothing (record: %s, %o)", async (situation, { differs }) => {
     const subject = await reach(on(), situation);
     const before = await subject.snapshot();
     const outcome = await subject.complete(subject.token, { kind: "retryable", error: "again", retryAfterMs: 5 });
@@ -124,13 +129,13 @@ function retryable(on: () => Harness): void {
     expect(await subject.snapshot()).toEqual(before);
   });
 
-  it("does not store its result", async () => {
+  it("does not store a result, even if the call includes one", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.fail(subject.token, { result: result({ body: Buffer.from("half") }) });
     expect(await subject.read()).not.toHaveProperty("result");
   });
 
-  it("can be followed by a success of the same attempt until another attempt starts", async () => {
+  it("can be followed by a success of the same attempt, but only until another attempt starts", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.fail(subject.token, { jitter: 0 });
     expect(await subject.finish(subject.token)).toMatchObject({ late: true });
@@ -142,7 +147,7 @@ function retryable(on: () => Harness): void {
 }
 
 function first(on: () => Harness): void {
-  it.each(["succeeded", "failed"] as const)("is already stored when it is repeated: %s", async (kind) => {
+  it.each(["succeeded", "failed"] as const)("returns already_stored if it repeats the first: %s", async (kind) => {
     const subject = await reach(on(), "with a live lease");
     const parts = { kind, error: "", result: result({ body: Buffer.from("r"), metadata: { a: "1", b: "2" } }) };
     await subject.finish(subject.token, parts);
@@ -163,7 +168,7 @@ function first(on: () => Harness): void {
     ["an extra metadata entry", { ...kept, metadata: { a: "1", b: "" } }],
     ["missing metadata", { ...kept, metadata: {} }],
     ["reference", { ...kept, reference: "s3://b/2" }],
-  ])("wins, and a second one is reported as different: %s", async (_what, other) => {
+  ])("is reported as different and leaves the first result, if the results differ in: %s", async (_what, other) => {
     const subject = await reach(on(), "with a live lease");
     await subject.finish(subject.token, { result: result(kept) });
     const before = await subject.snapshot();
@@ -177,7 +182,7 @@ function first(on: () => Harness): void {
     ["with a result, then without", result(), undefined],
     ["without a result, then with", undefined, result()],
     ["without a result, then with an empty one", undefined, result({ body: Buffer.alloc(0) })],
-  ])("wins, and a second one is reported as different: %s", async (_what, one, other) => {
+  ])("is reported as different if only one of the two completions has a result: %s", async (_what, one, other) => {
     const subject = await reach(on(), "with a live lease");
     await subject.finish(subject.token, { result: one });
     const outcome = await subject.complete(subject.token, { result: other });
@@ -188,21 +193,21 @@ function first(on: () => Harness): void {
   it.each([
     ["succeeded", "failed"],
     ["failed", "succeeded"],
-  ] as const)("wins, and a second one is reported as different: %s, then %s", async (one, other) => {
+  ] as const)("is reported as different if the attempt reports %s, then %s", async (one, other) => {
     const subject = await reach(on(), "with a live lease");
     await subject.finish(subject.token, { kind: one });
     const outcome = await subject.complete(subject.token, { kind: other });
     expect(outcome).toMatchObject({ kind: "already_stored", differs: true, record: { state: one } });
   });
 
-  it("is not reported as different from one that differs only in its error", async () => {
+  it("is not reported as different if only its error message differs from the first", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.finish(subject.token, { kind: "failed", error: "declined" });
     const outcome = await subject.complete(subject.token, { kind: "failed", error: "declined, it says" });
     expect(outcome).toMatchObject({ kind: "already_stored", differs: false, record: { lastError: "declined" } });
   });
 
-  it("wins if an operator made it and the executor completes later", async () => {
+  it("leaves the result that an operator stored with Resolve, and reports whether it differs", async () => {
     const subject = await reach(on(), "resolved as succeeded");
     expect(await subject.complete(subject.token)).toMatchObject({ kind: "already_stored", differs: false });
     const other = result({ body: Buffer.from("what really happened") });
@@ -225,7 +230,7 @@ function fenced(on: () => Harness): void {
     });
   }
 
-  it("returns the result of the attempt that took over", async () => {
+  it("is fenced, and returns the result of the attempt that took over", async () => {
     const subject = await reach(on(), "with a lapsed lease");
     const second = await subject.start();
     await subject.finish(second.record.token, { result: result({ body: Buffer.from("by the second") }) });
@@ -253,7 +258,7 @@ function above(on: () => Harness): void {
     expect(await subject.snapshot()).toEqual(before);
   });
 
-  it.each(unfinished)("is restored after a known data loss (record: %s)", async (situation) => {
+  it.each(unfinished)("restores the record after a known data loss (record: %s)", async (situation) => {
     const subject = await reach(on(), situation);
     await on().advance(1);
     await on().noticeLoss(0);
@@ -264,7 +269,8 @@ function above(on: () => Harness): void {
     expect((await subject.complete(subject.token)).kind).toBe("fenced");
   });
 
-  it.each(unfinished)("returns not_found if it is retryable or newer than the loss (record: %s)", async (situation) => {
+  // "Too new" means that its token was issued after the period of the known data loss.
+  it.each(unfinished)("is not restored after a loss if it is retryable or too new (record: %s)", async (situation) => {
     const subject = await reach(on(), situation);
     await on().advance(1);
     await on().noticeLoss(0);
@@ -274,7 +280,7 @@ function above(on: () => Harness): void {
     expect(await subject.snapshot()).toEqual(before);
   });
 
-  it("drops the earlier fingerprint, owner and checkpoint when it is restored", async () => {
+  it("drops the earlier attempt's fingerprint, owner and checkpoint when it restores the record", async () => {
     const subject = subjectOf(on());
     const first = await subject.start({ fingerprints: [{ algorithm: "sha256", digest: Buffer.alloc(32, 7) }] });
     await subject.checkpoint(first.record.token);

@@ -9,14 +9,14 @@ import type { Harness } from "./harness.ts";
  */
 export function correctedCases(on: () => Harness): void {
   describe("a key whose attempts were all released", () => untouched(on));
-  describe("a key that may have been executed", () => touched(on));
+  describe("a key with an attempt that may have run the effect", () => touched(on));
 }
 
 const WRONG = { fingerprints: [fingerprint("A")] };
 const RIGHT = { fingerprints: [fingerprint("B")] };
 
 function untouched(on: () => Harness): void {
-  it("accepts a corrected request, and then matches only that request", async () => {
+  it("accepts a corrected request, and from then on matches only the corrected fingerprint", async () => {
     const subject = await reach(on(), "released", WRONG);
     const { record } = await subject.start(RIGHT);
     expect(record).toMatchObject({ attempts: 1, fingerprint: RIGHT.fingerprints[0] });
@@ -33,14 +33,14 @@ function untouched(on: () => Harness): void {
     expect((await subject.start(RIGHT)).record.checkpoint).toBeUndefined();
   });
 
-  it("passes its checkpoint to the same request", async () => {
+  it("passes the released attempt's checkpoint to a retry of the same request", async () => {
     const subject = await reach(on(), "with a live lease", WRONG);
     await subject.checkpoint(subject.token, { name: "sent" });
     await subject.release(subject.token);
     expect((await subject.start(WRONG)).record).toMatchObject({ checkpoint: { name: "sent" } });
   });
 
-  it("adopts the next request's fingerprint if the first had none", async () => {
+  it("adopts the next request's fingerprint if the first request had no fingerprint", async () => {
     const subject = await reach(on(), "released");
     await subject.start(RIGHT);
     expect((await subject.begin(WRONG)).kind).toBe("mismatch");
@@ -51,7 +51,7 @@ function untouched(on: () => Harness): void {
     expect((await subject.start()).record.fingerprint).toBeUndefined();
   });
 
-  it("keeps its fingerprint if the released attempt completes before another begins", async () => {
+  it("keeps its fingerprint if the released attempt completes before another attempt begins", async () => {
     const subject = await reach(on(), "released", WRONG);
     expect(await subject.finish(subject.token)).toMatchObject({ late: true });
     expect((await subject.begin(RIGHT)).kind).toBe("mismatch");
@@ -64,7 +64,7 @@ function untouched(on: () => Harness): void {
     expect((await subject.start(WRONG)).record).toMatchObject({ attempts: 1, fingerprint: WRONG.fingerprints[0] });
   });
 
-  it("keeps its sequence number for the corrected request", async () => {
+  it("keeps its sequence number in the stream, even if the corrected request sets no ordering", async () => {
     const stream = streamOf(on(), "strict_next");
     const one = stream.effect(1n);
     await one.release((await one.start(WRONG)).record.token);
@@ -75,14 +75,14 @@ function untouched(on: () => Harness): void {
 }
 
 function touched(on: () => Harness): void {
-  it("keeps its fingerprint after a retryable failure", async () => {
+  it("still rejects a different fingerprint after a retryable failure and a release", async () => {
     const subject = await reach(on(), "with a live lease", WRONG);
     await subject.fail(subject.token, { jitter: 0 });
     await subject.release((await subject.start(WRONG)).record.token);
     expect((await subject.begin(RIGHT)).kind).toBe("mismatch");
   });
 
-  it("keeps its fingerprint after a lapse", async () => {
+  it("still rejects a different fingerprint after a lapse and a release", async () => {
     const subject = await reach(on(), "with a lapsed lease", WRONG);
     await subject.release((await subject.start(WRONG)).record.token);
     expect((await subject.begin(RIGHT)).kind).toBe("mismatch");

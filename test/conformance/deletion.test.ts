@@ -85,7 +85,7 @@ const WAYS: Readonly<Record<string, Finish>> = {
 /** The embedded store may delete a record up to a minute late. */
 const MARGIN = 2 * MINUTE;
 
-describe.each(Object.entries({ embedded, redis, redisInBatches }))("a result's body in %s", (_name, open) => {
+describe.each(Object.entries({ embedded, redis, redisInBatches }))("a result's body in the store %s", (_name, open) => {
   let harness: Searchable;
   beforeAll(async () => {
     harness = await open();
@@ -107,11 +107,12 @@ describe.each(Object.entries({ embedded, redis, redisInBatches }))("a result's b
   }
 
   describe.each([36, 1024, 1025])("with %i bytes", (size) => {
-    it.each(Object.entries(WAYS))("is deleted before its tombstone: %s", async (_way, finish) => {
+    it.each(Object.entries(WAYS))("is deleted before its record expires: %s", async (_way, finish) => {
       const subject = await expectDeleted(finish, size, HOUR);
       expect(resultOf(narrow("replay", await subject.begin()))).toMatchObject({ body: undefined, bodySize: size });
     });
 
+    // Also checks that such a body is stored inside the record, without a digest, exactly if it has at most 1024 bytes.
     it.each([
       ["Complete", completing({}, { retention: EQUAL })],
       [
@@ -119,7 +120,7 @@ describe.each(Object.entries({ embedded, redis, redisInBatches }))("a result's b
         completing({ retentionMs: TOMBSTONE }, { retention: SHORTER }),
       ],
       ["Resolve", resolving({}, EQUAL)],
-    ])("is stored inline if it is small and expires with its record: %s", async (_way, finish) => {
+    ])("that is retained as long as its record is deleted together with the record: %s", async (_way, finish) => {
       const inspect: Finish = async (subject, ...rest) => {
         await finish(subject, ...rest);
         const { result } = narrow("replay", await subject.begin()).record;

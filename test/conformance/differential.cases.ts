@@ -32,7 +32,7 @@ export function differentialCases(
     for (const harness of harnesses) await harness.close();
   });
 
-  it(`returns the same outcomes as the reference, seed ${SEED}`, { timeout: 2 * PLAY_MS_MAX }, async () => {
+  it(`returns the reference store's outcomes, seed ${SEED}`, { timeout: 2 * PLAY_MS_MAX }, async () => {
     const property = fc.asyncProperty(histories(HISTORY_LENGTH_MAX), async (history) => {
       if (reference === undefined) throw new Error("the reference is not open");
       for await (const { event, answers } of play(reference, harnesses, history, options)) {

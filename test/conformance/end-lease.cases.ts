@@ -14,30 +14,30 @@ export function endLeaseCases(on: () => Harness): void {
     return subject;
   }
 
-  describe("ending a lease", () => {
-    it("lets the next Begin take over immediately, with maybe_executed", async () => {
+  describe("a Renew with end_lease, which makes the lease lapse immediately,", () => {
+    it("lets the next Begin take over without waiting, with maybe_executed set", async () => {
       const record = { attempts: 2, maybeExecuted: true };
       expect(await (await ended()).begin()).toMatchObject({ kind: "started", takeover: true, record });
     });
 
-    it("leaves the outcome unresolved under HOLD", async () => {
+    it("makes the next Begin return unresolved if that Begin has the lapse policy HOLD", async () => {
       expect(await (await ended()).begin({ lapsePolicy: "hold" })).toMatchObject({ kind: "unresolved" });
     });
 
-    it("still accepts a late Complete", async () => {
+    it("does not prevent a late Complete of the attempt from being stored", async () => {
       const subject = await ended();
       expect(await subject.complete(subject.token)).toMatchObject({ kind: "stored" });
       expect(await subject.begin()).toMatchObject({ kind: "replay" });
     });
 
-    it("does not affect a later attempt when the request is delayed", async () => {
+    it("is rejected, and changes nothing, if it arrives after a later attempt has begun", async () => {
       const subject = await ended();
       await subject.begin();
       expect(await subject.renew(subject.token, END)).toEqual({ kind: "fenced" });
       expect(await subject.begin()).toMatchObject({ kind: "in_progress" });
     });
 
-    it("keeps the stream reserved for the retry", async () => {
+    it("keeps the stream reserved for a retry of the same event, so a later event must wait", async () => {
       const stream = streamOf(on(), "monotonic");
       const first = stream.effect(1n);
       await first.renew((await first.start()).record.token, END);

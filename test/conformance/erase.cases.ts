@@ -3,6 +3,9 @@ import { DAY, fingerprint, HOUR, LEASE, MINUTE, result } from "../support/comman
 import { narrow, subjectOf } from "../support/subject.ts";
 import type { Harness } from "./harness.ts";
 
+// Erase deletes the result and the error messages of a finished record, for privacy. The record stays, so the effect
+// does not run again. A compact tombstone is a smaller form of tombstone that keeps fewer fields.
+
 const FIELDS = { contentType: "text/plain", metadata: { email: "secret" }, reference: "s3://secret" };
 const ERASED = { body: undefined, bodySize: 1, metadata: [], reference: "", contentType: "" };
 const KINDS = [
@@ -25,7 +28,7 @@ export function eraseCases(on: () => Harness): void {
   }
 
   describe("Erase", () => {
-    it.each(KINDS)("removes $name and the errors, and replays the record until it expires", async (one) => {
+    it.each(KINDS)("removes the result and errors ($name), but the record is still replayed", async (one) => {
       for (const kind of ["succeeded", "failed"] as const) {
         const effect = await finished(one, kind);
         const { token, attempts, expiresAt, updatedAt, extensions } = await effect.read();
@@ -43,7 +46,7 @@ export function eraseCases(on: () => Harness): void {
       }
     });
 
-    it("keeps a compact tombstone", async () => {
+    it("leaves a compact tombstone in place, which still prevents a second run", async () => {
       const effect = await finished({ name: "", size: 6, retention: { compact: true } }, "succeeded");
       await on().advance(HOUR);
       narrow("erased", await on().store.erase(effect.at));
@@ -70,7 +73,7 @@ export function eraseCases(on: () => Harness): void {
       }
     });
 
-    it("creates no record, and does not bring back a forgotten one", async () => {
+    it("creates no record for an unused address, and does not bring back a forgotten record", async () => {
       const effect = await finished({ name: "", size: 6, retention: {} }, "succeeded");
       await Promise.all([on().store.erase(effect.at), effect.forget()]);
       for (const { at, start } of [effect, subjectOf(on())]) {

@@ -4,6 +4,10 @@ import { reach, type Situation } from "../support/situations.ts";
 import { bodyOf, narrow, subjectOf } from "../support/subject.ts";
 import type { Harness } from "./harness.ts";
 
+// Forget deletes a record, and leaves a "fence" at its address for a limited time: a token that is higher than the
+// record's, so that calls of the record's attempts are rejected as `fenced`. In titles, "was: …" and "record: …" are
+// the record's situation before the Forget.
+
 const PRESENT: readonly Situation[] = [
   ...(["with a live lease", "with a lapsed lease", "backing off", "released", "resolved to be retried"] as const),
   ...(["dead-lettered after a lapse", "dead-lettered after a failure", "succeeded", "failed"] as const),
@@ -13,7 +17,7 @@ const PRESENT: readonly Situation[] = [
 /** Forget: the next Begin starts a new record, and stale attempts stay fenced. */
 export function forgetCases(on: () => Harness): void {
   describe("a forgotten record", () => forgotten(on));
-  describe("a conditional Forget", () => guarded(on));
+  describe("a Forget with options", () => guarded(on));
   describe("the fence that a forgotten record leaves", () => fence(on));
 }
 
@@ -40,7 +44,7 @@ function forgotten(on: () => Harness): void {
     expect(bodyOf(narrow("replay", await subject.begin()))).toBe("anew");
   });
 
-  it("loses its separately stored body", async () => {
+  it("loses its separately stored body, so a new record at the address does not replay it", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.finish(subject.token, { result: resultOf(5000) });
     await subject.forget();
@@ -51,7 +55,7 @@ function forgotten(on: () => Harness): void {
 }
 
 function guarded(on: () => Harness): void {
-  it.each(PRESENT)("is fenced by a different token, and returns the record (record: %s)", async (situation) => {
+  it.each(PRESENT)("is fenced and returns the record if the given token differs (record: %s)", async (situation) => {
     const subject = await reach(on(), situation);
     const before = await subject.snapshot();
     for (const token of [subject.token - 1n, subject.token + 1n, HIGHEST_TOKEN]) {
@@ -61,7 +65,7 @@ function guarded(on: () => Harness): void {
     expect(await subject.snapshot()).toEqual(before);
   });
 
-  it.each(PRESENT)("deletes the record with a matching token (record: %s)", async (situation) => {
+  it.each(PRESENT)("deletes the record if the given token matches (record: %s)", async (situation) => {
     const subject = await reach(on(), situation);
     expect(await subject.forget({ token: subject.token })).toEqual({ kind: "forgotten" });
     expect(await subject.forget({ token: subject.token })).toEqual({ kind: "not_found" });
@@ -76,7 +80,7 @@ function guarded(on: () => Harness): void {
     expect((await subject.get()).kind).toBe(finished ? "found" : "not_found");
   });
 
-  it("returns the whole result of a record that has finished in the meantime", async () => {
+  it("with an outdated token is fenced, and returns the result of the attempt that finished since", async () => {
     const subject = await reach(on(), "dead-lettered after a failure");
     await subject.resolve({ resolution: "retry" });
     const { record } = await subject.start();
@@ -91,14 +95,14 @@ function guarded(on: () => Harness): void {
     ["with a live lease", true],
     ["with a lapsed lease", false],
     ["released", false],
-  ] as const)("reports on request whether it ended a live lease: %s", async (situation, wasLive) => {
+  ] as const)("with reportWasLive reports whether it ended a live lease (record: %s)", async (situation, wasLive) => {
     const subject = await reach(on(), situation);
     expect(await subject.forget({ reportWasLive: true })).toEqual({ kind: "forgotten", wasLive });
   });
 }
 
 function fence(on: () => Harness): void {
-  it.each(PRESENT)("rejects every call of a stale attempt (was: %s)", async (situation) => {
+  it.each(PRESENT)("rejects every call of the forgotten attempt (was: %s)", async (situation) => {
     const subject = await reach(on(), situation);
     await subject.forget();
     const fenced = async () => [
@@ -114,7 +118,7 @@ function fence(on: () => Harness): void {
     expect(await fenced()).toEqual(["fenced", "fenced", "fenced", "fenced", "fenced"]);
   });
 
-  it("lasts exactly as long as requested", async () => {
+  it("lasts exactly as long as the Forget requested", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.forget(2 * HOUR);
     await on().advance(2 * HOUR - 1);
@@ -134,7 +138,7 @@ function fence(on: () => Harness): void {
     expect((await subject.start()).record.token).toBeGreaterThan(record.token);
   });
 
-  it("has a token above all earlier tokens of its slot, and below all later ones", async () => {
+  it("has a token above all earlier tokens in the record's stream, and below all later tokens", async () => {
     const scope = { namespace: "forgetting", stream: `s-${on().nowUs()}` };
     const [subject, other, third] = [subjectOf(on(), scope), subjectOf(on(), scope), subjectOf(on(), scope)];
     const { record } = await subject.start();
@@ -145,7 +149,7 @@ function fence(on: () => Harness): void {
     expect((await third.start()).record.token).toBeGreaterThan(raised);
   });
 
-  it("lets a completion restore a later lost record, unless its token is in the future", async () => {
+  it("lets a later attempt's Complete store its result after a data loss, unless its token is too new", async () => {
     const subject = await reach(on(), "forgotten");
     expect((await subject.complete(HIGHEST_TOKEN)).kind).toBe("not_found");
     await on().advance(1);

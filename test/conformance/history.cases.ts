@@ -4,6 +4,9 @@ import { HOUR, SECOND } from "../support/commands.ts";
 import { narrow, subjectOf } from "../support/subject.ts";
 import type { Harness } from "./harness.ts";
 
+// Format 2 of the stored data adds extensions to a record. One of them is the history: the list of the record's earlier
+// attempts.
+
 const trace = (digit: number) => `00-${String(digit).repeat(32)}-${String(digit).repeat(16)}-01`;
 
 /** In format 1 the same steps must leave no extension, because the first releases could not read the record. */
@@ -56,7 +59,7 @@ export function historyCases(on: () => Harness): void {
       expect((await effect.read()).extensions?.history).toEqual(inFormat2(expected));
     });
 
-    it("lists a lapsed attempt once when it is dead-lettered and then resolved", async () => {
+    it("lists a lapsed attempt only once, even if the record is dead-lettered and then resolved", async () => {
       const effect = subjectOf(on());
       await effect.start({ leaseMs: SECOND });
       await on().advance(SECOND);

@@ -26,11 +26,11 @@ const LACKING = [
 
 /** Results with fields that were omitted because they were too long. */
 export function lackingCases(on: () => Harness): void {
-  describe.each(LACKING)("a result that omits $what", ({ lacks, kept }) => {
+  describe.each(LACKING)("a result that had to be stored without $what", ({ lacks, kept }) => {
     it.each([
       ["in time", 0],
       ["late", LEASE],
-    ])("is stored with its omitted fields listed, when completed %s", async (_when, after) => {
+    ])("lists the fields that were omitted, when the attempt completes %s", async (_when, after) => {
       const subject = subjectOf(on());
       const { record } = await subject.start();
       await on().advance(after);

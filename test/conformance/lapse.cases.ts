@@ -7,7 +7,7 @@ import type { Harness } from "./harness.ts";
 /** Begin: lapsed, retryable, released and dead-lettered records. */
 export function lapseCases(on: () => Harness): void {
   describe("a Begin after a lapse", () => takeover(on));
-  describe("a Begin after a lapse under the hold policy", () => hold(on));
+  describe("a Begin with the lapse policy hold on the record or the call", () => hold(on));
   describe("the attempt limit", () => maxAttempts(on));
   describe("a Begin after a retryable failure", () => retryable(on));
   describe("a Begin after a release", () => released(on));
@@ -32,7 +32,7 @@ function takeover(on: () => Harness): void {
     expect(second.record.token).toBeGreaterThan(subject.token);
   });
 
-  it("does not resume the lapsed attempt by its attempt id", async () => {
+  it("takes over instead of resuming, even if it repeats the lapsed attempt's id", async () => {
     const subject = await reach(on(), "with a lapsed lease", { attemptId: "mine" });
     const second = await subject.start({ attemptId: "mine" });
     expect(second).toMatchObject({ takeover: true, resumed: false, record: { attempts: 2 } });
@@ -45,7 +45,7 @@ function takeover(on: () => Harness): void {
     expect((await subject.begin()).kind).toBe("in_progress");
   });
 
-  it("finds the record unknown, never absent, until the unfinished retention expires", async () => {
+  it("finds the record in the state unknown, not absent, until the unfinished record expires", async () => {
     const subject = await reach(on(), "with a live lease");
     await on().advance(LEASE - 1);
     expect(await subject.state()).toBe("in_progress");
@@ -63,7 +63,7 @@ function hold(on: () => Harness): void {
     ["hold", "take_over"],
     ["take_over", "hold"],
     ["hold", "hold"],
-  ] as const)("is unresolved if the lapsed attempt has %s and the Begin has %s", async (lapsed, inHand) => {
+  ] as const)("is unresolved if the lapsed attempt's policy is %s and the Begin's is %s", async (lapsed, inHand) => {
     const subject = await reach(on(), "with a lapsed lease", { lapsePolicy: lapsed });
     const before = await subject.snapshot();
     const outcome = narrow("unresolved", await subject.begin({ lapsePolicy: inHand }));
@@ -72,19 +72,19 @@ function hold(on: () => Harness): void {
     expect(await subject.snapshot()).toEqual(before);
   });
 
-  it("is unresolved for the lapsed attempt itself", async () => {
+  it("returns unresolved even if it repeats the lapsed attempt's id", async () => {
     const subject = await reach(on(), "with a lapsed lease", { attemptId: "mine", lapsePolicy: "hold" });
     expect((await subject.begin({ attemptId: "mine" })).kind).toBe("unresolved");
   });
 
-  it("uses the last attempt's policy, not that of an earlier resolved attempt", async () => {
+  it("takes over if only an earlier attempt, which an operator has resolved, had the policy hold", async () => {
     const subject = await reach(on(), "resolved to be retried", { lapsePolicy: "hold" });
     await subject.start({ lapsePolicy: "take_over" });
     await on().advance(LEASE);
     expect(await subject.start({ lapsePolicy: "take_over" })).toMatchObject({ takeover: true });
   });
 
-  it("does not hold a retryable failure or a release", async () => {
+  it("starts normally after a retryable failure or a release, because neither is a lapse", async () => {
     const failed = await reach(on(), "backing off", { lapsePolicy: "hold" });
     const released = await reach(on(), "released", { lapsePolicy: "hold" });
     await on().advance(MINUTE);
@@ -111,20 +111,20 @@ function maxAttempts(on: () => Harness): void {
     expect(outcome.record).toMatchObject({ state: "dead_lettered", endedBy: "retryable", lastError: "try later" });
   });
 
-  it("takes precedence over the hold policy", async () => {
+  it("dead-letters a lapsed record even if the lapse policy is hold", async () => {
     const subject = await reach(on(), "with a lapsed lease", { lapsePolicy: "hold" });
     expect((await subject.begin({ maxAttempts: 1, lapsePolicy: "hold" })).kind).toBe("unresolved");
     expect(await subject.state()).toBe("dead_lettered");
   });
 
-  it("comes from the current Begin, not an earlier one", async () => {
+  it("is taken from the current Begin, not from an earlier Begin", async () => {
     const subject = await reach(on(), "with a lapsed lease", { maxAttempts: 1 });
     expect(await subject.start({ maxAttempts: 0 })).toMatchObject({ record: { attempts: 2 } });
     await on().advance(LEASE);
     expect(await subject.start({ maxAttempts: 3 })).toMatchObject({ record: { attempts: 3 } });
   });
 
-  it("does not revive a dead-lettered record when it is removed", async () => {
+  it("can be lifted without making a dead-lettered record runnable again", async () => {
     const subject = await reach(on(), "dead-lettered after a lapse");
     expect((await subject.begin({ maxAttempts: 0 })).kind).toBe("unresolved");
     await on().advance(RETENTION.unfinished - 1);
@@ -147,7 +147,7 @@ function maxAttempts(on: () => Harness): void {
 }
 
 function retryable(on: () => Harness): void {
-  it("backs off until the last millisecond, then starts the next attempt", async () => {
+  it("returns backing_off until the delay's last millisecond, then starts the next attempt", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.checkpoint(subject.token, { name: "sent" });
     await subject.fail(subject.token, { retryAfterMs: 10 * SECOND, error: "gateway busy" });
@@ -161,7 +161,7 @@ function retryable(on: () => Harness): void {
     expect(second.record.token).toBeGreaterThan(subject.token);
   });
 
-  it("starts a new attempt for the attempt id that failed", async () => {
+  it("starts a new attempt even if it repeats the failed attempt's id", async () => {
     const subject = await reach(on(), "backing off", { attemptId: "mine" });
     await on().advance(MINUTE);
     const second = await subject.start({ attemptId: "mine" });
@@ -186,7 +186,7 @@ function retryable(on: () => Harness): void {
     expect(await subject.start()).toMatchObject({ record: { attempts: 2 } });
   });
 
-  it("keeps the last error until another attempt reports one", async () => {
+  it("keeps the record's last error until another attempt reports an error", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.fail(subject.token, { error: "first", jitter: 0 });
     const second = await subject.start();
@@ -197,7 +197,7 @@ function retryable(on: () => Harness): void {
     expect((await subject.start()).record).toMatchObject({ attempts: 4, lastError: "third" });
   });
 
-  it("counts the unfinished retention from the end of the backoff", async () => {
+  it("still finds the record until its retention, counted from the backoff's end, has expired", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.fail(subject.token, { retryAfterMs: 5 * DAY });
     await on().advance(5 * DAY + RETENTION.unfinished - 1);
@@ -208,7 +208,7 @@ function retryable(on: () => Harness): void {
 }
 
 function released(on: () => Harness): void {
-  it("starts immediately, without counting the released attempt", async () => {
+  it("starts immediately, and the released attempt is not included in the attempt count", async () => {
     const subject = await reach(on(), "with a live lease", { attemptId: "mine" });
     await subject.checkpoint(subject.token, { name: "sent" });
     await subject.release(subject.token);

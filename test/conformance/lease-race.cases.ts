@@ -4,7 +4,7 @@ import { type On, resourceOf } from "../support/leased.ts";
 
 /** Calls that race with a change of the lease's holder. */
 export function leaseRaceCases(on: On): void {
-  it("resumes a lease by its id, and never acquires one by resuming", async () => {
+  it("lets a holder resume (get back) its lease by lease id, but never grants a new lease that way", async () => {
     const resource = resourceOf(on);
     const leaseId = uniqueId();
     expect(await resource.resume(leaseId)).toBeUndefined();
@@ -16,7 +16,7 @@ export function leaseRaceCases(on: On): void {
     expect((await resource.acquire()).kind).toBe("acquired");
   });
 
-  it("force-releases only the lease with the given token, not a later one", async () => {
+  it("force-releases only the lease with the given token, not a later lease", async () => {
     const resource = resourceOf(on);
     const first = await resource.hold();
     await resource.release(first);

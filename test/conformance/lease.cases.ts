@@ -7,6 +7,9 @@ import { type LeaseHarness, LONG, type On, resourceOf } from "../support/leased.
 import { narrow } from "../support/subject.ts";
 import { leaseRaceCases } from "./lease-race.cases.ts";
 
+// A lease's validity is how long its holder may rely on it. A forced release is an operator's release of another
+// caller's lease. Checking a token reports whether it is still the resource's latest one (`current`) or not (`stale`).
+
 /** In ms. Short enough to wait for on a real clock, and long enough for a busy machine. */
 const SHORT = 1500;
 
@@ -94,7 +97,7 @@ function holdingCases(on: On): void {
 }
 
 function endingCases(on: On): void {
-  it("grants an expired lease to the next caller with a higher token, and the first holder loses it", async () => {
+  it("grants an expired lease to the next caller with a higher token; the old holder has lost it", async () => {
     const resource = resourceOf(on);
     const first = await resource.hold({ ttlMs: SHORT });
     await on().pass(2 * SHORT);
@@ -183,7 +186,7 @@ function fenceCases(on: On): void {
     expect(await resource.check(held.token)).toEqual({ kind: "stale" });
   });
 
-  it("fails the check of a token above all known tokens, before and after a forced release", async () => {
+  it("fails the check of a token that it never issued, both before and after a forced release", async () => {
     const resource = resourceOf(on);
     await expect(resource.check(7n)).rejects.toMatchObject({ code: "STORE_UNAVAILABLE" });
     const held = await resource.hold();
@@ -226,7 +229,7 @@ function lookingCases(on: On): void {
     expect(listed.sort()).toEqual([...held].sort());
   });
 
-  it("reports that it is serving, and its fencing mechanism", () => {
+  it("reports in its status that it is serving, and how it generates fencing tokens", () => {
     const status = on().leases.status();
     expect(status).toMatchObject({ serving: true, reason: "" });
     expect(status.fence).not.toBe("");

@@ -5,6 +5,9 @@ import { reach, type Situation } from "../support/situations.ts";
 import type { Subject } from "../support/subject.ts";
 import type { Harness } from "./harness.ts";
 
+// Each generated title has the form "row name: expected outcome (record: situation before the call)". The row names are
+// those of the decision tables in docs/lifecycle.md.
+
 const PAGE = "docs/lifecycle.md";
 
 type Reached = Awaited<ReturnType<typeof reach>>;
@@ -138,7 +141,7 @@ const WAYS = { ...BEGIN, ...COMPLETE, ...WHILE_RUNNING, ...OPERATOR };
 export function lifecycleRowCases(on: () => Harness): void {
   describe(PAGE, () => {
     const rows = decisionRows(PAGE);
-    it("has a case for each of its rows, and a row for each case", () => {
+    it("has a test for each row of its decision tables, and a row for each test", () => {
       expect(rows.map(({ name }) => name).sort()).toEqual(Object.keys(WAYS).sort());
     });
     for (const row of rows) rowCases(on, row, WAYS[row.name as keyof typeof WAYS] ?? []);

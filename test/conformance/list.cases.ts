@@ -6,6 +6,8 @@ import { DAY, freshNamespace, LEASE, MINUTE, RETENTION, SECOND } from "../suppor
 import { type Subject, subjectOf } from "../support/subject.ts";
 import type { Harness } from "./harness.ts";
 
+// The census counts a namespace's unfinished records by state.
+
 /** Bounds a loop over pages: far more than any case has. */
 const PAGES_MAX = 2000;
 
@@ -104,7 +106,7 @@ function contents(on: () => Harness): void {
     expect(await keysOf(on(), namespace, { states: ["in_progress"] })).toEqual(["k"]);
   });
 
-  it("omits records that were completed, resolved, restored or forgotten", async () => {
+  it("omits records that were completed, resolved, forgotten, or completed after a data loss", async () => {
     const namespace = freshNamespace();
     const { running, lapsed, failing, released, dead, first } = await oneOfEach(on(), namespace);
     await running.finish((await running.read()).token);
@@ -131,7 +133,7 @@ function contents(on: () => Harness): void {
     expect(await keysOf(on(), namespace)).toEqual(["k"]);
   });
 
-  it("keeps a record for its unfinished retention and no longer", async () => {
+  it("includes an unfinished record until its retention ends, and no longer", async () => {
     const namespace = freshNamespace();
     const { record } = await subjectOf(on(), { namespace, key: "k" }).start();
     await on().advance(record.expiresAt - record.updatedAt - 1);
@@ -140,7 +142,7 @@ function contents(on: () => Harness): void {
     expect(await keysOf(on(), namespace)).toEqual([]);
   });
 
-  it("filters by the time of the last change, including renewals", async () => {
+  it("filters by the time of a record's last change, where a renewal counts as a change", async () => {
     const namespace = freshNamespace();
     const [old, renewed] = [subjectOf(on(), { namespace, key: "old" }), subjectOf(on(), { namespace, key: "renewed" })];
     await old.start();
@@ -167,7 +169,7 @@ function contents(on: () => Harness): void {
 }
 
 function pages(on: () => Harness): void {
-  it.each([1, 7, 50, 1000])("has at most %i records, and all pages have each record once", async (limit) => {
+  it.each([1, 7, 50, 1000])("has at most %i records, and no record is missed or repeated", async (limit) => {
     const namespace = freshNamespace();
     const keys = Array.from({ length: 120 }, (_, i) => `key-${String(i).padStart(3, "0")}`);
     await Promise.all(keys.map((key) => subjectOf(on(), { namespace, key }).start()));
@@ -201,7 +203,7 @@ function pages(on: () => Harness): void {
     expect(seen.filter((key) => key.startsWith("key-")).sort()).toEqual(subjects.map(({ at }) => at.key).sort());
   });
 
-  it("respects the limit for records of one stream, which share a slot", async () => {
+  it("respects the limit even if all records belong to one stream and are stored together", async () => {
     const namespace = freshNamespace();
     const keys = Array.from({ length: 25 }, (_, i) => `key-${i}`);
     await Promise.all(keys.map((key) => subjectOf(on(), { namespace, stream: "s", key }).start()));
@@ -217,7 +219,7 @@ function pages(on: () => Harness): void {
 }
 
 function census(on: () => Harness): void {
-  it("counts each unfinished state as callers see it, and reports the oldest record's age", async () => {
+  it("counts a lapsed record as unknown and a released one as retryable, and reports the oldest age", async () => {
     const namespace = freshNamespace();
     const { running } = await oneOfEach(on(), namespace);
     await on().advance(SECOND);
@@ -245,7 +247,7 @@ function census(on: () => Harness): void {
     expect(await censusOf(on().store, `${namespace}x`, limit)).toEqual({});
   });
 
-  it("counts a record for its unfinished retention and no longer", async () => {
+  it("counts an unfinished record until its retention ends, and no longer", async () => {
     const namespace = freshNamespace();
     const { record } = await subjectOf(on(), { namespace }).start();
     await on().advance(record.expiresAt - record.updatedAt - 1);

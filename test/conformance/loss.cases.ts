@@ -15,11 +15,16 @@ import { reach, type Situation } from "../support/situations.ts";
 import { bodyOf, narrow, subjectOf } from "../support/subject.ts";
 import type { Harness } from "./harness.ts";
 
+// A completion is a Complete call, and is "final" unless it reports a retryable failure. A token is the time, in µs, at
+// which its attempt began. If the store knows that it may have lost data in some period, a final completion with a
+// token from that period "restores" the missing record: its result is stored although the attempt is unknown. A call is
+// "fenced" if its token is rejected.
+
 /** Records that the store has lost, and completions that restore them. */
 export function lossCases(on: () => Harness): void {
   describe("a final completion of a lost record", () => restored(on));
-  describe("a final completion at a different address than its Begin", () => stray(on));
-  describe("the window in which a completion can be restored", () => timeWindow(on));
+  describe("a final completion without a matching attempt or a matching data loss", () => stray(on));
+  describe("the range of tokens for which a completion restores a record", () => timeWindow(on));
   describe("a Begin after a loss", () => begun(on));
 }
 
@@ -40,7 +45,7 @@ function restored(on: () => Harness): void {
     expect(bodyOf(replay)).toBe("it ran");
   });
 
-  it("can be repeated, and the first one wins", async () => {
+  it("can be repeated, and the first result stays", async () => {
     const subject = await reach(on(), "lost");
     await subject.finish(subject.token, { result: result({ body: Buffer.from("one") }) });
     const same = await subject.complete(subject.token, { result: result({ body: Buffer.from("one") }) });
@@ -50,7 +55,7 @@ function restored(on: () => Harness): void {
     expect(bodyOf(narrow("replay", await subject.begin()))).toBe("one");
   });
 
-  it("uses Complete's retention or the namespace's, because Begin's is lost", async () => {
+  it("uses the retention of Complete or of the namespace, because Begin's retention was lost", async () => {
     const [asked, plain] = [
       await reach(on(), "lost", { retentionMs: 2 * MINUTE }),
       await reach(on(), "lost", { retentionMs: 2 * MINUTE }),
@@ -61,7 +66,7 @@ function restored(on: () => Harness): void {
     expect(two.record).toMatchObject({ resultUntil: two.now + RETENTION.result });
   });
 
-  it("stores its own body even if the lost record left a separate body behind", async () => {
+  it("stores its own body even if the lost record's separately stored body is still there", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.finish(subject.token, { result: sized(5000) });
     await subject.lose();
@@ -72,13 +77,13 @@ function restored(on: () => Harness): void {
     expect(bodyOf(narrow("replay", await subject.begin()))).toBe("done");
   });
 
-  it.each(ABSENT)("returns not_found if it is retryable instead (record: %s)", async (situation) => {
+  it.each(ABSENT)("is needed to restore it: a retryable one returns not_found (record: %s)", async (situation) => {
     const subject = await reach(on(), situation);
     expect(await subject.complete(subject.token, { kind: "retryable" })).toEqual({ kind: "not_found" });
     expect(await subject.state()).toBe("absent");
   });
 
-  it("fences both earlier and later attempts", async () => {
+  it("fences the calls of both earlier and later attempts", async () => {
     const subject = await reach(on(), "with a lapsed lease");
     const second = await subject.start();
     await subject.lose();
@@ -89,7 +94,7 @@ function restored(on: () => Harness): void {
     expect((await subject.complete(second.record.token + 1n)).kind).toBe("fenced");
   });
 
-  it("by a stale attempt fences the attempt that took over, whose renewal fails", async () => {
+  it("from an outdated attempt is stored, so the attempt that took over cannot renew or complete", async () => {
     const subject = await reach(on(), "with a lapsed lease");
     const second = await subject.start();
     await subject.lose();
@@ -98,7 +103,7 @@ function restored(on: () => Harness): void {
     expect((await subject.renew(second.record.token)).kind).toBe("not_found");
   });
 
-  it("can be forgotten like any other record", async () => {
+  it("leaves a record that can be forgotten like any other", async () => {
     const subject = await reach(on(), "lost");
     await subject.finish(subject.token);
     expect(await subject.forget()).toEqual({ kind: "forgotten" });
@@ -116,7 +121,7 @@ function stray(on: () => Harness): void {
     expect(await mine.finish(mine.token)).toMatchObject({ late: false, restored: false });
   });
 
-  it("does not affect an attempt running there, whichever began first", async () => {
+  it("does not affect another attempt that runs at its address, whichever attempt began first", async () => {
     const older = await reach(on(), "with a live lease");
     await on().advance(1);
     const theirs = await reach(on(), "with a live lease");
@@ -147,7 +152,7 @@ function timeWindow(on: () => Harness): void {
   const complete = async (token: bigint, retention = RETENTION.result as number) =>
     (await subjectOf(on()).complete(token, { retention: { result: retention } })).kind;
 
-  it("matches the loss to the microsecond", async () => {
+  it("is the period of the data loss, exact to the microsecond", async () => {
     await on().advance(MINUTE);
     const from = BigInt(on().nowUs());
     await on().advance(SECOND);
@@ -158,7 +163,7 @@ function timeWindow(on: () => Harness): void {
     for (const token of [from, from + 1n, to]) expect(await complete(token)).toBe("stored");
   });
 
-  it("covers every loss, even more than the store tracks separately", async () => {
+  it("covers every data loss, even if there are more losses than the store can track separately", async () => {
     const lost: bigint[] = [];
     for (let n = 0; n < 2 * LOSSES_MAX; n++) {
       await on().advance(SECOND);
@@ -171,7 +176,7 @@ function timeWindow(on: () => Harness): void {
     await on().noticeLoss(0); // merges them into one again
   });
 
-  it("reaches back by the namespace's retention at most, to the microsecond", async () => {
+  it("reaches back at most by the namespace's result retention, exact to the microsecond", async () => {
     await on().noticeLoss(0);
     const oldest = BigInt(on().nowUs()) - BigInt(RETENTION.result) * 1000n;
     expect(await complete(oldest - 1n)).toBe("not_found");
@@ -179,21 +184,21 @@ function timeWindow(on: () => Harness): void {
     expect(await complete(oldest + 1n)).toBe("stored");
   });
 
-  it("depends on the namespace's retention", async () => {
+  it("grows with the namespace's result retention", async () => {
     await on().noticeLoss(0);
     const hourAgo = BigInt(on().nowUs()) - BigInt(HOUR) * 1000n;
     expect(await complete(hourAgo, HOUR - 1)).toBe("not_found");
     expect(await complete(hourAgo, HOUR)).toBe("stored");
   });
 
-  it("ignores the retention that Complete requests", async () => {
+  it("is not extended by a longer retention that Complete requests", async () => {
     await on().noticeLoss(0);
     const hourAgo = BigInt(on().nowUs()) - BigInt(HOUR) * 1000n;
     const parts = { retentionMs: 3 * HOUR, retention: { result: MINUTE } };
     expect((await subjectOf(on()).complete(hourAgo, parts)).kind).toBe("not_found");
   });
 
-  it("ends at the last token if that is ahead of the clock", async () => {
+  it("ends at the last issued token if that token is ahead of the clock", async () => {
     const scope = { stream: `s-${on().nowUs()}`, namespace: "ahead" };
     const tokens: bigint[] = [];
     for (let n = 0; n < 5; n++) tokens.push((await subjectOf(on(), scope).start()).record.token);
@@ -230,7 +235,7 @@ function timeWindow(on: () => Harness): void {
     expect(await young.complete(young.token)).toEqual({ kind: "not_found" });
   });
 
-  it("keeps new tokens above a restored one", async () => {
+  it("never overlaps new tokens: a token issued after a restore is above the restored token", async () => {
     const scope = { namespace: "ahead", stream: `t-${on().nowUs()}` };
     const now = BigInt(on().nowUs());
     await on().noticeLoss(0);
@@ -241,7 +246,7 @@ function timeWindow(on: () => Harness): void {
 
 function begun(on: () => Harness): void {
   it.each(["with a live lease", "with a lapsed lease", "backing off", "released", "succeeded", "forgotten"] as const)(
-    "starts the first attempt of a new record with a higher token (was: %s)",
+    "starts the first attempt of a new record with a higher token (lost record: %s)",
     async (situation) => {
       const subject = await reach(on(), situation, { attemptId: "mine" });
       await subject.lose();

@@ -4,12 +4,16 @@ import { place, streamOf } from "../support/ordered.ts";
 import { narrow } from "../support/subject.ts";
 import type { Harness } from "./harness.ts";
 
+// A running attempt "reserves" its sequence number, so that no other event of the stream starts. A strict stream
+// accepts only the next sequence number. An epoch numbers a producer's restarts: a higher epoch starts the sequence
+// again. A finished event "advances" the stream to its number.
+
 /** How attempts reserve sequence numbers, and how failures and epochs affect them. */
 export function orderingAttemptCases(on: () => Harness): void {
   describe("a stream that runs one attempt at a time", () => oneAtATime(on));
   describe("a failure in a stream", () => failures(on));
-  describe("an epoch", () => epochs(on));
-  describe("the key check before the sequence check", () => identity(on));
+  describe("an event with a higher epoch", () => epochs(on));
+  describe("a Begin, which checks the key's record before the sequence number,", () => identity(on));
 }
 
 function oneAtATime(on: () => Harness): void {
@@ -38,7 +42,7 @@ function oneAtATime(on: () => Harness): void {
   it.each([
     ["strict_next", 2n, 3n],
     ["monotonic", 2n, 3n],
-  ] as const)("stays exclusive with the clock set back by more than a lease: %s", async (mode, first, second) => {
+  ] as const)("still runs only one if the clock is set back by more than a lease: %s", async (mode, first, second) => {
     const stream = streamOf(on(), mode);
     await stream.commit(1n);
     await on().advance(-4 * LEASE);
@@ -53,7 +57,7 @@ function oneAtATime(on: () => Harness): void {
     await on().advance(4 * LEASE);
   });
 
-  it("stays exclusive for an attempt that is renewed with the clock set back", async () => {
+  it("still runs only one if the attempt renews its lease after the clock was set back", async () => {
     const stream = streamOf(on(), "monotonic");
     const one = stream.effect(1n);
     const { record } = await one.start({ leaseMs: 2 * LEASE });
@@ -69,7 +73,7 @@ function oneAtATime(on: () => Harness): void {
     await on().advance(8 * LEASE);
   });
 
-  it("resumes an attempt for a retried Begin despite its reservation", async () => {
+  it("returns the running attempt to a retried Begin with the same attempt id, despite the reservation", async () => {
     const stream = streamOf(on(), "strict_next");
     const one = stream.effect(1n);
     await one.start({ attemptId: "mine" });
@@ -85,7 +89,7 @@ function oneAtATime(on: () => Harness): void {
     expect(await stream.effect(1n, {}, "another").begin()).toMatchObject({ kind: "started" });
   });
 
-  it("uses the stored ordering when a Begin without one restarts a record", async () => {
+  it("reserves the record's stored sequence number when a retry's Begin sets no ordering", async () => {
     const stream = streamOf(on(), "strict_next");
     const one = stream.effect(1n);
     await one.fail((await one.start()).record.token, { retryAfterMs: 1 });
@@ -94,7 +98,7 @@ function oneAtATime(on: () => Harness): void {
     expect(await stream.read()).toMatchObject({ reservation: { sequence: 1n } });
   });
 
-  it("moves a record to the sequence number of a later Begin", async () => {
+  it("lets a retry's Begin give its record a different sequence number", async () => {
     const stream = streamOf(on(), "strict_next");
     const one = stream.effect(3n, {}, "one");
     expect(await one.begin()).toMatchObject({ kind: "gap" });
@@ -117,14 +121,14 @@ function failures(on: () => Harness): void {
     expect(await stream.effect(2n).begin()).toMatchObject({ kind: "started" });
   });
 
-  it("advances the stream if terminal failures are set to skip", async () => {
+  it("advances the stream if onTerminalFailure is skip", async () => {
     const stream = streamOf(on(), "strict_next");
     const one = stream.effect(1n, { onTerminalFailure: "skip" });
     await one.finish((await one.start()).record.token, { kind: "failed" });
     expect(await stream.last()).toBe(1n);
   });
 
-  it("keeps its sequence number if it is retryable", async () => {
+  it("does not advance the stream if it is retryable, so later events still wait", async () => {
     const stream = streamOf(on(), "strict_next");
     const one = stream.effect(1n);
     await one.fail((await one.start()).record.token, { retryAfterMs: MINUTE });
@@ -143,7 +147,7 @@ function failures(on: () => Harness): void {
     expect(await stream.last()).toBe(1n);
   });
 
-  it("is skipped when dead-lettered under skip, and its late result does not move the stream back", async () => {
+  it("advances the stream if dead-lettered with skip set, and a late result does not move it back", async () => {
     const stream = streamOf(on(), "strict_next");
     const one = stream.effect(1n, { onTerminalFailure: "skip" });
     const { record } = await one.start();
@@ -166,7 +170,7 @@ function failures(on: () => Harness): void {
 }
 
 function epochs(on: () => Harness): void {
-  it("fences lower epochs and restarts the sequence", async () => {
+  it("restarts the sequence, and makes the stream reject events of lower epochs", async () => {
     const stream = streamOf(on(), "strict_next");
     await stream.commit(1n);
     await stream.commit(2n);
@@ -175,7 +179,7 @@ function epochs(on: () => Harness): void {
     expect(await stream.read()).toMatchObject({ epoch: 7n, last: 0n });
   });
 
-  it("waits for a lower epoch's running attempt, which no longer advances the stream", async () => {
+  it("waits for a lower epoch's running attempt, whose completion no longer advances the stream", async () => {
     const stream = streamOf(on(), "strict_next");
     const [old, next] = [stream.effect(1n), stream.effect(1n, { epoch: 2n ** 64n - 1n }, "next")];
     const { record } = await old.start();
@@ -185,7 +189,7 @@ function epochs(on: () => Harness): void {
     expect(await next.begin()).toMatchObject({ kind: "started" });
   });
 
-  it("proceeds once a lower epoch's lease has expired", async () => {
+  it("starts once the lease of a lower epoch's attempt has expired", async () => {
     const stream = streamOf(on(), "strict_next");
     await stream.effect(1n).start();
     const next = stream.effect(1n, { epoch: 1n }, "next");
@@ -204,7 +208,7 @@ function identity(on: () => Harness): void {
     expect(replay.record.state).toBe("succeeded");
   });
 
-  it("does not reopen the sequence number of a forgotten record", async () => {
+  it("rejects a forgotten record's sequence number as stale until the stream is reset", async () => {
     const stream = streamOf(on(), "strict_next");
     await stream.commit(1n);
     await stream.effect(1n).forget();
@@ -213,7 +217,7 @@ function identity(on: () => Harness): void {
     expect(await stream.effect(1n).begin()).toMatchObject({ kind: "started" });
   });
 
-  it("creates no record for a Begin that is out of order", async () => {
+  it("creates no record if the event is out of order", async () => {
     const stream = streamOf(on(), "strict_next");
     const later = stream.effect(2n);
     await later.begin();

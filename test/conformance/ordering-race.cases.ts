@@ -12,7 +12,7 @@ const DELIVERIES_MAX = ITEMS * ITEMS;
 /** A queue delivers out of order, and workers requeue the items that cannot run yet. */
 export function orderingRaceCases(on: () => Harness): void {
   describe(`${ITEMS} shuffled items of one stream under ${WORKERS} workers`, () => {
-    it("are committed once each and in order, despite duplicates and releases", async () => {
+    it("advance the stream once each and in order, despite duplicates and releases", async () => {
       const stream = streamOf(on(), "strict_next");
       const initial = { initial: FIRST };
       const numbers = Array.from({ length: ITEMS }, (_, n) => FIRST + BigInt(n));

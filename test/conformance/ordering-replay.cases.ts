@@ -3,10 +3,14 @@ import { LEASE } from "../support/commands.ts";
 import { streamOf } from "../support/ordered.ts";
 import type { Harness } from "./harness.ts";
 
+// A stream "catches up" when its position is behind events that have already finished, and the replay of each such
+// event advances it. To "commit" a sequence number is to advance the stream to it. An epoch numbers a producer's
+// restarts: a higher epoch starts the sequence again.
+
 /** How the redelivery of a finished event affects its stream. */
 export function orderingReplayCases(on: () => Harness): void {
   describe("a stream whose finished events are delivered again", () => catchingUp(on));
-  describe("a replay", () => standingStill(on));
+  describe("the replay of a finished event", () => standingStill(on));
 }
 
 const REPLAY = { kind: "replay" };
@@ -27,7 +31,7 @@ function catchingUp(on: () => Harness): void {
     },
   );
 
-  it("catches up in exact mode too", async () => {
+  it("catches up in the ordering mode exact too", async () => {
     const stream = streamOf(on(), "exact");
     await stream.commit(0n);
     await stream.commit(1n);
@@ -37,7 +41,7 @@ function catchingUp(on: () => Harness): void {
     expect(await stream.effect(2n).begin()).toMatchObject(STARTED);
   });
 
-  it("catches up with an event whose record was lost and restored by its completion", async () => {
+  it("catches up with an event whose record was lost and then stored again by its Complete", async () => {
     const stream = streamOf(on(), "strict_next");
     const one = stream.effect(1n);
     const { record } = await one.start();
@@ -72,7 +76,7 @@ function catchingUp(on: () => Harness): void {
     expect(await again(3n).begin()).toMatchObject(STARTED);
   });
 
-  it("catches up after its state was lost", async () => {
+  it("catches up after the store has lost the stream's position", async () => {
     const stream = streamOf(on(), "strict_next");
     await stream.commit(1n);
     await stream.lose();
@@ -80,7 +84,7 @@ function catchingUp(on: () => Harness): void {
     expect(await stream.effect(2n).begin()).toMatchObject(STARTED);
   });
 
-  it("passes a failure under skip, and otherwise stays blocked", async () => {
+  it("advances past a failed event if onTerminalFailure is skip, and otherwise stays blocked", async () => {
     const stream = streamOf(on(), "strict_next");
     const one = stream.effect(1n);
     await one.finish((await one.start()).record.token, { kind: "failed" });
@@ -90,7 +94,7 @@ function catchingUp(on: () => Harness): void {
     expect(await stream.effect(2n).begin()).toMatchObject(STARTED);
   });
 
-  it("continues past an attempt revoked by a reset, still one attempt at a time", async () => {
+  it("catches up after a reset that interrupted a running attempt, and starts no second attempt", async () => {
     const stream = streamOf(on(), "strict_next");
     await stream.commit(1n);
     const two = stream.effect(2n);
@@ -106,7 +110,7 @@ function catchingUp(on: () => Harness): void {
 }
 
 function standingStill(on: () => Harness): void {
-  it("commits neither a passed sequence number nor one beyond the next", async () => {
+  it("does not move the stream if its sequence number is already passed or is beyond the next", async () => {
     const stream = streamOf(on(), "strict_next");
     for (const sequence of [1n, 2n, 3n]) await stream.commit(sequence);
     expect(await stream.effect(2n).begin()).toMatchObject(REPLAY);
@@ -117,7 +121,7 @@ function standingStill(on: () => Harness): void {
   });
 
   it.each(["strict_next", "monotonic"] as const)(
-    "commits nothing while another attempt holds the sequence number: %s",
+    "commits nothing while another key's attempt is running with that sequence number: %s",
     async (mode) => {
       const stream = streamOf(on(), mode);
       await stream.commit(1n);
@@ -131,7 +135,7 @@ function standingStill(on: () => Harness): void {
     },
   );
 
-  it("does not move the stream without an ordering, in a lower epoch, or on a mismatch", async () => {
+  it("does not move the stream if it has no ordering, a lower epoch, or a different fingerprint", async () => {
     const stream = streamOf(on(), "strict_next");
     const one = stream.effect(1n);
     const fingerprints = [{ algorithm: "sha256", digest: Buffer.from("a") }];

@@ -6,6 +6,10 @@ import { streamOf } from "../support/ordered.ts";
 import type { Harness } from "./harness.ts";
 import { MOVES, type Move } from "./ordering-moves.ts";
 
+// Each generated title starts with the name of a row in the decision tables of docs/ordering.md, followed by the
+// expected outcome and then the ordering mode or the situation. An epoch numbers a producer's restarts: a higher epoch
+// starts the sequence again.
+
 const PAGE = "docs/ordering.md";
 
 /** The streams start in this epoch, so that a lower one exists. */
@@ -58,7 +62,7 @@ const TURNS: Readonly<Record<string, Turn>> = {
 export function orderingRowCases(on: () => Harness): void {
   describe(PAGE, () => {
     const rows = decisionRows(PAGE);
-    it("has a case for each of its rows, and a row for each case", () => {
+    it("has a test for each row of its decision tables, and a row for each test", () => {
       expect(rows.map(({ name }) => name).sort()).toEqual([...Object.keys(TURNS), ...Object.keys(MOVES)].sort());
     });
     for (const row of rows) {

@@ -3,20 +3,25 @@ import { LEASE } from "../support/commands.ts";
 import { streamOf } from "../support/ordered.ts";
 import type { Harness } from "./harness.ts";
 
+// To "commit" a sequence number is to advance the stream to it. A running attempt "reserves" its number. An attempt is
+// "superseded" if its result is stored but no longer advances the stream, and "fenced" if its call is rejected. In the
+// mode last_write_wins the sequence number is a timestamp, and the tiebreak is a second number that orders equal
+// timestamps.
+
 const HIGHEST_PLACE = 2n ** 64n - 2n;
 
 /** Which sequence numbers may start, in each mode. */
 export function orderingCases(on: () => Harness): void {
-  describe("a strict stream", () => strictNext(on));
-  describe("a monotonic stream", () => monotonic(on));
-  describe("a stream where the last write wins", () => lastWriteWins(on));
-  describe("an exact stream", () => exact(on));
-  describe("an exact stream after a lapse", () => exactAfterLapse(on));
-  describe("an unknown stream", () => unknownStream(on));
+  describe("a stream in the mode strict_next", () => strictNext(on));
+  describe("a stream in the mode monotonic", () => monotonic(on));
+  describe("a stream in the mode last_write_wins", () => lastWriteWins(on));
+  describe("a stream in the mode exact, where a caller names the version that it expects,", () => exact(on));
+  describe("a stream in the mode exact, after an attempt has lapsed,", () => exactAfterLapse(on));
+  describe("a stream that the store has no state for", () => unknownStream(on));
 }
 
 function strictNext(on: () => Harness): void {
-  it("starts only the next sequence number, and reports it to other callers", async () => {
+  it("starts only the next sequence number, and reports that number to callers that are out of order", async () => {
     const stream = streamOf(on(), "strict_next");
     expect(await stream.effect(2n).begin()).toMatchObject({ kind: "gap", expectedSequence: 1n, leaseLeftMs: 0 });
     expect(await stream.commit(1n)).toMatchObject({ kind: "stored" });
@@ -38,7 +43,7 @@ function strictNext(on: () => Harness): void {
     },
   );
 
-  it("returns gap above a reserved sequence number, and conflict to another key for that number", async () => {
+  it("returns gap for numbers above a reserved number, and conflict for another key with that number", async () => {
     const stream = streamOf(on(), "strict_next");
     await stream.effect(1n).start();
     expect(await stream.effect(2n).begin()).toMatchObject({ kind: "gap", expectedSequence: 1n, leaseLeftMs: LEASE });
@@ -61,7 +66,7 @@ function strictNext(on: () => Harness): void {
     expect(await stream.last()).toBe(1n);
   });
 
-  it("commits a late completion that was not taken over", async () => {
+  it("commits a late completion if no other attempt has taken over", async () => {
     const stream = streamOf(on(), "strict_next");
     const one = stream.effect(1n);
     const { record } = await one.start();
@@ -95,7 +100,7 @@ function monotonic(on: () => Harness): void {
     expect(await stream.last()).toBe(2n ** 53n + 1n);
   });
 
-  it("lets a newer event pass a lapsed one, whose late result is stored but not committed", async () => {
+  it("lets a newer event overtake a lapsed event, whose late result is stored but not committed", async () => {
     const stream = streamOf(on(), "monotonic");
     await stream.commit(1n);
     const [older, newer, oldest] = [stream.effect(5n), stream.effect(6n), stream.effect(4n)];
@@ -129,7 +134,7 @@ function lastWriteWins(on: () => Harness): void {
     await stream.commit(101n);
   });
 
-  it("lets only a higher tiebreak pass a lapsed attempt with the same timestamp", async () => {
+  it("lets an event overtake a lapsed attempt with the same timestamp only with a higher tiebreak", async () => {
     const stream = streamOf(on(), "last_write_wins");
     await stream.effect(100n, { tiebreak: 2n ** 32n }).start();
     await on().advance(LEASE);
@@ -149,7 +154,7 @@ function exact(on: () => Harness): void {
     expect(await stream.last()).toBe(2n);
   });
 
-  it("reaches the highest version", async () => {
+  it("can count up to the highest version, 2^64 - 1", async () => {
     const stream = streamOf(on(), "exact");
     await stream.commit(HIGHEST_PLACE, { onUnknownStream: "adopt" });
     expect(await stream.last()).toBe(HIGHEST_PLACE + 1n);
@@ -164,7 +169,7 @@ function exact(on: () => Harness): void {
 }
 
 function exactAfterLapse(on: () => Harness): void {
-  it("lets a different key proceed, and reports the first as superseded", async () => {
+  it("lets a different key start, and reports the lapsed attempt's completion as superseded", async () => {
     const stream = streamOf(on(), "exact");
     const [first, second] = [stream.effect(0n, {}, "first"), stream.effect(0n, {}, "second")];
     const lapsed = await first.start();
@@ -178,20 +183,20 @@ function exactAfterLapse(on: () => Harness): void {
 }
 
 function unknownStream(on: () => Harness): void {
-  it("continues from the first sequence number under adopt", async () => {
+  it("continues from the first sequence number that it sees, if onUnknownStream is adopt", async () => {
     const stream = streamOf(on(), "strict_next");
     await stream.commit(41n, { onUnknownStream: "adopt" });
     expect(await stream.effect(43n).begin()).toMatchObject({ kind: "gap", expectedSequence: 42n });
   });
 
-  it("accepts only its initial sequence number under require_initial", async () => {
+  it("accepts only its initial sequence number, if onUnknownStream is require_initial", async () => {
     const stream = streamOf(on(), "monotonic");
     const required = { onUnknownStream: "require_initial", initial: 10n } as const;
     expect(await stream.effect(9n, required).begin()).toMatchObject({ kind: "stale", expectedSequence: 10n });
     expect(await stream.effect(10n, required).begin()).toMatchObject({ kind: "started" });
   });
 
-  it("after losing its state fences a running attempt and supersedes its completion", async () => {
+  it("because it was lost fences a running attempt that is now out of order, and supersedes it", async () => {
     const stream = streamOf(on(), "strict_next");
     await stream.commit(1n);
     const second = stream.effect(2n);
@@ -202,7 +207,7 @@ function unknownStream(on: () => Harness): void {
     expect(await stream.effect(3n).begin()).toMatchObject({ kind: "gap", expectedSequence: 1n });
   });
 
-  it("after losing its state adopts a running attempt that it would have started", async () => {
+  it("because it was lost lets a running attempt continue if a new stream would accept its number", async () => {
     const stream = streamOf(on(), "monotonic");
     await stream.commit(1n);
     const second = stream.effect(2n);

@@ -11,7 +11,7 @@ const CALLERS = 64;
 export function raceCases(on: () => Harness): void {
   describe("concurrent Begins", () => begins(on));
   describe("concurrent completions", () => completions(on));
-  describe("concurrent conflicting calls", () => contradictions(on));
+  describe("a race between", () => contradictions(on));
 }
 
 function tally(outcomes: readonly { readonly kind: string }[]): Record<string, number> {
@@ -37,7 +37,7 @@ function begins(on: () => Harness): void {
     expect(await subject.read()).toMatchObject({ token: winner?.record.token, attempts: 1 });
   });
 
-  it("with one attempt id start one attempt and all receive it", async () => {
+  it("with the same attempt id start one attempt, and all of them return that attempt", async () => {
     const subject = subjectOf(on());
     const started = startedOf(await callers(CALLERS, () => subject.begin({ attemptId: "same" })));
     expect(started).toHaveLength(CALLERS);
@@ -45,7 +45,7 @@ function begins(on: () => Harness): void {
     expect(new Set(started.map(({ record }) => record.token)).size).toBe(1);
   });
 
-  it("with three attempt ids start one attempt and resume it only for its own id", async () => {
+  it("with three attempt ids start one attempt, and return it only to Begins with the winning id", async () => {
     const subject = subjectOf(on());
     const outcomes = await callers(30, (n) => subject.begin({ attemptId: `attempt-${n % 3}` }));
     const started = startedOf(outcomes);
@@ -118,7 +118,7 @@ function completions(on: () => Harness): void {
     expect(other).toMatchObject({ differs: true });
   });
 
-  it("of a finished record change nothing, even a thousand different ones", async () => {
+  it("of a finished record change nothing, even if there are a thousand different results", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.finish(subject.token, { result: result({ body: Buffer.from("first") }) });
     const before = await subject.snapshot();
@@ -131,7 +131,7 @@ function completions(on: () => Harness): void {
     expect(await subject.snapshot()).toEqual(before);
   });
 
-  it("with a thousand different results store one and return it to all", async () => {
+  it("with a thousand different results store one result, and all of them return that result", async () => {
     const subject = await reach(on(), "with a live lease");
     const outcomes = await callers(1000, (n) =>
       subject.complete(subject.token, { result: result({ body: Buffer.from(`result ${n}`) }) }),
@@ -143,7 +143,7 @@ function completions(on: () => Harness): void {
 }
 
 function contradictions(on: () => Harness): void {
-  it("end either as finished or as taken over: a late completion and a takeover", async () => {
+  it("a late Complete and a takeover ends with the record either finished or taken over", async () => {
     for (let round = 0; round < 20; round++) {
       const subject = await reach(on(), "with a lapsed lease");
       const calls = [() => subject.complete(subject.token), () => subject.begin()] as const;
@@ -153,7 +153,7 @@ function contradictions(on: () => Harness): void {
     }
   });
 
-  it("end either as renewed or as taken over: a late renewal and a takeover", async () => {
+  it("a late Renew and a takeover ends with the lease either renewed or taken over", async () => {
     for (let round = 0; round < 20; round++) {
       const subject = await reach(on(), "with a lapsed lease");
       const calls = [() => subject.renew(subject.token), () => subject.begin()] as const;
@@ -163,7 +163,7 @@ function contradictions(on: () => Harness): void {
     }
   });
 
-  it("end either as stored or as fenced: a completion and a forget", async () => {
+  it("a Complete and a Forget ends with no record, whether the Complete was stored or rejected", async () => {
     for (let round = 0; round < 20; round++) {
       const subject = await reach(on(), "with a live lease");
       const calls = [() => subject.complete(subject.token), () => subject.forget()] as const;
@@ -174,7 +174,7 @@ function contradictions(on: () => Harness): void {
     }
   });
 
-  it("finish the record once: a Resolve and a late completion", async () => {
+  it("a Resolve and a late Complete lets exactly one of them finish the record", async () => {
     for (let round = 0; round < 20; round++) {
       const subject = await reach(on(), "dead-lettered after a lapse");
       const calls = [() => subject.complete(subject.token), () => subject.resolve({ resolution: "failed" })] as const;

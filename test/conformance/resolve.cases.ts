@@ -11,9 +11,9 @@ const SETTLED_BY_NOBODY: readonly Situation[] = [
 
 /** Resolve: an operator decides the outcome of a record that has no live attempt. */
 export function resolveCases(on: () => Harness): void {
-  describe("an operator's resolution", () => outcomes(on));
-  describe("an operator's retry", () => retry(on));
-  describe("an operator's final resolution", () => finalWord(on));
+  describe("a Resolve with the resolution", () => outcomes(on));
+  describe("a Resolve with the resolution retry", () => retry(on));
+  describe("a Resolve as succeeded or failed", () => finalWord(on));
 }
 
 function outcomes(on: () => Harness): void {
@@ -28,7 +28,7 @@ function outcomes(on: () => Harness): void {
       expect(await subject.read()).toMatchObject({ state, token: subject.token, address: subject.at });
     });
 
-    it(`${resolution} never touches a live attempt`, async () => {
+    it(`${resolution} never changes a record whose attempt has a live lease`, async () => {
       const subject = await reach(on(), "with a live lease");
       await on().advance(LEASE - 1);
       const before = await subject.snapshot();
@@ -40,7 +40,7 @@ function outcomes(on: () => Harness): void {
     });
 
     it.each([...(["succeeded", "failed", "succeeded, its body gone", "resolved as succeeded"] as const)])(
-      `${resolution} never touches a finished record: %s`,
+      `${resolution} never changes a finished record: %s`,
       async (situation) => {
         const subject = await reach(on(), situation);
         const before = await subject.snapshot();
@@ -51,7 +51,7 @@ function outcomes(on: () => Harness): void {
       },
     );
 
-    it.each(SETTLED_BY_NOBODY)(`${resolution} is fenced if the record's token differs: %s`, async (situation) => {
+    it.each(SETTLED_BY_NOBODY)(`${resolution} is rejected if the record's token differs: %s`, async (situation) => {
       const subject = await reach(on(), situation);
       const before = await subject.snapshot();
       for (const token of [subject.token - 1n, subject.token + 1n, 1n, HIGHEST_TOKEN]) {
@@ -86,7 +86,7 @@ function retry(on: () => Harness): void {
     expect(await subject.start()).toMatchObject({ takeover: false, record: { lastError: "try later" } });
   });
 
-  it("unblocks a record that was held", async () => {
+  it("unblocks a lapsed record whose lapse policy is hold", async () => {
     const subject = await reach(on(), "with a lapsed lease", { lapsePolicy: "hold" });
     await subject.resolve({ resolution: "retry" });
     expect(await subject.start({ lapsePolicy: "hold" })).toMatchObject({ takeover: false });
@@ -107,7 +107,7 @@ function retry(on: () => Harness): void {
 }
 
 function finalWord(on: () => Harness): void {
-  it("is replayed with its result", async () => {
+  it("stores the operator's result, which later Begins replay", async () => {
     const subject = await reach(on(), "with a lapsed lease");
     const kept = result({ body: Buffer.from("as the bank says"), metadata: { by: "ops" }, contentType: "text/plain" });
     await subject.resolve({ resolution: "succeeded", result: kept });
@@ -117,7 +117,7 @@ function finalWord(on: () => Harness): void {
     expect(replay.record.result).toMatchObject({ contentType: "text/plain", metadata: [["by", "ops"]] });
   });
 
-  it("is replayed with a separately stored body", async () => {
+  it("stores a large body separately from the record, and later Begins replay it", async () => {
     const subject = await reach(on(), "with a lapsed lease");
     const kept = sized(5000);
     const outcome = narrow("resolved", await subject.resolve({ resolution: "failed", result: kept }));
@@ -126,7 +126,7 @@ function finalWord(on: () => Harness): void {
     expect(Buffer.compare(replay.record.result?.body ?? Buffer.alloc(0), kept.body ?? Buffer.alloc(0))).toBe(0);
   });
 
-  it("keeps maybeExecuted set", async () => {
+  it("keeps the record's maybeExecuted flag set", async () => {
     const subject = await reach(on(), "with a lapsed lease");
     const second = await subject.start();
     await on().advance(LEASE);
@@ -140,13 +140,13 @@ function finalWord(on: () => Harness): void {
     expect(narrow("replay", await subject.begin()).record.result).toBeUndefined();
   });
 
-  it("keeps the last error of the attempts", async () => {
+  it("keeps the last error that an attempt reported", async () => {
     const subject = await reach(on(), "backing off");
     await subject.resolve({ resolution: "failed" });
     expect(await subject.read()).toMatchObject({ state: "failed", lastError: "try later" });
   });
 
-  it("uses Begin's retention or the namespace's, and leaves a tombstone", async () => {
+  it("keeps the result for Begin's retention, or else the namespace's, and then leaves a tombstone", async () => {
     const asked = await reach(on(), "with a lapsed lease", { retentionMs: 5 * MINUTE });
     const plain = await reach(on(), "with a lapsed lease");
     const one = narrow("resolved", await asked.resolve({ resolution: "succeeded", result: result() }));

@@ -4,17 +4,21 @@ import { reach } from "../support/situations.ts";
 import { narrow, resultOf, subjectOf } from "../support/subject.ts";
 import type { Harness } from "./harness.ts";
 
+// A finished record has two retentions, both counted from its completion: the result retention, after which the body is
+// deleted, and the tombstone retention, after which the whole record is deleted. The "inline limit" is the size of the
+// largest body that is stored at all.
+
 /** How long results, tombstones and unfinished records are kept. */
 export function retentionCases(on: () => Harness): void {
   describe("the retention of a result", () => results(on));
   describe("the retention of a tombstone", () => tombstones(on));
-  describe("a result that is repeated or omitted", () => omitted(on));
+  describe("a result", () => omitted(on));
   describe("the retention of an unfinished record", () => unfinished(on));
 }
 
 function results(on: () => Harness): void {
   it.each([0, 1, 100, 1024, 1025, 5000, 256 * 1024])(
-    "removes a body of %i bytes but keeps the other fields",
+    "ends by removing a body of %i bytes, while the result's other fields stay",
     async (size) => {
       const subject = await reach(on(), "with a live lease");
       const { body } = sized(size);
@@ -38,7 +42,7 @@ function results(on: () => Harness): void {
     },
   );
 
-  it("comes from Complete, then Begin, then the namespace", async () => {
+  it("is the value set by Complete, or else by Begin, or else by the namespace", async () => {
     const [both, begins, none] = [subjectOf(on()), subjectOf(on()), subjectOf(on())];
     const tokens = [
       (await both.start({ retentionMs: 2 * MINUTE })).record.token,
@@ -54,7 +58,7 @@ function results(on: () => Harness): void {
     expect(three.record).toMatchObject({ resultUntil: three.now + 7 * MINUTE });
   });
 
-  it("comes from the last Begin if several attempts set one", async () => {
+  it("is the value set by the last Begin if several attempts set a retention", async () => {
     const subject = subjectOf(on());
     await subject.start({ retentionMs: 2 * MINUTE });
     await on().advance(LEASE);
@@ -63,7 +67,7 @@ function results(on: () => Harness): void {
     expect(done.record).toMatchObject({ resultUntil: done.now + 4 * MINUTE });
   });
 
-  it("counts from completion, and no replay, duplicate or repeated completion extends it", async () => {
+  it("counts from completion, and is not extended by replays, reads or repeated Completes", async () => {
     const subject = await reach(on(), "with a live lease");
     await on().advance(20 * SECOND);
     const done = await subject.finish(subject.token);
@@ -77,7 +81,7 @@ function results(on: () => Harness): void {
     expect(await subject.read()).toMatchObject({ ...instants, expiresAt: done.now + RETENTION.tombstone });
   });
 
-  it("may be 90 days, and the tombstone a year", async () => {
+  it("may be as long as 90 days, with a tombstone retention of a year", async () => {
     const subject = await reach(on(), "with a live lease");
     const parts = { retentionMs: 90 * DAY, retention: { tombstone: 365 * DAY }, result: sized(2000) };
     await subject.finish(subject.token, parts);
@@ -93,7 +97,7 @@ function results(on: () => Harness): void {
 }
 
 function tombstones(on: () => Harness): void {
-  it("keeps replaying without the body until its last millisecond", async () => {
+  it("lets the record be replayed without its body until the retention's last millisecond", async () => {
     const subject = await reach(on(), "failed");
     await on().advance(RETENTION.tombstone - 1);
     const replay = narrow("replay", await subject.begin());
@@ -122,7 +126,7 @@ function tombstones(on: () => Harness): void {
 }
 
 function omitted(on: () => Harness): void {
-  it.each([100, 5000])("is still compared correctly after its body of %i bytes has expired", async (size) => {
+  it.each([100, 5000])("is still compared with a repeated Complete after its %i-byte body expired", async (size) => {
     const subject = await reach(on(), "with a live lease");
     const kept = sized(size);
     await subject.finish(subject.token, { result: kept });
@@ -132,7 +136,7 @@ function omitted(on: () => Harness): void {
     expect(await subject.complete(subject.token, { result: other })).toMatchObject({ differs: true });
   });
 
-  it("is stored and replayed with only size and digest above the inline limit", async () => {
+  it("whose body exceeds the inline limit is stored and replayed with only the body's size and hash", async () => {
     const subject = await reach(on(), "with a live lease");
     const limit = 4000;
     const kept = result({ body: Buffer.alloc(limit + 1, 7), reference: "s3://b/large" }, limit);
@@ -146,21 +150,21 @@ function omitted(on: () => Harness): void {
     expect(await subject.complete(subject.token, { result: other })).toMatchObject({ differs: true });
   });
 
-  it("still compares as equal after the inline limit is lowered", async () => {
+  it("still equals the same result in a repeated Complete after the inline limit was lowered", async () => {
     const subject = await reach(on(), "with a live lease");
     const input = { body: Buffer.alloc(3000, 7) };
     await subject.finish(subject.token, { result: result(input) });
     expect(await subject.complete(subject.token, { result: result(input, 10) })).toMatchObject({ differs: false });
   });
 
-  it("may be 1 MiB", async () => {
+  it("may have a body of 1 MiB if the inline limit allows it", async () => {
     const subject = await reach(on(), "with a live lease");
     const kept = result({ body: Buffer.alloc(1024 * 1024, 3) }, 1024 * 1024);
     await subject.finish(subject.token, { result: kept });
     expect(narrow("replay", await subject.begin()).record.result?.body?.length).toBe(1024 * 1024);
   });
 
-  it("leaves no old body behind for a new record", async () => {
+  it("of an expired record does not reappear in a new record at the same address", async () => {
     const subject = await reach(on(), "with a live lease");
     await subject.finish(subject.token, { result: sized(5000) });
     await on().advance(RETENTION.tombstone);
@@ -180,7 +184,7 @@ function unfinished(on: () => Harness): void {
     expect(await subject.finish(subject.token)).toMatchObject({ late: true, restored: false });
   });
 
-  it("counts from the release, and from the operator's retry", async () => {
+  it("counts from the attempt's release, or from an operator's Resolve with retry", async () => {
     const released = await reach(on(), "released");
     const resolved = await reach(on(), "resolved to be retried");
     await on().advance(RETENTION.unfinished - LEASE - 1);
@@ -191,7 +195,7 @@ function unfinished(on: () => Harness): void {
     expect(await resolved.state()).toBe("absent");
   });
 
-  it("is not extended by a duplicate", async () => {
+  it("is not extended by a Begin that starts no attempt", async () => {
     const subject = await reach(on(), "with a lapsed lease", { lapsePolicy: "hold" });
     await on().advance(RETENTION.unfinished - 1);
     expect((await subject.begin()).kind).toBe("unresolved");

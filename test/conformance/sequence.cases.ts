@@ -3,15 +3,19 @@ import { LEASE } from "../support/commands.ts";
 import { streamOf } from "../support/ordered.ts";
 import type { Harness } from "./harness.ts";
 
+// Advance moves a stream to a sequence number without running an effect. Reset and Skip are an operator's ways to set
+// the stream's position. An epoch numbers a producer's restarts: a higher epoch starts the sequence again. An attempt
+// is "superseded" if its result is stored but no longer moves the stream.
+
 /** Calls on streams without a record: Advance, Reset, Skip and reads. */
 export function sequenceCases(on: () => Harness): void {
   describe("an Advance", () => advance(on));
-  describe("an Advance mixed with ordered attempts", () => besideAttempts(on));
+  describe("an Advance on a stream that also has attempts", () => besideAttempts(on));
   describe("a Reset or Skip", () => reset(on));
 }
 
 function advance(on: () => Harness): void {
-  it("moves a strict stream one by one", async () => {
+  it("moves a strict_next stream only to the next sequence number", async () => {
     const stream = streamOf(on(), "strict_next");
     expect(await stream.advance(2n)).toMatchObject({ kind: "gap", last: 0n });
     expect(await stream.advance(1n)).toMatchObject({ kind: "advanced", last: 1n });
@@ -19,7 +23,7 @@ function advance(on: () => Harness): void {
     expect(await stream.advance(2n)).toMatchObject({ kind: "advanced", last: 2n });
   });
 
-  it("returns advanced to a retry with the same attempt id, and duplicate to others", async () => {
+  it("returns advanced to a retry with the same attempt id, and duplicate to other callers", async () => {
     const stream = streamOf(on(), "monotonic");
     await stream.advance(5n, { attemptId: "mine" });
     expect(await stream.advance(5n, { attemptId: "mine" })).toMatchObject({ kind: "advanced", last: 5n });
@@ -29,7 +33,7 @@ function advance(on: () => Harness): void {
     expect(await stream.advance(5n, { attemptId: "mine" })).toMatchObject({ kind: "stale", last: 6n });
   });
 
-  it("compares and sets in the exact mode", async () => {
+  it("moves a stream in the mode exact only if the stream is at the expected position", async () => {
     const stream = streamOf(on(), "exact");
     const high = 2n ** 53n + 1n;
     expect(await stream.advance(high, { expected: 1n })).toMatchObject({ kind: "conflict", last: 0n });
@@ -38,7 +42,7 @@ function advance(on: () => Harness): void {
     expect(await stream.advance(high + 1n, { expected: high })).toMatchObject({ kind: "advanced" });
   });
 
-  it("decides a tie by the tiebreak", async () => {
+  it("orders equal timestamps by their tiebreak number in the mode last_write_wins", async () => {
     const stream = streamOf(on(), "last_write_wins");
     await stream.advance(9n, { tiebreak: 4n });
     expect(await stream.advance(9n, { tiebreak: 3n })).toMatchObject({ kind: "stale" });
@@ -46,7 +50,7 @@ function advance(on: () => Harness): void {
     expect(await stream.advance(9n, { tiebreak: 5n })).toMatchObject({ kind: "advanced" });
   });
 
-  it("is fenced in a lower epoch and restarts the sequence in a higher one", async () => {
+  it("is rejected with a lower epoch, and restarts the sequence with a higher epoch", async () => {
     const stream = streamOf(on(), "strict_next");
     await stream.advance(1n, { epoch: 3n });
     expect(await stream.advance(2n, { epoch: 2n })).toMatchObject({ kind: "fenced", streamEpoch: 3n, last: 1n });
@@ -56,7 +60,7 @@ function advance(on: () => Harness): void {
 }
 
 function besideAttempts(on: () => Harness): void {
-  it("is a conflict while an attempt runs, and passes one that lapsed", async () => {
+  it("returns conflict while an attempt runs, and supersedes an attempt that has lapsed", async () => {
     const stream = streamOf(on(), "strict_next");
     const one = stream.effect(1n);
     const { record } = await one.start();
@@ -67,7 +71,7 @@ function besideAttempts(on: () => Harness): void {
     expect(await stream.last()).toBe(1n);
   });
 
-  it("shares the stream's position with ordered attempts", async () => {
+  it("uses and moves the same stream position as the attempts", async () => {
     const stream = streamOf(on(), "strict_next");
     await stream.commit(1n);
     expect(await stream.advance(1n, { attemptId: "mine" })).toMatchObject({ kind: "duplicate" });
@@ -86,7 +90,7 @@ function reset(on: () => Harness): void {
     expect(await stream.reset(9n, 0n)).toMatchObject({ kind: "reset", last: 0n });
   });
 
-  it("creates an unknown stream (Reset) or returns not_found (Skip)", async () => {
+  it("differs for a stream that does not exist: Reset creates it, and Skip returns not_found", async () => {
     const stream = streamOf(on(), "strict_next");
     expect(await stream.skip(undefined, 4n)).toMatchObject({ kind: "not_found" });
     expect(await stream.read()).toBeUndefined();
@@ -95,7 +99,7 @@ function reset(on: () => Harness): void {
     expect(await stream.read()).toMatchObject({ last: 4n, epoch: 0n });
   });
 
-  it("restores a lost stream with its producer's epoch", async () => {
+  it("can recreate a lost stream with its producer's epoch", async () => {
     const stream = streamOf(on(), "strict_next");
     await stream.reset(undefined, 41n, 5n);
     expect(await stream.effect(1n, { epoch: 5n }).begin()).toMatchObject({ kind: "stale", expectedSequence: 42n });
@@ -117,7 +121,7 @@ function reset(on: () => Harness): void {
     expect(await stream.effect(2n).begin()).toMatchObject({ kind: "started" });
   });
 
-  it("allows a late completion once the revoked lease has expired", async () => {
+  it("lets an earlier attempt's late Complete move the stream once the interrupted attempt has lapsed", async () => {
     const stream = streamOf(on(), "strict_next");
     const first = stream.effect(1n);
     await first.fail((await first.start()).record.token, { retryAfterMs: 1 });

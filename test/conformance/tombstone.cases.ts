@@ -4,6 +4,9 @@ import { type BeginParts, type CompleteParts, DAY, fingerprint, HOUR, LEASE, res
 import { narrow, subjectOf } from "../support/subject.ts";
 import type { Harness } from "./harness.ts";
 
+// A compact tombstone is a smaller form of tombstone that keeps only what is needed to prevent a second run. It needs
+// format 2 of the stored data.
+
 const retention = { result: HOUR, tombstone: DAY, compact: true };
 const FULL_RESULT = result({ contentType: "text/plain", metadata: { status: "201" }, reference: "s3://receipt" });
 const REQUEST = fingerprint("a shared prefix of over 16 bytes, then 1");
@@ -20,8 +23,8 @@ export function tombstoneCases(on: () => Harness): void {
     return { effect, token, record };
   }
 
-  describe.each(["", "a stream"])("a compact tombstone, stream %j,", (stream) => {
-    it("replays the whole result until its retention ends, and prevents a second run until it expires", async () => {
+  describe.each(["", "a stream"])("a record with a compact tombstone and the stream %j", (stream) => {
+    it("replays its whole result during the result retention, then prevents a rerun until it expires", async () => {
       const { effect, token, record } = await finished({}, {}, stream);
       await on().advance(HOUR - 1);
       const replayed = narrow("replay", await effect.begin()).record;
@@ -36,7 +39,7 @@ export function tombstoneCases(on: () => Harness): void {
       expect((await effect.start({ fingerprints: [OTHER_REQUEST] })).record.token).toBeGreaterThan(token);
     });
 
-    it.each([0, HOUR])("never returns after a Forget at %i ms", async (after) => {
+    it.each([0, HOUR])("does not reappear after a Forget %i ms after completion", async (after) => {
       const { effect } = await finished({}, {}, stream);
       await on().advance(after);
       narrow("forgotten", await effect.forget(LEASE));
@@ -47,7 +50,7 @@ export function tombstoneCases(on: () => Harness): void {
   });
 
   describe("a compact tombstone", () => {
-    it("still detects a different request, also under an older secret", async () => {
+    it("still detects a different fingerprint, and matches if any of a Begin's fingerprints is equal", async () => {
       const { effect } = await finished();
       await on().advance(HOUR);
       narrow("mismatch", await effect.begin({ fingerprints: [OTHER_REQUEST] }));
@@ -55,7 +58,7 @@ export function tombstoneCases(on: () => Harness): void {
       narrow("replay", await effect.begin({ fingerprints: [OTHER_REQUEST, REQUEST] }));
     });
 
-    it("lists the result fields that are gone, and keeps an empty result empty", async () => {
+    it("lists the result fields that it has dropped, and lists none for an empty result", async () => {
       const results = [FULL_RESULT, result({ body: Buffer.alloc(0) }), undefined];
       const effects = await Promise.all(results.map((one) => finished({}, { result: one })));
       await on().advance(HOUR);
@@ -66,7 +69,7 @@ export function tombstoneCases(on: () => Harness): void {
       expect(none).toMatchObject({ kind: "replay", record: { result: undefined } });
     });
 
-    it("fences late calls, and keeps maybeExecuted", async () => {
+    it("rejects late calls of the record's attempts, and keeps the maybeExecuted flag", async () => {
       const effect = subjectOf(on());
       const first = (await effect.start()).record.token;
       await on().advance(LEASE);
@@ -81,7 +84,7 @@ export function tombstoneCases(on: () => Harness): void {
       narrow("finished", await effect.resolve());
     });
 
-    it("is left by Resolve too, but never by a failure", async () => {
+    it("is also used after a Resolve as succeeded, but never for a failed record", async () => {
       const [resolved, { effect: failed }] = [subjectOf(on()), await finished({}, { kind: "failed" })];
       await resolved.start();
       await on().advance(LEASE);

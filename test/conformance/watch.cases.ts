@@ -12,7 +12,7 @@ const HINT_MS = 100;
 
 /** Watch: a caller that waits for an attempt is woken when the attempt ends. */
 export function watchCases(on: () => Harness): void {
-  describe("a watcher", () => wakes(on));
+  describe("a watcher, which is a caller that waits for an attempt to end,", () => wakes(on));
 }
 
 const woken = { interval: 5 };
@@ -52,7 +52,7 @@ const ENDINGS: readonly (readonly [string, (subject: Subject, token: bigint) => 
 const RESOLUTIONS = ["succeeded", "failed", "retry"] as const;
 
 function wakes(on: () => Harness): void {
-  it.each(ENDINGS)("that found the attempt running is woken by %s", async (_how, end) => {
+  it.each(ENDINGS)("is woken by %s after its Begin found the attempt running", async (_how, end) => {
     const subject = await reach(on(), "with a live lease");
     const watcher = await watching(on(), subject.at);
     expect((await subject.begin({}, ANNOUNCE)).kind).toBe("in_progress");
@@ -61,7 +61,7 @@ function wakes(on: () => Harness): void {
     watcher.close();
   });
 
-  it.each(ENDINGS)("that read the record is woken by %s", async (_how, end) => {
+  it.each(ENDINGS)("is woken by %s after it read the record with Get", async (_how, end) => {
     const subject = await reach(on(), "with a live lease");
     const watcher = await watching(on(), subject.at);
     expect((await subject.get(ANNOUNCE)).kind).toBe("found");
@@ -98,7 +98,7 @@ function wakes(on: () => Harness): void {
     watcher.close();
   });
 
-  it("is woken with all watchers of its address, but not those of another address", async () => {
+  it("is woken together with all watchers of its address, but not with those of another address", async () => {
     const subject = await reach(on(), "with a live lease");
     const stranger = await reach(on(), "with a live lease");
     const watchers = [await watching(on(), subject.at), await watching(on(), subject.at)];
@@ -111,7 +111,7 @@ function wakes(on: () => Harness): void {
     for (const watcher of [...watchers, strange]) watcher.close();
   });
 
-  it("is not woken after close, which is idempotent and does not affect other watchers", async () => {
+  it("is not woken after it is closed; closing twice is harmless, also for other watchers", async () => {
     const subject = await reach(on(), "with a live lease");
     const [gone, staying] = [await watching(on(), subject.at), await watching(on(), subject.at)];
     await subject.begin({}, ANNOUNCE);

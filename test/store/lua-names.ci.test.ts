@@ -29,11 +29,11 @@ it.each([
   ["the inbox", readInboxScripts(undefined)],
   ["leases", readNodeScripts()],
   ["copies", COPY_SCRIPTS],
-])("the expanded Lua scripts for %s use no undefined name", (_, scripts) => {
+])("the Lua scripts for %s, with their includes expanded, use no undefined name", (_, scripts) => {
   expect(undefinedNames(scripts)).toBe("");
 });
 
-it("a misspelled name in a Lua script is found", () => {
+it("the check itself detects a misspelled name in a Lua script", () => {
   const text = readStoreScripts().begin.text.replace("pack('>I4', duplicates + 1)", "pack('>I4', duplicats + 1)");
   expect(undefinedNames({ begin: { text } })).toContain("accessing undefined variable 'duplicats'");
 });

@@ -9,7 +9,7 @@ import { openReference } from "../support/reference-store.ts";
 it.each([
   [1, undefined],
   [2, 2],
-])("the span of %i batched transitions has the batch size %s", async (count, size) => {
+])("the trace span of a store call with %i Begins has the batch size attribute %s", async (count, size) => {
   const { store, close } = await openReference();
   const { tracing, spans } = recordedSpans();
   const observed = observedStore(store, { tracing, durations: new LabelledHistogram(METRICS.storeDuration) });

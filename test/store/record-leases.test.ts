@@ -31,14 +31,14 @@ leaseConformance(
 const AT = { namespace: "default", resource: "nightly" };
 const command = (leaseId: string, ttlMs = 30 * SECOND) => ({ leaseId, owner: "", ttlMs: durationMs(ttlMs) });
 
-describe("leases on records", () => {
+describe("resource leases that are stored as records", () => {
   afterEach(() => void vi.useRealTimers());
 
   it.each([
     ["the reference store", openReference],
     ["the embedded store", openEmbedded],
     ["one Redis", () => openRedis(1)],
-  ])("wake a watcher on release and on forced release, on %s", async (_name, open) => {
+  ])("wake a waiting caller on release and on forced release, on %s", async (_name, open) => {
     const { store, close } = await open();
     const leases = new RecordLeases(store);
     const wake = vi.fn();
@@ -57,15 +57,15 @@ describe("leases on records", () => {
     await close();
   });
 
-  it.each(["given back", "taken away", "left to run out"])("forget a lease 26 h after it was %s", async (way) => {
+  it.each(["released", "force-released", "expired"])("keep their last token for 26 h once %s", async (way) => {
     const { store, advance, close } = await openEmbedded();
     const leases = new RecordLeases(store);
     const { token } = narrow("acquired", await leases.acquire(AT, command("holder", SECOND)));
-    if (way === "given back") await leases.release(AT, { leaseId: "holder", token });
-    else if (way === "taken away") await leases.forceRelease(AT);
+    if (way === "released") await leases.release(AT, { leaseId: "holder", token });
+    else if (way === "force-released") await leases.forceRelease(AT);
     else await advance(SECOND);
     await advance(LAST_TOKEN_RETENTION_MS - SECOND);
-    const stale = way === "taken away";
+    const stale = way === "force-released";
     expect(await leases.checkFence(AT, token)).toEqual({ kind: stale ? "stale" : "current" });
     await advance(2 * SECOND);
     await expect(leases.checkFence(AT, token)).rejects.toMatchObject({ code: "STORE_UNAVAILABLE" });
@@ -95,7 +95,7 @@ describe("leases on records", () => {
     await expect(late).rejects.toMatchObject({ code: "STORE_UNAVAILABLE" });
   });
 
-  it("can be renewed beyond the total limit of an attempt", async () => {
+  it("can be renewed for longer than the total lease limit that applies to an effect's attempt", async () => {
     const { store, advance } = await openReference();
     const leases = new RecordLeases(store);
     const { token } = narrow("acquired", await leases.acquire(AT, command("holder", 3600 * SECOND)));
@@ -106,7 +106,7 @@ describe("leases on records", () => {
     }
   });
 
-  it("count no duplicates for busy callers", async () => {
+  it("do not add to the record's duplicate count when a caller finds the resource busy", async () => {
     const { store } = await openReference();
     const leases = new RecordLeases(store);
     for (const leaseId of ["holder", "other", "third"]) await leases.acquire(AT, command(leaseId));

@@ -4,10 +4,14 @@ import { GAP_ENTRIES } from "../../../src/domain/inbox/rules.ts";
 import type { SetUp } from "../../support/inbox-harness.ts";
 import { numbered } from "../../support/inbox-queue.ts";
 
+// An event has one "entry" for each target that it must still be delivered to. A dead entry is a dead letter. A parked
+// entry waits for an earlier event of its stream. The backlog is all entries and their events. An event's digest is a
+// hash of its content. A replay run is one execution of the `replay` command.
+
 export function addCases(setUp: SetUp): void {
-  describe("add", () => newEventCases(setUp));
-  describe("limits", () => limitCases(setUp));
-  describe("replay", () => replayCases(setUp));
+  describe("adding an event", () => newEventCases(setUp));
+  describe("the backlog limit", () => limitCases(setUp));
+  describe("replaying a stored event", () => replayCases(setUp));
 }
 
 function newEventCases(setUp: SetUp): void {
@@ -29,7 +33,7 @@ function newEventCases(setUp: SetUp): void {
     expect(await store.inbox.hasSource(queue)).toBe(true);
   });
 
-  it("accepts exactly one of many concurrent copies, and keeps only its payload", async () => {
+  it("accepts exactly one of many concurrent copies, and keeps only that copy's payload", async () => {
     const { queue, chunkCount } = setUp();
     const before = await chunkCount();
     const outcomes = await Promise.all(numbered(20).map((body) => queue.add("a", { body: Buffer.from(body) })));
@@ -39,7 +43,7 @@ function newEventCases(setUp: SetUp): void {
     expect(await chunkCount()).toBe(before + 1);
   });
 
-  it("gives a duplicate the entries that it lacks, but leaves a dead one dead", async () => {
+  it("adds entries for the new targets of a duplicate, but does not requeue a dead entry", async () => {
     const { queue } = setUp();
     await queue.add("a");
     await queue.claim();
@@ -50,7 +54,7 @@ function newEventCases(setUp: SetUp): void {
     expect((await queue.head("a")).openEntries).toBe(2);
   });
 
-  it("rejects a reused id with another digest, unless either digest is empty", async () => {
+  it("rejects a reused event id with a different digest, unless either digest is empty", async () => {
     const { queue } = setUp();
     await queue.add("a", { digest: "one" });
     await queue.add("b");
@@ -61,7 +65,7 @@ function newEventCases(setUp: SetUp): void {
     expect(await queue.with({ target: "audit" }).list("line")).toEqual([]);
   });
 
-  it("keeps sources and namespaces apart", async () => {
+  it("treats the same event id in another source or namespace as a different event", async () => {
     const { queue, inbox } = setUp();
     const [otherSource, otherNamespace] = [queue.with({ source: "orders" }), setUp().queue];
     expect(await Promise.all([queue, otherSource, otherNamespace].map((one) => one.add("a")))).not.toContain(
@@ -74,7 +78,7 @@ function newEventCases(setUp: SetUp): void {
 }
 
 function limitCases(setUp: SetUp): void {
-  it("fills backlog_entries exactly, counting every target and dead entries", async () => {
+  it("backlog_entries is enforced exactly, and counts one entry per target, dead entries included", async () => {
     const { queue, chunkCount } = setUp();
     const [before, limits] = [await chunkCount(), { backlogEntries: 5 }];
     const outcomes = await Promise.all(numbered(4).map((key) => queue.add(key, { targets: ["main", "b"], limits })));
@@ -88,7 +92,7 @@ function limitCases(setUp: SetUp): void {
     expect(await queue.add("late", { limits })).toBe("accepted");
   });
 
-  it("fills backlog_bytes exactly, and frees an event when its last target has it", async () => {
+  it("backlog_bytes is enforced exactly, and counts an event until its last target has received it", async () => {
     const { queue } = setUp();
     await queue.add("a", { targets: ["main", "audit"] });
     const size = countedBytes(await queue.head("a"));
@@ -100,20 +104,20 @@ function limitCases(setUp: SetUp): void {
     expect(await queue.status()).toMatchObject({ backlogBytes: 0, backlogEntries: 0, keptBytes: 2 * size });
   });
 
-  it("acknowledges a duplicate when the backlog is full, without adding entries", async () => {
+  it("does not reject a duplicate when the backlog is full, but the duplicate adds no entries", async () => {
     const { queue } = setUp();
     await queue.add("a");
     expect(await queue.add("a", { targets: ["main", "audit"], limits: { backlogEntries: 1 } })).toBe("duplicate");
     expect(await queue.status()).toMatchObject({ backlogEntries: 1 });
   });
 
-  it("does not report a source whose only event was rejected", async () => {
+  it("leaves no trace of a source whose only event it rejected", async () => {
     const { queue, store } = setUp();
     expect(await queue.add("a", { limits: { backlogBytes: 1 } })).toBe("backlog_bytes");
     expect([await queue.status(), await store.inbox.hasSource(queue)]).toEqual([undefined, false]);
   });
 
-  it("lets an event that precedes a parked entry of its stream exceed the limits, up to a bound", async () => {
+  it("may be exceeded, by a bounded amount, by an event that a parked entry is waiting for", async () => {
     const { queue } = setUp();
     await queue.add("last", { stream: "s", sequence: 5000 });
     const backlogBytes = countedBytes(await queue.head("last"));
@@ -142,7 +146,7 @@ function replayCases(setUp: SetUp): void {
     expect(await queue.drain()).toEqual(["a"]);
   });
 
-  it("adds one entry per run, and keeps the event until the last one is done", async () => {
+  it("adds one entry per replay run, and the event stays in the backlog until all are delivered", async () => {
     const { queue } = setUp();
     await queue.add("a");
     const outcomes = await Promise.all(["r1", "r1", "r2"].map((run) => queue.replay("a", run)));

@@ -2,9 +2,12 @@ import { describe, expect, it } from "vitest";
 import { CHUNK_BYTES, EVENT_OVERHEAD_BYTES, isErased } from "../../../src/domain/inbox/event.ts";
 import type { SetUp } from "../../support/inbox-harness.ts";
 
+// An event's payload is stored in chunks. The event has one "entry" for each target that it must still be delivered to.
+// A dead entry is a dead letter. Trimming deletes delivered events whose retention has ended.
+
 export function eraseCases(setUp: SetUp): void {
-  describe("erase", () => {
-    it("deletes every chunk of a delivered event, which then stays a duplicate until it is trimmed", async () => {
+  describe("erasing an event's payload", () => {
+    it("deletes all chunks of a delivered event, whose id still counts as a duplicate until a trim", async () => {
       const { queue, inbox, chunkCount } = setUp();
       const before = await chunkCount();
       const options = { body: Buffer.alloc(3 * CHUNK_BYTES), digest: "one" };
@@ -22,7 +25,7 @@ export function eraseCases(setUp: SetUp): void {
       expect(await inbox.erase(queue, queue.eventId("a"))).toBe("missing");
     });
 
-    it("leaves an event that is waiting or dead for any target", async () => {
+    it("changes nothing while the event has a waiting or dead entry for any target", async () => {
       const { queue, inbox } = setUp();
       await queue.add("a", { targets: ["main", "other"] });
       await queue.with({ target: "other" }).drain();

@@ -3,13 +3,16 @@ import { LAG_SCAN_MAX, LIST_SCAN_MAX } from "../../../src/store/inbox-port.ts";
 import type { SetUp } from "../../support/inbox-harness.ts";
 import { nameOf, numbered } from "../../support/inbox-queue.ts";
 
+// An event has one "entry" for each target that it must still be delivered to. An entry is waiting, parked (it waits
+// for an earlier event of its stream) or dead (a dead letter).
+
 export function listCases(setUp: SetUp): void {
-  describe("lists", () => pageCases(setUp));
-  describe("status", () => statusCases(setUp));
+  describe("listing an inbox", () => pageCases(setUp));
+  describe("the status of a source", () => statusCases(setUp));
 }
 
 function pageCases(setUp: SetUp): void {
-  it("pages through every entry and event once", async () => {
+  it("returns every entry and every event exactly once across its pages", async () => {
     const { queue, inbox } = setUp();
     await queue.addAll(numbered(300));
     const [entries, events]: [string[][], string[]] = [[], []];
@@ -24,7 +27,7 @@ function pageCases(setUp: SetUp): void {
     expect([entries.length, entries.flat(), events]).toEqual([10, numbered(300), numbered(300)]);
   });
 
-  it("selects by stream, key and accept time", async () => {
+  it("filters by stream, by key, and by the time at which an event was accepted", async () => {
     const { queue, advance, nowUs } = setUp();
     const startMs = nowUs() / 1000;
     for (const [key, stream] of Object.entries({ a: "s", b: "t", c: "s", d: "" })) {
@@ -45,7 +48,7 @@ function pageCases(setUp: SetUp): void {
     }
   });
 
-  it("stops after reading 1000 entries that do not match, and continues from there", async () => {
+  it("ends a page after reading 1000 entries that do not match, and the next page continues there", async () => {
     const { queue } = setUp();
     await queue.addAll([...numbered(LIST_SCAN_MAX), "wanted"]);
     const first = await queue.page("line", { key: "wanted", limit: 1 });
@@ -56,7 +59,7 @@ function pageCases(setUp: SetUp): void {
 }
 
 function statusCases(setUp: SetUp): void {
-  it("lists and counts entries by state", async () => {
+  it("counts the entries in each state, in agreement with the lists", async () => {
     const { queue } = setUp();
     await queue.addAll(["a", "b", "c", "d"]);
     await queue.claim();
@@ -77,7 +80,7 @@ function statusCases(setUp: SetUp): void {
     });
   });
 
-  it("reports the age of the oldest waiting event, also while it is sent or backs off", async () => {
+  it("reports the age of the oldest waiting event, even while that event is being sent or backs off", async () => {
     const { queue, advance } = setUp();
     const lag = async () => (await queue.status())?.queues.map(({ lagMs, samples }) => [lagMs, ...samples.map(nameOf)]);
     for (const [key, stream] of Object.entries({ a: "s", b: "", c: "t", d: "u" })) {
@@ -98,7 +101,7 @@ function statusCases(setUp: SetUp): void {
     expect(await lag()).toEqual([]);
   });
 
-  it("finds the oldest unordered event among more retries than it reads", async () => {
+  it("finds the oldest event outside any stream, even among more retries than it scans", async () => {
     const { queue } = setUp();
     const keys = numbered(LAG_SCAN_MAX + 2);
     await queue.addAll(keys);

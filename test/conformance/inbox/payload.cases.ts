@@ -5,12 +5,16 @@ import { readBodyChunk, readPayload } from "../../../src/store/inbox/payload.ts"
 import type { SetUp } from "../../support/inbox-harness.ts";
 import { REQUEST } from "../../support/inbox-queue.ts";
 
+// An event is stored as a "head" (its metadata and checksum) and a payload, which is split into chunks. The event has
+// one "entry" for each target that it must still be delivered to. Trimming deletes delivered events whose retention has
+// ended.
+
 const DAMAGED = { code: "STORE_DAMAGED" };
 const THREE_CHUNKS = randomBytes(2 * CHUNK_BYTES + 1);
 
 export function payloadCases(setUp: SetUp): void {
-  describe("payloads", () => intactCases(setUp));
-  describe("damage", () => damageCases(setUp));
+  describe("reading and storing payloads", () => intactCases(setUp));
+  describe("an inbox with corrupt data", () => damageCases(setUp));
 }
 
 function intactCases(setUp: SetUp): void {
@@ -26,7 +30,7 @@ function intactCases(setUp: SetUp): void {
     expect([Buffer.concat(observed).equals(body), (await queue.body("a")).equals(body)]).toEqual([true, true]);
   });
 
-  it("frees the further chunks of a large body while it verifies them", async () => {
+  it("frees the memory of each chunk after the first while it verifies a large body", async () => {
     const { queue, inbox } = setUp();
     await queue.add("a", { body: randomBytes(3 * CHUNK_BYTES) });
     const observed: Buffer[] = [];
@@ -34,7 +38,7 @@ function intactCases(setUp: SetUp): void {
     expect(observed.map(({ length }) => length)).toEqual([CHUNK_BYTES, 0, 0]);
   });
 
-  it("returns one chunk of a body", async () => {
+  it("can return a single chunk of a body, selected by its index", async () => {
     const { queue, inbox } = setUp();
     await queue.add("a", { body: THREE_CHUNKS });
     const stored = { inbox, source: queue, head: await queue.head("a") };
@@ -43,7 +47,7 @@ function intactCases(setUp: SetUp): void {
     expect(chunks[2]?.request).toEqual(REQUEST);
   });
 
-  it("leaves no chunk of a large duplicate or rejected event", async () => {
+  it("leaves no chunk behind if a large event is a duplicate or is rejected", async () => {
     const { queue, chunkCount } = setUp();
     const before = await chunkCount();
     const options = { body: THREE_CHUNKS, limits: { backlogEntries: 1 } };
@@ -77,7 +81,7 @@ function damageCases(setUp: SetUp): void {
     }
   });
 
-  it("withholds the last part of a body that was damaged after its check", async () => {
+  it("fails before the last part of a body that became corrupt after its checksum was verified", async () => {
     const { queue, inbox, overwrite } = setUp();
     await queue.add("a", { body: THREE_CHUNKS });
     const head = await queue.head("a");
@@ -103,7 +107,7 @@ function damageCases(setUp: SetUp): void {
     expect(await queue.status()).toMatchObject({ backlogBytes: 0, backlogEntries: 0 });
   });
 
-  it("accepts an event again after its head was lost, and does not confuse the two entries", async () => {
+  it("accepts an event again after its head was lost, and keeps the old and new entries separate", async () => {
     const { queue, overwrite } = setUp();
     await queue.add("a");
     await overwrite(queue, await queue.head("a"), "head", undefined);

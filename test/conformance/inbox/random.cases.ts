@@ -6,6 +6,10 @@ import { CLAIM_MS, type EntryResult } from "../../../src/store/inbox-port.ts";
 import type { InboxHarness, SetUp } from "../../support/inbox-harness.ts";
 import { nameOf, TestQueue } from "../../support/inbox-queue.ts";
 
+// An event has one "entry" for each target that it must still be delivered to. The invariant is that no entry is
+// stranded: each entry outside a stream, and the first entry of each stream, is either scheduled for delivery or parked
+// (it waits for an earlier event of its stream).
+
 export const SEED = Number(process.env.ONCEWARD_SEED ?? 1);
 const TARGETS = ["main", "audit"];
 const KINDS = ["done", "done", "done", "later", "parked", "dead", "wake", "hurry"] as const;
@@ -13,7 +17,7 @@ const CALLS = 600;
 const CHECK_EVERY = 20;
 
 export function randomCases(setUp: SetUp): void {
-  it.each([SEED, SEED + 1])("keeps the invariant under random calls, and then drains (seed %i)", async (seed) => {
+  it.each([SEED, SEED + 1])("strands no entry in random calls, and then delivers all (seed %i)", async (seed) => {
     expect((await playRandomCalls(setUp(), seed)).length).toBeGreaterThan(CALLS);
   });
 }

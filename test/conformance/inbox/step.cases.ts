@@ -3,22 +3,27 @@ import { CLAIM_MS } from "../../../src/store/inbox-port.ts";
 import type { SetUp } from "../../support/inbox-harness.ts";
 import { numbered } from "../../support/inbox-queue.ts";
 
+// A queue holds one "entry" for each event that must still be delivered to its target. A `step` call applies delivery
+// results and then "claims" entries that are due, which hides them from other callers for a while. The results are
+// `done` (delivered), `later` (retry after a delay), `parked` (wait for an earlier event of the stream), `dead` (dead
+// letter), `wake` (requeue a parked or dead entry) and `hurry` (end a retry's delay now).
+
 export function stepCases(setUp: SetUp): void {
-  describe("claims", () => claimCases(setUp));
-  describe("results", () => resultCases(setUp));
-  describe("streams", () => streamCases(setUp));
-  describe("rate", () => rateCases(setUp));
-  describe("hurry", () => hurryCases(setUp));
-  describe("pause", () => pauseCases(setUp));
+  describe("claiming entries: a step", () => claimCases(setUp));
+  describe("applying results: a step", () => resultCases(setUp));
+  describe("a queue with streams", () => streamCases(setUp));
+  describe("the rate limit on claims", () => rateCases(setUp));
+  describe("ending a retry's delay", () => hurryCases(setUp));
+  describe("pausing a queue", () => pauseCases(setUp));
 }
 
 function claimCases(setUp: SetUp): void {
-  it("claims nothing from an unknown queue", async () => {
+  it("claims nothing from a queue that does not exist", async () => {
     const { queue, nowUs } = setUp();
     expect(await queue.step()).toEqual({ claims: [], applied: [], nextInMs: undefined, now: nowUs() / 1000 });
   });
 
-  it("claims up to `count` entries in arrival order, each once until its claim expires", async () => {
+  it("claims up to `count` entries in arrival order, and none again until its claim expires", async () => {
     const { queue, advance } = setUp();
     await queue.addAll(["c", "a", "b"]);
     expect(await queue.claim({ count: 0 })).toEqual([]);
@@ -30,7 +35,7 @@ function claimCases(setUp: SetUp): void {
     expect((await queue.claim()).toSorted()).toEqual(["a", "b", "c"]);
   });
 
-  it("claims untried entries before retries, and reports when the next one is due", async () => {
+  it("claims never-tried entries before retries, and reports when the next entry is due", async () => {
     const { queue, advance } = setUp();
     await queue.addAll(["a", "b"]);
     await queue.claim();
@@ -43,7 +48,7 @@ function claimCases(setUp: SetUp): void {
     expect(await queue.claim()).toEqual(["new", "b", "a"]);
   });
 
-  it("claims due retries before untried entries on request", async () => {
+  it("claims due retries before never-tried entries if retriesFirst is set", async () => {
     const { queue, advance } = setUp();
     await queue.addAll(["a", "b", "c", "d", "e", "f"]);
     await queue.claim({ count: 3 });
@@ -55,7 +60,7 @@ function claimCases(setUp: SetUp): void {
     expect(claims).toEqual([["b"], ["a", "d"], ["e", "f"]]);
   });
 
-  it("probes with the newest untried entry, or else the one that has been due longest", async () => {
+  it("with `probe` claims one entry: the newest never-tried one, or else the longest-due retry", async () => {
     const { queue, advance } = setUp();
     await queue.addAll(["a", "b", "c", "d"]);
     await queue.claim({ count: 2 });
@@ -81,7 +86,7 @@ function resultCases(setUp: SetUp): void {
     expect(await queue.report(kind, "a")).toBe(true);
   });
 
-  it.each(["later", "parked", "dead"] as const)("applies `done` once after `%s`", async (kind) => {
+  it.each(["later", "parked", "dead"] as const)("applies `done` once, even after `%s`", async (kind) => {
     const { queue, advance } = setUp();
     await queue.add("a", { targets: ["main", "audit"] });
     await queue.claim();
@@ -110,7 +115,7 @@ function resultCases(setUp: SetUp): void {
     expect([await queue.list(kind), await queue.list("waiting")]).toEqual([[], ["a"]]);
   });
 
-  it("applies `dead` without a claim to a parked entry", async () => {
+  it("applies `dead` to a parked entry even if the result names no claim", async () => {
     const { queue } = setUp();
     await queue.add("a");
     await queue.claim();
@@ -131,7 +136,7 @@ function streamCases(setUp: SetUp): void {
     expect(await queue.claim({ results: [queue.result("dead", "s2")] })).toEqual(["s3"]);
   });
 
-  it("wakes parked entries in sequence order once their gap is closed", async () => {
+  it("delivers parked entries in sequence order once an earlier event has been delivered", async () => {
     const { queue } = setUp();
     for (const sequence of [256, 16, 9]) {
       await queue.add(`n${sequence}`, { stream: "s", sequence });
@@ -144,7 +149,7 @@ function streamCases(setUp: SetUp): void {
     expect(await queue.drain()).toEqual(["n8", "n9", "n10", "n16", "n256"]);
   });
 
-  it("does not park an entry whose gap was closed while it was claimed", async () => {
+  it("ignores `parked` for an entry if an earlier event was delivered since the entry was claimed", async () => {
     const { queue, advance } = setUp();
     await queue.add("second", { stream: "s", sequence: 2 });
     await queue.add("first", { stream: "s", sequence: 1 });
@@ -155,7 +160,7 @@ function streamCases(setUp: SetUp): void {
     expect((await queue.step({ results: [parked] })).applied).toEqual([false]);
   });
 
-  it("requeues the dead entries of a stream, and lets them be claimed one at a time", async () => {
+  it("requeues woken dead entries, and lets the entries of one stream be claimed one at a time", async () => {
     const { queue } = setUp();
     await queue.addAll(["a", "b"], { stream: "s" });
     await queue.claim();
@@ -165,7 +170,7 @@ function streamCases(setUp: SetUp): void {
     expect(await queue.claim({ results: [queue.result("done", "a")] })).toEqual(["b"]);
   });
 
-  it("wakes the stream when a dead entry is discarded", async () => {
+  it("wakes the parked entry of a stream when an earlier dead entry is discarded", async () => {
     const { queue } = setUp();
     await queue.addAll(["a", "b"], { stream: "s" });
     await queue.claim();
@@ -176,7 +181,7 @@ function streamCases(setUp: SetUp): void {
 }
 
 function rateCases(setUp: SetUp): void {
-  it("allows a burst of 100 ms, and then one claim per interval", async () => {
+  it("allows an initial burst of 100 ms worth of claims, and then one claim per interval", async () => {
     const { queue, advance } = setUp();
     await queue.addAll(numbered(60));
     const first = await queue.step({ ratePerSecond: 20 });
@@ -191,7 +196,7 @@ function rateCases(setUp: SetUp): void {
     expect(await queue.claim({ ratePerSecond: 20 })).toHaveLength(3);
   });
 
-  it("waits at most one interval after the rate is raised or the clock steps back", async () => {
+  it("delays a claim by at most one interval after the rate is raised or the clock is set back", async () => {
     const { queue, advance } = setUp();
     await queue.addAll(numbered(5));
     expect(await queue.claim({ ratePerSecond: 1 / 60 })).toHaveLength(1);
@@ -204,7 +209,7 @@ function rateCases(setUp: SetUp): void {
     await advance(3_600_000);
   });
 
-  it("shares a target's rate among its sources, but not with other targets", async () => {
+  it("is shared by all sources of one target, but not by other targets", async () => {
     const { queue, advance } = setUp();
     const [otherSource, otherTarget] = [queue.with({ source: "orders" }), queue.with({ target: "audit" })];
     for (const one of [queue, otherSource, otherTarget]) await one.addAll(numbered(3, one.target));
@@ -222,7 +227,7 @@ function rateCases(setUp: SetUp): void {
 }
 
 function hurryCases(setUp: SetUp): void {
-  it("makes a retry due now, and leaves claimed and parked entries alone", async () => {
+  it("with `hurry` makes a retry due now, but does not affect claimed or parked entries", async () => {
     const { queue } = setUp();
     const keys = ["retry", "claimed", "parked"];
     await queue.addAll(keys);
@@ -232,7 +237,7 @@ function hurryCases(setUp: SetUp): void {
     expect([applied, claims.map(({ head }) => head?.details.key)]).toEqual([[true, false, false], ["retry"]]);
   });
 
-  it("happens with order `newer` when a higher sequence number is added", async () => {
+  it("happens automatically with the order `newer` when its stream gets a higher sequence number", async () => {
     const { queue } = setUp();
     await queue.add("a", { stream: "s", sequence: 1, order: "newer" });
     await queue.claim();
@@ -249,7 +254,7 @@ function hurryCases(setUp: SetUp): void {
 }
 
 function pauseCases(setUp: SetUp): void {
-  it("stops the claims of one queue, but not its events and results", async () => {
+  it("stops claims from only that queue, which still accepts events and delivery results", async () => {
     const { queue, inbox } = setUp();
     const [otherSource, otherTarget] = [queue.with({ source: "orders" }), queue.with({ target: "audit" })];
     await queue.add("a");
@@ -262,7 +267,7 @@ function pauseCases(setUp: SetUp): void {
     expect(await queue.drain()).toEqual(["main b"]);
   });
 
-  it("is reported for a queue that never had an event", async () => {
+  it("is shown in the status even if the queue never had an event", async () => {
     const { queue, inbox } = setUp();
     await inbox.setPaused(queue, true);
     expect((await queue.status())?.queues).toMatchObject([{ target: "main", waiting: 0, paused: true }]);

@@ -4,15 +4,18 @@ import { TRIM_EVENTS_MAX } from "../../../src/store/inbox-port.ts";
 import type { SetUp } from "../../support/inbox-harness.ts";
 import { numbered } from "../../support/inbox-queue.ts";
 
+// Trimming deletes delivered events whose retention has ended. An event's payload is stored in chunks. The event has
+// one "entry" for each target that it must still be delivered to.
+
 export function trimCases(setUp: SetUp): void {
-  describe("trim", () => {
+  describe("trimming", () => {
     retentionCases(setUp);
     backlogCases(setUp);
   });
 }
 
 function retentionCases(setUp: SetUp): void {
-  it("deletes a delivered event and its chunks after `keep`, and then accepts its id again", async () => {
+  it("deletes a delivered event and its chunks after `keep`, so that its id is accepted again", async () => {
     const { queue, advance, chunkCount } = setUp();
     const before = await chunkCount();
     await queue.add("a", { body: Buffer.alloc(3 * CHUNK_BYTES), digest: "one" });
@@ -26,7 +29,7 @@ function retentionCases(setUp: SetUp): void {
     expect(await queue.add("a", { digest: "two" })).toBe("accepted");
   });
 
-  it("deletes the oldest events beyond `keep_bytes`", async () => {
+  it("deletes the oldest delivered events until the rest fit into `keep_bytes`", async () => {
     const { queue, advance } = setUp();
     for (const key of ["a", "b", "c", "d"]) await queue.add(key).then(() => advance(1));
     await queue.drain();
@@ -34,7 +37,7 @@ function retentionCases(setUp: SetUp): void {
     expect(await queue.events()).toEqual(["c", "d"]);
   });
 
-  it("uses the retention of the last add for a source that is no longer configured", async () => {
+  it("uses the retention given with the last added event if the source is no longer configured", async () => {
     const { queue, advance } = setUp();
     await queue.add("a", { limits: { keepMs: 500 } });
     await queue.drain();
@@ -43,7 +46,7 @@ function retentionCases(setUp: SetUp): void {
     expect((await queue.trim()).deleted).toBe(1);
   });
 
-  it("deletes 256 events at a time, and each once if several trims run", async () => {
+  it("deletes at most 256 events per call, and concurrent trims delete each event only once", async () => {
     const { queue } = setUp();
     await queue.addAll(numbered(TRIM_EVENTS_MAX + 10));
     await queue.drain();
@@ -54,7 +57,7 @@ function retentionCases(setUp: SetUp): void {
 }
 
 function backlogCases(setUp: SetUp): void {
-  it("never deletes an event that has an entry, and finds it once it is delivered", async () => {
+  it("never deletes an event that still has an entry, but deletes it once it has been delivered", async () => {
     const { queue, advance } = setUp();
     await queue.addAll(["dead", "parked"]);
     await queue.claim();

@@ -14,11 +14,15 @@ import { freshNamespace, LEASE } from "../../support/commands.ts";
 import { subjectOf } from "../../support/subject.ts";
 import type { Harness } from "../harness.ts";
 
+// An index is a sorted set of strings ("rows") that operator commands read, such as the audit log. Bulk actions list
+// records first and change them later, so each change carries conditions that detect a record that has changed in
+// between.
+
 /** The indexes for operators, and the conditions that bulk actions rely on. */
 export function indexCases(on: () => Harness): void {
   describe("an index", () => rows(on));
   describe("the audit index", () => auditRows(on));
-  describe("an action on a record that was seen earlier", () => conditions(on));
+  describe("a conditional action on a record that an operator listed earlier", () => conditions(on));
 }
 
 function rows(on: () => Harness): void {
@@ -26,7 +30,7 @@ function rows(on: () => Harness): void {
   const add = (name: IndexName, row: string, same = row, rowsMax = 3) =>
     on().store.indexes.add(name, 0, { row, replaces: row.slice(0, 1), same, rowsMax });
 
-  it("returns rows in the order of their bytes, between bounds, in both directions", async () => {
+  it("returns rows sorted by their bytes, within the given bounds, forward or in reverse", async () => {
     const [name, { indexes }] = [fresh(), on().store];
     for (const row of ["é😀", "b\0x", "a"]) await add(name, row);
     await add(`${name}x`, "c");
@@ -35,7 +39,7 @@ function rows(on: () => Harness): void {
     expect(await indexes.read(name, 0, { before: "é😀", reverse: true, limit: 9 })).toEqual(["b\0x", "a"]);
   });
 
-  it("replaces rows by their prefix, unless an equivalent row exists", async () => {
+  it("replaces the rows that start with `replaces`, unless one of them starts with `same`", async () => {
     const name = fresh();
     await add(name, "a1 first", "a1");
     await add(name, "a1 second", "a1");
@@ -44,7 +48,7 @@ function rows(on: () => Harness): void {
     expect(await on().store.indexes.read(name, 0, { limit: 9 })).toEqual(["a1 first", "b2"]);
   });
 
-  it("rejects a new row when it is full, and has room again after a removal", async () => {
+  it("rejects a new row when the index is full, and has room again after a removal", async () => {
     const name = fresh();
     const added = await Promise.all(["a", "b", "c", "d"].map((row) => add(name, row)));
     expect(added).toEqual([true, true, true, false]);
@@ -71,7 +75,7 @@ function auditRows(on: () => Harness): void {
     return entries;
   }
 
-  it("stamps a row with the store's time", async () => {
+  it("records the store's time in each row", async () => {
     const namespace = freshNamespace();
     await on().store.indexes.audit(0, row(namespace, 1));
     expect(await readAll(namespace, 10)).toMatchObject([{ at: Math.floor(on().nowUs() / 1000), reason: "1" }]);
@@ -84,7 +88,7 @@ function auditRows(on: () => Harness): void {
     expect((await readAll(namespace, limit)).map((entry) => Number(entry?.reason))).toEqual(numbers.reverse());
   });
 
-  it("drops the oldest rows over a shard's share of the limit", async () => {
+  it("drops a shard's oldest rows when the shard exceeds its share of the row limit", async () => {
     const [namespace, { indexes }] = [freshNamespace(), on().store];
     for (let n = 0; n < 6; n++) await indexes.audit(0, { ...row(namespace, n), rowsMax: 3 * indexes.parts });
     const reasons = async () => (await readAll(namespace, 10)).map((entry) => entry?.reason);
@@ -95,7 +99,7 @@ function auditRows(on: () => Harness): void {
     [{ runId: "r" }, runRowsOf],
     [{ action: "read_result" }, readRowsOf],
     [{ action: "read_event" }, readRowsOf],
-  ] as const)("never drops a decision for rows with %j", async (more, logOf) => {
+  ] as const)("stores rows with %j separately, so they never displace other actions", async (more, logOf) => {
     const [namespace, { indexes }] = [freshNamespace(), on().store];
     const rowsMax = 3 * indexes.parts;
     await indexes.audit(0, { ...row(namespace, 0), rowsMax });
@@ -107,7 +111,7 @@ function auditRows(on: () => Harness): void {
 }
 
 function conditions(on: () => Harness): void {
-  it("spares an attempt that renewed its lapsed lease", async () => {
+  it("does not forget an attempt that has since renewed its lapsed lease, if unlessLive is set", async () => {
     const one = subjectOf(on());
     const { token } = (await one.start()).record;
     await on().advance(LEASE);
@@ -117,7 +121,7 @@ function conditions(on: () => Harness): void {
     expect(await one.forget({ token, unlessLive: true })).toEqual({ kind: "forgotten" });
   });
 
-  it.each(["resolve", "forget"] as const)("%s spares a record that changed under the same token", async (action) => {
+  it.each(["resolve", "forget"] as const)("%s is rejected if the record has changed since", async (action) => {
     const one = subjectOf(on());
     const { token, updatedAt } = (await one.start()).record;
     await on().advance(LEASE);

@@ -3,6 +3,9 @@ import { LEASE } from "../../support/commands.ts";
 import { inOrder, operatorOver, WHO } from "../../support/operator.ts";
 import type { Harness } from "../harness.ts";
 
+// A "run" is one bulk action of an operator on many records. A stream has a "gap" when an event arrives before its
+// predecessor.
+
 type On = () => Pick<Harness, "store" | "advance">;
 
 /** The operator's RPCs, from the client to the store. */
@@ -13,7 +16,7 @@ export function operatorCases(on: On): void {
 }
 
 function audit(on: On): void {
-  it("has every action that took effect, the newest first, and none that was rejected", async () => {
+  it("lists every action that took effect, newest first, and no action that was rejected", async () => {
     const { namespace, call, at, fail, audit } = await operatorOver(on().store);
     const [address, stream] = [at({ key: "k" }), { namespace, stream: "s" }];
     const lease = { namespace, resource: "job" };
@@ -46,7 +49,7 @@ function audit(on: On): void {
     expect(entries).toMatchObject(expected.map((one) => ({ ...one, ...WHO, namespace, outcome: "done" })));
   });
 
-  it("lists a run as one entry on any page, or as the entries of its records", async () => {
+  it("lists a run either as one entry, also across pages, or as one entry per changed record", async () => {
     const { namespace, client, call, at, fail } = await operatorOver(on().store);
     const start = async (kind: string) => (await call("AdminService/StartRun", { namespace, kind, total: 2 })).runId;
     const [runId, killed] = [await start("ended"), await start("killed")];
@@ -81,7 +84,7 @@ function audit(on: On): void {
 }
 
 function streams(on: On): void {
-  it("lists a stream from its first gap until it moves", async () => {
+  it("lists a stream as blocked from its first gap until the missing event starts", async () => {
     const { begin, run, streams } = await operatorOver(on().store);
     await run({ stream: "s", key: "1" }, {}, inOrder(1));
     await begin({ stream: "s", key: "4" }, inOrder(4));
@@ -98,7 +101,7 @@ function streams(on: On): void {
     expect(await streams()).toEqual([]);
   });
 
-  it("lists a stream that a failure blocks, and removes its row after a skip", async () => {
+  it("lists a stream that a failed event blocks, and deletes its index row after a Skip", async () => {
     const { namespace, call, begin, run, streams } = await operatorOver(on().store);
     await run({ stream: "blocks", key: "1" }, { kind: "FAILED" }, inOrder(1));
     await run({ stream: "skips", key: "1" }, { kind: "FAILED" }, inOrder(1, { onTerminalFailure: "SKIP" }));
@@ -116,7 +119,7 @@ function streams(on: On): void {
 }
 
 function records(on: On): void {
-  it("show on one sidecar what another one has seen", async () => {
+  it("return on one sidecar the records that were written through another sidecar", async () => {
     const [first, second] = [await operatorOver(on().store), await operatorOver(on().store)];
     const { namespace } = first;
     await first.run({ operation: "refund", key: "order-7" }, { result: { body: "secret" } });

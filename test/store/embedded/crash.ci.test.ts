@@ -102,7 +102,7 @@ describe(`an embedded store that is killed under load and while closing, seed ${
     expect(wrong).toEqual([]);
   });
 
-  it("restarts every other address with a higher token, or replays its unacknowledged completion", async () => {
+  it("starts each uncompleted address with a higher token, or replays an unacknowledged completion", async () => {
     const wrong: string[] = [];
     for (const [key, tokens] of told.tokens) {
       if (tokens.some((token, i) => token <= (tokens[i - 1] ?? 0n))) wrong.push(key);

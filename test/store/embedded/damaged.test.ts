@@ -6,6 +6,9 @@ import { type EmbeddedHarness, openEmbedded } from "../../support/embedded-harne
 import { subjectOf } from "../../support/subject.ts";
 import { beginningWith, keysBecome, LONG, nothingIsLeft, SWEEP_EVERY_MS } from "../../support/sweep.ts";
 
+// The sweep is the background job that deletes expired records. It finds them through expiry entries: keys that are
+// sorted by the second at which a record is due. A record's location pointer is a separate key that holds that second.
+
 /**
  * Lets records expire, and resolves when the sweep has begun to write. The returned function lets the write continue.
  */
@@ -28,7 +31,7 @@ describe("the sweep with corrupt data", () => {
   });
   afterEach(() => harness.close());
 
-  it("keeps the corrupt record of a running attempt, and its Complete is rejected", async () => {
+  it("keeps the corrupt record of a running attempt, whose Complete is then rejected", async () => {
     const subject = subjectOf(harness);
     const { record } = await subject.start();
     const key = harness.keyOf(subject.at);
@@ -42,7 +45,7 @@ describe("the sweep with corrupt data", () => {
     expect(await beginningWith(harness, "r")).toHaveLength(1);
   });
 
-  it("does not let a corrupt result be replayed while it moves the record's expiry entry", async () => {
+  it("does not let a corrupt result be replayed while the sweep moves the record's expiry entry", async () => {
     const subject = subjectOf(harness);
     await subject.finish((await subject.start()).record.token, { retentionMs: LONG });
     const key = harness.keyOf(subject.at);
@@ -71,7 +74,7 @@ describe("the sweep with corrupt data", () => {
     await nothingIsLeft(harness);
   });
 
-  it("keeps a record with a wrong location pointer, which is rejected until it is forgotten", async () => {
+  it("keeps a record with a wrong location pointer; calls for it fail until it is forgotten", async () => {
     const [subject, sound] = [subjectOf(harness), subjectOf(harness)];
     await subject.finish((await subject.start()).record.token, { result: resultOf(0) });
     await harness.tamper([{ key: sweepSecondKey(locationOf(subject.at).id), value: encodeSecond(7) }]);
@@ -86,7 +89,7 @@ describe("the sweep with corrupt data", () => {
     expect(await subject.begin()).toMatchObject({ kind: "started" });
   });
 
-  it("skips a record with a disk read error, and sweeps the others", async () => {
+  it("skips a record that cannot be read from disk, and deletes the other expired records", async () => {
     const [damaged, sound] = [subjectOf(harness), subjectOf(harness)];
     for (const subject of [damaged, sound]) await subject.finish((await subject.start()).record.token);
     const unread = harness.keyOf(damaged.at);
@@ -98,7 +101,7 @@ describe("the sweep with corrupt data", () => {
     expect(await harness.keys()).toContain(unread.toString("latin1"));
   });
 
-  it("deletes the leftover keys of a lost record", async () => {
+  it("deletes the remaining keys, such as the body, of a record that was lost", async () => {
     const subject = subjectOf(harness);
     await subject.finish((await subject.start()).record.token, { result: resultOf(5000) });
     await subject.lose();
@@ -106,7 +109,7 @@ describe("the sweep with corrupt data", () => {
     await nothingIsLeft(harness);
   });
 
-  it("leaves a corrupt record for an operator to forget, and sweeps the others", async () => {
+  it("leaves a corrupt record for an operator to forget, and deletes the other expired records", async () => {
     const [damaged, sound] = [subjectOf(harness), subjectOf(harness)];
     for (const subject of [damaged, sound]) await subject.finish((await subject.start()).record.token);
     const key = harness.keyOf(damaged.at);

@@ -6,7 +6,7 @@ import { freshFolder } from "../../support/sidecar.ts";
 const folder = freshFolder();
 afterAll(() => folder.remove());
 
-it("stores one byte for an empty value, which would leak memory in classic-level", async () => {
+it("the database stores an empty value as one zero byte, because empty values leak in classic-level", async () => {
   const database = await openDatabase(folder.path, { create: true });
   const [marker, other] = [Buffer.from("marker"), Buffer.from("other")];
   try {

@@ -13,6 +13,10 @@ import {
   sweptTwice,
 } from "../../support/sweep.ts";
 
+// The sweep is the background job that deletes expired records. It finds them through expiry entries: keys that are
+// sorted by the second at which a record is due. Keys start with a letter for their kind: `e` is an expiry entry, `r`
+// points to a record's expiry entry, `b` is a result body, and `u` is an entry in the index of unfinished records.
+
 describe("the sweep", () => {
   let harness: EmbeddedHarness;
   beforeEach(async () => {
@@ -20,7 +24,7 @@ describe("the sweep", () => {
   });
   afterEach(() => harness.close());
 
-  it("fully deletes a record whose expiry entry it moved while the attempt ran", async () => {
+  it("deletes all keys of a record even if it had postponed the record's expiry entry earlier", async () => {
     const subject = subjectOf(harness);
     const { record } = await subject.start();
     const [entry] = await beginningWith(harness, "e");
@@ -32,7 +36,7 @@ describe("the sweep", () => {
     await nothingIsLeft(harness);
   });
 
-  it("fully deletes expired records in every state", async () => {
+  it("deletes all keys of expired records in every state", async () => {
     const started = async () => {
       const subject = subjectOf(harness);
       return { subject, token: (await subject.start()).record.token };
@@ -99,7 +103,7 @@ describe("the sweep", () => {
     expect(await subject.state()).toBe("absent");
   });
 
-  it("keeps a new record at the address of an expired one", async () => {
+  it("keeps a new record that was created at the address of an expired record", async () => {
     const subject = subjectOf(harness);
     await subject.finish((await subject.start()).record.token);
     await harness.advance(RETENTION.tombstone + HOUR);
@@ -137,7 +141,7 @@ describe("the sweep", () => {
     expect(await beginningWith(harness, "u")).toHaveLength(1);
   });
 
-  it("postpones the expiry entry of a record that is not yet due", async () => {
+  it("postpones an expiry entry that comes due before its record has expired", async () => {
     const subject = subjectOf(harness);
     const { record } = await subject.start({ retention: { tombstone: HOUR, unfinished: 30 * DAY } });
     const [before] = await beginningWith(harness, "e");
@@ -151,7 +155,7 @@ describe("the sweep", () => {
     await nothingIsLeft(harness);
   });
 
-  it("brings an expiry entry forward when the record's retention is shortened", async () => {
+  it("finds a record at its earlier expiry time if the record's retention is shortened", async () => {
     const subject = subjectOf(harness);
     const { record } = await subject.start({ retention: { tombstone: 30 * DAY } });
     const { record: finished } = await subject.finish(record.token, {
@@ -173,7 +177,7 @@ describe("the sweep", () => {
     expect(await lasting.state()).toBe("succeeded");
   });
 
-  it("does not wait for the disk between steps, and uses larger batches when it falls behind", async () => {
+  it("does not wait for each deletion to reach the disk, and uses larger batches when it is behind", async () => {
     const subjects = Array.from({ length: 5000 }, () => subjectOf(harness));
     const withoutBody = { result: resultOf(0) }; // one entry to sweep for each record
     await Promise.all(subjects.map(async (one) => one.finish((await one.start()).record.token, withoutBody)));

@@ -39,7 +39,7 @@ describe("a failed write", () => {
     for (const call of calls) await expect(call).rejects.toMatchObject(UNKNOWN);
   });
 
-  it("also fails the calls queued behind it, which depend on it", async () => {
+  it("also fails the calls that are queued behind it, because they may depend on its data", async () => {
     const [subject, other] = [subjectOf(harness), subjectOf(harness)];
     const { promise, reject } = Promise.withResolvers<void>();
     harness.beforeWrite = () => promise;
@@ -79,7 +79,7 @@ describe("a failed write", () => {
     expect(bodyOf(narrow("replay", await kept.begin()))).toBe("done");
   });
 
-  it("can be retried, and the retry gets a new higher token", async () => {
+  it("can be retried, and the retry gets a higher token than the failed Begin had", async () => {
     const subject = subjectOf(harness);
     const { record: before } = await subjectOf(harness).start();
     failOnce(harness);
@@ -91,7 +91,7 @@ describe("a failed write", () => {
     expect(record.token).toBeGreaterThan(before.token + 1n);
   });
 
-  it("is resumed by the retry if it did reach the disk", async () => {
+  it("that did reach the disk has started an attempt, which a retry with the same id gets back", async () => {
     const subject = subjectOf(harness);
     harness.beforeWrite = async (writes) => {
       harness.beforeWrite = async () => {};
@@ -103,7 +103,7 @@ describe("a failed write", () => {
     expect((await subject.start({ attemptId: "one" })).resumed).toBe(true);
   });
 
-  it("is followed by retries until the database reopens", async () => {
+  it("makes the store try to reopen the database until that succeeds", async () => {
     const subject = subjectOf(harness);
     let tries = 0;
     harness.beforeOpen = async () => {
@@ -118,7 +118,7 @@ describe("a failed write", () => {
     expect((await subject.start()).record.attempts).toBe(1);
   });
 
-  it("is reported with its fix, also while reopening fails", async () => {
+  it("is reported with advice on how to fix it, also while the database cannot be reopened", async () => {
     const fail = () => Promise.reject(new Error("ENOTDIR: not a directory"));
     Object.assign(harness, { beforeWrite: fail, beforeOpen: fail });
     const remedy = "part of the path is a file (ENOTDIR): remove it, or set ONCEWARD_STORE to another directory";
@@ -141,7 +141,7 @@ describe("a failed write", () => {
   });
 });
 
-describe("closing", () => {
+describe("closing the store", () => {
   it("flushes memory to table files unless the disk has failed", async () => {
     const [well, ill] = [await openEmbedded(), await openEmbedded()];
     for (const { store } of [well, ill]) await subjectOf({ ...well, store }).start();
@@ -172,7 +172,7 @@ describe("a write that does not finish", () => {
     expect(failures).toEqual([]);
   });
 
-  it("fails after the timeout, and its late completion is ignored", async () => {
+  it("fails after the timeout, and nothing changes if the write finishes later", async () => {
     const failures: unknown[] = [];
     const { promise, resolve } = Promise.withResolvers<void>();
     const commit = new GroupCommit({

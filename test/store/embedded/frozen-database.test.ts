@@ -7,6 +7,10 @@ import { openDatabase } from "../../../src/store/embedded/leveldb/database.ts";
 import { freezeDatabase } from "../../../src/store/embedded/leveldb/frozen-database.ts";
 import { freshFolder } from "../../support/sidecar.ts";
 
+// For backups, `freezeDatabase` takes a read-only snapshot of a running LevelDB database. It first flushes LevelDB's
+// memory to table files, and then reads those files directly. An inbox event's large payload is a separate file, which
+// is deleted when the event is trimmed (its retention has ended) or erased (an operator deletes it for privacy).
+
 const KEYS = 3000;
 const keyOf = (n: number) => Buffer.from([97 + (n % 3), n % 251, n >> 8, n & 255]);
 
@@ -18,7 +22,7 @@ async function open() {
   return { database, path };
 }
 
-it("a frozen database reads what LevelDB read at that time, also after its tables were compacted away", async () => {
+it("a snapshot returns the data from when it was taken, even after later writes and a compaction", async () => {
   const { database, path } = await open();
   const change = (round: number) => {
     const writes = Array.from({ length: 400 }, (_, n) => {
@@ -45,13 +49,13 @@ it("a frozen database reads what LevelDB read at that time, also after its table
   expect(expected.some).toHaveLength(300);
 });
 
-it("a database whose flush did nothing is not frozen", async () => {
+it("taking a snapshot fails if the flush did not move the data from memory to table files", async () => {
   const { database, path } = await open();
   await database.write([{ key: keyOf(1), value: keyOf(1) }]);
   await expect(freezeDatabase({ ...database, flush: async () => {} }, path)).rejects.toThrow("could not be moved");
 });
 
-it("the payload of a trimmed event stays until the last snapshot is closed, but an erased one does not", async () => {
+it("open snapshots delay the deletion of a trimmed event's payload file, but not of an erased event's", async () => {
   const { database, path } = await open();
   const files = new PayloadFiles(path);
   await files.cleanUp(database);

@@ -89,14 +89,14 @@ describe("the embedded store", () => {
     await begun;
   });
 
-  it("combines the transitions of one event-loop turn into one write", async () => {
+  it("combines the record changes of one event-loop turn into one disk write", async () => {
     const disk = hold(harness);
     disk.letGo();
     await Promise.all(Array.from({ length: 100 }, () => subjectOf(harness).start()));
     expect(disk.writes()).toBe(1);
   });
 
-  it("combines transitions that arrive during a write into the next write", async () => {
+  it("combines record changes that arrive during a disk write into the next write", async () => {
     const disk = hold(harness);
     const first = subjectOf(harness).start();
     expect(await standing(first)).toBe("waiting");
@@ -111,7 +111,7 @@ describe("the embedded store", () => {
     expect(disk.writes()).toBe(2);
   });
 
-  it("limits the size of one write", async () => {
+  it("splits changes into several disk writes if they are too large for one", async () => {
     const subjects = await Promise.all(
       Array.from({ length: 20 }, async () => {
         const subject = subjectOf(harness);
@@ -148,7 +148,7 @@ describe("the embedded store", () => {
     });
   });
 
-  it("wakes the watchers of an attempt once its end is on disk, not before", async () => {
+  it("wakes callers that wait for an attempt only once the attempt's end is on disk", async () => {
     const subject = subjectOf(harness);
     const { record } = await subject.start();
     let woken = 0;

@@ -18,6 +18,10 @@ import { live, SOON } from "../../support/redis-lab.ts";
 import { freshFolder } from "../../support/sidecar.ts";
 import { subjectOf } from "../../support/subject.ts";
 
+// An event has one "entry" for each target that it must still be delivered to. A dead entry is a dead letter. The
+// "reserve" is the free disk space that the inbox leaves for records. An operator accepts a data loss by creating a
+// file named accept-loss.
+
 const LOAD = fileURLToPath(new URL("../../support/inbox-load.ts", import.meta.url));
 const UNAVAILABLE = { code: "STORE_UNAVAILABLE" };
 
@@ -40,8 +44,8 @@ async function openStore(directory: string, strict = false) {
   return store;
 }
 
-describe("opening", () => {
-  it("creates the inbox's directory only for a sidecar that uses it", async () => {
+describe("the embedded inbox", () => {
+  it("creates its directory only for a sidecar that uses the inbox", async () => {
     const directory = newDirectory();
     const { inbox } = await openStore(directory);
     expect([await inbox.find(), await inbox.hasSource({ namespace: "a", source: "b" })]).toEqual([undefined, false]);
@@ -50,7 +54,7 @@ describe("opening", () => {
     expect(statSync(join(directory, "inbox")).mode & 0o777).toBe(0o700);
   });
 
-  it("restores events, dead entries and counts after a restart, and schedules the first of each stream", async () => {
+  it("keeps events, dead entries and counts after a restart, and requeues each stream's first entry", async () => {
     const before = await open();
     await before.queue.addAll(["delivered", "dead", "parked"]);
     await before.queue.addAll(numbered(1500), { stream: "s" });
@@ -91,7 +95,7 @@ describe("opening", () => {
   });
 });
 
-describe("damage", () => {
+describe("the embedded inbox with missing or corrupt files", () => {
   /** A copy of a running store, as a crash would leave it, and the path of a file in its inbox. */
   async function crashed(file: RegExp) {
     const { queue, directory: original } = await open();
@@ -103,7 +107,7 @@ describe("damage", () => {
     return { directory, path: join(directory, "inbox", name ?? "") };
   }
 
-  it.each([/CURRENT/, /MANIFEST/, /\.log$/])("does not open an inbox without its %s", async (file) => {
+  it.each([/CURRENT/, /MANIFEST/, /\.log$/])("does not open without the LevelDB file %s", async (file) => {
     const { directory, path } = await crashed(file);
     rmSync(path);
     const { inbox } = await openStore(directory);
@@ -112,7 +116,7 @@ describe("damage", () => {
     await expect(inbox.find()).rejects.toMatchObject({ ...UNAVAILABLE, message });
   });
 
-  it("reports a corrupt log as a gap window, and in strict mode waits for accept-loss", async () => {
+  it("reports a corrupt log as a gap window, and in strict mode waits until the loss is accepted", async () => {
     const { directory, path } = await crashed(/\.log$/);
     writeFileSync(path, readFileSync(path).fill(7, 40_000, 40_100));
     const store = await openStore(directory, true);
@@ -134,7 +138,7 @@ describe("damage", () => {
   });
 });
 
-describe("disk space", () => {
+describe("the embedded inbox on a full or failing disk", () => {
   it("reads the free space of a real directory", () => {
     expect(readFreeBytes(newDirectory())).toSatisfy((bytes: number) => bytes > 0 && bytes < Infinity);
   });
@@ -157,7 +161,7 @@ describe("disk space", () => {
     expect(await add("other")).toBe("accepted");
   });
 
-  it("frees the disk space of delivered events below the reserve, and keeps the backlog", async () => {
+  it("deletes delivered events when free space is below the reserve, and keeps undelivered events", async () => {
     const before = await open();
     await before.queue.add("large", { body: bodyOf("large") });
     await before.queue.drain();

@@ -63,11 +63,11 @@ describe(`the reader of LevelDB's log format, seed ${SEED}`, () => {
       : undefined;
   }
 
-  it("finds everything that was written", () => {
+  it("finds every entry in an intact log", () => {
     expect(read(log)).toEqual({ entries: VALUE_BYTES.length, lostBytes: 0 });
   });
 
-  it("drops as many bytes as LevelDB after a flipped bit or a zeroed range", async () => {
+  it("drops as many bytes as LevelDB itself drops after a flipped bit or a zeroed range", async () => {
     let lost = 0;
     for (let n = 0; n < DAMAGES; n++) {
       const damaged = Buffer.from(log);

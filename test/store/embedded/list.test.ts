@@ -52,7 +52,7 @@ describe("the list of unfinished records", () => {
     expect(all.flat()).toEqual(keys);
   });
 
-  it("scans a bounded number of entries per page, and returns a cursor", async () => {
+  it("scans a bounded number of index entries per page, and returns a cursor to continue from", async () => {
     const namespace = freshNamespace();
     const keys = await begin(namespace, 1500);
     const wanted = subjectOf(harness, { namespace });
@@ -95,7 +95,7 @@ describe("the list of unfinished records", () => {
     await expect(harness.store.list(query({ cursor: "nonsense" }))).rejects.toMatchObject(fault);
   });
 
-  it("finds a record that the sweep moves during the lookup", async () => {
+  it("finds a record even if the expiry job moves it to another key during the lookup", async () => {
     const subject = subjectOf(harness);
     await subject.start();
     const { id } = locationOf(subject.at);

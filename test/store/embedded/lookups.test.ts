@@ -14,6 +14,11 @@ import { openEmbedded } from "../../support/embedded-harness.ts";
 import { subjectOf } from "../../support/subject.ts";
 import { LONG, nothingIsLeft, SWEEP_EVERY_MS } from "../../support/sweep.ts";
 
+// A "lookup" is a synchronous read of one key from LevelDB. Two mechanisms avoid lookups. The key filter is an
+// in-memory set of the keys that may exist, so that a key outside it is known to be absent. It is built by scanning a
+// snapshot of LevelDB's table files. Preloading reads many values ahead of time, for the sweep: the background job that
+// deletes expired records.
+
 const POLL = { timeout: 20_000, interval: 10 };
 const [OLD, NEW] = [Buffer.from("old"), Buffer.from("new")];
 const keyOf = (n: number) => sweepSecondKey(hash("sha256", String(n), "base64url"));
@@ -57,7 +62,7 @@ function holdNextWrite() {
   return release;
 }
 
-describe("the filter of absent keys", () => {
+describe("the key filter", () => {
   const open = async (scan = scanKeys, onFailure: (cause: unknown) => void = () => {}) => {
     database = await openDatabase(directory, {
       create: true,
@@ -66,7 +71,7 @@ describe("the filter of absent keys", () => {
     return database;
   };
 
-  it("detects absent keys without LevelDB, and hides no key in a table or the log", async () => {
+  it("avoids lookups for absent keys, and never treats a flushed or unflushed key as absent", async () => {
     const db = await open();
     await db.write(puts(keysOf(0, 1000)));
     await db.flush();
@@ -78,7 +83,7 @@ describe("the filter of absent keys", () => {
     expect(lookupsOf(() => keysOf(5000, 1000).map(db.read))).toBe(0);
   });
 
-  it("has keys of any length that share prefixes, from several tables and between other keys", async () => {
+  it("never treats a stored key as absent, whatever its length, shared prefix or table file", async () => {
     const db = await open();
     const texts = ["q", "r", "s", "t"].flatMap((kind) =>
       Array.from({ length: 6000 }, (_, n) => `${kind}${"x".repeat(n % 150)}${n}`),
@@ -93,7 +98,7 @@ describe("the filter of absent keys", () => {
     expect(keys.filter((key) => db.read(key) === undefined)).toEqual([]);
   });
 
-  it("has a key that is written after the scan has taken its view", async () => {
+  it("includes a key that is written after the scan has taken its snapshot", async () => {
     const db = await open(async function* (running, ...rest) {
       yield* scanKeys(running, ...rest);
       await running.write(puts([keyOf(1)]));
@@ -102,7 +107,7 @@ describe("the filter of absent keys", () => {
     expect(db.read(keyOf(1))).toEqual(OLD);
   });
 
-  it("has a key whose write started before the scan and ends later", async () => {
+  it("delays its scan until a pending write has finished, and then includes the written key", async () => {
     const scan = vi.fn(scanKeys);
     const db = await open(scan);
     const sized = vi.spyOn(ClassicLevel.prototype, "approximateSize").mockResolvedValue(0);
@@ -118,7 +123,7 @@ describe("the filter of absent keys", () => {
     expect(db.read(keyOf(1))).toEqual(OLD);
   });
 
-  it("is not used if a table is corrupt, and reports that", async () => {
+  it("is not used if a table file is corrupt, and the corruption is reported", async () => {
     const failure = Promise.withResolvers<unknown>();
     const db = await open(scanKeys, failure.resolve);
     await db.write(puts(keysOf(0, 1000)));
@@ -130,7 +135,7 @@ describe("the filter of absent keys", () => {
     expect(lookupsOf(() => db.read(ABSENT))).toBe(1);
   });
 
-  it("keeps the old filter during a new scan, and then drops deleted keys but not new ones", async () => {
+  it("stays in use while it is rebuilt, and then excludes deleted keys but not newly added keys", async () => {
     let stored = [keyOf(1), keyOf(2)];
     let mayEnd = Promise.resolve();
     const scan = vi.fn(async function* (visit: (key: Buffer) => void) {
@@ -156,7 +161,7 @@ describe("the filter of absent keys", () => {
     await expect.poll(excluded, POLL).toEqual([1, 5]);
   });
 
-  it("covers records and streams", async () => {
+  it("is used by the store for the keys of both records and streams", async () => {
     const harness = await openEmbedded({ filtersEagerly: true });
     try {
       const { at } = subjectOf(harness, { stream: "account" });
@@ -175,7 +180,7 @@ describe("preloaded values", () => {
     return database;
   };
 
-  it("are read once without a lookup, each under its own key", async () => {
+  it("serve the first read of each key without a lookup, but not the second read", async () => {
     const [scattered, adjacent] = [keysOf(0, 100), keysOf(100, 300).sort(Buffer.compare)];
     const keys = [...scattered, ...adjacent];
     const db = await open(keys);
@@ -185,10 +190,11 @@ describe("preloaded values", () => {
     expect(db.read(ABSENT)).toBeUndefined();
   });
 
+  // Preloading a range of adjacent keys reads at most 4 MiB. Any values after that are read by lookups.
   it.each([
     { extraBytes: 0, lookups: 0 },
     { extraBytes: 1, lookups: 1 },
-  ])("of adjacent keys take $lookups lookups at 4 MiB + $extraBytes bytes", async ({ extraBytes, lookups }) => {
+  ])("stop at 4 MiB: $lookups lookups with $extraBytes bytes above that", async ({ extraBytes, lookups }) => {
     const keys = keysOf(0, 256).sort(Buffer.compare);
     const writes = keys.map((key, n) => ({ key, value: Buffer.alloc(16_384 + (n === 0 ? extraBytes : 0), key) }));
     const db = await open([]);
@@ -198,7 +204,7 @@ describe("preloaded values", () => {
     expect(lookupsOf(() => expect(wrong()).toEqual([]))).toBe(lookups);
   });
 
-  it("are dropped by a write that started before they were loaded and ends later", async () => {
+  it("are discarded if a write to their keys started before the preload and finishes after it", async () => {
     const keys = keysOf(0, 2);
     const db = await open(keys);
     const release = holdNextWrite();
@@ -209,7 +215,7 @@ describe("preloaded values", () => {
     expect(keys.map(db.read)).toEqual([NEW, undefined]);
   });
 
-  it("are dropped by a write that ends while they are loading", async () => {
+  it("are discarded if a write to their keys finishes during the preload", async () => {
     const values = new PreloadedValues();
     const keys = keysOf(0, 2);
     const entries = Promise.withResolvers<[Buffer, Buffer][]>();
@@ -220,7 +226,7 @@ describe("preloaded values", () => {
     expect(keys.map((key) => values.take(key))).toEqual([undefined, OLD]);
   });
 
-  it("are read by lookups if loading fails", async () => {
+  it("are not required: if the preload fails, reads fall back to lookups", async () => {
     const db = await open([keyOf(0)]);
     vi.spyOn(ClassicLevel.prototype, "hasMany").mockRejectedValue(new Error("Corruption: bad block"));
     await db.preload([keyOf(0)]);
@@ -243,7 +249,7 @@ describe("the sweep", () => {
     }
   });
 
-  it("keeps a record that starts again after its expired entries were preloaded", async () => {
+  it("keeps a new record that was begun after the expired record at its address was preloaded", async () => {
     const harness = await openEmbedded({ sweepEveryMs: SWEEP_EVERY_MS });
     try {
       const subject = subjectOf(harness);

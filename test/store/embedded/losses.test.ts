@@ -7,6 +7,9 @@ import { HOUR, MINUTE } from "../../support/commands.ts";
 import { type EmbeddedHarness, openEmbedded } from "../../support/embedded-harness.ts";
 import { type Subject, subjectOf } from "../../support/subject.ts";
 
+// The store lists the periods in which it may have lost data. A Complete whose token was issued in such a period
+// "restores" the missing record: its result is stored although the attempt is unknown.
+
 describe("the embedded store's list of data losses", () => {
   let directory: string;
   let harness: EmbeddedHarness;
@@ -48,7 +51,7 @@ describe("the embedded store's list of data losses", () => {
     expect(await again(subject).finish(record.token)).toMatchObject({ restored: true });
   });
 
-  it("does not cover tokens issued after a restart", async () => {
+  it("does not let a token that was issued after a restart restore a record", async () => {
     await harness.noticeLoss(0);
     await restart(); // at the same clock time
     const subject = subjectOf(harness);
@@ -56,7 +59,7 @@ describe("the embedded store's list of data losses", () => {
     expect(await subjectOf(harness).complete(record.token)).toEqual({ kind: "not_found" });
   });
 
-  it("keeps a loss for the maximum retention", async () => {
+  it("keeps each loss for the longest configured retention, and then drops it", async () => {
     await harness.noticeLoss(0);
     await harness.advance(HOUR);
     expect(harness.store.status().gaps).toHaveLength(1);
@@ -66,7 +69,7 @@ describe("the embedded store's list of data losses", () => {
     expect(JSON.parse(String(harness.database().read(LOSSES_KEY)))).toHaveLength(1);
   });
 
-  it("lets a new store restore a completion that an earlier store began", async () => {
+  it("lets a new, empty store restore a record whose attempt began in a deleted store", async () => {
     const subject = subjectOf(harness);
     const { record } = await subject.start();
     await harness.close();

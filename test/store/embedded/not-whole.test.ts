@@ -10,6 +10,9 @@ import { openLogger } from "../../../src/telemetry/logger.ts";
 import { address, beginCommand, completeCommand, resultOf } from "../../support/commands.ts";
 import { narrow } from "../../support/subject.ts";
 
+// LevelDB keeps older data in table files and recent writes in a log file. The MANIFEST lists those files, and CURRENT
+// names the MANIFEST. A "life" of the store lasts from opening it to closing it.
+
 /** Size of a block in LevelDB's log. */
 const BLOCK_BYTES = 32 * 1024;
 /** Number of effects in each life of the store. Their results fill several blocks. */
@@ -157,7 +160,7 @@ describe("an embedded store with missing or corrupt files", () => {
     expect(await readdir(directory)).not.toContain("accept-loss");
   });
 
-  it("does not take the start of a gap window from a log that follows the missing one", async () => {
+  it("starts the gap window at time 0 if a log is missing, even if a later log file exists", async () => {
     const { directory, log } = await copy();
     const later = String(Number.parseInt(basename(log), 10) + 1).padStart(6, "0");
     await rename(log, join(directory, `${later}.log`));
@@ -202,7 +205,7 @@ describe("an embedded store with missing or corrupt files", () => {
       },
     ],
   ] satisfies ReadonlyArray<readonly [string, (files: Awaited<ReturnType<typeof copy>>) => Promise<void>]>)(
-    "reports that its log was %s even if the start that detected it failed",
+    "reports that its log was %s, even if the startup that detected this then failed",
     async (what, harm) => {
       const files = await copy();
       await harm(files);
@@ -216,7 +219,7 @@ describe("an embedded store with missing or corrupt files", () => {
     },
   );
 
-  it("keeps a failed start's findings if the next start is killed while updating them", async () => {
+  it("still reports a loss from a failed startup if the next startup was killed while recording it", async () => {
     const { directory, log } = await copy();
     await damage(log);
     await expect(open(directory, false, openOnFullDisk)).rejects.toThrow("the disk is full");
@@ -226,7 +229,7 @@ describe("an embedded store with missing or corrupt files", () => {
     await store.close();
   });
 
-  it("does not open if the file of unreported losses is corrupt", async () => {
+  it("does not open if the file that lists losses not yet reported (untold-losses) is corrupt", async () => {
     const { directory } = await copy();
     await writeFile(join(directory, "untold-losses"), "[");
     expect(await refusal(directory, false)).toMatch(/untold-losses cannot be read: make it readable, or remove it/);
@@ -252,7 +255,7 @@ describe("an embedded store with missing or corrupt files", () => {
     expect(await readdir(directory)).not.toContain("accept-loss");
   });
 
-  it("is recognized as onceward's even if its very first write is lost", async () => {
+  it("is still recognized as an onceward database if its very first write is lost", async () => {
     const directory = join(parent, "young");
     const young = await open(directory);
     await finish(young, KEYS);

@@ -39,7 +39,7 @@ describe("opening the embedded store", () => {
     expect((await stat(directory)).mode & 0o777).toBe(0o700);
   });
 
-  it("fails while another store has the directory, and succeeds after that one closes", async () => {
+  it("fails while another store has the directory open, and succeeds after that store closes", async () => {
     const first = await open();
     const why = await refusal();
     expect(why).toContain(directory);
@@ -48,7 +48,7 @@ describe("opening the embedded store", () => {
     await (await open()).close();
   });
 
-  it("fails for a layout from a newer version", async () => {
+  it("fails if a newer version has written the data in a layout that this version does not know", async () => {
     await (await open()).close();
     const database = await openDatabase(directory, { create: false });
     await database.write([{ key: LAYOUT_KEY, value: Buffer.from("4") }]);

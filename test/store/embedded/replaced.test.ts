@@ -24,7 +24,7 @@ describe("an embedded store whose directory is removed or replaced while it serv
     await rm(parent, { recursive: true, force: true });
   });
 
-  it("detects that without a call, stops serving, and reports why", async () => {
+  it("detects the change even while idle, stops serving, and reports the reason", async () => {
     await rm(directory, { recursive: true });
     await expect.poll(() => harness.store.status().serving, SOON).toBe(false);
     const { reason, shards, warnings } = harness.store.status();
@@ -46,7 +46,7 @@ describe("an embedded store whose directory is removed or replaced while it serv
     expect(await readdir(directory)).toEqual([]);
   });
 
-  it("does not touch a store that replaced it, even on close", async () => {
+  it("does not change another store's files that were moved to its path, even when it closes", async () => {
     const other = await openEmbedded({ directory: join(parent, "other") });
     const subject = subjectOf(other);
     await subject.finish((await subject.start()).record.token);
@@ -61,13 +61,13 @@ describe("an embedded store whose directory is removed or replaced while it serv
     await again.close();
   });
 
-  it("also stops if only LOCK is deleted, which would let another process in", async () => {
+  it("also stops if only the LOCK file is deleted, because another process could then open it", async () => {
     await rm(join(directory, "LOCK"));
     await expect(subjectOf(harness).begin()).rejects.toMatchObject(UNKNOWN);
     expect(harness.store.status().reason).toContain(`${join(directory, "LOCK")} was removed or replaced`);
   });
 
-  it("does not reopen the path after a failed write", async () => {
+  it("does not reopen the database after a write that failed because the directory was removed", async () => {
     harness.beforeWrite = async () => {
       await rm(directory, { recursive: true });
       throw new Error("No such file or directory");

@@ -52,7 +52,7 @@ describe("a restarted embedded store", () => {
     expect((await again(running).start({ attemptId: "one" })).resumed).toBe(true);
   });
 
-  it("has no log to replay after a clean close", async () => {
+  it("has an empty LevelDB log after a clean close, so there is nothing to recover", async () => {
     const logBytes = async () => {
       const logs = (await readdir(directory)).filter((name) => /^\d+\.log$/.test(name));
       const sizes = await Promise.all(logs.map(async (name) => (await stat(join(directory, name))).size));
@@ -99,7 +99,7 @@ describe("a restarted embedded store", () => {
     expect(narrow("fenced", await again(subject).complete(record.token)).record.token).toBe(next.token);
   });
 
-  it("counts its downtime against leases", async () => {
+  it("lets leases expire during the time in which it was stopped", async () => {
     const subject = subjectOf(harness);
     await subject.start({ leaseMs: 10 * SECOND });
     await restart(9 * SECOND);

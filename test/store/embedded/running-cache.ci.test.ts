@@ -40,7 +40,7 @@ describe("the embedded store's cache of running attempts", () => {
     expect(await readsOf(subject, () => subject.finish(record.token))).toBe(0);
   });
 
-  it("copies the digest instead of retaining the whole request buffer", async () => {
+  it("copies a fingerprint's digest, so that it does not keep the whole request buffer in memory", async () => {
     const subject = subjectOf(harness);
     const message = Buffer.alloc(100_000, 7);
     await subject.start({ fingerprints: [{ algorithm: "sha256", digest: message.subarray(10, 42) }] });
@@ -49,7 +49,7 @@ describe("the embedded store's cache of running attempts", () => {
     expect(Buffer.from(fingerprint?.digest ?? [])).toEqual(message.subarray(10, 42));
   });
 
-  it("excludes a record with an earlier attempt's error, which may be long", async () => {
+  it("does not cache a record with an earlier attempt's error, because the error may be long", async () => {
     const subject = subjectOf(harness);
     await subject.fail((await subject.start()).record.token);
     await harness.advance(HOUR);
@@ -58,7 +58,7 @@ describe("the embedded store's cache of running attempts", () => {
     expect(await readsOf(subject, () => subject.renew(record.token))).toBe(1);
   });
 
-  it("excludes a record with a checkpoint, which may be large", async () => {
+  it("does not cache a record with a checkpoint, because the checkpoint may be large", async () => {
     const subject = subjectOf(harness);
     const { record } = await subject.start();
     await subject.checkpoint(record.token);
@@ -66,7 +66,7 @@ describe("the embedded store's cache of running attempts", () => {
     expect((await subject.read()).state).toBe("in_progress");
   });
 
-  it("keeps the duplicate count, which also reaches the disk", async () => {
+  it("keeps the count of duplicate Begins up to date, and the count is also written to disk", async () => {
     const subject = subjectOf(harness);
     const { record } = await subject.start();
     for (let n = 0; n < 3; n++) await subject.begin();

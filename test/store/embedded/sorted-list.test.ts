@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { SortedList } from "../../../src/store/inbox/sorted-list.ts";
 
-it("behaves like a sorted array while it grows over several blocks and shrinks to nothing", () => {
+it("a SortedList behaves like a sorted array while it grows to 2003 items and shrinks to none", () => {
   const size = 2003;
   const list = new SortedList<number>((a, b) => a < b);
   let expected: number[] = [];

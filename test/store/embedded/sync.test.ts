@@ -51,14 +51,14 @@ async function during(call: () => Promise<unknown>): Promise<string[]> {
   return [...finished];
 }
 
-describe("the embedded store responds only after a sync", () => {
+describe("the embedded store syncs to disk before it responds", () => {
   let harness: EmbeddedHarness;
   beforeEach(async () => {
     harness = await openEmbedded();
   });
   afterEach(() => harness.close());
 
-  it("to each change of a record", async () => {
+  it("to a call that changes a record", async () => {
     const subject = subjectOf(harness);
     let token = 0n;
     const begin = async () => {
@@ -80,14 +80,14 @@ describe("the embedded store responds only after a sync", () => {
     for (const [name, call] of Object.entries(calls)) expect(await during(call), name).toEqual([SYNCED]);
   });
 
-  it("to each change of a stream", async () => {
+  it("to a call that changes a stream", async () => {
     const stream = streamOf(harness, "strict_next");
     expect(await during(() => stream.advance(1n))).toEqual([SYNCED]);
     expect(await during(() => stream.effect(2n).start())).toEqual([SYNCED]);
   });
 });
 
-describe("the embedded inbox responds only after a sync", () => {
+describe("the embedded inbox syncs to disk before it responds", () => {
   let harness: Awaited<ReturnType<typeof openEmbeddedInbox>>;
   let queue: TestQueue;
   beforeEach(async () => {
@@ -96,7 +96,7 @@ describe("the embedded inbox responds only after a sync", () => {
   });
   afterEach(() => harness.close());
 
-  it("to each change of an event", async () => {
+  it("to a call that changes an event or pauses a queue", async () => {
     const calls: Record<string, () => Promise<unknown>> = {
       add: () => queue.add("a"),
       done: () => queue.claim().then(() => queue.report("done", "a")),
@@ -106,7 +106,7 @@ describe("the embedded inbox responds only after a sync", () => {
     for (const [name, call] of Object.entries(calls)) expect(await during(call), name).toEqual([SYNCED]);
   });
 
-  it("of a large payload's file and its name, and then of the event that refers to it", async () => {
+  it("to a large event: first the payload file, then its directory, and then the database", async () => {
     const steps = await during(() => queue.add("large", { body: Buffer.alloc(2 * CHUNK_BYTES + 1) }));
     expect(steps.slice(0, 2)).toEqual([`file synced at ${CHUNK_BYTES + 1}`, "directory synced"]);
     expect(new Set(steps.slice(2))).toEqual(new Set([SYNCED]));

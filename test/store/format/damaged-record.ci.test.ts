@@ -75,7 +75,7 @@ const REFUSED = {
   message: expect.stringMatching(/^unreadable record in shard main, slot \d+$/),
 };
 
-describe.each(Object.entries(STORES))("a corrupt record: %s", (_name, open) => {
+describe.each(Object.entries(STORES))("a corrupt record in the %s store", (_name, open) => {
   let close: (() => Promise<void>) | undefined;
   afterEach(() => close?.());
 
@@ -132,7 +132,7 @@ describe.each(Object.entries(STORES))("a corrupt record: %s", (_name, open) => {
   });
 
   const others = STATES.filter((state) => state !== "succeeded");
-  it.each(others)("is rejected if its state byte changes from succeeded to %s", async (state) => {
+  it.each(others)("is rejected if its state byte has changed from succeeded to %s", async (state) => {
     const { one, read, write, expectRefused } = await opened();
     const { token } = (await one.start()).record;
     await one.finish(token, { result: undefined });
@@ -145,7 +145,7 @@ describe.each(Object.entries(STORES))("a corrupt record: %s", (_name, open) => {
 describe("a Redis record with a corrupt state byte", () => {
   const others = STATES.filter((state) => state !== "in_progress");
   // The embedded store is left out, because it reads the record from memory.
-  it.each(others)("is rejected if it changes from in_progress to %s", async (state) => {
+  it.each(others)("is rejected if the byte has changed from in_progress to %s", async (state) => {
     const { harness, read, write } = await STORES.redis();
     try {
       const one = subjectOf(harness);
@@ -172,7 +172,8 @@ describe("a Redis record with a corrupt state byte", () => {
   const changes = Object.keys(endings).flatMap((ending) =>
     (["retryable", "in_progress"] as const).map((state) => ({ ending: ending as keyof typeof endings, state })),
   );
-  it.each(changes)("is not retried as $state if it had $ending and was dead-lettered", async ({ ending, state }) => {
+  // The record was dead-lettered after its attempt lapsed or failed, and then its state byte changed.
+  it.each(changes)("is not retried if it reads $state (attempt: $ending)", async ({ ending, state }) => {
     const { harness, read, write } = await STORES.redis();
     try {
       const one = subjectOf(harness);

@@ -25,11 +25,11 @@ const STORES = {
   },
 } satisfies Record<string, () => Promise<{ harness: Harness; damage: (at: At) => Promise<unknown> }>>;
 
-describe.each(Object.entries(STORES))("a corrupt stream: %s", (_name, open) => {
+describe.each(Object.entries(STORES))("a stream with corrupt stored state in the %s store", (_name, open) => {
   let harness: Harness | undefined;
   afterEach(() => harness?.close());
 
-  it("is reported as damaged, and is repaired by a reset without an expected position", async () => {
+  it("fails its calls with STORE_DAMAGED, and is repaired by a Reset without an expected position", async () => {
     const { damage, ...opened } = await open();
     harness = opened.harness;
     const stream = streamOf(harness, "strict_next");

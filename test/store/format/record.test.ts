@@ -17,6 +17,9 @@ import { anyBytes, anyRecord, anyU32 } from "../../support/any-record.ts";
 import { plain } from "../../support/plain.ts";
 import "../../support/seeded.ts";
 
+// A packed record is the binary form in which the stores keep a record: a fixed header, followed by sections of
+// variable length.
+
 const NAME = "shard main, slot 7";
 
 const idOf = (one: StoredRecord) => locationOf(one.address).id;
@@ -59,7 +62,7 @@ describe("a packed record", () => {
     );
   });
 
-  it("stores a body separately if it has a digest, and is read without it as omitted", () => {
+  it("leaves out a body that has a digest, and reports it as omitted if it is read without that body", () => {
     fc.assert(
       fc.property(anyRecord.filter(isFinished), (one) => {
         const kept = one.result?.body;
@@ -83,7 +86,7 @@ describe("a packed record", () => {
     );
   });
 
-  it("holds at most 2^32 - 1 duplicates", () => {
+  it("caps its duplicate count at 2^32 - 1", () => {
     fc.assert(
       fc.property(anyRecord, (one) => {
         const { record: back } = readBack({ ...one, duplicates: 2 ** 32 });
@@ -126,7 +129,7 @@ describe("a corrupt packed record", () => {
     );
   });
 
-  it("is rejected with an unknown state or layout", () => {
+  it("is rejected if its state byte or its layout version is unknown", () => {
     fc.assert(
       fc.property(anyRecord, fc.nat({ max: 255 }), (one, byte) => {
         const [state, layout] = [pack(one).record, pack(one).record];
@@ -219,7 +222,7 @@ describe("a corrupt packed record", () => {
     );
   });
 
-  it("is rejected with a body of the wrong length", () => {
+  it("is rejected if its separately stored body has the wrong length", () => {
     const large = toStoredResult({ body: Buffer.alloc(1500, 1), contentType: "", metadata: {}, reference: "" }, 2048);
     fc.assert(
       fc.property(anyRecord.filter(isFinished), anyBytes(2000), (one, other) => {
@@ -231,7 +234,7 @@ describe("a corrupt packed record", () => {
     );
   });
 
-  it("is reported by its location, never by its content", () => {
+  it("is reported by its shard and slot, and the error never includes its content", () => {
     const read = () => unpackRecord(Buffer.from("a secret key"), { id: "", name: NAME });
     expect(read).toThrow(`unreadable record in ${NAME}`);
   });

@@ -15,6 +15,11 @@ import { openRedis } from "../../support/redis-harness.ts";
 import { serveStore } from "../../support/sidecar.ts";
 import { narrow, subjectOf } from "../../support/subject.ts";
 
+// Format 2 of the stored data adds compression and "extensions": typed entries in a block inside the record. A record
+// without extensions keeps layout version 1. One extension holds the slot (the hash partition) of a record in a stream.
+// Bit 0x40 of an extension's type marks it as needed only until the record finishes, and bit 0x80 marks it as required
+// for reading the record.
+
 type Part = "record" | "body";
 
 interface Exposed extends Harness {
@@ -71,11 +76,11 @@ describe.each(Object.entries({ embedded, redis }))("in the %s store", (_name, op
     return effect;
   }
 
-  it("a first attempt without a stream is stored as version 1", async () => {
+  it("a record with one attempt and no stream is stored with layout version 1", async () => {
     expect((await store.read("record", (await finished(json(10))).at))[0]).toBe(1);
   });
 
-  it("a record with a stream has its slot in every state", async () => {
+  it("a record in a stream stores its slot in every state", async () => {
     const effect = subjectOf(store, { stream: "account 1" });
     const { token } = (await effect.start()).record;
     const steps = [() => {}, () => effect.checkpoint(token), () => effect.finish(token), () => effect.forget()];
@@ -85,7 +90,7 @@ describe.each(Object.entries({ embedded, redis }))("in the %s store", (_name, op
     }
   });
 
-  it("format 1 has no slots and no compression, and a record gets its slot when it finishes later", async () => {
+  it("format 1 stores no slot and does not compress; a record gets its slot at Complete after an upgrade", async () => {
     const old = await open(1);
     onTestFinished(old.close);
     expect(await old.read("body", (await finished(json(4000), old)).at)).toEqual(json(4000));
@@ -98,7 +103,7 @@ describe.each(Object.entries({ embedded, redis }))("in the %s store", (_name, op
     expect(storedSlot(await old.read("record", effect.at))).toBe(slot);
   });
 
-  it("unknown extensions survive every transition, but those with bit 0x40 only until the end", async () => {
+  it("unknown extensions survive every change, but those with bit 0x40 are dropped at Complete", async () => {
     const unknown = [9, 0x3f, 0x41].map((type) => ({ type, value: Buffer.from(`value of ${type}`) }));
     const effect = await extended(unknown);
     await effect.release((await effect.start()).record.token);
@@ -113,7 +118,7 @@ describe.each(Object.entries({ embedded, redis }))("in the %s store", (_name, op
     expect((await effect.read()).extensions?.unknown).toEqual(unknown.slice(0, 2));
   });
 
-  it("a record with a required extension is unavailable to every call, and does not fail open", async () => {
+  it("a record with an unknown required extension fails every call, even with fail_open set", async () => {
     const effect = await extended([{ type: 0x85, value: Buffer.alloc(0) }]);
     const before = await store.read("record", effect.at);
     for (const call of [effect.begin, effect.get, () => effect.complete(1n), effect.resolve, effect.forget]) {
@@ -128,7 +133,7 @@ describe.each(Object.entries({ embedded, redis }))("in the %s store", (_name, op
   it.each([
     ["a block longer than the record", 74],
     ["an entry longer than the block", 79],
-  ])("%s is reported as damage, and can be forgotten", async (_case, offset) => {
+  ])("%s is reported as STORE_DAMAGED, and the record can be forgotten", async (_case, offset) => {
     const effect = await extended([]);
     await store.write("record", effect.at, (await store.read("record", effect.at)).fill(0x7f, offset, offset + 1));
     await expect(effect.begin()).rejects.toMatchObject({ code: "STORE_DAMAGED" });
@@ -142,13 +147,13 @@ describe.each(Object.entries({ embedded, redis }))("in the %s store", (_name, op
     ["256 KiB of JSON", json(256 * 1024), true],
     ["random bytes", randomBytes(64 * 1024), false],
     ["bytes that shrink by less than an eighth", Buffer.concat([randomBytes(3700), Buffer.alloc(300)]), false],
-  ])("%s is replayed whole, and compressed only if that saves enough", async (_case, body, isCompressed) => {
+  ])("a body is replayed whole, and compressed only if that saves enough: %s", async (_case, body, isCompressed) => {
     const effect = await finished(body);
     expect((await store.read("body", effect.at)).length < body.length).toBe(isCompressed);
     expect(narrow("replay", await effect.begin()).record.result?.body).toEqual(body);
   });
 
-  it("a body that is compressed to under 1 KiB is not moved into its record", async () => {
+  it("a body that compresses to under 1 KiB is replayed correctly with compact tombstones on", async () => {
     const effect = subjectOf(store);
     const retention = { result: HOUR, tombstone: DAY, compact: true };
     await effect.finish((await effect.start()).record.token, { result: result({ body: json(4000) }), retention });

@@ -16,6 +16,10 @@ import { serveStore } from "../../support/sidecar.ts";
 import { narrow, subjectOf } from "../../support/subject.ts";
 import { nothingIsLeft, SWEEP_EVERY_MS } from "../../support/sweep.ts";
 
+// A compact tombstone is a smaller form of tombstone. On Redis it is one field of a hash, called a bucket, which it
+// shares with other tombstones of its slot (hash partition). In the embedded store, the sweep (the background job that
+// deletes expired data) shrinks the record in place.
+
 const lab = redisLab();
 const keys = new ShardKeys();
 const fieldOf = (at: RecordAddress) => Buffer.from(locationOf(at).id, "base64url");
@@ -40,8 +44,8 @@ function inOneBucket(count: number): RecordAddress[] {
   return ([...buckets.values()][0] ?? []).slice(0, count);
 }
 
-describe("on Redis", () => {
-  it("only the field is left after the retention, and a sidecar without the setting finds it", async () => {
+describe("compact tombstones on Redis:", () => {
+  it("only the hash field outlives the result, and a sidecar without compact tombstones finds it", async () => {
     const server = await lab.server();
     const [one, other, redis] = [await lab.open(main(server)), await lab.open(main(server)), lab.client(server)];
     const { at } = await succeed(live(one), address(), { resultMs: 1 });
@@ -51,7 +55,7 @@ describe("on Redis", () => {
     expect(await redis.keys("{ow*")).toHaveLength(1);
   });
 
-  it.each(["", "a stream"])("the scripts and the codec agree on key, field and value, stream %j", async (stream) => {
+  it.each(["", "a stream"])("Lua and TypeScript agree on key, field and value (stream %j)", async (stream) => {
     const redis = await redisWithTestClock();
     for (let n = 0; n < 50; n++) {
       const { at, record, read } = await succeed(redis, address({ stream: stream && `${stream} ${n}` }));
@@ -65,7 +69,7 @@ describe("on Redis", () => {
     }
   });
 
-  it("a bucket outlives its last tombstone, and each write deletes expired ones", async () => {
+  it("a bucket expires after its last tombstone, and each write deletes expired tombstones", async () => {
     const redis = await redisWithTestClock();
     const [long, last, ...short] = inOneBucket(8);
     const { at, record } = await succeed(redis, long, { tombstone: 3 * DAY });
@@ -78,7 +82,7 @@ describe("on Redis", () => {
     expect(await redis.call("HLEN", bucket)).toBe(2);
   });
 
-  it("a tombstone that replaces its own expired one is not pruned", async () => {
+  it("a new tombstone is not deleted as expired when it replaces an expired one of the same address", async () => {
     const redis = await redisWithTestClock();
     const { at } = await succeed(redis);
     await redis.advance(DAY);
@@ -99,7 +103,7 @@ describe("on Redis", () => {
 });
 
 describe("the embedded sweep", () => {
-  it("reduces a record when its result expires, keeps its slot, and deletes it at the end", async () => {
+  it("compacts a record when its result expires, keeps its slot, and deletes it with the tombstone", async () => {
     const store = await openEmbedded({ sweepEveryMs: SWEEP_EVERY_MS });
     onTestFinished(store.close);
     const effect = await succeed(store, address({ stream: "a stream" }));
@@ -116,7 +120,7 @@ describe("the embedded sweep", () => {
 });
 
 describe("ONCEWARD_TOMBSTONES", () => {
-  it("applies per namespace, and warns until the store is upgraded", async () => {
+  it("applies per namespace, and has no effect but a warning until the store is upgraded to format 2", async () => {
     const store = await openEmbedded({ format: 1 });
     const { client, stop } = await serveStore(store.store, { namespaces: { small: { tombstones: "compact" } } });
     onTestFinished(() => stop().then(store.close));

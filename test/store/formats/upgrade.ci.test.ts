@@ -13,6 +13,11 @@ import type { RedisServer } from "../../support/redis-server.ts";
 import { freshFolder } from "../../support/sidecar.ts";
 import { narrow, subjectOf } from "../../support/subject.ts";
 
+// An upgrade raises the format of the stored data from 1 to 2. Each Redis shard stores its format in two keys: the
+// "stamp" (a digest of the format and the shard names) and the "marker" (JSON that also holds the generation, an id
+// that changes when data is lost). Each sidecar registers the highest format that it supports under its index, a number
+// that identifies it on the shard.
+
 const lab = redisLab();
 const BODY = Buffer.from('{"amount":100}'.repeat(200));
 
@@ -84,8 +89,8 @@ describe("an upgrade under load fails no call", () => {
   });
 });
 
-describe("the format of a Redis", () => {
-  it("is raised on every shard by repeating an interrupted upgrade, which keeps the data's generation", async () => {
+describe("the format of a Redis store", () => {
+  it("is raised on every shard by repeating an interrupted upgrade, without changing the generation", async () => {
     const [a, b] = await Promise.all([lab.server(), lab.server()]);
     const store = await lab.open(shardsOn([a, b]), { format: 1 });
     const [stamp, marker] = [await stampOf(b), await markerOf(b)];
@@ -113,7 +118,7 @@ describe("the format of a Redis", () => {
   it.each([
     [1, 2],
     [2, 1],
-  ] as const)("stays %i after a loss of all data, although new stores get %i", async (format, configured) => {
+  ] as const)("stays %i after a loss of all data, even if new stores get format %i", async (format, configured) => {
     const server = await lab.server();
     await (await lab.open(main(server), { format })).close();
     const [store, stamp] = [await lab.open(main(server), { format: configured }), await stampOf(server)];
@@ -122,7 +127,7 @@ describe("the format of a Redis", () => {
     expect(await stampOf(server)).toEqual(stamp);
   });
 
-  it.each([1, 2] as const)("is the %i of the other shards for one that lost its data unnoticed", async (format) => {
+  it.each([1, 2] as const)("is copied from the other shards (%i) to an emptied shard", async (format) => {
     const [a, b] = await Promise.all([lab.server(), lab.server()]);
     await (await lab.open(shardsOn([a, b]), { format })).close();
     await lab.client(a).flushall();
@@ -141,7 +146,7 @@ describe("the format of a Redis", () => {
     await expect.poll(() => reader.get(GENERATION_KEY), SOON).toContain('"format":2');
   });
 
-  it("stops this version if it is higher than 2, with an error that asks for an update", async () => {
+  it("is rejected if it is higher than 2, with an error that says to update onceward", async () => {
     const server = await lab.server();
     const store = await lab.open(main(server));
     const stamp = await stampOf(server);
@@ -153,14 +158,14 @@ describe("the format of a Redis", () => {
   });
 });
 
-describe("a sidecar counts as older", () => {
+describe("the check for sidecars that are too old for the upgrade", () => {
   it.each([
-    ["if it has not registered", { wroteAgo: 9 * MINUTE }, 1],
-    ["not if it last wrote over 10 minutes ago", { wroteAgo: 11 * MINUTE }, 0],
-    ["not if it has shut down", { wroteAgo: 0, hasEnded: true }, 0],
-    ["not if it has registered", { wroteAgo: 0, registered: { format: 2, ago: MINUTE } }, 0],
-    ["if it has registered a lower format", { wroteAgo: 0, registered: { format: 1, ago: 0 } }, 1],
-    ["if its index was registered long before it wrote", { wroteAgo: 0, registered: { format: 2, ago: HOUR } }, 1],
+    ["counts one that has not registered", { wroteAgo: 9 * MINUTE }, 1],
+    ["ignores one that last wrote over 10 minutes ago", { wroteAgo: 11 * MINUTE }, 0],
+    ["ignores one that has shut down", { wroteAgo: 0, hasEnded: true }, 0],
+    ["ignores one that has registered", { wroteAgo: 0, registered: { format: 2, ago: MINUTE } }, 0],
+    ["counts one that has registered a lower format", { wroteAgo: 0, registered: { format: 1, ago: 0 } }, 1],
+    ["counts one whose registration is outdated", { wroteAgo: 0, registered: { format: 2, ago: HOUR } }, 1],
   ])("%s", async (_case, other: Other, count) => {
     const server = await lab.server();
     const [store, redis] = [await lab.open(main(server), { format: 1, random: () => 0 }), lab.client(server)];
@@ -180,7 +185,7 @@ describe("a sidecar counts as older", () => {
   }
 });
 
-describe("the released ACL", () => {
+describe("the Redis ACL that the first releases documented", () => {
   /** As the first releases documented it. Users have copied these rules, so they must stay enough. */
   const RULES =
     "on >password ~onceward:* ~{ow* &onceward:ended -@all +evalsha +script|load +time +info +config|get +select +get " +
@@ -209,7 +214,7 @@ describe("the released ACL", () => {
     expect(await admin.acl("LOG")).toEqual([]);
   });
 
-  it("lacks the commands of compact tombstones: they are named, and a full tombstone is stored", async () => {
+  it("lacks the commands for compact tombstones, so the status names them and full ones are stored", async () => {
     const { admin, shards } = await restricted();
     await (await lab.open(shards)).close();
     const store = await lab.open(shards, { compacts: true });
@@ -223,7 +228,7 @@ describe("the released ACL", () => {
     expect(await admin.exists(new ShardKeys().compact)).toBe(1);
   });
 
-  it("is named as lacking by a sidecar without the setting, once another has stored a compact tombstone", async () => {
+  it("is reported as insufficient by every sidecar once any sidecar has stored a compact tombstone", async () => {
     const { server, shards } = await restricted();
     const store = await lab.open(shards);
     await runEffect(await lab.open(main(server)), { compact: true });

@@ -3,6 +3,13 @@ import { decideVoters, type NodeView, type VoterDecision } from "../../../src/st
 import { markerText, type NodeMarker, parseMarker } from "../../../src/store/quorum/marker.ts";
 import type { NodeProbe } from "../../../src/store/quorum/probe.ts";
 
+// Leases are granted by a majority vote of independent Redis servers, the "nodes". Each node stores token counters and
+// a "marker": a value that says whether the node still has all its data. A marker's kind is `first` (just initialized),
+// `joining` (may have lost data) or `voting`, and its generation is an id that changes when the node loses data. A node
+// that may have lost data "waits" for WAIT_MS, the longest that a lease can last. With `clockFloor`, tokens are never
+// below the nodes' time, so they keep increasing even if the counters are lost. A decision is `vote`, `keep_out` (no
+// vote), or "kind of the new marker, nodes to copy the counters from".
+
 const WAIT_MS = 1000;
 const RULES = {
   ...{ majority: 2, waitMs: WAIT_MS, hasServed: false, clockFloor: false, areFirst: false },
@@ -48,7 +55,7 @@ function words(views: readonly NodeView[], parts: Partial<typeof RULES> = {}): s
 }
 
 describe("decideVoters", () => {
-  it("initializes all nodes together: first as new, then as voting with the merged counters", () => {
+  it("marks all empty nodes as first, and then as voting with the counters of all responding nodes", () => {
     expect(words([node(), node(), node()])).toEqual(["first, nothing", "first, nothing", "first, nothing"]);
     const first = { kind: "first" } as const;
     expect(words([node(first), node(), node(first)])).toEqual(["keep_out", "first, nothing", "keep_out"]);
@@ -56,12 +63,12 @@ describe("decideVoters", () => {
     expect(words([node(VOTING), node(first), SILENT])).toEqual(["vote", "voting, seen", "keep_out"]);
   });
 
-  it("does not initialize before all nodes respond, or again after they have served", () => {
+  it("does not initialize empty nodes while one does not respond, or if they have served before", () => {
     expect(words([node(), node(), SILENT])).toEqual(["keep_out", "keep_out", "keep_out"]);
     expect(words([node(), node(), node()], { hasServed: true })).toEqual(["keep_out", "keep_out", "keep_out"]);
   });
 
-  it("excludes a node that may have lost data until it has waited and can copy from a majority", () => {
+  it("excludes a node that may have lost data until it has waited and can copy a majority's counters", () => {
     expect(words([node(VOTING), node(VOTING), node()])[2]).toBe("joining, nothing");
     expect(words([node(VOTING), node(VOTING), node({ ...VOTING, restarted: true })])[2]).toBe("joining, nothing");
     expect(words([node(VOTING), node(VOTING), node({ kind: "joining", seenForMs: WAIT_MS - 1 })])[2]).toBe("keep_out");
@@ -70,7 +77,7 @@ describe("decideVoters", () => {
     expect(words([node(VOTING), node(JOINED), node(JOINED)])).toEqual(["vote", "keep_out", "keep_out"]);
   });
 
-  it("readmits a restarted node immediately if it synced every write in both runs", () => {
+  it("readmits a restarted node immediately if it synced every write both before and after the restart", () => {
     const kept = { ...VOTING, keepsAll: true, restarted: true };
     expect(words([node(kept), node(kept), node(kept)])).toEqual(Array(3).fill("voting, nothing"));
     const [view] = [node(kept)];
@@ -78,7 +85,7 @@ describe("decideVoters", () => {
     expect(words([sometime, node(VOTING), node(VOTING)])[0]).toBe("joining, nothing");
   });
 
-  it("records that a node stopped syncing every write, and then makes it wait after a restart", () => {
+  it("records that a node stopped syncing every write, and makes that node wait after a restart", () => {
     const weak = { ...VOTING, keeps: "all", keepsAll: false } as const;
     expect(words([node(weak), node(VOTING), node(VOTING)])[0]).toBe("voting, nothing");
     expect(words([node({ ...weak, keeps: "less" }), node(VOTING), node(VOTING)])[0]).toBe("vote");
@@ -92,7 +99,7 @@ describe("decideVoters", () => {
     expect(words([node({ ...restarted, generation: "g2" }), ...others], { weakened })[0]).toBe("voting, nothing");
   });
 
-  it("waits before initializing possibly emptied nodes, unless they ran long enough or are marked new", () => {
+  it("waits before initializing empty nodes, unless they have run for the wait or are declared new", () => {
     const young = { ranForMs: WAIT_MS - 1 };
     expect(words([node(), node(), node(young)])).toEqual(Array(3).fill("keep_out"));
     expect(words([node(), node(), node({ ...young, seenForMs: WAIT_MS })])).toEqual(Array(3).fill("first, nothing"));
@@ -102,7 +109,7 @@ describe("decideVoters", () => {
     expect(words([node(first), node(first), node(first)])).toEqual(Array(3).fill("voting, seen"));
   });
 
-  it("with a clock floor readmits a majority that lost its data, once all of it has waited", () => {
+  it("with clockFloor readmits a majority that lost its data, once each of those nodes has waited", () => {
     const anew = { clockFloor: true, hasServed: true };
     expect(words([node(VOTING), node(JOINED), node(JOINED)], anew)).toEqual(["vote", "voting, seen", "voting, seen"]);
     const early = node({ kind: "joining", seenForMs: WAIT_MS - 1 });
@@ -111,7 +118,7 @@ describe("decideVoters", () => {
     expect(words([node(VOTING), node(JOINED), node(JOINED)])).toEqual(["vote", "keep_out", "keep_out"]);
   });
 
-  it("with a clock floor reinitializes once every node has waited", () => {
+  it("with clockFloor initializes the nodes again if all lost their data, once every node has waited", () => {
     const anew = { clockFloor: true, hasServed: true };
     const waited = { seenForMs: WAIT_MS };
     expect(words([node(waited), node(JOINED), node(waited)], anew)).toEqual(Array(3).fill("first, nothing"));
@@ -119,13 +126,13 @@ describe("decideVoters", () => {
     expect(words([node(waited), node(JOINED), SILENT], anew)).not.toContain("first, nothing");
   });
 
-  it("counts neither a replica nor one server under two names", () => {
+  it("gives no vote to a replica, and only one vote to a server that is listed twice", () => {
     expect(words([node(VOTING), node({ ...VOTING, isMaster: false }), node(VOTING)])[1]).toBe("keep_out");
     const one = node(VOTING);
     expect(words([one, { ...one }, node(VOTING)])).toEqual(["vote", "keep_out", "vote"]);
   });
 
-  it("ignores a malformed marker", () => {
+  it("reads markers with parseMarker, which ignores malformed text and parses what markerText writes", () => {
     expect(parseMarker("voting:all:zz:x:y")).toBeUndefined();
     expect(parseMarker("voting:all:0af:x")).toBeUndefined();
     expect(parseMarker("")).toBeUndefined();

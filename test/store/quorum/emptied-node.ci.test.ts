@@ -5,6 +5,11 @@ import { ADDRESS, acquired, leaseLab, leaseOf } from "../../support/lease-lab.ts
 import { sayNew } from "../../support/lease-nodes.ts";
 import { AOF_ALWAYS, type RedisServer } from "../../support/redis-server.ts";
 
+// Leases are granted by a majority vote of independent Redis servers, the "nodes". Each node stores token counters and
+// a "marker": a value that says whether the node still has all its data. A node that may have lost data waits until all
+// earlier leases have expired, and then copies the counters before it votes again. With the option `clockFloor`, tokens
+// are never below the nodes' time, so they keep increasing even if the counters are lost.
+
 /** A node that lost its data is kept out for a little over eight node timeouts or the longest lease. */
 const QUICK = { nodeTimeout: durationMs(200), ttlMax: durationMs(1700) };
 /** A wait longer than any test. */
@@ -12,7 +17,7 @@ const NEVER = { ttlMax: durationMs(3_600_000) };
 const SOON = { timeout: 25_000, interval: 10 };
 const UNAVAILABLE = expect.objectContaining({ code: "STORE_UNAVAILABLE" });
 
-describe("lease nodes after a restart", () => {
+describe("lease nodes", () => {
   const lab = leaseLab();
   const states = (store: LeaseStore) => store.status().nodes.map(({ state }) => state);
   const allVote = (store: LeaseStore) => expect.poll(() => new Set(states(store)), SOON).toEqual(new Set(["voting"]));
@@ -49,7 +54,7 @@ describe("lease nodes after a restart", () => {
     expect(await wear(store, 1)).toBeGreaterThan(before);
   });
 
-  it("that all lose their data stop serving and report the fix", async () => {
+  it("that all lose their data stop serving, and the status says how to reinitialize them", async () => {
     const nodes = await lab.nodes(3);
     const store = await lab.open(nodes, QUICK);
     await wear(store, 2);
@@ -59,7 +64,7 @@ describe("lease nodes after a restart", () => {
     await expect(store.acquire(ADDRESS, leaseOf(1000))).rejects.toEqual(UNAVAILABLE);
   });
 
-  it("that all lose their data reinitialize with a clock floor", async () => {
+  it("that all lose their data are reinitialized automatically if clockFloor is set", async () => {
     const nodes = await lab.nodes(3);
     const store = await lab.open(nodes, { ...QUICK, clockFloor: true });
     const before = await wear(store, 2);
@@ -84,7 +89,7 @@ describe("lease nodes after a restart", () => {
     acquired(await soon.acquire(ADDRESS, leaseOf(1000)));
   });
 
-  it("of which a majority lost its data rejoin after the wait with a clock floor", async () => {
+  it("rejoin after the wait if a majority lost its data and clockFloor is set", async () => {
     const nodes = await lab.nodes(3);
     const store = await lab.open(nodes, { ...QUICK, clockFloor: true });
     const before = await wear(store, 2);
@@ -94,7 +99,7 @@ describe("lease nodes after a restart", () => {
     expect(await wear(store, 1)).toBeGreaterThan(before);
   });
 
-  it("of which a majority lost its data stop serving and report the fix", async () => {
+  it("stop serving if a majority lost its data without clockFloor, and the status says what to do", async () => {
     const nodes = await lab.nodes(3);
     const store = await lab.open(nodes, QUICK);
     await wear(store, 2);
@@ -116,7 +121,7 @@ describe("lease nodes after a restart", () => {
     expect(await wear(next, 1)).toBeGreaterThan(before);
   });
 
-  it("that kept all their data vote immediately", async () => {
+  it("that kept all their data through a restart vote again immediately", async () => {
     const nodes = await lab.nodes(3, { args: AOF_ALWAYS });
     const store = await lab.open(nodes, NEVER);
     expect(store.status().warnings).toEqual([]);
@@ -128,7 +133,7 @@ describe("lease nodes after a restart", () => {
     expect(acquired(await store.acquire({ ...ADDRESS, resource: "held" }, command)).token).toBe(token);
   });
 
-  it("that had stopped syncing every write must wait, even if their stored marker is outdated", async () => {
+  it("that had stopped syncing every write wait after a restart, even if their marker is outdated", async () => {
     const nodes = await lab.nodes(3, { args: AOF_ALWAYS });
     const store = await lab.open(nodes, NEVER);
     const [first, second] = nodes;
@@ -149,7 +154,7 @@ describe("lease nodes after a restart", () => {
     await expect.poll(() => store.status().nodes[1]?.reason, SOON).toMatch(/may have lost data/);
   });
 
-  it("from an older snapshot do not vote until they have caught up", async () => {
+  it("that restart from an older snapshot do not vote until they have copied the counters", async () => {
     const nodes = await lab.nodes(3);
     const store = await lab.open(nodes, QUICK);
     await wear(store, 1);
@@ -161,7 +166,7 @@ describe("lease nodes after a restart", () => {
     expect(Number(await lab.client(nodes[0]!).hvals("onceward:lease:fence"))).toBeGreaterThanOrEqual(Number(before));
   });
 
-  it("are also detected if they were flushed without a restart", async () => {
+  it("that were flushed without a restart are also detected, and stop voting", async () => {
     const nodes = await lab.nodes(3);
     const store = await lab.open(nodes, NEVER);
     const before = await wear(store, 3);
@@ -171,7 +176,7 @@ describe("lease nodes after a restart", () => {
     expect(states(store)).toEqual(["voting", "joining", "voting"]);
   });
 
-  it("rejoin for every sidecar, and tokens rise across sidecars", async () => {
+  it("that restarted rejoin for every sidecar, and tokens keep rising across sidecars", async () => {
     const nodes = await lab.nodes(3);
     const [store, other] = [await lab.open(nodes, QUICK), await lab.open(nodes, QUICK)];
     const before = await wear(store, 3);
@@ -181,7 +186,7 @@ describe("lease nodes after a restart", () => {
     expect(await wear(store, 1)).toBeGreaterThan(before + 1n);
   });
 
-  it("get back a lease that is renewed", async () => {
+  it("that restarted empty store a running lease again when its holder renews it", async () => {
     const nodes = await lab.nodes(3);
     const store = await lab.open(nodes, { ...QUICK, ttlMax: durationMs(2000) });
     const command = leaseOf(2000);

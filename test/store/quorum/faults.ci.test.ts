@@ -11,7 +11,7 @@ const FOR_EVER = { nodeTimeout: durationMs(600_000) };
 const SOON = { timeout: 20_000, interval: 10 };
 const UNAVAILABLE = expect.objectContaining({ code: "STORE_UNAVAILABLE" });
 
-describe("a quorum", () => {
+describe("a quorum of Redis lease nodes", () => {
   const lab = leaseLab();
   const locks = (node: RedisServer) => lab.client(node).keys("onceward:lease:lock:*");
 
@@ -20,7 +20,7 @@ describe("a quorum", () => {
     ["a node named twice", ["redis://a", "redis://b", "redis://a/1"], /two nodes are on the same Redis/],
     ["too many nodes", Array.from({ length: 9 }, (_, n) => `redis://h${n}`), /at most 7/],
     ["no nodes", [], /no lease nodes/],
-  ])("is rejected with %s", async (_what, urls, reason) => {
+  ])("fails to open with %s", async (_what, urls, reason) => {
     const opening = lab.open(urls.map((url) => ({ url: () => url })));
     await expect(opening).rejects.toThrow(StoreOpenError);
     await expect(opening).rejects.toThrow(reason);
@@ -41,7 +41,7 @@ describe("a quorum", () => {
     expect(store.status().serving).toBe(true);
   });
 
-  it("fails every call when a majority is down, and leaves no new lock on the survivors", async () => {
+  it("fails every call when a majority is down, and leaves no new lock on the remaining nodes", async () => {
     const nodes = await lab.nodes(3);
     const store = await lab.open(nodes, IMPATIENT);
     const command = leaseOf();
@@ -104,7 +104,7 @@ describe("a quorum", () => {
     for (const node of nodes) expect(await locks(node)).toEqual([]);
   });
 
-  it("releases its part of a split vote, and returns busy only while the split lasts", async () => {
+  it("releases its own locks if no caller gets a majority, and returns busy only until one can", async () => {
     const nodes = await lab.nodes(3);
     const store = await lab.open(nodes);
     const plant = (node: RedisServer, id: string) =>
@@ -117,7 +117,7 @@ describe("a quorum", () => {
     acquired(await store.acquire(ADDRESS, leaseOf()));
   });
 
-  it("is unavailable, not busy, with one foreign lock and one node down, and keeps no lock", async () => {
+  it("is unavailable, not busy, if one node is locked and one is down, and releases its own lock", async () => {
     const nodes = await lab.nodes(3);
     const store = await lab.open(nodes);
     const orphan = { id: "nobody", owner: "nobody", token: "7", try: "" };
@@ -128,7 +128,7 @@ describe("a quorum", () => {
     expect(await locks(nodes[1]!)).toEqual([]);
   });
 
-  it("returns busy for a tie of two against two, and keeps no lock", async () => {
+  it("returns busy if two other callers each hold two of five nodes, and releases its own lock", async () => {
     const nodes = await lab.nodes(5);
     const store = await lab.open(nodes);
     for (const [n, id] of ["one", "one", "two", "two"].entries()) {
@@ -160,7 +160,7 @@ describe("a quorum", () => {
     expect(new Set(tokens).size).toBe(tokens.length);
   });
 
-  it("keeps a lease that expired early on one node, and fences it if it did on a majority", async () => {
+  it("keeps a lease that expired early on one node, but loses a lease that expired on a majority", async () => {
     const nodes = await lab.nodes(3);
     const [store, other] = [await lab.open(nodes), await lab.open(nodes)];
     const command = leaseOf();
@@ -178,7 +178,7 @@ describe("a quorum", () => {
     expect(await store.checkFence(ADDRESS, token)).toEqual({ kind: "stale" });
   });
 
-  it("with a clock floor issues rising tokens although the nodes' clocks disagree", async () => {
+  it("with clock-based tokens (clockFloor) issues rising tokens even if the nodes' clocks disagree", async () => {
     const nodes = await lab.nodes(3);
     const clock = `local now_us = tonumber(redis.call('GET', 'test:clock'))\n`;
     const times = [2_000_000_000_000_000, 1_000_000_000_000_000, 1_000_000_000_000_000];

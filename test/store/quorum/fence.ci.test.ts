@@ -4,10 +4,14 @@ import type { LeaseStore } from "../../../src/store/port.ts";
 import { leaseKeysOf } from "../../../src/store/quorum/scripts/keys.ts";
 import { ADDRESS, acquired, leaseLab, leaseOf } from "../../support/lease-lab.ts";
 
+// Each lease node (a Redis server that votes on leases) stores the last token of each recently used resource. It also
+// hashes resources into "buckets", and keeps one permanent token counter per bucket. `checkFence` reports whether a
+// token is still its resource's latest (`current`) or not (`stale`).
+
 const SOON = { timeout: 20_000, interval: 20 };
 const UNAVAILABLE = expect.objectContaining({ code: "STORE_UNAVAILABLE" });
 
-describe("the fence", () => {
+describe("a quorum of lease nodes", () => {
   const lab = leaseLab();
   const open = async () => {
     const nodes = await lab.nodes(3);
@@ -28,7 +32,7 @@ describe("the fence", () => {
     expect(await store.checkFence(ADDRESS, fencingToken(0n))).toEqual({ kind: "stale" });
   });
 
-  it("fails the check of a token above all known tokens", async () => {
+  it("fails the check of a token that it never issued", async () => {
     const { store } = await open();
     const token = await lease(store);
     await expect(store.checkFence(ADDRESS, fencingToken(token + 1n))).rejects.toEqual(UNAVAILABLE);
@@ -36,14 +40,14 @@ describe("the fence", () => {
     await expect(store.checkFence(nowhere, fencingToken(5n))).rejects.toEqual(UNAVAILABLE);
   });
 
-  it("reports a token as stale if its resource is unknown but its bucket has reached it", async () => {
+  it("reports a token as stale if the resource's last token is gone but the bucket's counter covers it", async () => {
     const { store, nodes } = await open();
     const token = await lease(store);
     for (const node of nodes) await lab.client(node).del(leaseKeysOf(ADDRESS).last);
     expect(await store.checkFence(ADDRESS, token)).toEqual({ kind: "stale" });
   });
 
-  it("fails the check of a token if nodes may have forgotten a later one", async () => {
+  it("fails the check of a token if the nodes may have lost a later token of that resource", async () => {
     const { store, nodes } = await open();
     const { bucket, last } = leaseKeysOf(ADDRESS);
     const token = await lease(store);
@@ -80,7 +84,7 @@ describe("the fence", () => {
     expect(await store.checkFence(ADDRESS, await lease(store))).toEqual({ kind: "current" });
   });
 
-  it("rises by bucket, so that a resource's tokens have gaps but never fall", async () => {
+  it("counts tokens per bucket, so a resource's tokens may skip numbers but never decrease", async () => {
     const { store } = await open();
     const { bucket } = leaseKeysOf(ADDRESS);
     const names = Array.from({ length: 20_000 }, (_, n) => `n${n}`);
@@ -92,7 +96,7 @@ describe("the fence", () => {
     expect(await lease(store)).toBeGreaterThan(neighbour);
   });
 
-  it("counts exactly just below 2^53", async () => {
+  it("increments tokens without rounding just below 2^53", async () => {
     const { store, nodes } = await open();
     const high = 2n ** 53n - 100n;
     for (const node of nodes) {
@@ -102,7 +106,7 @@ describe("the fence", () => {
     expect(await lease(store)).toBe(high + 2n);
   });
 
-  it("survives SCRIPT FLUSH on all nodes", async () => {
+  it("keeps issuing higher tokens after SCRIPT FLUSH on all nodes", async () => {
     const { store, nodes } = await open();
     const before = await lease(store);
     for (const node of nodes) await lab.client(node).script("FLUSH");

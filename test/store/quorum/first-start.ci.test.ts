@@ -6,6 +6,9 @@ import { ADDRESS, acquired, leaseLab, leaseOf } from "../../support/lease-lab.ts
 import { main, redisLab, SOON } from "../../support/redis-lab.ts";
 import type { RedisServer } from "../../support/redis-server.ts";
 
+// Lease nodes are Redis servers that vote on leases. Empty nodes may have lost leases that are still held, so they
+// normally wait before they vote. They need not wait if the record store confirms that no lease was ever granted.
+
 const [records, leases] = [redisLab(), leaseLab()];
 
 const newNodes = () => Promise.all([1, 2, 3].map(() => records.server()));
@@ -21,7 +24,7 @@ const BRIEF = durationMs(1000);
 
 const WAITS = /starts voting in \d+ s; if no lease can still be held, SET onceward:lease:new 1 on each node/;
 
-describe("new lease nodes with a new store", () => {
+describe("new lease nodes with a new record store", () => {
   it("serve all sidecars immediately", async () => {
     const [nodes, server] = [await newNodes(), await records.server()];
     const both = await Promise.all([sidecar(nodes, server), sidecar(nodes, server)]);
@@ -30,7 +33,7 @@ describe("new lease nodes with a new store", () => {
     expect(await both[1].acquire(ADDRESS, leaseOf())).toMatchObject({ kind: "busy" });
   });
 
-  it("wait if they are emptied later, even after every sidecar has restarted", async () => {
+  it("wait before voting if they lose their data later, even after every sidecar has restarted", async () => {
     const [nodes, server] = [await newNodes(), await records.server()];
     const first = await sidecar(nodes, server);
     await expect.poll(() => first.status().serving, SOON).toBe(true);
@@ -42,7 +45,7 @@ describe("new lease nodes with a new store", () => {
   });
 });
 
-it("new lease nodes wait if the store was created by a version that did not record lease use", async () => {
+it("new lease nodes wait if the record store's first version did not record whether leases were used", async () => {
   const [nodes, server] = [await newNodes(), await records.server()];
   await (await records.open(main(server))).close();
   const client = records.client(server);

@@ -4,7 +4,7 @@ import { ADDRESS, acquired, leaseLab, leaseOf } from "../../support/lease-lab.ts
 
 const LOCK = `onceward:lease:lock:${ADDRESS.namespace}:${ADDRESS.resource}`;
 
-describe.each([1, 3, 5])("a lease on %i nodes", (count) => {
+describe.each([1, 3, 5])("a lease on %i Redis nodes", (count) => {
   const lab = leaseLab();
   const open = async () => {
     const nodes = await lab.nodes(count);
@@ -25,7 +25,7 @@ describe.each([1, 3, 5])("a lease on %i nodes", (count) => {
     expect(await store.release(ADDRESS, { leaseId: first.leaseId, token })).toEqual({ kind: "lost" });
   });
 
-  it("is returned, not extended, to a retry with its lease id", async () => {
+  it("is returned to a retry with the same lease id, without being extended", async () => {
     const { store, other } = await open();
     const command = leaseOf();
     const first = acquired(await store.acquire(ADDRESS, command));
@@ -58,13 +58,13 @@ describe.each([1, 3, 5])("a lease on %i nodes", (count) => {
     expect(await store.renew(ADDRESS, { ...wrongToken, leaseId: "another" })).toEqual({ kind: "lost" });
   });
 
-  it("is rejected above the maximum TTL, which is how long emptied nodes wait", async () => {
+  it("is rejected if its TTL exceeds the maximum, which is how long a node waits after a data loss", async () => {
     const { store } = await open();
     const refused = expect.objectContaining({ code: "INVALID_ARGUMENT" });
     await expect(store.acquire(ADDRESS, leaseOf(60_001))).rejects.toEqual(refused);
   });
 
-  it("expires", async () => {
+  it("expires after its TTL, and the next holder gets a higher token", async () => {
     const { store } = await open();
     const { leaseId, ttlMs, owner } = leaseOf(200);
     const { token } = acquired(await store.acquire(ADDRESS, { leaseId, ttlMs: ttlMs, owner }));
@@ -73,7 +73,7 @@ describe.each([1, 3, 5])("a lease on %i nodes", (count) => {
     expect(acquired(await store.acquire(ADDRESS, leaseOf())).token).toBeGreaterThan(token);
   });
 
-  it("is returned to callers that inspect or list, page by page", async () => {
+  it("is returned by inspect, and by list across several pages", async () => {
     const { store, other } = await open();
     const names = Array.from({ length: 7 }, (_, n) => `r${n}`);
     for (const resource of names) acquired(await store.acquire({ ...ADDRESS, resource }, leaseOf()));
@@ -100,7 +100,7 @@ describe.each([1, 3, 5])("a lease on %i nodes", (count) => {
     expect(acquired(await store.acquire(ADDRESS, leaseOf())).token).toBe(1n);
   });
 
-  it("can be force-released, which fences its holder", async () => {
+  it("can be force-released by an operator, after which its holder's token is stale", async () => {
     const { store, other } = await open();
     const command = leaseOf();
     const { token } = acquired(await store.acquire(ADDRESS, command));
@@ -112,7 +112,7 @@ describe.each([1, 3, 5])("a lease on %i nodes", (count) => {
     expect(acquired(await store.acquire(ADDRESS, leaseOf())).token).toBeGreaterThan(token + 1n);
   });
 
-  it("leaves only its last token after release", async () => {
+  it("leaves only the resource's last token in Redis after its release", async () => {
     const { store, nodes } = await open();
     const command = leaseOf();
     const { token } = acquired(await store.acquire(ADDRESS, command));

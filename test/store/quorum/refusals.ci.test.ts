@@ -30,8 +30,8 @@ const acquire = (store: LeaseStore) =>
     (fault: Error) => fault.message,
   );
 
-describe("lease nodes that do not vote", () => {
-  it("are reported with each node's reason, to the caller and once in the log", async () => {
+describe("lease nodes (Redis servers that vote on leases) that cannot vote", () => {
+  it("are reported with each node's reason, both in the caller's error and once in the log", async () => {
     const nodes = await Promise.all([1, 2, 3].map(() => lab.server({ args: ["--requirepass", "right"] })));
     const { store, said } = await opened(nodes.map((node) => node.url()));
     const reason = "Redis requires a password (NOAUTH): add it to ONCEWARD_LEASE_NODES";
@@ -42,7 +42,7 @@ describe("lease nodes that do not vote", () => {
     expect(said).toEqual(Array(3).fill(reason));
   });
 
-  it("because they may have been emptied report when they start, and how to start them now", async () => {
+  it("because they may have lost data report when they will vote, and how to skip the wait", async () => {
     const nodes = await Promise.all([1, 2, 3].map(() => lab.server()));
     const { store, said } = await opened(nodes.map((node) => node.url()));
     const waiting = /starts voting in \d+ s; if no lease can still be held, SET onceward:lease:new 1 on each node/;

@@ -23,7 +23,7 @@ describe("the Lua scripts of a lease node", () => {
   });
 
   it.each(whole.map(({ path, text }) => [path.replace(/^.*\/|\.lua$/g, ""), text] as const))(
-    "document the keys, arguments, result and writes of %s in its header",
+    "document the keys, arguments, result and writes in the header comment of %s",
     (name, text) => {
       const said = HEADER.exec(text)?.[1] ?? "";
       expect(said.startsWith(`${name}: `)).toBe(true);
@@ -45,7 +45,7 @@ describe("the Lua scripts of a lease node", () => {
       expect(await lab.client(node!).script("LOAD", scripts[name].text)).toBe(scripts[name].sha);
   });
 
-  it("never use tostring, which keeps only 14 digits", () => {
+  it("never use tostring, which keeps only 14 digits of a number", () => {
     for (const { path, text } of [...pieces, ...whole]) expect(text, path).not.toMatch(/\btostring\b/);
   });
 });

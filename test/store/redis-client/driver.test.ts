@@ -7,7 +7,7 @@ import { redisLab } from "../../support/redis-lab.ts";
 
 const lab = redisLab();
 
-it("survives several errors of one socket, as when a TLS connection is closed during its handshake", async () => {
+it("the Redis driver survives several errors on one socket, as when a TLS handshake is aborted", async () => {
   const timeout = durationMs(10_000);
   const redis = newDriver({
     endpoint: parseRedisUrl((await lab.server()).url()),

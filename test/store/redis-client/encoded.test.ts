@@ -15,7 +15,7 @@ function made(send: boolean) {
   return { command, bytes: new WeakRef(bytes) };
 }
 
-it("an encoded command holds its bytes only until they are sent", async () => {
+it("an encoded command keeps its bytes in memory only until they are sent", async () => {
   const waiting = made(false);
   const sent = made(true);
   await pause(1); // a WeakRef's target stays alive until the current turn ends
@@ -25,7 +25,7 @@ it("an encoded command holds its bytes only until they are sent", async () => {
   expect(waiting.command.name).toBe(sent.command.name); // keeps both commands alive
 });
 
-it("an encoded command cannot be sent twice, which would mismatch later replies", () => {
+it("an encoded command cannot be sent twice, because later replies would go to the wrong commands", () => {
   const { command } = made(true);
   expect(() => command.toWritable()).toThrow(/sent once/);
 });

@@ -12,8 +12,8 @@ function holdUp(ms: number): void {
   while (monotonicMs() < end);
 }
 
-describe("the reply timer", () => {
-  it("times out without a reply, and later reports the peer as silent", async () => {
+describe("the timer that waits for a reply from Redis", () => {
+  it("rejects after the timeout, and calls onSilent later if there is still no reply", async () => {
     const silent = vi.fn();
     const timer = new ReplyTimer({ timeout: TIMEOUT, onSilent: silent });
     const from = monotonicMs();

@@ -11,7 +11,7 @@ const argument = fc.oneof(
   fc.integer(),
 );
 
-it("a command encodes to the same bytes as in the driver, also when appended in two parts", () => {
+it("RespWriter encodes a command to the same bytes as ioredis, also if it is appended in two parts", () => {
   const [whole, front, back] = [new RespWriter(), new RespWriter(), new RespWriter()];
   fc.assert(
     fc.property(fc.array(argument, { maxLength: 20 }), fc.nat(), (args, cut) => {
@@ -30,7 +30,7 @@ it("a command encodes to the same bytes as in the driver, also when appended in 
   );
 });
 
-it("claimed space that the caller fills in counts as written", () => {
+it("bytes that a caller writes into space reserved with claim() become part of the output", () => {
   const [claimed, whole] = [new RespWriter(), new RespWriter()];
   fc.assert(
     fc.property(fc.array(fc.string({ maxLength: 3000 }), { maxLength: 20 }), (values) => {

@@ -31,7 +31,7 @@ async function called(): Promise<number> {
   return Number(/cmdstat_evalsha:calls=(\d+)/.exec(stats)?.[1] ?? 0);
 }
 
-describe("calls of one event-loop turn", () => {
+describe("store calls that are made in the same event-loop turn", () => {
   it("are sent in batches of 100, and each gets its own outcome", async () => {
     const many = subjects(MANY);
     const before = await called();
@@ -46,7 +46,7 @@ describe("calls of one event-loop turn", () => {
     }
   });
 
-  it("share batches with later turns while Redis is busy", async () => {
+  it("share batches with the calls of later turns while Redis is busy", async () => {
     const many = subjects(MANY / 10);
     const before = await called();
     const admin = lab.client(server);
@@ -66,7 +66,7 @@ describe("calls of one event-loop turn", () => {
     expect(begun.map(({ kind }) => kind)).toEqual(["gap", "started", "gap", "conflict"]);
   });
 
-  it("are unaffected when one of them fails", async () => {
+  it("still succeed when one call of the batch fails", async () => {
     const stream = streamOf(live(store), "strict_next");
     const client = lab.client(server);
     await client.lpush(streamKey(streamLocationOf(stream.at)), "no stream");
@@ -78,7 +78,7 @@ describe("calls of one event-loop turn", () => {
     expect(settled[10]).toMatchObject({ reason: { code: "STORE_UNAVAILABLE", shard: "main" } });
   });
 
-  it("are unaffected by another namespace whose index cannot be written", async () => {
+  it("still succeed when another namespace's index of unfinished records cannot be written", async () => {
     const [one, two] = [freshNamespace(), freshNamespace()];
     await lab.client(server).set(unfinishedKey(one), "no index");
     const calls = [one, two, one, two].map((namespace) => subjectOf(live(store), address({ namespace })).start());

@@ -10,6 +10,9 @@ import { LastServed } from "../../../src/store/redis/shards/last-served.ts";
 import type { Connection } from "../../../src/store/redis-client/connection.ts";
 import { Refusal } from "../../../src/store/redis-client/refusal.ts";
 
+// The batcher sends many store calls to Redis as one script call. If all replies have the same length, the script
+// returns them as one string, followed by an 8-byte write number that is used to detect lost writes.
+
 /** Concatenated replies of equal length, followed by the write number. */
 const alike = (answers: string) => Buffer.concat([Buffer.from(answers), Buffer.alloc(8)]);
 
@@ -85,7 +88,7 @@ describe("equal-length replies that are concatenated into one string", () => {
   });
 });
 
-it("a write that a replica rejects is noted once, and fails only its own call", async () => {
+it("a write that a read-only replica rejects is reported to the monitor once, and fails only its call", async () => {
   const said = "READONLY You can't write against a read only replica.";
   const { batcher, noteRefusal } = batcherAnswering([[Buffer.from("fault"), Buffer.from(said)], Buffer.from("found")]);
   const calls = ["1", "2"].map((key) => call(key));
@@ -98,13 +101,13 @@ it.each([
   ["a rejected first write", ["OOM"], true],
   ["a rejected index write", ["OOM", "1"], false],
   ["a script error", ["ERR"], false],
-])("knows whether a call may be stored after %s", async (_, fields, isNotStored) => {
+])("the error says whether the call is certainly not stored, after %s", async (_, fields, isNotStored) => {
   const { batcher } = batcherAnswering([["fault", ...fields].map((field) => Buffer.from(field))]);
   const error = await new Promise((fail) => batcher.add({ ...call("1").asked, fail }));
   expect(error).toMatchObject({ code: "STORE_UNAVAILABLE", isNotStored });
 });
 
-it("rejects Begins, but not Completes, while pending replies are close to the timeout", async () => {
+it("Begins are rejected, but Completes are still sent, while replies take almost as long as the timeout", async () => {
   const answers: ((answer: Buffer) => void)[] = [];
   const ran = { ms: 0 };
   const { batcher, sent } = batcherAnswering(() => new Promise((resolve) => answers.push(resolve)), ran);

@@ -16,7 +16,7 @@ function holdUp(): void {
   while (monotonicMs() < end);
 }
 
-it("calls do not time out because the sidecar itself was blocked", async () => {
+it("store calls do not time out because the sidecar's own event loop was blocked", async () => {
   const server = await records.server();
   const store = await records.open(main(server), { commandTimeout: TIMEOUT });
   const many = Array.from({ length: 500 }, () => subjectOf(live(store)).begin());
@@ -25,7 +25,7 @@ it("calls do not time out because the sidecar itself was blocked", async () => {
   expect((await Promise.all(many)).every(({ kind }) => kind === "started")).toBe(true);
 });
 
-it("Acquires do not time out because the sidecar itself was blocked", async () => {
+it("lease Acquires do not time out because the sidecar's own event loop was blocked", async () => {
   const store = await leases.open(await leases.nodes(3), { nodeTimeout: TIMEOUT });
   const many = Array.from({ length: 100 }, (_, n) => {
     return store.acquire({ ...ADDRESS, resource: `report ${n}` }, leaseOf());

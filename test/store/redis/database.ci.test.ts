@@ -48,7 +48,7 @@ describe("a database number that Redis rejects", () => {
     }
   });
 
-  it("is detected after a reconnect to a server with fewer databases, which gets no writes", async () => {
+  it("is also detected after a reconnect to a server with fewer databases, which gets no writes", async () => {
     const [many, few] = [await lab.server(), await lab.server({ args: ["--databases", "1"] })];
     const proxy = await lab.proxy(many);
     const store = await lab.open(main(proxy, 3));

@@ -5,6 +5,12 @@ import type { LastWrites } from "../../../src/store/redis/shards/last-writes.ts"
 import type { ShardIdentity } from "../../../src/store/redis/shards/marker.ts";
 import type { Finding, ServerFacts, ServerRun } from "../../../src/store/redis/shards/server-info.ts";
 
+// decideShardState decides whether a Redis shard may be served. The shard "table" is the list of shard names. Its
+// digest, the "stamp", is stored in a header key on every shard. A sidecar "claims" an unused shard by writing the
+// stamp, and "restamps" a shard after a data loss. A table is "complete" once all its shards were seen with the stamp.
+// After a server restart, each "writer" (a sidecar that wrote recently) checks that its last write survived. A strict
+// sidecar stops serving after a loss until an operator accepts it.
+
 const NOW = epochMs(1_800_000_000_000);
 const OURS = { kind: "ours" as const, generation: "one", accepted: false, tableWon: true };
 const CLAIMED: ShardIdentity = { ...OURS, tableWon: false };
@@ -84,7 +90,7 @@ describe("an intact shard with our stamp", () => {
     expect(decide({ others, servedGeneration: "one" })).toEqual({ kind: "serve", loss: undefined });
   });
 
-  it("is served with a loss when another sidecar has reinitialized it", () => {
+  it("is served, and a loss is reported, if another sidecar has reinitialized it", () => {
     const identity: ShardIdentity = { ...OURS, generation: "two" };
     expect(decide({ identity, servedGeneration: "one" })).toMatchObject({
       kind: "serve",
@@ -92,7 +98,7 @@ describe("an intact shard with our stamp", () => {
     });
   });
 
-  it("is restamped, with a loss since its last write, if it lacks acknowledged writes", () => {
+  it("is restamped if it lacks acknowledged writes, with a loss from its last surviving write", () => {
     const loss = lossOf(/has lost the writes acknowledged since 2027-01-15T07:58:30Z/, SINCE);
     for (const facts of [{}, RESTARTED]) {
       expect(decide({ servedGeneration: "one", missingSince: SINCE, facts })).toMatchObject({ kind: "stamp", loss });
@@ -100,7 +106,7 @@ describe("an intact shard with our stamp", () => {
   });
 
   it.each(["aof_always", "aof_everysec", "snapshots", "none", "unknown"] as const)(
-    "is served without a loss after a restart with %s if all recent writers have checked it",
+    "is served without a loss after a restart (persistence: %s) if all writers have checked it",
     (persistence) => {
       const lastRun = { ...RUN, persistence };
       for (const writes of [ALL_HERE, { ...ALL_HERE, absent: (SINCE - 7_200_000) * 1000 }]) {
@@ -112,7 +118,7 @@ describe("an intact shard with our stamp", () => {
   );
 
   it.each(["aof_paused", "aof_everysec", "aof_no", "aof_unknown", "snapshots", "none", "unknown"] as const)(
-    "is served with a gap since its last write after a restart with %s if a writer is gone",
+    "is served with a possible loss after a restart (persistence: %s) if a writer never checks it",
     (persistence) => {
       const restarted = { facts: RESTARTED, lastRun: { ...RUN, persistence }, writes: ONE_GONE };
       const loss = lossOf(/a sidecar that wrote to it is gone/, SINCE);
@@ -131,7 +137,7 @@ describe("an intact shard with our stamp", () => {
     },
   );
 
-  it("has no loss after a restart with appendfsync always even if a writer is gone, unlike a replica", () => {
+  it("needs no check by its writers after a restart with appendfsync always, but does after a failover", () => {
     const gone = { lastRun: RUN, writes: ONE_GONE };
     expect(decide({ ...gone, facts: RESTARTED })).toEqual({ kind: "serve", loss: undefined });
     const facts = { runId: "r2", history: "h2", historyBefore: "h1" };
@@ -139,7 +145,7 @@ describe("an intact shard with our stamp", () => {
     expect(decide({ lastRun: RUN, facts })).toEqual({ kind: "serve", loss: undefined });
   });
 
-  it("completes a claimed table only once all other shards have the stamp", () => {
+  it("records that the table is complete only once all other shards have the stamp too", () => {
     expect(decide({ identity: CLAIMED })).toEqual({ kind: "complete_table", loss: undefined });
     expect(decide({ identity: CLAIMED, others: [CLAIMED, CLAIMED] }).kind).toBe("complete_table");
     expect(decide({ identity: CLAIMED, others: [OURS, UNSEEN] }).kind).toBe("complete_table");
@@ -150,24 +156,24 @@ describe("an intact shard with our stamp", () => {
 });
 
 describe("an empty shard", () => {
-  it("waits while another shard is unreached, because it may belong to another table", () => {
+  it("waits while another shard has not been reached, because that shard may have another stamp", () => {
     expect(decide({ identity: EMPTY, others: [EMPTY, UNSEEN] })).toMatchObject({ kind: "wait", soon: false });
   });
 
-  it("is claimed in name order once all shards are known to be unused", () => {
+  it("is claimed, in the order of shard names, once all shards are known to be unused", () => {
     expect(decide({ identity: EMPTY })).toEqual({ kind: "claim" });
     expect(decide({ identity: EMPTY, others: [CLAIMED, EMPTY], before: [CLAIMED] }).kind).toBe("claim");
     expect(decide({ identity: EMPTY, others: [EMPTY, CLAIMED], before: [EMPTY] }).kind).toBe("wait");
     expect(decide({ identity: EMPTY, others: [CLAIMED, UNSEEN], before: [CLAIMED] }).kind).toBe("wait");
   });
 
-  it.each([OURS, PARTIAL])("beside a stamped one is checked twice, then stamped with a loss", (other) => {
+  it.each([OURS, PARTIAL])("beside a stamped shard is checked twice, then stamped with a loss", (other) => {
     expect(decide({ identity: EMPTY, others: [other] })).toMatchObject({ kind: "wait", soon: true });
     const second = decide({ identity: EMPTY, others: [other], isStillEmpty: true });
     expect(second).toMatchObject({ kind: "stamp", loss: lossOf(/empty while/) });
   });
 
-  it("that this process has served is restamped with a loss, regardless of other shards", () => {
+  it("that this process has served before is restamped with a loss, whatever the other shards hold", () => {
     for (const others of [[], [UNSEEN], [EMPTY], [OURS]]) {
       expect(decide({ identity: EMPTY, servedGeneration: "one", others })).toMatchObject({
         kind: "stamp",
@@ -187,12 +193,12 @@ describe("a shard without its header", () => {
   });
 });
 
-describe("another stamp", () => {
-  it("is rejected with the name of its table", () => {
+describe("a shard with the stamp of another table", () => {
+  it("is rejected, and the reason names the shards of that table", () => {
     expect(decide({ identity: FOREIGN })).toEqual({ kind: "refuse", reason: "it is stamped for the table of x, y" });
   });
 
-  it.each([EMPTY, PARTIAL])("on one shard keeps the others from being stamped", (identity) => {
+  it.each([EMPTY, PARTIAL])("keeps the other shards from being stamped", (identity) => {
     expect(decide({ identity, others: [FOREIGN], servedGeneration: "one" }).kind).toBe("wait");
   });
 });
@@ -217,7 +223,7 @@ describe("a strict sidecar", () => {
     );
   });
 
-  it("resumes once an operator has accepted the loss, here or through another sidecar", () => {
+  it("resumes once an operator has accepted the loss, through this sidecar or another one", () => {
     expect(decide({ ...loss, acceptLoss: true })).toMatchObject({ kind: "stamp", loss: lossOf(/all its data/) });
     const identity: ShardIdentity = { kind: "ours", generation: "two", accepted: true, tableWon: true };
     expect(decide({ identity, servedGeneration: "one", strict: true })).toMatchObject({
@@ -226,18 +232,18 @@ describe("a strict sidecar", () => {
     });
   });
 
-  it("does not apply an old acceptance to a new loss", () => {
+  it("does not apply the acceptance of an earlier loss to a new loss", () => {
     const identity: ShardIdentity = { ...OURS, accepted: true };
     expect(decide({ identity, servedGeneration: "one", missingSince: SINCE, strict: true }).kind).toBe("block");
   });
 
-  it("waits briefly after a restart so that earlier writers can check for a loss", () => {
+  it("waits briefly after a server restart, so that the writers can check for a loss", () => {
     const another = { facts: RESTARTED, lastRun: RUN, strict: true };
     expect(decide({ ...another, isSettled: false })).toMatchObject({ kind: "wait", soon: true });
     expect(decide(another).kind).toBe("serve");
   });
 
-  it("rejects a server with an inspection finding, except for clock skew", () => {
+  it("rejects a server with a configuration warning, unless the warning is about clock skew", () => {
     const finding: Finding = { code: "NO_PERSISTENCE", message: "no AOF" };
     expect(decide({ strict: true, findings: [finding] })).toMatchObject({
       kind: "refuse",
@@ -247,7 +253,7 @@ describe("a strict sidecar", () => {
     expect(decide({ findings: [finding] }).kind).toBe("serve");
   });
 
-  it("claims an empty shard only after confirmation, because a lost one looks the same", () => {
+  it("claims an empty shard only after confirmation, because a shard that lost its data looks the same", () => {
     const refused = { kind: "refuse", reason: expect.stringContaining("SET onceward:accept-loss yes on it") };
     for (const others of [[], [EMPTY], [CLAIMED], [UNSEEN]]) {
       expect(decide({ identity: EMPTY, strict: true, others })).toEqual(refused);

@@ -11,6 +11,9 @@ import { live, redisLab, SOON } from "../../support/redis-lab.ts";
 import { TESTED_VERSION } from "../../support/redis-server.ts";
 import { type Subject, subjectOf } from "../../support/subject.ts";
 
+// With ONCEWARD_DURABILITY=replicas:1, the store sends calls to a master in groups. After each group it writes the key
+// `onceward:barrier` in one of the lanes, and uses WAIT until a replica has confirmed the writes.
+
 const lab = redisLab();
 const [FIRST, SECOND, LAST] = [LANES[0], LANES[1], LANES[63]] as [LanePlace, LanePlace, LanePlace];
 
@@ -33,7 +36,7 @@ function effectIn(store: IdempotencyStore, lane: LanePlace): Subject {
   return store.shardOf(effect.at) === lane.name ? effect : effectIn(store, lane);
 }
 
-it("a frozen replica stops only the lanes of its master, replays included", async () => {
+it("a paused replica fails calls, including replays, only in the lanes of its own master", async () => {
   const store = await open();
   const effect = effectIn(store, FIRST);
   await effect.finish((await effect.start()).record.token);
@@ -45,7 +48,7 @@ it("a frozen replica stops only the lanes of its master, replays included", asyn
   await expect.poll(() => effect.begin().catch(String), SOON).toMatchObject({ kind: "replay" });
 });
 
-it("a lane that is moving does not fail the other lanes of its flush, although it has the barrier key", async () => {
+it("a lane that is moving fails no other lane's calls in its group, even if it has the barrier key", async () => {
   const store = await open();
   const [from, to] = await Promise.all([FIRST, LAST].map(({ clusterSlot }) => cluster.masterOf(clusterSlot)));
   const source = cluster.client(from ?? expect.unreachable());

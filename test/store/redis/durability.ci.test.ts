@@ -16,6 +16,11 @@ import { AOF_ALWAYS, TESTED_VERSION } from "../../support/redis-server.ts";
 import { beginCall, caller, serviceOver } from "../../support/service.ts";
 import { subjectOf } from "../../support/subject.ts";
 
+// With ONCEWARD_DURABILITY=replicas:N, the store responds only after N replicas have confirmed the data. To get that
+// confirmation it sends a "barrier" after the calls: a small write, followed by WAIT. With synced:N it uses WAITAOF,
+// which confirms that the data is on disk. To "fail open" is to let an effect run without deduplication while the store
+// is down.
+
 const lab = redisLab();
 
 const TOO_FEW = {
@@ -40,7 +45,7 @@ const VERSIONS: readonly (RedisVersion | undefined)[] = TESTED_VERSION ? [TESTED
 describe.for(VERSIONS)("replicas:1 on %s", (version) => {
   const test = it.skipIf(version !== undefined && !hasRedisVersion(version));
 
-  test("holds every kind of response while the replica is frozen", async () => {
+  test("fails every kind of call, even reads, while the replica is paused and cannot confirm", async () => {
     const { master, replicas } = await lab.replicated(1, { version });
     const plain = await lab.open(main(master));
     const [finished, running] = [effectOn(plain), effectOn(plain)];
@@ -73,7 +78,8 @@ describe.for(VERSIONS)("replicas:1 on %s", (version) => {
     expect(Object.fromEntries(await Promise.all(results))).toEqual(Object.fromEntries(expected));
   });
 
-  test("rejects Begins unsent until the replica is back, but sends Complete and never fails open", async () => {
+  // A Complete is still sent to the master, although it also fails. Begins work again once the replica is back.
+  test("rejects Begins without sending them while the replica is paused, and never fails open", async () => {
     const { master, replicas } = await lab.replicated(1, { version });
     const [store, plain] = [await open(master), await lab.open(main(master))];
     await serving(store);
@@ -103,7 +109,7 @@ describe.for(VERSIONS)("replicas:1 on %s", (version) => {
     expect(await written.begin({ attemptId: "first" })).toMatchObject({ kind: "started", resumed: true });
   });
 
-  test("confirms a script that was sent again after SCRIPT FLUSH with a later barrier", async () => {
+  test("sends a new barrier after a script that had to be sent again because of SCRIPT FLUSH", async () => {
     const { group, master } = await lab.replicated(1, { version });
     const store = await open(master);
     await serving(store);
@@ -119,7 +125,7 @@ describe.for(VERSIONS)("replicas:1 on %s", (version) => {
     expect(commands.lastIndexOf("wait")).toBeGreaterThan(commands.lastIndexOf("evalsha"));
   });
 
-  test("still replays and confirms when Redis is out of memory", async () => {
+  test("still serves reads, and still waits for the replica, when Redis is out of memory", async () => {
     const { group, master, replicas } = await lab.replicated(1, { version });
     const store = await open(master);
     await serving(store);
@@ -131,7 +137,7 @@ describe.for(VERSIONS)("replicas:1 on %s", (version) => {
     await expect(effect.get()).rejects.toMatchObject(TOO_FEW);
   });
 
-  test("reports no loss for a write that was never acknowledged", async () => {
+  test("reports no data loss if a failover loses only a write that was never acknowledged", async () => {
     const { group, master, replicas } = await lab.replicated(1, { version, aof: "always" });
     const [replica = master] = replicas;
     const proxy = await lab.proxy(master);
@@ -161,7 +167,7 @@ describe("ONCEWARD_DURABILITY", () => {
     expect(Number(/calls=(\d+)/.exec(stats)?.[1])).toBeLessThanOrEqual(3);
   });
 
-  it("shows the level, and warns without a spare replica even in strict mode", async () => {
+  it("is shown in the status, and only warns, even in strict mode, if there is no spare replica", async () => {
     const { group, master, startReplica } = await lab.replicated(1, { aof: "everysec" });
     await lab.accept(master);
     const store = await open(master, "replicas:1", true);
@@ -174,7 +180,7 @@ describe("ONCEWARD_DURABILITY", () => {
     expect(warningCodes(await open(master))).toEqual([]);
   });
 
-  it("works with the documented ACL, and names the permission without it", async () => {
+  it("works with the documented ACL, and names the missing permission if WAIT is denied", async () => {
     const { group, master } = await lab.replicated(1, { acl: documentedAcl() });
     const store = await open({
       url: () => `redis://${ACL_USER.username}:${ACL_USER.password}@127.0.0.1:${master.port}`,
@@ -186,7 +192,7 @@ describe("ONCEWARD_DURABILITY", () => {
     await effectOn(store).start();
   });
 
-  it("does not serve from a server that cannot run WAITAOF", async () => {
+  it("with synced:0 does not serve from a server that cannot run WAITAOF", async () => {
     const store = await open(await lab.server(), "synced:0");
     expect(store.status().serving).toBe(false);
     expect(store.status().reason).toContain(
@@ -199,7 +205,7 @@ describe("ONCEWARD_DURABILITY", () => {
 const WITH_WAITAOF = TESTED_VERSION === undefined || TESTED_VERSION === "redis-6.2" ? "redis-8.8" : TESTED_VERSION;
 
 describe.skipIf(!hasRedisVersion(WITH_WAITAOF))(`synced:N on ${WITH_WAITAOF}`, () => {
-  it("responds only when the replica has synced the write", async () => {
+  it("responds only after the replica has synced the write to disk", async () => {
     const { master, replicas } = await lab.replicated(1, { version: WITH_WAITAOF, aof: "always" });
     const store = await open(master, "synced:1");
     await serving(store);
@@ -210,7 +216,7 @@ describe.skipIf(!hasRedisVersion(WITH_WAITAOF))(`synced:N on ${WITH_WAITAOF}`, (
     await expect(effect.begin()).rejects.toThrow("0 of 1 required replicas");
   });
 
-  it("warns unless the master syncs every write", async () => {
+  it("warns that it is slow unless the master syncs every write (appendfsync always)", async () => {
     const [always, everysec] = await Promise.all(
       [AOF_ALWAYS, ["--appendonly", "yes"]].map(async (args) =>
         open(await lab.server({ args, version: WITH_WAITAOF }), "synced:0"),

@@ -10,6 +10,10 @@ import { AOF_ALWAYS } from "../../support/redis-server.ts";
 import { beginCall, caller, serviceOver } from "../../support/service.ts";
 import { subjectOf } from "../../support/subject.ts";
 
+// With fail_open, a Begin lets the effect run without deduplication while the store is unavailable. That must not
+// happen if the sidecar is misconfigured. Each shard has a header key, which starts with a "stamp": a digest of the
+// shard table (the list of shard names). A different stamp means that the data belongs to another configuration.
+
 const lab = redisLab();
 
 const OTHER_HEADER = Buffer.concat([shardTable(["other"]).stamp, Buffer.alloc(8)]);
@@ -30,7 +34,7 @@ describe("with fail_open, a Begin", () => {
   it.each([
     ["another table's stamp", OTHER_HEADER],
     ["a header of another length", Buffer.alloc(32, 1)],
-  ])("is rejected by %s, and so is the next one, which arrives before the probe ends", async (_what, header) => {
+  ])("is rejected if the shard has %s, also while the sidecar is still rechecking the shard", async (_what, header) => {
     const { store, redis, retry } = await withFinishedEffect();
     const original = (await redis.getBuffer(HEADER_KEY)) as Buffer;
     await redis.set(HEADER_KEY, header);
@@ -43,7 +47,7 @@ describe("with fail_open, a Begin", () => {
     expect(await retry()).toMatchObject({ outcome: "REPLAY" });
   });
 
-  it("is rejected after an inbox call has found another table's stamp", async () => {
+  it("is rejected after an inbox call has found the stamp of a different shard table", async () => {
     const { store, redis, retry } = await withFinishedEffect();
     const queue = new TestQueue(await store.inbox.open());
     await redis.set(HEADER_KEY, OTHER_HEADER);
@@ -51,7 +55,7 @@ describe("with fail_open, a Begin", () => {
     await expect(retry()).rejects.toMatchObject(REJECTED);
   });
 
-  it("still runs unguarded if the shard has lost its data", async () => {
+  it("still starts the effect, without deduplication, if the shard has lost its data", async () => {
     const { redis, retry } = await withFinishedEffect();
     await redis.flushdb();
     expect(await retry()).toMatchObject({ outcome: "STARTED", attempt: { unguarded: true } });

@@ -9,6 +9,8 @@ import { live, main, redisLab, SOON } from "../../support/redis-lab.ts";
 import { AOF_ALWAYS } from "../../support/redis-server.ts";
 import { subjectOf } from "../../support/subject.ts";
 
+// A strict sidecar stops serving after a data loss until an operator accepts the loss.
+
 const lab = redisLab();
 
 const start = (store: IdempotencyStore, at = address()) => subjectOf(live(store), at).start();
@@ -73,7 +75,7 @@ describe("a failover", () => {
     for (const store of stores) expect(store.status()).toMatchObject({ gaps: [], warnings: [] });
   });
 
-  it("to a replica that missed a result is a gap from the replica's last write", async () => {
+  it("to a replica that missed a result opens a gap window from the replica's last write", async () => {
     const { proxy, record, lastKept, promote } = await missingReplica();
     const [store, idle] = [await lab.open(main(proxy)), await lab.open(main(proxy))];
     const subject = subjectOf(live(store), record.address);
@@ -86,7 +88,7 @@ describe("a failover", () => {
     await expect.poll(() => store.status().serving, SOON).toBe(true);
   });
 
-  it("to a replica is a gap from its last earlier write, even if other sidecars have written since", async () => {
+  it("opens a gap window from the last replicated write, even if other sidecars have written since", async () => {
     const { first, proxy, lastKept, promote } = await missingReplica();
     const late = await lab.proxy(first);
     const [writer, other] = [await lab.open(main(late)), await lab.open(main(proxy))];
@@ -122,7 +124,7 @@ describe("a failover", () => {
     }
   });
 
-  it("to a new server on an old volume is a gap from the volume's last write", async () => {
+  it("to a new server with an old copy of the data opens a gap window from the copy's last write", async () => {
     const server = await lab.server({ args: AOF_ALWAYS });
     const proxy = await lab.proxy(server);
     const store = await lab.open(main(proxy));
@@ -144,7 +146,7 @@ describe("a failover", () => {
   it.each([
     ["reports its role", "+@all"],
     ["denies INFO", "+@all -info"],
-  ])("that closes no connection is followed when the old master becomes a replica and %s", async (_what, rights) => {
+  ])("is detected without a disconnect when the old master becomes a replica and %s", async (_what, rights) => {
     const quick = ["--repl-diskless-sync-delay", "0"];
     const first = await lab.server({ tcp: true, args: quick });
     const second = await lab.server({ tcp: true, args: quick });

@@ -56,7 +56,7 @@ const opened = (url: string, tls: Partial<RedisFiles> = {}) =>
   lab.open([{ name: "main", url }], { firstVerifyTimeout: BRIEF, connectTimeout: BRIEF, files: filesOf(tls) });
 
 describe("a Redis that is reached over TLS", () => {
-  it("is served with its CA, and reported as untrusted without it", async () => {
+  it("is served if its CA is configured, and is reported as untrusted otherwise", async () => {
     const { port } = await secured("no");
     const url = `rediss://localhost:${port}`;
     await expect.poll(async () => (await opened(url, { ca: file("ca") })).status().serving, SOON).toBe(true);
@@ -65,7 +65,7 @@ describe("a Redis that is reached over TLS", () => {
     await expect.poll(() => stranger.status().reason, SOON).toMatch(reason);
   });
 
-  it("is served with a required client certificate, and reports a missing one", async () => {
+  it("that requires a client certificate is served with one, and reported if none is configured", async () => {
     const { port } = await secured("yes");
     const url = `rediss://localhost:${port}`;
     const known = await opened(url, shown());
@@ -76,7 +76,7 @@ describe("a Redis that is reached over TLS", () => {
     await expect.poll(() => unknown.status().reason, SOON).toMatch(reason);
   });
 
-  it("gets the URL's host name through SNI", async () => {
+  it("receives the URL's host name through SNI", async () => {
     const redis = await lab.server();
     const identity = { cert: host.certificate, key: host.privateKey };
     const asked: (string | false | null)[] = [];
@@ -103,7 +103,7 @@ describe("a Redis that is reached over TLS", () => {
     proxy.close();
   });
 
-  it("is reported if the URL's scheme does not match, in either direction", async () => {
+  it("is reported if the URL has redis://, and so is a Redis without TLS if the URL has rediss://", async () => {
     const plain = await lab.server({ tcp: true });
     const wrong = await opened(`rediss://localhost:${plain.port}`);
     const noTls = /does not respond over TLS \(ETIMEDOUT\): .+ without TLS, use redis:\/\//;
@@ -116,7 +116,7 @@ describe("a Redis that is reached over TLS", () => {
 });
 
 describe("a password in a file", () => {
-  it("is used if the URL has none, and is reloaded for each connection", async () => {
+  it("is used if the URL has no password, and is reloaded for each connection", async () => {
     const server = await lab.server({ args: ["--requirepass", "first"] });
     await writeFile(file("password"), "first\n");
     const store = await opened(server.url(), { password: file("password") });
@@ -131,7 +131,7 @@ describe("a password in a file", () => {
     await expect.poll(() => other.status().reason, SOON).toContain(`(WRONGPASS): ${overrides}`);
   });
 
-  it("is named when Redis rejects it", async () => {
+  it("is named by its setting in the error when Redis rejects it", async () => {
     const server = await lab.server({ args: ["--requirepass", "second"] });
     await writeFile(file("password"), "first\n");
     const store = await opened(server.url(), { password: file("password") });
@@ -141,7 +141,7 @@ describe("a password in a file", () => {
 });
 
 describe("files for TLS", () => {
-  it("are reloaded for each connection, and the last valid ones stay in use", async () => {
+  it("are reloaded for each connection, and the last valid files stay in use if a reload fails", async () => {
     const { port, server } = await secured("yes");
     await writeFile(file("renewed"), client.certificate);
     const said: string[] = [];
@@ -167,7 +167,7 @@ describe("files for TLS", () => {
       { certificate: "client", privateKey: "server-key" },
       "a PEM certificate and its key",
     ],
-  ])("fail the start if one is invalid: %s", async (_what, named, message) => {
+  ])("prevent startup if one of them is invalid: %s", async (_what, named, message) => {
     const paths = Object.fromEntries(Object.entries(named).map(([which, name]) => [which, file(name)]));
     await expect(opened("rediss://localhost:1", paths)).rejects.toThrow(message);
   });

@@ -10,6 +10,10 @@ import { live, redisLab, SOON } from "../../support/redis-lab.ts";
 import type { RedisServer } from "../../support/redis-server.ts";
 import { subjectOf } from "../../support/subject.ts";
 
+// A shard "table" is a sidecar's list of shard names. A sidecar "claims" an unused shard by "stamping" it: it writes a
+// digest of its table there. It serves only once all shards of its table have that stamp. A "probe" is a sidecar's
+// check of a shard.
+
 const lab = redisLab();
 /** Each sidecar starts first in one round. Every round has its own database, as a fresh Redis. */
 const ROUNDS = 2;
@@ -62,7 +66,7 @@ describe("two sidecars with different shard tables that start together on unused
       ["b", "c"],
     ],
   ])(
-    "never both start one address: %j and %j",
+    "never both start an attempt for the same address: %j and %j",
     async (one, two) => {
       const servers = await threeServers();
       let winners = 0;
@@ -92,7 +96,7 @@ describe("two sidecars with different shard tables that start together on unused
 });
 
 describe("a shard table that is not fully claimed", () => {
-  it("is not served by the loser of the race, even after the contested shard goes down", async () => {
+  it("is not served if another table won one of its shards, even after that shard goes down", async () => {
     const servers = await threeServers();
     await servers.c?.stop();
     const loser = await lab.open(on(servers, ["a", "c"]), { firstVerifyTimeout: BRIEF });
@@ -105,7 +109,7 @@ describe("a shard table that is not fully claimed", () => {
     expect(await lab.stamped(servers.c as RedisServer)).toBe(false);
   });
 
-  it("is not served from its stamped shards until all are stamped", async () => {
+  it("is not served, not even from its stamped shards, until all its shards are stamped", async () => {
     const servers = await threeServers();
     await (await lab.open(on(servers, ["a", "c"]))).close();
     // The state after a sidecar exits between stamping the first shard and the second.

@@ -12,6 +12,9 @@ import { live, main, redisLab, SOON } from "../../support/redis-lab.ts";
 import { AOF_ALWAYS, type RedisServer } from "../../support/redis-server.ts";
 import { subjectOf } from "../../support/subject.ts";
 
+// An event's payload is uploaded to Redis in chunks before the event is accepted. Trimming deletes delivered events
+// whose retention has ended, or earlier if memory is short.
+
 const lab = redisLab();
 const MIB = 1024 * 1024;
 const LARGE = randomBytes(3 * CHUNK_BYTES);
@@ -32,7 +35,7 @@ async function useEverything(queue: TestQueue): Promise<void> {
   expect((await queue.trim({ keepMs: 0 })).deleted).toBe(2);
 }
 
-describe("permissions", () => {
+describe("the Redis inbox under an ACL", () => {
   const manual = readFileSync(new URL("../../../docs/redis.md", import.meta.url), "utf8");
   const storeLines = manual.split("\n").filter((line) => line.startsWith("ACL SETUSER onceward "));
   const inboxLines = [`ACL SETUSER onceward ${documentedAcl("inbox")}`];
@@ -42,13 +45,13 @@ describe("permissions", () => {
     return [{ name: "main", url: `redis+unix://onceward:password@localhost${server.socket}` }];
   };
 
-  it("needs only those in the manual", async () => {
+  it("needs only the permissions that the manual lists", async () => {
     const server = await lab.server();
     await useEverything(await openQueue(await lab.open(await grant(server, lines))));
     expect(await lab.client(server).call("ACL", "LOG")).toEqual([]);
   });
 
-  it("needs no added ones to find out that there is no inbox", async () => {
+  it("needs no inbox permissions to find out that no inbox exists", async () => {
     const server = await lab.server();
     const store = await lab.open(await grant(server, storeLines));
     const inbox = await store.inbox.find();
@@ -58,7 +61,7 @@ describe("permissions", () => {
     expect([store.status().serving, await lab.client(server).call("ACL", "LOG")]).toEqual([true, []]);
   });
 
-  it("names the missing ones and is not ready until they are granted", async () => {
+  it("names the missing permissions, and is not ready until they are granted", async () => {
     const server = await lab.server();
     const store = await lab.open(await grant(server, storeLines));
     const queue = await openQueue(store);
@@ -70,7 +73,7 @@ describe("permissions", () => {
     await useEverything(queue);
   });
 
-  it.each(["-persist", "-zscore"])("changes nothing in a call that meets %s before the next check", async (rule) => {
+  it.each(["-persist", "-zscore"])("changes nothing if a call is denied by the rule %s", async (rule) => {
     const server = await lab.server();
     const store = await lab.open(await grant(server, [...lines, `ACL SETUSER onceward ${rule}`]));
     const queue = new TestQueue((await store.inbox.find()) ?? expect.unreachable());
@@ -79,7 +82,7 @@ describe("permissions", () => {
   });
 });
 
-describe("commands", () => {
+describe("the Redis inbox", () => {
   /** Records the commands that the server receives. The returned function waits until all earlier ones are seen. */
   async function record(server: RedisServer) {
     const client = lab.client(server);
@@ -94,7 +97,7 @@ describe("commands", () => {
     };
   }
 
-  it("declares every key that a script uses, all in one slot", async () => {
+  it("declares every key that a script uses, and the keys of a source share one hash tag", async () => {
     const server = await lab.server();
     const queue = await openQueue(await lab.open(main(server)));
     const recorded = await record(server);
@@ -111,7 +114,7 @@ describe("commands", () => {
     expect([...used].sort()).toEqual(["onceward", expect.stringMatching(/^\{ow\d{4}\}$/)]);
   });
 
-  it("stores the events of one event-loop turn with one script", async () => {
+  it("stores the events of one event-loop turn with one script call", async () => {
     const server = await lab.server();
     const queue = await openQueue(await lab.open(main(server)));
     await queue.add("loads the script");
@@ -129,7 +132,7 @@ describe("commands", () => {
   });
 });
 
-describe("uploads", () => {
+describe("the Redis inbox during an upload", () => {
   it("lets the chunks of an unfinished upload expire, but not those of an accepted event", async () => {
     const server = await lab.server();
     const redis = lab.client(server);
@@ -158,8 +161,8 @@ describe("uploads", () => {
   });
 });
 
-describe("memory", () => {
-  it("rejects events and trims above 80% of maxmemory, while Begin is still served", async () => {
+describe("the Redis inbox with little memory", () => {
+  it("above 80% of maxmemory rejects events and trims delivered ones, while Begin is still served", async () => {
     const server = await lab.server({ args: ["--maxmemory", "30mb"] });
     const store = await lab.open(main(server));
     const queue = await openQueue(store);
@@ -180,7 +183,7 @@ describe("memory", () => {
     await expect.poll(() => queue.add("small"), SOON).toBe("accepted");
   });
 
-  it("reports a Redis that is out of memory as full, and can still discard and trim", async () => {
+  it("rejects events if Redis is out of memory, but can still finish deliveries and trim", async () => {
     const server = await lab.server();
     const queue = await openQueue(await lab.open(main(server)));
     await queue.add("a");
@@ -192,7 +195,7 @@ describe("memory", () => {
   });
 });
 
-describe("durability", () => {
+describe("the Redis inbox's protection against data loss", () => {
   const codesOf = (store: IdempotencyStore) => store.status().warnings.map(({ code }) => code);
 
   it("warns once the inbox is used on a Redis without appendfsync always", async () => {
@@ -206,7 +209,7 @@ describe("durability", () => {
     expect(warn.mock.calls).toEqual([[expect.anything(), expect.stringContaining("appendfsync always")]]);
   });
 
-  it("keeps every event through SIGKILL with appendfsync always, and reports nothing", async () => {
+  it("keeps every event through SIGKILL with appendfsync always, and reports no loss or warning", async () => {
     const server = await lab.server({ args: AOF_ALWAYS });
     const store = await lab.open(main(server));
     const queue = await openQueue(store);

@@ -12,7 +12,7 @@ const RELEASED_ACL = [
   "+zadd +zrem +zrange +publish +subscribe",
 ];
 
-describe("the indexes for operators, in format 1 and with the released ACL", () => {
+describe("the audit and lookup indexes, with data format 1 and the ACL of the first releases,", () => {
   let harness: RedisHarness;
   let store: IdempotencyStore;
   beforeAll(async () => {
@@ -28,7 +28,7 @@ describe("the indexes for operators, in format 1 and with the released ACL", () 
 
   operatorCases(() => ({ store, advance: harness.advance }));
 
-  it("fail no action if a key has the wrong type", async () => {
+  it("do not fail an operator's action if an index key has the wrong Redis type", async () => {
     const { namespace, call, at, fail, deps } = await operatorOver(store);
     for (const kind of ["audit", "operations"]) await harness.call("SET", `onceward:index:${kind}:${namespace}`, "x");
     await fail({ key: "k" });
@@ -37,7 +37,7 @@ describe("the indexes for operators, in format 1 and with the released ACL", () 
     expect(forgotten).toMatchObject({ outcome: "FORGOTTEN" });
   });
 
-  it("were denied nothing", async () => {
+  it("caused no denied Redis command in the tests above", async () => {
     expect(await harness.call("ACL", "LOG")).toEqual([]);
     expect((await store.formats.check()).format).toBe(1);
   });

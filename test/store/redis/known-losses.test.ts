@@ -7,6 +7,10 @@ import { live, main, redisLab, SOON } from "../../support/redis-lab.ts";
 import type { RedisServer } from "../../support/redis-server.ts";
 import { subjectOf } from "../../support/subject.ts";
 
+// Each shard lists the periods in which it may have lost data. A Complete whose token was issued in such a period
+// "restores" the missing record: its result is stored although the attempt is unknown. The list "covers" an attempt if
+// it allows that.
+
 const lab = redisLab();
 
 const on = (store: IdempotencyStore, at = address()) => subjectOf(live(store), at);
@@ -48,7 +52,7 @@ describe("a shard's list of data losses", () => {
     expect(await on(store).complete(record.token)).toEqual({ kind: "not_found" });
   });
 
-  it("covers every attempt until a restart has been checked for losses", async () => {
+  it("covers every attempt while the check for losses after a Redis restart is still pending", async () => {
     const server = await lab.server({ args: ["--appendonly", "yes"] });
     const gone = await lab.open(main(server));
     const one = on(gone);
@@ -62,7 +66,7 @@ describe("a shard's list of data losses", () => {
     expect(await on(later, one.at).finish(record.token)).toMatchObject({ restored: true });
   });
 
-  it("is reported by a sidecar that missed the loss, without adding it again", async () => {
+  it("is reported by a sidecar that did not see the loss, which does not add a second entry", async () => {
     const server = await lab.server();
     const [one, two] = [await lab.open(main(server)), await lab.open(main(server))];
     await flush(server, one);
@@ -73,7 +77,7 @@ describe("a shard's list of data losses", () => {
     expect(await lab.client(server).get(LOSSES_KEY)).toBe(known);
   });
 
-  it("is updated by a sidecar that knew the data after another treated the shard as new", async () => {
+  it("gets a loss from a sidecar that knew the old data, even if another took the shard for new", async () => {
     const server = await lab.server();
     const store = await lab.open(main(server));
     const subject = on(store);
@@ -89,7 +93,7 @@ describe("a shard's list of data losses", () => {
     await expect.poll(() => other.status().gaps, SOON).toEqual(store.status().gaps);
   });
 
-  it("is stored once Redis accepts writes again, and results are replayed until then", async () => {
+  it("is stored once a full Redis accepts writes again, and results are replayed until then", async () => {
     const server = await lab.server();
     const store = await lab.open(main(server));
     const [lost, done] = [on(store), on(store)];
@@ -110,7 +114,7 @@ describe("a shard's list of data losses", () => {
     await expect.poll(() => store.status().gaps.length, SOON).toBe(1);
   });
 
-  it("covers everything before an empty Redis, even if no sidecar saw the flush", async () => {
+  it("covers all attempts from before Redis was found empty, even if no sidecar saw the flush", async () => {
     const server = await lab.server();
     const first = await lab.open(main(server));
     const subject = on(first);
@@ -140,7 +144,7 @@ describe("a shard's list of data losses", () => {
 });
 
 describe("a Redis with an eviction policy", () => {
-  it("lets completions restore absent records only, until it is set to noeviction", async () => {
+  it("lets a Complete restore an absent record but not replace a running one, until noeviction is set", async () => {
     const server = await lab.server({ args: ["--maxmemory-policy", "allkeys-lru"] });
     const store = await lab.open(main(server));
     const [lost, running] = [on(store), on(store)];

@@ -18,6 +18,8 @@ import { live, main, redisLab, SOON } from "../../support/redis-lab.ts";
 import { RedisServer } from "../../support/redis-server.ts";
 import { narrow, type Subject, subjectOf } from "../../support/subject.ts";
 
+// Each namespace has an "index": a sorted set of the keys of its unfinished records.
+
 const lab = redisLab();
 let server: RedisServer;
 let store: IdempotencyStore;
@@ -74,7 +76,7 @@ describe("a record in Redis", () => {
     expect(await redis.pexpiretime(keys.record)).toBe(failed.retryAt + RETENTION.unfinished);
   });
 
-  it("is added back to a lost index by its next change", async () => {
+  it("is added back to the index by its next change if the index was lost", async () => {
     const one = subject();
     const { record } = await one.start();
     const keys = keysOf(one);
@@ -99,7 +101,7 @@ describe("a record in Redis", () => {
     expect(await redis.zscore(keys.index, keys.record)).toBeNull();
   });
 
-  it.each([1, 5000])("keeps a body of %i bytes in a separate key until its retention ends or Forget", async (size) => {
+  it.each([1, 5000])("keeps a body of %i bytes in a separate key until it expires or is forgotten", async (size) => {
     const one = subject();
     const done = await one.finish((await one.start()).record.token, { result: resultOf(size) });
     const keys = keysOf(one);
@@ -140,7 +142,7 @@ describe("a record in Redis", () => {
     expect((await one.read()).duplicates).toBe(0xffffffff);
   });
 
-  it("creates only the expected keys", async () => {
+  it("creates no keys besides its own, its body's, the index and the shard's fixed keys", async () => {
     await redis.flushdb();
     await redis.call("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes");
     await expect.poll(() => store.status().gaps.length).toBe(1);
@@ -167,7 +169,7 @@ describe("a corrupt record", () => {
       "with an unknown state",
       (bytes: Buffer) => Buffer.concat([bytes.subarray(0, 1), Buffer.from([9]), bytes.subarray(2)]),
     ],
-  ])("%s: every call reports its location and changes nothing, until it is forgotten", async (_what, damage) => {
+  ])("%s: every call fails with its shard and slot and changes nothing, until a Forget", async (_what, damage) => {
     const one = subject();
     const { record } = await one.start();
     const key = keysOf(one).record;

@@ -49,7 +49,7 @@ async function startMany(count: number, parts: Partial<RecordAddress>): Promise<
 
 const keysOf = (addresses: readonly RecordAddress[]) => addresses.map(({ key }) => key).sort();
 
-describe("the list of one namespace", () => {
+describe("the list of a namespace's unfinished records", () => {
   it.each([1, 7, 100, 1000])("has every record once in pages of %i", async (limit) => {
     const namespace = freshNamespace();
     const started = await startMany(300, { namespace });
@@ -71,7 +71,7 @@ describe("the list of one namespace", () => {
     expect((await pages(namespace, 3)).flat()).toEqual(started.map(({ key }) => key));
   });
 
-  it("pages through many entries with the same timestamp", async () => {
+  it("pages through many records with the same creation time", async () => {
     const namespace = freshNamespace();
     const started = await startMany(400, { namespace, stream: "one" });
     const index = unfinishedKey(namespace);
@@ -107,7 +107,7 @@ describe("the list of one namespace", () => {
     expect(counts).toEqual(staying.map(() => 1));
   });
 
-  it("ends a page early at the scan limit, and continues from there", async () => {
+  it("ends a page early after scanning the maximum number of records, and the next page continues", async () => {
     const namespace = freshNamespace();
     const started = await startMany(1500, { namespace });
     const none = query(namespace, { states: new Set(["dead_lettered"]) });
@@ -120,7 +120,7 @@ describe("the list of one namespace", () => {
     expect((await pages(namespace, 1000)).flat()).toHaveLength(started.length);
   });
 
-  it.each(["list", "census"])("removes only absent and finished records from the index (%s)", async (by) => {
+  it.each(["list", "census"])("removes only absent and finished records from its index during a %s", async (by) => {
     const namespace = freshNamespace();
     const [gone, finished, damaged, foreign, there] = await startMany(5, { namespace, stream: "one" });
     if (!gone || !finished || !damaged || !foreign || !there) throw new Error();

@@ -9,6 +9,11 @@ import { live, main, redisLab, SOON } from "../../support/redis-lab.ts";
 import { AOF_ALWAYS, type RedisServer } from "../../support/redis-server.ts";
 import { subjectOf } from "../../support/subject.ts";
 
+// Each shard has a "header" key with a stamp (a digest of the shard names) and the last token, and a "marker" key with
+// an id of its data. A third key holds the number of each sidecar's last write, at an index that the sidecar picks at
+// random. A sidecar "probes" (checks) these keys whenever it connects. A "gap" is a gap window. A strict sidecar stops
+// serving after a loss until an operator accepts it.
+
 const lab = redisLab();
 /** Not `everysec`, with which Redis postpones writes while the disk is busy, so that a kill really loses them. */
 const AOF_UNSYNCED = ["--appendonly", "yes", "--appendfsync", "no"];
@@ -38,7 +43,7 @@ async function fallBack(server: RedisServer, us: bigint): Promise<number> {
   return Math.floor(Number(token) / 1000);
 }
 
-describe("a loss", () => {
+describe("a data loss", () => {
   it("by a flush is detected by the next call and reported as a gap, and the shard serves again", async () => {
     const server = await lab.server();
     const store = await lab.open(main(server));
@@ -56,7 +61,7 @@ describe("a loss", () => {
     expect((await start(store, at)).record.token).toBeGreaterThan(record.token);
   });
 
-  it("does not cause lower tokens, even if the server's clock is an hour behind them", async () => {
+  it("does not cause lower tokens, even if the server's clock is an hour behind the last token", async () => {
     const server = await lab.server();
     const store = await lab.open(main(server));
     const client = lab.client(server);
@@ -75,7 +80,7 @@ describe("a loss", () => {
     expect(await subjectOf(live(store), at).complete(after.token)).toMatchObject({ kind: "stored" });
   });
 
-  it("of the last-writes key, by a value of the wrong type, fails no call", async () => {
+  it("of the last-writes key, which now holds a value of the wrong type, fails no call", async () => {
     const server = await lab.server();
     const store = await lab.open(main(server));
     await lab.client(server).lpush(TOKENS_KEY, "somebody else's");
@@ -106,7 +111,7 @@ describe("a loss", () => {
     expect(store.status().gaps).toHaveLength(1);
   });
 
-  it("of only the header or only the marker is detected", async () => {
+  it("of only the header key or only the marker key is detected", async () => {
     for (const key of [HEADER_KEY, GENERATION_KEY]) {
       const server = await lab.server();
       const store = await lab.open(main(server));
@@ -129,7 +134,7 @@ describe("a loss", () => {
     expect(store.status().gaps[0]?.from).toBe(from);
   });
 
-  it("of one sidecar's writes is detected although another has written since", async () => {
+  it("of one sidecar's writes is detected although another sidecar has written since", async () => {
     const server = await lab.server();
     // Each draws another sidecarIndex for its last token.
     const one = await lab.open(main(server), { random: () => 0.2 });
@@ -145,7 +150,7 @@ describe("a loss", () => {
     expect(two.status().warnings.at(-1)?.message).toContain("has lost the writes acknowledged since");
   });
 
-  it("stays detectable for two sidecars that first drew the same last-writes index", async () => {
+  it("stays detectable if two sidecars pick the same last-writes index, because one picks again", async () => {
     const server = await lab.server();
     for (let opened = 0; opened < 2; opened++) {
       let drawn = 0;
@@ -156,7 +161,7 @@ describe("a loss", () => {
     expect(places.filter((number) => number > 0n)).toHaveLength(2);
   });
 
-  it("is not reported if one sidecar began an attempt and another resumed it", async () => {
+  it("is not reported if one sidecar began an attempt and another sidecar repeated that Begin", async () => {
     const server = await lab.server();
     const one = await lab.open(main(server), { random: () => 0.2 });
     const two = await lab.open(main(server), { random: () => 0.7 });
@@ -239,7 +244,7 @@ describe("a loss", () => {
   );
 
   it.each([false, true])(
-    "is assumed if a sidecar vanished with a server without fsync (strict: %s)",
+    "is assumed if a sidecar never returns after a server without fsync restarts (strict: %s)",
     async (strict) => {
       const server = await lab.server({ args: AOF_UNSYNCED });
       if (strict) await lab.accept(server);

@@ -46,14 +46,14 @@ async function reconnected(store: IdempotencyStore): Promise<void> {
 }
 
 describe("a call whose reply is lost", () => {
-  it("Begin: executes once, times out, and is resumed by a retry", async () => {
+  it("executes once and times out, and a retried Begin gets the same attempt back", async () => {
     const { losing, subject } = await setting();
     expect(await losing(() => subject.begin({ attemptId: "mine" }))).toBe(1);
     const { record, resumed } = await subject.start({ attemptId: "mine" });
     expect({ resumed, attempts: record.attempts }).toEqual({ resumed: true, attempts: 1 });
   });
 
-  it("batched Begins: execute once, and each is resumed by a retry", async () => {
+  it("executes once if it is a batch of Begins, and each retried Begin gets its attempt back", async () => {
     const { store, losing } = await setting();
     const many = Array.from({ length: 20 }, () => subjectOf(live(store)));
     const begin = (one: Subject) => one.begin({ attemptId: "mine" });
@@ -70,7 +70,7 @@ describe("a call whose reply is lost", () => {
     }
   });
 
-  it("Complete: executes once, and a retry returns already_stored", async () => {
+  it("executes once if it is a Complete, and a retry returns already_stored", async () => {
     const { losing, subject } = await setting();
     const { record } = await subject.start();
     const result = resultOf(5000);
@@ -87,7 +87,7 @@ describe("a call whose reply is lost", () => {
     ["Forget", (subject) => subject.forget(), "not_found"],
     ["Get", (subject) => subject.get(), "found"],
     ["Resolve", (subject) => subject.resolve({ resolution: "failed" }), "in_progress"],
-  ])("%s: executes once, and a retry returns the expected outcome", async (_call, call, repeated) => {
+  ])("executes once, and a retry returns the expected outcome: %s", async (_call, call, repeated) => {
     const { losing, subject } = await setting();
     const { record } = await subject.start();
     expect(await losing(() => call(subject, record.token))).toBe(1);

@@ -14,6 +14,10 @@ import { RESTRICTIONS, restrictedRedis } from "../../support/restricted-redis.ts
 import { beginCall, caller, serviceOver } from "../../support/service.ts";
 import { subjectOf } from "../../support/subject.ts";
 
+// To "fail open" is to let an effect run without deduplication while the store is down. In strict mode, a sidecar
+// rejects an unsafe Redis configuration, and serves an empty store, or one that has lost data, only after an operator's
+// confirmation.
+
 const lab = redisLab();
 const codes = (store: IdempotencyStore) => store.status().warnings.map(({ code }) => code);
 const without = (command: string) => ["--rename-command", command, ""];
@@ -38,9 +42,9 @@ async function expectNotReady(store: IdempotencyStore, command: string) {
   expect(String(error).toUpperCase()).toContain(command);
 }
 
-describe("a server that cannot run the scripts", () => {
+describe("a store whose Redis cannot run the scripts", () => {
   it.each(["SET", "GET", "MGET", "DEL", "SETRANGE", "PEXPIREAT", "ZADD", "ZREM", "TIME", "EVALSHA", "SCRIPT"])(
-    "is not ready without %s, names it, and does not fail open",
+    "is not ready if Redis lacks %s, names that command, and does not fail open",
     async (command) => {
       const server = await lab.server({ args: without(command) });
       await expectNotReady(await lab.open(main(server), { firstVerifyTimeout: durationMs(1) }), command);
@@ -51,14 +55,14 @@ describe("a server that cannot run the scripts", () => {
   it.each([
     ["REJECTS SET PXAT (ERR SYNTAX ERROR)", RESTRICTIONS.noPxat],
     ["REJECTS TIME", RESTRICTIONS.noTime],
-  ])("is not ready if it %s in a script, also with a store that is in use", async (reason, restriction) => {
+  ])("is not ready if Redis %s in a script, even if the store already has data", async (reason, restriction) => {
     const server = await lab.server();
     await finishOne(await lab.open(main(server)));
     using proxy = await restrictedRedis(server, restriction);
     await expectNotReady(await lab.open(main(proxy)), reason);
   });
 
-  it("stops being ready when a permission is revoked, never fails open, and recovers", async () => {
+  it("stops being ready when a permission is revoked, does not fail open for that, and recovers", async () => {
     const server = await lab.server();
     const [store, redis] = [await lab.open(main(server)), lab.client(server)];
     await redis.acl("SETUSER", "default", "-set");
@@ -72,7 +76,7 @@ describe("a server that cannot run the scripts", () => {
   });
 });
 
-describe("a standalone server that rejects undeclared keys", () => {
+describe("a store on a standalone Redis that rejects keys which a script call has not declared", () => {
   it("serves records, operator actions and the inbox", async () => {
     using proxy = await restrictedRedis(await lab.server(), RESTRICTIONS.declaredKeysOnly);
     const store = await lab.open(main(proxy));
@@ -84,7 +88,7 @@ describe("a standalone server that rejects undeclared keys", () => {
   });
 });
 
-describe("strict mode without CONFIG", () => {
+describe("strict mode on a Redis without the CONFIG command", () => {
   it("waits for the confirmation of a new store, then serves with a warning, also after a failover", async () => {
     const args = [...without("CONFIG"), "--repl-diskless-sync-delay", "0"];
     const first = await lab.server({ tcp: true, args });
@@ -116,7 +120,7 @@ describe("strict mode without CONFIG", () => {
   });
 });
 
-describe("evictions", () => {
+describe("keys that Redis has evicted", () => {
   const EVICTING = [...AOF_ALWAYS, "--maxmemory-policy", "volatile-lru"];
 
   async function evictAll(server: RedisServer) {
@@ -126,7 +130,7 @@ describe("evictions", () => {
     await redis.config("SET", "maxmemory", "0");
   }
 
-  it("are a gap window that is stored, and does not grow without further evictions", async () => {
+  it("are reported as a gap window, which is stored and does not grow without further evictions", async () => {
     const server = await lab.server({ args: EVICTING });
     const store = await lab.open(main(server));
     const at = await finishOne(store);
@@ -141,7 +145,7 @@ describe("evictions", () => {
     expect((await lab.open(main(server))).status().gaps).toEqual(gaps);
   });
 
-  it("need a confirmation in strict mode, also if no sidecar ran meanwhile", async () => {
+  it("need a confirmation in strict mode, even if no sidecar was running during the eviction", async () => {
     const server = await lab.server({ args: EVICTING });
     const before = await lab.open(main(server));
     await finishOne(before);
@@ -157,7 +161,7 @@ describe("evictions", () => {
     await expect.poll(() => later.status().serving, SOON).toBe(true);
   });
 
-  it("are no loss if they came before the store", async () => {
+  it("are not reported as a loss if they were evicted before the store was created", async () => {
     const server = await lab.server({ args: EVICTING });
     await lab.client(server).set("other", "", "EX", 1000);
     await evictAll(server);
@@ -167,7 +171,7 @@ describe("evictions", () => {
   });
 });
 
-describe("an older copy of the directory of a server with appendfsync always", () => {
+describe("restoring an older copy of the data directory of a Redis with appendfsync always", () => {
   it.each([
     ["is reported by a sidecar that kept running", false, 1],
     ["cannot be detected if every sidecar was stopped, as documented", true, 0],
@@ -192,7 +196,7 @@ describe("an older copy of the directory of a server with appendfsync always", (
 });
 
 describe("the advice to turn on AOF", () => {
-  it("names CONFIG SET first, which keeps the records through the next restart", async () => {
+  it("says to use CONFIG SET first, and following it keeps the records through the next restart", async () => {
     const server = await lab.server();
     const store = await lab.open(main(server));
     const at = await finishOne(store);

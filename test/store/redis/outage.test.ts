@@ -52,7 +52,7 @@ describe("a Redis that is down", () => {
     }
   });
 
-  it("marks a Begin as unsent only if it was rejected before it was sent", async () => {
+  it("makes a Begin's error say isNotStored only if the Begin was rejected before it was sent", async () => {
     const server = await lab.server();
     const store = await lab.open(main(server));
     const subject = subjectOf(live(store));
@@ -65,7 +65,7 @@ describe("a Redis that is down", () => {
     await expect(subject.begin()).rejects.toMatchObject({ ...UNAVAILABLE, shard: "main", isNotStored: true });
   });
 
-  it("is reported as not responding when it is frozen, and not as having closed the connection", async () => {
+  it("is reported as not responding if its process is paused, not as having closed the connection", async () => {
     const server = await lab.server();
     const store = await lab.open(main(server), { commandTimeout: BRIEF });
     server.hold();
@@ -118,7 +118,7 @@ describe("a Redis that is down", () => {
   });
 });
 
-describe("a Redis that is full", () => {
+describe("a Redis that is out of memory", () => {
   it("rejects new records without partial writes, and still serves existing ones", async () => {
     const server = await lab.server();
     const store = await lab.open(main(server));
@@ -140,7 +140,7 @@ describe("a Redis that is full", () => {
 });
 
 describe("one shard of three that is down", () => {
-  it("affects only its own addresses, which return when it restarts", async () => {
+  it("fails only the calls for its own addresses, which work again after it restarts", async () => {
     const servers = await Promise.all([lab.server(), lab.server({ args: AOF_ALWAYS }), lab.server()]);
     const store = await lab.open(shardsOn(servers));
     const table = shardTable(["a", "b", "c"]);

@@ -3,6 +3,11 @@ import { newShardMarker } from "../../../src/store/redis/shards/marker.ts";
 import { identifyShard } from "../../../src/store/redis/shards/probe.ts";
 import { shardTable } from "../../../src/store/redis/shards/shard-table.ts";
 
+// The shard "table" is the list of shard names. Each shard has a "header" key, which starts with the "stamp" (a digest
+// of the table), and a "marker" key: JSON with the shard's name, the table, and the generation (a random id of the
+// data). identifyShard classifies a shard from these two keys as `ours`, `empty`, `partial` (one key is lost) or
+// `foreign` (another configuration wrote it).
+
 const TABLE = shardTable(["a", "b"]);
 const marker = (table = TABLE, name = "a") =>
   newShardMarker(
@@ -51,7 +56,7 @@ describe("a shard's identity", () => {
     expect(identify(seen, text)).toMatchObject({ kind: "foreign", what: expect.stringContaining(what) });
   });
 
-  it("gets a new generation with every stamp", () => {
+  it("has a new generation in every new marker", () => {
     expect(marker().generation).not.toBe(marker().generation);
   });
 });

@@ -7,7 +7,7 @@ import { writeRecordKey } from "../../../src/store/redis/scripts/record-key.ts";
 import { RespWriter } from "../../../src/store/redis-client/resp-writer.ts";
 import "../../support/seeded.ts";
 
-it("writeRecordKey encodes the same key as recordKey for every slot", () => {
+it("writeRecordKey encodes the same key as recordKey for any slot (hash partition) and address", () => {
   const [out, expected] = [new RespWriter(), new RespWriter()];
   fc.assert(
     fc.property(fc.nat(SLOT_COUNT - 1), fc.string(), (n, key) => {
@@ -19,6 +19,6 @@ it("writeRecordKey encodes the same key as recordKey for every slot", () => {
   );
 });
 
-it("writeRecordKey rejects a short digest instead of sending stale bytes", () => {
+it("writeRecordKey rejects a digest that is too short, instead of sending leftover buffer bytes", () => {
   expect(() => writeRecordKey(new RespWriter(), slot(1), "short")).toThrow("a whole id");
 });

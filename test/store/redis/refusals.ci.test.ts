@@ -81,7 +81,7 @@ describe("a Redis that rejects writes", () => {
   });
 });
 
-describe("a Redis that is full", () => {
+describe("a Redis that is out of memory", () => {
   it("accepts Complete, Renew, Checkpoint and Release, and rejects only new attempts", async () => {
     const server = await lab.server();
     const { store } = await opened(server.url());
@@ -113,7 +113,7 @@ describe("a Redis that rejects the login", () => {
     expect(JSON.stringify([wrong.said, wrong.store.status()])).not.toContain("wr0ng");
   });
 
-  it("never fails open, unlike one that is down or has too many clients", async () => {
+  it("never lets effects run without deduplication, unlike a Redis that is down or out of connections", async () => {
     const server = await lab.server({ tcp: true, args: ["--requirepass", "right"] });
     const address = `127.0.0.1:${server.port}`;
     const urls = [":wrong@ADDRESS", "ADDRESS", "nobody:right@ADDRESS", ":right@ADDRESS/99"];
@@ -148,7 +148,7 @@ describe("a Redis that requires no password", () => {
   });
 });
 
-describe("an address without a Redis", () => {
+describe("a host and port, or a socket, where no Redis listens", () => {
   it("is named in the error, and served once Redis starts", async () => {
     const port = await reservePort();
     const nobody = await opened(`redis://127.0.0.1:${port}`);
@@ -197,7 +197,7 @@ describe("an address without a Redis", () => {
   });
 });
 
-describe("a Redis that returns an unknown error", () => {
+describe("an error from Redis that onceward has no specific advice for", () => {
   it("is reported with the error code only, without command arguments", async () => {
     const strange = await StrangeRedis.start("MOONPHASE is wrong for key order-1 and password hunter2");
     try {
@@ -208,7 +208,7 @@ describe("a Redis that returns an unknown error", () => {
     }
   });
 
-  it("is reported with the full message if that is known to be informative", async () => {
+  it("is reported with its full message if that message is known to be informative", async () => {
     const server = await lab.server();
     const client = lab.client(server);
     await client.config("SET", "maxclients", "1");
@@ -220,7 +220,7 @@ describe("a Redis that returns an unknown error", () => {
   });
 });
 
-describe("a replica", () => {
+describe("a read-only replica that is configured as the store", () => {
   it("is logged once, however often the store reconnects", async () => {
     const master = await lab.server({ tcp: true });
     const replica = await lab.server({ args: ["--replicaof", "127.0.0.1", String(master.port)] });
@@ -248,7 +248,7 @@ describe("a replica that has lost its master", () => {
 });
 
 describe("a Redis that closes idle connections", () => {
-  it("never closes the store's connection", async () => {
+  it("never closes the store's connection, because the store keeps it active", async () => {
     const server = await lab.server({ args: ["--timeout", "4"] });
     const { store, said } = await opened(server.url());
     const before = said.length;

@@ -43,7 +43,7 @@ describe("the compact reply of begin.lua", () => {
   });
 });
 
-describe("the compact reply of complete.lua for a timely final completion", () => {
+describe("the compact reply of complete.lua for a success or permanent failure within the lease", () => {
   const read = (reply: Buffer, kind: "succeeded" | "retryable" = "succeeded") =>
     completeOutcome(reply, { address: at, location, source: "shard main, slot 1" }, completeCommand(77n, { kind }));
   const numbers = Buffer.from(
@@ -52,7 +52,7 @@ describe("the compact reply of complete.lua for a timely final completion", () =
   );
   const reply = Buffer.concat([numbers, Buffer.from("cookwhy")]);
 
-  it("decodes to the record, together with the caller's own fields", () => {
+  it("decodes to the record, with the fields that the reply omits taken from the call", () => {
     expect(read(reply)).toMatchObject({
       ...{ kind: "stored", late: false, restored: false, now: 5000 },
       record: {

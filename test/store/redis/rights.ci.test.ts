@@ -52,7 +52,7 @@ it("the documented ACL is enough for a store", async () => {
   expect(await denied(server)).toEqual([]);
 });
 
-it("the documented ACL is enough for lease nodes", async () => {
+it("the documented ACL is enough for lease nodes, the Redis servers that vote on leases", async () => {
   const servers = await Promise.all([1, 2, 3].map(() => lab.server()));
   for (const server of servers) await lab.client(server).set("onceward:lease:new", "1");
   const nodes = await Promise.all(servers.map((server) => withUser(server, "leases")));

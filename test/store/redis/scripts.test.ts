@@ -43,12 +43,12 @@ describe("the Lua scripts", () => {
     for (const name of names) expect(await client.script("LOAD", scripts[name].text)).toBe(scripts[name].sha);
   });
 
-  it("wake waiters on the channel that the subscriber listens to", () => {
+  it("wake waiting callers on the channel that the sidecar subscribes to", () => {
     const wake = pieces.find(({ path }) => path.endsWith("/wake.lua"));
     expect(wake?.text).toContain(`'${ENDED_CHANNEL}'`);
   });
 
-  it("call TIME at most once, and only in the replaceable clock include", () => {
+  it("call TIME at most once, and only in lib/clock.lua, which tests can replace", () => {
     for (const { path, text } of [...pieces, ...whole]) {
       expect(text.match(/'TIME'/g)?.length ?? 0, path).toBe(path.endsWith("lib/clock.lua") ? 1 : 0);
     }
@@ -63,7 +63,7 @@ describe("the Lua scripts", () => {
     for (const name of names) expect(frozen[name].text, name).not.toContain("'TIME'");
   });
 
-  it("never use tostring, which keeps only 14 digits", () => {
+  it("never use tostring, which keeps only 14 digits of a number", () => {
     for (const { path, text } of [...pieces, ...whole]) expect(text, path).not.toMatch(/\btostring\b/);
   });
 });

@@ -45,7 +45,8 @@ function passwordFile({ group }: RedisSentinel, text: string): string {
 }
 
 describe("a store behind Sentinel", () => {
-  it.each(["kill", "hold"] as const)("follows a failover after %s of the master, and loses nothing", async (fault) => {
+  // `kill` terminates the master's process, and `hold` pauses it.
+  it.each(["kill", "hold"] as const)("follows a failover without loss (master's fault: %s)", async (fault) => {
     const sentinel = await lab.sentinel({ replicas: 2, aof: "everysec", failAfterMs: 2000 });
     const store = await open(sentinel.url(3), { durability: parseDurability("replicas:1") });
     const effect = await finishedEffect(store);
@@ -70,7 +71,7 @@ describe("a store behind Sentinel", () => {
     await servedBy(store, master);
   });
 
-  it("leaves a demoted master that still accepts writes, and so does its subscriber", async () => {
+  it("switches its calls and its subscription away from an old master that still accepts writes", async () => {
     const sentinel = await lab.sentinel();
     const store = await open(sentinel.url());
     await serving(store);
@@ -90,7 +91,7 @@ describe("a store behind Sentinel", () => {
     await expect.poll(() => woken.mock.calls.length, SOON).toBeGreaterThan(0);
   });
 
-  it("ignores a frozen sentinel and one that has missed a failover", async () => {
+  it("ignores a paused sentinel, and a sentinel that has missed a failover", async () => {
     const sentinel = await lab.sentinel();
     const outdated = await lab.server({
       tcp: true,
@@ -102,7 +103,7 @@ describe("a store behind Sentinel", () => {
     await servedBy(await open(sentinel.url().replace("//", `//127.0.0.1:${outdated.port},`)), master);
   });
 
-  it("keeps serving without sentinels, and warns about one that is down", async () => {
+  it("warns about a sentinel that is down, and keeps serving even if all sentinels are down", async () => {
     const sentinel = await lab.sentinel({ aof: "everysec", config: ["min-replicas-to-write 1"] });
     await sentinel.sentinels[0]?.kill();
     const store = await open(sentinel.url());
@@ -114,7 +115,7 @@ describe("a store behind Sentinel", () => {
     await expect.poll(() => effect.begin().catch(String), SOON).toMatchObject({ kind: "replay" });
   });
 
-  it("warns that a failover can lose writes, and closes all its connections", async () => {
+  it("warns that a failover can lose writes, and disconnects from the sentinels when it closes", async () => {
     const sentinel = await lab.sentinel({ aof: "everysec" });
     const store = await open(sentinel.url());
     await serving(store);
@@ -146,7 +147,7 @@ describe("authentication with Sentinel", () => {
     await reasonOf(await open(sentinel.url().replace("rediss", "redis"))).toContain("write rediss-sentinel://");
   });
 
-  it("distinguishes a wrong sentinel password from a wrong master password, and reloads the file", async () => {
+  it("distinguishes a wrong sentinel password from a wrong master password, and reloads its file", async () => {
     const sentinel = await lab.sentinel({ password: "data", sentinelPassword: "sentinels" });
     const setting = "ONCEWARD_REDIS_SENTINEL_PASSWORD_FILE";
     await reasonOf(await open(sentinel.url())).toContain(`it requires a password (NOAUTH): set ${setting}`);
@@ -179,7 +180,7 @@ describe("a mistake in a Sentinel URL", () => {
     await Promise.all(mistakes.map(async ([url, fix]) => reasonOf(await open(url)).toContain(fix)));
   });
 
-  it("names an announced address that cannot be reached, which the address map then fixes", async () => {
+  it("is reported with the announced address if that is unreachable, and the address map fixes it", async () => {
     const [master, announced] = [await lab.server({ tcp: true }), `127.0.0.1:${await reservePort()}`];
     const config = [`sentinel monitor payments ${announced.replace(":", " ")} 1`];
     const sentinel = await lab.server({ tcp: true, config, args: ["--sentinel"] });

@@ -23,8 +23,8 @@ describe("a correctly configured Redis", () => {
   });
 });
 
-describe("an inspection", () => {
-  it("finds an eviction policy", async () => {
+describe("the store's inspection of the Redis configuration", () => {
+  it("warns about an eviction policy", async () => {
     const server = await lab.server({ args: [...AOF_ALWAYS, "--maxmemory-policy", "allkeys-lru"] });
     const { MAXMEMORY_POLICY } = warnings(await lab.open(main(server)));
     expect(MAXMEMORY_POLICY).toContain("maxmemory-policy is allkeys-lru");
@@ -46,7 +46,7 @@ describe("an inspection", () => {
     expect(store.status().durability).toContain(durability);
   });
 
-  it("finds a replica, which it cannot write to", async () => {
+  it("warns that the server is a replica, and Begin then fails", async () => {
     const primary = await lab.server({ tcp: true, args: ["--repl-diskless-sync-delay", "0"] });
     await (await lab.open(main(primary))).close();
     const args = ["--replicaof", "127.0.0.1", String(primary.port)];
@@ -61,7 +61,7 @@ describe("an inspection", () => {
   it.each([
     [5000, "ahead of"],
     [-5000, "behind"],
-  ])("finds a clock that is %i ms off", async (ms, way) => {
+  ])("warns about a clock that is %i ms off", async (ms, way) => {
     const clock = { ...systemClock, now: () => epochMs(systemClock.now() + ms) };
     const server = await lab.server({ args: AOF_ALWAYS });
     await lab.accept(server);
@@ -71,7 +71,7 @@ describe("an inspection", () => {
     expect(store.status().serving).toBe(true);
   });
 
-  it("reports that INFO is denied, and does not need CONFIG", async () => {
+  it("warns if INFO is denied, but not if only CONFIG is denied", async () => {
     const server = await lab.server({ args: AOF_ALWAYS });
     const client = lab.client(server);
     const as = (user: string) => [{ name: "main", url: `redis+unix://${user}:pw@localhost${server.socket}` }];
@@ -86,7 +86,7 @@ describe("an inspection", () => {
   });
 });
 
-describe("the facts about a server", () => {
+describe("the facts that the store collects about a Redis server", () => {
   const facts = (parts: Partial<ServerFacts>): ServerFacts => ({
     ...{
       runId: "r",
@@ -108,7 +108,7 @@ describe("the facts about a server", () => {
     ["7.0.15", false],
     ["10.1.0", false],
     ["", false],
-  ])("version %j is too old: %s", (version, old) => {
+  ])("show whether version %j is too old: %s", (version, old) => {
     expect(codes({ version })).toEqual(old ? ["OLD_VERSION"] : []);
   });
 
@@ -132,7 +132,7 @@ describe("the facts about a server", () => {
     expect(serverFacts("aof_enabled:0\r\nrdb_saves:2", undefined).persistence).toBe("unknown");
   });
 
-  it("give NOT_INSPECTED, not a worse finding, if they are missing", () => {
+  it("cause only the warning NOT_INSPECTED if they are missing, and are not assumed to be unsafe", () => {
     const found = findingsOf(serverFacts("run_id:abc", undefined), 0, 0);
     const message =
       "INFO does not report maxmemory_policy: cannot check whether a full Redis evicts records; " +
@@ -140,7 +140,7 @@ describe("the facts about a server", () => {
     expect(found).toEqual([{ code: "NOT_INSPECTED", message }]);
   });
 
-  it("give no CLOCK_SKEW for an offset that the round trip can explain", () => {
+  it("cause no CLOCK_SKEW warning for a clock offset that the round-trip time can explain", () => {
     expect(findingsOf(facts({}), 1500, 600)).toEqual([]);
     expect(findingsOf(facts({}), 1700, 600).map(({ code }) => code)).toEqual(["CLOCK_SKEW"]);
   });

@@ -4,6 +4,9 @@ import { SLOT_COUNT, type Slot, slot } from "../../../src/base/units.ts";
 import { type ShardTable, shardTable } from "../../../src/store/redis/shards/shard-table.ts";
 import "../../support/seeded.ts";
 
+// Addresses are hashed to 4096 "slots", and the shard table assigns each slot to a shard. The table's "stamp" is a
+// digest of its shard names, which is stored on every shard.
+
 const SLOTS = Array.from({ length: SLOT_COUNT }, (_, n) => slot(n));
 /** Tolerance for a fifth of 4096 slots: a fair share is rarely a tenth off. */
 const UNFAIRNESS_MAX = 1.15;
@@ -25,7 +28,7 @@ describe("the shard table", () => {
     fc.assert(fc.property(names, deal), { numRuns: 20 });
   });
 
-  it("depends only on the names, not on their order", () => {
+  it("depends only on the shard names, not on their order", () => {
     const shuffled = fc.property(names, fc.infiniteStream(fc.nat()), (given, order) => {
       const other = given.map((name) => ({ name, at: order.next().value ?? 0 })).sort((a, b) => a.at - b.at);
       const [one, two] = [shardTable(given), shardTable(other.map(({ name }) => name))];
@@ -36,7 +39,7 @@ describe("the shard table", () => {
     fc.assert(shuffled, { numRuns: 20 });
   });
 
-  it("moves slots only to a shard that is added, and about its share of them", () => {
+  it("moves slots only to an added shard, which gets about an equal share of the slots", () => {
     const before = shardTable(["a", "b", "c", "d"]);
     const after = shardTable(["a", "b", "c", "d", "e"]);
     const moved = SLOTS.filter((at) => holder(before, at) !== holder(after, at));
@@ -44,7 +47,7 @@ describe("the shard table", () => {
     expect(moved.length).toBeLessThan((SLOT_COUNT / 5) * UNFAIRNESS_MAX);
   });
 
-  it("moves slots only from a shard that is removed", () => {
+  it("moves only the slots of a shard that is removed", () => {
     const before = shardTable(["a", "b", "c", "d", "e"]);
     const after = shardTable(["a", "b", "d", "e"]);
     const moved = SLOTS.filter((at) => holder(before, at) !== holder(after, at));

@@ -10,6 +10,10 @@ import { live, main, redisLab, SOON } from "../../support/redis-lab.ts";
 import type { RedisServer } from "../../support/redis-server.ts";
 import { subjectOf } from "../../support/subject.ts";
 
+// The shard "table" is a sidecar's list of shard names. A sidecar "stamps" an unused shard by writing a digest of the
+// table (the stamp) to the shard's header key, and a JSON "marker" that names the shard and the table. A "gap" is a gap
+// window.
+
 const lab = redisLab();
 
 /** An address whose record lives on that shard of the table. */
@@ -33,7 +37,7 @@ const codes = (store: IdempotencyStore) => store.status().warnings.map(({ code }
 const lost = (store: IdempotencyStore) => codes(store).includes("DATA_LOST");
 
 describe("an unused Redis", () => {
-  it("is stamped and marked, and served without a gap", async () => {
+  it("gets a stamp and a marker, and is served without a gap", async () => {
     const server = await lab.server();
     const store = await lab.open(main(server));
     expect(store.status()).toMatchObject({ kind: "redis", serving: true, gaps: [] });
@@ -50,7 +54,7 @@ describe("an unused Redis", () => {
     expect(new Set([one, ...others].map((each) => each?.record.token)).size).toBe(6);
   });
 
-  it("is stamped as each shard of a table, also when sidecars start together", async () => {
+  it("is stamped for each of three shards, also when several sidecars start together", async () => {
     const three = await servers(3);
     const stores = await Promise.all(Array.from({ length: 4 }, () => lab.open(shardsOn(three))));
     for (const store of stores) {
@@ -61,7 +65,7 @@ describe("an unused Redis", () => {
     expect(await Promise.all(three.map(lab.stamped))).toEqual([true, true, true]);
   });
 
-  it("is found stamped by the next sidecar, which changes nothing", async () => {
+  it("is stamped only by the first sidecar, and the next sidecar changes nothing", async () => {
     const server = await lab.server();
     const first = await lab.open(main(server));
     const at = address();
@@ -82,7 +86,7 @@ describe("an unused Redis", () => {
   });
 });
 
-describe("a shard that carries another table's stamp", () => {
+describe("a shard whose stamp or marker does not match the sidecar's table", () => {
   it.each([
     ["an unsharded Redis", ["main"], ["a"]],
     ["one shard removed", ["a", "b"], ["a"]],
@@ -98,7 +102,7 @@ describe("a shard that carries another table's stamp", () => {
     await expect(lab.open(on(after))).rejects.toThrow(new RegExp(tables));
   });
 
-  it("is rejected if two addresses are swapped, although the stamp is the same", async () => {
+  it("is rejected if the URLs of two shards are swapped, although their stamp is the same", async () => {
     const [one, two] = await servers(2);
     const on = (a = one, b = two) => [
       { name: "a", url: a?.url() ?? "" },
@@ -138,7 +142,7 @@ describe("a shard that carries another table's stamp", () => {
     ["of the normal length", 24],
     ["that is empty", 0],
     ["longer than 255 bytes", 1000],
-  ])("is served again once the right data replaces a header %s", async (_what, length) => {
+  ])("is served again once its correct header replaces a wrong header %s", async (_what, length) => {
     const server = await lab.server();
     const store = await lab.open(main(server));
     const client = lab.client(server);

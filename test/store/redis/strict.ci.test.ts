@@ -8,6 +8,9 @@ import { live, main, redisLab, SOON } from "../../support/redis-lab.ts";
 import { AOF_ALWAYS } from "../../support/redis-server.ts";
 import { subjectOf } from "../../support/subject.ts";
 
+// In strict mode, a sidecar serves only from a Redis that is configured safely, and needs an operator's confirmation
+// for any shard that is empty or has lost data.
+
 const lab = redisLab();
 const AOF = { args: AOF_ALWAYS };
 const STRICT = { strict: true };
@@ -30,7 +33,7 @@ describe("a strict sidecar", () => {
     expect((await lab.open(main(server), STRICT)).status().serving).toBe(true);
   });
 
-  it("does not serve a flushed Redis after its own restart, so nothing runs twice", async () => {
+  it("does not serve a flushed Redis even after the sidecar restarts, so no effect runs twice", async () => {
     const server = await lab.server(AOF);
     await lab.accept(server);
     const first = await lab.open(main(server), STRICT);

@@ -5,7 +5,7 @@ import { DAY } from "../../support/commands.ts";
 import { openRedis, type RedisHarness } from "../../support/redis-harness.ts";
 import { subjectOf } from "../../support/subject.ts";
 
-describe("a record whose token is ahead of the shard's counter and clock", () => {
+describe("a record whose token is higher than the shard's token counter and its clock", () => {
   let ahead: RedisHarness;
   let behind: RedisHarness;
   beforeAll(async () => {
@@ -24,7 +24,7 @@ describe("a record whose token is ahead of the shard's counter and clock", () =>
     return { subject: subjectOf(behind, original.at), token };
   }
 
-  it("gives its next attempt a higher token, and fences the earlier one", async () => {
+  it("gives its next attempt a higher token, and rejects the earlier attempt's Complete", async () => {
     const { subject, token } = await survivor();
     const { record } = await subject.start();
     expect(record.token).toBeGreaterThan(token);
@@ -32,7 +32,7 @@ describe("a record whose token is ahead of the shard's counter and clock", () =>
     await subject.finish(record.token);
   });
 
-  it("keeps fencing its attempt after it is forgotten", async () => {
+  it("still rejects its attempt's Complete after a Forget, and the next token is higher", async () => {
     const { subject, token } = await survivor();
     await subject.forget();
     expect((await subject.complete(token)).kind).toBe("fenced");

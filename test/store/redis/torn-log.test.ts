@@ -37,8 +37,8 @@ async function setting() {
   return { stream: streamOf(live(store), "strict_next"), tear };
 }
 
-describe("a Redis that loads half a transaction from a torn AOF", () => {
-  it("replays a partly written Complete, and the stream catches up", async () => {
+describe("a Redis that restarts from an append-only file (AOF) with half a transaction in it", () => {
+  it("replays the result of a partly written Complete, and the replay advances the stream", async () => {
     const { stream, tear } = await setting();
     await stream.commit(1n);
     const second = stream.effect(2n);

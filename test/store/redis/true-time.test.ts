@@ -11,8 +11,8 @@ const lab = redisLab();
 /** More than two clocks on one machine can differ by, in µs. */
 const ANY_MINUTE = 60_000_000;
 
-describe("under the server's own clock", () => {
-  it("tokens match its time, and a lease lapses and is taken over", async () => {
+describe("with the real clock of Redis instead of a test clock,", () => {
+  it("tokens match the current time, and a lease lapses and is taken over", async () => {
     const store = await lab.open(main(await lab.server()));
     const subject = subjectOf(live(store));
     const first = await subject.start({ leaseMs: 100 });

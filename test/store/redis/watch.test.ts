@@ -19,7 +19,7 @@ async function watching(store: IdempotencyStore, at: RecordAddress) {
   return { wakes: () => wakes, close: () => watch.close() };
 }
 
-describe("a watcher in another process", () => {
+describe("a watcher (a caller that waits for an attempt to end) in another sidecar", () => {
   it("is woken by the end of the attempt it waits for", async () => {
     const server = await lab.server();
     const [one, two] = [await lab.open(main(server)), await lab.open(main(server))];
@@ -50,7 +50,7 @@ describe("a watcher in another process", () => {
     }
   });
 
-  it("is woken when its subscriber reconnects", async () => {
+  it("is woken when its Pub/Sub connection reconnects, because it may have missed a message", async () => {
     const server = await lab.server();
     const store = await lab.open(main(server));
     const watcher = await watching(store, address());
@@ -72,8 +72,8 @@ describe("a store without waiting calls", () => {
   });
 });
 
-describe("a server that forbids publishing", () => {
-  it("still lets attempts end", async () => {
+describe("a Redis whose ACL forbids publishing to waiting callers", () => {
+  it("still lets attempts complete", async () => {
     const server = await lab.server();
     const client = lab.client(server);
     await client.acl("SETUSER", "quiet", "on", ">pw", "~*", "+@all", "resetchannels");

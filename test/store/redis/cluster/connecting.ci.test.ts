@@ -13,6 +13,9 @@ import { redisLab, SOON } from "../../../support/redis-lab.ts";
 import type { RedisServer } from "../../../support/redis-server.ts";
 import { allServed, fillLanes, openStore, startCluster } from "./lab.ts";
 
+// A "seed" is a node named in the store's URL. The cluster then announces the addresses of its other nodes, which the
+// address map (ONCEWARD_REDIS_ADDRESS_MAP) can rewrite.
+
 const lab = redisLab();
 
 const NO_FILES = { ca: "", certificate: "", privateKey: "", password: "" };
@@ -33,8 +36,8 @@ async function expectWorking(url: string, parts: Partial<RedisStoreOptions> = {}
   return store;
 }
 
-describe("credentials", () => {
-  it("work with TLS and the documented ACL, for records, lists and the inbox", async () => {
+describe("a cluster with authentication", () => {
+  it("works with TLS and the documented ACL, for records, lists and the inbox", async () => {
     const cluster = await startCluster({ tls: true, password: "admin", acl: documentedAcl("cluster", "inbox") });
     const store = await expectWorking(cluster.url(), trusting(cluster));
     const queue = new TestQueue(await store.inbox.open());
@@ -46,7 +49,7 @@ describe("credentials", () => {
     await expectReason(cluster.url().replace("rediss", "redis"), "rediss-cluster://");
   });
 
-  it("are a password with special characters, and errors name a wrong or missing one", async () => {
+  it("accepts a password with special characters, and reports a wrong or missing password", async () => {
     const cluster = await startCluster({ masters: 1, password: "p@ss/w,rd:%" });
     await expectWorking(cluster.url());
     const seed = `127.0.0.1:${firstNode(cluster).port}`;
@@ -55,7 +58,7 @@ describe("credentials", () => {
     expect([wrong.status().isUnsupported, missing.status().isUnsupported]).toEqual([true, true]);
   });
 
-  it("name each missing permission, and work once it is granted", async () => {
+  it("is reported with each missing permission, and works once the permission is granted", async () => {
     const cluster = await startCluster({ masters: 1, acl: `${documentedAcl()} -zadd` });
     const grant = (rule: string) => cluster.client(firstNode(cluster)).acl("SETUSER", "onceward", rule);
     const store = await expectReason(cluster.url(), "grant +cluster|slots");
@@ -68,7 +71,7 @@ describe("credentials", () => {
 });
 
 describe("announced addresses", () => {
-  it("are named if they cannot be reached, and work through the address map", async () => {
+  it("are named in the error if they cannot be reached, and work through the address map", async () => {
     const announced = await reservePort();
     const cluster = await startCluster({ masters: 1, config: ["cluster-announce-ip 127.0.0.1"] });
     const node = firstNode(cluster);
@@ -82,13 +85,13 @@ describe("announced addresses", () => {
     });
   });
 
-  it("default to the queried host if they are empty", async () => {
+  it("default to the host that was queried if the cluster announces no host", async () => {
     const cluster = await startCluster({ config: ["cluster-preferred-endpoint-type unknown-endpoint"] });
     const store = await expectWorking(`redis-cluster://localhost:${firstNode(cluster).port}`);
     expect(store.status().shards.map(({ name }) => name)).toEqual(cluster.nodes.map(({ port }) => `localhost:${port}`));
   });
 
-  it("need a certificate for the announced name; for an IP address, the seed's name is enough", async () => {
+  it("need a certificate for the announced host name, or for the seed's name if they are IP addresses", async () => {
     const cluster = await startCluster({
       masters: 1,
       tls: { names: ["localhost"] },
@@ -107,7 +110,7 @@ describe("announced addresses", () => {
   });
 });
 
-describe("a wrong scheme", () => {
+describe("the error for a wrong URL scheme:", () => {
   it.each([1, 3])("redis:// for a cluster of %i suggests redis-cluster://", async (masters) => {
     const { port } = firstNode(await startCluster({ masters }));
     for (const db of [0, 1])
@@ -135,17 +138,17 @@ describe("a wrong scheme", () => {
   });
 });
 
-describe("a proxy without CLUSTER SLOTS", () => {
+describe("a single server without CLUSTER SLOTS, such as a proxy, that is opened as a cluster", () => {
   const startProxy = () => lab.server({ tcp: true, args: ["--rename-command", "cluster", ""] });
 
-  it("holds all lanes, and redis:// then rejects its database", async () => {
+  it("holds all lanes, and its data is then rejected if it is opened with redis://", async () => {
     const proxy = await startProxy();
     const store = await expectWorking(`redis-cluster://127.0.0.1:${proxy.port}`);
     expect(store.status().shards).toMatchObject([{ lanes: "0-63" }]);
     await expect(openStore(proxy.tcpUrl())).rejects.toThrow(/write redis-cluster:\/\/ .* onceward copy/);
   });
 
-  it("is rejected unchanged if it has a standalone store", async () => {
+  it("is rejected, and is not written to, if it already holds a standalone store", async () => {
     const proxy = await startProxy();
     await allServed(await openStore(proxy.tcpUrl()));
     await expect(openStore(`redis-cluster://127.0.0.1:${proxy.port}`)).rejects.toThrow(
@@ -162,7 +165,7 @@ describe("a cluster", () => {
     await expect(openStore(cluster.url())).rejects.toThrow("the data of a standalone store");
   });
 
-  it("has metrics by master, and stays ready while one is down", async () => {
+  it("has metrics per master, and the sidecar stays ready while one master is down", async () => {
     const cluster = await startCluster();
     const listeners = { ONCEWARD_LISTEN: "127.0.0.1:0", ONCEWARD_OPS_LISTEN: "127.0.0.1:0" };
     const { settings } = loadSettings({ ...listeners, ONCEWARD_STORE: cluster.url() });
@@ -180,7 +183,7 @@ describe("a cluster", () => {
     expect((await fetch(`http://${sidecar.ops}/readyz`)).status).toBe(200);
   });
 
-  it("is served as soon as it is created, and warns once per problem", async () => {
+  it("is served as soon as it has been created, with one warning per problem instead of per lane", async () => {
     const port = await reservePort();
     const config = ["cluster-enabled yes", `cluster-port ${await reservePort()}`];
     const store = await expectReason(`redis-cluster://127.0.0.1:${port}`, `nothing is listening at 127.0.0.1:${port}`);

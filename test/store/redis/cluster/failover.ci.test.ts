@@ -13,7 +13,7 @@ import { allServed, fillLanes, finishedIn, lane, openStore, recordIn, startClust
 
 const address = ({ port }: RedisServer) => `127.0.0.1:${port}`;
 
-it("a reply that a lane's previous master sends after the move is not acknowledged", async () => {
+it("a call fails if its reply comes from a lane's previous master after the lane has moved", async () => {
   const cluster = await startCluster({ masters: 2 });
   const options = storeOptions(clusterShards(cluster.url()));
   const shards = await newShardSet({ ...options, scripts: readStoreScripts() });
@@ -28,7 +28,7 @@ it("a reply that a lane's previous master sends after the move is not acknowledg
   await expect(late).rejects.toThrow("shard lane-00 moved to another master during the call");
 });
 
-it("a promoted replica is found although the only seed is dead", async () => {
+it("a promoted replica is found although the only node named in the URL is down", async () => {
   const single = await startCluster({ masters: 1, replicas: 1 });
   const [master, replica] = single.nodes as [RedisServer, RedisServer];
   await expect.poll(async () => String(await single.client(master).cluster("SLOTS")), SOON).toContain(replica.port);
@@ -42,7 +42,7 @@ it("a promoted replica is found although the only seed is dead", async () => {
   expect(store.status().gaps).toEqual([]);
 });
 
-it("a planned failover fails no call, and an idle sidecar follows it promptly to check its writes", async () => {
+it("a planned failover fails no call, and an idle sidecar switches to the new master promptly", async () => {
   const cluster = await startCluster({ masters: 1, replicas: 1 });
   const master = cluster.nodes[0] as RedisServer;
   const [busy, idle] = [await openStore(cluster.url()), await openStore(cluster.url())];
@@ -56,7 +56,7 @@ it("a planned failover fails no call, and an idle sidecar follows it promptly to
   for (const effect of effects) expect(await effect.begin()).toMatchObject({ kind: "replay" });
 });
 
-it("a redirect to the address that is already connected leads to a new connection", async () => {
+it("a redirect to an address that is already connected opens a new connection to that address", async () => {
   const cluster = await startCluster({ masters: 2 });
   const [first, second] = cluster.nodes as [RedisServer, RedisServer];
   // The first master's address leads to the second at first, like a host name whose target has changed.
@@ -71,7 +71,7 @@ it("a redirect to the address that is already connected leads to a new connectio
   await finishedIn(store, 0);
 });
 
-it("a full master completes running attempts, starts none, and recovers", async () => {
+it("a master that is out of memory completes running attempts, starts no new ones, and recovers", async () => {
   const cluster = await startCluster({ masters: 1 });
   const client = cluster.client(cluster.nodes[0] as RedisServer);
   const store = await openStore(cluster.url());

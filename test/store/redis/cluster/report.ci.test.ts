@@ -4,12 +4,12 @@ import { LaneLog, mergeGaps } from "../../../../src/store/redis/cluster/report.t
 
 const gap = (lane: string, from: number, to: number) => ({ shard: lane, from: epochMs(from), to: epochMs(to) });
 
-it("merges overlapping gap windows without shortening any", () => {
+it("mergeGaps merges overlapping gap windows of several lanes without shortening any window", () => {
   const gaps = [gap("lane-02", 15, 30), gap("lane-01", 10, 20), gap("lane-09", 0, 12), gap("lane-01", 40, 50)];
   expect(mergeGaps(gaps)).toEqual([gap("lane 9", 0, 12), gap("lanes 1-2", 10, 30), gap("lane 1", 40, 50)]);
 });
 
-it("logs equal lines of several lanes once, and each lane's last state last", () => {
+it("LaneLog logs a message that several lanes share once, and keeps each lane's messages in order", () => {
   const info = vi.fn();
   const log = new LaneLog({ debug() {}, info, warn() {}, error() {} });
   const lines = [

@@ -12,6 +12,10 @@ import { type RedisServer, TESTED_VERSION } from "../../../support/redis-server.
 import { subjectOf } from "../../../support/subject.ts";
 import { allServed, fillLanes, finishedIn, lane, openStore, recordIn } from "./lab.ts";
 
+// Each lane's keys share one Redis hash tag, and therefore one cluster slot. The "stamp" is a digest of the lane layout
+// that is stored in every lane. A sidecar "claims" an unused lane by writing that stamp. A strict sidecar stops serving
+// after a possible data loss until an operator accepts it.
+
 let cluster: RedisCluster;
 beforeAll(async () => {
   cluster = await RedisCluster.start({ aof: "everysec" });
@@ -31,7 +35,7 @@ async function withMoved(index: number, use: (move: (midway?: () => Promise<unkn
 }
 
 describe("lanes", () => {
-  it("keep their hash tags and their stamp, on which stored data depends", () => {
+  it("keep their released hash tags and stamp, because stored data depends on them", () => {
     const tags = LANES.map(({ keys }) => keys.tag(slot(0))).join();
     expect([hash("sha1", tags), LANE_TABLE.stamp.toString("hex")]).toMatchInlineSnapshot(`
       [
@@ -41,14 +45,14 @@ describe("lanes", () => {
     `);
   });
 
-  it("are in the middle of 64 equal slot ranges, by the server's own calculation", async () => {
+  it("have cluster slots in the middle of 64 equal slot ranges, as Redis itself calculates them", async () => {
     for (const { keys, clusterSlot, index } of LANES) {
       expect(await cluster.slotOf(keys.header)).toBe(clusterSlot);
       expect(Math.abs(clusterSlot - (index * 256 + 128))).toBeLessThan(8);
     }
   });
 
-  it("are found from one seed, spread evenly, in format 2, and reported by master", async () => {
+  it("are discovered through one node, are spread evenly, use format 2, and are reported per master", async () => {
     const store = await openStore(cluster.url([node(1)]), { format: 1 });
     await allServed(store);
     expect(store.status().shards).toMatchObject([
@@ -99,8 +103,8 @@ describe("lanes", () => {
   });
 });
 
-describe("a lane that moves", () => {
-  it("fails no call that meets MOVED, runs each once, and reports no loss", async () => {
+describe("a lane that moves to another master", () => {
+  it("fails no call that is redirected with MOVED, runs each call once, and reports no loss", async () => {
     const store = await openStore(cluster.url());
     const queue = new TestQueue(await store.inbox.open());
     const index = LANE_TABLE.ownerOf(inboxSlot(queue.namespace));
@@ -119,7 +123,7 @@ describe("a lane that moves", () => {
     expect(store.status().gaps).toEqual([]);
   });
 
-  it("rejects its calls whole while only some keys have moved, and other lanes keep serving", async () => {
+  it("rejects calls without partial writes while only some keys have moved; other lanes keep serving", async () => {
     const store = await openStore(cluster.url());
     const running = recordIn(store, 3);
     const { token } = (await running.start()).record;
@@ -191,7 +195,7 @@ describe("a lane that moves", () => {
   });
 });
 
-describe("scripts", () => {
+describe("the Lua scripts", () => {
   it("use only keys that their call declares", async () => {
     // Before there is traffic: the driver fails if a command's line arrives together with the reply to MONITOR.
     const monitors = await Promise.all(cluster.nodes.map((one) => cluster.client(one).monitor()));
@@ -247,7 +251,7 @@ describe("a master that has lost its data", () => {
     expect(lines.length).toBeLessThan(22);
   });
 
-  it("is noticed if only a lane's last writes are gone", async () => {
+  it("is also detected if only the most recent writes of one lane are gone", async () => {
     const store = await openStore(cluster.url());
     await finishedIn(store, 7);
     const client = cluster.client(node(0));
@@ -260,7 +264,7 @@ describe("a master that has lost its data", () => {
   });
 });
 
-describe("reconnecting", () => {
+describe("reconnecting to all masters", () => {
   it("transfers less than 1 MB", async () => {
     const store = await openStore(cluster.url(), { random: () => 0.999 }); // the longest table of last writes
     const effects = await fillLanes(store);
