@@ -11,7 +11,7 @@ export interface RecordAddress {
   readonly key: string;
 }
 
-/** The id under which a record or a stream is stored, and the slot that decides its shard. */
+/** The id under which a record or a stream is stored, and its slot: the hash bucket that decides its shard. */
 export interface Location {
   /** 192 bits of SHA-256 over the length-prefixed parts, as 32 characters of [A-Za-z0-9_-]. */
   readonly id: string;
@@ -19,7 +19,9 @@ export interface Location {
 }
 
 export interface RecordLocation extends Location {
-  /** The whole digest, of which `id` is a prefix. V8 copies it twice as fast as `id`, which is a sliced string. */
+  /**
+   * The whole digest, of which `id` is a prefix. Copying it is twice as fast as copying `id`, a sliced string in V8.
+   */
   readonly digest: string;
   /** The id of the record's stream; undefined if it has none. */
   readonly streamId: string | undefined;
@@ -65,8 +67,8 @@ function idOf(digest: string): string {
 }
 
 /**
- * 30 bits of an id, as the seed of a checksum. They exclude the slot's bits, so addresses in one slot do not have
- * similar seeds.
+ * Takes 30 bits of an id as the seed of a checksum. They do not overlap the bits that make the slot, so addresses in
+ * one slot do not have similar seeds.
  */
 export function checksumSeedOf(id: string): number {
   let bits = 0;
@@ -81,6 +83,7 @@ export function slotOf(digest: string): Slot {
 }
 
 const ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+/** The six bits that each base64url character stands for, by character code. */
 const SEXTETS = Uint8Array.from({ length: 128 }, (_, code) => Math.max(0, ALPHABET.indexOf(String.fromCharCode(code))));
 
 function sextetOf(digest: string, position: number): number {
@@ -93,7 +96,7 @@ const LENGTH_BYTES = 4;
 /** Collects the parts of an address, each after its length in bytes, and hashes them. The buffer is reused. */
 class HashInput {
   #buffer = Buffer.allocUnsafe(1024);
-  /** The bytes that were hashed last. The view is reused, because the next input usually has the same length. */
+  /** The part of the buffer that was hashed last. It is reused, because the next input usually has the same length. */
   #view = this.#buffer.subarray(0, 0);
   #end = 0;
 
@@ -134,7 +137,10 @@ class HashInput {
 const addressInput = new HashInput();
 const streamInput = new HashInput();
 
-/** The parts before the key in `addressInput`, and the offset of their end. The next address usually shares them. */
+/**
+ * The address parts that `addressInput` holds before the key, and the offset at which they end. The next address
+ * usually has the same parts, so they need not be written again.
+ */
 let prefix:
   | { readonly namespace: string; readonly operation: string; readonly stream: string; readonly end: number }
   | undefined;

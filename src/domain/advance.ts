@@ -2,12 +2,13 @@ import { type DurationMs, durationMs, type EpochMs, timeLeft } from "../base/uni
 import type { AuditWrite } from "./operator/audit.ts";
 import { isAfter, type OrderingMode, positionOf, type Stream, startEpoch, streamAt, streamNow } from "./stream.ts";
 
-/** Moves a stream by one step without a record. */
+/** Commits a sequence number of a stream directly, without an attempt or a record. */
 export interface AdvanceCommand {
   readonly mode: OrderingMode;
   readonly sequence: bigint;
-  /** The version that the stream must have, in mode `exact`; 0 in the other modes. */
+  /** In mode `exact`, the value that the stream's last committed sequence must have; 0 in the other modes. */
   readonly expected: bigint;
+  /** The version of the stream's producer. A higher epoch restarts the stream, and a lower one is `fenced`. */
   readonly epoch: bigint;
   /** Decides between equal sequences in mode `last_write_wins`; 0 in the other modes. */
   readonly tiebreak: bigint;
@@ -16,11 +17,15 @@ export interface AdvanceCommand {
 }
 
 export interface AdvanceOutcome {
+  /**
+   * `duplicate`: this sequence was committed last. `stale`: the stream is past it. `gap`: an earlier sequence is
+   * missing. `conflict`: `expected` does not match, or an attempt is running. `fenced`: the epoch is too low.
+   */
   readonly kind: "advanced" | "duplicate" | "stale" | "gap" | "conflict" | "fenced";
-  /** The last committed sequence after the call; -1 before sequence 0. */
+  /** The last committed sequence after the call; -1 if the stream is still waiting for sequence 0. */
   readonly last: bigint;
   readonly streamEpoch: bigint;
-  /** Remaining time of the lease that blocks the call, ms; 0 if there is none. */
+  /** Remaining time of the lease of the running attempt that blocks the call, ms; 0 if there is none. */
   readonly leaseLeftMs: DurationMs;
 }
 

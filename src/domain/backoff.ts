@@ -11,8 +11,8 @@ const DUPLICATE_RETRY_MS_MAX = 1000;
 
 /**
  * The delay before retry number `attempt`: uniform in [0, min(cap, base * 2^(attempt - 1))), with `fraction` uniform in
- * [0, 1). This "full jitter" spreads a herd of retries best (Marc Brooker, "Exponential Backoff And Jitter", AWS
- * Architecture Blog, 2015).
+ * [0, 1). This "full jitter" is the best way to spread simultaneous retries (Marc Brooker, "Exponential Backoff And
+ * Jitter", AWS Architecture Blog, 2015).
  */
 export function fullJitter(backoff: Backoff, attempt: number, fraction: number): DurationMs {
   let ceiling: number = backoff.base;

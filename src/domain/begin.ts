@@ -31,11 +31,11 @@ import { mintToken, recordNow, requireStream, type TransitionContext } from "./t
 
 export interface BeginCommand {
   /**
-   * The request's fingerprint under each known secret, the newest first. A new record keeps the first one; an existing
-   * record must match one of them. Empty means no check.
+   * The request's fingerprint, computed once with each configured secret, the newest first. A new record stores the
+   * first fingerprint, and an existing record must match any of them. If the list is empty, nothing is compared.
    */
   readonly fingerprints: readonly Fingerprint[];
-  /** A unique id of this attempt, by which a retry of the same Begin is recognized; never empty here. */
+  /** A unique id of this attempt, by which a retry of the same Begin is recognized. It is never empty. */
   readonly attemptId: string;
   readonly owner: string;
   readonly leaseMs: DurationMs;
@@ -46,13 +46,17 @@ export interface BeginCommand {
   readonly maxAttempts: number;
   readonly traceparent: string;
   /**
-   * The sequence number and ordering rules of this Begin. If undefined, the record's stored ordering applies, if it has
-   * one. It needs an address with a stream.
+   * The sequence number and ordering rules of this Begin, which require an address with a stream. If undefined, the
+   * ordering that is stored in the record applies, if there is one.
    */
   readonly ordering: Ordering | undefined;
   readonly retention: Retention;
 }
 
+/**
+ * `takeover`: the attempt replaces one that lapsed. `resumed`: this Begin is a retry, and gets the attempt that it had
+ * already started. `unresolved`: the record is dead-lettered, or has lapsed and must wait for an operator.
+ */
 export type BeginOutcome =
   | ({ readonly kind: "started"; readonly takeover: boolean; readonly resumed: boolean } & RecordAsOf<RunningRecord>)
   | ({ readonly kind: "replay" } & RecordAsOf<FinishedRecord>)
@@ -67,7 +71,7 @@ interface BeginInput {
   readonly address: RecordAddress;
   readonly command: BeginCommand;
   readonly context: TransitionContext;
-  /** The record stored at the address, even if it has expired or was forgotten. */
+  /** The record stored at the address, even if it has expired or was removed by Forget. */
   readonly record: StoredRecord | undefined;
   readonly now: EpochMs;
 }
@@ -102,18 +106,18 @@ export function decideBegin(
   }
 }
 
-/** True if the record was created by the same request, or if its effect cannot have run yet. */
+/** True if the record was created by the same request, or if its effect has certainly not run. */
 function matchesRequest(record: UnfinishedRecord | FinishedRecord, { fingerprints }: BeginCommand): boolean {
   return neverExecuted(record) || sameFingerprint(record.fingerprint, fingerprints);
 }
 
-/** True if every attempt was released and none lapsed. The next Begin may then correct the request. */
+/** True if every attempt ended with Release and none lapsed. The next Begin may then have another fingerprint. */
 function neverExecuted(record: StoredRecord): boolean {
   const released = record.state === "retryable" && record.endedBy === "released";
   return released && record.attempts === 0 && !record.maybeExecuted;
 }
 
-/** Replays the result. If this Begin has a sequence number that the stream still lacks, the stream commits it. */
+/** Replays the result. If this Begin's sequence number is the stream's next one, it is also committed. */
 function replay(record: FinishedRecord, { command: { ordering }, context, now }: BeginInput): Decision<BeginOutcome> {
   const decision = duplicate({ kind: "replay", record, now });
   if (ordering === undefined) return decision;
@@ -170,7 +174,7 @@ function deadLetter(
   return released.stream === undefined ? decision : { ...decision, stream: released.stream };
 }
 
-/** Starts an attempt, unless its sequence number is out of order. */
+/** Starts an attempt, unless its sequence number is out of order. `before` is the record that earlier attempts left. */
 function startIfInOrder(
   before: RunningRecord | RetryableRecord | undefined,
   begin: BeginInput,
@@ -178,7 +182,8 @@ function startIfInOrder(
   const ordering = begin.command.ordering ?? before?.ordering;
   if (ordering === undefined) return start(before, undefined, begin);
   const { recordId, stream } = requireStream(begin.context);
-  // The record and its reservation use the same timestamp. Otherwise one lease could expire before the other.
+  // The attempt has a lease on its record, and reserves its sequence number in the stream for equally long. Both use
+  // the same timestamp, so that neither expires before the other.
   const now = streamNow(stream, begin.now);
   const order = checkOrder(stream, ordering, recordId, now);
   if (order.kind === "rejected") {
@@ -256,6 +261,7 @@ function keptFields(before: RunningRecord | RetryableRecord, command: BeginComma
 
 type DuplicateOutcome = Exclude<BeginOutcome, { kind: "started" | OutOfOrder["kind"] }>;
 
+/** A decision that starts nothing and counts a duplicate. A compact tombstone has no such counter. */
 function duplicate(outcome: DuplicateOutcome): Decision<BeginOutcome> {
   return { outcome, duplicate: !isCompact(outcome.record) };
 }

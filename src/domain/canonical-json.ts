@@ -5,9 +5,9 @@ import { jsonMistake } from "../base/json-mistake.ts";
 export class CanonicalJsonError extends Error {}
 
 /**
- * Returns the canonical form of a JSON string (RFC 8785). It rejects input that would make different payloads equal:
- * duplicate property names, of which parsers keep only one, and integers beyond 2^53, which doubles round. A leading
- * byte order mark, which some editors write, is ignored.
+ * Returns the canonical form of a JSON string (RFC 8785). It rejects input that could give different payloads the same
+ * form: duplicate property names (parsers keep only one), and integers beyond 2^53 (doubles round them). A leading byte
+ * order mark, which some editors write, is ignored.
  * @throws {CanonicalJsonError}
  */
 export function canonicalJson(given: string): string {

@@ -1,12 +1,21 @@
-/** Why a request's outcome is unknown. It is stored for operators, as the name of a checkpoint. */
+/**
+ * A cause is a short text that explains to operators why the outcome of an HTTP request is unknown. It is stored as the
+ * name of a checkpoint.
+ */
 
-/** Marks such a checkpoint, as in every client. It is not a recovery point, so the next attempt does not get it. */
+/**
+ * Starts the name of a checkpoint that holds a cause; the client libraries use the same prefix. Such a checkpoint saves
+ * no progress, so the next attempt does not receive it.
+ */
 export const CAUSE_PREFIX = "onceward:cause ";
 
 const PATH_LENGTH_MAX = 128;
 const NAME_BYTES_MAX = 256;
 
-/** Omits the parts of the target that may hold a secret. `failure` must not be an error's message, which may too. */
+/**
+ * Builds the checkpoint name for a failed request to the URL `target`. The host, query and parameters are left out,
+ * because they may hold a secret. For the same reason, `failure` must not be the message of an Error.
+ */
 export function causeName(method: string, target: string, failure: string): string {
   const path = target.replace(/^[a-z]+:\/\/[^/]*|[?#;].*/gis, "").slice(0, PATH_LENGTH_MAX);
   return `${CAUSE_PREFIX}${method} ${path}: ${failure}`.replace(/[^ -~]/g, "?").slice(0, NAME_BYTES_MAX);

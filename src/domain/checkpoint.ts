@@ -11,7 +11,7 @@ import {
 } from "./renew.ts";
 import { recordNow, type TransitionContext } from "./transition-context.ts";
 
-/** Saves a recovery point and renews the lease. */
+/** Saves an attempt's progress, and renews its lease. */
 export interface CheckpointCommand extends Omit<RenewCommand, "endLease"> {
   readonly name: string;
   /** Increases with each checkpoint of a record. With 0, the checkpoint that arrives last is kept. */
@@ -21,7 +21,7 @@ export interface CheckpointCommand extends Omit<RenewCommand, "endLease"> {
 
 export type CheckpointOutcome = { readonly kind: "saved" | "stale"; readonly leaseLeftMs: DurationMs } | NotHeld;
 
-/** Decides one Checkpoint. A delayed older step overwrites nothing; the same step may be saved again. */
+/** Decides one Checkpoint. A step below the saved one is `stale` and changes nothing; an equal step is saved. */
 export function decideCheckpoint(
   record: StoredRecord | undefined,
   command: CheckpointCommand,
@@ -43,7 +43,10 @@ export function decideCheckpoint(
   return { outcome: { kind: "saved", leaseLeftMs: timeLeft(write.leaseUntil, now) }, write, ...reservation };
 }
 
-/** The cause of an unknown outcome never replaces a recovery point, or the next attempt would repeat finished steps. */
+/**
+ * True if the new checkpoint must not replace the saved one. A checkpoint named with `CAUSE_PREFIX` only explains a
+ * failure. If it replaced saved progress, the next attempt would repeat finished steps.
+ */
 function isStale({ name, step }: CheckpointCommand, saved: Checkpoint): boolean {
   if (name.startsWith(CAUSE_PREFIX) && !saved.name.startsWith(CAUSE_PREFIX)) return true;
   return step > 0n && step < saved.step;

@@ -39,6 +39,7 @@ export interface CompleteCommand {
   readonly retention: Retention;
 }
 
+/** With `already_stored`, `differs` is true if this Complete reports another result than the first one did. */
 export type CompleteOutcome =
   | ({
       readonly kind: "stored";
@@ -67,7 +68,7 @@ export function decideComplete(
       : { outcome: { kind: "not_found" } };
   }
   if (command.token !== record.token) return { outcome: { kind: "fenced", record, now } };
-  // The token of a forgotten record is never sent to a caller, so it cannot be this caller's own.
+  // Forget gives the record a new token that no caller receives, so this caller's attempt cannot own it.
   if (record.state === "forgotten") return { outcome: { kind: "fenced", record, now } };
   if (isFinished(record)) {
     return { outcome: { kind: "already_stored", differs: resultDiffers(record, command), record, now } };
@@ -95,7 +96,8 @@ export function decideComplete(
 }
 
 /**
- * True if a retried Complete has a different result than the stored one. A compact tombstone compares only the state.
+ * True if a retried Complete has a different result than the stored one. A compact tombstone has dropped its result, so
+ * only its state is compared.
  */
 export function resultDiffers(record: FinishedRecord, { kind, result }: CompleteCommand): boolean {
   return record.state !== kind || (!isCompact(record) && !sameResult(record.result, result));
@@ -107,8 +109,9 @@ export function advancesStream({ state }: StoredRecord, { onTerminalFailure }: O
 }
 
 /**
- * True if the store once had this attempt and has lost it. Only known losses count: any other unknown token was sent
- * with the wrong address. Eviction removes the whole record, so it explains the token only if no record exists.
+ * True if the store once had the attempt with this token and has lost it. That is assumed only if the token, which is a
+ * timestamp, lies in a known period of data loss, or if the store evicts records and none exists at the address. Any
+ * other token without an attempt is taken to have been sent with the wrong address.
  */
 function wasLost(
   record: StoredRecord | undefined,
@@ -187,8 +190,8 @@ function completionFields(
 }
 
 /**
- * The fields that finishing a record sets. The body is kept for `retentionMs`, and the record without it at least as
- * long.
+ * The fields that are set when a record finishes. The result's body is kept for `retentionMs`. The record itself is
+ * kept for the tombstone retention, or for `retentionMs` if that is longer.
  */
 export function finishedFields(
   state: FinishedRecord["state"],

@@ -12,10 +12,10 @@ import type { TransitionContext } from "./transition-context.ts";
 
 export type EraseOutcome =
   | { readonly kind: "erased" | "not_found" }
-  /** Nothing was changed. Without its checkpoint, the next attempt would repeat steps that were already executed. */
+  /** Nothing was erased, because the next attempt needs the record's checkpoint to skip steps that already ran. */
   | ({ readonly kind: "unfinished" } & RecordAsOf<UnfinishedRecord>);
 
-/** Decides one Erase. Only a finished record is erased, and it has no checkpoint. */
+/** Decides one Erase, which removes a record's result and error messages. Only a finished record can be erased. */
 export function decideErase(record: StoredRecord | undefined, context: TransitionContext): Decision<EraseOutcome> {
   return eraseFound(decideGet(record, context));
 }
@@ -28,7 +28,10 @@ export function eraseFound(found: GetOutcome): Decision<EraseOutcome> {
   return { outcome: { kind: "erased" }, write: erased(record) };
 }
 
-/** The result then looks like a compact tombstone's, which every client and released build already handles. */
+/**
+ * Keeps only which fields the result had. A tombstone that was compacted has the same form, so every client and
+ * released version already handles it.
+ */
 function erased(record: FinishedRecord): FinishedRecord {
   const { result, extensions } = record;
   return {

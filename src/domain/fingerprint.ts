@@ -20,24 +20,27 @@ export type FingerprintInput =
   | { readonly kind: "payload"; readonly payload: Uint8Array }
   | { readonly kind: "json"; readonly canonical: string };
 
-/** True if a record created with `kept` matches a Begin with any of `given`. If either side is absent, they match. */
+/** True if the stored fingerprint `kept` equals any of a Begin's fingerprints, or if either side has none. */
 export function sameFingerprint(kept: Fingerprint | undefined, given: readonly Fingerprint[]): boolean {
   if (kept === undefined || given.length === 0) return true;
   const comparable = kept.algorithm === HASHED_ALGORITHM ? given.map(hashedFingerprint) : given;
   return comparable.some((one) => one.algorithm === kept.algorithm && Buffer.compare(one.digest, kept.digest) === 0);
 }
 
-/** Marks the hash of a fingerprint, which is all that a compact tombstone keeps. Callers cannot use an empty name. */
+/**
+ * The algorithm name of a fingerprint made by {@link hashedFingerprint}, which tombstones store to save space. It
+ * cannot collide with a caller's algorithm, whose name must not be empty.
+ */
 export const HASHED_ALGORITHM = "";
 const HASH_BYTES = 16;
 
-/** Algorithms that nearly every fingerprint uses. They are stored as one byte: {@link FREQUENT} plus their position. */
+/** Algorithms that nearly every fingerprint uses. Each is stored as one byte: {@link FREQUENT} plus its index here. */
 export const FREQUENT_ALGORITHMS = ["sha256", "jcs-sha256"];
 export const FREQUENT = 0x80;
 
 /**
- * Hashes a fingerprint's stored bytes with SHA-1, the only hash function in Redis scripts. Truncating the digest
- * instead would be unsafe, because digests that callers supply may share a prefix.
+ * Shortens a fingerprint to 16 bytes by hashing its stored form with SHA-1, the only hash function in Redis scripts.
+ * Truncating the digest instead would be unsafe, because digests that callers supply may share a prefix.
  */
 export function hashedFingerprint({ algorithm, digest }: Fingerprint): Fingerprint {
   const frequent = FREQUENT_ALGORITHMS.indexOf(algorithm);
@@ -48,7 +51,8 @@ export function hashedFingerprint({ algorithm, digest }: Fingerprint): Fingerpri
 
 /**
  * All fingerprints that a payload may be stored under. The first one, made with the newest secret, is the one to store.
- * The older secrets follow, and last the plain digest, so that records from before the first secret still match.
+ * Those made with older secrets follow. The plain digest comes last, so that records that were written before any
+ * secret was configured still match.
  */
 export function fingerprintsOf(input: FingerprintInput, secrets: readonly FingerprintSecret[]): Fingerprint[] {
   if (input.kind === "digest") return [{ algorithm: input.algorithm, digest: input.digest }];
@@ -64,7 +68,10 @@ export function fingerprintsOf(input: FingerprintInput, secrets: readonly Finger
   ];
 }
 
-/** Marks a webhook's record with the subscription that received the event first. The result is stored. */
+/**
+ * A webhook sender may deliver one event to several subscriptions (endpoints or apps). This fingerprint records which
+ * of them received it first. It is stored, so its format must not change.
+ */
 export function subscriptionFingerprint(name: string): Fingerprint & { readonly digest: Buffer } {
   return { algorithm: "subscription", digest: sha256(name) };
 }

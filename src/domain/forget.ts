@@ -16,21 +16,23 @@ import { mintToken, recordNow, requireStream, type TransitionContext } from "./t
 
 export interface ForgetCommand {
   /**
-   * How long Completes of the forgotten record are rejected, ms. It covers the time in which a late Complete could
-   * restore the record.
+   * How long the store remembers that the record was forgotten, ms. Meanwhile it rejects a late Complete of an old
+   * attempt, which could otherwise create the record again.
    */
   readonly fenceMs: DurationMs;
-  /** The token that the operator saw; 0 or absent for any. */
+  /** Forgets only if the record still has this token, which the operator saw; 0 or absent for any token. */
   readonly token?: FencingToken;
-  /** Rejects a finished record. It may have finished under the same token after the operator read it. */
+  /**
+   * Does not forget a finished record. Its attempt may have finished, with the same token, after the operator read it.
+   */
   readonly onlyUnfinished?: boolean;
-  /** Rejects a record with a live lease. A lapsed attempt may have renewed it, which keeps the token. */
+  /** Does not forget a record with a live lease. A lapsed attempt may have renewed its lease, with the same token. */
   readonly unlessLive?: boolean;
-  /** The time of the last change that the operator saw; absent for any. */
+  /** Forgets only if the record's last change still has this time, which the operator saw; absent for any time. */
   readonly seenUpdatedAt?: EpochMs | undefined;
   /** Adds `wasLive` to the outcome. */
   readonly reportWasLive?: boolean;
-  /** Stored atomically with the change. With `reportWasLive`, it is stored only if an attempt was live. */
+  /** The audit log entry, stored atomically with the change. With `reportWasLive`, only if an attempt was live. */
   readonly audit?: AuditWrite | undefined;
 }
 
@@ -38,10 +40,10 @@ export type ForgetOutcome =
   /** `wasLive` is true if a running attempt lost its lease. */
   | { readonly kind: "forgotten"; readonly wasLive?: boolean }
   | { readonly kind: "not_found" }
-  /** The record is not the one that the operator saw; nothing has changed. */
+  /** A condition of the command does not hold, so nothing was changed. */
   | ({ readonly kind: "fenced" } & RecordAsOf<UnfinishedRecord | FinishedRecord>);
 
-/** Decides one Forget. The next Begin starts a first attempt, and an attempt that still runs is fenced. */
+/** Decides one Forget. The next Begin starts a first attempt, and the calls of a running attempt are rejected. */
 export function decideForget(
   record: StoredRecord | undefined,
   command: ForgetCommand,
@@ -85,7 +87,10 @@ export function decideForget(
   };
 }
 
-/** True if the command has a condition, which needs a readable record. A corrupt one can only be forgotten without. */
+/**
+ * True if the command has a condition. Checking it needs a readable record, so a corrupt record can only be forgotten
+ * by a command without conditions.
+ */
 export function isConditional({ token, onlyUnfinished, unlessLive, seenUpdatedAt }: ForgetCommand): boolean {
   return Boolean(token || onlyUnfinished || unlessLive) || seenUpdatedAt !== undefined;
 }

@@ -1,4 +1,7 @@
-/** The earlier attempts of a record. `redis/scripts/record/add-to-history.lua` does the same on Redis. */
+/**
+ * Keeps a record's earlier attempts in its `extensions`, the optional fields that exist from store format 2 on.
+ * `redis/scripts/record/add-to-history.lua` does the same on Redis.
+ */
 
 import { truncateUtf8 } from "../base/text.ts";
 import type { EpochMs } from "../base/units.ts";
@@ -9,7 +12,10 @@ const HISTORY_LENGTH_MAX = 8;
 const OWNER_BYTES_MAX = 64;
 const ERROR_BYTES_MAX = 128;
 
-/** An extension whose type has this bit set is dropped when its record finishes. */
+/**
+ * A newer version may write extensions that this one cannot read (`unknown`). Those whose type has this bit set are
+ * dropped when the record finishes.
+ */
 const DROP_WHEN_FINISHED = 0x40;
 
 const NONE: RecordExtensions = { history: [], traceparent: undefined, unknown: [] };
@@ -19,6 +25,7 @@ export function unlessEmpty(extensions: RecordExtensions): RecordExtensions | un
   return history.length > 0 || traceparent !== undefined || unknown.length > 0 ? extensions : undefined;
 }
 
+/** The trace context of the latest attempt. `record.traceparent` is that of the first attempt. */
 export function attemptTraceparent(record: StoredRecord): string {
   return record.extensions?.traceparent ?? record.traceparent;
 }

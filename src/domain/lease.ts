@@ -3,14 +3,14 @@ import { type DurationMs, durationMs, type EpochMs, type FencingToken } from "..
 import type { RecordAddress } from "./address.ts";
 
 /**
- * How long a resource's last token is kept after its lease was last seen, for CheckFence and late renewals. It is a
- * day, so that a nightly job can still be checked, plus twice the longest lease of an hour.
+ * How long a resource's last fencing token is kept after its lease has ended, for CheckFence and late renewals. It is a
+ * day, so that a nightly job's token can still be checked, plus twice the maximum lease length of one hour.
  */
 export const LAST_TOKEN_RETENTION_MS = durationMs(26 * 3_600_000);
 
 /**
- * A share of the lease, and a fixed time in ms, are deducted because the holder's clock may run slower than the
- * store's: 1% and 2 ms, as in Redlock. Hardware clocks differ by less than 0.1%; the rest covers adjustment by NTP.
+ * The holder's clock may run slower than the store's, so 1% of a lease plus 2 ms is deducted from its validity, as in
+ * Redlock. Hardware clocks differ by less than 0.1%; the rest covers adjustment by NTP.
  */
 const DRIFT_SHARE = 0.01;
 const DRIFT_MS = 2;
@@ -29,7 +29,10 @@ export function leaseRecordAddress({ namespace, resource }: LeaseAddress): Recor
   return { namespace: LEASE_NAMESPACE_PREFIX + namespace, operation: "", stream: "", key: resource };
 }
 
-/** Proves that a caller holds a lease. The id is the holder's secret; the token is passed on with each write. */
+/**
+ * Proves that a caller holds a lease. The holder keeps the id secret, and sends the token with its writes to the
+ * resource, so that the resource can reject an earlier holder.
+ */
 export interface LeaseHandle {
   readonly leaseId: string;
   readonly token: FencingToken;
@@ -54,7 +57,7 @@ export interface Acquired {
 
 export type AcquireOutcome =
   | Acquired
-  /** Another holder has the lease for `leftMs` more, at least 1. `owner` is empty if it is unknown. */
+  /** Another holder has the lease for another `leftMs`, at least 1 ms. `owner` is empty if the holder is not known. */
   | { readonly kind: "busy"; readonly owner: string; readonly leftMs: DurationMs };
 
 export interface LeaseRenewCommand extends LeaseHandle {

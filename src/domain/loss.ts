@@ -1,21 +1,26 @@
 import type { EpochUs, FencingToken } from "../base/units.ts";
 
 /**
- * A period in which a store may have lost acknowledged writes, including both `from` and `to`. Fencing tokens are
- * timestamps of the same clock, so a token in the period marks an attempt that may be lost.
+ * A period in which a store may have lost acknowledged writes, including both `from` and `to`. A fencing token is the
+ * store's time in µs at the start of its attempt, so an attempt whose token lies in the period may have been lost.
  */
 export interface Loss {
-  /** Start of the period; 0 for everything that was ever written. */
+  /** Start of the period; 0 if any write before `to` may be lost. */
   readonly from: EpochUs;
   readonly to: EpochUs;
   /**
-   * A short description for operators. It is empty if the period is only the time before this store's data began, so
-   * that no loss was detected.
+   * Describes the detected loss for operators. The field's name is part of the stored format.
+   *
+   * An empty description marks a period in which no loss was detected: the time before the store's data begins. A new
+   * store cannot tell whether it replaces an earlier one whose data is gone.
    */
   readonly what: string;
 }
 
-/** Maximum number of detected losses that are kept. Each Complete of an unknown attempt reads all of them. */
+/**
+ * Maximum number of detected losses that are kept. The list must stay short, because it is searched for every Complete
+ * whose token matches no stored attempt.
+ */
 export const LOSSES_MAX = 16;
 
 /** True if the attempt with this token may have been lost. */
@@ -24,8 +29,9 @@ export function isLost(losses: readonly Loss[], token: FencingToken): boolean {
 }
 
 /**
- * Adds a loss. Overlapping losses are merged, because several processes detect the same one. If there are too many, the
- * two oldest are merged with the time between them, because overstating a loss is the safe side.
+ * Adds a loss. Overlapping losses are merged, because several processes may report the same loss. Above the maximum,
+ * the two oldest detected losses become one period that also covers the time between them. That overstates the loss,
+ * which is safer than dropping a part of it.
  */
 export function withLoss(losses: readonly Loss[], loss: Loss): readonly Loss[] {
   const all = [...losses, loss].sort((a, b) => a.from - b.from);
@@ -46,7 +52,7 @@ function mergeOverlapping(losses: readonly Loss[]): Loss[] {
   return merged;
 }
 
-/** Merges two losses, of which `a` starts first. The description is that of the one that ended last. */
+/** Merges two losses, of which `a` starts first. The result has the description of the loss that ends later. */
 function mergeTwo(a: Loss, b: Loss): Loss {
   const last = a.to > b.to ? a : b;
   return { ...last, from: a.from };

@@ -6,14 +6,18 @@ import { type StoredResult, withoutBody } from "./result.ts";
 import type { Ordering, Stream } from "./stream.ts";
 
 /**
- * What happens after a lease lapses: the next Begin runs the effect again with a higher token, or an operator decides.
+ * What happens after a lease lapses. `take_over`: the next Begin runs the effect again, with a higher token. `hold`: no
+ * attempt starts until an operator resolves the record.
  */
 export type LapsePolicy = "take_over" | "hold";
 
-/** How the last attempt of an unfinished record ended. */
+/**
+ * How the last attempt of an unfinished record ended: by a Complete with a retryable failure, by a Release, by an
+ * operator's Resolve that allows a retry, or by a lapse.
+ */
 export type EndedBy = "retryable" | "released" | "resolved" | "lapsed";
 
-/** A named recovery point of an attempt. The next attempt receives it. */
+/** The progress that an attempt has saved. The next attempt receives it. */
 export interface Checkpoint {
   readonly name: string;
   readonly step: bigint;
@@ -28,7 +32,7 @@ interface WithOrdering {
 
 interface RecordBase {
   readonly address: RecordAddress;
-  /** The current fencing token: that of the last attempt that started, or of the Forget. */
+  /** The current fencing token: the one that the latest attempt got, or the one that a later Forget created. */
   readonly token: FencingToken;
   /** Number of attempts that were started and not released. */
   readonly attempts: number;
@@ -41,8 +45,8 @@ interface RecordBase {
   /** Number of Begins that did not start an attempt. Some may be missing after a crash. */
   readonly duplicates: number;
   /**
-   * The fingerprint of the Begin that created the record, or of the first one after all attempts were released.
-   * Undefined means no check.
+   * The fingerprint of the Begin that created the record. If every attempt so far was released, the next Begin replaces
+   * it. If it is undefined, any request matches.
    */
   readonly fingerprint: Fingerprint | undefined;
   /** W3C trace context of the first attempt, or empty. */
@@ -86,11 +90,14 @@ export interface FinishedRecord extends RecordBase {
   readonly finishedAt: EpochMs;
   readonly resultUntil: EpochMs;
   readonly result: StoredResult | undefined;
-  /** `pending`: it becomes a compact tombstone at `resultUntil`. `done`: it is one. See tombstone.ts. */
+  /**
+   * A compact tombstone keeps only the fields that decide a Begin (see tombstone.ts). `pending`: the record becomes one
+   * at `resultUntil`. `done`: it already is one.
+   */
   readonly compaction?: "pending" | "done" | undefined;
 }
 
-/** The record that Forget leaves. It counts as absent, but fences attempts of the forgotten record. */
+/** The record that Forget leaves. It counts as absent, but its new token makes the store reject earlier attempts. */
 export interface ForgottenRecord extends RecordBase {
   readonly state: "forgotten";
 }
@@ -105,11 +112,13 @@ export type RecordState = "in_progress" | "unknown" | "succeeded" | "failed" | "
 export interface Retention {
   /** How long the result is kept after the record finishes. */
   readonly result: DurationMs;
-  /** How long the record is kept after it finishes, at last without its body; never shorter than `result`. */
+  /** How long the record is kept after it finishes, even once its result has expired; never shorter than `result`. */
   readonly tombstone: DurationMs;
   /** How long an unfinished record is kept after its lease or backoff ends. */
   readonly unfinished: DurationMs;
-  /** True if a succeeded record is reduced to a compact tombstone when its result expires. Ignored in format 1. */
+  /**
+   * True if a succeeded record is reduced to a compact tombstone when its result expires. Ignored in store format 1.
+   */
   readonly compact?: boolean;
 }
 
@@ -126,7 +135,7 @@ export function isPresent(record: StoredRecord | undefined, now: EpochMs): recor
   return record !== undefined && record.state !== "forgotten" && now < record.expiresAt;
 }
 
-/** True if the record still fences older tokens. A forgotten record does so until it expires. */
+/** True if calls with an older token are still rejected because of this record. A forgotten record counts too. */
 export function isFencing(record: StoredRecord | undefined, now: EpochMs): record is StoredRecord {
   return record !== undefined && now < record.expiresAt;
 }
@@ -146,8 +155,8 @@ export interface RecordAsOf<R extends StoredRecord = StoredRecord> {
 
 /**
  * The decision about one change of a record: the outcome, and what to store. Without `write`, the record is unchanged.
- * `lastToken` is set if a new token was minted. With `duplicate`, the store increments the record's `duplicates`, which
- * need not be durable.
+ * `lastToken` is set if the store's highest token has changed. With `duplicate`, the store increments the record's
+ * `duplicates`; that write need not be durable.
  */
 export interface Decision<Outcome> {
   readonly outcome: Outcome;
@@ -177,17 +186,17 @@ export interface EndedAttempt {
   readonly error: string;
 }
 
-/** An extension that a newer version wrote. It is preserved unread. */
+/** An optional record field that a newer version wrote and this one cannot read. It is written back unchanged. */
 export interface UnknownExtension {
   readonly type: number;
   readonly value: Uint8Array;
 }
 
-/** The parts of a record that need format 2. A record that has none of them has no such object. */
+/** The optional fields that store format 2 added to a record. If all are empty, the record has no such object. */
 export interface RecordExtensions {
   /** Oldest first. */
   readonly history: readonly EndedAttempt[];
-  /** Trace context of the latest attempt; undefined if it is that of the first. */
+  /** Trace context of the latest attempt; undefined if it equals the first attempt's. */
   readonly traceparent: string | undefined;
   /** Sorted by type. */
   readonly unknown: readonly UnknownExtension[];

@@ -23,7 +23,10 @@ export interface RenewCommand {
   readonly endLease?: boolean;
 }
 
-/** Why a call that needs the current attempt is rejected. */
+/**
+ * Why a call that needs the current attempt is rejected. `fenced`: a later attempt or a Forget has replaced the token.
+ * `finished`: the attempt has ended. `not_found`: the store has no attempt with this token.
+ */
 export type NotHeld = { readonly kind: "fenced" | "finished" | "not_found" };
 
 export type RenewOutcome = { readonly kind: "renewed"; readonly leaseLeftMs: DurationMs } | NotHeld;
@@ -45,18 +48,24 @@ export function decideRenew(
   return { outcome: { kind: "renewed", leaseLeftMs: timeLeft(write.leaseUntil, now) }, write, ...reservation };
 }
 
-/** The stream is not changed, so its reservation blocks other records until it expires, as after a crash. */
+/**
+ * Makes the lease lapse now. If the attempt has reserved a sequence number, that reservation still blocks the stream's
+ * other records until it expires, as it would after a crash.
+ */
 function endLease(record: RunningRecord, now: EpochMs): Decision<RenewOutcome> {
   const write = { ...record, leaseUntil: earliestOf(record.leaseUntil, now), updatedAt: now };
   return { outcome: { kind: "renewed", leaseLeftMs: durationMs(0) }, write };
 }
 
-/** The current time for decisions about a running record: never before its last change, nor before its stream's. */
+/** The current time for decisions about a running record. If it is ordered, never before its stream's last change. */
 export function attemptNow({ ordering }: RunningRecord, context: TransitionContext, now: EpochMs): EpochMs {
   return ordering === undefined ? now : streamNow(requireStream(context).stream, now);
 }
 
-/** Extends the attempt's reservation in its stream, if it has one, to the end of its lease. */
+/**
+ * An ordered attempt reserves its sequence number in its stream. This extends that reservation to the end of the lease.
+ * Returns "gone" if the attempt has lost the reservation.
+ */
 export function renewReservation(
   { ordering, token, leaseUntil }: RunningRecord,
   context: TransitionContext,

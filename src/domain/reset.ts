@@ -3,26 +3,32 @@ import type { StreamDecision } from "./advance.ts";
 import type { AuditWrite } from "./operator/audit.ts";
 import { revokeReservation, type Stream, streamAt, streamNow } from "./stream.ts";
 
-/** Sets where a stream continues, at an operator's request. */
+/** Sets a stream's last committed sequence to `to`, at an operator's request. Both Reset and Skip use it. */
 export interface ResetCommand {
-  /** The last sequence that the operator saw; undefined if the stream was unknown or had not reached sequence 0. */
+  /**
+   * The last committed sequence that the operator saw. If it has changed, the outcome is `conflict`. Undefined if the
+   * stream was not stored, or was still waiting for sequence 0.
+   */
   readonly expectedLast: bigint | undefined;
   readonly to: bigint;
-  /** The new epoch; undefined keeps the current one, which is 0 for an unknown stream. */
+  /** The new epoch (the version of the stream's producer). Undefined keeps the current one, or 0 for a new stream. */
   readonly epoch: bigint | undefined;
-  /** Does nothing if the stream is unknown. Skip sets this. */
+  /** Does not create a stream that is not stored. Skip sets this. */
   readonly onlyKnown: boolean;
-  /** Stored atomically with the change, if there is one. */
+  /** The audit log entry. It is stored atomically with the change, and only if something changes. */
   readonly audit?: AuditWrite | undefined;
 }
 
 export interface ResetOutcome {
   readonly kind: "reset" | "conflict" | "not_found";
-  /** The last committed sequence after the call; -1 before sequence 0, and for an unknown stream. */
+  /** The last committed sequence after the call; -1 if the stream is not stored or is waiting for sequence 0. */
   readonly last: bigint;
 }
 
-/** Decides one Reset or Skip. A running attempt still blocks other records, but no longer advances the stream. */
+/**
+ * Decides one Reset or Skip. An attempt that is running keeps blocking the stream's other records until its lease ends,
+ * but its Complete no longer advances the stream.
+ */
 export function decideReset(
   stream: Stream | undefined,
   { expectedLast = -1n, to, epoch, onlyKnown, audit }: ResetCommand,

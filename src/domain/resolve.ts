@@ -22,12 +22,12 @@ export interface ResolveCommand {
   readonly resolution: Resolution;
   /** The result to store; ignored for `retry`. */
   readonly result: StoredResult | undefined;
-  /** The token that the operator saw; 0 for any. */
+  /** The token that the operator saw; 0 for any. If the record has another token, the outcome is `fenced`. */
   readonly token: FencingToken;
-  /** The time of the last change that the operator saw; absent for any. */
+  /** The time of the last change that the operator saw; absent for any. It is checked like `token`. */
   readonly seenUpdatedAt?: EpochMs | undefined;
   readonly retention: Retention;
-  /** Stored atomically with the change, if there is one. */
+  /** The audit log entry. It is stored atomically with the change, and only if something changes. */
   readonly audit?: AuditWrite | undefined;
 }
 

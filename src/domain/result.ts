@@ -40,12 +40,12 @@ interface UnsentBody {
   readonly sha256: Uint8Array;
 }
 
-/** Largest size that is stored for a body that was not sent, in bytes. */
+/** Upper limit for the recorded size of a body that the caller did not send, bytes. */
 const BODY_SIZE_MAX = 2 ** 32 - 1;
 /** Replaces the digest of a body that the caller neither sent nor hashed. */
 const UNKNOWN_DIGEST = new Uint8Array(32);
 
-/** Describes a body that the caller did not send. A digest of the wrong length counts as unknown. */
+/** Describes a body that the caller did not send. A digest of the wrong length is replaced by `UNKNOWN_DIGEST`. */
 export function unsentBody(size: number, digest: Uint8Array): UnsentBody {
   const isDigest = digest.length === UNKNOWN_DIGEST.length;
   return { size: Math.min(size, BODY_SIZE_MAX), sha256: isDigest ? digest : UNKNOWN_DIGEST };
@@ -74,8 +74,8 @@ export function toStoredResult(input: ResultInput, inlineMax: number): StoredRes
 }
 
 /**
- * The result as it is stored in a record that expires together with it. A small body then needs neither a key of its
- * own nor a digest.
+ * Prepares a result that will be deleted together with its record. A small body can then be stored inside the record
+ * instead of separately. Removing its digest marks it as such.
  */
 export function withSmallBodyInline(result: StoredResult): StoredResult {
   const isSmall = result.body !== undefined && result.bodySize <= SMALL_BODY_BYTES_MAX;

@@ -3,10 +3,14 @@ import { type Reservation, type Stream, streamNow } from "./stream.ts";
 
 /** The current position of a stream, as callers see it. */
 export interface StreamStatus extends Pick<Stream, "epoch" | "last" | "tiebreak" | "updatedAt"> {
+  /** The sequence number that an attempt has reserved and not yet committed, if there is one. */
   readonly reservation: (Pick<Reservation, "sequence" | "revoked"> & { readonly leaseLeftMs: DurationMs }) | undefined;
 }
 
-/** Returns undefined for an unknown stream. A revoked reservation is included while it still blocks other records. */
+/**
+ * Returns undefined if the stream is not stored. A reservation that was revoked (by Reset, Skip or a higher epoch) is
+ * included only until its lease ends, because it blocks other records for that long.
+ */
 export function streamStatus(stream: Stream | undefined, storeNow: EpochMs): StreamStatus | undefined {
   if (stream === undefined) return undefined;
   const { epoch, last, tiebreak, updatedAt, reservation: held } = stream;

@@ -1,10 +1,17 @@
 /**
  * Ordering within a stream. Begin reserves a sequence number and Complete commits it, so that a failed event is not
- * overtaken. A higher epoch fences the earlier producers, as in Kafka's idempotent producer (KIP-98).
+ * overtaken. An epoch numbers the stream's successive producers: a higher epoch restarts the stream, and calls with a
+ * lower one are then rejected, as in Kafka's idempotent producer (KIP-98).
  */
 import { type DurationMs, type EpochMs, epochMs, type FencingToken, timeLeft } from "../base/units.ts";
 
-/** The rule that decides which sequence numbers may start. */
+/**
+ * Which sequence numbers may start, compared with the last committed one:
+ * - `strict_next`: only the next number.
+ * - `monotonic`: any higher number.
+ * - `last_write_wins`: any higher number, or the same number with a higher tiebreak.
+ * - `exact`: only the same number, as a compare-and-set on a version. The commit increments it.
+ */
 export type OrderingMode = "strict_next" | "monotonic" | "last_write_wins" | "exact";
 
 /** The highest 64-bit number. It is rejected as a sequence, so that every sequence has a successor. */
@@ -19,7 +26,9 @@ export interface Ordering {
   readonly tiebreak: bigint;
   /** The first sequence of a new stream or epoch. */
   readonly initial: bigint;
+  /** Where a stream that is not stored yet starts: at `initial`, or (`adopt`) at this record's sequence. */
   readonly onUnknownStream: "require_initial" | "adopt";
+  /** Whether a failed or dead-lettered record leaves its sequence uncommitted (`block`) or commits it (`skip`). */
   readonly onTerminalFailure: "block" | "skip";
 }
 
@@ -27,7 +36,7 @@ export interface Ordering {
 export interface StreamContext {
   /** The record's id, from `locationOf`. */
   readonly recordId: string;
-  /** The stored stream; undefined if it is unknown. It is read only for an ordered record. */
+  /** The stored stream; undefined if none is stored. It is read only for an ordered record. */
   readonly stream: Stream | undefined;
 }
 
@@ -54,7 +63,7 @@ export interface Reservation extends AttemptRef {
 /** The state of one stream of a namespace. */
 export interface Stream {
   readonly epoch: bigint;
-  /** The last committed sequence; -1 before sequence 0. In a new stream, it is one less than the first sequence. */
+  /** The last committed sequence. In a new stream, it is one less than the first sequence, so it can be -1. */
   readonly last: bigint;
   /** The tiebreak of the last commit; {@link UINT64_MAX} if there was none, so that nothing ties with it. */
   readonly tiebreak: bigint;
@@ -66,9 +75,13 @@ export interface Stream {
 
 /** Why a record may not start yet, and what its caller needs to know. */
 export interface OutOfOrder {
-  /** `stream_busy` means that another attempt of the stream blocks this one. */
+  /**
+   * `stale`: the stream is past this sequence or epoch. `gap`: an earlier sequence is missing. `conflict`: another
+   * record has reserved the sequence, or the version in mode `exact` differs. `stream_busy`: another attempt blocks the
+   * stream.
+   */
   readonly kind: "stale" | "gap" | "conflict" | "stream_busy";
-  /** The lowest sequence that would start now; in mode `exact` the version to compare with. */
+  /** The lowest sequence that would start now. In mode `exact`, the stream's current version. */
   readonly expectedSequence: bigint;
   readonly streamEpoch: bigint;
   /** Remaining time of the lease that blocks the record, ms; 0 if no lease is live. */
@@ -124,7 +137,8 @@ function rejectionReason(
   if (held?.revoked && live) return "stream_busy";
   if (!another) return undefined;
   // Another record holds the reservation. Once its lease has lapsed, a higher sequence may overtake it in the modes
-  // that allow gaps. In mode `exact` any caller may, because the first caller never retries with the same key.
+  // that allow gaps. In mode `exact` any record may overtake it, because a caller there retries under a new key, so the
+  // record that holds the reservation would never be finished.
   const passes = mode === "exact" || (mode !== "strict_next" && isAfter(ordering, held));
   return live || !passes ? "stream_busy" : undefined;
 }
@@ -244,8 +258,8 @@ function streamAfter({ mode, sequence, tiebreak }: Ordering, epoch: bigint, now:
 
 /**
  * Advances a stream when a Begin replays a finished record, so that a stream that was reset, lost or restarted can
- * continue. The sequence is committed if it is next and no other record has reserved it. A revoked reservation still
- * blocks other records. Returns undefined if the stream is unchanged.
+ * continue. If `commits` is true, the sequence is committed, provided that it is next and no other record has a valid
+ * reservation. Another record's revoked reservation stays in place. Returns undefined if the stream is unchanged.
  */
 export function catchUp(
   stream: Stream | undefined,

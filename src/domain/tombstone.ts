@@ -1,6 +1,6 @@
 /**
- * Compact tombstones: once its result has expired, a succeeded record is reduced to what decides an outcome.
- * `redis/scripts/record/store-tombstone.lua` and `read-tombstone.lua` do the same on Redis.
+ * Compact tombstones: once its result has expired, a succeeded record is reduced to the fields that later calls need to
+ * decide their outcome. `redis/scripts/record/store-tombstone.lua` and `read-tombstone.lua` do the same on Redis.
  */
 
 import { durationMs, type EpochMs } from "../base/units.ts";
@@ -21,7 +21,7 @@ export function isDueForCompaction(
   return record.state === "succeeded" && record.compaction === "pending" && now >= record.resultUntil;
 }
 
-/** The record as transitions see it at `now`. */
+/** The record as calls must see it at `now`: as a compact tombstone if that is due. */
 export function reducedIfDue(record: StoredRecord | undefined, now: EpochMs): StoredRecord | undefined {
   return record !== undefined && isDueForCompaction(record, now) ? reduced(record) : record;
 }
@@ -50,7 +50,7 @@ export function reduced(record: FinishedRecord): FinishedRecord {
   };
 }
 
-/** Keeps only which fields the result had. */
+/** Removes a result's content, and keeps only the information which fields it had. */
 export function withoutContent(result: StoredResult): StoredResult {
   return reducedResult(result.bodySize > 0, fieldsOf(result));
 }
@@ -60,13 +60,13 @@ function fieldsOf({ metadata, reference, contentType, omitted }: StoredResult): 
   return OMITTABLE.filter((field) => present[field] || omitted.includes(field));
 }
 
-/** A result that records only which fields it had. A body is reported with a size of one byte, and as not kept. */
+/** A result that records only which fields it had. If it had a body, that appears as an omitted body of one byte. */
 export function reducedResult(hadBody: boolean, omitted: readonly Omittable[]): StoredResult {
   const { size: bodySize, sha256: bodySha256 } = unsentBody(hadBody ? 1 : 0, new Uint8Array());
   return { body: undefined, contentType: "", metadata: [], reference: "", bodySize, bodySha256, omitted };
 }
 
-/** When the sweep has work to do on a record: reducing it to a compact tombstone, or else deleting it. */
+/** When the store's background cleanup must next compact or delete a record. */
 export function dueTime(record: StoredRecord): EpochMs {
   return isFinished(record) && record.compaction === "pending" ? record.resultUntil : record.expiresAt;
 }

@@ -10,14 +10,15 @@ import type { StreamContext } from "./stream.ts";
  */
 export interface TransitionContext {
   readonly nowUs: EpochUs;
+  /** The highest token that the store has issued. */
   readonly lastToken: FencingToken;
   /** The periods whose writes the store may have lost. */
   readonly losses: readonly Loss[];
   /** True if single records may disappear at any time without notice, as in a Redis that evicts. */
   readonly evicts?: boolean;
-  /** What the store may contain; absent means 1. */
+  /** The version of the store's data format; absent means 1. */
   readonly format?: StoreFormat;
-  /** The stream to decide about; absent if the address has none. */
+  /** The stream that the record belongs to; absent if the address has none. */
   readonly streamContext?: StreamContext;
 }
 
@@ -29,7 +30,8 @@ export function requireStream({ streamContext }: TransitionContext): StreamConte
 
 /**
  * The current time for decisions about a record. It is never before the record's last change, so that a clock that
- * steps back cannot lengthen a lease or a backoff. Such a step can undo a lapse or an expiry that no call has acted on.
+ * steps back cannot lengthen a lease or a backoff beyond its full duration. However, a lease or record that had expired
+ * can become valid again after such a step, if no call has changed the record in between.
  */
 export function recordNow(record: { readonly updatedAt: EpochMs } | undefined, context: TransitionContext): EpochMs {
   const now = toEpochMs(context.nowUs);
@@ -37,8 +39,9 @@ export function recordNow(record: { readonly updatedAt: EpochMs } | undefined, c
 }
 
 /**
- * The next fencing token: the store's time in µs, but always above the last token. The time keeps tokens increasing if
- * the counter is lost. The counter and the record's own token keep them increasing if the clock steps back.
+ * The next fencing token: the store's time in µs, but always above both `lastToken` and the record's token. Using the
+ * time keeps tokens increasing if the store loses `lastToken`. The two lower bounds keep them increasing if the clock
+ * steps back.
  */
 export function mintToken(
   record: { readonly token: FencingToken } | undefined,

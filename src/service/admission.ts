@@ -1,8 +1,8 @@
 import { OncewardError } from "../base/errors.ts";
 
 /**
- * `high` is for calls about an attempt or lease that has already started. An eighth of the permits is reserved for
- * them.
+ * `high` is for calls about an attempt or lease that has already started, such as Complete. An eighth of the limit on
+ * calls in flight is reserved for them.
  */
 export type CallPriority = "normal" | "high";
 
@@ -39,8 +39,9 @@ export class Admission {
   }
 
   /**
-   * Runs up to `wanted` copies of `work`, which must not reject, for a call that has been admitted. Each copy but the
-   * first counts as another call. They start only while the sidecar is under half its limit, so other calls still fit.
+   * Runs up to `wanted` copies of `work`, which must not reject, for a call that already has a permit. The first copy
+   * always runs. Each further copy takes a permit, and starts only if under half of the permits are in use, so that
+   * other calls still find room.
    */
   async inParallel(wanted: number, work: () => Promise<void>): Promise<void> {
     const extra = Math.max(0, Math.min(wanted - 1, Math.floor(this.max / 2) - this.#inFlight));

@@ -22,15 +22,20 @@ import { releasingUnusedAttempt } from "./unused-attempt.ts";
 
 /** How long a Begin is retried while the store is unavailable, ms. The clients use the same timeout. */
 const BEGIN_MS_MAX = 5000;
-/** How long to try to release an attempt whose Begin got no response, ms. Most store outages are shorter. */
+/**
+ * How long to try to release an orphan, ms: an attempt that a Begin may have started although the Begin failed. Most
+ * store outages are shorter.
+ */
 const ORPHAN_MS_MAX = 60_000;
 /**
- * Maximum number of such releases in progress for the inbox's dispatcher. In an outage the Begin of every queued event
- * fails, but only the first few can have reached the store. An attempt that is not released lapses, and is taken over.
+ * Maximum number of orphans of inbox deliveries that are being released at one time. In an outage the Begin of every
+ * queued event fails, but only the first few can have reached the store. An orphan that is not released lapses, and the
+ * next delivery takes it over.
  */
 const QUEUED_ORPHANS_MAX = 32;
 /**
- * How long a Complete is retried, ms. It is long because the effect has run, and losing its result would hold the key.
+ * How long a Complete is retried, ms. It is long because the effect has run, and without its result the record's
+ * outcome would be unknown.
  */
 const COMPLETE_MS_MAX = 30_000;
 /** The share of the lease after which it is renewed, normally and after a failed renewal. */
@@ -43,11 +48,11 @@ let queuedOrphans = 0;
 
 export interface AttemptRequest {
   readonly address: RecordAddress__Output;
-  /** Where earlier builds stored this record, if that differs from `address`. It costs one more read. */
+  /** Where earlier versions stored this record, if that differs from `address`. Checking there costs one more read. */
   readonly oldAddress?: RecordAddress__Output | undefined;
   /** Identifies the payload. A different fingerprint under the same key is a mismatch. */
   readonly fingerprint: BeginRequest__Output["fingerprint"];
-  /** Whether an unknown outcome is held for an operator, or the request may reach the upstream again. */
+  /** After a lapse, `HOLD` blocks the key until an operator resolves it. `TAKE_OVER` sends a retry to the upstream. */
   readonly lapsePolicy: "HOLD" | "TAKE_OVER";
   /** How long to wait if another attempt of the key is running, ms. */
   readonly waitMs: number;
@@ -56,13 +61,14 @@ export interface AttemptRequest {
   /** The sequence number and ordering rules; null if the request is not ordered. */
   readonly ordering?: BeginRequest__Output["ordering"];
   /**
-   * Set by the inbox's dispatcher. Its Begins never run unguarded, and do not count as duplicates. They are not retried
-   * here, because they would use up the target's concurrency meanwhile.
+   * Set for a delivery from the inbox. Its Begin never starts without a record under `fail_open`, and is not counted as
+   * a duplicate. It is not retried here, because the delivery would occupy one of its target's concurrent slots
+   * meanwhile.
    */
   readonly queued?: { readonly maxAttempts: number };
 }
 
-/** `attempt` is defined exactly if the outcome is STARTED. */
+/** `attempt` is defined if and only if the outcome is STARTED. */
 export type BeginResult =
   | { readonly response: BeginResponse; readonly attempt: GuardedAttempt | undefined }
   | { readonly error: ErrorStatus };
@@ -93,7 +99,7 @@ export async function beginAttempt(deps: ServiceDeps, wanted: AttemptRequest, ca
     maxAttempts: queued?.maxAttempts ?? 0,
   };
   const begin = { request, caller, oldAddress, isQueued: queued !== undefined, progress: { mayBeStored: false } };
-  // Nothing has started, so there is nothing to retry or release.
+  // The Begin is rejected for overload before it reaches the store, so there is nothing to retry or release.
   if (deps.begins.rejects()) return { error: overloadStatus(deps) };
   // Most requests are the first with their key, so a Begin without a wait is tried first. It is cheaper.
   let result = await sendBegin(deps, begin, begin.isQueued ? 0 : BEGIN_MS_MAX);
@@ -123,7 +129,10 @@ interface BeginCall extends Pick<AttemptRequest, "oldAddress"> {
   readonly request: BeginRequest__Output;
   readonly caller: Caller;
   readonly isQueued: boolean;
-  /** Shared by all tries. Once one may have started an attempt, an overload must not reject the others. */
+  /**
+   * Shared by all tries of the Begin. Once a try may have started an attempt, later tries skip the overload queue,
+   * because only they can find that attempt.
+   */
   readonly progress: { mayBeStored: boolean };
 }
 
@@ -154,7 +163,7 @@ function detached({ stopping }: ServiceDeps, caller: Caller): Caller {
   return { ...caller, tracestate: () => tracestate, timeLeft: () => Infinity, signal: () => stopping };
 }
 
-/** Repeats a Begin that may have been stored, and releases its attempt, so that the key does not stay held. */
+/** Repeats a failed Begin that may have been stored, and releases its attempt, so that the key is not blocked. */
 async function releaseOrphan(deps: ServiceDeps, begin: BeginCall): Promise<void> {
   if (begin.isQueued && queuedOrphans >= QUEUED_ORPHANS_MAX) return;
   queuedOrphans += Number(begin.isQueued);
@@ -179,7 +188,7 @@ function startedAttempt(
 
 interface Started {
   readonly address: RecordAddress__Output;
-  /** Undefined if the request runs unguarded, without a record. */
+  /** Undefined if the request runs without a record, as `fail_open` allows while the store is unavailable. */
   readonly token: string | undefined;
   readonly number: number;
   readonly leaseMs: number;
@@ -200,9 +209,7 @@ export class GuardedAttempt {
     if (started.token !== undefined) this.#renewAfter(started.leaseMs * RENEW_SHARE);
   }
 
-  /**
-   * The fencing token; undefined if the request runs unguarded, because the store was unavailable under `fail_open`.
-   */
+  /** The fencing token; undefined if the request runs without a record under `fail_open`. */
   get token(): string | undefined {
     return this.#started.token;
   }
@@ -242,7 +249,8 @@ export class GuardedAttempt {
   }
 
   /**
-   * Ends the attempt so that a retry after `afterMs` runs again. Use it only if nothing happened or repeating is safe.
+   * Ends the attempt, and lets a retry run the effect again after `afterMs`. Use it only if the effect did not happen,
+   * or is safe to repeat.
    */
   letRetry(why: string, afterMs = 1): Promise<boolean> {
     return this.#complete({ kind: "RETRYABLE", error: why, retryAfterMs: String(afterMs) });
@@ -267,7 +275,7 @@ export class GuardedAttempt {
     await call(this.#deps, ["Renew", RPC.Renew], { request: { ...request, endLease: true }, caller });
   }
 
-  /** Frees the key of a request that was never sent to the upstream. */
+  /** Frees the key of a request that was never sent to the upstream, so that a retry can start immediately. */
   async release(): Promise<void> {
     this.#end();
     const { token, address, caller } = this.#started;

@@ -17,13 +17,14 @@ type RpcHandler<Request, Response> = (deps: ServiceDeps, request: Request, calle
 
 export interface Rpc<Request, Response> {
   readonly priority: CallPriority;
-  /** The lowest role that may call it. */
+  /** The lowest access role that may call the RPC. */
   readonly role: Role;
+  /** Finds the namespace for which the caller must be authorized. */
   readonly scope: Scope<Request>;
   readonly run: RpcHandler<Request, Response>;
-  /** The handler writes the audit entry for the content that it returns. */
+  /** True if the handler itself writes the audit log entry for the stored content that it returns. */
   readonly auditsItsRead?: boolean;
-  /** How many Begins of the request go through the queue of Begins. */
+  /** How many Begins the request adds to the queue that limits Begins in an overload. With 0, it skips that queue. */
   begins?(request: Request): number;
 }
 
@@ -40,7 +41,7 @@ export interface IncomingCall<Request, Response> {
   /** Where the call reserves memory for its response. */
   readonly budget: ResponseBudget;
   readonly caller: Caller;
-  /** The name of the call within a Session; undefined outside of one. */
+  /** In a Session (one gRPC stream that carries many calls), the kind of call, such as `begin`; otherwise undefined. */
   readonly part?: string;
 }
 
@@ -70,6 +71,7 @@ export async function runCall<Request extends object, Response>(
   }
 }
 
+/** Authorizes and validates the call, and queues it if it contains Begins. */
 function admitted<Request extends object, Response>(
   deps: ServiceDeps,
   call: IncomingCall<Request, Response>,
@@ -84,6 +86,7 @@ function admitted<Request extends object, Response>(
   return deps.begins.run(begins, caller, () => inFlight(deps, call, rpc, caller));
 }
 
+/** Runs the handler within the limits on concurrent calls and on response memory. */
 async function inFlight<Request extends object, Response>(
   deps: ServiceDeps,
   { path, part, request, budget }: IncomingCall<Request, Response>,
@@ -122,7 +125,10 @@ function audited<Request extends object, Response>(
 
 export const STOPPING = new OncewardError("SHUTTING_DOWN", "the sidecar is stopping: this call was not accepted");
 
-/** Rejects if the caller disconnected during the wait, because nobody would complete an attempt that started then. */
+/**
+ * Waits until memory for the response is reserved. Rejects if the caller has disconnected by then, because an attempt
+ * that started now would never be completed.
+ */
 async function waitUnlessCancelled(reserved: Promise<void>, caller: Caller, stopping: AbortSignal): Promise<void> {
   await reserved;
   if (!caller.signal().aborted) return;

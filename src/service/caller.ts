@@ -12,6 +12,6 @@ export interface Caller {
   readonly traceparent: string;
   /** The call's W3C `tracestate`, or empty. It is read only if the call is traced. */
   readonly tracestate: () => string;
-  /** For a call that the sidecar makes itself: the span of the enclosing request, or `unsampled` if that has none. */
+  /** Set for a call that the sidecar makes while serving an HTTP request: that request's span, or `unsampled`. */
   readonly parent?: Span | "unsampled";
 }

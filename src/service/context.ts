@@ -32,14 +32,19 @@ export interface ServiceDeps extends Telemetry {
   readonly leaseQueue: LeaseQueue;
   readonly settings: Settings;
   readonly random: Random;
+  /** The calls that wait for another attempt to end. */
   readonly waiting: Waiters;
   readonly logger: Logger;
   readonly access: Access;
   readonly readAudit: ReadAudit;
+  /** Limits the calls in flight. */
   readonly admission: Admission;
+  /** Queues or rejects Begins when too many are at the store. */
   readonly begins: BeginQueue;
+  /** Delays or rejects new requests in an overload, before they are read. */
   readonly intake: Intake;
   readonly responseMemory: ResponseMemory;
+  /** Counts unfinished records in the background. */
   readonly census: CensusJob;
   readonly activity: Activity;
   readonly indexer: Indexer;

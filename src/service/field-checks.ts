@@ -101,7 +101,10 @@ export class FieldChecks {
     return undefined;
   }
 
-  /** A fencing token as a decimal string. 0 is allowed only for a caller that runs unguarded. */
+  /**
+   * A fencing token as a decimal string. `zeroAllowed` is for `fail_open`, where an effect without a record has token
+   * 0.
+   */
   token(field: string, value: string, zeroAllowed: boolean): FencingToken {
     const token = BigInt(value);
     if (token === 0n && !zeroAllowed) this.reject(field, "is required: the token that Begin or Acquire returned");
@@ -126,7 +129,7 @@ export class FieldChecks {
     return Object.values(table)[0] as T;
   }
 
-  /** Reads a result from an operator. A field that is too long is rejected, except the body, which is then omitted. */
+  /** Reads a result from an operator. A field that is too long is rejected. The body's size is not checked here. */
   result(value: Result__Output | null): ResultInput | undefined {
     if (value === null) return undefined;
     this.text("result.content_type", value.contentType, CONTENT_TYPE);

@@ -9,7 +9,10 @@ import { observe } from "./observe.ts";
 
 /** A lease is renewed after this share of its length, which leaves time to retry a failed renewal. */
 const RENEW_SHARE = 1 / 3;
-/** A loss is reported while this share of the last reported validity is left, so that the holder has time to stop. */
+/**
+ * If no renewal succeeds, the lease is reported as lost while this share of its validity is still left, so that the
+ * holder has time to stop.
+ */
 const LOSS_MARGIN_SHARE = 1 / 8;
 /** The pause after a failed renewal: this share of the lease's length, within the bounds below. */
 const RETRY_SHARE = 1 / 20;
@@ -23,7 +26,7 @@ export interface LeaseKeepAliveCall {
   readonly ttlMs: DurationMs;
   /** The lease is renewed only while the holder sends a message at least this often; 0 for no such condition. */
   readonly everyMs: DurationMs;
-  /** The remaining validity according to the holder; 0 if it is unknown. */
+  /** How long the lease is still valid according to the holder; 0 if the holder did not specify it. */
   readonly validityMs: DurationMs;
 }
 
@@ -41,9 +44,11 @@ interface Listener {
 }
 
 /**
- * Renews a lease until it is lost or this object is closed, and reports a loss before the last reported validity ends.
- * It uses only the monotonic clock. If the holder gives no validity, a third of the lease is assumed, because a holder
- * should start the keep-alive before less is left.
+ * Renews a lease until it is lost or this object is closed. Each renewal reports a validity: how long the holder may
+ * rely on the lease. A loss is reported before the last validity ends. Only the monotonic clock is used.
+ *
+ * If the holder gives no initial validity, a third of the lease's length is assumed, because holders should start the
+ * keep-alive while at least that much is left.
  */
 export class LeaseHeartbeat {
   readonly #deps: Deps;
@@ -55,9 +60,12 @@ export class LeaseHeartbeat {
   #wake = new AbortController();
   /** True if the holder requested a renewal after the current one was sent. */
   #mustRenewAgain = false;
+  /** True if the holder has sent no message for `everyMs`. Renewals then pause. */
   #silent = false;
   #lossReason = "no renewal succeeded in time";
-  /** When the last reported validity ends, and when its loss is reported, in ms on the monotonic clock. */
+  /**
+   * When the last reported validity ends, and when the lease will be reported as lost, in ms on the monotonic clock.
+   */
   #validUntil: number;
   #lossAt: number;
   #stopLossTimer = () => {};

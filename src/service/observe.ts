@@ -89,7 +89,8 @@ export function observeComplete({ counters, tracing, logger }: Deps, address: Re
 }
 
 /**
- * Links to the first attempt's trace only if the result was not stored normally, as for an attempt that was taken over.
+ * Adds the outcome to the span. The span links to the first attempt's trace only if the outcome is not `stored`, for
+ * example if this attempt was taken over.
  */
 function traceComplete(tracing: Deps["tracing"], address: RecordAddress, outcome: CompleteOutcome): void {
   if (tracing.current() === undefined) return;

@@ -1,6 +1,9 @@
 /**
- * Recognizes a retry as a duplicate even if an upgrade has changed its record's address. The old address is only read.
- * Other services or tenants may still write there, so only records without the owner mark count.
+ * Recognizes a retry as a duplicate even if an upgrade of the sidecar has changed its record's address. The old address
+ * is only read, never written.
+ *
+ * It may now be the current address of another service or tenant, whose records must be ignored. To distinguish them,
+ * current versions add a mark to a record's `owner`. Only an unmarked record was written by an earlier version.
  */
 import { hostname } from "node:os";
 import type { RecordAddress } from "../domain/address.ts";
@@ -12,23 +15,24 @@ import type { OrderingMode, OutOfOrder } from "../domain/stream.ts";
 import type { StreamStatus } from "../domain/stream-status.ts";
 import type { IdempotencyStore, SequenceStore } from "../store/port.ts";
 
-/** Stored in records, so it must never change. Earlier builds wrote the bare host name, which has no slash. */
+/** Stored in records, so it must never change. Earlier versions wrote the bare host name, which has no slash. */
 const OWNER_MARK = "/proxy";
 
 /** The `owner` of every record that the proxy writes, whether or not its address has changed. */
 export const MARKED_OWNER = hostname().slice(0, 64) + OWNER_MARK;
 
-/** A record without an owner cannot be attributed to an earlier build, so it counts as marked. */
+/** A record without an owner cannot be attributed to an earlier version, so it counts as marked. */
 export function isMarked(owner: string): boolean {
   return owner === "" || owner.endsWith(OWNER_MARK);
 }
 
-/** Wraps the store's `begin` so that it also checks what an earlier build stored at `oldAddress`. */
+/** Wraps the store's `begin` so that it also checks what an earlier version stored at `oldAddress`. */
 export function withOldAddress(store: IdempotencyStore, oldAddress: RecordAddress): Pick<IdempotencyStore, "begin"> {
   return {
     async begin(at, command, options) {
       const mode = oldAddress.stream === "" ? undefined : command.ordering?.mode;
-      // Read the stream first: if another service has moved it with this event, its marked record is then visible.
+      // Read the stream before the record. If another service has advanced the old stream with this event, the second
+      // read is then sure to find that service's marked record, and the position is not copied.
       const oldStream = mode && (await store.sequences.read(oldAddress));
       const found = await store.get(oldAddress);
       if (found.kind === "found" && isMarked(found.record.owner)) return store.begin(at, command, options);
@@ -44,7 +48,7 @@ export function withOldAddress(store: IdempotencyStore, oldAddress: RecordAddres
   };
 }
 
-/** The outcome of a Begin on a finished, running or held record; undefined if another attempt may start. */
+/** The outcome of a Begin on the record at the old address; undefined if another attempt may start. */
 function duplicateOutcome(
   { record, now }: Extract<GetOutcome, { kind: "found" }>,
   command: BeginCommand,
@@ -58,7 +62,10 @@ function duplicateOutcome(
   return { kind: "unresolved", record, now };
 }
 
-/** Starts an unknown stream at the old stream's position. Returns an outcome while that position may still change. */
+/**
+ * If the new stream is not stored yet, starts it at the old stream's position. Returns `stream_busy` instead while an
+ * attempt is running in the old stream, because the position may still change.
+ */
 async function inheritPosition(
   sequences: SequenceStore,
   at: RecordAddress,
@@ -71,7 +78,8 @@ async function inheritPosition(
     return { kind: "stream_busy", expectedSequence: last + 1n, streamEpoch: epoch, leaseLeftMs };
   }
   if (last < 0n) return undefined;
-  // Neither call moves a stream back if another sidecar was faster. Only Advance keeps the tiebreak.
+  // Neither call moves the new stream back if another sidecar has created it meanwhile. `last_write_wins` needs
+  // Advance, because Reset cannot set the tiebreak.
   if (mode === "last_write_wins") {
     await sequences.advance(at, { mode, sequence: last, expected: 0n, epoch, tiebreak, attemptId: "" });
   } else await sequences.reset(at, { expectedLast: undefined, to: last, epoch, onlyKnown: false });

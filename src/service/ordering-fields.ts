@@ -11,6 +11,7 @@ export const ORDERING_MODE = {
 
 const UNKNOWN_STREAM = { REQUIRE_INITIAL: "require_initial", ADOPT: "adopt" } as const;
 const TERMINAL_FAILURE = { BLOCK: "block", SKIP: "skip" } as const;
+/** The default first sequence number of a stream. */
 const INITIAL = 1n;
 
 /** Returns undefined if the request has no ordering. `stream` is the stream in the request's address. */

@@ -27,13 +27,14 @@ import { reportedDigest, type StoredResult } from "../domain/result.ts";
 export interface RecordView {
   /** The stored result, without its body if that has expired. */
   readonly result?: boolean;
-  /** Without `result`: the names of the result's fields that were too long to store. */
+  /** If `result` is not set, includes only the names of the result's fields that were too long to store. */
   readonly omitted?: boolean;
   readonly checkpoint?: boolean;
   /** Earlier attempts, and the start and trace of the latest one. */
   readonly history?: boolean;
   /**
-   * The fencing token, for a caller that may resolve the record. A duplicate of a running attempt must not learn it.
+   * The fencing token, for a caller that may resolve the record. A duplicate of a running attempt must not get the
+   * token, because it could then complete that attempt.
    */
   readonly token?: boolean;
   /** For the role `observer`: the result and the checkpoint are described, but their content is left out. */
@@ -112,7 +113,7 @@ export function attemptMessage(outcome: BeginOutcome & { kind: "started" }): Att
     takeover,
     resumed,
     maybeExecuted: record.maybeExecuted,
-    // Released clients would pass a cause to the effect as its recovery point.
+    // A checkpoint with this prefix only explains a failure. Released clients would take it for saved progress.
     checkpoint: record.checkpoint?.name.startsWith(CAUSE_PREFIX) ? null : checkpointMessage(record.checkpoint),
   };
 }
@@ -134,7 +135,7 @@ function checkpointShown(checkpoint: Checkpoint | undefined, { redacted }: Recor
   return redacted === true && message !== null ? { ...message, data: Buffer.alloc(0) } : message;
 }
 
-/** Lists the hidden fields in `omitted`, so that the result is not mistaken for an empty one. */
+/** The result without its content. The removed fields are listed in `omitted`, so that it does not look empty. */
 function redactedResult({ contentType, bodySize, metadata, reference, omitted }: StoredResult): ResultMessage {
   const present = { body: bodySize > 0, reference: reference !== "", metadata: [...metadata].length > 0 };
   const hidden = Object.entries(present).flatMap(([field, isPresent]) => (isPresent ? [field] : []));

@@ -1,4 +1,4 @@
-/** Measures the results and checkpoints in messages, for the response budget. All other fields are small. */
+/** Measures the results and checkpoints in messages, to limit the memory of responses. All other fields are small. */
 import type { ResponseBudget } from "./response-memory.ts";
 
 interface Content {
@@ -29,7 +29,10 @@ export function resultsFor({ address, waitMs = "0", items }: Request): number {
   return address !== undefined && waitMs === "0" ? 1 : 0;
 }
 
-/** Reports the result sizes of a Complete or CompleteBatch to the budget. A missing result counts as 0 bytes. */
+/**
+ * Reports the result sizes of a Complete or CompleteBatch to the budget, which estimates future responses from them. A
+ * missing result counts as 0 bytes.
+ */
 export function observeResultSizes({ kind, result, items }: Request, budget: ResponseBudget): void {
   if (kind !== undefined) budget.observe(lengthOf(result?.body));
   if (items !== undefined) for (const item of items) observeResultSizes(item, budget);

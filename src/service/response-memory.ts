@@ -3,7 +3,8 @@ import { MESSAGE_BYTES_MAX } from "../base/limits.ts";
 import { runAfter } from "../base/wait.ts";
 
 /**
- * The memory for results in responses that are not yet read, bytes. It fits a busy sidecar in a container of 256 MiB.
+ * Total memory for results in responses that callers have not read yet, bytes. With this limit, a busy sidecar fits in
+ * a container of 256 MiB.
  */
 const BYTES_MAX = 32 * 1024 * 1024;
 /** The share of the free memory that one gRPC stream may use. */
@@ -12,7 +13,7 @@ const STREAM_SHARE = 1 / 4;
 const UNREAD_MS_MAX = 1000;
 /** The retry delay of a rejected call, ms. */
 const RETRY_AFTER_MS = 100;
-/** The size estimate shrinks by one part in this many with each smaller result. */
+/** Each smaller result lowers the estimated result size by the fraction 1 / `DECAY_RESULTS`. */
 const DECAY_RESULTS = 256;
 
 /** The memory that calls reserve for their responses: either all of it, or one gRPC stream's part. */
@@ -52,8 +53,10 @@ export class ResponseMemory implements ResponseBudget {
   #expected = 0;
   /** The largest recent result, bytes. */
   #longest: number;
+  /** The calls that wait for memory, in arrival order. */
   readonly #line: Waiter[] = [];
   #cancelTimer: (() => void) | undefined;
+  /** True from a timeout of the waiters until a response is read. Meanwhile a call that does not fit is rejected. */
   #stuck = false;
 
   /** @param resultMax The largest allowed result, bytes. It is the estimate until real results have been seen. */
@@ -61,7 +64,10 @@ export class ResponseMemory implements ResponseBudget {
     this.#longest = resultMax;
   }
 
-  /** The most that one gRPC stream may use now, bytes. Streams that are not read always leave some for the next one. */
+  /**
+   * The most that one gRPC stream may use now, bytes. It is a share of what is free, so streams whose callers do not
+   * read can never take all the memory.
+   */
   get streamMax(): number {
     return (BYTES_MAX - this.#unread) * STREAM_SHARE;
   }
@@ -114,7 +120,8 @@ export class ResponseMemory implements ResponseBudget {
       this.#expected += next.bytes;
       next.start();
     }
-    // Running calls end within the store's timeout, but a caller may never read its response.
+    // Start the timeout only if unread responses alone block the waiters. Running calls end within the store's timeout,
+    // but a caller may never read its response.
     if (this.#line.length > 0 && this.#expected === 0)
       this.#cancelTimer ??= runAfter(UNREAD_MS_MAX, () => this.#rejectWaiters());
   }

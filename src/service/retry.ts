@@ -4,19 +4,20 @@ import { sleep } from "../base/wait.ts";
 import type { CallResult } from "./call.ts";
 import type { ErrorStatus } from "./status.ts";
 
-/** While this many requests are being retried, a further one returns its first error. */
+/** Maximum number of calls of kind `request` that are retried at one time. Any further call returns its first error. */
 const RETRYING_REQUESTS_MAX = 1024;
-/** All cleanups together retry about once per this interval, ms. */
+/** Calls of kind `cleanup` are spaced so that, all together, they retry about once per this interval, ms. */
 const CLEANUP_INTERVAL_MS = 1;
 const CLEANUP_PAUSE_MS_MAX = 10_000;
 
-/** The calls of this process that are being retried. */
+/** The number of calls that this process is retrying, by kind. */
 const retrying = { request: 0, cleanup: 0, result: 0 };
 
 export interface RetryOptions {
   /**
-   * A `request` has not run, so its retries are limited and its client can retry instead. A `cleanup` frees a key, and
-   * may be delayed but not dropped. Retries that store the `result` of an effect are not limited.
+   * - `request`: the effect has not run, so the call may be given up, and its client can retry instead.
+   * - `cleanup`: the call frees a key. Its retries are slowed down when there are many, but are not skipped.
+   * - `result`: the call stores the result of an effect. Only `forMs` limits its retries.
    */
   readonly kind: keyof typeof retrying;
   readonly forMs: number;

@@ -1,9 +1,12 @@
-/** Token 0 marks an effect that runs without a record, which `fail_open` allows while the store is unavailable. */
+/**
+ * With `fail_open`, an effect may run "unguarded" while the store is unavailable: without a record, and so without
+ * deduplication. Its fencing token is 0.
+ */
 import type { FencingToken } from "../base/units.ts";
 import type { RecordAddress } from "../domain/address.ts";
 import { policies, type ServiceDeps } from "./context.ts";
 
-/** True if the caller runs without a token, so that there is no record to change. */
+/** True if the effect runs without a record, so that a call with this token has nothing to change. */
 export function isUnguarded(token: FencingToken): boolean {
   return token === 0n;
 }

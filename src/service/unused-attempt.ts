@@ -1,6 +1,6 @@
 /**
- * The store may write a Begin and then be unavailable for longer than its lease. A retry of that Begin
- * would find an unknown outcome, although the effect never ran.
+ * The store may write a Begin, fail to respond, and stay unavailable until the new attempt's lease has lapsed. A retry
+ * of that Begin would then find an unknown outcome, although the effect never ran.
  */
 import type { BeginCommand, BeginOutcome } from "../domain/begin.ts";
 import type { IdempotencyStore } from "../store/port.ts";
@@ -8,15 +8,16 @@ import type { IdempotencyStore } from "../store/port.ts";
 type BeginStore = Pick<IdempotencyStore, "begin">;
 type Unresolved = Extract<BeginOutcome, { readonly kind: "unresolved" }>;
 
-/** True if the key is held only by an attempt that an earlier try of this Begin started. */
+/** True if the Begin is blocked only by a lapsed attempt that an earlier try of the same Begin started. */
 export function isOwnLapsedAttempt(outcome: BeginOutcome, { attemptId }: BeginCommand): outcome is Unresolved {
   if (outcome.kind !== "unresolved") return false;
   return outcome.record.state === "in_progress" && outcome.record.attemptId === attemptId;
 }
 
 /**
- * Wraps `begin` so that it releases a lapsed attempt with its own attempt id, and starts again. This is safe only for
- * a caller that never repeats a Begin once it has started the effect, so clients get `own_attempt` instead.
+ * Wraps `begin` so that it releases a lapsed attempt that has its own attempt id, and starts again. This is safe only
+ * if the caller never repeats a Begin after it has started the effect. The sidecar cannot know that of external
+ * clients, so it only sets `own_attempt` in their response and lets them decide.
  */
 export function releasingUnusedAttempt(inner: BeginStore, store: Pick<IdempotencyStore, "release">): BeginStore {
   return {

@@ -47,8 +47,8 @@ export class Waiters {
 
   /**
    * Calls `read` until its value is final, `forMs` has passed or the caller has disconnected. `read` is called at least
-   * once, and passes its flag to the store. It returns `validForMs`: how long the value stays the same unless the store
-   * notifies, or undefined if the value is final.
+   * once, and must pass `notifyWhenEnded` on to the store. Its `validForMs` is the longest time to sleep before the
+   * next read if no notification comes, or undefined if the value is final.
    */
   async until<T>(
     at: RecordAddress,
@@ -79,7 +79,7 @@ export class Waiters {
         }
         ended ??= this.#waits.started("record");
         await sleep(Math.min(validForMs, left, RE_READ_MS_MAX), AbortSignal.any([wake.signal, disconnected]));
-        // Do not read again: a Begin for a disconnected caller would start an attempt that nobody runs.
+        // Do not read again: a Begin for a disconnected caller would start an attempt that is never run.
         if (disconnected.aborted) {
           end = "gone";
           return value;

@@ -2,9 +2,13 @@
 
 export const CONFIRM = "run onceward accept-loss";
 
-/** Comes before {@link CONFIRM}: once the loss is accepted, retries run the effects that a backup would block. */
+/**
+ * Advice to print before {@link CONFIRM}. Once the loss is accepted, retries run the effects whose records were lost.
+ * Merging a backup first restores those records.
+ */
 export const MERGE_FIRST = 'first merge a backup with "onceward copy file:BACKUP STORE --merge --pause"';
 
+/** The start of a sentence that ends with {@link CONFIRM}. */
 export const EMPTY_STORE = `it is empty. If it had data, ${MERGE_FIRST}. If it is new, or you accept the loss`;
 
 export function movedReason(to: string): string {

@@ -1,4 +1,4 @@
-/** Filters unfinished records, and counts them by the state that callers see. */
+/** A census counts the unfinished records of a namespace by state. This file also has the filter for listing them. */
 
 import { durationMs } from "../base/units.ts";
 import { type RecordAsOf, type RecordState, recordState, type UnfinishedRecord } from "../domain/record.ts";

@@ -8,7 +8,10 @@ function rootCauseMessage(cause: unknown): string {
   return cause.cause instanceof Error ? rootCauseMessage(cause.cause) : cause.message;
 }
 
-/** Explains why a directory cannot be used and how to fix that, from an error of Node or LevelDB. */
+/**
+ * Turns an error of Node or LevelDB into a message that explains why a directory cannot be used and how to fix that.
+ * `orElse` is a second remedy, which ends the message.
+ */
 export function withRemedy(cause: unknown, orElse = "or set ONCEWARD_STORE to another directory"): string {
   const message = rootCauseMessage(cause);
   if (/EROFS|read-only file system/i.test(message)) {

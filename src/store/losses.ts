@@ -1,4 +1,4 @@
-/** The losses that a store knows of: how they are stored beside the records, and how operators see them. */
+/** Stores and reports losses: the periods in which a store may have lost acknowledged writes. */
 import { type DurationMs, type EpochMs, epochUs, toEpochMs } from "../base/units.ts";
 import type { Loss } from "../domain/loss.ts";
 import type { GapWindow, StoreStatus } from "./port.ts";
@@ -17,7 +17,7 @@ export function writeLosses(losses: readonly Loss[]): string {
 /** Reads what {@link writeLosses} wrote; empty if the string is not such a list. */
 export function readLosses(text: string): readonly Loss[] {
   try {
-    const found = JSON.parse(text) as ReadonlyArray<Record<keyof Loss, unknown>>; // checked by the constructors
+    const found = JSON.parse(text) as ReadonlyArray<Record<keyof Loss, unknown>>; // the values are validated below
     return found.map(({ from, to, what }) => ({
       from: epochUs(Number(from)),
       to: epochUs(Number(to)),
@@ -28,12 +28,18 @@ export function readLosses(text: string): readonly Loss[] {
   }
 }
 
-/** Drops the losses that ended so long ago that a late Complete can no longer restore a record from them. */
+/**
+ * A late Complete can recreate a lost record, but only within `retentionMax` of its Begin. This drops the losses that
+ * ended longer ago than that.
+ */
 export function relevantLosses(losses: readonly Loss[], now: EpochMs, retentionMax: DurationMs): readonly Loss[] {
   return losses.filter(({ to }) => toEpochMs(to) + retentionMax >= now);
 }
 
-/** The gap windows of the detected losses, and a warning about the latest one. */
+/**
+ * The gap windows of the detected losses, and a warning about the latest one. `what` is a loss's description. If it is
+ * empty, the period is only the time before the store's data begins, which is not reported.
+ */
 export function lossReport(losses: readonly Loss[], shard: string): Pick<StoreStatus, "gaps" | "warnings"> {
   const noticed = losses.filter(({ what }) => what !== "");
   const gaps = noticed.map(({ from, to }): GapWindow => ({ shard, from: toEpochMs(from), to: toEpochMs(to) }));

@@ -18,8 +18,8 @@ type CallTarget = RecordAddress | ReadonlyArray<{ readonly at: RecordAddress }>;
 type Observe = <T>(transition: string, target: CallTarget, call: () => Promise<T>) => Promise<T>;
 
 /**
- * Wraps a store so that each transition is timed, and becomes a span if the current call is traced. Promises are
- * returned unchanged, so the wrapper delays no response.
+ * Wraps a store so that each call on a record or stream (a transition) is timed, and becomes a span if the current RPC
+ * is traced. The store's promises are returned unchanged, so the wrapper delays no response.
  */
 export function observedStore(store: IdempotencyStore, observers: Observers): IdempotencyStore {
   const observe = createObserver(store, observers);

@@ -35,11 +35,11 @@ import type { IndexStore } from "./indexes/port.ts";
 
 export interface StoreCallOptions {
   /**
-   * Makes the store wake this address's watchers, in all processes, when the attempt that this call finds ends. Call
-   * `watch` first and read afterwards, so that an attempt that ends in between is not missed.
+   * If this call finds a running attempt, the store wakes the address's watchers in all processes when that attempt
+   * ends. Call `watch` before this call, so that an attempt that ends in between is not missed.
    */
   readonly notifyWhenEnded?: boolean;
-  /** True for a Begin that is repeated while it waits. It was counted as a duplicate the first time. */
+  /** True if this Begin must not be counted as a duplicate, for example because a waiting call is repeating it. */
   readonly isRepeat?: boolean;
 }
 
@@ -68,7 +68,9 @@ export interface IdempotencyStore {
   release(at: RecordAddress, command: ReleaseCommand): Promise<ReleaseOutcome>;
   resolve(at: RecordAddress, command: ResolveCommand): Promise<ResolveOutcome>;
   forget(at: RecordAddress, command: ForgetCommand): Promise<ForgetOutcome>;
-  /** Removes a finished record's result and errors. Its retention and everything that decides a Begin stay. */
+  /**
+   * Removes a finished record's result and error messages. The record keeps its expiry, and still blocks duplicates.
+   */
   erase(at: RecordAddress): Promise<EraseOutcome>;
   get(at: RecordAddress, options?: StoreCallOptions): Promise<GetOutcome>;
   /** The streams that order this store's records. */
@@ -78,7 +80,7 @@ export interface IdempotencyStore {
   readonly formats: StoreFormats;
   /** Lists unfinished records of one namespace from an index, without scanning all records. */
   list(query: ListQuery): Promise<ListPage>;
-  /** Counts the same records, which is cheaper than reading them. */
+  /** Counts the records that {@link list} would return, by state. That is cheaper than reading them. */
   census(query: CensusQuery): Promise<CensusPage>;
   /**
    * Calls `wake` whenever an attempt of the address may have ended. A notification can be lost, so also use a timer.
@@ -87,29 +89,31 @@ export interface IdempotencyStore {
   /** The name of the shard that holds an address, for people to read. */
   shardOf(at: RecordAddress): string;
   /**
-   * Records that these lease nodes grant leases from now on. Returns true if no sidecar of this store can have granted
-   * leases before. Absent if the store has no other sidecars.
+   * Records that `nodes`, a quorum of separate servers, grants the leases from now on. Returns true if no sidecar of
+   * this store can have granted leases before. The method is absent if the store cannot be shared between sidecars.
    */
   firstLeases?(nodes: string): Promise<boolean>;
-  /** Absent if the store does not start at all after a loss. */
+  /** Absent for a store that fails to start after a loss of data, instead of waiting for an operator to confirm it. */
   readonly lossConfirmation?: LossConfirmation;
-  /** Absent if `onceward copy` can connect to the store while it serves. */
+  /** Present only for a store that no other process can open. `onceward copy` then reaches it through the sidecar. */
   readonly own?: OwnStore;
   /** Whether calls can be served now, with warnings for operators. It does no I/O. */
   status(): StoreStatus;
   close(): Promise<void>;
 }
 
-/** What `onceward copy` needs of a store that only the sidecar's process can open. Calls are served meanwhile. */
+/**
+ * What `onceward copy` needs of a store that only the sidecar's process can open. The store keeps serving meanwhile.
+ */
 export interface OwnStore {
   snapshot(): Promise<StoreSnapshot>;
   mergeTarget(): Promise<MergeTarget>;
 }
 
 export interface StoreSnapshot {
-  /** It never changes, and must be closed. */
+  /** Reads the snapshot, which later writes do not change. The caller must close it. */
   readonly source: CopySource;
-  /** It has every write that was acknowledged before this time. */
+  /** The snapshot has every write that was acknowledged before this time. */
   readonly takenAt: EpochMs;
 }
 
@@ -117,7 +121,7 @@ export interface StoreSnapshot {
 export interface SequenceStore {
   advance(at: StreamAddress, command: AdvanceCommand): Promise<AdvanceOutcome>;
   reset(at: StreamAddress, command: ResetCommand): Promise<ResetOutcome>;
-  /** Returns a stream's position; undefined if the stream is unknown. */
+  /** Returns a stream's position; undefined if the stream is not stored. */
   read(at: StreamAddress): Promise<StreamStatus | undefined>;
 }
 
@@ -137,16 +141,18 @@ export interface LeaseStore {
   /** Extends the lease. It never gets shorter. */
   renew(at: LeaseAddress, command: LeaseRenewCommand): Promise<LeaseRenewOutcome>;
   release(at: LeaseAddress, handle: LeaseHandle): Promise<LeaseReleaseOutcome>;
-  /** Reads who holds the lease; undefined if nobody does. */
+  /** Reads who holds the lease; undefined if it is not held. */
   inspect(at: LeaseAddress): Promise<HeldLease | undefined>;
   /** Lists the leases that are held in a namespace. `cursor` works like that of {@link ListQuery}. */
   list(query: LeaseQuery): Promise<{ readonly leases: readonly HeldLease[]; readonly next: string }>;
   /**
    * Ends a lease and makes its token stale. With `token`, only the lease that has this token is ended; 0 or absent
-   * means any. A store of kind `store` writes `audit` in the same step.
+   * means any. If leases are kept in the record store, the audit log entry `audit` is written in the same atomic step.
    */
   forceRelease(at: LeaseAddress, token?: FencingToken, audit?: AuditWrite): Promise<ForceReleaseOutcome>;
-  /** Checks a token. It rejects with `STORE_UNAVAILABLE` if the token is higher than every known one. */
+  /**
+   * Checks whether a token is the resource's latest. Rejects with `STORE_UNAVAILABLE` if it is above every known one.
+   */
   checkFence(at: LeaseAddress, token: FencingToken): Promise<CheckFenceOutcome>;
   /** Calls `wake` when a lease may have ended, like {@link IdempotencyStore.watch}. */
   watch(at: LeaseAddress, wake: () => void): LeaseWatch;
@@ -161,7 +167,7 @@ export interface LeaseQuery {
 }
 
 export interface LeaseStoreStatus {
-  /** `store` means that leases are kept in the record store, without separate lease nodes. */
+  /** `store`: leases are kept in the record store. `quorum`: a majority of separate Redis nodes grants each lease. */
   readonly kind: "store" | "quorum";
   readonly serving: boolean;
   /** Why no calls are served, for an operator; empty while serving. */
@@ -176,7 +182,10 @@ export interface LeaseStoreStatus {
 export interface LeaseNodeStatus {
   /** Host and port, without credentials. */
   readonly address: string;
-  /** `joining` means that the node responds but has lost its data. It votes again when that is safe. */
+  /**
+   * A `voting` node counts toward the majority. A `joining` node responds but has lost its data, so it counts again
+   * only once that is safe.
+   */
   readonly state: "voting" | "unavailable" | "joining";
   /** Why the node does not vote, for an operator; empty while it votes. */
   readonly reason: string;
@@ -235,11 +244,13 @@ export interface StoreStatus {
   /** Why no calls are served, for an operator; empty while serving. */
   readonly reason: string;
   /**
-   * True if the shards belong to another shard table. Every call is then rejected, even with `fail_open`, until the
-   * settings are corrected.
+   * True if the shards were set up with another list of shards than this sidecar's settings have. Every call is then
+   * rejected, even with `fail_open`, until the settings are corrected.
    */
   readonly wrongTable?: boolean;
-  /** True if a server is up but does not allow what every call needs. Such calls never fail open. */
+  /**
+   * True if a server is up but lacks a feature or permission that every call needs. `fail_open` then does not apply.
+   */
   readonly isUnsupported?: boolean;
   readonly shards: readonly ShardStatus[];
   /** What an acknowledged write survives, for an operator. */
@@ -257,6 +268,7 @@ export interface ShardStatus {
   readonly state: "serving" | "unavailable" | "refused";
   /** Why the shard does not serve, for an operator; empty while it does. */
   readonly reason: string;
+  /** How many of the hash slots, among which addresses are divided, belong to this shard. */
   readonly slots: number;
   /** For a master of a Redis Cluster, the lanes that it holds, such as `0-20,43`. */
   readonly lanes?: string;
@@ -298,16 +310,19 @@ export function describeSlot(shard: string, slot: Slot): string {
 }
 
 /**
- * Tells the operator why a store cannot be opened as configured: another process holds the directory, the data is from
- * a newer version, or the shards belong to another table. A Redis that is merely down does not cause it.
+ * Explains to the operator why a store cannot be opened as configured: another process holds the directory, the data is
+ * from a newer version, or the shards were set up with another list of shards. A Redis that is down does not cause it.
  */
 export class StoreOpenError extends Error {}
 
-/** Reads and raises a store's format. Calls reject with `STORE_UNAVAILABLE` unless every shard is served. */
+/**
+ * Reads and upgrades the version of a store's data format. Calls reject with `STORE_UNAVAILABLE` unless every shard is
+ * served.
+ */
 export interface StoreFormats {
   /** The lowest format of any shard, as last seen; undefined if no shard was served yet. It does no I/O. */
   current(): StoreFormat | undefined;
-  /** Reads the format from the store, and looks for sidecars that an upgrade would stop. */
+  /** Reads the format from the store, and finds the sidecars that are too old to work after an upgrade. */
   check(): Promise<FormatCheck>;
   /** Raises every shard to the latest format. No other call fails meanwhile, and it is safe to repeat. */
   upgrade(): Promise<void>;
@@ -324,7 +339,7 @@ interface OldSidecar {
   readonly lastWriteAt: EpochMs;
 }
 
-/** Lets an operator confirm the shards that strict mode does not serve because they are empty or have lost writes. */
+/** In strict mode, a shard that is empty or has lost writes is not served until an operator confirms it. */
 export interface LossConfirmation {
   /** The shards that wait for a confirmation. It does no I/O. */
   waiting(): ReadonlyArray<{ readonly name: string; readonly reason: string }>;

@@ -40,9 +40,10 @@ const LEASE_TOTAL_MS = durationMs(36_500 * 86_400_000);
 /** Matches any lease. */
 const ANY_TOKEN = fencingToken(0n);
 
-/** Length of the renewal by which CheckFence tests a token when no record is left, ms. */
+/** Length of the renewal that `#checkTombstone` sends to test a token, ms. */
 const PROBE_LEASE_MS = durationMs(1);
 
+/** Describes for operators, by kind of store, what keeps the fencing tokens increasing. */
 const FENCE_TEXT = {
   embedded: "one node, the store on this disk; tokens repeat only if the disk loses data and its clock is set back",
   postgres:
@@ -55,8 +56,10 @@ const FENCE_TEXT = {
 
 /**
  * Stores leases in the record store. A lease is an attempt that is never completed, so holders exclude each other as
- * attempts do, and a resource's fencing token is its record's. A token is never reused. The lease id can therefore be
- * checked in a separate read: the following atomic call checks the token, which belongs to only that lease id.
+ * attempts do, and the lease's fencing token is the attempt's.
+ *
+ * Renew and release check the lease id in a separate read before their atomic call. That is safe because the atomic
+ * call checks the token, and a token is never given to a second lease id.
  */
 export class RecordLeases implements LeaseStore {
   readonly #store: IdempotencyStore;
@@ -72,7 +75,8 @@ export class RecordLeases implements LeaseStore {
   async acquire(at: LeaseAddress, command: AcquireCommand): Promise<AcquireOutcome> {
     const calledAt = monotonicMs();
     const address = leaseRecordAddress(at);
-    // Repeated attempts to take a lease are not counted as duplicates, because nobody reads that number.
+    // With `isRepeat`, failed tries to take a lease are not counted as duplicates. That count is never shown for
+    // leases.
     const options = { notifyWhenEnded: this.#watchers.has(locationOf(address).id), isRepeat: true };
     const outcome = await this.#store.begin(address, toBeginCommand(command), options);
     switch (outcome.kind) {
@@ -121,7 +125,7 @@ export class RecordLeases implements LeaseStore {
   async release(at: LeaseAddress, handle: LeaseHandle): Promise<LeaseReleaseOutcome> {
     const address = leaseRecordAddress(at);
     const found = await this.#store.get(address);
-    // A released lease has no lease id any more. Then the token alone decides, and nothing changes.
+    // A released record no longer has a lease id. A retried release is then checked by its token, and changes nothing.
     const isOther =
       found.kind === "found" && found.record.state === "in_progress" && !matchesHandle(found.record, handle);
     if (isOther) return { kind: "lost" };
@@ -146,7 +150,8 @@ export class RecordLeases implements LeaseStore {
   }
 
   /**
-   * Checks the lease and revokes it in one atomic call, so that a holder never loses it when the outcome is `not_held`.
+   * Checks the lease and revokes it in one atomic call. With two calls, a lease acquired in between could be revoked
+   * although the outcome is `not_held`.
    */
   async forceRelease(at: LeaseAddress, token = ANY_TOKEN, audit?: AuditWrite): Promise<ForceReleaseOutcome> {
     const command = { fenceMs: LAST_TOKEN_RETENTION_MS, token, reportWasLive: true, audit };
@@ -165,9 +170,10 @@ export class RecordLeases implements LeaseStore {
   }
 
   /**
-   * Checks a token when Get finds no record. Get hides the forgotten record that a forced release leaves, but a renewal
-   * with a lower token is rejected as fenced. That renewal cannot extend a real lease: tokens are never reused, so no
-   * newer record has this one. Even for a guessed token, a renewal of 1 ms extends nothing.
+   * Checks a token when Get finds no record. A forced release leaves a forgotten record, which Get hides. Renew does
+   * see that record, and reports an earlier token as `fenced`, so a renewal is used to read it. This cannot extend a
+   * lease that was acquired meanwhile: that lease has a new token, and even if the caller guessed it, the renewal is
+   * for 1 ms.
    */
   async #checkTombstone(address: RecordAddress, token: FencingToken): Promise<CheckFenceOutcome> {
     const probe = { token, leaseMs: PROBE_LEASE_MS, leaseTotalMs: LEASE_TOTAL_MS, retention: RETENTION };
@@ -234,8 +240,8 @@ function toBeginCommand({ leaseId, owner, ttlMs }: AcquireCommand): BeginCommand
 }
 
 /**
- * Fails for outcomes that the record of a lease cannot have: it is never completed, held or ordered, and has no
- * fingerprint.
+ * Fails for outcomes that the record of a lease cannot have: it is never completed, never waits for an operator, and
+ * has neither an ordering nor a fingerprint.
  */
 function unexpectedOutcome({ kind }: BeginOutcome): never {
   invariant(false, `the record of a lease is running or released, and its Begin is never ${kind}`);

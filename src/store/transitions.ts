@@ -1,4 +1,4 @@
-/** The record and stream calls of every store that decides in TypeScript. Redis decides in Lua instead. */
+/** The record and stream calls of every store that decides their outcomes in TypeScript. Redis decides in Lua. */
 import { durationMs, type EpochMs, epochMs, fencingToken } from "../base/units.ts";
 import type { RecordAddress, StreamAddress } from "../domain/address.ts";
 import { decideAdvance, type StreamDecision } from "../domain/advance.ts";
@@ -20,31 +20,34 @@ import type { SequenceStore, StoreCall, StoreCallOptions } from "./port.ts";
 
 /** One call on a record. */
 export interface Transition<Outcome> {
-  /** It is pure, so a store may repeat it after a conflict. */
+  /** Computes the outcome and the writes. It is pure, so a store may call it again after a write conflict. */
   readonly decide: (record: StoredRecord | undefined, at: TransitionContext) => Decision<Outcome>;
   /** Set by Begin, so that a store can predict when the record will expire. */
   readonly retention?: Retention;
-  /** Set by Forget, which then works even if the stream is corrupt. With `anything`, the record may be corrupt too. */
+  /**
+   * Set by Forget, which must work even if the record's stream is corrupt. With `readable`, the record itself must be
+   * intact. With `anything`, it may be corrupt too.
+   */
   readonly forgets?: "readable" | "anything";
   readonly notifyWhenEnded?: boolean | undefined;
   /**
-   * An outcome that confirms an earlier write to a retry. The store must make that write durable before it responds,
-   * because the first call may have failed before it was.
+   * The kind of outcome that tells a retry that the first call's write succeeded. Before the store returns this
+   * outcome, it must make that write durable, because the first call may have failed between writing and syncing.
    */
   readonly acknowledges?: string;
 }
 
 /** One call on a stream. */
 export interface StreamTransition<Outcome> {
-  /** It is pure, like that of a {@link Transition}. */
+  /** Computes the outcome and the stream to store. It is pure, so a store may call it again. */
   readonly decide: (stream: Stream | undefined, now: EpochMs) => StreamDecision<Outcome>;
-  /** If true, a corrupt stream counts as unknown and is overwritten. */
+  /** If true, a corrupt stream is treated as missing and is overwritten. */
   readonly overwrites?: boolean;
-  /** Like {@link Transition.acknowledges}. */
+  /** Returns true for an outcome that confirms an earlier write. See {@link Transition.acknowledges}. */
   readonly acknowledges?: (outcome: Outcome) => boolean;
 }
 
-/** A store supplies two atomic steps, each of which reads, decides and writes. */
+/** A subclass implements two atomic operations, `record` and `stream`. Each reads, calls `decide`, and writes. */
 export abstract class TransitionStore {
   protected abstract record<Outcome extends { readonly kind: string }>(
     at: RecordAddress,

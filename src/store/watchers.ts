@@ -6,7 +6,7 @@ export class Watchers {
 
   add(id: string, wake: () => void): Watch {
     const watchers = this.#byId.get(id) ?? new Set();
-    // A set would treat the same function, given twice, as one watcher.
+    // The wrapper makes each watcher distinct. Otherwise a function that is added twice would be in the set only once.
     const own = () => wake();
     this.#byId.set(id, watchers.add(own));
     return {

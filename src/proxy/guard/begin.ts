@@ -24,8 +24,11 @@ interface KeyedRequest {
 }
 
 /**
- * A client follows a 307 or 308 with the same key, so each hop has its own record. The redirect itself stays stored,
- * because some services redirect after the effect.
+ * Begins an attempt for a request. Its address contains the hash of its scope, which identifies the client.
+ *
+ * A client follows a 307 or 308 redirect with the same key, which would be a mismatch. Each redirect (hop) therefore
+ * leads to a record of its own. The redirect response stays stored in the previous record, because some services
+ * redirect after they have run the effect.
  */
 export async function beginRequest(deps: ServiceDeps, keyed: KeyedRequest, caller: Caller): Promise<BeginResult> {
   const { request, route, scope, key, fingerprint } = keyed;
@@ -33,7 +36,7 @@ export async function beginRequest(deps: ServiceDeps, keyed: KeyedRequest, calle
   const operation = operationOf(route, request.method);
   const addressAt = (prefix: string) => ({ namespace, operation, stream: "", key: `${prefix}:${key}` });
   const target = targetOf(request.url);
-  // The Agentic Commerce Protocol scopes a key to one path.
+  // In the Agentic Commerce Protocol a key is unique only per path, so the path becomes part of the scope.
   const first = route.preset === "acp" ? `${scope.first}\n${target.split("?", 1)[0]}` : scope.first;
   const scopeHash = hashScope({ first, further: scope.further });
   const addressOf = (hop: number) => addressAt(hop === 0 ? scopeHash : `${scopeHash}.${hop}`);
@@ -46,7 +49,7 @@ export async function beginRequest(deps: ServiceDeps, keyed: KeyedRequest, calle
     leaseMs: Math.min(policiesOf(deps.settings, namespace).lease, LEASE_MS_MAX),
   });
 
-  // Earlier builds hashed only the first part of the scope.
+  // A scope can have several parts, such as a user and an account. Earlier versions hashed only the first.
   const oldAddress = scope.further === "" ? undefined : addressAt(hashScope({ first, further: "" }));
   let begun = await beginAttempt(deps, attemptAt(0, oldAddress), caller);
   for (let hop = 0; hop < HOPS_MAX && "response" in begun && begun.response.outcome === "MISMATCH"; hop++) {

@@ -19,16 +19,21 @@ import { repeatsRequest, toHttpResult, upstreamAbortedResult } from "./stored-re
 
 /** How long the end of a response is held back while its outcome cannot be stored, ms. */
 const RECORDING_MS_MAX = 5000;
-/** How long an event stream is read after its client has left, ms. If it has not ended, its outcome is unknown. */
+/**
+ * How long a server-sent event stream is still read after its client has disconnected, ms. If it has not ended by then,
+ * the outcome is unknown.
+ */
 const ABANDONED_STREAM_MS_MAX = 60_000;
 /** Statuses that mean that the upstream did not execute the request. */
 const NOT_EXECUTED: ReadonlySet<number> = new Set([401, 408, 425, 429]);
+/** Request headers that no longer apply, because the body has been buffered. */
 const REPLACED: ReadonlySet<string> = new Set(["content-length", "expect", "trailer"]);
 const EVENTS = /^text\/event-stream\b/i;
 
 export interface UpstreamTools {
   readonly deps: ServiceDeps;
   readonly upstream: Upstream;
+  /** Collects the Completes of one event-loop turn, so that they reach the store together. */
   readonly completes: TurnBatch;
 }
 
@@ -45,7 +50,8 @@ interface Work {
 }
 
 /**
- * Sends the request, even if its client disconnects. The outcome is stored before the client gets the response's end.
+ * Sends the request to the upstream, even if the client disconnects. The end of the response is withheld from the
+ * client until the outcome is stored, or `RECORDING_MS_MAX` has passed.
  */
 export async function execute(tools: UpstreamTools, exchange: Exchange, work: Work): Promise<void> {
   try {
@@ -66,10 +72,11 @@ async function sendAndRecord(tools: UpstreamTools, exchange: Exchange, work: Wor
   const isStream = EVENTS.test(upstreamResponse.headers["content-type"] ?? "") && status < 300;
   if (isStream) limitAbandonedStream(upstreamResponse, response);
   const relay = new ResponseRelay(upstreamResponse, response, {
-    // A retry of a held key gets 409, which would hide this error from the SDK's caller.
+    // With `hold`, a retry gets 409 until an operator resolves the key. An SDK that retried automatically would report
+    // that 409 instead of the upstream's error, so SDKs are asked not to retry.
     headers: endingOf(route, status) === "hold" ? withoutRetry(headers, route.preset) : headers,
     keepMax: isStream ? 0 : tools.deps.settings.result_inline,
-    // A client follows a redirect as soon as it has the headers, and the next hop needs this record.
+    // A client follows a redirect as soon as it has the headers, so the redirect must be stored before they are sent.
     isBuffered: repeatsRequest(status),
   });
   const relayed = await relay.read();
@@ -124,7 +131,10 @@ function sendUpstream(
   });
 }
 
-/** What a complete response with this status means for its key. */
+/**
+ * What a complete response with this status means for its key. `store`: retries get this response. `retry`: a retry
+ * runs again. `hold`: retries are rejected until an operator resolves the record.
+ */
 function endingOf(route: HttpRoute, status: number): HttpRoute["ambiguous"] {
   if (NOT_EXECUTED.has(status) || route.retry_on.includes(status)) return "retry";
   return status < 500 ? "store" : route.ambiguous;
@@ -159,7 +169,7 @@ async function endWithoutResponse(exchange: Exchange, work: Work, { sent, error 
   reject(exchange, { name: "service_unreachable", detail, retryAfterMs: 1000 });
 }
 
-/** Ends an attempt without a complete response, as the route's `ambiguous` setting requires. */
+/** Ends an attempt that got no complete response. The route's `ambiguous` setting decides what a retry gets. */
 async function endUnknown(exchange: Exchange, work: Work, why: string): Promise<void> {
   const { route, attempt } = work;
   if (route.ambiguous === "hold") await hold(exchange, work, why);

@@ -1,5 +1,6 @@
 /**
- * A retried multipart form gets a new boundary, so the fingerprint ignores boundaries, as the clients' middlewares do.
+ * A client picks a new random boundary when it retries a multipart form, so the fingerprint ignores boundaries. The
+ * HTTP middlewares in the client libraries do the same.
  */
 import type { Hash } from "node:crypto";
 

@@ -1,4 +1,7 @@
-/** Verifies bearer tokens. A replay never reaches the upstream, so for a replay this is the only check. */
+/**
+ * Verifies bearer tokens. The upstream never sees a request whose response is replayed, so for such a request this is
+ * the only authentication.
+ */
 import { constants, type KeyObject, verify } from "node:crypto";
 import { decodeProtectedHeader, errors, type JWTPayload, type JWTVerifyOptions, jwtVerify, UnsecuredJWT } from "jose";
 import { fileVersion } from "../../base/file-version.ts";
@@ -31,7 +34,7 @@ export class TokenVerifier {
     this.#warn = throttledWarnings(logger);
   }
 
-  /** Returns the claims of a valid token, or the reason for rejecting it as the end of "The bearer token …". */
+  /** Returns the claims of a valid token. Otherwise returns the reason, worded to follow "The bearer token". */
   async verify(token: string): Promise<JWTPayload | string> {
     try {
       const { alg = "none", kid } = decodeProtectedHeader(token);
@@ -54,7 +57,7 @@ export class TokenVerifier {
     }
   }
 
-  /** The last valid keys stay in use while the file is unreadable. */
+  /** Reloads the key file if it has changed. The last valid keys stay in use while the file is unreadable. */
   #currentKeys(): readonly VerificationKey[] {
     const version = fileVersion(this.#path);
     if (version === this.#version) return this.#keys;
@@ -83,8 +86,8 @@ async function verifyWith(
 }
 
 /**
- * jose rejects RSA keys below 2048 bits, but released key files may contain them. For these, Node verifies the
- * signature, and jose then validates the header and the claims.
+ * jose rejects RSA keys below 2048 bits, but earlier releases accepted them, so they must keep working. For such a key,
+ * Node verifies the signature, and jose then validates the header and the claims.
  */
 function verifyWithShortRsa(token: string, key: KeyObject, options: JWTVerifyOptions): JWTPayload | undefined {
   const { alg = "", ...header } = decodeProtectedHeader(token);

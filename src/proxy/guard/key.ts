@@ -3,7 +3,7 @@ import { type HttpField, showField } from "../../config/http-routes.ts";
 import { formValues, parseJsonBody } from "../http/content.ts";
 import type { Problem } from "../http/problem.ts";
 
-/** Maximum length of a key, characters. The record's key must also have room for the hash of the scope. */
+/** Maximum length of a key, characters. It leaves room for the hash of the client's identity in the record's key. */
 const KEY_LENGTH_MAX = 255;
 const PRINTABLE = /^[ -~]+$/;
 
@@ -28,7 +28,7 @@ export function keyInBody(text: string, field: HttpField): string | Problem | un
   return invalid(`The idempotency key in ${showField(field)} must be a string or an integer below 2^53.`);
 }
 
-/** The IETF draft of the header puts the key in quotes. A quoted key equals the bare one. */
+/** The IETF draft for `Idempotency-Key` puts the key in quotes. A key counts as the same with or without them. */
 function unquoted(text: string): string {
   const [, inner] = /^"(.*)"$/s.exec(text) ?? [];
   return inner === undefined ? text : inner.replace(/\\(["\\])/g, "$1");

@@ -54,7 +54,10 @@ export function problemOfError({ reason, retryAfterMs }: ErrorStatus): Problem {
   return { name: reason === "OVERLOADED" ? "busy" : "store_unavailable", detail, retryAfterMs: wait };
 }
 
-/** The upstream received the request and did not send a complete response. */
+/**
+ * The error if the upstream received the request and did not send a complete response. `ambiguous` is the route's
+ * setting for such an unknown outcome.
+ */
 export function upstreamAborted(ambiguous: HttpRoute["ambiguous"]): Problem {
   const retry = ambiguous === "retry";
   const cause = "The upstream connection closed before the response was complete, so the outcome is unknown.";
@@ -67,7 +70,7 @@ interface Rejected {
   readonly counters: HttpCounters;
 }
 
-/** Responds with a problem, and counts it. */
+/** Responds with an error, and counts it in the metrics. */
 export function reject({ response, counters }: Rejected, problem: Problem): void {
   counters.count(countedAs(problem.name));
   sendProblem(response, problem);

@@ -5,8 +5,8 @@ import { inPairs, type RawHeaders } from "../http/headers.ts";
 import { endWith, flushHead, writeResponseHead } from "../http/pass-on.ts";
 
 /**
- * How long the headers wait for the first byte of the body, ms. Many servers write the two separately, and until the
- * headers are sent, a failure can still be reported as a 502.
+ * How long the response headers are withheld while the first byte of the body is awaited, ms. Many servers write the
+ * two separately. Until the headers are sent to the client, a failure can still be reported as a 502.
  */
 const HEAD_WAIT_MS = 20;
 
@@ -116,7 +116,8 @@ export class ResponseRelay {
     this.#kept?.push(piece);
     this.#unsent.push(piece);
     if (this.#isBuffered && this.#kept !== undefined) return;
-    // Without a length, the client cannot tell the end from the body, so every piece may be sent.
+    // A client detects the end of the response from `Content-Length`, so the last piece is withheld. Without that
+    // header, only `finish` signals the end, and every piece may be sent.
     if (this.#announced === undefined) this.#sendSoon();
     else if (this.#length < this.#announced) this.#send();
   }
@@ -144,7 +145,7 @@ export class ResponseRelay {
     if (this.#response.destroyed) return;
     this.#begin();
     const hasRoom = pieces.map((piece) => this.#response.write(piece)).every((written) => written);
-    // A kept body is in memory anyway, so only a longer one is paused for a slow client.
+    // A body within `keepMax` is in memory anyway, so the upstream is paused for a slow client only beyond that size.
     if (hasRoom || this.#kept !== undefined) return;
     this.#upstreamResponse.pause();
     const resume = () => {

@@ -3,7 +3,7 @@ import type { HttpRoute } from "../../config/http-routes.ts";
 
 type RequestLine = Pick<IncomingMessage, "method" | "url">;
 
-/** The first route that matches a request; undefined if none does, and the request is forwarded unguarded. */
+/** The first route that matches a request; undefined if none does, so that it is forwarded without deduplication. */
 export function findRoute(routes: readonly HttpRoute[], { method = "", url = "" }: RequestLine): HttpRoute | undefined {
   if (method !== "DELETE" && !routes.some(({ methods }) => methods.includes(method))) return undefined;
   const path = pathOf(url);
@@ -12,8 +12,9 @@ export function findRoute(routes: readonly HttpRoute[], { method = "", url = "" 
 }
 
 /**
- * Stripe's SDKs send a key with DELETE under /v2, but none under /v1, so it is never required. Routes that list DELETE
- * take precedence: their records must keep their addresses.
+ * Lets a route with the `stripe` preset and the default methods also match DELETE. Stripe's SDKs send a key with DELETE
+ * under /v2 but not under /v1, so the key is optional. This applies only if no route that lists DELETE matches, because
+ * the existing records of such a route must keep their addresses.
  */
 function stripeDeleteRoute(routes: readonly HttpRoute[], path: string): HttpRoute | undefined {
   const found = routes
@@ -22,7 +23,10 @@ function stripeDeleteRoute(routes: readonly HttpRoute[], path: string): HttpRout
   return found?.preset === "stripe" ? { ...found, required: false } : undefined;
 }
 
-/** The route whose preset formats a request's errors. An SDK also expects its format for GET and other methods. */
+/**
+ * The route that decides the format of a request's errors. If no route matches the method, the path alone decides,
+ * because an SDK expects the same error format for GET and other methods.
+ */
 export function findRouteForErrors(routes: readonly HttpRoute[], request: RequestLine): HttpRoute | undefined {
   const path = pathOf(request.url ?? "");
   return findRoute(routes, request) ?? routes.find((route) => patternOf(route).test(path));
@@ -42,8 +46,9 @@ export function isGuarded(route: HttpRoute | undefined, { headers }: IncomingMes
 }
 
 /**
- * The operation in the addresses of a route's records. It defaults to the HTTP method, as in the clients' middlewares.
- * The path is in the fingerprint instead: in the address, a changed route would let retries run again.
+ * The operation in the addresses of a route's records. It defaults to the HTTP method, as in the client libraries'
+ * middlewares. The path is part of the fingerprint and not of the address. Otherwise editing a route's path would
+ * change its addresses, and retries would run again.
  */
 export function operationOf({ operation }: Pick<HttpRoute, "operation">, method = "POST"): string {
   return operation === "" ? method : operation;

@@ -1,4 +1,7 @@
-/** Finds the client that owns a request's key. Without this, one client could read another's stored response. */
+/**
+ * Reads a request's scope: the headers, cookies or token claims (its parts) that identify the client. Keys are separate
+ * per scope. Without this, one client could read another's stored response.
+ */
 
 import type { IncomingMessage } from "node:http";
 import { valueAtPointer } from "../../base/json-pointer.ts";
@@ -11,7 +14,9 @@ import { valuesOf } from "../http/headers.ts";
 import type { Problem } from "../http/problem.ts";
 import type { TokenVerifier } from "./jwt.ts";
 
-/** Authentication schemes that sign each request, so that a retry would not have the scope of the first try. */
+/**
+ * Authentication schemes that sign each request, so that the header's value differs between a request and its retry.
+ */
 const SIGNED_EACH_TIME = /^(AWS4-[\w-]+|Digest|Hawk|HMAC[\w-]*|Mac|Negotiate|NTLM|OAuth|Signature)\s/i;
 /** Matches a JSON Web Token, alone or as a bearer token. */
 const TOKEN = /^(?:\w+\s+)?([\w-]{8,}\.[\w-]{8,}\.[\w-]*)$/;
@@ -26,8 +31,12 @@ const STRIPE_PARTS: readonly ScopePart[] = [
 
 const FIX = "ONCEWARD_HTTP_SCOPE to a stable identity such as header:x-user-id, cookie:session or jwt:sub";
 
-/** The values may be credentials. Only their hash is stored, so their format must never change. */
+/**
+ * The values may be credentials, so only their hash is stored. That hash is part of a record's address, so the format
+ * of the values must never change.
+ */
 export interface RequestScope {
+  /** The value of the first configured part, which every request must have. */
   readonly first: string;
   /** The names and values of the scope's parts after the first; empty if the request has none. */
   readonly further: string;
@@ -67,7 +76,8 @@ export function scopeReader({
     const values = parts.map((part) => ({ part, value: valueOfPart(request, part, verified) }));
     const first = required.kind === "jwt" ? plainClaim(verified, required.name) : (values[0]?.value ?? "");
     if (first === "") return scopeMissing(required);
-    // A long numeric claim is rounded in `first`. Its exact value then differs, and counts as a further part.
+    // If the first part is a long numeric claim, `first` holds it rounded. Its exact value then differs from `first`,
+    // and is added to `further`, so that two clients never share a scope.
     const further = values
       .filter(({ part, value }) => value !== "" && !(value === first && showScope([part]) === showScope([required])))
       .map(({ part, value }) => [showScope([part]), value] as const);
@@ -93,6 +103,7 @@ function cookieOf({ headers }: IncomingMessage, name: string): string {
   return cookies.find((cookie) => cookie.startsWith(`${name}=`))?.slice(name.length + 1) ?? "";
 }
 
+/** A string or number claim as `JSON.parse` read it, so a long number is rounded. */
 function plainClaim(verified: VerifiedToken | undefined, name: string): string {
   const value = valueAtPointer(verified?.claims, [name]);
   return typeof value === "string" || typeof value === "number" ? String(value) : "";

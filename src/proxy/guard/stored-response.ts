@@ -1,6 +1,6 @@
 /**
- * Stores an HTTP response as a record's result. The clients' middlewares use the same format, so that a service can
- * move between them and the guard.
+ * Stores an HTTP response as a record's result. The client libraries' middlewares use the same format, so that a
+ * service can switch between a middleware and the guard.
  */
 import { isUtf8 } from "node:buffer";
 import type { IncomingMessage, ServerResponse } from "node:http";
@@ -18,13 +18,13 @@ import { PROBLEM_TYPE, presetText } from "../http/problem.ts";
 import { upstreamAborted } from "./rejections.ts";
 
 const STATUS = "status";
-/** Marks a response whose body was streamed to the client and not stored. */
+/** The metadata name that marks a response whose body was streamed to the client and not stored. */
 const STREAMED = "streamed";
-/** Marks the guard's own 502, stored in place of a response. */
+/** The metadata name that marks the guard's own 502, stored in place of a response. */
 const OWN_ERROR = "guard-error";
 const REPLAYED: ReadonlySet<string> = new Set(["idempotent-replayed"]);
 const HEADER = "header:";
-/** For headers that are not UTF-8, which HTTP allows and metadata does not. */
+/** The metadata prefix for a header whose value is not UTF-8. HTTP allows such values, but metadata does not. */
 const HEADER_BASE64 = "header-base64:";
 /** Headers that are specific to one response or one client, and must not be replayed. */
 const NOT_STORED: ReadonlySet<string> = new Set([
@@ -95,14 +95,17 @@ function storedHeader(name: string, text: string): readonly [string, string] {
   return isUtf8(bytes) ? [HEADER + name, bytes.toString()] : [HEADER_BASE64 + name, bytes.toString("base64")];
 }
 
-/** What `ambiguous: store` records if the upstream did not send a complete response. */
+/** The 502 that is stored if the upstream sent no complete response and the route has `ambiguous: store`. */
 export function upstreamAbortedResult(request: IncomingMessage, { preset }: HttpRoute): HttpResult {
   const { status, contentType, text } = presetText(request, upstreamAborted("store"), preset);
   const result = toHttpResult({ status, headers: ["Content-Type", contentType], body: Buffer.from(text) });
   return { ...result, metadata: { ...result.metadata, [OWN_ERROR]: "true" } };
 }
 
-/** Earlier builds stored the guard's own 502 without the mark, and as problem+json under every preset. */
+/**
+ * Recognizes the guard's own 502 as earlier versions stored it: without `OWN_ERROR`, and always as problem+json, even
+ * if the route's preset has another error format.
+ */
 function isReleasedOwnError(result: RecordMessage["result"]): boolean {
   const { metadata = {}, contentType, body = "" } = result ?? {};
   if (metadata[STATUS] !== "502" || contentType !== PROBLEM_TYPE || OWN_ERROR in metadata) return false;
@@ -130,7 +133,7 @@ export async function replayResponse(
 ): Promise<boolean> {
   const result = isReleasedOwnError(record.result) ? upstreamAbortedResult(request, route) : record.result;
   const { metadata = {}, body = "", contentType = "" } = result ?? {};
-  // An operator's result may have only a body.
+  // A result that an operator set with Resolve may have a body but no status. It is replayed as 200.
   const isPlain = record.state === "SUCCEEDED" && body.length > 0 && !record.result?.omitted?.includes("metadata");
   const status = Number(metadata[STATUS] ?? (isPlain ? 200 : 0));
   if (!(status >= 200 && status <= 999) || metadata[STREAMED] !== undefined || record.resultOmitted) return false;

@@ -3,8 +3,8 @@ import type { Agent } from "node:http";
 import type { Duplex } from "node:stream";
 
 /**
- * How long an idle connection is reused, ms. Shorter than any server keeps one by default, because the outcome of a
- * request is unknown if the server closes the connection at that moment.
+ * How long an idle connection stays available for reuse, ms. It is shorter than the default idle timeout of servers. If
+ * a server closed a connection just as a request was sent on it, that request's outcome would be unknown.
  */
 const IDLE_MS_MAX = 1000;
 
@@ -16,9 +16,9 @@ const CLOSED: ReadonlySet<string | undefined> = new Set(["EPIPE", "ECONNRESET"])
 type WriteCallback = (error?: NodeJS.ErrnoException | null) => void;
 
 /**
- * Makes an agent's connections keep reading after the server has stopped accepting the request. Otherwise Node closes
- * the socket at the failed write, and the 401 or 413 that has already arrived is lost. If no response has arrived,
- * the read fails next.
+ * Makes an agent's connections keep reading after the server has stopped accepting the request's body. Otherwise Node
+ * closes the socket at the failed write, and a 401 or 413 that has already arrived is lost. If the server sent no
+ * response, the request still fails, at the next read.
  */
 export function readAfterFailedWrites<Pool extends Agent>(agent: Pool): Pool {
   const failed = new WeakSet<Duplex>();

@@ -12,7 +12,10 @@ const RETRY_AFTER_MS = 1000;
 /** An upload that makes no progress for this long is rejected, ms, because other requests need its memory. */
 const STALL_MS_MAX = 30_000;
 
-/** A body of known length up to this size is collected in pieces and then joined, bytes. */
+/**
+ * A body with a `Content-Length` above this size is read directly into one buffer, bytes. Any other body is collected
+ * in pieces, which are joined at the end.
+ */
 const JOINED_BYTES_MAX = 1024 * 1024;
 
 /** Limits the total memory of the buffered bodies. */
@@ -34,7 +37,7 @@ export class BodyMemory {
     return true;
   }
 
-  /** Like {@link take}, but waits up to `ms` for other bodies to be freed. A smaller body may overtake. */
+  /** Like {@link take}, but waits up to `ms` for other bodies to be freed. A smaller body may get its memory first. */
   async takeWithin(bytes: number, ms: number): Promise<boolean> {
     if (this.take(bytes)) return true;
     if (ms <= 0) return false;
@@ -70,8 +73,8 @@ interface BodyLimits {
 }
 
 /**
- * Reads a body. Its memory stays reserved until the caller frees the body's length. Returns undefined if the client has
- * disconnected.
+ * Reads a body. Its memory stays reserved until the caller calls `memory.free(body.length)`. Returns undefined if the
+ * client has disconnected.
  */
 export async function readGuardedBody(
   request: IncomingMessage,
@@ -92,7 +95,7 @@ export async function readGuardedBody(
       return busy();
     }
   }
-  // Node accepts no other `Expect` than `100-continue`.
+  // Node has already rejected every `Expect` value other than `100-continue`.
   if (request.headers.expect !== undefined && request.httpVersionMinor > 0) response.writeContinue();
   const pieces: Buffer[] = [];
   // Joining the pieces of a large body afterwards would need twice its size.
@@ -137,7 +140,8 @@ export async function readGuardedBody(
   });
   let failure = await outcome;
   stopStallCheck();
-  // A request that has waited is in the old generation, where its listeners would outlive it until a full collection.
+  // Remove the listeners, which refer to the body. After a long wait, V8 has moved the request to its old generation,
+  // where it would keep them in memory until a full garbage collection.
   request.off("end", onEnd).off("close", onClose).removeAllListeners("data");
   if (growing !== undefined && (!(await growing) || failure === "gone")) failure = busy();
   if (failure === undefined && whole !== undefined) return whole.subarray(0, length);
@@ -159,7 +163,10 @@ function tooLong(max: number, setting: string): Problem {
   return { name: "body_too_long", detail };
 }
 
-/** The upstream gets the body with a `Content-Length`, and could not tell that a transfer coding was applied. */
+/**
+ * The error for a transfer coding other than `chunked`. The body is forwarded with a `Content-Length` instead, so the
+ * upstream would not know that it has to decode it.
+ */
 function unsupportedCoding(): Problem {
   return {
     name: "bad_request",

@@ -1,4 +1,4 @@
-/** Keeps the proxy from using the file descriptors that the store, the probes and the API need. */
+/** Limits the proxy's connections, so that file descriptors remain for the store, health checks and the API. */
 import { readFileSync } from "node:fs";
 import type { Socket } from "node:net";
 import { variableName } from "../../config/load.ts";
@@ -44,8 +44,8 @@ export class Connections {
   }
 
   /**
-   * Connects to the upstream, or returns undefined if there is no room. The clients' limit does not bound these
-   * connections: a client can pipeline requests, or leave while its request continues.
+   * Connects to the upstream, or returns undefined if there is no room. Limiting the client connections does not limit
+   * these: a client can pipeline several requests, or disconnect while its request continues.
    */
   openUpstream(connect: () => Socket): Socket | undefined {
     if (this.#isFull()) return void this.#reject(RAISE_DESCRIPTORS);
@@ -68,7 +68,7 @@ export class Connections {
   }
 }
 
-/** The process's limit of open files. Only Linux reports it; elsewhere the setting alone applies. */
+/** The process's limit of open files. It can be read only on Linux; elsewhere only `http_connections_max` applies. */
 function descriptorLimit(): number {
   try {
     return Number(/^Max open files\s+(\d+)/m.exec(readFileSync("/proc/self/limits", "utf8"))?.[1] ?? Infinity);

@@ -2,8 +2,8 @@
 import type { EventEmitter } from "node:events";
 
 /**
- * Wraps a listener or timer that writes a message. An exception becomes an `error` event of the client's response or
- * connection, which the proxy's listener logs before it disconnects that client.
+ * Wraps a listener or timer callback that writes to an HTTP message. If it throws, the exception is emitted as an
+ * `error` event on `client`, the client's response or socket. The proxy then logs it and disconnects only that client.
  */
 export function contain<Args extends unknown[]>(
   client: EventEmitter,

@@ -11,7 +11,7 @@ type Decoder = (body: Buffer, options: { readonly maxOutputLength: number }) => 
 const DECODERS: ReadonlyMap<string, Decoder> = new Map<string, Decoder>([
   ["gzip", gunzipSync],
   ["x-gzip", gunzipSync],
-  // Some clients omit the zlib header, whose low four bits are always 8.
+  // Some clients omit the zlib header. If it is present, the low four bits of the first byte are 8.
   ["deflate", (body, options) => ((body[0] ?? 0) % 16 === 8 ? inflateSync : inflateRawSync)(body, options)],
   ["br", brotliDecompressSync],
   ["zstd", zstdDecompressSync],

@@ -7,8 +7,9 @@ import { type RawHeaders, valuesOf } from "./headers.ts";
 export const EXPOSED_HEADERS = "Idempotent-Replayed, Retry-After";
 
 /**
- * Lets a page read one of the proxy's own errors if its request needed a preflight, which the upstream must then have
- * allowed. Any page can send other requests, so their errors stay unreadable.
+ * The CORS headers for an error that the proxy itself returns. They let a page read the error only if its request
+ * needed a preflight: the browser sent such a request only because the upstream allowed the origin. Any origin can send
+ * requests without a preflight, so their errors get no CORS headers.
  */
 export function corsHeadersForError({ headers }: IncomingMessage, key: HttpField | undefined): RawHeaders {
   if (headers.origin === undefined) return [];
@@ -25,7 +26,7 @@ export function corsHeadersForError({ headers }: IncomingMessage, key: HttpField
   }).flat();
 }
 
-/** Adds the key header to a preflight response that allows the request's origin. */
+/** If the upstream's preflight response allows the origin, adds the idempotency key's header to the allowed headers. */
 export function allowKeyHeader({ headers }: IncomingMessage, preflight: RawHeaders, keyHeader: string): RawHeaders {
   const [origin] = valuesOf(preflight, "access-control-allow-origin");
   if (origin === undefined || (origin !== "*" && origin !== headers.origin)) return preflight;

@@ -1,4 +1,4 @@
-/** Streams an unguarded request to the upstream, and its response back to the client. */
+/** Streams a request to the upstream without deduplication, and streams the response back to the client. */
 import type { ClientRequest, IncomingMessage, ServerResponse } from "node:http";
 import { contain } from "./contain.ts";
 import { endToEnd, type RawHeaders, without } from "./headers.ts";
@@ -77,7 +77,7 @@ export function forward(
     );
     outgoing.on("response", contain(response, onResponse));
     const fail = (error: NodeJS.ErrnoException) => {
-      // A server that closes with an unread upload resets the connection after its response.
+      // A server that closes before reading the whole upload resets the connection, but its response is still valid.
       if (upstreamResponse?.complete) return;
       if (upstreamResponse === undefined) sendProblem(response, noResponse(error));
       else response.destroy();
@@ -93,7 +93,7 @@ export function forward(
   });
 }
 
-/** The error for an unguarded request without a valid response. Only one that was never sent is safe to retry. */
+/** The error for a forwarded request that got no valid response. A retry is safe only if the request was never sent. */
 export function noResponse(error: NodeJS.ErrnoException): Problem {
   const code = error.code ?? "unknown";
   if (wasSent(error)) {
@@ -104,7 +104,10 @@ export function noResponse(error: NodeJS.ErrnoException): Problem {
   return { name: "service_unreachable", detail };
 }
 
-/** Once its response has ended, a request emits no event if the client disconnects during the upload. */
+/**
+ * Aborts the upstream request if the client disconnects during its upload. It listens on the socket, because the
+ * client's request emits no event for that once its response has ended.
+ */
 function abortWithClient(request: IncomingMessage, outgoing: ClientRequest): void {
   const { socket } = request;
   const abort = () => request.complete || outgoing.destroy();

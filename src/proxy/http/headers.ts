@@ -12,13 +12,13 @@ const HOP_BY_HOP: ReadonlySet<string> = new Set([
   "transfer-encoding",
   "upgrade",
 ]);
-/** The guard passes the attempt to the upstream in these headers. They are removed from a client's request. */
+/** These headers tell the upstream the attempt's token and number. They are removed from a client's request. */
 export const TOKEN_HEADER = "Onceward-Fencing-Token";
 export const ATTEMPT_HEADER = "Onceward-Attempt";
-/** Names the inbox's replay run that a delivery belongs to. */
+/** If the inbox's `replay` command caused a delivery, this header has the id of that command's run. */
 export const REPLAY_HEADER = "Onceward-Replay";
 const OWN: ReadonlySet<string> = new Set([TOKEN_HEADER.toLowerCase(), ATTEMPT_HEADER.toLowerCase()]);
-/** A header name of any other length is kept without being converted to lower case. */
+/** The lengths of the names that are dropped. A name of any other length need not be lowercased and looked up. */
 const DROPPED_LENGTHS: ReadonlySet<number> = new Set([...HOP_BY_HOP, ...OWN].map((name) => name.length));
 
 /** The headers to forward: all except the hop-by-hop ones and the guard's own. */
@@ -61,7 +61,7 @@ function connectionOptions(raw: RawHeaders): ReadonlySet<string> {
     .join(",")
     .toLowerCase()
     .split(/[\s,]+/);
-  // A client must not be able to remove these. They frame the body, or identify the request and its sender.
+  // A client must not be able to have these removed, because they delimit the body or identify the request or sender.
   return new Set(names.filter((name) => !/^(content-length|host|authorization|cookie|idempotency-key)$/.test(name)));
 }
 

@@ -1,4 +1,7 @@
-/** Rejects invalid HTTP. The upstream might parse it differently, and find a second, unguarded request in it. */
+/**
+ * Rejects invalid HTTP. The upstream might parse it differently, and find in it a second request that the guard has not
+ * seen.
+ */
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
 import { runAfter } from "../../base/wait.ts";
@@ -7,7 +10,8 @@ import { PROBLEM_TYPE, type ProblemName, problemText } from "./problem.ts";
 import { endServerSpan, traceUnparsed } from "./trace.ts";
 
 /**
- * How long further input is discarded before the connection closes, ms. A client that is reset may not read the error.
+ * How long further input is read and discarded before the connection is closed, ms. Closing it immediately would cause
+ * a TCP reset, and the client might not read the error.
  */
 const REST_MS_MAX = 500;
 
@@ -35,12 +39,12 @@ const STATUS_LINES: Partial<Readonly<Record<ProblemName, string>>> = {
   request_timeout: "408 Request Timeout",
 };
 
-/** Responds to a request that the parser rejects with the reason, and closes the connection. */
+/** If the parser rejects a request, responds with the reason and closes the connection. */
 export function rejectMalformed(server: Server, { http, tracing }: Pick<Telemetry, "http" | "tracing">): void {
-  /** The last response on each connection, until it is sent. Once it has begun, nothing else can be written. */
+  /** The latest unfinished response on each connection. Once it has started to be sent, no error can be written. */
   const responses = new WeakMap<Duplex, ServerResponse | undefined>();
   const rejected = new WeakSet<Duplex>();
-  // Otherwise each idle connection would keep its last request and response in memory.
+  // Drops a finished response. Otherwise each idle connection would keep its last request and response in memory.
   function forget(this: ServerResponse): void {
     if (responses.get(this.req.socket) === this) responses.set(this.req.socket, undefined);
   }

@@ -1,9 +1,14 @@
+/** Helpers that forward the headers and body of an HTTP message, in either direction. */
+
 import type { ClientRequest, IncomingMessage, InformationEvent, ServerResponse } from "node:http";
 import { afterRunning } from "../../base/wait.ts";
 import { contain } from "./contain.ts";
 import { endToEnd, inPairs, lengthLast, type RawHeaders, without } from "./headers.ts";
 
-/** A piece up to this size is copied into one buffer with the headers, bytes. That is cheaper than a second buffer. */
+/**
+ * A last piece of a body up to this size is sent as a string, bytes. Node then writes it together with the headers,
+ * which is cheaper than writing a second buffer.
+ */
 const COPIED_BYTES_MAX = 16 * 1024;
 
 /** How long a closing connection waits for the rest of an upload, ms. */
@@ -32,14 +37,14 @@ export function writeResponseHead(
   response.writeHead(statusCode < 100 ? 502 : statusCode, reason, lengthLast(sent));
 }
 
-/** Sends the headers without waiting for the body. `flushHeaders` would encode their bytes as UTF-8. */
+/** Sends the headers without waiting for the body. Node's `flushHeaders` would corrupt their non-ASCII bytes. */
 export function flushHead(to: ClientRequest | ServerResponse): void {
   if (!to.writableEnded && !to.destroyed) to.write(NOTHING);
 }
 
 /**
- * Ends a response that closes its connection while the client is still uploading. Closing immediately would reset the
- * connection, and the client would not read the response.
+ * Ends a response that will close its connection, after waiting briefly for the client to finish its upload. Closing
+ * during the upload would reset the connection, and the client would not read the response.
  * @param isPatient keeps waiting for as long as the upload makes progress
  */
 export function endAfterUpload(response: ServerResponse, isPatient = false): void {
@@ -83,7 +88,7 @@ interface PassOptions {
   readonly end?: (() => void) | undefined;
 }
 
-/** Forwards a body and its trailers at the receiver's pace. If the receiver is gone, the rest is discarded. */
+/** Forwards a body and its trailers at the receiver's pace. If the receiver disconnects, the rest is discarded. */
 export function passOn(
   from: IncomingMessage,
   to: ClientRequest | ServerResponse,
@@ -96,7 +101,7 @@ export function passOn(
     left -= piece.length;
     if (to.destroyed) return;
     if (left === 0 && end === undefined) endWith(to, piece);
-    // Node stops emitting `drain` on a request once its response is complete, but still calls back.
+    // Use the write callback, because Node stops emitting `drain` on a request once its response is complete.
     else if (!to.write(piece, resume)) from.pause();
   };
   const onEnd = () => {

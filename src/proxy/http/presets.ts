@@ -1,4 +1,7 @@
-/** What the SDKs of each preset expect of an error. Stripe's SDK treats JSON without `error` as a success. */
+/**
+ * A route's preset makes the guard's errors look like those of a known API, so that its SDKs understand them: Stripe,
+ * or the Agentic Commerce Protocol (ACP). For example, Stripe's SDK treats JSON without `error` as a success.
+ */
 import type { HttpRoute } from "../../config/http-routes.ts";
 import { type RawHeaders, valuesOf, without } from "./headers.ts";
 
@@ -11,6 +14,7 @@ const ACP_CODES: Readonly<Record<string, string>> = {
 };
 const RETRY_HEADERS: ReadonlySet<string> = new Set(["x-should-retry", "stripe-should-retry"]);
 
+/** An error that the proxy itself returns. */
 interface OwnError {
   readonly name: string;
   readonly status: number;
@@ -35,7 +39,7 @@ export function stripeError({ name, status, detail }: OwnError): PresetError {
   return { status, value: { error: { type, code, message: detail } } };
 }
 
-/** Tells SDKs not to retry, overriding the upstream's advice. By default they retry every 409 and 5xx. */
+/** Adds the header that stops SDKs from retrying, in place of the upstream's. By default they retry 409 and 5xx. */
 export function withoutRetry(headers: RawHeaders, preset: HttpRoute["preset"]): RawHeaders {
   const name = preset === "stripe" ? "Stripe-Should-Retry" : "X-Should-Retry";
   const isCrossOrigin = valuesOf(headers, "access-control-allow-origin").length > 0;

@@ -1,4 +1,7 @@
-/** The proxy's own errors: `application/problem+json` (RFC 9457), unless a route's preset has another format. */
+/**
+ * The errors that the proxy itself returns, called problems. They are sent as `application/problem+json` (RFC 9457),
+ * unless the route's preset selects the error format of another API, such as Stripe's.
+ */
 import { randomUUID } from "node:crypto";
 import { type IncomingMessage, type Server, type ServerResponse, STATUS_CODES } from "node:http";
 import type { Socket } from "node:net";
@@ -77,7 +80,7 @@ export interface Problem {
   readonly retryAfterMs?: number | undefined;
   /** Overrides the status in {@link PROBLEMS}. */
   readonly status?: number | undefined;
-  /** Overrides `retry` in {@link PROBLEMS}. "unknown" sends no advice, so the client's own retry rules apply. */
+  /** Overrides `retry` in {@link PROBLEMS}. With "unknown", no header is added that stops an SDK from retrying. */
   readonly retry?: boolean | "unknown";
 }
 
@@ -104,7 +107,7 @@ export function problemText(problem: Problem): ErrorBody {
   return { status, contentType: PROBLEM_TYPE, text };
 }
 
-/** Formats a problem for a preset. */
+/** Formats a problem in the error format of a preset. */
 export function presetText({ headers }: IncomingMessage, problem: Problem, preset: HttpRoute["preset"]): ErrorBody {
   if (preset === "ietf") return problemText(problem);
   const error = { ...problem, status: problem.status ?? PROBLEMS[problem.name].status };
@@ -116,8 +119,8 @@ type RouteFinder = (request: IncomingMessage) => HttpRoute | undefined;
 const routeFinders = new WeakMap<Socket, RouteFinder>();
 
 /**
- * Makes every problem on a server use the format of its request's route, whichever code sends it. The lookup is stored
- * per connection, so a successful request pays nothing for it.
+ * Makes every problem on a server use the error format of its request's route, whichever code sends it. `findRoute` is
+ * stored once per connection and called only for a problem, so successful requests do no extra work.
  */
 export function formatProblemsByRoute(server: Server, findRoute: RouteFinder): void {
   server.on("connection", (socket) => routeFinders.set(socket, findRoute));

@@ -4,12 +4,13 @@ import type { HttpRoute } from "../../config/http-routes.ts";
 const WORD = /^(?:[a-z]+(?:[._~-][a-z]+)*\d?|v\d+(?:\.\d+)*)$/i;
 /** A longer segment counts as an id, even if it has no digit. */
 const WORD_LENGTH_MAX = 32;
-/** `v1`, `v1beta1`, `v2alpha`, `v1p1beta1`. */
+/** Matches an API version such as `v1`, `v1beta1`, `v2alpha` or `v1p1beta1`. */
 const VERSION = /^v\d+(?:(?:p\d+)?-?(?:alpha|beta)\d*)?$/i;
-/** `b2b`, `p2p`. */
+/** Matches an abbreviation such as `b2b` or `p2p`. */
 const ABBREVIATION = /^[a-z]2[a-z]$/i;
 /**
- * Maximum length of a segment that is kept, such as a gRPC service name. The observation log limits a route's length.
+ * A longer segment always becomes `{id}`. The limit allows for a gRPC service name, and keeps route names short enough
+ * for the log that observe mode writes.
  */
 const SEGMENT_LENGTH_MAX = 80;
 /** The number of segments that are kept. Any further ones become one `*`. */

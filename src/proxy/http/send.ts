@@ -39,7 +39,8 @@ export function wasSent(error: NodeJS.ErrnoException): boolean {
 }
 
 /**
- * For a request that closes with neither a response nor an error, as after a protocol switch that was not requested.
+ * The failure of a request that closes with neither a response nor an error. That happens if the upstream switches
+ * protocols although the request did not ask for it.
  */
 export const NO_RESPONSE: UpstreamFailure = {
   sent: true,
@@ -54,7 +55,10 @@ interface SendOptions {
   readonly signal?: AbortSignal;
 }
 
-/** Starts a request, or reports it as not sent. Node's HTTP server accepts a few requests that its client refuses. */
+/**
+ * Starts a request, or returns a failure with `sent: false`. Node's HTTP client throws for a few requests that Node's
+ * HTTP server accepts.
+ */
 export function tryRequest(
   upstream: Upstream,
   request: UpstreamRequest,

@@ -17,12 +17,15 @@ const TRACE_CONTEXT: ReadonlySet<string> = new Set(["traceparent", "tracestate"]
 
 interface RequestTrace {
   readonly span: Span;
-  /** The client's headers that the upstream call's context replaces. Undefined if propagation is off. */
+  /** The client's trace headers that are replaced in the upstream request. Undefined if propagation is off. */
   readonly replaced: ReadonlySet<string> | undefined;
   isEnded: boolean;
 }
 
-/** Not an AsyncLocalStorage: background work that a request wakes, such as the inbox's, must not join its trace. */
+/**
+ * The trace of each request. An AsyncLocalStorage would also put the background work that a request triggers, such as
+ * inbox deliveries, into its trace.
+ */
 const traces = new WeakMap<IncomingMessage, RequestTrace>();
 
 /** The server span of a request; undefined if the request is not sampled. */
@@ -48,7 +51,7 @@ export function startServerSpan(
     traceparent,
     tracestate: headers.tracestate?.toString() ?? "",
     attributes: {
-      "http.request.method": method, // Node's parser accepts only a fixed list
+      "http.request.method": method, // Node's parser accepts only known methods, so the values are bounded
       ...(route !== undefined && { "http.route": route }),
       "url.path": maskedPath(url),
       "url.scheme": "http",
@@ -85,7 +88,7 @@ export function endServerSpanWith(response: ServerResponse): void {
   });
 }
 
-/** Records a request whose head could not be parsed, so that its method, path and trace context are unknown. */
+/** Records a span for a request that could not be parsed, so that its method, path and trace context are unknown. */
 export function traceUnparsed(tracing: Tracing, status: number): void {
   if (!tracing.samples("")) return;
   const attributes = { "http.request.method": "_OTHER", "url.scheme": "http", "http.response.status_code": status };
@@ -128,7 +131,7 @@ export function traceUpstreamCall(
     response = incoming;
   };
   outgoing.once("response", onResponse);
-  // With this listener, Node keeps the connection open for a protocol switch, so add it only if one was requested.
+  // An `upgrade` listener makes Node keep the connection open after a 101, so add it only if a switch was requested.
   if (valuesOf(headers, "upgrade").length > 0) outgoing.once("upgrade", onResponse);
   outgoing.once("error", ({ code }: NodeJS.ErrnoException) => {
     cause = code ?? cause;
@@ -142,7 +145,7 @@ export function traceUpstreamCall(
   return outgoing;
 }
 
-/** The path of a request's target. The query, the credentials of an absolute URL and ids may all be secrets. */
+/** The request's path without anything that may be secret: the query, the credentials in an absolute URL, and ids. */
 function maskedPath(target: string): string {
   const [path = ""] = target.replace(/^[a-z][\w+.-]*:\/\/[^/?#]*/i, "").split(/[?#]/, 1);
   return maskIds(path);

@@ -16,15 +16,19 @@ const CLOSE: RawHeaders = ["Connection", "close"];
 type Head = Pick<IncomingMessage, "statusCode" | "statusMessage" | "rawHeaders">;
 
 /**
- * True if a request may switch its connection's protocol. A switch to HTTP/2 is ignored, because all later requests
- * would bypass the guard. A client that offers it, as Java's does by default, continues with HTTP/1.1.
+ * True if a request may switch its connection's protocol. An offer to switch to HTTP/2 is ignored, because all later
+ * requests would bypass the guard. The client then continues with HTTP/1.1. Java's HttpClient makes this offer by
+ * default.
  */
 export function mayUpgrade({ headers }: IncomingMessage): boolean {
   const hasBody = headers["transfer-encoding"] !== undefined || Number(headers["content-length"] ?? 0) > 0;
   return !hasBody && !/^\s*h2c?\b/i.test(headers.upgrade ?? "");
 }
 
-/** Forwards the request, and after the switch all bytes in both directions. */
+/**
+ * Forwards the request, and after the switch all bytes in both directions. `first` has the bytes that the client sent
+ * right after its headers.
+ */
 export function passUpgrade(request: IncomingMessage, socket: Socket, upstream: Upstream, first: Buffer): void {
   const { method = "GET", url: path = "/", rawHeaders, headers } = request;
   let hasResponded = false;
@@ -52,7 +56,7 @@ export function passUpgrade(request: IncomingMessage, socket: Socket, upstream: 
     endServerSpan(request, { status: undefined, isComplete: false });
     outgoing.destroy();
   });
-  // Node leaves this socket half open when the client disconnects. That is useful only after the switch.
+  // Node leaves this socket half open when the client disconnects. Before the switch, close it completely instead.
   const disconnect = () => void socket.destroy();
   socket.once("end", disconnect);
   const onUpgrade = (upstreamResponse: IncomingMessage, upstreamSocket: Socket, firstBack: Buffer) => {
@@ -64,7 +68,7 @@ export function passUpgrade(request: IncomingMessage, socket: Socket, upstream: 
     if (first.length > 0) upstreamSocket.write(first);
     upstreamSocket.pipe(socket).pipe(upstreamSocket);
   };
-  // The upstream may stay with HTTP. Further requests on the connection would not be guarded, so it is closed.
+  // The upstream may decline the switch. Further requests on the connection would bypass the guard, so it is closed.
   const onResponse = (upstreamResponse: IncomingMessage) => {
     writeHead(upstreamResponse, CLOSE);
     socket.resume();

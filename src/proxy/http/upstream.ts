@@ -52,7 +52,10 @@ class UpstreamAgent extends Agent {
 
 const TOO_MANY_CONNECTIONS = Object.assign(new Error("too many connections"), { code: "EMFILE", syscall: "connect" });
 
-/** An upstream that has rejected a request may never read the rest. One that has accepted it early still needs it. */
+/**
+ * Stops uploading the body after a response with status 300 or above, because the upstream may never read the rest. An
+ * upstream that sends a 2xx early still needs the rest.
+ */
 function stopUploadIfRejected(this: ClientRequest, response: IncomingMessage): void {
   if (this.writableFinished || (response.statusCode ?? 0) < 300) return;
   response.once("end", () => this.writableFinished || this.destroy());
@@ -86,7 +89,7 @@ export class Upstream {
   }
 
   #send({ method, path, headers }: UpstreamRequest, signal: AbortSignal | undefined): ClientRequest {
-    // Node copies the options three times, so they are kept few.
+    // Node copies the options three times, so only the necessary ones are passed.
     const options: ClientRequestArgs = Object.assign({ method, path, headers: lengthLast(headers) }, this.#options);
     if (signal !== undefined) options.signal = signal;
     const outgoing = request(options).on("response", stopUploadIfRejected);

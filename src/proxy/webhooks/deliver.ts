@@ -22,12 +22,13 @@ interface DeliveryOptions {
   readonly attempt: GuardedAttempt;
   /** SHA-256 of the body in hex. */
   readonly digest: string;
+  /** How long redeliveries of an accepted event are recognized as duplicates, ms. */
   readonly rememberMs: number;
   /** The request is aborted after this time. */
   readonly timeoutMs: number;
 }
 
-/** Returns the upstream's response, or undefined if there was none. A status counts even if the body is truncated. */
+/** Returns the upstream's response, or undefined if there was none. A 2xx is a success even if its body is cut off. */
 export async function deliver(
   upstream: Upstream,
   { method, path, headers: original, body, inbound }: DeliveryRequest,
@@ -46,7 +47,9 @@ export async function deliver(
   return "status" in upstreamResponse ? upstreamResponse : undefined;
 }
 
-/** Senders retry after anything but a 2xx, and that retry must reach the upstream. */
+/**
+ * Records the outcome. Senders retry after any response but a 2xx, so every other outcome must allow another attempt.
+ */
 async function record(
   upstreamResponse: UpstreamResponse | UpstreamFailure,
   { attempt, digest, rememberMs }: DeliveryOptions,

@@ -30,7 +30,7 @@ export function eventRequestOf({ method = "POST", url = "", rawHeaders }: Incomi
   return { method, query: queryOf(url), headers: without(endToEnd(rawHeaders), NOT_STORED) };
 }
 
-/** Returns the error if the store is unavailable. There is no `fail_open`, because a 200 promises delivery. */
+/** If the store is unavailable, returns its error. `fail_open` does not apply, because a 200 promises delivery. */
 export async function enqueueWebhook(
   deps: ServiceDeps,
   source: SourceSettings,
@@ -49,7 +49,8 @@ export async function enqueueWebhook(
         traceparent: span?.traceparent || sent || undefined,
       },
       sequence: event.sequence,
-      // Only Standard Webhooks promises that an id always comes with the same body.
+      // The digest detects a reused id. Only Standard Webhooks promises that an id always comes with the same body, so
+      // for other senders at most the event type is compared.
       digest: source.webhook?.scheme === "standard" ? digestOf(stored.body) : event.typeDigest,
       request: stored.request,
       body: stored.body,

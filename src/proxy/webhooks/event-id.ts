@@ -12,7 +12,8 @@ export function eventIdOf(
 ): string | undefined {
   if ("names" in id) return readField(id, delivery, payload);
   if (id.kind === "none") return undefined;
-  // A token authenticates the query as much as the body, and some senders put the event in the query.
+  // Without an id field, the id is a hash of the event. A sender that authenticates with a token may put the event in
+  // the query, so the query is hashed too. Signatures do not cover the query, so it is ignored for other senders.
   const query = layout.kind === "token" ? queryWithoutToken(layout, delivery.query ?? "") : "";
   return `sha256:${createHash("sha256").update(query).update(delivery.body).digest("hex")}`;
 }
@@ -22,12 +23,15 @@ export function idInHeaders({ id }: Sender, headers: Delivery["headers"]): strin
   return id.kind === "header" ? readField(id, { headers }, undefined) : undefined;
 }
 
-/** The name that `events` and `handshakes` are compared with. */
+/** The event's type, which the settings `events` and `handshakes` are compared with. */
 export function eventTypeOf(sender: Sender, delivery: Delivery, payload: Payload | undefined): string | undefined {
   return readField(sender.type, delivery, payload);
 }
 
-/** Distinguishes the copies of an event that a sender delivers under one id to several endpoints or apps. */
+/**
+ * A sender may deliver one event, under one id, to several subscriptions (endpoints or apps). Returns the value that
+ * names this delivery's subscription, if there is one.
+ */
 export function subscriptionOf(
   { subscription }: Sender,
   delivery: Delivery,

@@ -10,14 +10,19 @@ import { isHandshake } from "./handshake.ts";
 import { type ParsedBody, sequenceIn, textAt } from "./payload.ts";
 import type { Delivery } from "./schemes.ts";
 
-/** The key of its `address` is the sender's event id. */
+/** An event and its record's address. The key of that address is the sender's event id. */
 export interface WebhookEvent extends RecordAddresses {
   readonly kind: "event";
   /** Undefined if the event has none, or if it is in a body that was not parsed. */
   readonly type: string | undefined;
-  /** Empty if the event has no type, or if its id is known to identify it. */
+  /**
+   * A digest of the type, which detects a custom id that different events share. Empty if the event has no type, or if
+   * its id is not custom.
+   */
   readonly typeDigest: string;
-  /** The value of the `stream` field; undefined if the event is not ordered. */
+  /**
+   * The payload value that the `stream` setting selects, such as an account id; undefined if the event is not ordered.
+   */
   readonly subject: string | undefined;
   /** Undefined if the event is not ordered. */
   readonly sequence: bigint | undefined;
@@ -25,17 +30,23 @@ export interface WebhookEvent extends RecordAddresses {
 
 type ReadEvent =
   | WebhookEvent
-  /** Forwarded and not recorded. `isExpected` is false if the request may be an event whose id was not found. */
+  /**
+   * A request without an event id. It is forwarded and not recorded. `isExpected` is false if it may be an event whose
+   * id was not found.
+   */
   | { readonly kind: "no_event"; readonly isExpected: boolean }
   | { readonly kind: "id_missing"; readonly header: string }
   | { readonly kind: "unordered" };
 
-/** Whether the id comes from a field that the settings name, which may identify an object instead of an event. */
+/** True if the user's settings choose the id's field. By mistake, that field may identify an object, not an event. */
 export function hasCustomId({ isCustom = false, id }: Sender): boolean {
   return isCustom && "names" in id;
 }
 
-/** Whether {@link readEvent} needs the parsed body, which can take several times the body's memory. */
+/**
+ * Whether {@link readEvent} needs the parsed body, which can take several times the body's memory. `isFiltered` is true
+ * if an inbox target accepts only certain event types.
+ */
 export function needsPayload(
   webhook: WebhookSettings,
   delivery: Delivery,
@@ -46,7 +57,8 @@ export function needsPayload(
   if (webhook.stream === undefined) return false;
   const type = eventTypeOf(webhook.sender, delivery, undefined);
   const isUnordered = type !== undefined && webhook.events?.includes(type) === false;
-  // An unordered event is parsed only for its old address, and earlier builds rejected bodies above `http.body_max`.
+  // An unordered event is parsed only to find the address under which an earlier version may have stored it. Those
+  // versions rejected bodies above `http.body_max`, so a larger event has no such record.
   return !isUnordered || delivery.body.length <= httpBodyMax;
 }
 
@@ -85,7 +97,10 @@ export function readEvent(
   };
 }
 
-/** Earlier builds ignored `http_namespace`, had neither `events` nor `hmac`, and found streams only in plain JSON. */
+/**
+ * The address that earlier versions gave this event, if it differs. They ignored `http_namespace`, had no `events`
+ * setting and no custom senders, and found streams only in uncompressed JSON bodies.
+ */
 function oldAddressOf(webhook: WebhookSettings, address: RecordAddress, stream: string): RecordAddress | undefined {
   const namespace = webhook.isNamespaceSet ? address.namespace : "default";
   const hasMoved = namespace !== address.namespace || stream !== address.stream;

@@ -1,4 +1,4 @@
-/** Requests with which a sender checks an endpoint. They are verified, but neither recorded nor queued. */
+/** Handshakes are requests with which a sender checks an endpoint. They are verified, but not recorded or queued. */
 import { createHmac } from "node:crypto";
 import type { ServerResponse } from "node:http";
 import type { WebhookSettings } from "../../config/webhooks.ts";
@@ -8,13 +8,14 @@ import { type Delivery, headerOf } from "./schemes.ts";
 /** Maximum size of Slack's URL check, bytes. It has three short fields. */
 const SLACK_CHECK_BYTES_MAX = 4096;
 
-/** Recognizes the handshakes that have an id like an event. */
+/** Recognizes the handshakes that carry an id, and would otherwise be taken for events. */
 export function isHandshake(webhook: WebhookSettings, delivery: Delivery, type: string | undefined): boolean {
   return challengeOf(webhook, delivery) !== undefined || (webhook.handshakes?.includes(type ?? "") ?? false);
 }
 
 /**
- * Responds in place of an upstream. Returns false, and sends nothing, if the response needs the user's own code.
+ * Responds to a handshake if no upstream is configured. Returns false, and sends nothing, if only the user's service
+ * can compute the response.
  * @param key the shared key that verified the request
  */
 export function respondToHandshake(

@@ -1,4 +1,4 @@
-/** Begins an event in its stream's order, and waits for earlier events for up to the path's `wait`. */
+/** Calls Begin for a webhook event in its stream's order. It waits for earlier events up to the `wait` setting. */
 import type { Ordering__Output } from "../../api/gen/onceward/v1/Ordering.ts";
 import { monotonicMs } from "../../base/clock.ts";
 import { sleep } from "../../base/wait.ts";
@@ -12,13 +12,14 @@ import type { WebhookEvent } from "./event.ts";
 import { beginForSubscription } from "./subscription.ts";
 
 /**
- * The first pause before a blocked event is tried again, ms. It doubles. Polling is needed because other sidecars send
- * no notification.
+ * The first pause before a blocked event is tried again, ms. It doubles with each try. Polling is needed because this
+ * process is not notified when another sidecar finishes the earlier event.
  */
 const RETRY_MS = 50;
 const RETRY_MS_MAX = 1000;
 /** Maximum length of a lease, ms. If a sidecar crashes, its events are blocked for this long. */
 export const LEASE_MS_MAX = 10_000;
+/** The outcomes of Begin that may be different on a later try. */
 const MAY_CHANGE: ReadonlySet<unknown> = new Set(["IN_PROGRESS", "BACKING_OFF", "GAP", "CONFLICT"]);
 
 /** The events in this process that wait for an earlier event, by stream. */
@@ -53,8 +54,8 @@ interface OrderedEvent {
 }
 
 /**
- * Begins an event. A lapsed attempt is taken over: its sidecar has crashed, so its sender got no response and is
- * retrying.
+ * Begins an event. If an earlier attempt has lapsed, this one takes over: the sidecar that ran that attempt has
+ * crashed, so the sender got no response and is now retrying.
  */
 export async function beginInOrder(
   deps: ServiceDeps,
@@ -73,7 +74,8 @@ export async function beginInOrder(
     const mayChange =
       "response" in result && (MAY_CHANGE.has(result.response.outcome) || (await isTie(deps, webhook, event, result)));
     if (!mayChange || leftMs === 0 || caller.signal().aborted) return result;
-    // With `wait_ms`, a Begin waits only for another attempt of its own record, and not for earlier events.
+    // A Begin with `wait_ms` waits for another attempt of the same record, but not for earlier events. The response has
+    // a record only in the first case.
     isBlockedByOwnRecord = result.response.record !== null && result.response.record !== undefined;
     await waiters.wait(stream, Math.min(leftMs, pauseMs), caller.signal());
     // Do not begin after the sender has disconnected: the event would be delivered, but the sender would not know.
@@ -82,8 +84,9 @@ export async function beginInOrder(
 }
 
 /**
- * Timestamps have gaps, and often only whole seconds. So under `newer`, an event does not wait for earlier ones. Events
- * with the same timestamp are ordered by arrival, so that none of them is dropped as stale.
+ * The ordering for Begin. `order: next` requires consecutive sequence numbers. With `order: newer`, the sequence is
+ * usually a timestamp, which has gaps, so an event does not wait for earlier ones. Timestamps often have only whole
+ * seconds, so equal ones are ordered by the sidecar's time, and none of them is dropped as stale.
  */
 export function orderingOf({ order }: Ordered, { sequence }: Sequenced, nowUs: number): Ordering__Output | null {
   if (sequence === undefined) return null;
@@ -100,8 +103,8 @@ export function orderingOf({ order }: Ordered, { sequence }: Sequenced, nowUs: n
 }
 
 /**
- * True if a stale event has the stream's current sequence number and will be accepted a little later. That happens if
- * the sidecar that delivered the previous event has a clock that is ahead.
+ * True if an event is stale only because of the tiebreak: it has the same sequence as the last delivered event, whose
+ * sidecar has a clock that is ahead. A little later, the event will be accepted.
  */
 export async function isTie(
   { store }: ServiceDeps,
@@ -112,7 +115,7 @@ export async function isTie(
   if (order === "next" || sequence === undefined || !("response" in result)) return false;
   const { outcome, expectedSequence = 0 } = result.response;
   if (outcome !== "STALE" || BigInt(String(expectedSequence)) !== sequence + 1n) return false;
-  // After `sequence reset`, no event with the same sequence is accepted. If the read fails, the event is retried.
+  // `onceward sequence reset` sets the highest tiebreak, which no later try can beat. If the read fails, retry.
   const position = await store.sequences.read(address).catch(() => undefined);
   return position?.tiebreak !== UINT64_MAX;
 }

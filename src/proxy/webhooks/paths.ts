@@ -20,14 +20,14 @@ export function webhookFinder(webhooks: readonly WebhookSettings[]): FindWebhook
     const path = comparablePath(request.url ?? "");
     // Some frameworks route /hooks.json to /hooks.
     const match = matches.get(path) ?? matches.get(path.replace(/\.[^./]*$/, ""));
-    // A signature covers a body, but a token can be checked on any request.
+    // A signed event always has a body, so a GET without one is not a webhook. With a token, any request may be one.
     return match?.webhook.sender.layout.kind === "token" || !isReadOnly(request) ? match : undefined;
   };
 }
 
 /**
- * True for GET, HEAD and OPTIONS without a body. With a body it may be an event, because some services ignore the
- * method.
+ * True for GET, HEAD and OPTIONS without a body. A request with a body may be an event whatever its method is, because
+ * some upstream services ignore the method.
  */
 export function isReadOnly({ method = "", headers }: Pick<IncomingMessage, "method" | "headers">): boolean {
   const hasBody = headers["transfer-encoding"] !== undefined || Number(headers["content-length"] ?? 0) > 0;

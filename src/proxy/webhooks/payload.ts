@@ -13,7 +13,7 @@ export type Payload = object;
 export interface ParsedBody {
   /** Undefined if the body is not a JSON object or array. */
   readonly payload: Payload | undefined;
-  /** Whether {@link readPayload} could parse it. */
+  /** True if the body is a JSON object as it is, without decompressing it or taking it from a form. */
   readonly isPlain: boolean;
   /** A decoded copy of the body that `payload` reads from. It can be freed once the event is read. */
   readonly decoded?: Buffer | undefined;
@@ -46,8 +46,9 @@ export function parseBody({ formField }: Sender, { headers, body }: Delivery, ma
 }
 
 /**
- * Parses a plain JSON object. Earlier builds had only this parser, and an event's old address depends on whether it
- * succeeds. It must therefore keep failing on the same bodies, including those so deep that the reviver overflows.
+ * Parses a body that is a JSON object as it is. Earlier versions had only this parser, and the address that they gave
+ * an event depended on whether it succeeded. To find those records, it must keep failing on the same bodies, including
+ * those that are nested so deeply that the reviver overflows the stack.
  */
 export function readPayload(body: Buffer): Payload | undefined {
   try {

@@ -58,7 +58,10 @@ class Scan {
     }
   }
 
-  /** @param isOnPath whether the first `depth` segments of the pointer lead to this value */
+  /**
+   * Reads one JSON value.
+   * @param isOnPath whether the first `depth` segments of the pointer lead to this value
+   */
   value(depth: number, isOnPath: boolean): boolean {
     // Of two properties with the same name, the last counts, as in `JSON.parse`.
     if (isOnPath) this.found = undefined;

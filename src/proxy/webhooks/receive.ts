@@ -48,17 +48,17 @@ interface Exchange {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
   readonly webhook: WebhookSettings;
-  /** Undefined for a synchronous path. */
+  /** The inbox source that stores this path's events; undefined if they are forwarded directly to the upstream. */
   readonly source: SourceSettings | undefined;
 }
 
 interface ReadExchange extends Exchange {
   readonly body: Buffer;
-  /** When the path's `wait` is used up, on the monotonic clock. */
+  /** When the delivery must stop waiting, from the path's `wait` setting. It is a time on the monotonic clock. */
   readonly waitUntil: number;
 }
 
-/** The default retry delay for a delivery that is postponed, ms. */
+/** The default `Retry-After` for a delivery that the sender should repeat later, ms. */
 const POSTPONED_MS = 10_000;
 /** How long the upstream may take, ms. The sender has timed out long before, but a late 2xx still counts. */
 const UPSTREAM_MS_MAX = 10 * 60_000;
@@ -91,7 +91,10 @@ export async function handleDelivery(tools: DeliveryTools, exchange: Exchange): 
   }
 }
 
-/** A token is checked before the body is read, so that a request without it takes no memory. */
+/**
+ * For a sender that authenticates with a token, checks it before the body is read, so that an unauthorized request
+ * takes no memory. Returns undefined if the request may continue.
+ */
 function rejectWithoutToken(tools: DeliveryTools, exchange: Exchange): WebhookResult | undefined {
   const { request, response, webhook } = exchange;
   const { layout } = webhook.sender;
@@ -123,7 +126,7 @@ async function verifyAndDeliver(tools: DeliveryTools, read: ReadExchange): Promi
   const parsed = isReadOnly(request) ? NOT_PARSED : parse(tools, webhook, delivery, isFiltered);
   if ("name" in parsed) return rejectBody(deps, read, parsed);
   const id = source !== undefined && webhook.sender.id.kind === "none" ? uniqueId() : verified.id;
-  // The inbox cannot respond to a GET, which is often a handshake.
+  // A GET is not treated as an event. It is often the sender's check of the endpoint, which the upstream must handle.
   const event = isReadOnly(request)
     ? ({ kind: "no_event", isExpected: webhook.sender.id.kind === "none" && source === undefined } as const)
     : readEvent(webhook, delivery, parsed, id);
@@ -174,7 +177,7 @@ async function queue(
   if ("name" in stored) return rejectBody(deps, read, stored);
   if (stored.isMasked) reportMaskedBody(tools, webhook);
   const outcome = await enqueueWebhook(deps, source, { request, stored, event, key });
-  // After a timeout, a write to the store may still be reading the body.
+  // Free the body, except after a store error: a write that timed out may still be reading it.
   if (outcome.kind !== "unavailable") releaseBody(body);
   return respondFromInbox(deps, read, event, outcome);
 }
@@ -219,7 +222,7 @@ function parse(
   const isNeeded = needsPayload(webhook, delivery, { httpBodyMax: deps.settings.http.body_max, isFiltered });
   if (!isNeeded && !(hasCustomId(sender) && sender.type.kind === "json")) return NOT_PARSED;
   const parsed = parseBody(sender, delivery, webhookBodyMax(deps.settings.http, webhook));
-  // The type only helps to detect a reused id, so an event is accepted without it.
+  // Here the body was parsed only for the event type, which helps to detect a reused id. An error is ignored.
   if (!isNeeded) return "payload" in parsed ? parsed : NOT_PARSED;
   const isCommand = sender.sendsCommands && isUrlencoded(delivery.headers);
   if ("payload" in parsed && parsed.payload === undefined && !isCommand) {
@@ -228,6 +231,7 @@ function parse(
   return parsed;
 }
 
+/** Verifies a delivery. After a wrong signature it tries again with reloaded secrets, in case they were rotated. */
 function verify({ deps, secrets }: DeliveryTools, webhook: WebhookSettings, delivery: Delivery): Verification {
   const now = deps.clock.now();
   const verified = verifyDelivery({ ...webhook, secrets: secrets.secretsOf(webhook) }, delivery, now);
@@ -242,7 +246,7 @@ async function deliverAndRespond(
 ): Promise<WebhookResult> {
   const { request, response, webhook, body } = read;
   const { method = "POST", url = "", rawHeaders: headers } = request;
-  // Not aborted when the lease is lost: a late 2xx can still restore a record that the store has lost.
+  // The request is not aborted if the lease is lost, because a late 2xx can still restore a record that the store lost.
   const options = { attempt, digest: digestOf(body), rememberMs: webhook.remember, timeoutMs: UPSTREAM_MS_MAX };
   const path = upstreamPath(webhook, url);
   const upstreamResponse = await deliver(upstream, { method, path, headers, body, inbound: request }, options);
@@ -336,7 +340,7 @@ function reject(deps: ServiceDeps, exchange: Exchange, rejection: WebhookRejecti
   return rejection.kind;
 }
 
-/** It is logged as a warning, because the event may be genuine and its sender may not retry. */
+/** Rejects a body that cannot be read. It logs a warning, because the event may be genuine and may not be resent. */
 function rejectBody(deps: ServiceDeps, exchange: Exchange, problem: Problem): WebhookResult {
   const result = problem.name === "body_too_long" ? "too_long" : "unavailable";
   deps.logger.warn({ ...logFields(exchange), result, detail: problem.detail }, "rejected a webhook");
@@ -345,12 +349,14 @@ function rejectBody(deps: ServiceDeps, exchange: Exchange, problem: Problem): We
   return result;
 }
 
-/** Counts a rejection that did not reach the store. */
+/** For a path that uses the inbox, counts a rejection that did not reach the store. */
 function countForInbox({ inboxCounters }: ServiceDeps, { source }: Exchange, result: AcceptResult): void {
   if (source !== undefined) inboxCounters.source(source.source).events[result]++;
 }
 
-/** The id lets an operator redeliver the event. It may be unverified, so its length is limited. */
+/**
+ * Includes the event id, so that an operator can have the event resent. The id may be unverified, so it is truncated.
+ */
 function logFields({ request, webhook }: Exchange, id = idInHeaders(webhook.sender, request.headers)) {
   return { webhook: webhook.path, id: id && truncateUtf8(id, KEY_BYTES_MAX) };
 }
@@ -359,7 +365,11 @@ function postpone(response: ServerResponse, problem: Problem): void {
   sendProblem(response, { ...problem, retryAfterMs: problem.retryAfterMs ?? POSTPONED_MS });
 }
 
-/** @param note explains in the sender's log why the event was not delivered, unless the sender requires a fixed body */
+/**
+ * Responds with 200.
+ * @param note explains in the sender's log why the event was not delivered. It is left out if the sender requires a
+ * fixed body (`ack`).
+ */
 function acknowledge({ response, webhook }: Exchange, note?: string): void {
   if (response.closed) return;
   const body = webhook.sender.ack ?? (note === undefined ? "" : `${note}\n`);

@@ -1,4 +1,7 @@
-/** Reads the signatures of a request, and the bytes that they cover, for each layout. */
+/**
+ * Reads the signatures of a request, and the bytes that they cover. A layout is a sender's header format: `standard`
+ * for Standard Webhooks, `pairs` for a header such as `t=…,v1=…`, and `single` for a header with one signature.
+ */
 import { createHash } from "node:crypto";
 import type { IncomingHttpHeaders } from "node:http";
 import type { PairsLayout, Sender, SingleLayout, TokenLayout } from "../../config/webhook-senders.ts";
@@ -9,7 +12,7 @@ export interface Delivery {
   readonly headers: Readonly<IncomingHttpHeaders>;
   /** The raw bytes. Parsing and serializing a payload would change them, and break its signature. */
   readonly body: Buffer;
-  /** With its `?`. No signature covers it. */
+  /** The URL's query, with its `?`. No signature covers it. */
   readonly query?: string;
 }
 
@@ -65,7 +68,10 @@ export function headerOf({ headers }: Pick<Delivery, "headers">, name: string): 
   return (typeof value === "string" ? value : value?.join(",")) || undefined;
 }
 
-/** `v1,BASE64 v1a,BASE64 v2a,BASE64`: an HMAC, ed25519, and ed25519 of a digest that covers the endpoint too. */
+/**
+ * Reads a Standard Webhooks header such as `v1,BASE64 v1a,BASE64 v2a,BASE64`. `v1` is an HMAC, and `v1a` an ed25519
+ * signature. `v2a` is an ed25519 signature of a digest that also covers the endpoint's id.
+ */
 function readStandard(delivery: Delivery, endpointId: string): Claim | NoClaim {
   const prefix =
     delivery.headers["webhook-signature"] === undefined && delivery.headers["svix-signature"] ? "svix" : "webhook";

@@ -7,7 +7,7 @@ import type { Logger } from "../../telemetry/logger.ts";
 
 /** How long a file's value is used before the file is read again, ms. */
 const FRESH_MS = 10_000;
-/** A shorter time that applies after a signature matched no secret, because the secret may just have been rotated. */
+/** Replaces `FRESH_MS` after a signature matched no secret, because the secret may just have been rotated. */
 const AFTER_MISMATCH_MS = 1000;
 
 /** The webhook or inbox target that has the secrets. `path` names it in the log. */
@@ -33,14 +33,14 @@ export class SecretFiles {
     return this.#readSecrets(owner, FRESH_MS);
   }
 
-  /** Reads the files again sooner than {@link secretsOf}. Undefined if they were read a moment ago. */
+  /** Reloads the secrets after a wrong signature. Undefined if they were read within `AFTER_MISMATCH_MS`. */
   newerOf(owner: SecretOwner): readonly WebhookSecret[] | undefined {
     const before = this.#secrets.get(owner)?.values;
     const secrets = this.#readSecrets(owner, AFTER_MISMATCH_MS);
     return secrets === before ? undefined : secrets;
   }
 
-  /** The value of each of the target's fixed headers. */
+  /** The values of the extra headers that an inbox target is configured to receive, such as its credentials. */
   headerValuesOf(target: TargetSettings): readonly string[] {
     const known = this.#headers.get(target) ?? { values: target.header_values, readAt: Number.NEGATIVE_INFINITY };
     if (target.headers.length === 0 || monotonicMs() - known.readAt < FRESH_MS) return known.values;
@@ -73,7 +73,7 @@ export class SecretFiles {
   }
 }
 
-/** A file that cannot be read, or is invalid, keeps its previous value. */
+/** Reads again the values that come from files. If a file is unreadable or invalid, its previous value is kept. */
 function reread<Value>(
   { values }: Known<Value>,
   sources: readonly SecretSource[],

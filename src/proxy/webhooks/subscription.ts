@@ -1,6 +1,10 @@
 /**
- * Begins an event once per subscription. The first subscription uses the plain event id as its key, so that existing
- * records and `onceward forget <id>` keep working. The others find its fingerprint there and use a key of their own.
+ * A sender may deliver one event, under one id, to several subscriptions (endpoints or apps). Each must receive it
+ * once.
+ *
+ * The subscription that gets the event first uses the plain event id as its key, so that existing records and `onceward
+ * forget <id>` keep working. It stores its name as that record's fingerprint. Any other subscription gets a mismatch
+ * there, and then uses a key of its own.
  */
 import type { WebhookSettings } from "../../config/webhooks.ts";
 import { subscriptionFingerprint } from "../../domain/fingerprint.ts";
@@ -12,7 +16,7 @@ import { policies, type ServiceDeps } from "../../service/context.ts";
 
 interface EventRequest extends Pick<AttemptRequest, "waitMs" | "leaseMs" | "ordering" | "queued"> {
   readonly event: RecordAddresses;
-  /** Compared with the record if it is the digest of an event type. */
+  /** If this is a digest of the event's type, it becomes the fingerprint, so that a reused id is detected. */
   readonly digest: string;
   readonly order: WebhookSettings["order"];
 }
@@ -34,7 +38,8 @@ export async function beginForSubscription(
   }
   const ownAddress = { ...address, key: subscription.key };
   const failsOpen = policies(deps, address).fail_open && address.stream === "" && options.queued === undefined;
-  // Check the subscription's own key first: after Release or Forget the plain id accepts any fingerprint.
+  // Check the subscription's own key first. After a Release or Forget, the record of the plain id accepts any
+  // fingerprint, so this subscription could otherwise get the event a second time.
   const own = await getRecord(deps, ownAddress, caller, failsOpen || options.queued ? 0 : undefined);
   if ("error" in own && !(failsOpen && own.error.reason === "STORE_UNAVAILABLE")) return own;
   if ("error" in own || !own.response.found) {
@@ -42,6 +47,6 @@ export async function beginForSubscription(
     const first = await beginAttempt(deps, { ...request, oldAddress, fingerprint }, caller);
     if ("error" in first || first.response.outcome !== "MISMATCH") return first;
   }
-  // Under `next` the first subscription has used the sequence number, so an ordered Begin would be STALE.
+  // With `order: next`, the first subscription has used the sequence number, so an ordered Begin would be STALE.
   return beginAttempt(deps, { ...request, address: ownAddress, ...(order === "next" && { ordering: null }) }, caller);
 }

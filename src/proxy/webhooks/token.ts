@@ -1,4 +1,7 @@
-/** The `token` scheme: finds the secret in a request, removes it before storage, and restores it for the upstream. */
+/**
+ * For senders that present a secret token instead of a signature: finds the token in a request, removes it before the
+ * inbox stores the request, and adds it again for the upstream.
+ */
 import { unescape as percentDecode } from "node:querystring";
 import { passwordOf, type WebhookSecret } from "../../config/webhook-secret.ts";
 import type { TokenLayout } from "../../config/webhook-senders.ts";
@@ -11,7 +14,10 @@ import { type Delivery, headerOf } from "./schemes.ts";
 /** The secret part of a header value such as `Token abc…`. */
 const WITHOUT_PREFIX = /\S{16,}$/;
 
-/** A body is searched in overlapping pieces, so that it is not copied as a whole. An escaped token fits the overlap. */
+/**
+ * A body is searched in overlapping pieces, so that it is not copied as a whole. The overlap is longer than a token
+ * with all its characters escaped, so no copy is missed between two pieces.
+ */
 const PIECE_BYTES = 64 * 1024;
 const OVERLAP_BYTES = 32 * 1024;
 
@@ -27,7 +33,8 @@ export interface StoredRequest {
 export function presentedToken({ location, name }: TokenLayout, delivery: Delivery): Buffer | undefined {
   if (location === "query") {
     const parameter = parametersOf(delivery.query ?? "").find((one) => isNamed(one, name));
-    // Not decoded as a form: a `+` of a base64 token is often pasted into a URL as it is.
+    // Form decoding is not used, because it turns `+` into a space. Users often paste base64 tokens into URLs
+    // unescaped.
     const value = percentDecode(parameter?.replace(/^[^=]*=?/, "") ?? "");
     return value === "" ? undefined : Buffer.from(value);
   }
@@ -51,7 +58,7 @@ export function secretParts({ location }: TokenLayout, secrets: readonly Webhook
   );
 }
 
-/** A query, with its `?`, without the parameter that carries the token and those that match `copies`. */
+/** A query, with its `?`, without the parameter that carries the token and without any that `copies` matches. */
 export function queryWithoutToken({ location, name }: TokenLayout, query: string, copies?: RegExp): string {
   const isSecret = (parameter: string) =>
     (location === "query" && isNamed(parameter, name)) || (copies !== undefined && parameter.search(copies) >= 0);
@@ -60,9 +67,9 @@ export function queryWithoutToken({ location, name }: TokenLayout, query: string
 }
 
 /**
- * Returns the request without the token, and overwrites any copy in the body with asterisks. Copies are found by value,
- * because proxies repeat the URL in headers of any name, and some senders repeat it in the payload. A compressed body
- * with a copy is returned decompressed.
+ * Returns the request without the token, and overwrites any copy of it in the body with asterisks. All headers and the
+ * body are searched for the token's value, because proxies repeat the URL in headers of any name, and some senders
+ * repeat the token in the payload. A compressed body that contains a copy is returned decompressed.
  */
 export function removeToken(
   layout: TokenLayout,
@@ -110,7 +117,9 @@ function mask(body: Buffer, pattern: RegExp): boolean {
   return hasMatch;
 }
 
-/** Presents the first secret as the sender would. During a rotation, that is the one that the upstream knows. */
+/**
+ * Adds the first configured secret to a request, as the sender would. During a rotation, the upstream knows that one.
+ */
 export function restoreToken(
   { location, name }: TokenLayout,
   secrets: readonly WebhookSecret[],

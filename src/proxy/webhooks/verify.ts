@@ -58,7 +58,10 @@ export function verifyDelivery(
   return { kind: byMs > 0 ? "too_old" : "too_new", byMs: Math.abs(byMs) };
 }
 
-/** Compares digests, and with every secret, so that the time reveals neither a secret's length nor its bytes. */
+/**
+ * Compares fixed-length digests, and checks every secret even after a match, so that the duration reveals neither a
+ * secret's length nor its bytes.
+ */
 function verifyToken(layout: TokenLayout, secrets: readonly WebhookSecret[], delivery: Delivery): Verification {
   const token = presentedToken(layout, delivery);
   if (token === undefined) return { kind: "unsigned", header: layout.name };
@@ -69,14 +72,14 @@ function verifyToken(layout: TokenLayout, secrets: readonly WebhookSecret[], del
 
 const secretIds = new WeakMap<Buffer, string>();
 
-/** Identifies a shared key in a stored event. */
+/** A short hash of a shared key. It is stored with an event to record which key verified it. */
 export function secretIdOf(key: Buffer): string {
   const id = secretIds.get(key) ?? sha256(key).toString("base64url", 0, 6);
   secretIds.set(key, id);
   return id;
 }
 
-/** The keys that a sender may have derived from a secret. */
+/** The keys that a sender may sign with: the decoded secret, and for some secrets also their text as it is written. */
 function keysOf(secret: WebhookSecret): readonly WebhookSecret[] {
   return secret.kind === "shared" && secret.textKey ? [secret, { kind: "shared", key: secret.textKey }] : [secret];
 }

@@ -11,13 +11,16 @@ interface Reporter {
   readonly warn: ThrottledWarn;
 }
 
-/** An id or type setting as it is written in the file. */
+/** Formats an `id` or `type` setting as it is written in the settings file. */
 export function showSource(source: EventIdSource): string {
   if (source.kind === "json") return `json:${formatJsonPointer(source.names)}`;
   return source.kind === "header" ? `header:${source.names[0]}` : source.kind;
 }
 
-/** @param isReadOnly whether it is a GET, HEAD or OPTIONS request without a body */
+/**
+ * Warns of a request without an event id.
+ * @param isReadOnly whether it is a GET, HEAD or OPTIONS request without a body
+ */
 export function reportMissingId({ deps, warn }: Reporter, webhook: WebhookSettings, isReadOnly: boolean): void {
   const { path, namespace, sender } = webhook;
   const cause = isReadOnly ? "has no body" : `has no event id at ${showSource(sender.id)}`;
@@ -29,7 +32,10 @@ export function reportMissingId({ deps, warn }: Reporter, webhook: WebhookSettin
   deps.webhooks.countWithoutId(path, { code: "WEBHOOK_WITHOUT_ID", message, namespace, since: deps.clock.now() });
 }
 
-/** Without `events`, a payload without the `stream` field is normal. With it, the listed types must have the field. */
+/**
+ * Warns of an event that should be ordered but is not. The `events` setting lists the types that must be ordered.
+ * Without that setting, a payload without the `stream` field is normal, and nothing is reported.
+ */
 export function reportUnordered({ warn }: Reporter, webhook: WebhookSettings, { type, subject }: WebhookEvent): void {
   const { path, events, stream, sender } = webhook;
   if (events === undefined || stream === undefined || subject !== undefined) return;
@@ -39,7 +45,10 @@ export function reportUnordered({ warn }: Reporter, webhook: WebhookSettings, { 
   warn(`${path} stream`, { webhook: path }, `an event has no ${missing}, so it is not ordered. Check that setting`);
 }
 
-/** Without a type, a retry cannot be distinguished from another event about the same object. */
+/**
+ * Warns that a dropped duplicate may have been a new event. A configured id field may identify an object instead of an
+ * event, and without an event type that mistake cannot be detected.
+ */
 export function reportUntypedDuplicate(
   { warn }: Reporter,
   { path, sender }: WebhookSettings,
@@ -52,7 +61,7 @@ export function reportUntypedDuplicate(
   warn(`${path} duplicate`, { webhook: path, id: event.address.key }, message);
 }
 
-/** The token may equal ordinary data, or the target may need the body unchanged. */
+/** Warns that the token was overwritten in a stored body, which changes data that the inbox's target may need. */
 export function reportMaskedBody({ warn }: Reporter, { path }: WebhookSettings): void {
   const message =
     "a webhook's body contains its token, which was overwritten with asterisks. If the target needs that value, " +

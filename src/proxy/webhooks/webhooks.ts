@@ -34,7 +34,7 @@ export function openWebhooks(deps: ServiceDeps, upstream: Upstream): Webhooks {
   };
   const register = (webhooks: readonly WebhookSettings[]) => {
     deps.webhooks.configure(webhooks.map(({ path }) => path));
-    // `http_namespace` is not reloaded, so a new value in the file must not move the records before a restart.
+    // A change of `http_namespace` needs a restart, so reloaded webhooks keep the namespace that was set at startup.
     const namespace = settings.http_namespace;
     return webhookFinder(webhooks.map((webhook) => (webhook.isNamespaceSet ? webhook : { ...webhook, namespace })));
   };

@@ -1,13 +1,16 @@
-/** Prepares HTTP/2 for a backlog of unary calls. This applies to all HTTP/2 servers of the process. */
+/** Tunes HTTP/2 for bursts of many waiting unary calls. This applies to all HTTP/2 servers of the process. */
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import type { Http2Session, ServerHttp2Stream } from "node:http2";
 
 /**
- * HTTP/2's default window lets a caller send 64 kB per turn of the event loop. In an overload, the backlog would build
- * up in the caller, where the sidecar cannot reject it and a Complete cannot overtake it. Each stream keeps its window.
+ * The flow-control window of a connection. The default lets a caller send only 64 kB per turn of the event loop. In an
+ * overload, calls would then queue up in the caller, where the sidecar can neither reject Begins nor serve Completes
+ * first. The windows of the individual HTTP/2 streams are not changed.
  */
 const WINDOW_BYTES = 2 * 1024 * 1024;
-/** grpc-js has no option for the window, and does not expose its sessions. */
+/**
+ * This diagnostics channel gives access to the HTTP/2 sessions. grpc-js hides them, and has no option for the window.
+ */
 const CHANNEL = "http2.server.stream.created";
 
 const widened = new WeakSet<Http2Session>();
@@ -26,8 +29,9 @@ function onStream(message: unknown): void {
 }
 
 /**
- * Node keeps a closed stream until the end of the turn, and one turn can read 20,000 calls. Without these listeners,
- * which no longer fire, the stream does not keep its call alive. That halves the garbage collection in such a turn.
+ * Removes the listeners through which a closed stream keeps its gRPC call in memory. Node holds a closed stream until
+ * the end of the event-loop turn, and one turn can read 20,000 calls. Freeing the calls earlier halves the time spent
+ * on garbage collection in such a turn.
  */
 function releaseCall(this: ServerHttp2Stream): void {
   this.removeAllListeners("data").removeAllListeners("end");

@@ -15,11 +15,11 @@ interface ServerCall {
 }
 
 export interface GrpcDeps extends ServiceDeps {
-  /** The client certificate of a connection, by the call's `getPeer`. */
+  /** Returns the client certificate of a connection. `peer` is the value of a call's `getPeer()`. */
   readonly certificateOf: (peer: string) => PeerCertificate | undefined;
 }
 
-/** Checks the call's credential against the current access file. */
+/** Checks the call's token or certificate against the current access file, which lists the allowed credentials. */
 export function identityOf(call: ServerCall, { access, certificateOf }: GrpcDeps): Identity {
   if (!access.isEnforced) return ANYONE;
   return access.identify({

@@ -56,7 +56,7 @@ export function serveHealth(server: grpc.Server, sources: HealthSources): Health
   };
   const sendStatus = (watch: Watch) => {
     const status = statusOf(watch.request.service);
-    // A watcher that does not read gets the latest status later.
+    // While a watcher is not reading, nothing is written. A later check sends it the status of that time.
     if (status === watches.get(watch) || watch.writableNeedDrain) return;
     watches.set(watch, status);
     watch.write({ status });

@@ -3,7 +3,10 @@ import type * as grpc from "@grpc/grpc-js";
 import { HighChurnMap } from "../../base/high-churn-map.ts";
 import { http2ListenersOf } from "./http2-listeners.ts";
 
-/** The Node version whose `lib/internal/http2/core.js` was checked. Another may call methods that our tables lack. */
+/**
+ * The Node major version whose `lib/internal/http2/core.js` the replacement tables below were written for. Other
+ * versions may call methods that the replacements lack.
+ */
 const KNOWN_NODE = "26";
 
 /** The private tables in which a Node HTTP/2 session keeps its streams. */
@@ -14,9 +17,9 @@ interface SessionState {
 }
 
 /**
- * Replaces the stream tables of a server's HTTP/2 sessions. Node's `Map` and `Set` retain finished calls until the next
- * full garbage collection: see {@link HighChurnMap}. On another Node version, or if a session's state has another
- * shape, nothing is changed.
+ * Replaces the `Map` and `Set` in which each HTTP/2 session of a server keeps its streams. They keep deleted entries,
+ * and so finished calls, in memory until the next full garbage collection: see {@link HighChurnMap}. On another Node
+ * version, or if a session's state has another shape, nothing is changed.
  */
 export function useHighChurnTables(server: grpc.Server): void {
   if (process.versions.node.split(".")[0] !== KNOWN_NODE) return;
@@ -34,6 +37,7 @@ export function replaceStreamTables(session: ServerHttp2Session): boolean {
   return true;
 }
 
+/** True for the private state of a session that has no streams yet. */
 function isStateOfNew(value: unknown): value is SessionState {
   if (typeof value !== "object" || value === null) return false;
   const { streams, pendingStreams } = value as Partial<SessionState>; // both are checked below

@@ -7,9 +7,10 @@ interface Connector {
 }
 
 /**
- * Lets this process's gRPC clients connect over TLS to an IP address, such as a collector's. grpc-js passes every host
- * as the server name, and Node rejects an IP address there. Without a server name, the certificate is checked against
- * the address. Exporters create their own credentials, so the class is patched.
+ * Lets this process's gRPC clients connect over TLS to an IP address, such as that of a telemetry collector. grpc-js
+ * passes every host as the TLS server name, and Node rejects an IP address there. Without a server name, the
+ * certificate is checked against the address. The OpenTelemetry exporters create their own credentials objects, so the
+ * credentials' prototype is patched.
  */
 export function allowIpAddressHosts(): void {
   const kind: ChannelCredentials = Object.getPrototypeOf(credentials.createSsl());

@@ -17,8 +17,8 @@ import { toServiceError } from "./status.ts";
 type Call = grpc.ServerDuplexStream<KeepAliveRequest__Output, KeepAliveResponse>;
 
 /**
- * Renews a lease for as long as its gRPC stream is open. While a caller does not read the responses, its requests are
- * not read either. It gets the latest update once it reads again.
+ * Renews a lease for as long as its gRPC stream is open. While a caller does not read the responses, the sidecar does
+ * not read that caller's requests either. Once the caller reads again, it gets only the latest update.
  */
 export function serveKeepAlive(
   deps: GrpcDeps,

@@ -7,8 +7,8 @@ const TIMEOUT = "grpc-timeout";
 const MS_PER_UNIT: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1000 };
 
 /**
- * Treats a deadline that is more than 24.8 days away as none. In grpc-js it overflows 32 bits, and the call would
- * immediately fail with DEADLINE_EXCEEDED, although its attempt has begun.
+ * Ignores a deadline that is more than 24.8 days away. It overflows a 32-bit integer in grpc-js, so the call would
+ * immediately fail with DEADLINE_EXCEEDED, although its handler runs and may start an attempt.
  */
 export function allowLongDeadlines(server: grpc.Server): void {
   for (const listener of http2ListenersOf(server)) {
@@ -16,7 +16,10 @@ export function allowLongDeadlines(server: grpc.Server): void {
   }
 }
 
-/** Removes the header if no timer can wait that long. Eight digits of a unit below a second are always short enough. */
+/**
+ * Removes the timeout header if no timer can wait that long. The value has at most eight digits, so it can be too long
+ * only in hours, minutes or seconds.
+ */
 export function removeLongDeadline(headers: IncomingHttpHeaders): void {
   const [, digits, unit = ""] = /^(\d{1,8})([HMS])$/.exec(String(headers[TIMEOUT])) ?? [];
   if (Number(digits) * (MS_PER_UNIT[unit] ?? 0) > TIMER_MS_MAX) delete headers[TIMEOUT];

@@ -7,7 +7,7 @@ import { readMessage, writeMessage } from "../../api/table-codec.ts";
 
 export type ServiceName = "AdminService" | "IdempotencyService" | "InboxService" | "LeaseService" | "SequenceService";
 
-/** The most frequent calls have generated codecs, which are three times as fast as the generic table-driven ones. */
+/** The codecs generated for the most frequent calls. They are three times as fast as the generic codec. */
 const OWN_CODE = new Map(
   Object.entries({
     Begin: [requests.readBeginRequest, responses.writeBeginResponse],

@@ -3,8 +3,8 @@ import type * as grpc from "@grpc/grpc-js";
 import { http2ListenersOf } from "./http2-listeners.ts";
 
 /**
- * Keeps a draining connection open while calls run on it. Node sends no pings on such a connection, so grpc-js would
- * consider the caller dead and end its calls, such as a KeepAlive.
+ * Keeps pings working on a connection that is closing gracefully and still has running calls. Node cancels pings on
+ * such a connection, so grpc-js would consider the caller dead and end its calls, such as a lease's KeepAlive stream.
  */
 export function pingWhileClosing(server: grpc.Server): void {
   for (const listener of http2ListenersOf(server)) listener.on("session", allowPingWhenClosed);

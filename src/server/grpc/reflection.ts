@@ -46,7 +46,10 @@ export function addReflection(server: grpc.Server, stopping: AbortSignal): void 
 
 type Call = grpc.ServerDuplexStream<object, object>;
 
-/** Uses the compiled descriptors. Those from proto-loader lack their imports, and tools would find no service. */
+/**
+ * Uses the descriptors in `onceward.binpb`. Those that @grpc/proto-loader builds lack their imports, so tools such as
+ * grpcurl would find no service in them.
+ */
 function loadReflection(): ReadonlyMap<string, Method> {
   const { ReflectionService } = lazyRequire("@grpc/reflection") as typeof import("@grpc/reflection");
   const bytes = readFileSync(new URL("../../../proto/onceward.binpb", import.meta.url));
@@ -63,6 +66,7 @@ function loadReflection(): ReadonlyMap<string, Method> {
   return methods;
 }
 
+/** Splits an encoded FileDescriptorSet into its encoded files. */
 function split(bytes: Buffer): Buffer[] {
   const files: Buffer[] = [];
   let offset = 0;

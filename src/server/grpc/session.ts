@@ -20,9 +20,10 @@ type Call = grpc.ServerDuplexStream<SessionRequest__Output, SessionResponse>;
 const OUTSTANDING_MAX = 1024;
 
 /**
- * Serves calls and batches on one gRPC stream, and sends each response as soon as it is ready. The stream is not read
- * while too many calls run, or while responses are unread or would take too much memory. Reading stops permanently when
- * the sidecar stops or the credential becomes invalid.
+ * Serves a Session: many calls and batches on one gRPC stream. Each response is sent as soon as it is ready. The
+ * sidecar pauses reading requests while too many calls run, while the caller is not reading responses, or while the
+ * stream has used up its share of the response memory. It stops reading permanently at shutdown, or when the caller's
+ * credential becomes invalid.
  */
 export function serveSession(deps: GrpcDeps): grpc.handleBidiStreamingCall<SessionRequest__Output, SessionResponse> {
   return (call) => {

@@ -3,6 +3,7 @@ import * as grpc from "@grpc/grpc-js";
 import type { Access } from "../../service/access/access.ts";
 import { ONLY_TLS, TlsListener } from "../tls/listener.ts";
 
+/** The gRPC error for a client that connects without TLS. */
 const ONLY_TLS_RESPONSE = {
   ":status": 200,
   "content-type": "application/grpc",
@@ -11,8 +12,8 @@ const ONLY_TLS_RESPONSE = {
 };
 
 /**
- * A TLS listener that passes its connections to a gRPC server. The TLS of grpc-js cannot accept a connection without a
- * valid client certificate and report why.
+ * A TLS listener that passes its connections to a gRPC server. grpc-js's own TLS is not used, because it cannot accept
+ * a client with an invalid certificate in order to return an error that explains the problem.
  */
 export function tlsListenerFor(server: grpc.Server, access: Access): TlsListener {
   const injector = server.createConnectionInjector(grpc.ServerCredentials.createInsecure());

@@ -14,8 +14,8 @@ export function serveUnary<Request extends object, Response extends object>(
   path: string,
   rpc: Rpc<Request, Response>,
 ): grpc.handleUnaryCall<Request, Response> {
-  // Concurrent Completes run together at the end of the event-loop turn. They wait only after their message is read, so
-  // that one is stored even if its caller cancels it meanwhile.
+  // Concurrent Completes run together at the end of the event-loop turn. They start to wait only after their message
+  // has been read, so a Complete is stored even if its caller cancels the call during the wait.
   const batch = path === COMPLETE ? new TurnBatch() : undefined;
   return (call, callback) => {
     const { request } = call;
@@ -29,7 +29,7 @@ export function serveUnary<Request extends object, Response extends object>(
   };
 }
 
-/** Counts a response's memory until the caller has received it or has disconnected. */
+/** Counts a response toward the memory limit until the caller has received it or has disconnected. */
 function holdUntilRead(
   { responseMemory }: ServiceDeps,
   call: grpc.ServerUnaryCall<object, object>,

@@ -24,7 +24,7 @@ const ITEM_BYTES = 768;
 
 type Addressed = Parameters<typeof byAddress>[0];
 
-/** The two steps of a call, Begin or Complete, as a batch runs them. */
+/** How a batch handles its items, Begins or Completes: it prepares each one, and then runs them all together. */
 interface ItemCall<Request, Prepared, Response> {
   /** Each item is authorized for its own namespace. */
   readonly identity: Identity;
@@ -35,7 +35,7 @@ interface ItemCall<Request, Prepared, Response> {
 
 /**
  * Runs every item as the single call would, and sends them to the store in order. An invalid item gets its own error
- * and does not affect the others. `items` is empty afterwards.
+ * and does not affect the others. The array `items` is emptied to free its memory.
  */
 async function runBatch<Request extends Addressed, Prepared, Response extends BeginResponse | CompleteResponse>(
   deps: ServiceDeps,
@@ -100,7 +100,8 @@ function withinMessageLimit<Response extends BeginResponse | CompleteResponse>(
 }
 
 /**
- * The item has taken effect. A started attempt can be fetched by repeating the Begin with the attempt id in this error.
+ * The error for an item that was executed, but whose response does not fit. If the item started an attempt, the caller
+ * can get it by repeating the Begin with the attempt id in this error.
  */
 function tooLarge(response: unknown): OncewardError {
   const { attempt }: Pick<BeginResponse, "attempt"> = response as BeginResponse; // a Complete has no attempt
@@ -129,7 +130,7 @@ function textSize(text: string | undefined): number {
   return text === undefined || text === "" ? 0 : Buffer.byteLength(text) + 6;
 }
 
-/** An oversized batch is rejected later, and must not count as an overload. */
+/** The number of Begins for overload control. An oversized batch counts as 0, so that it is rejected as invalid. */
 export function batchSize({ items }: BeginBatchRequest__Output): number {
   return items.length > BATCH_ITEMS_MAX ? 0 : items.length;
 }

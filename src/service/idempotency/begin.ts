@@ -39,7 +39,8 @@ type BeginStore = Pick<ServiceDeps["store"], "begin">;
 interface OwnBegin {
   readonly store: BeginStore;
   /**
-   * The inbox's dispatcher calls Begin whenever an entry is due. That is not a duplicate, and must never run unguarded.
+   * True for a delivery from the inbox, which calls Begin each time the delivery is due. Such a Begin is not counted as
+   * a duplicate, and never starts without a record under `fail_open`.
    */
   readonly isQueued: boolean;
 }
@@ -49,7 +50,7 @@ interface PreparedBegin {
   readonly at: RecordAddress;
   readonly command: BeginCommand;
   readonly waitMs: DurationMs;
-  /** The owner, or else the name of the credential. */
+  /** Names the caller in statistics: the request's `owner`, or else the name of its credential. */
   readonly callerName: string;
 }
 
@@ -76,7 +77,8 @@ export async function begin(
 }
 
 /**
- * A Begin with `wait_ms` bypasses the queue of Begins, because it would count as running at the store while it waits.
+ * How many Begins the request adds to the queue that limits Begins in an overload. A Begin with `wait_ms` skips that
+ * queue, because it would occupy a place there for its whole wait.
  */
 export function queuedBegins({ waitMs }: BeginRequest__Output): number {
   return waitMs === "0" ? 1 : 0;
@@ -141,7 +143,10 @@ export function prepareBegin(
   return { at, command, waitMs, callerName: owner || identity.name };
 }
 
-/** `progress.hasResponded` is set after the store's first response, which reported another running attempt. */
+/**
+ * Calls the store, and again while another attempt is running and `waitMs` has not passed. During such a wait it sets
+ * `progress.hasResponded`, so that after a store error the caller knows that another attempt was seen.
+ */
 function beginOrWait(
   { store, waiting }: Pick<ServiceDeps, "waiting"> & { readonly store: BeginStore },
   { at, command, waitMs }: PreparedBegin,
@@ -158,8 +163,8 @@ function beginOrWait(
 }
 
 /**
- * Responds to a Begin despite a store error, if that is safe: by starting unguarded, or by replaying a finished event
- * whose stream is corrupt.
+ * Responds to a Begin despite a store error, if that is safe: by starting without a record under `fail_open`, or by
+ * replaying a finished record whose stream is corrupt.
  * @throws `error` otherwise.
  */
 async function afterStoreError(
@@ -182,9 +187,10 @@ async function afterStoreError(
 }
 
 /**
- * Lets the effect run without a record if the store is unavailable and the namespace has `fail_open`.
+ * Lets the effect run "unguarded", that is, without a record and so without deduplication, if the store is unavailable
+ * and the namespace has `fail_open`.
  * @param hasResponded The store has already reported another running attempt to this Begin, so the effect must not run.
- * @throws `error` if the effect must not run unguarded.
+ * @throws `error` if the effect must not run without a record.
  */
 function unguardedStart(
   deps: ServiceDeps,
@@ -193,7 +199,7 @@ function unguardedStart(
   hasResponded: boolean,
 ): BeginResponse {
   const isUnavailable = error instanceof OncewardError && error.code === "STORE_UNAVAILABLE" && !error.neverFailOpen;
-  // A record in a stream never runs unguarded. It may be ordered even if this Begin has no sequence number.
+  // An address with a stream always needs the store: its record may be ordered even if this Begin has no sequence.
   const mustBeGuarded = command.lapsePolicy === "hold" || at.stream !== "" || hasResponded;
   if (!policies(deps, at).fail_open || mustBeGuarded || !isUnavailable) throw error;
   observeUnguarded(deps, at, error);
@@ -268,7 +274,7 @@ function shownRecord(outcome: Exclude<BeginOutcome, OutOfOrder>) {
   }
 }
 
-/** True if no attempt came before. A released attempt is not counted in `attempts`, but it set `createdAt`. */
+/** True if no attempt came before. `attempts` leaves out released attempts, which show in an earlier `createdAt`. */
 function isFirst({ attempts, createdAt, startedAt }: RunningRecord): boolean {
   return attempts === 1 && createdAt === startedAt;
 }

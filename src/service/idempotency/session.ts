@@ -6,7 +6,7 @@ import { RPCS } from "../rpcs.ts";
 const { Begin, BeginBatch, Checkpoint, Complete, CompleteBatch, Get, Release, Renew, Session } =
   RPCS.IdempotencyService;
 
-/** The RPCs that a Session accepts, by their field in `SessionRequest`. */
+/** A Session is one gRPC stream that carries many calls. These are its RPCs, by their field in `SessionRequest`. */
 const CALLS = {
   begin: Begin,
   beginBatch: BeginBatch,
