@@ -52,9 +52,9 @@ export function decideForget(
   const now = recordNow(record, context);
   if (!isPresent(record, now)) return { outcome: { kind: "not_found" } };
   const { token: seenToken, seenUpdatedAt = record.updatedAt } = command;
-  const another = (Boolean(seenToken) && seenToken !== record.token) || seenUpdatedAt !== record.updatedAt;
+  const hasChanged = (Boolean(seenToken) && seenToken !== record.token) || seenUpdatedAt !== record.updatedAt;
   const wasLive = record.state === "in_progress" && isLive(record, now);
-  if (another || (command.onlyUnfinished && isFinished(record)) || (command.unlessLive && wasLive)) {
+  if (hasChanged || (command.onlyUnfinished && isFinished(record)) || (command.unlessLive && wasLive)) {
     return { outcome: { kind: "fenced", record, now } };
   }
   const token = mintToken(record, context);

@@ -35,10 +35,10 @@ export function isLost(losses: readonly Loss[], token: FencingToken): boolean {
  */
 export function withLoss(losses: readonly Loss[], loss: Loss): readonly Loss[] {
   const all = [...losses, loss].sort((a, b) => a.from - b.from);
-  const unnoticed = mergeOverlapping(all.filter(({ what }) => what === ""));
-  const noticed = mergeOverlapping(all.filter(({ what }) => what !== ""));
-  while (noticed.length > LOSSES_MAX) noticed.splice(0, 2, mergeTwo(...(noticed as [Loss, Loss])));
-  return [...unnoticed, ...noticed];
+  const undetected = mergeOverlapping(all.filter(({ what }) => what === ""));
+  const detected = mergeOverlapping(all.filter(({ what }) => what !== ""));
+  while (detected.length > LOSSES_MAX) detected.splice(0, 2, mergeTwo(...(detected as [Loss, Loss])));
+  return [...undetected, ...detected];
 }
 
 /** Merges losses that overlap. They must be sorted by their start. */

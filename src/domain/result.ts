@@ -61,7 +61,7 @@ export function toStoredResult(input: ResultInput, inlineMax: number): StoredRes
   const kept = unsent === undefined && body.length <= inlineMax;
   const digested = !kept || body.length > 0;
   const metadata = Object.entries(input.metadata);
-  const omitted = overBounds(input, metadata);
+  const omitted = oversizedFields(input, metadata);
   return {
     body: kept ? body : undefined,
     contentType: omitted.includes("content_type") ? "" : input.contentType,
@@ -90,7 +90,7 @@ function byName([a]: Metadata[number], [b]: Metadata[number]): number {
 
 const NOTHING_OMITTED: readonly Omittable[] = [];
 
-function overBounds({ contentType, reference }: ResultInput, metadata: Metadata): readonly Omittable[] {
+function oversizedFields({ contentType, reference }: ResultInput, metadata: Metadata): readonly Omittable[] {
   const over = {
     metadata: metadataBytes(metadata) > METADATA_BYTES_MAX,
     reference: isLonger(reference, REFERENCE_BYTES_MAX),

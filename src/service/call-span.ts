@@ -7,7 +7,7 @@ import type { ServiceDeps } from "./context.ts";
 type Deps = Pick<ServiceDeps, "tracing" | "rpcs">;
 
 /** The statuses that OpenTelemetry's conventions count as server errors. The others are the caller's errors. */
-const FAULTS: ReadonlySet<string> = new Set([
+const SERVER_ERRORS: ReadonlySet<string> = new Set([
   "UNKNOWN",
   "DEADLINE_EXCEEDED",
   "UNIMPLEMENTED",
@@ -45,7 +45,7 @@ export function endSpan(span: Span, reason?: ErrorCode): void {
   const status = reason === undefined ? "OK" : ERRORS[reason].status;
   const error = reason === undefined ? {} : { "error.type": reason };
   span.set({ "rpc.status_code": status, "rpc.response.status_code": status, ...error });
-  span.end(FAULTS.has(status) ? reason : undefined);
+  span.end(SERVER_ERRORS.has(status) ? reason : undefined);
 }
 
 /** Starts a span without recording a duration metric, as for a gRPC stream, whose duration depends on its caller. */

@@ -41,9 +41,9 @@ export function relevantLosses(losses: readonly Loss[], now: EpochMs, retentionM
  * empty, the period is only the time before the store's data begins, which is not reported.
  */
 export function lossReport(losses: readonly Loss[], shard: string): Pick<StoreStatus, "gaps" | "warnings"> {
-  const noticed = losses.filter(({ what }) => what !== "");
-  const gaps = noticed.map(({ from, to }): GapWindow => ({ shard, from: toEpochMs(from), to: toEpochMs(to) }));
-  const warnings = noticed.slice(-1).map(({ what, to }) => {
+  const detected = losses.filter(({ what }) => what !== "");
+  const gaps = detected.map(({ from, to }): GapWindow => ({ shard, from: toEpochMs(from), to: toEpochMs(to) }));
+  const warnings = detected.slice(-1).map(({ what, to }) => {
     return { code: DATA_LOST, message: `shard ${shard}: ${what}`, since: toEpochMs(to) };
   });
   return { gaps, warnings };

@@ -21,7 +21,7 @@ const SIGNED_EACH_TIME = /^(AWS4-[\w-]+|Digest|Hawk|HMAC[\w-]*|Mac|Negotiate|NTL
 /** Matches a JSON Web Token, alone or as a bearer token. */
 const TOKEN = /^(?:\w+\s+)?([\w-]{8,}\.[\w-]{8,}\.[\w-]*)$/;
 /** A token with at least this lifetime counts as a stable credential, in seconds. */
-const LASTING_S = 30 * 86_400;
+const STABLE_LIFETIME_S = 30 * 86_400;
 
 /** With these headers, one Stripe API key acts for several accounts. */
 const STRIPE_PARTS: readonly ScopePart[] = [
@@ -130,7 +130,7 @@ function expiresSoon(value: string, nowS: number): boolean {
   const iat = valueAtPointer(claims, ["iat"]);
   if (typeof exp !== "number") return false;
   // An expired token must not read stored responses, however long it was valid.
-  return exp < nowS || exp - Math.min(typeof iat === "number" ? iat : nowS, nowS) < LASTING_S;
+  return exp < nowS || exp - Math.min(typeof iat === "number" ? iat : nowS, nowS) < STABLE_LIFETIME_S;
 }
 
 function describePart(part: ScopePart): string {

@@ -106,7 +106,7 @@ export function upstreamAbortedResult(request: IncomingMessage, { preset }: Http
  * Recognizes the guard's own 502 as earlier versions stored it: without `OWN_ERROR`, and always as problem+json, even
  * if the route's preset has another error format.
  */
-function isReleasedOwnError(result: RecordMessage["result"]): boolean {
+function isLegacyOwnError(result: RecordMessage["result"]): boolean {
   const { metadata = {}, contentType, body = "" } = result ?? {};
   if (metadata[STATUS] !== "502" || contentType !== PROBLEM_TYPE || OWN_ERROR in metadata) return false;
   return Buffer.from(body as Uint8Array).includes("/guard.md#service-broke-off");
@@ -131,7 +131,7 @@ export async function replayResponse(
   record: RecordMessage,
   route: HttpRoute,
 ): Promise<boolean> {
-  const result = isReleasedOwnError(record.result) ? upstreamAbortedResult(request, route) : record.result;
+  const result = isLegacyOwnError(record.result) ? upstreamAbortedResult(request, route) : record.result;
   const { metadata = {}, body = "", contentType = "" } = result ?? {};
   // A result that an operator set with Resolve may have a body but no status. It is replayed as 200.
   const isPlain = record.state === "SUCCEEDED" && body.length > 0 && !record.result?.omitted?.includes("metadata");

@@ -17,9 +17,9 @@ export const TOKEN_HEADER = "Onceward-Fencing-Token";
 export const ATTEMPT_HEADER = "Onceward-Attempt";
 /** If the inbox's `replay` command caused a delivery, this header has the id of that command's run. */
 export const REPLAY_HEADER = "Onceward-Replay";
-const OWN: ReadonlySet<string> = new Set([TOKEN_HEADER.toLowerCase(), ATTEMPT_HEADER.toLowerCase()]);
+const GUARD_HEADERS: ReadonlySet<string> = new Set([TOKEN_HEADER.toLowerCase(), ATTEMPT_HEADER.toLowerCase()]);
 /** The lengths of the names that are dropped. A name of any other length need not be lowercased and looked up. */
-const DROPPED_LENGTHS: ReadonlySet<number> = new Set([...HOP_BY_HOP, ...OWN].map((name) => name.length));
+const DROPPED_LENGTHS: ReadonlySet<number> = new Set([...HOP_BY_HOP, ...GUARD_HEADERS].map((name) => name.length));
 
 /** The headers to forward: all except the hop-by-hop ones and the guard's own. */
 export function endToEnd(raw: RawHeaders): string[] {
@@ -31,7 +31,7 @@ export function endToEnd(raw: RawHeaders): string[] {
     if (DROPPED_LENGTHS.has(name.length)) {
       const lower = name.toLowerCase();
       if (lower === "connection" && !/^(keep-alive|close)$/i.test(value)) named = connectionOptions(raw);
-      if (HOP_BY_HOP.has(lower) || OWN.has(lower)) continue;
+      if (HOP_BY_HOP.has(lower) || GUARD_HEADERS.has(lower)) continue;
     }
     kept.push(name, value);
   }

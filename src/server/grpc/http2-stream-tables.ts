@@ -30,15 +30,15 @@ export function useHighChurnTables(server: grpc.Server): void {
 export function replaceStreamTables(session: ServerHttp2Session): boolean {
   const state = Object.getOwnPropertySymbols(session)
     .map((symbol): unknown => Reflect.get(session, symbol))
-    .find(isStateOfNew);
+    .find(isEmptySessionState);
   if (state === undefined) return false;
   state.streams = new Streams();
-  state.pendingStreams = new FewStreams();
+  state.pendingStreams = new PendingStreams();
   return true;
 }
 
 /** True for the private state of a session that has no streams yet. */
-function isStateOfNew(value: unknown): value is SessionState {
+function isEmptySessionState(value: unknown): value is SessionState {
   if (typeof value !== "object" || value === null) return false;
   const { streams, pendingStreams } = value as Partial<SessionState>; // both are checked below
   return streams?.size === 0 && pendingStreams?.size === 0;
@@ -51,7 +51,7 @@ class Streams extends HighChurnMap<number, object> {
 }
 
 /** The part of a `Set` that Node uses. */
-class FewStreams {
+class PendingStreams {
   #streams: readonly object[] = [];
 
   get size(): number {

@@ -13,10 +13,10 @@ interface Connector {
  * credentials' prototype is patched.
  */
 export function allowIpAddressHosts(): void {
-  const kind: ChannelCredentials = Object.getPrototypeOf(credentials.createSsl());
-  const create = kind._createSecureConnector;
-  kind._createSecureConnector = function (...about) {
-    const connector = create.apply(this, about);
+  const prototype: ChannelCredentials = Object.getPrototypeOf(credentials.createSsl());
+  const create = prototype._createSecureConnector;
+  prototype._createSecureConnector = function (...args) {
+    const connector = create.apply(this, args);
     const { connectionOptions } = connector as Connector;
     if (isIP(connectionOptions?.servername ?? "") !== 0) delete connectionOptions?.servername;
     return connector;

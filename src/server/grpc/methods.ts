@@ -8,7 +8,7 @@ import { readMessage, writeMessage } from "../../api/table-codec.ts";
 export type ServiceName = "AdminService" | "IdempotencyService" | "InboxService" | "LeaseService" | "SequenceService";
 
 /** The codecs generated for the most frequent calls. They are three times as fast as the generic codec. */
-const OWN_CODE = new Map(
+const GENERATED_CODECS = new Map(
   Object.entries({
     Begin: [requests.readBeginRequest, responses.writeBeginResponse],
     BeginBatch: [requests.readBeginBatchRequest, responses.writeBeginBatchResponse],
@@ -48,7 +48,7 @@ function methodOf(name: string): Method {
     requestDeserialize: (bytes) => readMessage(request, bytes),
     responseSerialize: (message) => writeMessage(response, message),
     responseDeserialize: notServed,
-    ...OWN_CODE.get(name),
+    ...GENERATED_CODECS.get(name),
   };
 }
 

@@ -55,7 +55,7 @@ function loadReflection(): ReadonlyMap<string, Method> {
   const bytes = readFileSync(new URL("../../../proto/onceward.binpb", import.meta.url));
   const methods = new Map<string, Method>();
   // The package expects proto-loader's result, but reads only the descriptors in it.
-  new ReflectionService({ all: { fileDescriptorProtos: split(bytes) } } as never).addToServer({
+  new ReflectionService({ all: { fileDescriptorProtos: splitDescriptorSet(bytes) } } as never).addToServer({
     addService(service, implementation) {
       for (const [name, definition] of Object.entries(service)) {
         const handle = implementation[name] as Method["handle"]; // its only method is a bidirectional stream
@@ -67,7 +67,7 @@ function loadReflection(): ReadonlyMap<string, Method> {
 }
 
 /** Splits an encoded FileDescriptorSet into its encoded files. */
-function split(bytes: Buffer): Buffer[] {
+function splitDescriptorSet(bytes: Buffer): Buffer[] {
   const files: Buffer[] = [];
   let offset = 0;
   while (offset < bytes.length) {

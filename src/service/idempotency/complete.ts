@@ -42,9 +42,9 @@ export async function complete(
 ): Promise<CompleteResponse> {
   const prepared = prepareComplete(deps, request, caller?.identity.name ?? "");
   const { at, command } = prepared;
-  const noteFailure = mayBlockStream(prepared) ? await expectFailure(deps, at) : undefined;
+  const recordFailure = mayBlockStream(prepared) ? await expectFailure(deps, at) : undefined;
   const outcome = isUnguarded(command.token) ? NOT_FOUND : await deps.store.complete(at, command);
-  noteFailure?.(outcome);
+  recordFailure?.(outcome);
   return respond(deps, prepared, outcome);
 }
 
@@ -54,13 +54,13 @@ export async function completeMany(
   many: readonly PreparedComplete[],
 ): Promise<PromiseSettledResult<CompleteResponse>[]> {
   const guarded = many.filter(({ command }) => !isUnguarded(command.token));
-  const notes = guarded.some(mayBlockStream)
+  const failureRecorders = guarded.some(mayBlockStream)
     ? await Promise.all(guarded.map((one) => (mayBlockStream(one) ? expectFailure(deps, one.at) : undefined)))
     : [];
   const outcomes = await deps.store.completeMany(guarded);
-  for (const [n, noteFailure] of notes.entries()) {
+  for (const [n, recordFailure] of failureRecorders.entries()) {
     const outcome = outcomes[n];
-    if (outcome?.status === "fulfilled") noteFailure?.(outcome.value);
+    if (outcome?.status === "fulfilled") recordFailure?.(outcome.value);
   }
   let next = 0;
   return many.map((prepared) => {
