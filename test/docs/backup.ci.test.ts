@@ -27,7 +27,7 @@ it.each([false, true])("recovers from a loss as the page says (strict: %s)", { t
   if (isStrict) await expect.poll(sidecar.readiness, POLL).toContain("accept-loss");
   else await expect.poll(() => runEffects(sidecar, 2).then(() => countReplays(sidecar, 2)), POLL).toBe(2);
 
-  const steps = [...RECOVERY.matchAll(/tried: (strict )?loss -->\n *```sh\n *npx onceward (.*)\n(?: *# (.*))?/g)];
+  const steps = [...RECOVERY.matchAll(/tried: (strict )?loss -->\n *```sh\n *onceward (.*)\n(?: *# (.*))?/g)];
   expect(steps).toHaveLength(5);
   for (const [, onlyIfStrict, args = "", prints = ""] of steps) {
     if (onlyIfStrict && !isStrict) continue;
@@ -54,7 +54,7 @@ it("backs up, restores and moves a store as the page says", { timeout: 180_000 }
   const [directory, server, cluster] = [folder(), await redis({ tcp: true }), await RedisCluster.start()];
   onTestFinished(() => cluster.remove());
   await runEffects(await readySidecar(server.url()), 30);
-  const steps = [...REST.matchAll(/^ *npx onceward (.*)\n *# (.*)$/gm)];
+  const steps = [...REST.matchAll(/^ *onceward (.*)\n *# (.*)$/gm)];
   expect(steps).toHaveLength(7);
   for (const [, args = "", prints = ""] of steps) {
     const here = args

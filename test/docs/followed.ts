@@ -24,7 +24,7 @@ export function page(path: string): string {
 /** The commands that a page tells people to try, in order. */
 export function stepsOf(text: string): readonly Step[] {
   return [...text.matchAll(/<!-- tried: begin -->\n```sh\n([\s\S]*?)```/g)]
-    .flatMap(([, block]) => [...(block ?? "").matchAll(/^((?:npx|curl) [\s\S]*?[^\\])\n# (.*)$/gm)])
+    .flatMap(([, block]) => [...(block ?? "").matchAll(/^((?:onceward|buf|curl) [\s\S]*?[^\\])\n# (.*)$/gm)])
     .map(([, command, prints]) => ({ command: command ?? "", prints: prints ?? "" }));
 }
 
@@ -63,13 +63,13 @@ export function statementsOf(sql: string): readonly string[] {
     .map((text) => `${text};`);
 }
 
-/** Puts the tested program behind `npx onceward` and `npm start`, which are slow to start. test/package runs them. */
+/** `onceward` as a command of a shell: at the start of a line, after an operator, or after a variable's assignment. */
+const COMMAND = /(?<=^ *|[;&|(] *|\b[A-Z_]+=\S* +)onceward(?= [a-z-])/gm;
+
+/** Puts the tested program behind `onceward` and `npm start`, which are slow to start. test/package runs them. */
 export function withTestedProgram(command: string): string {
-  const node = `"${process.execPath}"`;
-  return command
-    .replaceAll("npx onceward", `${node} "${MAIN}"`)
-    .replaceAll("npm start", `${node} "${MAIN}" serve`)
-    .replaceAll("npx node", node);
+  const program = `"${process.execPath}" "${MAIN}"`;
+  return command.replace(COMMAND, () => program).replaceAll("npm start", `${program} serve`);
 }
 
 /** Runs a program from the project's folder; what it prints on both its outputs. */

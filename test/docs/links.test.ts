@@ -30,6 +30,11 @@ function isThere(page: string, target: string): boolean {
 }
 
 describe("the manual", () => {
+  it("runs nothing through npx, which outside a checkout downloads whichever package has that name", () => {
+    const forUsers = PAGES.filter(({ path }) => !/CONTRIBUTING|adr\/|conformance\/|^monitoring\//.test(path));
+    expect(forUsers.filter(({ text }) => /\bnpx [a-z]/.test(text)).map(({ path }) => path)).toEqual([]);
+  });
+
   it("links to pages and headings that there are", () => {
     const dead = PAGES.flatMap(({ path, text }) =>
       linksOf(text).flatMap((target) => (isThere(path, target) ? [] : [`${path}: ${target}`])),

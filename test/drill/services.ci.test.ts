@@ -13,7 +13,7 @@ import { type Beside, startBeside } from "../cli/process.ts";
 import { linesOf, page, ROOT, run } from "../docs/followed.ts";
 import { DATABASE, type RunningDatabase, startDatabase } from "../support/database.ts";
 import { reservePort } from "../support/ports.ts";
-import { COMPILE_CACHE, MAIN } from "../support/program.ts";
+import { COMPILE_CACHE } from "../support/program.ts";
 import { RedisServer } from "../support/redis-server.ts";
 import { freshFolder } from "../support/sidecar.ts";
 import { SENDER_SECRETS } from "../support/webhook-senders.ts";
@@ -78,8 +78,7 @@ function follow(name: string, port: number, where = ROOT, options = ""): Promise
   const addresses: Record<string, string> = { 3000: String(port), 5432: env.PGPORT, "127.0.0.1:7600": sidecar.address };
   const block = linesOf(PAGE, name)
     .join("\n")
-    .replace(/3000|5432|127\.0\.0\.1:7600/g, (found) => addresses[found] ?? "")
-    .replace("npx onceward", `"${process.execPath}" "${MAIN}"`);
+    .replace(/3000|5432|127\.0\.0\.1:7600/g, (found) => addresses[found] ?? "");
   return run("sh", ["-c", `cd "${where}"\n${block} ${PATIENT.join(" ")} ${options}\necho "status $?"`], {
     ...env,
     PORT: String(port),
@@ -183,9 +182,8 @@ describe.concurrent("onceward drill", { timeout: DRILL_MS_MAX }, () => {
   });
 
   it("runs the command of the docs in another folder", async () => {
-    const project = join(folder.path, "beside", "shop");
+    const project = join(folder.path, "shop");
     mkdirSync(project, { recursive: true });
-    symlinkSync(ROOT, join(project, "../onceward"));
     symlinkSync(join(ROOT, "examples/drill/count.sh"), join(project, "count-payments.sh"));
     writeFileSync(join(project, "server.js"), `import(${JSON.stringify(join(ROOT, "examples/drill/broken.ts"))});`);
     expect(page("README.md")).toContain(linesOf(PAGE, "own").join("\n"));

@@ -81,6 +81,12 @@ describe("a checkout on a machine whose Node is old", () => {
     expect(existsSync(join(checkout, "dist"))).toBe(false);
   });
 
+  it("runs its sources as `onceward` from any folder, after the command in install.md", async () => {
+    const [path] = linesOf(page("docs/install.md"), "path");
+    const ended = await execute({ folder: checkout, node: oldNode }, "sh", "-ec", `${path}; cd /; onceward --version`);
+    expect(ended).toEqual({ code: 0, stdout: `${manifest.version}\n`, stderr: "" });
+  });
+
   it("names the Node it needs when it is reached without its own", async () => {
     const ended = await execute({ folder: checkout, node: oldNode }, "node", "src/onceward.js", "--version");
     expect(ended).toMatchObject({ code: 78, stdout: "", stderr: expect.stringMatching(/^.* needs Node 24\.12 .*\n$/) });

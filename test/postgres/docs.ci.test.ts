@@ -3,7 +3,6 @@ import { countReplays, folder, readySidecar, runEffects } from "../copy/lab.ts";
 import { page, run } from "../docs/followed.ts";
 import { toolPath } from "../support/database.ts";
 import { programFolder, ROLE } from "../support/postgres-server.ts";
-import { MAIN } from "../support/program.ts";
 import { server } from "./lab.ts";
 
 it("goes from an empty database to two sidecars as docs/postgres.md says", { timeout: 180_000 }, async () => {
@@ -14,7 +13,6 @@ it("goes from an empty database to two sidecars as docs/postgres.md says", { tim
     .map(([, block]) => block)
     .join("")
     .replace("db-host", encodeURIComponent(db.folder))
-    .replaceAll("npx onceward", '"$NODE" "$MAIN"')
     .replaceAll("127.0.0.1:7610", `unix://${directory}/second.sock`)
     .replace("127.0.0.1:7611", "127.0.0.1:0");
   const first = `unix://${directory}/first.sock`;
@@ -22,7 +20,7 @@ it("goes from an empty database to two sidecars as docs/postgres.md says", { tim
     "bash",
     ["-ec", `trap 'kill $(jobs -p); wait' EXIT; cd "$DIRECTORY"; psql() { "$PSQL" "$@"; }\n${commands}`],
     {
-      ...{ NODE: process.execPath, MAIN, DIRECTORY: directory, PSQL: toolPath("psql") },
+      ...{ DIRECTORY: directory, PSQL: toolPath("psql") },
       ...{ PGHOST: db.folder, PGPORT: "5432", PGUSER: "admin", PGDATABASE: "postgres" },
       ...{ ONCEWARD_LISTEN: first, ONCEWARD_ADDRESS: first, ONCEWARD_OPS_LISTEN: "127.0.0.1:0" },
     },
@@ -49,9 +47,8 @@ it("restores a dump while a sidecar serves, and keeps the effects since the loss
     .replace(/^psql/m, `'${toolPath("psql")}'`)
     .replace(/^pg_restore/m, `'${programFolder()}/pg_restore'`)
     .replace("postgres://onceward@db-host:5432/restored", db.url("restored"))
-    .replace("postgres://onceward@db-host:5432/onceward", db.url(live))
-    .replace("npx onceward", '"$NODE" "$MAIN"');
-  const env = { ...admin, ...patient, NODE: process.execPath, MAIN, DIRECTORY: directory };
+    .replace("postgres://onceward@db-host:5432/onceward", db.url(live));
+  const env = { ...admin, ...patient, DIRECTORY: directory };
   expect(await run("bash", ["-ec", `cd "$DIRECTORY"\n${commands}`], env)).toMatch(/^MERGED/m);
   expect([await countReplays(sidecar, 3, "before"), await countReplays(sidecar, 2, "after")]).toEqual([3, 2]);
 });

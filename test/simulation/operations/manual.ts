@@ -107,7 +107,7 @@ export interface Command {
 }
 
 /**
- * Returns the commands of a block. They run the installed `onceward`, so `npx` is left out.
+ * Returns the commands of a block. They run the installed `onceward`.
  * @throws {Error} if the page lacks the block, or the block lacks one of the values.
  */
 export function commandsOf(
@@ -125,6 +125,6 @@ export function commandsOf(
     if (!text.includes(example)) throw new Error(`${where} does not contain ${example}`);
     text = text.replaceAll(example, () => value);
   }
-  const commands = text.replace(/\\\n */g, "").matchAll(/^ *(?:npx )?([^#\s].*)(?:\n *# (.*))?/gm);
+  const commands = text.replace(/\\\n */g, "").matchAll(/^ *([^#\s].*)(?:\n *# (.*))?/gm);
   return [...commands].map(([, line = "", prints = ""]) => ({ line, prints }));
 }
