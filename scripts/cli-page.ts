@@ -1,4 +1,4 @@
-/** Generates docs/cli.md from the `--help` output of every command. */
+/** Generates docs/reference/cli.md from the `--help` output of every command. */
 import type { Command, Option } from "commander";
 import { COMMANDS } from "../src/cli/commands.ts";
 import { program } from "../src/cli/run.ts";

@@ -29,10 +29,10 @@ const COPIES: Readonly<Record<string, string>> = {
 };
 
 const WRITTEN: readonly Document[] = [
-  { path: "docs/cli.md", render: cliPage },
-  { path: "docs/configuration.md", render: describeSettings },
-  { path: "docs/errors.md", render: describeErrors },
-  { path: "docs/metrics.md", render: metricsPage },
+  { path: "docs/reference/cli.md", render: cliPage },
+  { path: "docs/reference/configuration.md", render: describeSettings },
+  { path: "docs/reference/errors.md", render: describeErrors },
+  { path: "docs/reference/metrics.md", render: metricsPage },
   { path: "monitoring/grafana-dashboard.json", render: dashboard },
   { path: "monitoring/prometheus-rules.yaml", render: rulesFile },
   { path: LIBRARY_SCHEMA, render: librarySchema },

@@ -54,7 +54,7 @@ ${rows(VARIABLES)}
 An unsupported variable or value is logged at startup, along with the fallback.
 
 A slow or unavailable collector never delays or fails a call: spans wait in a bounded queue and are dropped when it is
-full. A Grafana dashboard and Prometheus alerts are in [monitoring](../monitoring/README.md).
+full. A Grafana dashboard and Prometheus alerts are in [monitoring](../../monitoring/README.md).
 
 ## Common queries
 
@@ -69,7 +69,7 @@ ${Object.values(METRICS).map(metricSection).join("\n")}
 
 In Prometheus, dots become underscores: \`onceward.namespace\` is
 \`${prometheusLabel("onceward.namespace")}\`. The namespace is the only attribute that
-clients control. No metric or span contains a key or a payload; for logs, see [Security](security.md#logs-and-audit).
+clients control. No metric or span contains a key or a payload; for logs, see [Security](../security.md#logs-and-audit).
 
 | attribute | meaning |
 |---|---|
@@ -125,7 +125,7 @@ ${rows(HTTP_ANSWERS)}
 
 ### Proxied requests
 
-Each request to the [guard](guard.md) or a [webhook](webhooks.md) path is one trace, sampled as a whole. This includes
+Each request to the [guard](../guard.md) or a [webhook](../webhooks.md) path is one trace, sampled as a whole. This includes
 replays, rejected requests and requests that pass unguarded.
 
 \`\`\`text
@@ -150,7 +150,7 @@ ${rows(SPAN_ATTRIBUTES)}
 
 Every alert keeps the \`namespace\` label, which the chart's PodMonitors set to the Kubernetes namespace. An alert
 about one sidecar also keeps \`pod\` and \`instance\`, and its summary names the pod, or the instance if there is no
-\`pod\` label. If you collect metrics another way, add these labels there. The [runbook](runbook.md) leads from
+\`pod\` label. If you collect metrics another way, add these labels there. The [runbook](../runbook.md) leads from
 each alert to its procedure.
 
 | alert | severity | when | what to do |

@@ -1,4 +1,4 @@
-/** nginx, HAProxy and Envoy for the tests of docs/proxies.md: which, and where they are kept between runs. */
+/** nginx, HAProxy and Envoy for the tests of docs/reference/load-balancers.md: their versions and cache. */
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -2,7 +2,7 @@ import { truncateUtf8 } from "./text.ts";
 
 /**
  * All errors: failures, and mistakes of callers. Whatever the protocol expects is an outcome, not an error. The list is
- * closed, so an unknown code does not compile, and `docs/errors.md` is generated from it.
+ * closed, so an unknown code does not compile, and `docs/reference/errors.md` is generated from it.
  */
 export const ERRORS = {
   INVALID_ARGUMENT: {
@@ -48,7 +48,7 @@ export const ERRORS = {
     meaning: "The stored record cannot be read: it is corrupt or was written by another version. Nothing was changed.",
     remedy:
       "Check at the target whether the effect happened. Forget deletes the record, and lets the effect run again. " +
-      "See [the procedure](operating.md#a-record-is-corrupt).",
+      "See [the procedure](../operating.md#a-record-is-corrupt).",
   },
   OVERLOADED: {
     status: "RESOURCE_EXHAUSTED",

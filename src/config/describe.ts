@@ -27,7 +27,7 @@ function fieldsTable(fields: Readonly<Record<string, Setting<unknown>>>): string
   return ["| field | default | meaning |", "|---|---|---|", ...rows].join("\n");
 }
 
-/** Writes `docs/configuration.md` from the table of settings. */
+/** Writes `docs/reference/configuration.md` from the table of settings. */
 export function describeSettings(): string {
   return `# Configuration
 
@@ -58,7 +58,7 @@ namespaces:
     backoff_cap: 1m
 \`\`\`
 
-The guard's [routes](guard.md#routes) and [webhooks](webhooks.md#settings) are also configured in the file.
+The guard's [routes](../guard.md#routes) and [webhooks](../webhooks.md#settings) are also configured in the file.
 
 ## The inbox
 
@@ -85,7 +85,7 @@ ${fieldsTable(limitFields())}
 
 ## The injector
 
-\`onceward inject\`, the Kubernetes admission webhook ([kubernetes.md](kubernetes.md)), is a separate process. It reads
+\`onceward inject\`, the Kubernetes admission webhook ([kubernetes.md](../kubernetes.md)), is a separate process. It reads
 its settings from the environment only. The chart sets the required ones.
 
 ${injectorSettingsTable()}

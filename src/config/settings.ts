@@ -87,7 +87,7 @@ export const POLICIES = {
 
 /**
  * All settings of the sidecar. Each needs a schema with its bounds, a default, and a sentence for
- * `docs/configuration.md`.
+ * `docs/reference/configuration.md`.
  */
 export const SETTINGS = {
   listen: setting(listenAddress, "127.0.0.1:7600", "gRPC listener: host:port (port 0 picks one) or unix:/path."),

@@ -1,6 +1,6 @@
 /**
  * All metrics of the sidecar, each defined once. This list is the source for Prometheus, OTLP, the dashboard, the
- * alerts and `docs/metrics.md`. Names and units are OpenTelemetry's. A key, owner, stream or fingerprint is never an
+ * alerts and `docs/reference/metrics.md`. Names and units are OpenTelemetry's. A key, owner, stream or fingerprint is never an
  * attribute. A namespace is the only attribute that callers choose, and only the first hundred are named.
  */
 import { ACCESS_ATTRIBUTES, ACCESS_METRICS } from "./access.ts";
@@ -26,7 +26,7 @@ export interface Metric {
   readonly bounds?: readonly number[];
 }
 
-/** All attributes of metrics, with their meaning for `docs/metrics.md`. */
+/** All attributes of metrics, with their meaning for `docs/reference/metrics.md`. */
 export const ATTRIBUTES = {
   "onceward.namespace": "The record's namespace; `(other)` after the first 100 namespaces.",
   "onceward.call": "The call, such as `Begin`, whether sent alone, in a batch or on a Session.",

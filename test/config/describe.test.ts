@@ -9,7 +9,7 @@ function rowsOf(table: string): string[][] {
   return rows.map((row) => row.split("|").map((cell) => cell.trim().replaceAll("`", "")));
 }
 
-describe("docs/configuration.md", () => {
+describe("docs/reference/configuration.md", () => {
   it("has one row for every setting, with its variable, its default and its meaning", () => {
     const told = rowsOf(settingsTable()).map(([, variable, fallback, , meaning]) => [variable, fallback, meaning]);
     const expected = Object.entries(SETTINGS).map(([name, { default: fallback, meaning }]) => [

@@ -6,9 +6,9 @@ import type { Subject } from "../support/subject.ts";
 import type { Harness } from "./harness.ts";
 
 // Each generated title has the form "row name: expected outcome (record: situation before the call)". The row names are
-// those of the decision tables in docs/lifecycle.md.
+// those of the decision tables in docs/reference/lifecycle.md.
 
-const PAGE = "docs/lifecycle.md";
+const PAGE = "docs/reference/lifecycle.md";
 
 type Reached = Awaited<ReturnType<typeof reach>>;
 /** `column` is the heading of the outcome column under test, for tables that have several. */

@@ -13,7 +13,10 @@ function anchorOf(heading: string): string {
 }
 
 const ANCHORS = new Map(
-  PAGES.map(({ path, lines }) => [path, lines.filter((line) => /^#+ /.test(line)).map(anchorOf)] as const),
+  PAGES.map(({ path, lines, text }) => {
+    const explicit = text.match(/(?<=<a (?:id|name)=")[\w-]+/g) ?? [];
+    return [path, [...lines.filter((line) => /^#+ /.test(line)).map(anchorOf), ...explicit]] as const;
+  }),
 );
 
 /** What a page links to on its own site, as it is written. */
@@ -40,6 +43,21 @@ describe("the manual", () => {
       linksOf(text).flatMap((target) => (isThere(path, target) ? [] : [`${path}: ${target}`])),
     );
     expect(dead).toEqual([]);
+  });
+
+  it("has every page and heading that a message, an alert or a comment names", () => {
+    const code = sources(
+      "{src,console,monitoring,proto,clients,charts,examples}/**/*.{ts,tsx,proto,py,go,java,php,json,yaml,tpl,txt}",
+    );
+    const named = code.flatMap(({ path, text }) =>
+      (text.match(/(?:docs\/(?:\w+\/)?)?[\w-]+\.md\b(?:#[\w-]+)?/g) ?? []).map((target) => ({ path, target })),
+    );
+    const exists = (target: string) =>
+      ["README.md", "docs/README.md", "docs/reference/README.md", "docs/adr/README.md"].some((page) =>
+        isThere(page, target),
+      );
+    expect(named.length).toBeGreaterThan(50);
+    expect(named.filter(({ target }) => !exists(target))).toEqual([]);
   });
 
   it("names only source files that exist in the design decisions and CONTRIBUTING.md", () => {
@@ -76,14 +94,6 @@ describe("the runbook", () => {
     const named = rows.flatMap((row) => row.match(/(?<=`)Onceward\w+/g) ?? []);
     expect(alerts).toEqual(expect.arrayContaining(["OncewardShardDown", "OncewardInjectorAbsent"]));
     expect(named.toSorted()).toEqual(alerts.toSorted());
-  });
-
-  it("is named correctly in the alerts' descriptions", () => {
-    const named = sources("monitoring/prometheus-rules.yaml").flatMap(
-      ({ text }) => text.match(/docs\/[\w-]+\.md#[\w-]+/g) ?? [],
-    );
-    expect(named).not.toEqual([]);
-    expect(named.filter((target) => !isThere("README.md", target))).toEqual([]);
   });
 
   it("links to every procedure that rotates a secret or recovers from an outage", () => {

@@ -11,7 +11,7 @@ import { killAll, type RunningSidecar, startProcess } from "../support/sidecar.t
 import { fresh } from "../support/wire.ts";
 import { codeOf, type ProxyName, type ProxyProgram, startProxy } from "./program.ts";
 
-/** Two sidecars that share a Redis, behind each proxy that docs/proxies.md has a configuration for. */
+/** Two sidecars that share a Redis, behind each proxy that docs/reference/load-balancers.md has a configuration for. */
 const NAMES = ["nginx", "HAProxy", "Envoy"] as const;
 const MIB = 1024 * 1024;
 /** More than a proxy takes to look at the health twice. */

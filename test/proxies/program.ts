@@ -1,4 +1,4 @@
-/** nginx, HAProxy and Envoy as programs of their own, with the configurations that docs/proxies.md gives people. */
+/** nginx, HAProxy and Envoy as programs of their own, with the configurations that docs/reference/load-balancers.md gives people. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -8,7 +8,7 @@ import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { reservePort } from "../support/ports.ts";
 
-const PAGE = readFileSync(new URL("../../docs/proxies.md", import.meta.url), "utf8");
+const PAGE = readFileSync(new URL("../../docs/reference/load-balancers.md", import.meta.url), "utf8");
 /** Where the tests' tools are linked. */
 const TOOLS = fileURLToPath(new URL("../../node_modules/.bin", import.meta.url));
 const HOST = "127.0.0.1";
@@ -58,7 +58,7 @@ export interface ProxyProgram {
 /** The first code block below that heading of the page. */
 export function codeOf(heading: string): string {
   const code = new RegExp(`^##+ ${heading}\\n.*?^\`\`\`\\w+\\n(.*?)^\`\`\``, "ms").exec(PAGE)?.[1];
-  if (code === undefined) throw new Error(`docs/proxies.md has no code below ${heading}`);
+  if (code === undefined) throw new Error(`docs/reference/load-balancers.md has no code below ${heading}`);
   return code;
 }
 

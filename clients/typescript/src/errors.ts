@@ -12,7 +12,7 @@ export interface Violation {
 
 /** Details of a failed call, besides its status code. */
 export interface ErrorDetails {
-  /** An error code of the sidecar (docs/errors.md) or of this client. Undefined if the transport failed. */
+  /** An error code of the sidecar (docs/reference/errors.md) or of this client. Undefined if the transport failed. */
   readonly reason?: string | undefined;
   readonly violations?: readonly Violation[];
   /** How long to wait before a retry, ms. */
@@ -44,7 +44,7 @@ const REFUSALS: ReadonlySet<Code> = new Set([
 /** A call failed or was invalid. Expected results, such as a duplicate, are returned as outcomes instead. */
 export class OncewardError extends Error {
   readonly code: Code;
-  /** An error code of the sidecar (docs/errors.md) or of this client. Undefined if the transport failed. */
+  /** An error code of the sidecar (docs/reference/errors.md) or of this client. Undefined if the transport failed. */
   readonly reason: string | undefined;
   /** All invalid arguments of the call. */
   readonly violations: readonly Violation[];

@@ -44,7 +44,7 @@ const (
 //
 // Expected cases are outcomes in an OK response. An error status means invalid input or a failure. It has
 // google.rpc.Status details (`grpc-status-details-bin`), with `ErrorInfo.domain` = `onceward` and a reason that
-// docs/errors.md explains:
+// docs/reference/errors.md explains:
 //
 //   - INVALID_ARGUMENT: a field is missing, empty, too long, out of range or contradicts another. `BadRequest` lists all
 //     invalid fields.
@@ -238,7 +238,7 @@ type IdempotencyService_SessionClient = grpc.BidiStreamingClient[SessionRequest,
 //
 // Expected cases are outcomes in an OK response. An error status means invalid input or a failure. It has
 // google.rpc.Status details (`grpc-status-details-bin`), with `ErrorInfo.domain` = `onceward` and a reason that
-// docs/errors.md explains:
+// docs/reference/errors.md explains:
 //
 //   - INVALID_ARGUMENT: a field is missing, empty, too long, out of range or contradicts another. `BadRequest` lists all
 //     invalid fields.

@@ -16,7 +16,7 @@ class IdempotencyServiceStub(object):
 
     Expected cases are outcomes in an OK response. An error status means invalid input or a failure. It has
     google.rpc.Status details (`grpc-status-details-bin`), with `ErrorInfo.domain` = `onceward` and a reason that
-    docs/errors.md explains:
+    docs/reference/errors.md explains:
 
     * INVALID_ARGUMENT: a field is missing, empty, too long, out of range or contradicts another. `BadRequest` lists all
     invalid fields.
@@ -97,7 +97,7 @@ class IdempotencyServiceServicer(object):
 
     Expected cases are outcomes in an OK response. An error status means invalid input or a failure. It has
     google.rpc.Status details (`grpc-status-details-bin`), with `ErrorInfo.domain` = `onceward` and a reason that
-    docs/errors.md explains:
+    docs/reference/errors.md explains:
 
     * INVALID_ARGUMENT: a field is missing, empty, too long, out of range or contradicts another. `BadRequest` lists all
     invalid fields.
@@ -286,7 +286,7 @@ class IdempotencyService(object):
 
     Expected cases are outcomes in an OK response. An error status means invalid input or a failure. It has
     google.rpc.Status details (`grpc-status-details-bin`), with `ErrorInfo.domain` = `onceward` and a reason that
-    docs/errors.md explains:
+    docs/reference/errors.md explains:
 
     * INVALID_ARGUMENT: a field is missing, empty, too long, out of range or contradicts another. `BadRequest` lists all
     invalid fields.

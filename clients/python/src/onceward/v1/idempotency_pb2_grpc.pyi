@@ -18,7 +18,7 @@ class IdempotencyServiceStub:
 
     Expected cases are outcomes in an OK response. An error status means invalid input or a failure. It has
     google.rpc.Status details (`grpc-status-details-bin`), with `ErrorInfo.domain` = `onceward` and a reason that
-    docs/errors.md explains:
+    docs/reference/errors.md explains:
 
     * INVALID_ARGUMENT: a field is missing, empty, too long, out of range or contradicts another. `BadRequest` lists all
       invalid fields.
@@ -143,7 +143,7 @@ class IdempotencyServiceServicer(metaclass=abc.ABCMeta):
 
     Expected cases are outcomes in an OK response. An error status means invalid input or a failure. It has
     google.rpc.Status details (`grpc-status-details-bin`), with `ErrorInfo.domain` = `onceward` and a reason that
-    docs/errors.md explains:
+    docs/reference/errors.md explains:
 
     * INVALID_ARGUMENT: a field is missing, empty, too long, out of range or contradicts another. `BadRequest` lists all
       invalid fields.
