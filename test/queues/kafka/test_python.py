@@ -10,6 +10,7 @@ import threading
 import time
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
+from urllib.error import URLError
 from uuid import uuid4
 
 import httpx
@@ -204,6 +205,12 @@ class PoolClosed(Exception):
     """An error of a library that the client does not know."""
 
 
+class BadEvent(ValueError):
+    """An application's error, from a package whose name starts like that of a network library."""
+
+    __module__ = "http_events.models"
+
+
 def caused(error, cause):
     error.__context__ = cause
     return error
@@ -219,6 +226,8 @@ def caused(error, cause):
         (caused(onceward.Fatal("no such type"), PoolClosed()), 10, []),
         (DecodeError("truncated"), 10, []),
         (EOFError(), 10, []),
+        (BadEvent(), 10, []),
+        (URLError("unknown url type"), 10, [1, 2, 2]),
     ],
 )
 def test_an_error_that_does_not_blame_the_data_is_retried_for_a_bounded_time(client, error, hold_for, pauses):
@@ -229,7 +238,7 @@ def test_an_error_that_does_not_blame_the_data_is_retried_for_a_bounded_time(cli
 
     async def pause(verdict):
         delays.append(verdict.delay)
-        return True
+        return len(delays) <= len(pauses)
 
     delivery = Delivery(None, b"", {}, "orders", "key", {}, decode)
     decision = run_blocking(_consumer.Consumer(client, print, {}).decide(delivery, pause, hold_for))

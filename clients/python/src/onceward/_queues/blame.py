@@ -22,8 +22,8 @@ _TRANSIENT_STATUSES = (
 )
 """Like a 5xx status, these would be the response for any other message too."""
 _NETWORK_ERRNOS = (errno.ENETDOWN, errno.ENETUNREACH, errno.EHOSTDOWN, errno.EHOSTUNREACH, errno.EADDRNOTAVAIL)
-_NETWORK_MODULES = ("socket", "ssl", "http", "urllib")
-"""Prefixes, for failures without a failed system call. The error of any other library is still retried for a while."""
+_NETWORK_PACKAGE = re.compile(r"socket|ssl|http|urllib3|(httpcore|httpx)\d*")
+"""For failures without a failed system call. The error of any other library is still retried for a while."""
 _DATA_TYPES = (
     *(ValueError, TypeError, LookupError, AttributeError, ArithmeticError, AssertionError, SyntaxError),
     *(EOFError, StopIteration, RecursionError, struct.error, zlib.error),
@@ -47,7 +47,7 @@ def blame_for(error: BaseException) -> Literal["message", "service", "unclear"]:
         if (
             isinstance(cause, (Retryable, ConnectionError, TimeoutError))
             or (isinstance(cause, OSError) and cause.errno in _NETWORK_ERRNOS)
-            or type(cause).__module__.startswith(_NETWORK_MODULES)
+            or _NETWORK_PACKAGE.fullmatch(type(cause).__module__.partition(".")[0])
         ):
             return "service"
         is_data = is_data and _is_data_error(cause)
