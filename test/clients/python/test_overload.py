@@ -112,6 +112,18 @@ async def test_a_cancelled_call_leaks_no_slot(client, gets_slot):
     assert await window.enter(HOUR) == HOUR
 
 
+async def test_cancelling_all_tasks_leaks_no_slot(client):
+    window = await fill(client)
+    window.leave()
+    others = asyncio.all_tasks()
+    await waiting(client.once("pay", "a", effect))
+    tasks = asyncio.all_tasks() - others
+    for task in tasks:
+        task.cancel()
+    await asyncio.gather(*tasks, return_exceptions=True)
+    assert await window.enter(0.001) == 0.001
+
+
 async def test_close_fails_waiting_calls(client):
     await fill(client)
     call = await waiting(client.once("pay", "a", effect))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Awaitable, Callable
+from contextlib import ExitStack
 from functools import partial
 from random import random
 from time import monotonic
@@ -104,20 +105,19 @@ class Sidecar:
 
     async def begin(self, begin: BeginRequest, traceparent: str, is_nested: bool) -> BeginResponse:
         """Asks whether an effect may run. An attempt whose caller has left in the meantime is released."""
-        # A Begin that waits for another attempt takes no slot, because it would hold it for that whole wait.
-        takes_slot = not begin.wait_ms
         within = self.call_timeout + begin.wait_ms / 1000
-        if takes_slot:
+        slot = ExitStack()
+        # A Begin that waits for another attempt takes no slot, because it would hold it for that whole wait.
+        if not begin.wait_ms:
             within = await self.begins.enter(within, is_nested)
+            slot.callback(self.begins.leave)
 
         async def send() -> BeginResponse:
-            try:
+            with slot.pop_all():
                 return (await self.ask(SessionRequest(begin=begin), traceparent, within)).begin
-            finally:
-                if takes_slot:
-                    self.begins.leave()
 
-        return await self.runtime.unless_left(send(), partial(self._give_back, begin))
+        with slot:  # Returns the slot if the task of `send` is cancelled before it starts.
+            return await self.runtime.unless_left(send(), partial(self._give_back, begin))
 
     async def close(self) -> None:
         """Fails the waiting calls, and waits for results that are being stored."""
