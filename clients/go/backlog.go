@@ -69,13 +69,16 @@ func (b *backlog) add(call func() error, bytes int) {
 	}
 }
 
+// probePauseMax is the longest pause after a round that failed.
+const probePauseMax = 2 * time.Second
+
 func (b *backlog) run() {
 	for size := roundDraining; b.keepRunning(); {
 		if b.round(size) {
 			size = roundDraining
 		} else {
 			size = roundProbing
-			time.Sleep(pauseMax/4 + rand.N(pauseMax*3/4))
+			time.Sleep(probePauseMax/4 + rand.N(probePauseMax*3/4))
 		}
 	}
 }

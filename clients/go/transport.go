@@ -20,9 +20,10 @@ import (
 )
 
 const (
-	// pauseFirst and pauseMax bound the pause before another try, which doubles each time.
+	// pauseFirst and pauseMax bound the pause before another try, which doubles each time. The maximum is short, so
+	// that a call notices the end of an outage before its timeout.
 	pauseFirst = 50 * time.Millisecond
-	pauseMax   = 2 * time.Second
+	pauseMax   = 500 * time.Millisecond
 )
 
 // transport sends the calls of IdempotencyService: on a stream, or by themselves where they are long or traced.

@@ -11,8 +11,8 @@ import { freshFolder, serveStore, startProcess } from "../support/sidecar.ts";
 
 /** A stall is real time, because the clients' timeouts are. */
 const STALL_MS = 2000;
-/** With the clients' backoff for reconnects and retries, a longer one would leave a busy machine little time. */
-const RESTART_MS = 1000;
+/** The clients' backoff for reconnects and retries must not use up the rest of their 5 s timeout. */
+const SLOW_RESTART_MS = 3000;
 /** How much later the rest of the backlog is served, so that some workers continue while the others still wait. */
 const BACKLOG_MS = 250;
 /** More than a client's 1,000 unanswered Begins, so that some workers wait. */
@@ -116,11 +116,15 @@ export function stallCases(driver: () => DriverProcess): void {
         stage.driver.signal("SIGCONT");
       }));
 
-    it("if the sidecar restarts", () =>
-      play(driver(), WORKERS, async (stage) => {
-        await Promise.all([stage.stopSidecar(), sleep(RESTART_MS)]);
+    it.each([
+      [STALL_MS, WORKERS],
+      [SLOW_RESTART_MS, 50],
+    ])("if the sidecar restarts in %i ms under %i workers", (restartMs, workers) =>
+      play(driver(), workers, async (stage) => {
+        await Promise.all([stage.stopSidecar(), sleep(restartMs)]);
         await stage.startSidecar();
-      }));
+      }),
+    );
 
     it("if the store hangs under fail_open", async () => {
       const redis = await RedisServer.start();

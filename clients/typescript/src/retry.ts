@@ -3,7 +3,8 @@ import type { PendingCall } from "./pending-calls.ts";
 
 /** Longest pause before the second try, ms, and how it grows: doubled each time up to the highest. */
 const PAUSE_MS_FIRST = 50;
-const PAUSE_MS_MAX = 2000;
+/** Short, because calls that have not noticed the end of an outage time out and keep others from being sent. */
+const PAUSE_MS_MAX = 500;
 
 /** Takes calls and settles them in the end. */
 export interface CallQueue<Out> {

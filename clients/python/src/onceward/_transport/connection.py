@@ -21,7 +21,7 @@ _OPTIONS: list[tuple[str, Any]] = [
     ("grpc.enable_http_proxy", 0),  # The sidecar stands beside the service: no proxy is on the way.
     ("grpc.use_local_subchannel_pool", 1),  # Two clients do not share a connection that one of them closes.
     ("grpc.initial_reconnect_backoff_ms", 100),
-    ("grpc.max_reconnect_backoff_ms", 2000),
+    ("grpc.max_reconnect_backoff_ms", 500),
 ]
 
 STOP_WAIT_SECONDS = 2.0

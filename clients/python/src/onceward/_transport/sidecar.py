@@ -24,8 +24,8 @@ CALL_TIMEOUT = 5.0
 """How long a call is repeated, besides what it waits, in seconds."""
 _FIRST_TIMEOUT = 10.0
 """The same for as long as nothing has been answered: the sidecar may start together with its service."""
-_PAUSE_FIRST, _PAUSE_MAX = 0.05, 2.0
-"""Bounds of the pause before another try, in seconds. It doubles each time."""
+_PAUSE_FIRST, _PAUSE_MAX = 0.05, 0.5
+"""Bounds of the doubling pause before a retry, in seconds. A call must notice the end of an outage in time."""
 _DENIED_LOG_PAUSE = 60.0
 """Seconds between logged denials. They are logged because a middleware turns them into a 503 that hides the cause."""
 

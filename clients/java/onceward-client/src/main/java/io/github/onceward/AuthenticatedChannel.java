@@ -3,6 +3,7 @@ package io.github.onceward;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.ClientCall;
+import io.grpc.ConnectivityState;
 import io.grpc.ForwardingClientCall.SimpleForwardingClientCall;
 import io.grpc.ForwardingClientCallListener.SimpleForwardingClientCallListener;
 import io.grpc.ManagedChannel;
@@ -17,6 +18,7 @@ import java.util.function.Function;
 /** Makes each call with the current token and certificates, and reloads their files. */
 final class AuthenticatedChannel extends Channel {
   private static final long RELOAD_NANOS = TimeUnit.SECONDS.toNanos(1);
+  private static final long RECONNECT_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
   /** The cause of an UNAUTHENTICATED status if the call's credentials were replaced since. */
   static final class RotatedException extends Exception {
@@ -38,6 +40,7 @@ final class AuthenticatedChannel extends Channel {
   private final ReentrantLock lock = new ReentrantLock();
   private volatile State state;
   private volatile long loadedAt = System.nanoTime();
+  private volatile long reconnectedAt = System.nanoTime();
   private boolean isClosed;
 
   /** Uses the application's channel. */
@@ -57,6 +60,7 @@ final class AuthenticatedChannel extends Channel {
 
   @Override
   public <Q, R> ClientCall<Q, R> newCall(MethodDescriptor<Q, R> method, CallOptions options) {
+    reconnectIfFailed();
     if (!credentials.hasToken() && state.files() == null) {
       return state.channel().newCall(method, options);
     }
@@ -133,8 +137,15 @@ final class AuthenticatedChannel extends Channel {
     return state.channel().authority();
   }
 
-  void resetConnectBackoff() {
-    ((ManagedChannel) state.channel()).resetConnectBackoff();
+  /** The backoff of grpc-java grows from 1 s to 2 minutes, and cannot be configured. */
+  private void reconnectIfFailed() {
+    if (connect != null
+        && state.channel() instanceof ManagedChannel own
+        && own.getState(false) == ConnectivityState.TRANSIENT_FAILURE
+        && System.nanoTime() - reconnectedAt >= RECONNECT_NANOS) {
+      reconnectedAt = System.nanoTime();
+      own.resetConnectBackoff();
+    }
   }
 
   /** Leaves the application's channel open. */

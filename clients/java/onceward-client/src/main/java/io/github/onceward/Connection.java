@@ -135,7 +135,6 @@ final class Connection {
       if (!pause()) {
         break;
       }
-      channel.resetConnectBackoff();
     }
     if (before != null) {
       throw before;

@@ -23,7 +23,8 @@ final class Transport {
   /** Bounds of the pause before another try, which doubles each time. */
   static final long PAUSE_FIRST_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
-  private static final long PAUSE_MAX_NANOS = TimeUnit.SECONDS.toNanos(2);
+  /** Short, so that a call notices the end of an outage before its timeout. */
+  private static final long PAUSE_MAX_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
   /**
    * When the next call opens another stream, since a proxy spreads streams over sidecars, not
