@@ -13,6 +13,6 @@ it.each(Object.entries(VERSION_PREFIXES))("every %s has the version of package.j
   expect(different, `npm run set-version -- ${manifest.version}`).toEqual([]);
 });
 
-it("the upgrade notes have a section for the current version", () => {
-  expect(sources("docs/upgrading.md")[0]?.lines).toContain(`## ${manifest.version}`);
+it("the changelog has a section for the current version", () => {
+  expect(sources("CHANGELOG.md")[0]?.lines).toContain(`## ${manifest.version}`);
 });
