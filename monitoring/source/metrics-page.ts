@@ -125,7 +125,8 @@ ${rows(HTTP_ANSWERS)}
 
 ### Proxied requests
 
-Each request to the [guard](../guard.md) or a [webhook](../webhooks.md) path is one trace, sampled as a whole. This includes
+Each request to the [guard](../guard.md) or a [webhook](../webhooks.md) path is one trace, sampled as a whole.
+This includes
 replays, rejected requests and requests that pass unguarded.
 
 \`\`\`text

@@ -85,8 +85,8 @@ ${fieldsTable(limitFields())}
 
 ## The injector
 
-\`onceward inject\`, the Kubernetes admission webhook ([kubernetes.md](../kubernetes.md)), is a separate process. It reads
-its settings from the environment only. The chart sets the required ones.
+\`onceward inject\`, the Kubernetes admission webhook ([kubernetes.md](../kubernetes.md)), is a separate process.
+It reads its settings from the environment only. The chart sets the required ones.
 
 ${injectorSettingsTable()}
 `;

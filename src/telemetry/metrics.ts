@@ -1,7 +1,7 @@
 /**
  * All metrics of the sidecar, each defined once. This list is the source for Prometheus, OTLP, the dashboard, the
- * alerts and `docs/reference/metrics.md`. Names and units are OpenTelemetry's. A key, owner, stream or fingerprint is never an
- * attribute. A namespace is the only attribute that callers choose, and only the first hundred are named.
+ * alerts and `docs/reference/metrics.md`. Names and units are OpenTelemetry's. A key, owner, stream or fingerprint
+ * is never an attribute. A namespace is the only attribute that callers choose, and only the first hundred are named.
  */
 import { ACCESS_ATTRIBUTES, ACCESS_METRICS } from "./access.ts";
 import { INBOX_ATTRIBUTES, INBOX_METRICS } from "./inbox-metrics.ts";

@@ -1,4 +1,4 @@
-/** nginx, HAProxy and Envoy as programs of their own, with the configurations that docs/reference/load-balancers.md gives people. */
+/** Runs nginx, HAProxy and Envoy with the configurations of docs/reference/load-balancers.md. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
