@@ -1,6 +1,6 @@
 /** `npm run bench`: runs one benchmark suite, or lists them. */
 import { writeFileSync } from "node:fs";
-import { type Options, readOptions, SECTIONS, USAGE, UsageError } from "./options.ts";
+import { type Options, readOptions, USAGE, UsageError } from "./options.ts";
 import { openProgress } from "./progress.ts";
 import { saveRun } from "./saved-runs.ts";
 import type { SuiteDeps, SuiteResult } from "./suite.ts";
@@ -83,10 +83,7 @@ async function main(args: readonly string[]): Promise<void> {
     process.stdout.write(`${heading.join("\n")}\n\n${tables.join("\n\n")}\n`);
     const { jsonFile, save, suite } = options;
     if (jsonFile !== undefined) writeFileSync(jsonFile, `${JSON.stringify(results, null, 2)}\n`);
-    for (const section of save ? SECTIONS : []) {
-      const part = run.sections?.get(section) ?? (section === suite ? run : undefined);
-      if (part !== undefined) saveRun(section, part, results);
-    }
+    if (save) saveRun(suite, run);
     if (run.failures?.length) throw new Error(`the run failed:\n${run.failures.join("\n")}`);
   } catch (error) {
     progress.clear();

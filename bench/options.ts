@@ -35,25 +35,8 @@ export const OVERLOAD_PATHS = [...LANGUAGES, "unary", "guard"] as const;
 export const SOAK_STORES = ["embedded", "redis"] as const;
 const SOAK_MINUTES = { full: 20, quick: 1 } as const;
 
-/** The suites whose figures are in the manual. The soak has one section per store, and growth one per part. */
-export const SECTIONS = [
-  "latency",
-  "guard",
-  "cluster",
-  "scale",
-  "process",
-  "inbox",
-  "growth-writes",
-  "growth-cpu",
-  "growth-tail",
-  "growth-load",
-  "soak-embedded",
-  "soak-redis",
-  "kafka",
-  "clients",
-  "overload",
-] as const;
-export type Section = (typeof SECTIONS)[number];
+/** The suites whose figures are in the manual or in bench/RESULTS.md. */
+export const SAVED_SUITES: readonly SuiteName[] = ["latency", "scale", "process", "postgres", "overload"];
 
 /** Two copies of one build differ by a tenth for as long as they run: fewer sets of processes tell of these alone. */
 const SETS_MIN = 5;
@@ -98,7 +81,7 @@ npm run bench -- --against DIR [options]
   scale           latency and record size with ${FULL.scaleRecords.join(", ")} records, and
                   bytes per effect over a week, beside Powertools
   process         the sidecar's memory, idle and under load, and its startup time
-  latency         latency and throughput of the client and gRPC
+  latency         latency and throughput of the client, gRPC and the guard on each store
   guard           the guard's added latency and CPU, beside a plain proxy and node-idempotency in the service
   inbox           the inbox's CPU per event compared with BullMQ, and its CPU and memory with a large backlog;
                   --only accepts parts: ${INBOX_PARTS.join(", ")}
@@ -135,7 +118,8 @@ npm run bench -- --against DIR [options]
   --no-pin        do not pin processes to cores
   --seed N        repeat the burst order of an earlier run
   --json FILE     write all measurements as JSON
-  --save          update docs/performance.md, README.md and bench/RESULTS.md; not for postgres
+  --save          update docs/performance.md, README.md and bench/RESULTS.md; only for
+                  ${SAVED_SUITES.join(", ")}
   --cpu-prof DIR  write a CPU profile of each sidecar; this distorts the measurements
   --help
 `;
@@ -171,7 +155,7 @@ export function readOptions(args: readonly string[]): Options | undefined {
   const warmUp = integer("warm-up", values["warm-up"]);
   const sets = integer("sets", values.sets) ?? size.sets;
   if (values.save && values.quick) throw new UsageError("--save keeps only full runs, so leave out --quick");
-  if (values.save && !SECTIONS.some((section) => section.startsWith(suite)))
+  if (values.save && !SAVED_SUITES.includes(suite))
     throw new UsageError(`the manual has no figures of ${suite}: use --json FILE instead of --save`);
   const memoryLimitMiB = integer("limit-mib", values["limit-mib"]);
   if (memoryLimitMiB !== undefined && (suite !== "overload" || values.save))

@@ -1,4 +1,3 @@
-import type { Section } from "./options.ts";
 import type { Progress } from "./progress.ts";
 import type { Results } from "./results.ts";
 import type { Workspace } from "./support/workspace.ts";
@@ -16,8 +15,6 @@ export interface SuiteResult {
   readonly tables: readonly string[];
   /** Values that the README and the manual quote, by name. */
   readonly figures?: Readonly<Record<string, string>>;
-  /** What `--save` writes instead, if that differs from what is printed. */
-  readonly sections?: ReadonlyMap<Section, Pick<SuiteResult, "heading" | "tables" | "figures">>;
   /** Why the run failed. It is still printed and saved. */
   readonly failures?: readonly string[];
   /** For programs. */

@@ -72,12 +72,6 @@ export async function growth(options: Options, deps: SuiteDeps): Promise<SuiteRe
   return {
     heading,
     tables: [...parts.map((part) => `${part.name}: ${part.method}\n\n${part.table}`), budgetTable(budgets)],
-    sections: new Map(
-      parts.map((part) => [
-        `growth-${part.name}`,
-        { heading: [...heading, `run       ${part.method}`], tables: [part.table] },
-      ]),
-    ),
     results: resultsOf({ suite: options.suite, machine, budgets, variants, run: options.size.growth }),
   };
 }

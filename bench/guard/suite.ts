@@ -1,5 +1,5 @@
 import { budgetTable, type Checked } from "../budgets.ts";
-import { type PathSummary, quotedFigures, summarizePaths } from "../latency/report.ts";
+import { type PathSummary, summarizePaths } from "../latency/report.ts";
 import { describeMachine, machineLines } from "../machine.ts";
 import type { Options } from "../options.ts";
 import { resultsOf } from "../results.ts";
@@ -46,7 +46,6 @@ export async function guard(options: Options, deps: SuiteDeps): Promise<SuiteRes
   return {
     heading: [...machineLines(machine), `run       ${describeSets(options)}, 1 and ${loops} callers, seed ${seed}`],
     tables: [table(header, rows), baseline, budgetTable(budgets)],
-    figures: quotedFigures(added, "guard"),
     results: resultsOf({
       suite: options.suite,
       machine,

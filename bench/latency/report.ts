@@ -4,14 +4,20 @@ import { summarize } from "../side-by-side/summary.ts";
 import { makesPairs, type Variant } from "../side-by-side/variants.ts";
 import { decimals, table, whole } from "../table.ts";
 
-/** Row titles by variant name, in the table's order. */
-export const PATHS: Readonly<Record<string, string>> = {
-  client: "TypeScript client, Redis",
-  "client-replay": "TypeScript client, Redis, duplicate",
-  redis: "Unary gRPC, Redis",
-  "redis-batch": "Batches of 100, Redis",
-  embedded: "Unary gRPC, embedded",
-  "embedded-batch": "Batches of 100, embedded",
+/** The store and the path of each row, by variant name, in the table's order. */
+export const PATHS: Readonly<Record<string, readonly [store: string, path: string]>> = {
+  "embedded-client": ["Embedded", "Client"],
+  "embedded-client-replay": ["Embedded", "Client, duplicate"],
+  embedded: ["Embedded", "Unary gRPC"],
+  "embedded-guard": ["Embedded", "Guard"],
+  "postgres-client": ["PostgreSQL", "Client"],
+  "postgres-client-replay": ["PostgreSQL", "Client, duplicate"],
+  postgres: ["PostgreSQL", "Unary gRPC"],
+  "postgres-guard": ["PostgreSQL", "Guard"],
+  client: ["Redis", "Client"],
+  "client-replay": ["Redis", "Client, duplicate"],
+  redis: ["Redis", "Unary gRPC"],
+  guard: ["Redis", "Guard"],
 };
 
 /** Figures per operation: a Begin and its Complete, or one duplicate. NaN where a figure does not apply. */
@@ -45,17 +51,23 @@ export function summarizePaths(
 }
 
 export function latencyTable(paths: readonly PathSummary[]): string {
-  const rows = paths.map(({ name, p50Ms, p99Ms, perSecond, serverUs, redisUs }) => [
-    PATHS[name] ?? name,
-    decimals(p50Ms, 2),
-    decimals(p99Ms, 2),
-    ...[perSecond, serverUs, redisUs].map(whole),
+  const rows = paths.map(({ name, p50Ms, p99Ms, perSecond, serverUs }) => [
+    ...(PATHS[name] ?? []),
+    decimals(p50Ms, 1),
+    decimals(p99Ms, 1),
+    roundedRate(perSecond),
+    whole(serverUs),
   ]);
-  return table(["Path", "p50, ms", "p99, ms", "Operations/s", "Sidecar CPU, µs", "Redis CPU, µs"], rows);
+  return table(["Store", "Path", "p50, ms", "p99, ms", "Operations/s", "Sidecar CPU, µs"], rows, 2);
 }
 
-/** The figures of one path that the README quotes. */
-export function quotedFigures(paths: readonly PathSummary[], name: "client" | "guard"): Record<string, string> {
-  const { p50Ms = Number.NaN, perSecond = Number.NaN } = paths.find((path) => path.name === name) ?? {};
-  return { [`${name}-ms`]: decimals(p50Ms, 1), [`${name}-rate`]: whole(Number(perSecond.toPrecision(2))) };
+/** The figures that the README quotes: those of the default store. */
+export function quotedFigures(paths: readonly PathSummary[], path: "client" | "guard"): Record<string, string> {
+  const { p50Ms = Number.NaN, perSecond = Number.NaN } = paths.find(({ name }) => name === `embedded-${path}`) ?? {};
+  return { [`${path}-ms`]: decimals(p50Ms, 1), [`${path}-rate`]: roundedRate(perSecond) };
+}
+
+/** More than two digits would only show noise. */
+function roundedRate(perSecond: number): string {
+  return whole(Number(perSecond.toPrecision(2)));
 }

@@ -10,7 +10,7 @@ import { table, whole } from "../table.ts";
 import type { Part } from "./part.ts";
 import { runEffect } from "./subjects.ts";
 
-const RESULT_SIZES = [100, 900];
+const RESULT_SIZES = [100, 900, 4000];
 const WEEKS = 5;
 const EFFECTS_PER_WEEK = 14_000;
 /** A step leaves about 6% of the rows dead, which is just over the table's threshold for autovacuum. */
@@ -31,6 +31,9 @@ export async function diskUse(deps: SuiteDeps): Promise<Part> {
       { id: "PG-disk-bloat", measured: worst(measured.map(({ weeks, rewritten }) => last(weeks) / rewritten)) },
     ],
     measured,
+    figures: Object.fromEntries(
+      measured.map(({ resultBytes, weeks }) => [`postgres-bytes-${resultBytes}`, whole(last(weeks))]),
+    ),
   };
 }
 

@@ -5,4 +5,6 @@ export interface Part {
   readonly table: string;
   readonly budgets: readonly Checked[];
   readonly measured: readonly object[];
+  /** Values that the manual quotes, by name. */
+  readonly figures?: Readonly<Record<string, string>>;
 }

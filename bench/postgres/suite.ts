@@ -39,6 +39,7 @@ export async function postgres(options: Options, deps: SuiteDeps): Promise<Suite
       `run       ${size.rounds} alternating rounds; ratios are medians with quartiles`,
     ],
     tables: [...parts.map((part) => part.table), budgetTable(budgets)],
+    figures: Object.fromEntries(parts.flatMap(({ figures = {} }) => Object.entries(figures))),
     results: resultsOf({ suite: options.suite, machine, budgets, variants, run: { rounds: size.rounds } }),
   };
 }
@@ -69,5 +70,6 @@ async function sidecarMemory({ size, loops = LOOPS }: Options, deps: SuiteDeps):
     table: table(header, [["bundle", ...[idleMb, peakMb, calls].map(whole)]]),
     budgets: [{ id: "PG-memory", measured: spread([peakMb]) }],
     measured: [{ idleMb, peakMb, calls }],
+    figures: { "postgres-idle": whole(idleMb), "postgres-load": whole(peakMb) },
   };
 }

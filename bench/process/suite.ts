@@ -59,7 +59,7 @@ export async function processSuite(options: Options, deps: SuiteDeps): Promise<S
   return {
     heading: [...machineLines(machine), flags],
     tables: [startTable(starts), memoryTable(memory, loops), budgetTable(budgets)],
-    figures: Object.fromEntries(budgets.map(({ id, measured }) => [id, whole(measured.median)])),
+    figures: memoryFigures(memory),
     results: resultsOf({
       suite: options.suite,
       machine,
@@ -126,6 +126,17 @@ async function measureMemory(kind: Start, { loops, seconds, workspace, signal }:
   const settled = looks.slice(Math.floor(looks.length / 2));
   const callsPerSecond = burst.calls / burst.seconds;
   return { name: kind.name, program: kind.program, idleMb: spread([idleMb]), loadMb: spread(settled), callsPerSecond };
+}
+
+/** The bundle's memory on each store, as the manual quotes it. */
+function memoryFigures(memory: readonly Memory[]): Record<string, string> {
+  const figures: Record<string, string> = {};
+  for (const { name, idleMb, loadMb } of memory.filter(({ program }) => program === "bundle")) {
+    const [store] = name.split(",");
+    figures[`${store}-idle`] = whole(idleMb.median);
+    figures[`${store}-load`] = whole(loadMb.median);
+  }
+  return figures;
 }
 
 /** The budgets of the bundle. The worse of the two stores counts. */

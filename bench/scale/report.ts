@@ -2,21 +2,13 @@ import { decimals, ratio, table, whole } from "../table.ts";
 import type { StoreSizeResult } from "./sizes.ts";
 import type { WeekResult } from "./week.ts";
 
-/** Effects in the sizing table of docs/performance.md: 100 per second for the default tombstone retention. */
-const EFFECTS_PER_WEEK = 100 * 7 * 86_400;
 const LAYOUTS = ["redis", "compact", "embedded", "embedded-compact", "powertools"] as const;
 
-/** Bytes per effect and GB per week, for each store and result size. */
+/** Bytes per effect for each store and result size, as docs/performance.md quotes them. */
 export function weekFigures(week: readonly WeekResult[]): Record<string, string> {
-  const figures: Record<string, string> = {};
-  for (const row of week) {
-    for (const layout of LAYOUTS) {
-      const gigabytes = (row[layout] * EFFECTS_PER_WEEK) / 1e9;
-      figures[`${layout}-bytes-${row.resultBytes}`] = whole(row[layout]);
-      figures[`${layout}-gb-${row.resultBytes}`] = String(Number(gigabytes.toPrecision(2)));
-    }
-  }
-  return figures;
+  return Object.fromEntries(
+    week.flatMap((row) => LAYOUTS.map((layout) => [`${layout}-bytes-${row.resultBytes}`, whole(row[layout])])),
+  );
 }
 
 export function weekTable(week: readonly WeekResult[]): string {

@@ -27,8 +27,7 @@ export async function scale(options: Options, deps: SuiteDeps): Promise<SuiteRes
   return {
     heading,
     tables: [weekTable(week), sizesTable(sizes), budgetTable(budgets)],
-    // The week is saved as the figures of the manual's sizing tables.
-    sections: new Map([["scale", { heading, tables: [], figures: weekFigures(week) }]]),
+    figures: weekFigures(week),
     results: resultsOf({
       suite: options.suite,
       machine,

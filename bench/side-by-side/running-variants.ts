@@ -1,11 +1,12 @@
 import { join } from "node:path";
+import type { PostgresServer } from "../../test/support/postgres-server.ts";
 import type { Workload } from "../load/protocol.ts";
 import type { Options } from "../options.ts";
 import { Loader } from "../support/loader.ts";
 import { ensureRedis, type Server, startProgram, startRedis, startSidecar, untilServed } from "../support/servers.ts";
 import type { Workspace } from "../support/workspace.ts";
 import { growTables } from "./steady-redis.ts";
-import type { Variant } from "./variants.ts";
+import { storeOf, type Variant } from "./variants.ts";
 
 type Client = Workload["client"];
 
@@ -29,6 +30,7 @@ export async function startVariants(
   workspace: Workspace,
   variants: readonly Variant[],
   { profileDirectory, size: { redisRoom } }: Pick<Options, "profileDirectory" | "size">,
+  postgres?: PostgresServer,
 ): Promise<RunningVariants> {
   let redis: (Server & { readonly version: string }) | undefined;
   if (variants.some(usesRedis)) {
@@ -54,7 +56,7 @@ export async function startVariants(
   };
   const starting = variants.map(async (variant): Promise<{ runningVariant: RunningVariant; workload: Workload }> => {
     const ownRedis = usesRedis(variant) ? redis : undefined;
-    const server = await serverOf(variant, { redis: ownRedis, profileDirectory });
+    const server = await serverOf(variant, { redis: ownRedis, postgres, profileDirectory });
     const workload = workloadOf(variant, server);
     const loader = await loaderOf(workload.client);
     const runningVariant = { variant, loader, server: server.pid, redis: ownRedis?.pid };
@@ -69,8 +71,8 @@ export async function startVariants(
   return { runningVariants, redisVersion: redis?.version };
 }
 
-function usesRedis({ serves }: Variant): boolean {
-  return !["embedded", "proxy", "service"].includes(serves);
+function usesRedis(variant: Variant): boolean {
+  return storeOf(variant) === "redis";
 }
 
 function serverName({ shared, name }: Variant): string {
@@ -79,26 +81,25 @@ function serverName({ shared, name }: Variant): string {
 
 interface ServerContext {
   readonly redis: Server | undefined;
+  readonly postgres: PostgresServer | undefined;
   readonly profileDirectory: string | undefined;
 }
 
-async function startServer(
-  workspace: Workspace,
-  variant: Variant,
-  { redis, profileDirectory }: ServerContext,
-): Promise<Server> {
+async function startServer(workspace: Workspace, variant: Variant, context: ServerContext): Promise<Server> {
+  const { redis, profileDirectory } = context;
   const name = serverName(variant);
-  const sidecar = async (store: string, env: Readonly<Record<string, string>> = {}) => {
+  const sidecar = async (env: Readonly<Record<string, string>> = {}) => {
+    const store = await storeUrl(workspace, variant, context);
     const started = await startSidecar(workspace, name, { store, env, profileDirectory, program: variant.program });
     await untilServed(name, started.ops);
     return started;
   };
   switch (variant.serves) {
     case "embedded":
-      return sidecar(`embedded:${join(workspace.directory, name)}`);
+    case "postgres":
     case "redis":
     case "library":
-      return sidecar(urlOf(redis, variant.database));
+      return sidecar();
     case "service":
     case "service-idempotency":
       return startProgram(workspace, "service", "server", ...(redis ? [redis.address] : []));
@@ -107,15 +108,18 @@ async function startServer(
     case "guard": {
       const upstream = await startProgram(workspace, "service", "caller");
       const env = { ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM: upstream.address };
-      const { pid, http } = await sidecar(urlOf(redis, variant.database), env);
+      const { pid, http } = await sidecar(env);
       if (http === undefined) throw new Error(`${name} has no HTTP listener`);
       return { pid, address: http };
     }
   }
 }
 
-function urlOf(redis: Server | undefined, database = 0): string {
-  return `redis+unix://${redis?.address}?db=${database}`;
+async function storeUrl(workspace: Workspace, variant: Variant, { redis, postgres }: ServerContext): Promise<string> {
+  if (usesRedis(variant)) return `redis+unix://${redis?.address}?db=${variant.database ?? 0}`;
+  if (storeOf(variant) === "embedded") return `embedded:${join(workspace.directory, serverName(variant))}`;
+  if (postgres === undefined) throw new Error(`${variant.name} needs a PostgreSQL server`);
+  return postgres.url(await postgres.newDatabase());
 }
 
 function workloadOf(variant: Variant, { address }: Server): Workload {

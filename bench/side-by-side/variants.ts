@@ -9,19 +9,25 @@ export type Variant = {
   readonly program?: string;
   /** The Redis database of that sidecar, by default 0. Builds with different store formats cannot share one. */
   readonly database?: number;
+  /** The store behind the client or the guard, by default Redis. */
+  readonly store?: Store;
 } & Served;
 
+export const STORES = ["embedded", "postgres", "redis"] as const;
+export type Store = (typeof STORES)[number];
+
 type Served =
-  | { readonly serves: "embedded" | "redis"; readonly calls: GuardCalls | Batches }
-  /** A sidecar on Redis, called through the TypeScript client. */
+  /** A sidecar on that store, called through gRPC. */
+  | { readonly serves: Store; readonly calls: GuardCalls | Batches }
+  /** A sidecar that is called through the TypeScript client. */
   | { readonly serves: "library"; readonly calls: GuardCalls }
-  /** An HTTP service: behind the guard on Redis, behind a plain proxy, alone, or with node-idempotency inside. */
+  /** An HTTP service: behind the guard, behind a plain proxy, alone, or with node-idempotency inside. */
   | { readonly serves: "guard" | "proxy" | "service" | "service-idempotency"; readonly calls: GuardCalls };
 
-function withReplays(name: string, serves: Served["serves"]): readonly Variant[] {
+function withReplays(name: string, serves: Served["serves"], store: Store = "redis"): readonly Variant[] {
   return [
-    { name, shared: name, serves, calls: "pairs" },
-    { name: `${name}-replay`, shared: name, serves, calls: "replays" },
+    { name, shared: name, serves, store, calls: "pairs" },
+    { name: `${name}-replay`, shared: name, serves, store, calls: "replays" },
   ];
 }
 
@@ -30,8 +36,13 @@ const VARIANTS: readonly Variant[] = [
   { name: "embedded-batch", serves: "embedded", calls: "pairs-100" },
   { name: "redis", serves: "redis", calls: "pairs" },
   { name: "redis-batch", serves: "redis", calls: "pairs-100" },
+  { name: "postgres", serves: "postgres", calls: "pairs" },
   ...withReplays("client", "library"),
+  ...withReplays("embedded-client", "library", "embedded"),
+  ...withReplays("postgres-client", "library", "postgres"),
   ...withReplays("guard", "guard"),
+  ...withReplays("embedded-guard", "guard", "embedded"),
+  ...withReplays("postgres-guard", "guard", "postgres"),
   { name: "proxy", serves: "proxy", calls: "pairs" },
   { name: "service", serves: "service", calls: "pairs" },
   ...withReplays("service-idempotency", "service-idempotency"),
@@ -42,9 +53,16 @@ export function variantsNamed(names: readonly string[]): readonly Variant[] {
   return names.flatMap((name) => VARIANTS.filter((variant) => variant.name === name));
 }
 
-/** The variants that `--against` can compare, because a sidecar serves them. */
-export const SIDECAR_VARIANT_NAMES: readonly string[] = VARIANTS.filter(({ serves }) =>
-  ["embedded", "redis", "library", "guard"].includes(serves),
+/** Undefined if the variant stores nothing. */
+export function storeOf({ serves, store = "redis" }: Variant): Store | undefined {
+  if (serves === "proxy" || serves === "service") return undefined;
+  return STORES.find((name) => name === serves) ?? store;
+}
+
+/** The variants that `--against` can compare. */
+export const SIDECAR_VARIANT_NAMES: readonly string[] = VARIANTS.filter(
+  (variant) =>
+    variant.serves === "embedded" || (storeOf(variant) === "redis" && variant.serves !== "service-idempotency"),
 ).map(({ name }) => name);
 
 /** The variants that it compares by default. */

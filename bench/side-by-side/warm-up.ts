@@ -4,7 +4,7 @@ import type { WarmUp } from "../size.ts";
 import { whole } from "../table.ts";
 import { measure } from "./run.ts";
 import type { RunningVariant } from "./running-variants.ts";
-import { isSingle, type Variant } from "./variants.ts";
+import { isSingle, storeOf, type Variant } from "./variants.ts";
 
 /** How long a variant is called before somebody looks whether that was enough, ms. */
 const STEP_MS = 500;
@@ -44,7 +44,7 @@ async function warmUpProcess(
 
 /** How many items a variant has to answer where its process has answered so many of other variants. */
 export function itemsToWarmUp(variant: Variant, warmUp: WarmUp, before: number): number {
-  const all = isSingle(variant) ? warmUp[variant.serves === "embedded" ? "embedded" : "single"] : warmUp.batches;
+  const all = isSingle(variant) ? warmUp[storeOf(variant) === "embedded" ? "embedded" : "single"] : warmUp.batches;
   return Math.max(all - before, Math.ceil(all * OWN_SHARE));
 }
 

@@ -63,8 +63,6 @@ const MEASURES: readonly Measure[] = [
 
 interface Judgement {
   readonly tables: readonly string[];
-  /** The summary that the manual shows. */
-  readonly verdict: string;
   readonly failures: readonly string[];
 }
 
@@ -97,7 +95,7 @@ export function judge(soak: Soak): Judgement {
   const history = historyMb ? `\nLevelDB's LOG and MANIFEST files reached ${decimals(historyMb, 1)} MB.` : "";
   const header = ["Measure", "Trend", "1st quarter", "2nd", "3rd", "4th", "Highest", "Tolerance"];
   const verdict = summary + describeSlowest(samples) + history;
-  return { tables: [table(header, rows, 2), verdict], verdict, failures };
+  return { tables: [table(header, rows, 2), verdict], failures };
 }
 
 /** A sidecar that waits for its core without filling it is slowed by another process. */

@@ -6,7 +6,6 @@ import type { SuiteDeps, SuiteResult } from "../suite.ts";
 import { buildBundle } from "../support/bundle.ts";
 import { describePins } from "../support/pin.ts";
 import { ensureRedis } from "../support/servers.ts";
-import { whole } from "../table.ts";
 import { judge } from "./report.ts";
 import { runSoak } from "./run.ts";
 
@@ -30,12 +29,6 @@ export async function soak(options: Options, deps: SuiteDeps): Promise<SuiteResu
   return {
     heading,
     tables: runs.flatMap(({ lines, tables }) => [lines.join("\n"), ...tables]),
-    sections: new Map(
-      runs.map(({ store, lines, soak: { offered }, verdict }) => {
-        const load = `Store \`${store}\`, ${whole(offered)} operations/s for ${options.minutes} min.`;
-        return [`soak-${store}`, { heading: [...heading, ...lines], tables: [`${load}\n${verdict}`] }];
-      }),
-    ),
     failures: runs.flatMap(({ store, failures }) => failures.map((failure) => `${store}: ${failure}`)),
     results: resultsOf({
       suite: options.suite,

@@ -30,11 +30,15 @@ describe("the figures that the docs quote", () => {
       { name: "client", perSecond: 10_000, serverUs: 100, redisUs: 10 },
       { name: "client-replay", perSecond: 20_000, serverUs: 50, redisUs: 5 },
     ]);
-    expect(quotedFigures(paths, "client")).toEqual({ "client-ms": "0.7", "client-rate": "10,000" });
+  });
+
+  it("are those of the embedded store in the README, with two digits of the rate", () => {
+    const embedded = { ...guard, name: "embedded-guard", p50Ms: 2.04, perSecond: 1234 };
+    expect(quotedFigures([guard, embedded], "guard")).toEqual({ "guard-ms": "2.0", "guard-rate": "1,200" });
   });
 
   it("subtract the service's latency from the guard's", () => {
-    expect(quotedFigures([addedTo(service, guard)], "guard")).toEqual({ "guard-ms": "1.1", "guard-rate": "2,500" });
+    expect(addedTo(service, guard).p50Ms).toBeCloseTo(1.1);
   });
 
   it("subtract the service's CPU from a library inside it, but not from a proxy", () => {
@@ -42,10 +46,10 @@ describe("the figures that the docs quote", () => {
     expect(addedTo(service, guard).serverUs).toBe(400);
   });
 
-  it("size a week of 100 effects per second", () => {
+  it("name the bytes per effect by store and result size", () => {
     const compact = { compact: 280, "embedded-compact": 250 };
     const figures = weekFigures([{ resultBytes: 900, redis: 540, embedded: 380, powertools: 900, ...compact }]);
-    expect(figures).toMatchObject({ "redis-bytes-900": "540", "redis-gb-900": "33", "embedded-gb-900": "23" });
+    expect(figures).toMatchObject({ "redis-bytes-900": "540", "embedded-compact-bytes-900": "250" });
   });
 
   it("replace every quote of a measured figure and no other", () => {

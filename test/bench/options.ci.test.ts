@@ -57,7 +57,7 @@ describe("the options of the bench", () => {
     [["latency", "--save", "--quick"], "--save keeps only full runs"],
     [["latency", "--limit-mib", "256"], "--limit-mib is only for overload"],
     [["overload", "--limit-mib", "256", "--save"], "without --save"],
-    [["postgres", "--save"], "the manual has no figures of postgres"],
+    [["soak", "--save"], "the manual has no figures of soak"],
     [["--against", "/other", "--save"], "the manual has no figures of against"],
     [["scale", "--against", "/other"], "--against works alone or with growth, and not with scale"],
   ])("refuse %j", (args, problem) => {
