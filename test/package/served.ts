@@ -48,12 +48,21 @@ async function debit(tx: PoolClient, { cents }: Order) {
 /** What stands around each of them. */
 const AROUND: Readonly<Record<string, { before?: string; after: string; prints: string }>> = {
   express: {
+    before: `${DATABASE}declare global { namespace Express { interface Request { user: { id: string } } } }
+const authenticate: express.RequestHandler = (request, _response, next) => {
+  request.user = { id: "u1" };
+  next();
+};`,
     after: `await new Promise((resolve) => server.on("listening", resolve));
 const { port } = server.address() as { port: number };
 ${askTwice("express")}server.close();\nserver.closeAllConnections();`,
     prints: PRINTED,
   },
   fastify: {
+    before: `${DATABASE}declare module "fastify" { interface FastifyRequest { user: { id: string } } }
+async function authenticate(request: import("fastify").FastifyRequest) {
+  request.user = { id: "u1" };
+}`,
     after: `const { port } = app.server.address() as { port: number };
 ${askTwice("fastify")}app.server.closeAllConnections();
 await app.close();`,
