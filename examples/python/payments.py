@@ -14,6 +14,8 @@ from fastapi import FastAPI, HTTPException
 
 import onceward
 
+DECLINED = "the charge was declined"
+
 client = onceward.Client()  # ONCEWARD_ADDRESS, or 127.0.0.1:7600
 app = FastAPI()
 database = os.environ["DATABASE_URL"]
@@ -47,9 +49,13 @@ def charge(order: str) -> Receipt:
 
 @app.post("/orders/{order}/charge")
 def pay(order: str) -> Receipt:
-    """Nothing is lost by an error: whoever asks again learns what has become of the charge."""
+    """Responds with 402 to every request for a declined charge, and with 503 if the outcome is not known yet."""
     try:
         return charge(order)
+    except onceward.Fatal as error:
+        raise HTTPException(402, DECLINED) from error
     except onceward.NotRun as error:
+        if error.outcome is onceward.Outcome.FAILED:  # An earlier request raised Fatal.
+            raise HTTPException(402, DECLINED) from error
         again = {"Retry-After": str(math.ceil(error.retry_after))} if error.retry_after else None
         raise HTTPException(503, str(error), again) from error

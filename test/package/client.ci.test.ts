@@ -7,6 +7,7 @@ import { CACHE, makeOnce } from "../../scripts/support/cache.ts";
 import { packTypescript } from "../../scripts/support/release.ts";
 import { ROOT } from "../../scripts/support/run.ts";
 import { exampleOf, page } from "../docs/followed.ts";
+import { followTutorial } from "../docs/tutorial.ts";
 import { DATABASE, startDatabase } from "../support/database.ts";
 import { freshFolder, killAll, startProcess } from "../support/sidecar.ts";
 import { hasTool } from "../support/tools.ts";
@@ -135,6 +136,13 @@ describe("the TypeScript client, installed from its tarball", () => {
       expect(run).toEqual({ code: 0, stdout: example.prints, stderr: "" });
     },
   );
+
+  it("runs the tutorial with Express", { timeout: PROGRAM_MS_MAX }, async (test) => {
+    test.skip(!hasTool("postgres"), "PostgreSQL is not installed");
+    const tarball = join(project, `onceward-client-${client.version}.tgz`);
+    const npm = { npm_config_prefer_offline: "true", npm_config_audit: "false" };
+    await followTutorial("express", { socketFolder: env.PGHOST ?? "", tarball, env: npm });
+  });
 
   it("charges once, on the oldest Node it is for as on the newest", async () => {
     const runs = [];

@@ -2,11 +2,12 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { copyFileSync, cpSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { CACHE, makeOnce } from "../../../scripts/support/cache.ts";
 import { packPython } from "../../../scripts/support/release.ts";
 import { ROOT } from "../../../scripts/support/run.ts";
 import { page, releaseCommand } from "../../docs/followed.ts";
+import { followTutorial } from "../../docs/tutorial.ts";
 import { type RunningDatabase, startDatabase } from "../../support/database.ts";
 import { freshFolder, killAll, startProcess } from "../../support/sidecar.ts";
 import { openSql } from "../../support/sql.ts";
@@ -107,20 +108,31 @@ describe("the Python client outside of the checkout", () => {
     expect(await run(first.replace("order-17", "order-19"))).toBe("charging\nreceipt of order-19\n");
   });
 
-  it("lets a payment endpoint charge once, before and after it is killed", { timeout: PYTHON_MS_MAX }, async () => {
+  it("runs the tutorial with FastAPI", { timeout: PYTHON_MS_MAX }, async () => {
+    const pip = { PIP_NO_INDEX: "1", PIP_FIND_LINKS: env.PIP_FIND_LINKS ?? "" };
+    await followTutorial("fastapi", { socketFolder: database.place.path, env: pip });
+  });
+
+  it("runs the payment example, which charges once and repeats a rejection", { timeout: PYTHON_MS_MAX }, async () => {
     const sql = openSql(database.place);
     copyFileSync(join(ROOT, "examples/python/payments.py"), join(folder, "payments.py"));
-    await execute({ env }, "pip", "uninstall", "--yes", "onceward");
-    await install(page("examples/python/payments.py"));
-    const answers: string[] = [];
-    for (const order of ["17", "18"]) {
-      const { child, url } = await startPayments();
-      const charge = async (one: string) => (await fetch(`${url}/orders/${one}/charge`, { method: "POST" })).text();
-      answers.push(...(await Promise.all([charge(order), charge(order), charge("17")])));
-      child.kill("SIGKILL");
-    }
-    expect(new Set(answers)).toEqual(new Set(['{"order":"17","balance":900}', '{"order":"18","balance":800}']));
-    expect((await sql.run("SELECT balance FROM accounts;")).rows).toEqual(["800"]);
+    // The tutorial's test runs this command. Here the client is installed already.
+    const [command = "missing"] = /pip install [^\n`]+/.exec(page("examples/python/payments.py")) ?? [];
+    expect(page("docs/tutorial.md")).toContain(command);
+    await install(command.replace("../onceward/clients/python", ""));
+    const { child, url } = await startPayments();
+    onTestFinished(() => void child.kill("SIGKILL"));
+    const charge = async (order: string) => {
+      const response = await fetch(`${url}/orders/${order}/charge`, { method: "POST" });
+      return `${response.status} ${await response.text()}`;
+    };
+    const receipt = '200 {"order":"17","balance":900}';
+    expect(await Promise.all([charge("17"), charge("17")])).toEqual([receipt, receipt]);
+    expect((await sql.run("SELECT balance FROM accounts;")).rows).toEqual(["900"]);
+
+    await sql.run("DELETE FROM accounts;");
+    const rejection = '402 {"detail":"the charge was declined"}';
+    expect([await charge("18"), await charge("18")]).toEqual([rejection, rejection]);
     sql.close();
   });
 });
