@@ -1,6 +1,6 @@
 /**
- * One caller who charges an order as docs/guarantees.md says. As a program it waits for a line before each step, so
- * that it can be killed there: see callers.ts.
+ * One caller who charges an order as docs/reference/effect-rows.md says. As a program it waits for a line before each
+ * step, so that it can be killed there: see callers.ts.
  */
 import { createInterface } from "node:readline";
 import { openOnceward } from "../../clients/typescript/src/index.ts";

@@ -12,7 +12,8 @@ import { Caller } from "./callers.ts";
 import { type Charge, charge } from "./charge.ts";
 import { page, run, sqlOf, statementsOf } from "./followed.ts";
 
-const [TABLE = "", TRANSACTION = "", INSERT_OF_MYSQL = "", OLD_ROWS = ""] = sqlOf(page("docs/guarantees.md"));
+const [TABLE = "", OLD_ROWS = ""] = sqlOf(page("docs/guarantees.md"));
+const [TRANSACTION = "", INSERT_OF_MYSQL = ""] = sqlOf(page("docs/reference/effect-rows.md"));
 const STEPS = ["Begin", "BEGIN", "INSERT", "UPDATE", "COMMIT", "SELECT", "Complete", "end"] as const;
 const DATABASES: readonly DatabaseKind[] = ["sqlite", "postgres", "mariadb"];
 
@@ -170,7 +171,7 @@ describe.each(DATABASES)("an effect beside its row in %s", { timeout: TEST_MS_MA
 
 describe("the id of an effect's row", () => {
   it("is what the page says", () => {
-    const [, ...cells] = /^ +\| `default` .*$/m.exec(page("docs/guarantees.md"))?.[0].split("|") ?? [];
+    const [, ...cells] = /^ +\| `default` .*$/m.exec(page("docs/reference/effect-rows.md"))?.[0].split("|") ?? [];
     const [namespace = "", operation = "", stream = "", key = "", id] = cells.map((cell) => cell.replace(/[` ]/g, ""));
     const parts = [namespace, operation, stream, key].flatMap((part) => {
       const [length, bytes] = [Buffer.alloc(4), Buffer.from(part)];

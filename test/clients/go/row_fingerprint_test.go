@@ -64,7 +64,7 @@ func TestADeletedRowIsReplacedWithItsFingerprint(t *testing.T) {
 	})
 }
 
-// The values of docs/guarantees.md.
+// The values of docs/reference/effect-rows.md.
 func TestTheFingerprintRowHasTheFormatOfAllClients(t *testing.T) {
 	l := ledgerIn(t, databases[0].open(t))
 	need(onceward.Once(t.Context(), oncewardtest.New(t), "charge", "order-19",

@@ -109,7 +109,7 @@ class RowFingerprintTest extends ClientTestBase {
     notRun(Outcome.MISMATCH, () -> charge(forgotten().fingerprint(1), database, "1"));
   }
 
-  /** The values of docs/guarantees.md. */
+  /** The values of docs/reference/effect-rows.md. */
   @ParameterizedTest
   @MethodSource("databases")
   void theRowHasTheFormatOfAllClients(DataSource database) throws SQLException {
