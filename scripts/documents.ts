@@ -18,7 +18,7 @@ export interface Document {
 
 /** Pages with parts that are generated. */
 const PARTLY = [
-  ...["docs/ordering.md", "docs/leases.md", "docs/kubernetes.md"],
+  ...["docs/leases.md", "docs/kubernetes.md"],
   ...["charts/onceward-lib/README.md", "charts/onceward/README.md"],
 ];
 
@@ -54,7 +54,6 @@ const PARTS: Readonly<Record<string, () => string>> = {
   annotations: annotationsTable,
   "values of onceward-lib": () => valuesTable("onceward-lib"),
   "values of onceward": () => valuesTable("onceward"),
-  "consumer example": () => python("consume.py"),
   "lease example": () => python("report.py"),
 };
 

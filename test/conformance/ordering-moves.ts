@@ -1,4 +1,4 @@
-/** Setups for the rows of docs/ordering.md that define which calls advance a stream. */
+/** Setups for the rows of docs/reference/streams.md that define which calls advance a stream. */
 import type { Ordering, OrderingMode } from "../../src/domain/stream.ts";
 import { LEASE } from "../support/commands.ts";
 import type { streamOf } from "../support/ordered.ts";

@@ -6,11 +6,11 @@ import { streamOf } from "../support/ordered.ts";
 import type { Harness } from "./harness.ts";
 import { MOVES, type Move } from "./ordering-moves.ts";
 
-// Each generated title starts with the name of a row in the decision tables of docs/ordering.md, followed by the
-// expected outcome and then the ordering mode or the situation. An epoch numbers a producer's restarts: a higher epoch
+// Each generated title starts with the name of a row in the decision tables of docs/reference/streams.md, followed by
+// the expected outcome and then the ordering mode or the situation. An epoch numbers a producer's restarts: a higher epoch
 // starts the sequence again.
 
-const PAGE = "docs/ordering.md";
+const PAGE = "docs/reference/streams.md";
 
 /** The streams start in this epoch, so that a lower one exists. */
 const EPOCH = 2n;

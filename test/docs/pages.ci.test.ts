@@ -16,7 +16,8 @@ const INSTALL_MS = 240_000;
 const PAGES = [
   ["docs/concepts.md", 3],
   ["docs/calling.md", 6],
-  ["docs/ordering.md", 12],
+  ["docs/ordering.md", 10],
+  ["docs/reference/streams.md", 2],
   ["docs/leases.md", 3],
   ["docs/run.md", 4],
   ["docs/operating.md", 4],
