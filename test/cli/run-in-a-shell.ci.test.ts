@@ -6,6 +6,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from "vitest
 import { uniqueId } from "../../src/base/random.ts";
 import { sleep } from "../../src/base/wait.ts";
 import { type Client, openClient } from "../support/grpc.ts";
+import { needsLinux } from "../support/linux.ts";
 import { MAIN } from "../support/program.ts";
 import { freshFolder, killAll, spawnSidecar } from "../support/sidecar.ts";
 import { type Beside, onceward, startBeside } from "./process.ts";
@@ -83,7 +84,8 @@ function stateOfProcess(pid: number): string | undefined {
   return /^\d+ \(.*\) (\w)/s.exec(readFileSync(`/proc/${pid}/stat`, "utf8"))?.[1];
 }
 
-it("onceward run and its command are both suspended by Ctrl-Z, and resume together", TIME, async () => {
+it("onceward run and its command are both suspended by Ctrl-Z, and resume together", TIME, async (context) => {
+  needsLinux(context);
   const [pid, beats] = [join(folder.path, uniqueId()), join(folder.path, uniqueId())];
   const script = `echo $$ > ${pid}.command; echo $PPID > ${pid}; while :; do echo >> ${beats}; sleep 0.01; done`;
   // Enable job control, as in an interactive shell. An orphaned process group ignores SIGTSTP.
@@ -165,7 +167,8 @@ describe("onceward run in a pipe", TIME, () => {
     await running.exited;
   });
 
-  it("reports that it cannot write the output to a full disk, and replays the output to the next call", async () => {
+  it("reports that it cannot write the output to a full disk, and replays the output to the next call", async (context) => {
+    needsLinux(context);
     const key = uniqueId();
     const full = shell('run "$1" -- echo all > /dev/full', key);
     expect(await full.exited).toEqual({ code: 1, signal: null });
@@ -175,7 +178,8 @@ describe("onceward run in a pipe", TIME, () => {
     expect(again.stdout()).toBe("all\n");
   });
 
-  it("does not wait for a detached process that keeps stdout open", async () => {
+  it("does not wait for a detached process that keeps stdout open", async (context) => {
+    needsLinux(context);
     const file = join(folder.path, uniqueId());
     const script = 'setsid sh -c "$1" "$0" 2> /dev/null & while [ ! -s "$0" ]; do sleep 0.02; done; echo main';
     const running = shell(

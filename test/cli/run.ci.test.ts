@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { uniqueId } from "../../src/base/random.ts";
 import { sleep } from "../../src/base/wait.ts";
 import { type Client, openClient } from "../support/grpc.ts";
+import { needsLinux } from "../support/linux.ts";
 import { MAIN } from "../support/program.ts";
 import { freshFolder, killAll, spawnSidecar } from "../support/sidecar.ts";
 import { type Beside, type Ended, onceward, startBeside } from "./process.ts";
@@ -237,7 +238,8 @@ describe("the output of a command under onceward run", TIME, () => {
     });
   });
 
-  it("passes through with bounded memory, even if it is 500 MB", async () => {
+  it("passes through with bounded memory, even if it is 500 MB", async (context) => {
+    needsLinux(context);
     const script = "head -c 500000000 /dev/zero; grep VmHWM /proc/$PPID/status >&2";
     const line = '"$0" "$1" run "$2" -- sh -c "$3" | wc -c';
     const args = ["sh", "-c", line, process.execPath, MAIN, uniqueId(), script] as const;

@@ -7,7 +7,7 @@ import { createServer as createHttpsServer } from "node:https";
 import { type AddressInfo, connect, createServer as createTcpServer } from "node:net";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
-import { afterAll, describe, expect, it, vi } from "vitest";
+import { afterAll, beforeEach, describe, expect, it, vi } from "vitest";
 import { type DrillOptions, readPlan } from "../../src/cli/commands/drill/options.ts";
 import { drillReport } from "../../src/cli/commands/drill/report.ts";
 import { SENDERS } from "../../src/config/webhook-senders.ts";
@@ -19,6 +19,7 @@ import { RUN_SCENARIO } from "../../src/drill/scenarios.ts";
 import { readClaim } from "../../src/proxy/webhooks/schemes.ts";
 import { onceward } from "../cli/process.ts";
 import { authority } from "../support/certificates.ts";
+import { needsLinux } from "../support/linux.ts";
 import { reservePort } from "../support/ports.ts";
 import { MAIN } from "../support/program.ts";
 import { freshFolder, killAll, spawnSidecar } from "../support/sidecar.ts";
@@ -289,6 +290,8 @@ describe("the report", () => {
 });
 
 describe.concurrent("no process is left behind", () => {
+  beforeEach((context) => needsLinux(context));
+
   /** A service that forks a child and, with `hasDaemon`, a daemon in another session. All record their pids. */
   async function forking(hasDaemon = true) {
     const path = join(mkdtempSync(join(folder.path, "pids-")), "pids");

@@ -3,6 +3,7 @@ import { connect } from "node:http2";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
 import type { SessionResponse__Output } from "../../../src/api/gen/onceward/v1/SessionResponse.ts";
 import { type Client, refusalOf } from "../../support/grpc.ts";
+import { needsLinux } from "../../support/linux.ts";
 import { protos } from "../../support/protos.ts";
 import type { RunningSidecar } from "../../support/sidecar.ts";
 import { sidecars } from "../../support/traced.ts";
@@ -24,6 +25,8 @@ async function replayed(client: Client) {
 }
 
 describe("the memory of a sidecar", { timeout: TEST_MS_MAX }, () => {
+  beforeEach((context) => needsLinux(context));
+
   /** In MB. A sidecar run from source uses 120. Without its limits, each of these tests would take it above 500. */
   const MEMORY_MAX = 400;
   const { start, close } = sidecars();
