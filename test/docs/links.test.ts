@@ -74,11 +74,10 @@ describe("the manual", () => {
     expect(indexed.toSorted()).toEqual(records.toSorted());
   });
 
-  it("is found from the README, page by page", () => {
-    const [readme] = sources("README.md");
-    const linked = linksOf(readme?.text ?? "");
-    const pages = PAGES.map(({ path }) => path).filter((path) => /^docs\/[^/]+\.md$/.test(path));
-    expect(pages.filter((path) => !linked.includes(path))).toEqual([]);
+  it("lists every page in its index", () => {
+    const linked = sources("docs/README.md").flatMap(({ text }) => linksOf(text).map((link) => join("docs", link)));
+    const pages = sources("docs/*.md", "docs/reference/*.md").map(({ path }) => path);
+    expect(pages.filter((path) => !linked.includes(path))).toEqual(["docs/README.md"]);
   });
 });
 

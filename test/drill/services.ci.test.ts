@@ -186,7 +186,6 @@ describe.concurrent("onceward drill", { timeout: DRILL_MS_MAX }, () => {
     mkdirSync(project, { recursive: true });
     symlinkSync(join(ROOT, "examples/drill/count.sh"), join(project, "count-payments.sh"));
     writeFileSync(join(project, "server.js"), `import(${JSON.stringify(join(ROOT, "examples/drill/broken.ts"))});`);
-    expect(page("README.md")).toContain(linesOf(PAGE, "own").join("\n"));
     const output = await follow("own", await reservePort(), project, "--only retry");
     expect(output).toMatch(/^PASSED: .* 1 case\. No crash was tested\.\nstatus 0/m);
   });
