@@ -13,7 +13,7 @@ export type Variant = {
   readonly store?: Store;
 } & Served;
 
-export const STORES = ["embedded", "postgres", "redis"] as const;
+const STORES = ["embedded", "postgres", "redis"] as const;
 export type Store = (typeof STORES)[number];
 
 type Served =
