@@ -1,8 +1,20 @@
+import { formatJsonPointer } from "../base/json-pointer.ts";
+import { HTTP_PRESETS, type HttpRoute, httpFields, matchFields, PRESET_DEFAULTS, routeFields } from "./http-routes.ts";
 import { limitFields, targetFields, topicFields } from "./inbox.ts";
 import { INJECTOR_SETTINGS, injectorVariable } from "./injector-settings.ts";
 import { variableName } from "./load.ts";
 import type { Setting } from "./setting.ts";
 import { POLICIES, SETTINGS } from "./settings.ts";
+import { showDuration } from "./values.ts";
+import { hmacFields, tokenFields } from "./webhook-custom.ts";
+import { type EventField, SENDERS } from "./webhook-senders.ts";
+import { fieldsOfWebhook } from "./webhooks.ts";
+
+const PRESET_MEANINGS: Readonly<Record<HttpRoute["preset"], string>> = {
+  ietf: "The IETF `Idempotency-Key` draft. Errors are `application/problem+json`.",
+  stripe: "Stripe's error format, with `Stripe-Should-Retry`. A reused key gets 400.",
+  acp: "The Agentic Commerce Protocol of 2026-04-17. A key applies to one path, and bodies are compared as JSON.",
+};
 
 /** Describes every setting as a row of a Markdown table. */
 export function settingsTable(): string {
@@ -25,6 +37,26 @@ function fieldsTable(fields: Readonly<Record<string, Setting<unknown>>>): string
     return `| \`${name}\` | ${fallback === "" ? "–" : `\`${fallback}\``} | ${meaning} |`;
   });
   return ["| field | default | meaning |", "|---|---|---|", ...rows].join("\n");
+}
+
+function presetsTable(): string {
+  const rows = HTTP_PRESETS.map((name) => {
+    const defaults = Object.entries(PRESET_DEFAULTS[name] ?? {}).map(([field, value]) => `\`${field}: ${value}\``);
+    return `| \`${name}\` | ${defaults.join(", ") || "–"} | ${PRESET_MEANINGS[name]} |`;
+  });
+  return ["| preset | changed defaults | meaning |", "|---|---|---|", ...rows].join("\n");
+}
+
+function showEventField({ kind, names }: EventField): string {
+  return (kind === "json" ? [formatJsonPointer(names)] : names).map((name) => `\`${name}\``).join(" or ");
+}
+
+function sendersTable(): string {
+  const rows = Object.entries(SENDERS).map(([name, { secretName, id, type, waitMs }]) => {
+    const wait = showDuration(waitMs);
+    return `| \`${name}\` | ${secretName} | ${showEventField(id)} | ${showEventField(type)} | \`${wait}\` |`;
+  });
+  return ["| scheme | secret | event id | event type | default `wait` |", "|---|---|---|---|---|", ...rows].join("\n");
 }
 
 /** Writes `docs/reference/configuration.md` from the table of settings. */
@@ -58,7 +90,71 @@ namespaces:
     backoff_cap: 1m
 \`\`\`
 
-The guard's [routes](../guard.md#routes) and [webhooks](../webhooks.md#settings) are also configured in the file.
+Changes to \`http.routes\`, \`webhooks\`, \`topics\` and \`targets\`, and to their secret files, apply within seconds.
+Other settings need a restart, and the sidecar names them in a warning. An invalid file is logged and ignored. If it
+only names a secret file that is missing or invalid, it applies as soon as that file is in place.
+
+## The guard
+
+These fields of \`http\` in the file configure the [guard](../guard.md).
+
+${fieldsTable(httpFields())}
+
+\`body_max\` also limits the decompressed size of a body that the sidecar has to read. For the webhook scheme
+\`github\`, its default is 25MiB.
+
+\`jwks\` can hold a JWK set, a single JWK, PEM keys or certificates, or a JSON map of key ids to certificates. The file
+is reloaded when it changes. While it is missing or corrupt, the previous keys stay in use. The algorithms are RS, PS
+and ES with 256, 384 or 512 bits, and Ed25519. HS256 is not supported. Expiry is checked with a tolerance of 60 s.
+
+### Routes
+
+\`http.routes\` is a list, and the first matching route applies. A POST or PATCH that matches none is guarded with the
+defaults. A route's \`match\` has these fields:
+
+${fieldsTable(matchFields())}
+
+The route's other fields are:
+
+${fieldsTable(routeFields())}
+
+\`json:\` points to a string or an integer. \`form:\` names a field of a urlencoded form; multipart forms are not
+searched. The body may have a byte order mark, or gzip, deflate, Brotli or Zstandard compression. It is forwarded
+unchanged.
+
+### Presets
+
+${presetsTable()}
+
+\`stripe\` adds the headers \`Stripe-Account\` and \`Stripe-Context\` to the scope. Unless you set \`match.methods\`, it
+also guards a DELETE that has a key, without requiring one. A preset's error format applies to every request on the
+route's path.
+
+## Webhooks
+
+Each entry of \`webhooks\` in the file configures one path for [webhooks](../webhooks.md). With \`targets\`, it can also
+have \`inbox\` [limits](#limits).
+
+${fieldsTable(fieldsOfWebhook())}
+
+If the upstream's handler has a trailing slash, write \`upstream\` or \`path\` with it. Django otherwise returns 301.
+
+### Built-in senders
+
+Names that start with \`/\` are JSON pointers into the payload, and the others are headers. [Senders](senders.md) has
+further notes.
+
+${sendersTable()}
+
+### hmac and token
+
+\`scheme: hmac\` has these further fields:
+
+${fieldsTable(hmacFields())}
+
+\`scheme: token\` has the same \`id\`, \`type\` and \`ack\`, and:
+
+${fieldsTable({ token: tokenFields().token })}
 
 ## The inbox
 
@@ -70,6 +166,33 @@ unless the sidecar started with neither an HTTP listener nor a topic.
 \`targets\` maps names to destinations. \`upstream\`, the service behind the proxy, is built in.
 
 ${fieldsTable(targetFields())}
+
+#### Signatures
+
+\`sign: standard\` adds Standard Webhooks headers, with one signature per secret and the same \`webhook-id\` in every
+attempt. Use \`none\` only on a trusted network.
+
+\`sender\` renews the sender's signature for every attempt. It uses each of the path's \`secrets\` that verifies the
+original, or else the first. A public-key signature cannot be renewed, so it expires.
+
+\`upstream\` gets the original method, query and headers. A \`url\` target gets a POST without the query, and only
+\`Content-*\`, \`User-Agent\` and the sender's own headers, because a proxy may have added credentials. **With
+\`scheme: hmac\`, it gets every header whose name does not suggest a credential or URL.** If your proxy adds a secret
+such as \`X-Origin-Verify\`, remove it there or replace it with a fixed header.
+
+#### Fixed headers
+
+The variable or file contains the whole value, such as \`Bearer …\`, on one line. It replaces a sender's header of the
+same name, and is never stored, logged or shown. Headers that the sidecar needs itself, such as \`Host\`, are rejected.
+
+#### Filtering events
+
+\`events\` is case-sensitive, and \`*\` is allowed only at the end. The type of a topic's event is the top-level
+\`type\` of its JSON body. **An event without a type goes to every target.**
+
+An event that is filtered out is still acknowledged and kept, and leaves no gap in its stream. A changed filter also
+applies to waiting events. After you widen it, \`onceward inbox replay\` sends the kept events that the target missed.
+Those that were already in its queue, as under \`order: next\`, need \`replay --run\`.
 
 ### Topics
 

@@ -14,7 +14,7 @@ export interface HttpField {
   readonly names: readonly string[];
 }
 
-const HTTP_PRESETS = ["ietf", "stripe", "acp"] as const;
+export const HTTP_PRESETS = ["ietf", "stripe", "acp"] as const;
 const HTTP_AMBIGUOUS = ["hold", "store", "retry"] as const;
 const HTTP_MODES = ["guard", "observe", "off"] as const;
 
@@ -94,7 +94,7 @@ const DEFAULTS: HttpSettings = {
 };
 
 /** What a preset means for the other fields of its route. */
-const PRESET_DEFAULTS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+export const PRESET_DEFAULTS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   stripe: { ambiguous: "store" },
   acp: { ambiguous: "retry", required: "true" },
 };
@@ -102,34 +102,62 @@ const PRESET_DEFAULTS: Readonly<Record<string, Readonly<Record<string, string>>>
 /** Built when it is needed: most sidecars guard no service. */
 export function httpFields() {
   return {
-    body_max: setting(size({ min: 1, max: 1024 * MIB }), "10MiB", "Maximum body size of a guarded request."),
-    body_memory: setting(size({ min: 1, max: 4096 * MIB }), "32MiB", "Total memory for those bodies."),
+    body_max: setting(size({ min: 1, max: 1024 * MIB }), "10MiB", "Maximum size of a request body."),
+    body_memory: setting(
+      size({ min: 1, max: 4096 * MIB }),
+      "32MiB",
+      "Total memory for guarded bodies; by default at least `body_max`. Webhooks have a second pool of this size.",
+    ),
     jwks: setting(path, "", "File with the public keys for `jwt:` scopes."),
-    issuer: setting(inputSchema(parseClaimValues, { list: true }), "", "Accepted `iss` claims."),
-    audience: setting(inputSchema(parseClaimValues, { list: true }), "", "Accepted `aud` claims."),
+    issuer: setting(inputSchema(parseClaimValues, { list: true }), "", "Accepted `iss` claims; any by default."),
+    audience: setting(inputSchema(parseClaimValues, { list: true }), "", "Accepted `aud` claims; any by default."),
   };
 }
 
-function routeFields() {
+export function routeFields() {
   return {
-    operation: setting(inputSchema(parseOperation), "", "Name of the records; the method by default."),
-    key: setting(inputSchema(parseField), "header:idempotency-key", "Location of the idempotency key."),
+    operation: setting(
+      inputSchema(parseOperation),
+      "",
+      "Name of the records in `onceward list`; the method by default.",
+    ),
+    key: setting(
+      inputSchema(parseField),
+      "header:idempotency-key",
+      "Location of the key: `header:NAME`, `json:/POINTER` or `form:NAME`.",
+    ),
     scope: setting(inputSchema(parseRouteScope, { list: true }), "", "Overrides `http_scope` for this route."),
-    required: setting(flag, "false", "Reject requests without a key."),
-    preset: setting(oneOf(HTTP_PRESETS), "ietf", "Error format and defaults."),
-    ambiguous: setting(oneOf(HTTP_AMBIGUOUS), "hold", "What happens to a key after a 5xx or no response."),
-    retry_on: setting(inputSchema(parseStatuses, { list: true }), "", "Further statuses that allow a retry."),
-    wait: setting(duration({ min: 0, max: WAIT_MS_MAX }), "10s", "How long a duplicate waits for the response."),
-    mode: setting(oneOf(HTTP_MODES), "guard", "`observe` only counts what would have been prevented."),
-    amount: setting(optional(inputSchema(parseField)), "", "An amount that `onceward report` adds up."),
-    currency: setting(optional(inputSchema(parseCurrency)), "", "Its currency, such as EUR or json:/currency."),
+    required: setting(flag, "false", "Reject requests without a key with 400."),
+    preset: setting(oneOf(HTTP_PRESETS), "ietf", "Error format and defaults, as listed below."),
+    ambiguous: setting(
+      oneOf(HTTP_AMBIGUOUS),
+      "hold",
+      "After a 5xx or no response: `hold` the key for an operator, `store` the error, or allow a `retry`.",
+    ),
+    retry_on: setting(
+      inputSchema(parseStatuses, { list: true }),
+      "",
+      "Further statuses after which a retry executes. List only those that are returned before any side effect.",
+    ),
+    wait: setting(
+      duration({ min: 0, max: WAIT_MS_MAX }),
+      "10s",
+      "How long a concurrent duplicate waits for the first response.",
+    ),
+    mode: setting(
+      oneOf(HTTP_MODES),
+      "guard",
+      "`off` forwards every request. `observe` also logs it for `onceward report`.",
+    ),
+    amount: setting(optional(inputSchema(parseField)), "", "Field that `onceward report` sums, written like `key`."),
+    currency: setting(optional(inputSchema(parseCurrency)), "", "Field with the currency, or a code such as `EUR`."),
   };
 }
 
-function matchFields() {
+export function matchFields() {
   return {
-    methods: setting(inputSchema(parseMethods, { list: true }), "POST,PATCH", "Methods of the requests."),
-    path: setting(inputSchema(parsePath), ALL_PATHS, "Path, such as /orders/{id}/capture or /v1/*."),
+    methods: setting(inputSchema(parseMethods, { list: true }), "POST,PATCH", "HTTP methods."),
+    path: setting(inputSchema(parsePath), ALL_PATHS, "`{name}` matches one segment, and a final `*` matches the rest."),
   };
 }
 

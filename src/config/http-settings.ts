@@ -31,7 +31,7 @@ export const HTTP_SETTINGS = {
     "header:authorization",
     "Identifies the client that owns a key, so clients cannot read each other's responses: header:NAME, " +
       "cookie:NAME, jwt:CLAIM, several of these separated by commas, or `shared` for all clients together. " +
-      "The value must not change between retries.",
+      "The value must not change between retries. Of several parts, only the first is required.",
   ),
   http_namespace: setting(
     inputSchema(parseNamespace),

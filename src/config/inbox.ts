@@ -77,7 +77,8 @@ export function targetFields() {
     breaker_failures: setting(
       integer({ min: 0, max: 1000 }),
       "5",
-      "Different events that must fail in a row to open a queue's circuit breaker; 0 turns it off.",
+      "Different events that must fail in a row to open a queue's circuit breaker; 0 turns it off. " +
+        "A 5xx, 408, 410, 429, missing response or failed connection counts.",
     ),
     breaker_pause: setting(time(HOUR), "1s", "First pause between probes while the breaker is open. It doubles."),
     breaker_pause_max: setting(time(HOUR), "30s", "Longest pause between probes."),

@@ -8,28 +8,44 @@ import type { EventField, EventIdSource, Sender, TokenLayout } from "./webhook-s
 
 export function hmacFields() {
   return {
-    signature: setting(inputSchema(parseHeaderField), "", "Header that carries the signature."),
-    prefix: setting(inputSchema(untrimmed), "", "Text before the signature in that header."),
-    algorithm: setting(oneOf(["sha256", "sha1", "sha512"]), "sha256", "Hash function of the HMAC."),
-    encoding: setting(oneOf(["hex", "base64"]), "hex", "Encoding of the signature."),
-    signed: setting(inputSchema(parseTemplate), "{body}", "Template of the signed bytes."),
-    timestamp: setting(optional(inputSchema(parseHeaderField)), "", "Header that carries the signed timestamp."),
+    signature: setting(inputSchema(parseHeaderField), "", "`header:NAME` with the signature. Required."),
+    prefix: setting(inputSchema(untrimmed), "", "Text before the signature, such as `sha256=`."),
+    algorithm: setting(oneOf(["sha256", "sha1", "sha512"]), "sha256", "`sha256`, `sha1` or `sha512`."),
+    encoding: setting(oneOf(["hex", "base64"]), "hex", "`hex` or `base64`."),
+    signed: setting(
+      inputSchema(parseTemplate),
+      "{body}",
+      "Template of the signed bytes, with `{body}` and optionally `{timestamp}`. Write a method or URL literally.",
+    ),
+    timestamp: setting(
+      optional(inputSchema(parseHeaderField)),
+      "",
+      "`header:NAME` with the Unix time in seconds, or in milliseconds if it has 13 digits.",
+    ),
     ...eventFields(),
   };
 }
 
 export function tokenFields() {
   return {
-    token: setting(inputSchema(parseTokenPlace), "", "Where requests carry the secret."),
+    token: setting(inputSchema(parseTokenPlace), "", "`header:NAME`, `bearer`, `basic` or `query:NAME`. Required."),
     ...eventFields(),
   };
 }
 
 function eventFields() {
   return {
-    id: setting(inputSchema(parseIdSource), "", "Source of the event id."),
-    type: setting(inputSchema(parseEventField), "json:/type", "Source of the event type."),
-    ack: setting(rawSchema(parseAck), "", "Body of the sidecar's own 200 responses."),
+    id: setting(
+      inputSchema(parseIdSource),
+      "",
+      "The event id: `header:NAME`, `json:/POINTER`, `body` (identical bodies are duplicates) or `none`. Required.",
+    ),
+    type: setting(inputSchema(parseEventField), "json:/type", "The event type: `header:NAME` or `json:/POINTER`."),
+    ack: setting(
+      rawSchema(parseAck),
+      "",
+      "Body of the sidecar's own 200 responses. A JSON object is sent as JSON, and text that starts with `<` as XML.",
+    ),
   };
 }
 

@@ -18,7 +18,7 @@ const HOUR = 3600 * SECOND;
 const PATH_LENGTH_MAX = 128;
 
 const WEBHOOK_SCHEMES = [...BUILT_IN_SCHEMES, "hmac", "token"] as const;
-const OTHER_SENDERS = ". For PayPal, Adyen, Twilio and others, see docs/webhooks.md#other-senders";
+const OTHER_SENDERS = ". For PayPal, Adyen, Twilio and others, see docs/reference/senders.md#other-senders";
 type WebhookScheme = (typeof WEBHOOK_SCHEMES)[number];
 
 /** One path at which a sender's webhooks arrive. */
@@ -63,20 +63,53 @@ export interface WebhookSettings {
 export function fieldsOfWebhook() {
   const schemes = { svix: "standard", standardwebhooks: "standard", "standard-webhooks": "standard" } as const;
   return {
-    path: setting(inputSchema(parsePath), "", "Path that the sender posts to."),
-    scheme: setting(oneOf(WEBHOOK_SCHEMES, schemes, OTHER_SENDERS), "", "How the sender authenticates."),
-    secrets: setting(inputSchema(parseSecretSources, { list: true }), "", "Where the signing secrets are stored."),
-    upstream: setting(optional(inputSchema(parsePath)), "", "Path of the upstream's handler; `path` by default."),
+    path: setting(
+      inputSchema(parsePath),
+      "",
+      "Path that the sender posts to, with or without a trailing slash. Required.",
+    ),
+    scheme: setting(
+      oneOf(WEBHOOK_SCHEMES, schemes, OTHER_SENDERS),
+      "",
+      "A built-in sender, `hmac` or `token`. Required.",
+    ),
+    secrets: setting(
+      inputSchema(parseSecretSources, { list: true }),
+      "",
+      "`env:NAME` or `file:PATH` of each secret, which needs at least 16 bytes. Any of them may match. Required.",
+    ),
+    upstream: setting(
+      optional(inputSchema(parsePath)),
+      "",
+      "Path of the upstream's handler; `path` by default. Requests that are posted to it directly are rejected.",
+    ),
     namespace: setting(optional(inputSchema(parseNamespace)), "", "Record namespace; `http_namespace` by default."),
-    stream: setting(optional(inputSchema(parsePayloadField)), "", "Field that identifies the event's subject."),
-    sequence: setting(optional(inputSchema(parsePayloadField)), "", "Field with the sequence number or timestamp."),
+    stream: setting(optional(inputSchema(parsePayloadField)), "", "`json:/POINTER` to the event's subject."),
+    sequence: setting(optional(inputSchema(parsePayloadField)), "", "`json:/POINTER` to its number or timestamp."),
     events: setting(inputSchema(parseEvents, { list: true }), "", "Event types that are ordered; all by default."),
-    handshakes: setting(inputSchema(parseEvents, { list: true }), "", "Event types that check the endpoint."),
+    handshakes: setting(
+      inputSchema(parseEvents, { list: true }),
+      "",
+      "Event types that are always forwarded, and never recorded.",
+    ),
     order: setting(oneOf(["newer", "next"]), "newer", "`newer` drops older events; `next` waits for each number."),
-    tolerance: setting(duration({ min: SECOND, max: HOUR }), "5m", "Maximum skew of the signed timestamp."),
-    wait: setting(optional(duration({ min: 0, max: WAIT_MS_MAX })), "", "How long a blocked delivery waits."),
+    tolerance: setting(
+      duration({ min: SECOND, max: HOUR }),
+      "5m",
+      "Maximum difference between the signed timestamp and the sidecar's clock.",
+    ),
+    wait: setting(
+      optional(duration({ min: 0, max: WAIT_MS_MAX })),
+      "",
+      "How long a request waits for body memory and, without `targets`, for an earlier event or a duplicate. " +
+        "Keep it below the sender's timeout. The default depends on the sender, and is 2s for `hmac` and `token`.",
+    ),
     remember: setting(duration({ min: HOUR, max: TOMBSTONE_MS_MAX }), "30d", "How long an event is deduplicated."),
-    endpoint_id: setting(inputSchema(parseEndpointId), "", "The sender's id for this endpoint."),
+    endpoint_id: setting(
+      inputSchema(parseEndpointId),
+      "",
+      "The sender's id for this endpoint, for `standard` with `v2a` signatures.",
+    ),
     targets: targetsField(),
   };
 }

@@ -102,7 +102,7 @@ describe("webhooks in the settings file", () => {
     [github("id: body"), /id: applies only to scheme: hmac/],
     [
       github().replace("scheme: github", "scheme: paypal"),
-      /or token\. For PayPal, .* see docs\/webhooks.md#other-senders$/,
+      /or token\. For PayPal, .* see docs\/reference\/senders.md#other-senders$/,
     ],
     [hmac({ token: "bearer" }), /token: applies only to scheme: token\. Remove it$/],
     [token({ token: undefined }), /token: must be header:NAME, bearer, basic or query:NAME/],
