@@ -26,7 +26,19 @@ const DAY = durationMs(86_400_000);
 
 const HELP = `
 A duplicate has the same method, path, query, content type, body, client and idempotency key as an earlier request.
-Requests with different idempotency keys are not duplicates.`;
+Requests with different idempotency keys are not duplicates. Requests without the sidecar's http_scope count as one
+client, so identical orders from two customers then look like duplicates.
+
+Figures:
+  succeeded twice  duplicates that returned 2xx or 3xx, except 307 and 308, after an identical request had done so
+  possibly twice   the same, but one of the requests ended with a 5xx or no response
+  at stake         the sum of the route's amount over the duplicates that succeeded twice, per currency
+
+A status cannot show whether the effect ran twice. If your service deduplicates requests itself, have it return
+"Idempotent-Replayed: true" or "Idempotency-Replayed: true". Such a response is not a second success.
+
+Path segments that look like ids become {id}. To name a route yourself, observe it with its own match.path. Up to 50
+routes are suggested, with "required: true" only if every observed request had a key.`;
 
 export function reportCommand(): Command {
   const retention = parseWith(duration({ min: RETENTION_MS_MIN, max: TOMBSTONE_MS_MAX }));

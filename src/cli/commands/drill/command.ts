@@ -25,14 +25,28 @@ const ABOUT = [
 
 const HELP = `
 {key} in the URL, a header or a body becomes a new UUID for each case. By default the request is a JSON POST with the
-header "Idempotency-Key: {key}".
+header "Idempotency-Key: {key}", unless another header has {key}. For another format, set Content-Type. With --webhook
+stripe, slack or paddle, put {key} in the body's id. Later events get {key}-2 to {key}-4 in the default key header.
+In your own headers, {event} becomes the event's number.
 
-Scenarios:
-  retry, concurrent, disconnect, changed-body   need --count
-  restart, crash                                also need --start
-  lost-reply                                    also needs --start and --dependency
-  bad-signature, stale-signature                also need --webhook
-  out-of-order                                  needs --state and several -d
+If the URL leads to a proxy, start both programs: --start './proxy & ./service'. For an https URL with a private
+certificate, set NODE_EXTRA_CA_CERTS. Make --settle longer than the service's locks and leases. Pass no
+--success-status that the service also returns for an error or a request in progress.
+
+Scenarios (all but the last need --count):
+  retry            sends the request three times
+  concurrent       sends 16 copies at the same time
+  disconnect       disconnects during the request, then retries
+  changed-body     reuses the key with another body
+  restart          repeats the request after a restart; needs --start
+  crash            kills the service around each step, or without --dependency at ten moments; needs --start
+  lost-reply       cuts the connection to a dependency around each step; needs --start and --dependency
+  bad-signature    sends a wrong signature, no signature and a tampered body; needs --webhook
+  stale-signature  sends an event that was signed an hour ago; needs --webhook
+  out-of-order     sends the events in every order, with and without duplicates; needs --state and several -d
+
+--json prints passed, summary, skipped, notes and cases, or with status 69, passed and error. Each case has scenario,
+key, verdict, step (from 1, or null), effects (the count, or null), action and observed.
 
 Exit status:
   0   no effect was duplicated, lost, wrong or blocked; the last line says what was not tested

@@ -51,7 +51,8 @@ const PAGE_SIZE = 250;
 export function redriveCommand(): Command {
   const command = actionCommand("redrive")
     .description("Retries dead letters, or deliveries that are backing off, now. Each gets a new attempt count.")
-    .option("--state <state>", "waiting or dead (default: dead)", parseWith(oneOf(["waiting", "dead"])));
+    .option("--state <state>", "waiting or dead (default: dead)", parseWith(oneOf(["waiting", "dead"])))
+    .addHelpText("after", "\nWith --state waiting, it also closes the queue's circuit breaker in this sidecar.");
   const redrive = (source: string, options: ActionOptions & { readonly state?: string }) => {
     const state = parseDeliveryState(options.state ?? "dead");
     const words = { verb: "redrive", past: "redrove", things: (count: number) => counted(count, ...nounsOf(state)) };
