@@ -1,46 +1,51 @@
 /** Runs a page's quick start, which starts servers in the background. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { join } from "node:path";
 import { expect, onTestFinished, vi } from "vitest";
 import { reservePort } from "../support/ports.ts";
 import { freshFolder } from "../support/sidecar.ts";
-import { ROOT, run, withTestedProgram } from "./followed.ts";
+import { run, withTestedProgram } from "./followed.ts";
 
 /** Longest that a server of the page takes to start on a busy machine, ms. */
 const BOUND = { timeout: 60_000, interval: 100 };
 
 /**
- * Runs the block with this name on free ports. A command is repeated until it prints what its comment says, as a reader
- * would while the servers start.
- * @returns the number of commands
+ * Runs the blocks with this name in an empty folder, on free ports. Empty lines separate the steps. A step is repeated
+ * until it prints what its comments say, as a reader would while the servers start.
+ * @returns what each step printed, except for the servers
  */
-export async function followQuickStart(text: string, name: string): Promise<number> {
-  const [, block = ""] = new RegExp(`<!-- tried: ${name} -->\\n\`\`\`sh\\n([\\s\\S]*?)\`\`\``).exec(text) ?? [];
+export async function followQuickStart(text: string, name: string): Promise<string[]> {
+  const blocks = text.matchAll(new RegExp(`<!-- tried: ${name} -->\\n\`\`\`sh\\n([\\s\\S]*?)\`\`\``, "g"));
   const folder = freshFolder();
   onTestFinished(folder.remove);
   const ports: Record<string, number> = { 3000: await reservePort(), 8080: await reservePort() };
   const address = `unix:${folder.path}/grpc.sock`;
   const env = {
-    ...{ ONCEWARD_LISTEN: address, ONCEWARD_ADDRESS: address, ONCEWARD_OPS_LISTEN: "127.0.0.1:0" },
-    ...{ ONCEWARD_STORE: `embedded:${folder.path}/store`, OTEL_SDK_DISABLED: "true" },
+    ONCEWARD_LISTEN: address,
+    ONCEWARD_ADDRESS: address,
+    ONCEWARD_OPS_LISTEN: "127.0.0.1:0",
+    OTEL_SDK_DISABLED: "true",
   };
-  const steps = block
-    .replace(/\b(3000|8080)\b/g, (port) => String(ports[port]))
-    .replace(/\w+\.yaml/g, (file) => join(folder.path, file))
-    .trim()
-    .split("\n\n");
+  const steps = [...blocks]
+    .flatMap(([, block = ""]) => block.trim().split("\n\n"))
+    .map((step) => `cd "${folder.path}"\n${step.replace(/\b(3000|8080)\b/g, (port) => String(ports[port]))}`);
+  const outputs: string[] = [];
   for (const step of steps) {
-    const [command = "", prints = ""] = step.split("\n# ");
+    const [command = "", ...prints] = step.split("\n# ");
+    const attempt = async () => {
+      const output = await run("bash", ["-c", command], env);
+      for (const line of prints) expect(output).toContain(line);
+      return output;
+    };
     if (command.endsWith("&")) start(command.slice(0, -1), env);
-    else await vi.waitFor(async () => expect(await run("bash", ["-c", command], env)).toContain(prints), BOUND);
+    else outputs.push(await vi.waitFor(attempt, BOUND));
   }
-  return steps.length;
+  return outputs;
 }
 
 function start(command: string, env: Readonly<Record<string, string>>): void {
-  // The command gets a process group of its own, because npm starts further processes.
-  const options = { cwd: ROOT, env: { ...process.env, ...env }, detached: true, stdio: "ignore" } as const;
+  // The command gets a process group of its own, so that its children are killed with it.
+  const options = { env: { ...process.env, ...env }, detached: true, stdio: "ignore" } as const;
   const child = spawn("bash", ["-c", withTestedProgram(command)], options);
   onTestFinished(async () => {
     if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return;

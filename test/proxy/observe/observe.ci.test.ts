@@ -122,10 +122,10 @@ describe("mode: observe", () => {
   });
 
   it("is set up as the manual says", () => {
-    const manual = readFileSync(new URL("../../../docs/observe.md", import.meta.url), "utf8");
-    const [, yaml = ""] = /```yaml\n([\s\S]*?)```/.exec(manual) ?? [];
+    const manual = readFileSync(new URL("../../../docs/guard.md", import.meta.url), "utf8");
+    const [, yaml = ""] = /<!-- tried: observe -->\n```yaml\n([\s\S]*?)```/.exec(manual) ?? [];
     const file = join(folder.path, "manual.yaml");
-    writeFileSync(file, yaml.replace(/^ {3}/gm, ""));
+    writeFileSync(file, yaml);
     const { settings } = loadSettings({ ONCEWARD_CONFIG: file }, parseYaml);
     expect(settings.http.routes[0]).toMatchObject({ mode: "observe", amount: { names: ["amount"] } });
     expect(settings.http_observations).toBe("./observed.log");
