@@ -14,7 +14,7 @@ const TOKEN = "a-token-that-alertmanager-presents";
 
 it("delivers firing and resolved once each", { timeout: 120_000 }, async (context) => {
   const program = findTool("prometheus-alertmanager") ?? context.skip("needs prometheus-alertmanager");
-  const [, yaml = ""] = /### Fixed tokens\s+```yaml\n([\s\S]*?)```/.exec(page("docs/webhooks.md")) ?? [];
+  const [, yaml = ""] = /### Fixed tokens\s+```yaml\n([\s\S]*?)```/.exec(page("docs/reference/senders.md")) ?? [];
   const { webhooks } = parseYaml(yaml) as { webhooks: object[] };
   const webhook = { ...webhooks[0], path: PATH, secrets: "env:TOKEN" };
   const lab = await openLab(context, undefined, { webhook, env: { TOKEN } });

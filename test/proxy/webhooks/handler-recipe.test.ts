@@ -21,7 +21,7 @@ it("delivers each verified event once, and acknowledges only what is stored", as
   const logError = vi.spyOn(console, "error").mockReturnValue();
   const file = join(folder.path, "handler.mts");
   const client = JSON.stringify(join(ROOT, "clients/typescript/src/index.ts"));
-  const source = exampleOf(page("docs/webhooks.md")).replace('"@onceward/client"', client);
+  const source = exampleOf(page("docs/reference/senders.md")).replace('"@onceward/client"', client);
   writeFileSync(file, `${source}\nexport { onceward };\n`);
   const { handleCallback, onceward } = await import(file);
   context.onTestFinished(async () => {

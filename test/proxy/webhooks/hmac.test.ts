@@ -12,7 +12,7 @@ import { SENDER_SECRETS, type Sent } from "../../support/webhook-senders.ts";
 
 const SECRET = SENDER_SECRETS.hmac;
 const [FIRST, UNRECORDED] = ["attempt 1", "attempt unrecorded"];
-const [, yaml = ""] = /### Recipes[\s\S]*?```yaml\n([\s\S]*?)```/.exec(page("docs/webhooks.md")) ?? [];
+const [, yaml = ""] = /### Recipes[\s\S]*?```yaml\n([\s\S]*?)```/.exec(page("docs/reference/senders.md")) ?? [];
 const { webhooks } = parseYaml(yaml) as { webhooks: { path: string; id: string }[] };
 const RECIPES = webhooks.map((recipe) => ({ ...recipe, secrets: "env:HMAC" }));
 

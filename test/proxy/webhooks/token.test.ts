@@ -216,7 +216,7 @@ it.each([
 });
 
 describe("the senders in the manual", () => {
-  const rows = page("docs/webhooks.md").matchAll(/^\| ([\w /]+) (\| `token: .*)$/gm);
+  const rows = page("docs/reference/senders.md").matchAll(/^\| ([\w /]+) (\| `token: .*)$/gm);
   const entries = [...rows].map(([, name = "", rest = ""]) => {
     const lines = [...rest.matchAll(/`(\w+: [^`]+)`/g)].map(([, line]) => line);
     const fields = parseYaml(lines.join("\n")) as { readonly token: string };
