@@ -16,7 +16,9 @@ import { followQuickStart } from "./quick-start.ts";
 const PAGE = page("docs/inbox.md");
 
 it("leads from nothing to a redriven dead letter", { timeout: 180_000 }, async () => {
-  expect(await followQuickStart(PAGE, "inbox")).toBe(7);
+  const outputs = await followQuickStart(PAGE, "inbox");
+  expect(outputs).toHaveLength(5);
+  expect(outputs.at(-1)).toContain("SUCCEEDED");
 });
 
 it("enqueues an event and shows its gap with the page's settings", async () => {
