@@ -32,7 +32,7 @@ export interface LeaseKeepAliveCall {
 
 export type LeaseUpdate =
   | { readonly kind: "renewed"; readonly validity: DurationMs }
-  /** The last update. `validity` is what remains of the validity that was reported before. */
+  /** No update follows this one. `validity` is how long the holder may still rely on the lease. */
   | { readonly kind: "lost"; readonly validity: DurationMs; readonly reason: string };
 
 type Deps = Pick<ServiceDeps, "leases" | "settings" | "counters" | "tracing" | "holds" | "logger" | "admission">;
@@ -96,7 +96,7 @@ export class LeaseHeartbeat {
     this.#wake.abort();
   }
 
-  /** Stops renewals and reports. The lease is not released, and expires. */
+  /** Stops renewing the lease and sending updates. The lease is not released, so it expires. */
   close(): void {
     this.#closed.abort();
     this.#stopLossTimer();

@@ -24,7 +24,7 @@ it("onceward info reports that a shard and the leases are unavailable, and why",
   expect(stdout).not.toContain("none known");
 });
 
-it("onceward info suggests accept-loss for an empty store that strict mode does not serve", async () => {
+it("onceward info suggests the command accept-loss when ONCEWARD_STRICT blocks an empty store", async () => {
   const redis = await RedisServer.start({ args: AOF_ALWAYS });
   onTestFinished(() => redis.remove());
   const beside = await startBeside({ ONCEWARD_STORE: redis.url(), ONCEWARD_STRICT: "true" });
@@ -34,7 +34,7 @@ it("onceward info suggests accept-loss for an empty store that strict mode does 
     .toMatch(/^trouble +shard main is not served: strict: it is empty.*accept-loss/m);
 });
 
-it("onceward info shows Sentinel's master and the durability, and warns that no replica is spare", async () => {
+it("onceward info shows Sentinel's master and durability, and warns if writes need every replica", async () => {
   const sentinel = await RedisSentinel.start({ aof: "always" });
   onTestFinished(() => sentinel.remove());
   const beside = await startBeside({ ONCEWARD_STORE: sentinel.url(), ONCEWARD_DURABILITY: "replicas:1" });

@@ -82,7 +82,10 @@ export function withUnknownOutcome(error: OncewardError): OncewardError {
 
 const neverSent = new WeakSet<OncewardError>();
 
-/** Marks a copy of the error, because the calls of a batch share one error and may have had different earlier tries. */
+/**
+ * Returns a copy of the error that is marked as never sent. The original stays unmarked, because the calls of a batch
+ * share it, and an earlier try of another call may have reached the sidecar.
+ */
 export function asNeverSent(error: OncewardError): OncewardError {
   const copy = new OncewardError(error.code, error.message, { ...error, cause: error.cause });
   neverSent.add(copy);

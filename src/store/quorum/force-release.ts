@@ -1,6 +1,6 @@
 /**
- * Ends a lease for an operator. Each node has 1,024 token counters (the fence); a resource shares the one numbered
- * `bucket` with other resources.
+ * Ends a lease for an operator. Each node has 1,024 token counters in the hash at `FENCE_KEY`. A resource shares the
+ * counter numbered `bucket` with other resources.
  */
 import { type FencingToken, fencingToken } from "../../base/units.ts";
 import { type ForceReleaseOutcome, LAST_TOKEN_RETENTION_MS, type LeaseHandle } from "../../domain/lease.ts";
@@ -20,9 +20,9 @@ interface Reply {
 }
 
 /**
- * Ends the current lease, regardless of its holder, and raises the token counter above it. Each node does both
- * atomically, and a majority must succeed. A lease that is acquired meanwhile is ended too, or gets a higher token. The
- * counter is raised even if there was no lease.
+ * Ends the current lease, regardless of its holder, and raises the token counter above its token. Each node does
+ * both atomically, and a majority must succeed. A lease that is acquired meanwhile is ended too, or gets a higher
+ * token. The counter is raised even if there was no lease.
  */
 export async function forceRelease(quorum: Quorum, keys: LeaseKeys): Promise<ForceReleaseOutcome> {
   const deadline = quorum.deadline();

@@ -1,6 +1,6 @@
 /**
  * Gets a fencing token accepted, after a majority of the nodes has granted the lock. Each node has 1,024 token counters
- * (the fence); a resource shares the one numbered `bucket` with other resources.
+ * in the hash at `FENCE_KEY`. A resource shares the counter numbered `bucket` with other resources.
  */
 import { type FencingToken, fencingToken } from "../../base/units.ts";
 import { type AcquireOutcome, LAST_TOKEN_RETENTION_MS } from "../../domain/lease.ts";

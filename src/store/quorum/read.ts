@@ -1,6 +1,9 @@
 /**
- * Reads leases from the nodes. Each node has 1,024 token counters (the fence); a resource shares the one numbered
- * `bucket` with other resources.
+ * Reads leases from the lease nodes. Each node has 1,024 token counters in the hash at `FENCE_KEY`. A resource shares
+ * the counter numbered `bucket` with other resources.
+ *
+ * A lease is acquired in two steps: the caller locks a majority of the nodes, and then proposes a token to them. So a
+ * node can have a lock that has no token yet.
  */
 import { monotonicMs } from "../../base/clock.ts";
 import { durationMs, epochMs, type FencingToken } from "../../base/units.ts";
@@ -53,7 +56,7 @@ async function readOn(node: LeaseNode, { lock, last, bucket }: LeaseKeys): Promi
 
 type Lock = Pick<NodeLease, "id" | "owner" | "token" | "acquiredAt" | "leftMs">;
 
-/** Returns the lease that a majority has, if at least one of them has its token; otherwise undefined. */
+/** Returns the lease whose lock is on a majority of the nodes. Undefined if there is none, or it has no token yet. */
 export function findLease(locks: readonly Lock[], keys: Pick<LeaseKeys, "namespace" | "resource">, majority: number) {
   for (const [id, same] of Map.groupBy(locks, (lock) => lock.id)) {
     const token = highest(same.map((lock) => lock.token));
@@ -88,10 +91,14 @@ export async function inspectLease(quorum: Quorum, keys: LeaseKeys): Promise<Hel
 }
 
 /**
- * Decides whether a token is the resource's latest. It is stale if any node has a later one, even one that was only
- * proposed, because proposing takes the lock on a majority. It is current if a majority confirms that it accepted
- * nothing later, which a node cannot do if it may have lost a later token. A resource that no node knows has had no
- * lease for a day, so any token up to its counter is stale.
+ * Decides whether a token is the resource's latest.
+ *
+ * The token is stale if any node has a later token. One node is enough, because the later caller had locked a majority
+ * before it proposed its token. Nodes keep a resource's last token for a day. If no node has one, every lease of the
+ * resource ended long ago, so any token up to the counter is stale.
+ *
+ * The token is current if a majority confirms that it accepted no later token. A node that may have lost a later token
+ * cannot confirm that.
  * @throws STORE_UNAVAILABLE in all other cases. A token above all known ones was either lost by the nodes, or never
  * issued here.
  */
@@ -108,7 +115,8 @@ export async function checkFence(quorum: Quorum, keys: LeaseKeys, token: Fencing
 }
 
 /**
- * Returns the lease with this id if a majority has it with the same token. It only reads, so a free lock stays free.
+ * For a retried Acquire: returns the lease with this id, if a majority has it with the same token. It only reads, so a
+ * free lock stays free.
  * @throws STORE_UNAVAILABLE if the lease could have a majority together with the nodes that did not respond.
  */
 export async function resume(quorum: Quorum, keys: LeaseKeys, leaseId: string): Promise<Acquired | undefined> {

@@ -173,7 +173,7 @@ describe("a Redis record with a corrupt state byte", () => {
     (["retryable", "in_progress"] as const).map((state) => ({ ending: ending as keyof typeof endings, state })),
   );
   // The record was dead-lettered after its attempt lapsed or failed, and then its state byte changed.
-  it.each(changes)("is not retried if it reads $state (attempt: $ending)", async ({ ending, state }) => {
+  it.each(changes)("stays dead-lettered if corrupted to $state ($ending)", async ({ ending, state }) => {
     const { harness, read, write } = await STORES.redis();
     try {
       const one = subjectOf(harness);

@@ -104,7 +104,7 @@ describe("a quorum of Redis lease nodes", () => {
     for (const node of nodes) expect(await locks(node)).toEqual([]);
   });
 
-  it("releases its own locks if no caller gets a majority, and returns busy only until one can", async () => {
+  it("releases its locks and returns busy while callers split the nodes, then acquires the lease", async () => {
     const nodes = await lab.nodes(3);
     const store = await lab.open(nodes);
     const plant = (node: RedisServer, id: string) =>
@@ -178,7 +178,7 @@ describe("a quorum of Redis lease nodes", () => {
     expect(await store.checkFence(ADDRESS, token)).toEqual({ kind: "stale" });
   });
 
-  it("with clock-based tokens (clockFloor) issues rising tokens even if the nodes' clocks disagree", async () => {
+  it("keeps clock-based tokens (clockFloor) increasing, even if the nodes' clocks disagree", async () => {
     const nodes = await lab.nodes(3);
     const clock = `local now_us = tonumber(redis.call('GET', 'test:clock'))\n`;
     const times = [2_000_000_000_000_000, 1_000_000_000_000_000, 1_000_000_000_000_000];

@@ -147,7 +147,7 @@ describe("authentication with Sentinel", () => {
     await reasonOf(await open(sentinel.url().replace("rediss", "redis"))).toContain("write rediss-sentinel://");
   });
 
-  it("distinguishes a wrong sentinel password from a wrong master password, and reloads its file", async () => {
+  it("tells wrong sentinel and master passwords apart, and reloads the sentinel password file", async () => {
     const sentinel = await lab.sentinel({ password: "data", sentinelPassword: "sentinels" });
     const setting = "ONCEWARD_REDIS_SENTINEL_PASSWORD_FILE";
     await reasonOf(await open(sentinel.url())).toContain(`it requires a password (NOAUTH): set ${setting}`);
@@ -164,7 +164,7 @@ describe("authentication with Sentinel", () => {
   });
 });
 
-describe("a mistake in a Sentinel URL", () => {
+describe("a mistake in a Sentinel setup", () => {
   it("gets an error that names the fix", async () => {
     const sentinel = await lab.sentinel({ replicas: 0 });
     const [master, first] = [(await sentinel.master()).port, sentinel.sentinels[0]?.port];
@@ -180,7 +180,7 @@ describe("a mistake in a Sentinel URL", () => {
     await Promise.all(mistakes.map(async ([url, fix]) => reasonOf(await open(url)).toContain(fix)));
   });
 
-  it("is reported with the announced address if that is unreachable, and the address map fixes it", async () => {
+  it("names a master address that is unreachable, and works once that address is remapped", async () => {
     const [master, announced] = [await lab.server({ tcp: true }), `127.0.0.1:${await reservePort()}`];
     const config = [`sentinel monitor payments ${announced.replace(":", " ")} 1`];
     const sentinel = await lab.server({ tcp: true, config, args: ["--sentinel"] });

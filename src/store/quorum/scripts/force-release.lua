@@ -1,5 +1,5 @@
 --[[
-force-release: ends the current lease, if any, and raises the token counter above it, in one step.
+force-release: ends the current lease, if any, and raises the token counter above that lease's token, in one step.
 KEYS[1]  the node's marker, a value that changes if the node restarts or loses data
 KEYS[2]  lock of the resource
 KEYS[3]  hash of token counters, each shared by many resources
@@ -8,7 +8,7 @@ KEYS[5]  the same locks by expiry time
 KEYS[6]  the resource's last token
 ARGV[1]  the expected marker; if the stored one differs, the script does nothing
 ARGV[2]  the field (bucket) of the resource's counter in that hash
-ARGV[3]  token proposed, decimal string, at most 2^53
+ARGV[3]  the counter's new value, as a decimal string of at most 2^53; if it is not higher, the reply is "behind"
 ARGV[4]  resource
 ARGV[5]  how long the resource's last token is remembered, ms
 Returns  {"accepted", 1 when a lease was there, else 0} | {"behind", counter} | {"marker_changed"}

@@ -9,7 +9,7 @@ it("mergeGaps merges overlapping gap windows of several lanes without shortening
   expect(mergeGaps(gaps)).toEqual([gap("lane 9", 0, 12), gap("lanes 1-2", 10, 30), gap("lane 1", 40, 50)]);
 });
 
-it("LaneLog logs a message that several lanes share once, and keeps each lane's messages in order", () => {
+it("LaneLog merges the same message from several lanes into one line, and keeps each lane's order", () => {
   const info = vi.fn();
   const log = new LaneLog({ debug() {}, info, warn() {}, error() {} });
   const lines = [

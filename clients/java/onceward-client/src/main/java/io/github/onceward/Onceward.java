@@ -76,7 +76,7 @@ public final class Onceward implements AutoCloseable {
     return new LeaseRequest(calls, new LeaseCalls(channel, settings.tracedBy()), settings);
   }
 
-  /** Reads and moves streams without running an effect. */
+  /** Returns the API that reads and sets a stream's sequence number without running an effect. */
   public Sequences sequences() {
     return new Sequences(channel, defaults);
   }
@@ -103,8 +103,8 @@ public final class Onceward implements AutoCloseable {
 
   /**
    * Closes the client, and its connection if the client created it. It waits up to 5 s to store
-   * pending results and release abandoned attempts. Let all effects finish first: an effect whose
-   * result is not stored has an unknown outcome.
+   * pending results, and to release keys whose Begin failed before the effect could start. Let all
+   * effects finish first: an effect whose result is not stored has an unknown outcome.
    */
   @Override
   public void close() {
@@ -194,8 +194,8 @@ public final class Onceward implements AutoCloseable {
 
     /**
      * Sets how long {@link #build} waits for a sidecar that is still starting. The default is 30 s,
-     * and zero means no wait. A JVM with little CPU needs several seconds of this for its own
-     * startup.
+     * and zero means no wait. The JVM's own warm-up counts toward this time, and takes several
+     * seconds with little CPU.
      */
     public Builder startTimeout(Duration timeout) {
       this.startTimeout = Settings.capped(timeout);

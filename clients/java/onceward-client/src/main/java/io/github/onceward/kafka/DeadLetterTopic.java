@@ -65,7 +65,7 @@ public final class DeadLetterTopic implements DeadLetters, AutoCloseable {
     return producer;
   }
 
-  /** Abandons unfinished copies, whose records have not been committed. */
+  /** Drops pending sends. That is safe, because their source offsets are not committed yet. */
   @Override
   public synchronized void close() {
     if (producer != null) {
