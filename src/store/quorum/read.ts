@@ -119,7 +119,7 @@ export async function checkFence(quorum: Quorum, keys: LeaseKeys, token: Fencing
  * free lock stays free.
  * @throws STORE_UNAVAILABLE if the lease could have a majority together with the nodes that did not respond.
  */
-export async function resume(quorum: Quorum, keys: LeaseKeys, leaseId: string): Promise<Acquired | undefined> {
+export async function findOwnLease(quorum: Quorum, keys: LeaseKeys, leaseId: string): Promise<Acquired | undefined> {
   const sentAt = monotonicMs();
   const known = await readAll(quorum, keys);
   const own = known.filter(({ id, token }) => id === leaseId && token > 0n);

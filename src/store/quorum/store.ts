@@ -19,7 +19,7 @@ import { endLease, forceRelease } from "./force-release.ts";
 import { listLeases } from "./list.ts";
 import type { NodeMonitor } from "./node-monitor.ts";
 import { inOneSentence, type Quorum } from "./quorum.ts";
-import { checkFence, inspectLease, resume } from "./read.ts";
+import { checkFence, findOwnLease, inspectLease } from "./read.ts";
 import { release, renew } from "./renew.ts";
 import { leaseKeysOf } from "./scripts/keys.ts";
 
@@ -51,7 +51,7 @@ export class QuorumLeases implements LeaseStore {
   }
 
   resume(at: LeaseAddress, leaseId: string): Promise<Acquired | undefined> {
-    return resume(this.#quorum, leaseKeysOf(at), leaseId);
+    return findOwnLease(this.#quorum, leaseKeysOf(at), leaseId);
   }
 
   async renew(at: LeaseAddress, command: LeaseRenewCommand): Promise<LeaseRenewOutcome> {
