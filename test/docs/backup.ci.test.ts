@@ -5,7 +5,9 @@ import { MAIN } from "../support/program.ts";
 import { RedisCluster } from "../support/redis-cluster.ts";
 import { page, run } from "./followed.ts";
 
-const [RECOVERY = "", REST = ""] = page("docs/backup.md").split("\n## The copy command\n");
+const PAGE = page("docs/backup.md");
+const RECOVERY = PAGE.slice(PAGE.indexOf("\n## Redis has lost its data"), PAGE.indexOf("\n## Move a store in use"));
+const REST = PAGE.replace(RECOVERY, "");
 /** The commands in the table of step 6, without their options. */
 const ACTIONS_TO_REPEAT = new Set(RECOVERY.match(/(?<=^ +\| [^|]*`)\w[\w ]*?(?=`| --)/gm));
 

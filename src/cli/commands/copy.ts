@@ -17,8 +17,22 @@ const DESCRIPTION =
   "Copies a store to an empty store or a new backup file, restores a backup, or merges either into a store in use. " +
   "Each side is written like ONCEWARD_STORE, or as file:<path>. To back up or merge into an embedded store that is " +
   "in use, write sidecar:<address>. An interrupted copy continues when the command is run again. Connects to other " +
-  "stores directly, with the ONCEWARD_REDIS_* and ONCEWARD_POSTGRES_* settings. Exits with status 1 if it " +
-  "rejects a side.";
+  "stores directly, with the ONCEWARD_REDIS_* and ONCEWARD_POSTGRES_* settings.";
+
+const HELP = `
+Without --merge, the target must be empty: a store that a sidecar has used is rejected, even if it has no records. Keys
+of other programs are ignored. The target gets format 2; to keep a source's format 1, set ONCEWARD_STORE_FORMAT=1.
+A store that has been moved to another one no longer serves, and cannot be backed up.
+
+A backup is written to <path>.partial until it is complete, and never replaces an existing file. It is not encrypted or
+compressed, and only its owner can read it. A restore writes nothing if the file is truncated or corrupt. With --pause,
+it pauses the queues of every inbox source that has a backlog.
+
+Other users can see a command line, so prefer ONCEWARD_REDIS_PASSWORD_FILE or ONCEWARD_POSTGRES_PASSWORD_FILE to a
+password in a URL. Passwords are never printed or stored. sidecar: without an address uses ONCEWARD_ADDRESS.
+
+Exit status: 1 if a side is rejected; 69 if a side stays unavailable; 78 if a setting is invalid or a store cannot be
+opened.`;
 
 export function copyCommand(): Command {
   const command = new Command("copy")
@@ -36,7 +50,8 @@ export function copyCommand(): Command {
     .option("--abort", "cancel an unfinished copy and reopen the source")
     .option("--accept-lost-streams", "copy finished records of format 1 although those with a stream are lost")
     .option("--actor <name>", "operator name for the audit log of a sidecar", whoAmI())
-    .option("--json", "print one JSON object");
+    .option("--json", "print one JSON object")
+    .addHelpText("after", HELP);
   return withExample(
     command,
     "onceward copy redis://cache:6379 file:onceward.backup",
