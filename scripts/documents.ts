@@ -17,10 +17,7 @@ export interface Document {
 }
 
 /** Pages with parts that are generated. */
-const PARTLY = [
-  ...["docs/leases.md", "docs/kubernetes.md"],
-  ...["charts/onceward-lib/README.md", "charts/onceward/README.md"],
-];
+const PARTLY = ["docs/kubernetes.md", "charts/onceward-lib/README.md", "charts/onceward/README.md"];
 
 /** A chart can read its own files only: what it needs of others lies in it as a copy. */
 const COPIES: Readonly<Record<string, string>> = {
@@ -54,16 +51,11 @@ const PARTS: Readonly<Record<string, () => string>> = {
   annotations: annotationsTable,
   "values of onceward-lib": () => valuesTable("onceward-lib"),
   "values of onceward": () => valuesTable("onceward"),
-  "lease example": () => python("report.py"),
 };
 
 function annotationsTable(): string {
   const rows = Object.entries(ANNOTATIONS).map(([name, { meaning }]) => `| \`${PREFIX}${name}\` | ${meaning} |`);
   return ["| annotation | meaning |", "|---|---|", ...rows].join("\n");
-}
-
-function python(name: string): string {
-  return `\`\`\`python\n${readFileSync(`examples/python/${name}`, "utf8").trim()}\n\`\`\``;
 }
 
 function fill(path: string): string {
