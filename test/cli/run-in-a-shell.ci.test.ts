@@ -167,7 +167,7 @@ describe("onceward run in a pipe", TIME, () => {
     await running.exited;
   });
 
-  it("reports that it cannot write the output to a full disk, and replays the output to the next call", async (context) => {
+  it("reports a full disk under its output, and replays the output to the next call", async (context) => {
     needsLinux(context);
     const key = uniqueId();
     const full = shell('run "$1" -- echo all > /dev/full', key);

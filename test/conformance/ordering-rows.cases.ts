@@ -7,8 +7,8 @@ import type { Harness } from "./harness.ts";
 import { MOVES, type Move } from "./ordering-moves.ts";
 
 // Each generated title starts with the name of a row in the decision tables of docs/reference/streams.md, followed by
-// the expected outcome and then the ordering mode or the situation. An epoch numbers a producer's restarts: a higher epoch
-// starts the sequence again.
+// the expected outcome and then the ordering mode or the situation. An epoch numbers a producer's restarts: a higher
+// epoch starts the sequence again.
 
 const PAGE = "docs/reference/streams.md";
 
