@@ -36,12 +36,13 @@ final class Offer {
     return Arrays.stream(results).mapToObj(String::valueOf).collect(Collectors.joining(" "));
   }
 
-  /** Virtual threads, which Java has from version 21 on. */
+  /** Up to 50,000 calls wait at once, which is too many for platform threads. */
   private static ExecutorService threadPerCall() throws ReflectiveOperationException {
-    return Runtime.version().feature() < 21
-        ? Executors.newCachedThreadPool()
-        : (ExecutorService)
-            Executors.class.getMethod("newVirtualThreadPerTaskExecutor").invoke(null);
+    if (Runtime.version().feature() < 21) {
+      throw new IllegalStateException("this needs virtual threads: put Java 21 on the PATH");
+    }
+    return (ExecutorService)
+        Executors.class.getMethod("newVirtualThreadPerTaskExecutor").invoke(null);
   }
 
   private static int outcomeOf(Pair pair, String key) {
