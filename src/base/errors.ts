@@ -48,7 +48,7 @@ export const ERRORS = {
     meaning: "The stored record cannot be read: it is corrupt or was written by another version. Nothing was changed.",
     remedy:
       "Check at the target whether the effect happened. Forget deletes the record, and lets the effect run again. " +
-      "See [the procedure](../operating.md#a-record-is-corrupt).",
+      "See [the procedure](../runbook.md#a-record-is-corrupt).",
   },
   OVERLOADED: {
     status: "RESOURCE_EXHAUSTED",

@@ -20,7 +20,7 @@ const PAGES = [
   ["docs/reference/streams.md", 2],
   ["docs/leases.md", 3],
   ["docs/run.md", 4],
-  ["docs/operating.md", 4],
+  ["docs/runbook.md", 4],
 ] as const;
 
 let directory = "";

@@ -29,6 +29,11 @@ type Found = Messages["FindRecordsResponse"];
 const ABSENT = failure("no record was found, which does not prove that the effect did not run");
 const HIDDEN = "results and checkpoint data: read them with onceward result";
 const TYPED = { stream: "--stream", scope: "--scope", scope_parts: "--scope-part", path: "--path" };
+const HELP = `
+It tries every operation that the namespace is known to have, and a UUID in lower and upper case. Put a key that starts
+with a dash last, after --.
+
+Exit status: 0 if a record or event was found, 1 otherwise.`;
 
 export function findCommand(): Command {
   const command = withNamespace(new Command("find"))
@@ -48,7 +53,7 @@ export function findCommand(): Command {
       parsePair,
     )
     .option("--path <path>", "the request's path, for a route with the preset acp");
-  withConnection(command).addHelpText("after", "\nExit status: 0 if a record or event was found, 1 otherwise.");
+  withConnection(command).addHelpText("after", HELP);
   return withExample(
     command,
     "onceward find order-17 --namespace payments",

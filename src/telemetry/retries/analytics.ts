@@ -1,4 +1,4 @@
-/** How callers retry, per operation, since the process started. Memory is bounded: see docs/retries.md. */
+/** How callers retry, per operation, since the process started. Memory is bounded. */
 import { monotonicMs } from "../../base/clock.ts";
 import type { RecordAddress } from "../../domain/address.ts";
 import type { BeginOutcome } from "../../domain/begin.ts";

@@ -1,4 +1,10 @@
-/** Learns the normal range of each feature for one operation, without labels, and finds the callers outside it. */
+/**
+ * Learns the normal range of each feature for one operation, without labels, and finds the callers outside it.
+ *
+ * Each window gives a median and a spread over its callers, and the normal range is the median of those over the last
+ * windows with traffic. So a change in most callers becomes normal once it has lasted for half of these windows. The
+ * fixed limits in `rules.ts` apply from the first call, also to a lone caller, and never become normal.
+ */
 import { CallerCounts } from "./callers.ts";
 import { FEATURE_NAMES, FEATURES, type Feature, type FeatureName, isOutageSymptom, lowerBound } from "./features.ts";
 import { RULES, stuckKey } from "./rules.ts";

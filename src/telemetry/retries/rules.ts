@@ -35,6 +35,7 @@ function overLimit(feature: Feature, counts: CallerCounts, limit: number): strin
  * Finds a client that makes a new key for each retry. Equal payloads alone prove nothing, because customers order the
  * same products. But if orders are independent, the number f(k) of payloads with exactly k keys is a mixture of Poisson
  * distributions, so f(k)² <= f(k-1) f(k+1) (k+1)/k however popular each product is. A retry limit of k breaks that.
+ * A client whose number of keys per request varies freely is not found.
  */
 function resentRequests({ requestsByKeys }: CallerCounts): string | undefined {
   if (requestsByKeys === undefined) return undefined;

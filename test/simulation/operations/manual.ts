@@ -54,9 +54,9 @@ export const BLOCKS = {
   resumeMerged: { page: BACKUP, mark: "loss", nth: 3, values: ["--target audit", NAMESPACE] },
   copy: { page: BACKUP, mark: "copy", values: [OLD_HOST, NEW_HOST] },
   finishCopy: { page: BACKUP, mark: "finish", values: [OLD_HOST, NEW_HOST] },
-  findOutage: { page: "inbox", mark: "outage", values: ["--target audit"] },
-  pause: { page: "inbox", mark: "outage", nth: 1, values: ["--target audit", "audit is down"] },
-  resumeAndRedrive: { page: "inbox", mark: "outage", nth: 2, values: ["--target audit", "audit is fixed"] },
+  findOutage: { page: "runbook", mark: "outage", values: ["--target audit"] },
+  pause: { page: "runbook", mark: "outage", nth: 1, values: ["--target audit", "audit is down"] },
+  resumeAndRedrive: { page: "runbook", mark: "outage", nth: 2, values: ["--target audit", "audit is fixed"] },
   reconcile: {
     page: "reconcile",
     mark: "export",

@@ -1,4 +1,4 @@
-/** The procedures of docs/inbox.md and docs/reconcile.md. */
+/** The procedures of docs/runbook.md and docs/reconcile.md. */
 import { writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { EXIT_CODE } from "../../../src/base/exit-code.ts";

@@ -57,7 +57,11 @@ export function listCommand(): Command {
     "--group",
     "print one line per operation and error pattern, the inbox's only with -o; --limit then counts groups",
   );
-  withConnection(withCsv(command)).addHelpText("after", "\nWith --json, prints one object per line for each record.");
+  withConnection(withCsv(command)).addHelpText(
+    "after",
+    "\nA record must match all filters. An error pattern is the first line of the last error, with * for numbers, ids\n" +
+      "and email addresses. HTTP statuses are kept. With --json, prints one object per line for each record.",
+  );
   return withExample(
     command,
     "onceward list --namespace payments --state unknown --older-than 5m",

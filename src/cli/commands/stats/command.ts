@@ -9,12 +9,27 @@ import { formatFields, printAnswer, table } from "../../output.ts";
 import { withClient } from "../../sidecar.ts";
 import { describeRetries } from "./retries.ts";
 
+const HELP = `
+--retries compares callers in windows of five minutes, and lists a finding for 24 hours. A caller is an HTTP scope, or
+else a Begin's owner, or else a credential. Set the owner to the customer or tenant to get findings for each.
+
+Findings and their typical causes:
+  many keys for one request  a new key for each retry, or a replayed request
+  changed payloads           a timestamp in the fingerprint, or tampering
+  attempts fail              card testing
+  retries too soon           a retry loop without backoff
+  many duplicates            a client that never stops retrying
+
+Many callers with the same finding usually mean an outage. An operation is marked if a duplicate arrived after 80% of
+its result's or tombstone's retention.`;
+
 export function statsCommand(): Command {
   const command = new Command("stats").description(
     "Shows one sidecar's call outcomes since it started, and the number of unfinished records.",
   );
   command.option("--retries", "show retry analytics instead: hit rate, delays of duplicates and abnormal callers");
-  return withExample(withConnection(command), "onceward stats", "onceward stats --retries").action(withExitCode(stats));
+  withConnection(command).addHelpText("after", HELP);
+  return withExample(command, "onceward stats", "onceward stats --retries").action(withExitCode(stats));
 }
 
 async function stats(options: ConnectionOptions & { readonly retries?: true }) {

@@ -1,0 +1,50 @@
+/** Follows "Resolving an unknown outcome" in docs/runbook.md, for a request that the guard holds. */
+import { expect, it, onTestFinished } from "vitest";
+import { labels } from "../cli/process.ts";
+import { openService } from "../support/guarded.ts";
+import { freshFolder, killAll, startProcess } from "../support/sidecar.ts";
+import { page, run } from "./followed.ts";
+
+const RUNBOOK = page("docs/runbook.md");
+
+/** The commands in the blocks with this mark, each with the output that its comment shows. */
+function stepsIn(mark: string) {
+  const blocks = [...RUNBOOK.matchAll(new RegExp(`<!-- tried: ${mark} -->\\n *\`\`\`sh\\n([^\`]*)`, "g"))];
+  return blocks.flatMap(([, block = ""]) => [...block.matchAll(/([^#]+)# (.*)\n/g)]);
+}
+
+it.for([
+  { mark: "happened", state: "SUCCEEDED", retry: [201, '{"id":17}'], runs: 1 },
+  { mark: "released", state: "RETRYABLE", retry: [200, "charged"], runs: 2 },
+])("leads from an Idempotency-Key to a $state record", { timeout: 120_000 }, async ({ mark, ...expected }) => {
+  const folder = freshFolder();
+  onTestFinished(() => killAll().finally(folder.remove));
+  let runs = 0;
+  const upstream = await openService((_, response) => response.writeHead(++runs === 1 ? 500 : 200).end("charged"));
+  onTestFinished(upstream.close);
+  const { ready } = await startProcess({
+    ONCEWARD_STORE: `embedded:${folder.path}/store`,
+    ONCEWARD_HTTP_LISTEN: "127.0.0.1:0",
+    ONCEWARD_HTTP_UPSTREAM: upstream.address,
+    ONCEWARD_HTTP_NAMESPACE: "payments",
+  });
+  const headers = { authorization: "Bearer alice", "idempotency-key": "order-17" };
+  const post = async () => {
+    const response = await fetch(`http://${ready.http}/charges`, { method: "POST", headers });
+    return [response.status, await response.text()];
+  };
+  await post();
+  expect(await post()).toEqual([409, expect.stringContaining("outcome-unknown")]);
+
+  const shell = (command: string, KEY: string) =>
+    run("bash", ["-c", `cd "$FOLDER"\n${command}`], { ONCEWARD_ADDRESS: ready.listen, FOLDER: folder.path, KEY });
+  const checks = stepsIn("unknown");
+  let key = "";
+  for (const [, command = "", prints] of [...checks, ...stepsIn(mark)]) {
+    const printed = await shell(command, key);
+    expect(printed, command).toContain(prints);
+    if (command.includes("onceward find")) key = labels(printed).key ?? "";
+  }
+  const { state } = labels(await shell(checks.at(-1)?.[1] ?? "", key));
+  expect({ state, retry: await post(), runs }).toEqual(expected);
+});
