@@ -1,6 +1,6 @@
 import { stringify } from "yaml";
 import { IN_NAMESPACE, NAMESPACE } from "../source/expressions.ts";
-import { RULES, YAML } from "../source/rules.ts";
+import { annotationsOf, RULES, YAML } from "../source/rules.ts";
 import type { RuleCase } from "./rule-case.ts";
 import { RULE_CASES } from "./rule-cases.ts";
 
@@ -48,6 +48,7 @@ function test({ rule: name, story, series, at, fires }: RuleCase) {
         exp_alerts: fires.map(({ labels, summary }) => ({
           exp_labels: { severity: rule.severity, ...labels },
           exp_annotations: {
+            ...annotationsOf(rule),
             summary,
             description: rule.remedy.replaceAll(IN_NAMESPACE, `--namespace ${labels[NAMESPACE]}`),
           },

@@ -14,6 +14,7 @@ const REJECTED = increase("rejections", QUARTER, { "onceward.rejection": REASONS
 export const ACCESS: readonly Rule[] = [
   {
     name: "OncewardCredentialsRejected",
+    section: "a-credential-is-rejected-or-expires",
     measure: `sum by (${SIDECAR}, onceward_rejection) (${REJECTED})`,
     comparison: ">",
     threshold: 10,
@@ -26,6 +27,7 @@ export const ACCESS: readonly Rule[] = [
   },
   {
     name: "OncewardCertificateExpiring",
+    section: "a-credential-is-rejected-or-expires",
     measure: VALIDITY,
     comparison: "<",
     threshold: 7 * 24 * HOUR,
@@ -38,6 +40,7 @@ export const ACCESS: readonly Rule[] = [
   },
   {
     name: "OncewardCertificateExpired",
+    section: "a-credential-is-rejected-or-expires",
     measure: VALIDITY,
     comparison: "<",
     threshold: HOUR / 4,
@@ -48,6 +51,7 @@ export const ACCESS: readonly Rule[] = [
   },
   {
     name: "OncewardReloadFailed",
+    section: "a-credential-is-rejected-or-expires",
     measure: `max ${BY_FILE} (${select("reloadFailed", QUARTER)})`,
     comparison: ">",
     threshold: 0,

@@ -13,6 +13,7 @@ function answers(...names: readonly HttpOutcome[]) {
 export const HTTP: readonly Rule[] = [
   {
     name: "OncewardHttpUnavailable",
+    section: "the-guard-rejects-requests-or-gets-none",
     measure:
       `sum by (${SIDECAR}) (${rate("httpRequests", FIVE, answers("unavailable", "service_unreachable"))}) / ` +
       `clamp_min(sum by (${SIDECAR}) (${rate("httpRequests", FIVE)}), 1)`,
@@ -27,6 +28,7 @@ export const HTTP: readonly Rule[] = [
   },
   {
     name: "OncewardHttpConnectionsRejected",
+    section: "the-guard-rejects-requests-or-gets-none",
     measure: `sum by (${SIDECAR}) (${increase("httpRejectedConnections", FIVE)})`,
     comparison: ">",
     threshold: 0,
@@ -39,6 +41,7 @@ export const HTTP: readonly Rule[] = [
   },
   {
     name: "OncewardHttpOutcomeUnknown",
+    section: "resolving-an-unknown-outcome",
     measure: `sum by (${SIDECAR}) (${increase("httpRequests", QUARTER, answers("outcome_unknown"))})`,
     comparison: ">",
     threshold: 0,
@@ -51,6 +54,7 @@ export const HTTP: readonly Rule[] = [
   },
   {
     name: "OncewardHttpNotRecorded",
+    section: "resolving-an-unknown-outcome",
     measure: `sum by (${SIDECAR}) (${increase("httpRequests", QUARTER, answers("not_recorded"))})`,
     comparison: ">",
     threshold: 0,
@@ -61,6 +65,7 @@ export const HTTP: readonly Rule[] = [
   },
   {
     name: "OncewardHttpInProgress",
+    section: "the-guard-rejects-requests-or-gets-none",
     measure:
       `sum by (${SIDECAR}) (${rate("httpRequests", QUARTER, answers("in_progress"))}) / ` +
       `clamp_min(sum by (${SIDECAR}) (${rate("httpRequests", QUARTER, answers("carried_out"))}), 1)`,
@@ -73,6 +78,7 @@ export const HTTP: readonly Rule[] = [
   },
   {
     name: "OncewardHttpNoRequests",
+    section: "the-guard-rejects-requests-or-gets-none",
     // The counters start at 0 with the process, so their totals cover its whole uptime.
     measure:
       `max by (${SIDECAR}) (${select("uptime", FIVE)} and ${select("httpListening", FIVE)} == 1 ` +

@@ -29,6 +29,7 @@ function entries(state: "parked" | "dead"): string {
 export const INBOX: readonly Rule[] = [
   {
     name: "OncewardInboxRejecting",
+    section: "the-inbox-is-full",
     measure: `sum ${BY_SOURCE} (${increase("inboxEvents", QUARTER, results("full", "unavailable", "too_long"))})`,
     comparison: ">",
     threshold: 0,
@@ -42,6 +43,7 @@ export const INBOX: readonly Rule[] = [
   },
   {
     name: "OncewardInboxFilling",
+    section: "the-inbox-is-full",
     measure: `max ${BY_SOURCE} (${select("inboxFill", QUARTER)})`,
     comparison: ">",
     threshold: 0.8,
@@ -54,6 +56,7 @@ export const INBOX: readonly Rule[] = [
   },
   {
     name: "OncewardInboxDeadLetters",
+    section: "recovering-from-a-target-outage",
     measure: entries("dead"),
     comparison: ">",
     threshold: 0,
@@ -62,10 +65,11 @@ export const INBOX: readonly Rule[] = [
     summary: `Events of ${SOURCE} have no attempts left for ${TARGET}${CAUSE}`,
     remedy:
       "In their namespace, `inbox list --state dead` shows their errors. Fix the target and redrive them, or discard " +
-      "them. Dead letters expire with `unfinished_retention`. Runbook: docs/inbox.md#recovering-from-a-target-outage",
+      "them. Dead letters expire with `unfinished_retention`.",
   },
   {
     name: "OncewardInboxExpired",
+    section: "a-dead-letter-has-expired",
     measure: `sum ${BY_QUEUE} (${increase("inboxDeliveries", QUARTER, results("expired"))})`,
     comparison: ">",
     threshold: 0,
@@ -73,11 +77,11 @@ export const INBOX: readonly Rule[] = [
     severity: "critical",
     summary: `Dead letters of ${SOURCE} expired without reaching ${TARGET}`,
     remedy:
-      "The sidecar's error log names each event. Redrive the remaining dead letters before they expire too. " +
-      "Runbook: docs/operating.md#a-dead-letter-has-expired",
+      "The sidecar's error log names each event. Redrive the remaining dead letters before they expire too.",
   },
   {
     name: "OncewardInboxLagging",
+    section: "stuck-queues",
     measure: `max ${BY_QUEUE} (${select("inboxLag", QUARTER)})`,
     comparison: ">",
     threshold: 900,
@@ -86,11 +90,11 @@ export const INBOX: readonly Rule[] = [
     summary: `Deliveries of ${SOURCE} to ${TARGET} are more than 15 minutes behind${CAUSE}`,
     remedy:
       "If the queue has a last error, fix the target and redrive its waiting events. If it is paused, resume it. " +
-      "If it is not in the settings, restore its names. Otherwise raise the target's `concurrency` or `rate`. " +
-      "Runbook: docs/inbox.md#stuck-queues",
+      "If it is not in the settings, restore its names. Otherwise raise the target's `concurrency` or `rate`.",
   },
   {
     name: "OncewardInboxBreakerOpen",
+    section: "stuck-queues",
     measure: `max ${BY_SIDECAR} (${select("inboxBreaker", QUARTER)})`,
     comparison: ">",
     threshold: 0,
@@ -103,6 +107,7 @@ export const INBOX: readonly Rule[] = [
   },
   {
     name: "OncewardInboxParked",
+    section: "stuck-queues",
     measure: entries("parked"),
     comparison: ">",
     threshold: 0,

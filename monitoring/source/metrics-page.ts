@@ -69,7 +69,7 @@ ${Object.values(METRICS).map(metricSection).join("\n")}
 
 In Prometheus, dots become underscores: \`onceward.namespace\` is
 \`${prometheusLabel("onceward.namespace")}\`. The namespace is the only attribute that
-clients control. No metric or span contains a key or a payload; for logs, see [Security](../security.md#logs-and-audit).
+clients control. No metric or span contains a key or a payload; for logs, see [Stored data](data.md#logs).
 
 | attribute | meaning |
 |---|---|
@@ -151,8 +151,8 @@ ${rows(SPAN_ATTRIBUTES)}
 
 Every alert keeps the \`namespace\` label, which the chart's PodMonitors set to the Kubernetes namespace. An alert
 about one sidecar also keeps \`pod\` and \`instance\`, and its summary names the pod, or the instance if there is no
-\`pod\` label. If you collect metrics another way, add these labels there. The [runbook](../runbook.md) leads from
-each alert to its procedure.
+\`pod\` label. If you collect metrics another way, add these labels there. Each alert's \`runbook_url\` annotation
+links to its procedure in the [runbook](../runbook.md).
 
 | alert | severity | when | what to do |
 |---|---|---|---|
@@ -178,9 +178,10 @@ function questionRow([question, expression]: (typeof QUESTIONS)[number]): string
   return `| ${question} | ${code(expression)} |`;
 }
 
-function alertRow({ name, severity, summary, remedy }: Rule): string {
+function alertRow({ name, section, severity, summary, remedy }: Rule): string {
   const texts = `${summary} | ${remedy}`.replaceAll(SIDECAR_NAME, "<pod>");
-  return `| \`${name}\` | ${severity} | ${texts.replaceAll(/\{\{ \$(?:labels\.)?(\w+) \}\}/g, "<$1>")} |`;
+  const link = `[\`${name}\`](../runbook.md#${section})`;
+  return `| ${link} | ${severity} | ${texts.replaceAll(/\{\{ \$(?:labels\.)?(\w+) \}\}/g, "<$1>")} |`;
 }
 
 /** In a table a bar ends the cell, inside code too. */

@@ -9,31 +9,32 @@ function warned(...codes: readonly string[]): string {
   return `max by (${WORKLOAD}) (${warnings} or ${select("gapWindows", NOW)} * 0)`;
 }
 
-const runbook = (anchor: string) => ` Runbook: docs/redis.md#${anchor}`;
-
 export const REPLICATION: readonly Rule[] = [
   {
     name: "OncewardTooFewReplicas",
+    section: "too-few-replicas",
     measure: warned("NOT_DURABLE"),
     comparison: ">",
     threshold: 0,
     lasts: "1m",
     severity: "critical",
     summary: "Calls fail because Redis cannot confirm writes on enough replicas",
-    remedy: `\`onceward info\` names the master. Restart its replica, or add one.${runbook("too-few-replicas")}`,
+    remedy: "`onceward info` names the master. Restart its replica, or add one.",
   },
   {
     name: "OncewardNoSpareReplica",
+    section: "too-few-replicas",
     measure: warned("NO_SPARE_REPLICA"),
     comparison: ">",
     threshold: 0,
     lasts: "15m",
     severity: "warning",
     summary: "One more failed Redis server would stop calls",
-    remedy: `A master has only the replicas that \`durability\` requires. Add one.${runbook("too-few-replicas")}`,
+    remedy: "A master has only the replicas that `durability` requires. Add one.",
   },
   {
     name: "OncewardSentinelUnavailable",
+    section: "a-sentinel-is-unavailable",
     measure: warned("SENTINEL_UNAVAILABLE"),
     comparison: ">",
     threshold: 0,
@@ -41,17 +42,17 @@ export const REPLICATION: readonly Rule[] = [
     severity: "warning",
     summary: "A sentinel is unreachable or rejects the sidecar",
     remedy:
-      "A failover needs a majority of the sentinels. `onceward info` gives the reason." +
-      runbook("a-sentinel-is-unavailable"),
+      "A failover needs a majority of the sentinels. `onceward info` gives the reason.",
   },
   {
     name: "OncewardUnsafeFailover",
+    section: "a-failover-would-be-unsafe",
     measure: warned("UNSAFE_FAILOVER", "FULL_COVERAGE"),
     comparison: ">",
     threshold: 0,
     lasts: "30m",
     severity: "warning",
     summary: "A Redis failover would lose writes or stop every lane",
-    remedy: `\`onceward info\` names the setting to change.${runbook("a-failover-would-be-unsafe")}`,
+    remedy: "`onceward info` names the setting to change.",
   },
 ];

@@ -7,6 +7,7 @@ const LATE = increase("lateDuplicates", HOUR, { "onceward.retention": "tombstone
 export const RETRIES: readonly Rule[] = [
   {
     name: "OncewardRetryAnomaly",
+    section: "callers-retry-too-much",
     measure: `sum by (${SIDECAR}, ${NAMESPACE}) (${select("retryAnomalies", HOUR)})`,
     comparison: ">",
     threshold: 0,
@@ -19,6 +20,7 @@ export const RETRIES: readonly Rule[] = [
   },
   {
     name: "OncewardDuplicatesNearExpiry",
+    section: "callers-retry-too-much",
     measure: `sum by (${WORKLOAD}, ${NAMESPACE}) (${LATE})`,
     comparison: ">",
     threshold: 0,

@@ -1,6 +1,8 @@
 /** An alert as it is written down here; monitoring/prometheus-rules.yaml is made of it. */
 export interface Rule {
   readonly name: string;
+  /** The anchor of its procedure in docs/runbook.md. */
+  readonly section: string;
   /** What is measured: it has a value on every sidecar that works, so that a query without an answer is a mistake. */
   readonly measure: string;
   readonly comparison: ">" | "<";

@@ -1,5 +1,6 @@
 import { stringify } from "yaml";
 import { ERRORS } from "../../src/base/errors.ts";
+import { DOCS } from "../../src/proxy/http/problem.ts";
 import { ACCESS } from "./access-rules.ts";
 import {
   calls,
@@ -40,12 +41,12 @@ const byNamespace = `by (${WORKLOAD}, ${NAMESPACE})`;
 
 const RESOLVE_UNKNOWN =
   `\`onceward find KEY ${IN_NAMESPACE}\` takes a listed key or a client's Idempotency-Key, and prints the cause and ` +
-  "the commands that resolve it. Check the target system first. Runbook for many records: " +
-  "docs/reconcile.md#reconcile-with-a-providers-export";
+  "the commands that resolve it. Check the target system first.";
 
 const EFFECTS: readonly Rule[] = [
   {
     name: "OncewardUnknownBurn",
+    section: "many-records-are-unfinished",
     measure: unknownShare(looking("30m")),
     comparison: ">",
     threshold: 0.01,
@@ -56,6 +57,7 @@ const EFFECTS: readonly Rule[] = [
   },
   {
     name: "OncewardUnknownRecords",
+    section: "resolving-an-unknown-outcome",
     measure: unfinished(looking("5m"), "unknown"),
     comparison: ">",
     threshold: 0,
@@ -66,6 +68,7 @@ const EFFECTS: readonly Rule[] = [
   },
   {
     name: "OncewardOldestUnfinished",
+    section: "many-records-are-unfinished",
     measure: `max ${byNamespace} (${select("oldestUnfinished", looking("5m"), {
       "onceward.state": "unknown|retryable|dead_lettered",
     })})`,
@@ -78,6 +81,7 @@ const EFFECTS: readonly Rule[] = [
   },
   {
     name: "OncewardZombieCompletions",
+    section: "an-effect-may-have-run-twice",
     measure: `sum ${byNamespace} (${increase("calls", looking("15m"), calls("Complete", "fenced", "superseded"))})`,
     comparison: ">",
     threshold: 0,
@@ -90,6 +94,7 @@ const EFFECTS: readonly Rule[] = [
   },
   {
     name: "OncewardRetryStorm",
+    section: "callers-retry-too-much",
     measure: duplicatesPerStart(looking("5m")),
     comparison: ">",
     threshold: 10,
@@ -100,6 +105,7 @@ const EFFECTS: readonly Rule[] = [
   },
   {
     name: "OncewardRecordRetried",
+    section: "callers-retry-too-much",
     measure: `max ${byNamespace} (${select("topDuplicates", looking("5m"))})`,
     comparison: ">",
     threshold: 100,
@@ -110,17 +116,18 @@ const EFFECTS: readonly Rule[] = [
   },
   {
     name: "OncewardSequenceGaps",
+    section: "blocked-streams",
     measure: `sum ${byNamespace} (${rate("calls", looking("15m"), calls("Begin", "gap"))})`,
     comparison: ">",
     threshold: 0.1,
     lasts: "15m",
     severity: "info",
     summary: "Events in {{ $labels.onceward_namespace }} keep arriving out of order",
-    remedy:
-      "An earlier event is missing or failed. Send it again, or skip it. Runbook: docs/ordering.md#unblocking-a-stream",
+    remedy: "An earlier event is missing or failed. Send it again, or skip it.",
   },
   {
     name: "OncewardWebhooksRefused",
+    section: "webhooks-are-rejected-or-not-recorded",
     measure: webhooksRefusedShare(looking("15m")),
     comparison: ">",
     threshold: 0.1,
@@ -133,6 +140,7 @@ const EFFECTS: readonly Rule[] = [
   },
   {
     name: "OncewardWebhooksUnrecorded",
+    section: "webhooks-are-rejected-or-not-recorded",
     measure: webhooksWithoutIdShare(looking("6h")),
     comparison: ">",
     threshold: 0.5,
@@ -148,6 +156,7 @@ const EFFECTS: readonly Rule[] = [
 const STORE: readonly Rule[] = [
   {
     name: "OncewardShardDown",
+    section: "calls-fail",
     measure: `min by (${WORKLOAD}, onceward_shard) (${select("shardUp", looking("5m"))})`,
     comparison: "<",
     threshold: 1,
@@ -158,6 +167,7 @@ const STORE: readonly Rule[] = [
   },
   {
     name: "OncewardLeaseNodeDown",
+    section: "a-lease-node-does-not-vote",
     measure: `min by (${WORKLOAD}, onceward_node) (${select("leaseNodeUp", looking("5m"))})`,
     comparison: "<",
     threshold: 1,
@@ -168,6 +178,7 @@ const STORE: readonly Rule[] = [
   },
   {
     name: "OncewardGapWindow",
+    section: "the-store-has-lost-data",
     measure: `max by (${WORKLOAD}) (${select("gapWindows", looking("5m"))})`,
     comparison: ">",
     threshold: 0,
@@ -180,6 +191,7 @@ const STORE: readonly Rule[] = [
   },
   {
     name: "OncewardEvictedRecords",
+    section: "redis-is-full",
     measure: `sum by (${WORKLOAD}, onceward_shard) (${increase("recordsEvicted", looking("10m"))})`,
     comparison: ">",
     threshold: 0,
@@ -190,6 +202,7 @@ const STORE: readonly Rule[] = [
   },
   {
     name: "OncewardRestoredCompletions",
+    section: "the-store-has-lost-data",
     measure: `sum ${byNamespace} (${increase("notableEvents", looking("15m"), notable("restored_completion"))})`,
     comparison: ">",
     threshold: 0,
@@ -200,6 +213,7 @@ const STORE: readonly Rule[] = [
   },
   {
     name: "OncewardUnguardedStarts",
+    section: "an-effect-may-have-run-twice",
     measure: `sum ${byNamespace} (${increase("notableEvents", looking("15m"), notable("unguarded_start"))})`,
     comparison: ">",
     threshold: 0,
@@ -210,6 +224,7 @@ const STORE: readonly Rule[] = [
   },
   {
     name: "OncewardConfigurationWarning",
+    section: "calls-fail",
     measure:
       `sum by (${SIDECAR}) (` +
       select("warnings", looking("5m")) +
@@ -225,6 +240,7 @@ const STORE: readonly Rule[] = [
   },
   {
     name: "OncewardStoreSlow",
+    section: "calls-are-slow",
     measure: quantile(0.99, "storeDuration", looking("10m"), "onceward.transition", {
       "onceward.transition": "begin.*|complete.*|renew|checkpoint|release",
     }),
@@ -237,6 +253,7 @@ const STORE: readonly Rule[] = [
   },
   {
     name: "OncewardSweepBehind",
+    section: "calls-are-slow",
     measure: `max by (${SIDECAR}) (${select("sweepLag", looking("5m"))})`,
     comparison: ">",
     threshold: 600,
@@ -252,6 +269,7 @@ const STORE: readonly Rule[] = [
 const PROCESS: readonly Rule[] = [
   {
     name: "OncewardErrors",
+    section: "calls-fail",
     measure:
       `sum by (${WORKLOAD}) (${rate("errors", looking("5m"), { "error.type": OURS })}) / ` +
       `clamp_min(sum by (${WORKLOAD}) (${rate("calls", looking("5m"))}), 1)`,
@@ -264,6 +282,7 @@ const PROCESS: readonly Rule[] = [
   },
   {
     name: "OncewardWaitersSaturated",
+    section: "calls-are-slow",
     measure: `max by (${SIDECAR}) (${select("waiting", looking("5m"))} / ${select("waitingLimit", looking("5m"))})`,
     comparison: ">",
     threshold: 0.8,
@@ -274,6 +293,7 @@ const PROCESS: readonly Rule[] = [
   },
   {
     name: "OncewardInFlightSaturated",
+    section: "calls-are-slow",
     measure: `max by (${SIDECAR}) (${select("inFlight", looking("5m"))} / ${select("inFlightLimit", looking("5m"))})`,
     comparison: ">",
     threshold: 0.8,
@@ -303,14 +323,19 @@ export function rulesFile(): string {
   return HEAD + stringify({ groups }, YAML);
 }
 
+export function annotationsOf({ summary, remedy, section }: Rule) {
+  return { summary, description: remedy, runbook_url: `${DOCS}/runbook.md#${section}` };
+}
+
 export const YAML = { lineWidth: 0 } as const;
 
-function rendered({ name, measure, comparison, threshold, lasts, severity, summary, remedy }: Rule) {
+function rendered(rule: Rule) {
+  const { name, measure, comparison, threshold, lasts, severity } = rule;
   return {
     alert: name,
     expr: `${measure} ${comparison} ${threshold}`,
     for: lasts,
     labels: { severity },
-    annotations: { summary, description: remedy },
+    annotations: annotationsOf(rule),
   };
 }

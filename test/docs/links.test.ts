@@ -1,8 +1,14 @@
 import { existsSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { describe, expect, it } from "vitest";
+import { parse } from "yaml";
 import { ROOT } from "../../scripts/support/run.ts";
+import { DOCS } from "../../src/proxy/http/problem.ts";
 import { sources } from "../support/tree.ts";
+
+interface RuleFile {
+  readonly groups: readonly { rules: readonly { alert: string; annotations: { runbook_url?: string } }[] }[];
+}
 
 const PAGES = sources("*.md", "{docs,clients,charts,monitoring,bench,examples}/**/*.md");
 
@@ -82,29 +88,29 @@ describe("the manual", () => {
 });
 
 describe("the runbook", () => {
-  const rows = sources("docs/runbook.md")
-    .flatMap(({ lines }) => lines)
-    .filter((line) => line.startsWith("| ") && !line.endsWith("| Procedure |"));
+  const runbook = sources("docs/runbook.md")[0]?.text ?? "";
+  const alerts = sources("monitoring/prometheus-rules.yaml", "charts/onceward/files/injector-rules.yaml").flatMap(
+    ({ text }) => (parse(text) as RuleFile).groups.flatMap(({ rules }) => rules),
+  );
 
-  it("has exactly one row for each alert of the sidecar and the injector", () => {
-    const alerts = sources("monitoring/prometheus-rules.yaml", "charts/onceward/files/injector-rules.yaml").flatMap(
-      ({ text }) => text.match(/(?<=- alert: )\w+/g) ?? [],
+  it("names each alert of the sidecar and the injector once, in the section that its runbook_url points to", () => {
+    const named = runbook.split(/^(?=#+ )/m).flatMap((section) => {
+      const url = `${DOCS}/runbook.md#${anchorOf(section.slice(0, section.indexOf("\n")))}`;
+      return (section.match(/(?<=`)Onceward\w+/g) ?? []).map((alert) => `${alert} ${url}`);
+    });
+    const linked = alerts.map(({ alert, annotations }) => `${alert} ${annotations.runbook_url}`);
+    expect(alerts.map(({ alert }) => alert)).toEqual(
+      expect.arrayContaining(["OncewardShardDown", "OncewardInjectorAbsent"]),
     );
-    const named = rows.flatMap((row) => row.match(/(?<=`)Onceward\w+/g) ?? []);
-    expect(alerts).toEqual(expect.arrayContaining(["OncewardShardDown", "OncewardInjectorAbsent"]));
-    expect(named.toSorted()).toEqual(alerts.toSorted());
+    expect(linked.toSorted()).toEqual(named.toSorted());
   });
 
-  it("links to every procedure that rotates a secret or recovers from an outage", () => {
-    const procedures = ["security.md", "webhooks.md", "inbox.md"].flatMap((name) => {
-      const anchors = ANCHORS.get(`docs/${name}`)?.filter((anchor) => /^(rotating|recovering)-/.test(anchor)) ?? [];
+  it("links to every procedure that rotates a secret", () => {
+    const procedures = ["security.md", "webhooks.md"].flatMap((name) => {
+      const anchors = ANCHORS.get(`docs/${name}`)?.filter((anchor) => anchor.startsWith("rotating-")) ?? [];
       return anchors.map((anchor) => `${name}#${anchor}`);
     });
     expect(procedures).toContain("security.md#rotating-the-stores-password");
-    expect(rows.flatMap(linksOf)).toEqual(expect.arrayContaining(procedures));
-  });
-
-  it("links each row to a section of the manual", () => {
-    expect(rows.filter((row) => !linksOf(row).some((target) => target.includes(".md#")))).toEqual([]);
+    expect(linksOf(runbook)).toEqual(expect.arrayContaining(procedures));
   });
 });

@@ -3,7 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, it } from "vitest";
-import { RULES } from "../../monitoring/source/rules.ts";
+import { annotationsOf, RULES } from "../../monitoring/source/rules.ts";
 import { metricsReader } from "../../src/app/read-metrics.ts";
 import { prometheusText } from "../../src/telemetry/prometheus.ts";
 import { event, eventually, openLab, openReceiver, PATH } from "../proxy/inbox/lab.ts";
@@ -21,9 +21,11 @@ function inputSeries(scrape: string) {
 }
 
 function alerts(alertname: string, expected: readonly (readonly [labels: object, summary: string])[]) {
-  const { severity, remedy: description } = RULES.find(({ name }) => name === alertname) ?? {};
+  const rule = RULES.find(({ name }) => name === alertname);
+  if (rule === undefined) throw new Error(`there is no rule ${alertname}`);
   const exp_alerts = expected.map(([labels, summary]) => {
-    return { exp_labels: { severity, job: "onceward", ...labels }, exp_annotations: { summary, description } };
+    const exp_labels = { severity: rule.severity, job: "onceward", ...labels };
+    return { exp_labels, exp_annotations: { ...annotationsOf(rule), summary } };
   });
   return { eval_time: `${MINUTES}m`, alertname, exp_alerts };
 }

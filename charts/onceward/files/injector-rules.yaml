@@ -8,6 +8,7 @@ groups:
         labels:
           severity: warning
         annotations:
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#the-injector-fails
           summary: The certificate of the injector {{ or $labels.pod $labels.instance }} expires in less than two weeks.
           description: After that, pods that request the sidecar cannot be created. Renew the secret; no restart is needed.
       - alert: OncewardInjectorFileRefused
@@ -15,6 +16,7 @@ groups:
         labels:
           severity: warning
         annotations:
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#the-injector-fails
           summary: The injector {{ or $labels.pod $labels.instance }} rejected a new certificate or template and still uses the last valid one.
           description: The injector's log gives the reason.
       - alert: OncewardInjectorRefusesPods
@@ -22,6 +24,7 @@ groups:
         labels:
           severity: info
         annotations:
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#the-injector-fails
           summary: Pods are rejected because the sidecar cannot be injected.
           description: Their ReplicaSet's events and the injector's log give the reason.
       - alert: OncewardInjectorAbsent
@@ -32,6 +35,7 @@ groups:
           # An absent series has no labels, so the chart fills this in.
           namespace: RELEASE_NAMESPACE
         annotations:
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#the-injector-fails
           summary: No injector is scraped.
           description: >-
             If no injector is running, pods that request the sidecar cannot be created. If one is running, set

@@ -13,7 +13,7 @@ import { endAfterUpload } from "./pass-on.ts";
 import { acpError, stripeError, withoutRetry } from "./presets.ts";
 import { serverSpanOf } from "./trace.ts";
 
-const DOCS = "https://github.com/onceward/onceward/blob/main/docs";
+export const DOCS = "https://github.com/onceward/onceward/blob/main/docs";
 /** An unread request body up to this size is discarded to keep the connection open, bytes. */
 const REST_BYTES_MAX = 64 * 1024;
 
