@@ -260,7 +260,7 @@ const bank: Provider = {
   },
 };
 
-/** By the name that starts their comment in docs/reconcile.md. */
+/** By the name that starts their comment in docs/reference/exports.md. */
 export const PROVIDERS: Readonly<Record<string, Provider>> = {
   Stripe: stripe,
   PayPal: paypal,
