@@ -1,11 +1,15 @@
-# The image of onceward: one program on a Node without a shell. See docs/image.md for how to build it.
+# The image of onceward: one program on a Node without a shell. See docs/kubernetes.md for how to build it.
 #
 # Both bases can be exchanged, and should be pinned by digest where an image is released. The runtime base needs Node 26
 # as /nodejs/bin/node and what Node is linked with (glibc, libstdc++, libatomic); it needs no shell and nothing else.
+# A musl base such as Alpine does not work, because the embedded store's addon is built for glibc. The build base needs
+# Node 26, npm and a shell.
 ARG BUILD_BASE=docker.io/library/node:26-trixie-slim
 ARG RUNTIME_BASE=gcr.io/distroless/nodejs26-debian13:nonroot
 
-# The build runs on the builder's own architecture, so another target needs no emulation.
+# The build runs on the builder's own architecture, so another target needs no emulation. Its image lacks V8's code
+# cache, and starts more slowly. Docker must use BuildKit. For another target, buildah 1.28 needs the builder's own
+# platform too: --build-arg BUILDPLATFORM=linux/amd64.
 FROM --platform=$BUILDPLATFORM ${BUILD_BASE} AS build
 WORKDIR /src
 COPY package.json package-lock.json ./

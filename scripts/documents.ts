@@ -17,7 +17,7 @@ export interface Document {
 }
 
 /** Pages with parts that are generated. */
-const PARTLY = ["docs/kubernetes.md", "charts/onceward-lib/README.md", "charts/onceward/README.md"];
+const PARTLY = ["charts/onceward-lib/README.md", "charts/onceward/README.md"];
 
 /** A chart can read its own files only: what it needs of others lies in it as a copy. */
 const COPIES: Readonly<Record<string, string>> = {

@@ -75,7 +75,7 @@ function annotation<T>(schema: z.ZodType<T>, meaning: string): Annotation<T> {
   return { schema, meaning };
 }
 
-/** All annotations, without their prefix. The table in docs/kubernetes.md is generated from this one. */
+/** All annotations, without their prefix. The table in charts/onceward/README.md is generated from this one. */
 export const ANNOTATIONS = {
   store: annotation(
     inputSchema((text) => {
@@ -108,11 +108,11 @@ export const ANNOTATIONS = {
   ),
   "acknowledge-event-loss": annotation(
     flag,
-    "`true` allows an [inbox](#the-inbox) on a volume that is deleted with the pod.",
+    "`true` allows an [inbox](../../docs/kubernetes.md#the-inbox) on a volume that is deleted with the pod.",
   ),
   "guarded-port": annotation(
     port,
-    "The app's port that the sidecar guards, by its name: [see above](#the-guard-in-front-of-the-app).",
+    "The name of the app's port that the sidecar [guards](../../docs/kubernetes.md#the-guard-in-front-of-the-app).",
   ),
   "http-scope": annotation(
     inputSchema((text) => {
