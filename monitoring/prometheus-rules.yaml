@@ -9,7 +9,8 @@ groups:
           severity: critical
         annotations:
           summary: More than 1% of attempts in {{ $labels.onceward_namespace }} end with an unknown outcome
-          description: "Console: Records > By cause. Command: `onceward list --group --state unknown --namespace {{ $labels.onceward_namespace }}`. Workers crash or outlast their leases: check for restarts and short leases. `onceward find KEY --namespace {{ $labels.onceward_namespace }}` takes a listed key or a client's Idempotency-Key, and prints the cause and the commands that resolve it. Check the target system first. Runbook for many records: docs/reconcile.md#reconcile-with-a-providers-export"
+          description: "Console: Records > By cause. Command: `onceward list --group --state unknown --namespace {{ $labels.onceward_namespace }}`. Workers crash or outlast their leases: check for restarts and short leases. `onceward find KEY --namespace {{ $labels.onceward_namespace }}` takes a listed key or a client's Idempotency-Key, and prints the cause and the commands that resolve it. Check the target system first."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#many-records-are-unfinished
       - alert: OncewardUnknownRecords
         expr: max by (namespace, onceward_namespace, onceward_state) (onceward_unfinished_records{onceward_state=~"unknown"}) > 0
         for: 15m
@@ -17,7 +18,8 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $value }} effects of {{ $labels.onceward_namespace }} may or may not have happened"
-          description: "Console: Records. Command: `onceward list --state unknown --namespace {{ $labels.onceward_namespace }}`. There have been unknown records for 15 minutes. Under HOLD, retries change nothing. `onceward find KEY --namespace {{ $labels.onceward_namespace }}` takes a listed key or a client's Idempotency-Key, and prints the cause and the commands that resolve it. Check the target system first. Runbook for many records: docs/reconcile.md#reconcile-with-a-providers-export"
+          description: "Console: Records. Command: `onceward list --state unknown --namespace {{ $labels.onceward_namespace }}`. There have been unknown records for 15 minutes. Under HOLD, retries change nothing. `onceward find KEY --namespace {{ $labels.onceward_namespace }}` takes a listed key or a client's Idempotency-Key, and prints the cause and the commands that resolve it. Check the target system first."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#resolving-an-unknown-outcome
       - alert: OncewardOldestUnfinished
         expr: max by (namespace, onceward_namespace) (onceward_unfinished_records_oldest_age_seconds{onceward_state=~"unknown|retryable|dead_lettered"}) > 3600
         for: 5m
@@ -26,6 +28,7 @@ groups:
         annotations:
           summary: An effect of {{ $labels.onceward_namespace }} has been unfinished for more than an hour
           description: "Console: Records. Command: `onceward list --older-than 1h --namespace {{ $labels.onceward_namespace }}`. The oldest are listed first. A retryable record stays unfinished until a client retries."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#many-records-are-unfinished
       - alert: OncewardZombieCompletions
         expr: sum by (namespace, onceward_namespace) (increase(onceward_calls_total{onceward_call=~"Complete",onceward_outcome=~"fenced|superseded"}[15m])) > 0
         for: 0m
@@ -34,6 +37,7 @@ groups:
         annotations:
           summary: Attempts of {{ $labels.onceward_namespace }} completed after another had taken over
           description: "Console: Overview. Command: `onceward stats`. These effects may have run twice, unless an effect row in the same transaction protects them. Lengthen or renew the lease. Use HOLD if a duplicate is worse than a delay. Their traces link to the first attempt."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#an-effect-may-have-run-twice
       - alert: OncewardRetryStorm
         expr: sum by (namespace, onceward_namespace) (rate(onceward_calls_total{onceward_call=~"Begin",onceward_outcome=~"replay|in_progress|mismatch|unresolved|backing_off"}[5m])) / clamp_min(sum by (namespace, onceward_namespace) (rate(onceward_starts_total[5m])), 1 / 3600) > 10
         for: 5m
@@ -42,6 +46,7 @@ groups:
         annotations:
           summary: Clients in {{ $labels.onceward_namespace }} send {{ $value }} duplicates per started effect
           description: "Console: Retries. Command: `onceward stats --retries`. A client retries without backoff. The command shows the most retried operations and records."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#callers-retry-too-much
       - alert: OncewardRecordRetried
         expr: max by (namespace, onceward_namespace) (onceward_top_duplicates) > 100
         for: 0m
@@ -50,6 +55,7 @@ groups:
         annotations:
           summary: One key in {{ $labels.onceward_namespace }} was retried {{ $value }} times within ten minutes
           description: "Console: Retries. Command: `onceward stats`. A caller is in a loop, or uses one key for many effects. The command shows the key."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#callers-retry-too-much
       - alert: OncewardSequenceGaps
         expr: sum by (namespace, onceward_namespace) (rate(onceward_calls_total{onceward_call=~"Begin",onceward_outcome=~"gap"}[15m])) > 0.1
         for: 15m
@@ -57,7 +63,8 @@ groups:
           severity: info
         annotations:
           summary: Events in {{ $labels.onceward_namespace }} keep arriving out of order
-          description: "Console: Streams. Command: `onceward sequence list --namespace {{ $labels.onceward_namespace }}`. An earlier event is missing or failed. Send it again, or skip it. Runbook: docs/ordering.md#unblocking-a-stream"
+          description: "Console: Streams. Command: `onceward sequence list --namespace {{ $labels.onceward_namespace }}`. An earlier event is missing or failed. Send it again, or skip it."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#blocked-streams
       - alert: OncewardWebhooksRefused
         expr: (sum by (namespace, onceward_webhook_path) (increase(onceward_webhooks_total{onceward_webhook_result=~"unsigned|malformed|wrong_signature|too_old|too_new|id_missing|id_reused|unordered|too_long"}[15m])) + clamp_min(2 * sum by (namespace, onceward_webhook_path) (increase(onceward_webhooks_total{onceward_webhook_result=~"challenged"}[15m])) - sum by (namespace, onceward_webhook_path) (increase(onceward_webhooks_total[15m])), 0) or sum by (namespace, onceward_webhook_path) (increase(onceward_webhooks_total{onceward_webhook_result=~"unsigned|malformed|wrong_signature|too_old|too_new|id_missing|id_reused|unordered|too_long"}[15m]))) / clamp_min(sum by (namespace, onceward_webhook_path) (increase(onceward_webhooks_total[15m])), 10) > 0.1
         for: 5m
@@ -66,6 +73,7 @@ groups:
         annotations:
           summary: More than 10% of webhooks to {{ $labels.onceward_webhook_path }} are rejected
           description: "Console: Health. Command: `onceward info`. Usual causes are a rotated secret, clock skew or unauthorized senders. The log gives the fix for each rejection, and webhooks.md explains secret rotation. Senders stop retrying after hours or days."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#webhooks-are-rejected-or-not-recorded
       - alert: OncewardWebhooksUnrecorded
         expr: sum by (namespace, onceward_webhook_path) (increase(onceward_webhooks_without_id_total[6h])) / clamp_min(sum by (namespace, onceward_webhook_path) (increase(onceward_webhooks_total{onceward_webhook_result=~"taken|queued|failed|duplicate|stale|postponed|unrecorded"}[6h])), 5) > 0.5
         for: 5m
@@ -74,6 +82,7 @@ groups:
         annotations:
           summary: Most webhooks to {{ $labels.onceward_webhook_path }} are unrecorded because they have no event id
           description: "Console: Health. Command: `onceward info`. They are not deduplicated, and only the upstream receives them. Correct the path's `id` or `scheme`, then redeliver the events that the inbox's other targets missed."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#webhooks-are-rejected-or-not-recorded
   - name: onceward store
     rules:
       - alert: OncewardShardDown
@@ -84,6 +93,7 @@ groups:
         annotations:
           summary: Shard {{ $labels.onceward_shard }} is not served by every sidecar
           description: "Console: Health. Command: `onceward info`. Calls for its records return UNAVAILABLE. `/readyz` and `onceward info` give the reason."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#calls-fail
       - alert: OncewardLeaseNodeDown
         expr: min by (namespace, onceward_node) (onceward_lease_node_up) < 1
         for: 5m
@@ -92,6 +102,7 @@ groups:
         annotations:
           summary: Lease node {{ $labels.onceward_node }} does not vote
           description: "Console: Health. Command: `onceward info`. Leases keep working while a majority votes. `onceward info` gives the reason."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#a-lease-node-does-not-vote
       - alert: OncewardGapWindow
         expr: max by (namespace) (onceward_gap_windows) > 0
         for: 0m
@@ -100,6 +111,7 @@ groups:
         annotations:
           summary: The store has lost acknowledged records
           description: "Console: Health. Command: `onceward info`. Effects from the time window shown by `onceward info` may run again. The alert clears when the lost results would have expired (`retention`)."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#the-store-has-lost-data
       - alert: OncewardEvictedRecords
         expr: sum by (namespace, onceward_shard) (increase(onceward_evicted_records_total[10m])) > 0
         for: 0m
@@ -108,6 +120,7 @@ groups:
         annotations:
           summary: Redis is evicting keys on shard {{ $labels.onceward_shard }}
           description: "Console: Health. Command: `onceward info`. Set maxmemory-policy to noeviction and add memory. The effect of each evicted record may run twice."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#redis-is-full
       - alert: OncewardRestoredCompletions
         expr: sum by (namespace, onceward_namespace) (increase(onceward_notable_events_total{onceward_event=~"restored_completion"}[15m])) > 0
         for: 0m
@@ -116,6 +129,7 @@ groups:
         annotations:
           summary: Completions in {{ $labels.onceward_namespace }} restored missing records
           description: "Console: Health. Command: `onceward info`. The store lost records while their attempts ran: look for a flush, a failover or an eviction."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#the-store-has-lost-data
       - alert: OncewardUnguardedStarts
         expr: sum by (namespace, onceward_namespace) (increase(onceward_notable_events_total{onceward_event=~"unguarded_start"}[15m])) > 0
         for: 0m
@@ -124,6 +138,7 @@ groups:
         annotations:
           summary: Effects of {{ $labels.onceward_namespace }} run without a record, since the store is unreachable
           description: "Console: Health. Command: `onceward info`. `fail_open` is set. Fix the store, or disable `fail_open` if a duplicate is worse than a failed call."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#an-effect-may-have-run-twice
       - alert: OncewardConfigurationWarning
         expr: sum by (namespace, pod, instance) (onceward_warnings or onceward_gap_windows * 0) > 0
         for: 10m
@@ -132,6 +147,7 @@ groups:
         annotations:
           summary: The store of {{ or $labels.pod $labels.instance }} has {{ $value }} active warnings
           description: "Console: Health. Command: `onceward info`. `onceward info` lists the warnings and their fixes."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#calls-fail
       - alert: OncewardStoreSlow
         expr: histogram_quantile(0.99, sum by (namespace, le, onceward_transition) (rate(onceward_store_operation_duration_seconds_bucket{onceward_transition=~"begin.*|complete.*|renew|checkpoint|release"}[10m]))) > 0.5
         for: 10m
@@ -140,6 +156,7 @@ groups:
         annotations:
           summary: The p99 store latency of {{ $labels.onceward_transition }} exceeds 500 ms
           description: "Console: Overview. Command: `onceward info`. Compare with the RPC latency. If both rise, the store or the network to it is slow."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#calls-are-slow
       - alert: OncewardSweepBehind
         expr: max by (namespace, pod, instance) (onceward_sweep_lag_seconds) > 600
         for: 15m
@@ -148,6 +165,7 @@ groups:
         annotations:
           summary: The sweep of expired records on {{ or $labels.pod $labels.instance }} is more than ten minutes behind
           description: "Console: Health. Command: `onceward info`. Records expire faster than the sweep deletes them. They use disk space until it catches up. Responses stay correct, so do not shorten the retention."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#calls-are-slow
   - name: onceward process
     rules:
       - alert: OncewardErrors
@@ -158,6 +176,7 @@ groups:
         annotations:
           summary: More than 1% of calls fail with a server error
           description: "Console: Health. Command: `onceward info`. errors.md explains each `error_type` of onceward_errors_total. Clients start no effect after an error."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#calls-fail
       - alert: OncewardWaitersSaturated
         expr: max by (namespace, pod, instance) (onceward_waiting_calls / onceward_waiting_calls_limit) > 0.8
         for: 5m
@@ -166,6 +185,7 @@ groups:
         annotations:
           summary: "{{ or $labels.pod $labels.instance }} is close to its limit of waiting calls"
           description: "Console: Retries. Command: `onceward stats`. Above the limit, calls return IN_PROGRESS or BUSY immediately. Raise ONCEWARD_WAITERS or wait less."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#calls-are-slow
       - alert: OncewardInFlightSaturated
         expr: max by (namespace, pod, instance) (onceward_in_flight_calls / onceward_in_flight_calls_limit) > 0.8
         for: 5m
@@ -174,6 +194,7 @@ groups:
         annotations:
           summary: "{{ or $labels.pod $labels.instance }} is close to its limit of calls in flight"
           description: "Console: Health. Command: `onceward stats`. Above the limit, calls are rejected as OVERLOADED. Add sidecars, use batches or speed up the store."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#calls-are-slow
   - name: onceward replication
     rules:
       - alert: OncewardTooFewReplicas
@@ -183,7 +204,8 @@ groups:
           severity: critical
         annotations:
           summary: Calls fail because Redis cannot confirm writes on enough replicas
-          description: "Console: Health. Command: `onceward info`. `onceward info` names the master. Restart its replica, or add one. Runbook: docs/redis.md#too-few-replicas"
+          description: "Console: Health. Command: `onceward info`. `onceward info` names the master. Restart its replica, or add one."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#too-few-replicas
       - alert: OncewardNoSpareReplica
         expr: max by (namespace) (onceward_warnings{onceward_warning=~"NO_SPARE_REPLICA"} or onceward_gap_windows * 0) > 0
         for: 15m
@@ -191,7 +213,8 @@ groups:
           severity: warning
         annotations:
           summary: One more failed Redis server would stop calls
-          description: "Console: Health. Command: `onceward info`. A master has only the replicas that `durability` requires. Add one. Runbook: docs/redis.md#too-few-replicas"
+          description: "Console: Health. Command: `onceward info`. A master has only the replicas that `durability` requires. Add one."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#too-few-replicas
       - alert: OncewardSentinelUnavailable
         expr: max by (namespace) (onceward_warnings{onceward_warning=~"SENTINEL_UNAVAILABLE"} or onceward_gap_windows * 0) > 0
         for: 5m
@@ -199,7 +222,8 @@ groups:
           severity: warning
         annotations:
           summary: A sentinel is unreachable or rejects the sidecar
-          description: "Console: Health. Command: `onceward info`. A failover needs a majority of the sentinels. `onceward info` gives the reason. Runbook: docs/redis.md#a-sentinel-is-unavailable"
+          description: "Console: Health. Command: `onceward info`. A failover needs a majority of the sentinels. `onceward info` gives the reason."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#a-sentinel-is-unavailable
       - alert: OncewardUnsafeFailover
         expr: max by (namespace) (onceward_warnings{onceward_warning=~"UNSAFE_FAILOVER|FULL_COVERAGE"} or onceward_gap_windows * 0) > 0
         for: 30m
@@ -207,7 +231,8 @@ groups:
           severity: warning
         annotations:
           summary: A Redis failover would lose writes or stop every lane
-          description: "Console: Health. Command: `onceward info`. `onceward info` names the setting to change. Runbook: docs/redis.md#a-failover-would-be-unsafe"
+          description: "Console: Health. Command: `onceward info`. `onceward info` names the setting to change."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#a-failover-would-be-unsafe
   - name: onceward http
     rules:
       - alert: OncewardHttpUnavailable
@@ -218,6 +243,7 @@ groups:
         annotations:
           summary: The HTTP proxy at {{ or $labels.pod $labels.instance }} rejects more than 1% of requests with 503
           description: "Console: Health. Command: `onceward info`. These requests were not executed. `unavailable`: the store is not responding (see `/readyz`), or http.body_memory is too small. `service_unreachable`: nothing listens at ONCEWARD_HTTP_UPSTREAM."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#the-guard-rejects-requests-or-gets-none
       - alert: OncewardHttpConnectionsRejected
         expr: sum by (namespace, pod, instance) (increase(onceward_http_rejected_connections_total[5m])) > 0
         for: 0m
@@ -226,6 +252,7 @@ groups:
         annotations:
           summary: The HTTP proxy at {{ or $labels.pod $labels.instance }} has too many connections and rejects new ones
           description: "Console: Health. Command: `onceward info`. Add sidecars, or raise the limit that the sidecar's log names: ONCEWARD_HTTP_CONNECTIONS_MAX or the limit of open files."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#the-guard-rejects-requests-or-gets-none
       - alert: OncewardHttpOutcomeUnknown
         expr: sum by (namespace, pod, instance) (increase(onceward_http_requests_total{onceward_http_answer=~"outcome_unknown"}[15m])) > 0
         for: 0m
@@ -234,6 +261,7 @@ groups:
         annotations:
           summary: Clients of {{ or $labels.pod $labels.instance }} get 409 because the outcome of their first request is unknown
           description: "Console: Overview. Command: `onceward namespaces`. The upstream returned 5xx or was killed. `onceward find KEY --all-namespaces` takes a client's Idempotency-Key, and prints the cause and the commands that resolve it. Check the upstream's data first."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#resolving-an-unknown-outcome
       - alert: OncewardHttpNotRecorded
         expr: sum by (namespace, pod, instance) (increase(onceward_http_requests_total{onceward_http_answer=~"not_recorded"}[15m])) > 0
         for: 0m
@@ -242,6 +270,7 @@ groups:
         annotations:
           summary: Responses at {{ or $labels.pod $labels.instance }} were sent before they could be recorded
           description: "Console: Overview. Command: `onceward namespaces`. Their keys are held, and a retry gets 409. Check why the store did not respond."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#resolving-an-unknown-outcome
       - alert: OncewardHttpInProgress
         expr: sum by (namespace, pod, instance) (rate(onceward_http_requests_total{onceward_http_answer=~"in_progress"}[15m])) / clamp_min(sum by (namespace, pod, instance) (rate(onceward_http_requests_total{onceward_http_answer=~"carried_out"}[15m])), 1) > 0.05
         for: 15m
@@ -250,6 +279,7 @@ groups:
         annotations:
           summary: Clients of {{ or $labels.pod $labels.instance }} retry requests that are still in progress
           description: "Console: Overview. Command: `onceward namespaces`. The upstream is slower than the clients' timeout. Raise that timeout or the route's `wait`."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#the-guard-rejects-requests-or-gets-none
       - alert: OncewardHttpNoRequests
         expr: max by (namespace, pod, instance) (onceward_uptime_seconds and onceward_http_listening == 1 unless on (job, instance) (onceward_http_requests_total > 0 or onceward_webhooks_total > 0)) > 3600
         for: 0m
@@ -258,6 +288,7 @@ groups:
         annotations:
           summary: The guard at {{ or $labels.pod $labels.instance }} has received no request since it started over an hour ago
           description: "Console: Overview. Command: `onceward stats`. Traffic may be bypassing the guard. On Kubernetes, set the Service's `targetPort` to the name of the guarded port, not its number. Elsewhere, point clients at ONCEWARD_HTTP_LISTEN."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#the-guard-rejects-requests-or-gets-none
   - name: onceward inbox
     rules:
       - alert: OncewardInboxRejecting
@@ -268,6 +299,7 @@ groups:
         annotations:
           summary: The inbox rejected events for {{ $labels.onceward_inbox_source }}
           description: "Console: Inbox. Command: `onceward inbox status`. The backlog, the disk or Redis is full, the store is unavailable, or bodies exceed http.body_max or http.body_memory. The sidecar's log has the cause and id of each rejected webhook. Afterwards, redeliver the events of senders that do not retry, such as GitHub."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#the-inbox-is-full
       - alert: OncewardInboxFilling
         expr: max by (job, namespace, onceward_inbox_source) (onceward_inbox_fill_ratio) > 0.8
         for: 2m
@@ -276,6 +308,7 @@ groups:
         annotations:
           summary: The backlog of {{ $labels.onceward_inbox_source }} is more than 80% full
           description: "Console: Inbox. Command: `onceward inbox status`. At 100%, new events are rejected for all targets. Find the slow target with `onceward inbox status` and fix it, or raise `backlog_bytes` and `backlog_entries`."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#the-inbox-is-full
       - alert: OncewardInboxDeadLetters
         expr: max by (job, namespace, onceward_inbox_source, onceward_inbox_target) (onceward_inbox_entries{onceward_inbox_state=~"dead"}) > 0
         for: 0m
@@ -283,7 +316,8 @@ groups:
           severity: warning
         annotations:
           summary: Events of {{ $labels.onceward_inbox_source }} have no attempts left for {{ $labels.onceward_inbox_target }}{{ range printf "topk(1, onceward_inbox_held{job=%q,namespace=%q,onceward_inbox_source=%q,onceward_inbox_target=%q} > 0)" $labels.job $labels.namespace $labels.onceward_inbox_source $labels.onceward_inbox_target | query }} ({{ .Labels.onceward_inbox_cause }}){{ end }}
-          description: "Console: Inbox. Command: `onceward inbox status`. In their namespace, `inbox list --state dead` shows their errors. Fix the target and redrive them, or discard them. Dead letters expire with `unfinished_retention`. Runbook: docs/inbox.md#recovering-from-a-target-outage"
+          description: "Console: Inbox. Command: `onceward inbox status`. In their namespace, `inbox list --state dead` shows their errors. Fix the target and redrive them, or discard them. Dead letters expire with `unfinished_retention`."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#recovering-from-a-target-outage
       - alert: OncewardInboxExpired
         expr: sum by (job, namespace, onceward_inbox_source, onceward_inbox_target) (increase(onceward_inbox_deliveries_total{onceward_inbox_result=~"expired"}[15m])) > 0
         for: 0m
@@ -291,7 +325,8 @@ groups:
           severity: critical
         annotations:
           summary: Dead letters of {{ $labels.onceward_inbox_source }} expired without reaching {{ $labels.onceward_inbox_target }}
-          description: "Console: Inbox. Command: `onceward inbox status`. The sidecar's error log names each event. Redrive the remaining dead letters before they expire too. Runbook: docs/operating.md#a-dead-letter-has-expired"
+          description: "Console: Inbox. Command: `onceward inbox status`. The sidecar's error log names each event. Redrive the remaining dead letters before they expire too."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#a-dead-letter-has-expired
       - alert: OncewardInboxLagging
         expr: max by (job, namespace, onceward_inbox_source, onceward_inbox_target) (onceward_inbox_lag_seconds) > 900
         for: 2m
@@ -299,7 +334,8 @@ groups:
           severity: warning
         annotations:
           summary: Deliveries of {{ $labels.onceward_inbox_source }} to {{ $labels.onceward_inbox_target }} are more than 15 minutes behind{{ range printf "topk(1, onceward_inbox_held{job=%q,namespace=%q,onceward_inbox_source=%q,onceward_inbox_target=%q} > 0)" $labels.job $labels.namespace $labels.onceward_inbox_source $labels.onceward_inbox_target | query }} ({{ .Labels.onceward_inbox_cause }}){{ end }}
-          description: "Console: Inbox. Command: `onceward inbox status`. If the queue has a last error, fix the target and redrive its waiting events. If it is paused, resume it. If it is not in the settings, restore its names. Otherwise raise the target's `concurrency` or `rate`. Runbook: docs/inbox.md#stuck-queues"
+          description: "Console: Inbox. Command: `onceward inbox status`. If the queue has a last error, fix the target and redrive its waiting events. If it is paused, resume it. If it is not in the settings, restore its names. Otherwise raise the target's `concurrency` or `rate`."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#stuck-queues
       - alert: OncewardInboxBreakerOpen
         expr: max by (job, namespace, pod, instance, onceward_inbox_source, onceward_inbox_target) (onceward_inbox_breaker_open) > 0
         for: 15m
@@ -308,6 +344,7 @@ groups:
         annotations:
           summary: Deliveries of {{ $labels.onceward_inbox_source }} from {{ or $labels.pod $labels.instance }} to {{ $labels.onceward_inbox_target }} have been failing for 15 minutes{{ range printf "topk(1, onceward_inbox_held{job=%q,namespace=%q,onceward_inbox_source=%q,onceward_inbox_target=%q} > 0)" $labels.job $labels.namespace $labels.onceward_inbox_source $labels.onceward_inbox_target | query }} ({{ .Labels.onceward_inbox_cause }}){{ end }}
           description: "Console: Inbox. Command: `onceward inbox status`. Events are kept, and delivery resumes automatically when a probe succeeds. Check the target, its `url` and `ca`, and any NetworkPolicy."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#stuck-queues
       - alert: OncewardInboxParked
         expr: max by (job, namespace, onceward_inbox_source, onceward_inbox_target) (onceward_inbox_entries{onceward_inbox_state=~"parked"}) > 0
         for: 15m
@@ -316,6 +353,7 @@ groups:
         annotations:
           summary: Events of {{ $labels.onceward_inbox_source }} for {{ $labels.onceward_inbox_target }} have been waiting for earlier events for 15 minutes{{ range printf "topk(1, onceward_inbox_held{job=%q,namespace=%q,onceward_inbox_source=%q,onceward_inbox_target=%q} > 0)" $labels.job $labels.namespace $labels.onceward_inbox_source $labels.onceward_inbox_target | query }} ({{ .Labels.onceward_inbox_cause }}){{ end }}
           description: "Console: Inbox. Command: `onceward inbox status`. In their namespace, `inbox gaps` lists the missing sequence numbers. Redeliver those events from the sender, or run the `sequence skip` command that it prints."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#stuck-queues
   - name: onceward access
     rules:
       - alert: OncewardCredentialsRejected
@@ -326,6 +364,7 @@ groups:
         annotations:
           summary: "{{ or $labels.pod $labels.instance }} rejected more than 10 calls in 15 minutes: {{ $labels.onceward_rejection }}"
           description: "Console: Health. Command: `onceward whoami`. These calls were not executed; see the sidecar's log. Run `onceward whoami` with the client's environment. After a rotation, check that the client has the new credential and that the access file lists it."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#a-credential-is-rejected-or-expires
       - alert: OncewardCertificateExpiring
         expr: min by (namespace, pod, instance, onceward_file) (onceward_tls_certificate_validity_seconds) < 604800
         for: 15m
@@ -334,6 +373,7 @@ groups:
         annotations:
           summary: The {{ $labels.onceward_file }} of {{ or $labels.pod $labels.instance }} expires in less than 7 days
           description: "Console: Health. Command: `onceward info`. Replace the file; no restart is needed. With cert-manager, check the Certificate's status. If you issue short-lived certificates, silence this alert and rely on OncewardCertificateExpired."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#a-credential-is-rejected-or-expires
       - alert: OncewardCertificateExpired
         expr: min by (namespace, pod, instance, onceward_file) (onceward_tls_certificate_validity_seconds) < 900
         for: 0m
@@ -342,6 +382,7 @@ groups:
         annotations:
           summary: The {{ $labels.onceward_file }} of {{ or $labels.pod $labels.instance }} has expired or expires within 15 minutes
           description: "Console: Health. Command: `onceward info`. New connections fail after the expiry. Replace the file; no restart is needed."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#a-credential-is-rejected-or-expires
       - alert: OncewardReloadFailed
         expr: max by (namespace, pod, instance, onceward_file) (onceward_access_reload_failed) > 0
         for: 5m
@@ -350,6 +391,7 @@ groups:
         annotations:
           summary: "{{ or $labels.pod $labels.instance }} cannot reload its {{ $labels.onceward_file }} file"
           description: "Console: Health. Command: `onceward info`. The last valid version stays in use, so removed callers still have access, and a restart would fail. `onceward info` shows what is wrong with the file."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#a-credential-is-rejected-or-expires
   - name: onceward retries
     rules:
       - alert: OncewardRetryAnomaly
@@ -360,6 +402,7 @@ groups:
         annotations:
           summary: "{{ or $labels.pod $labels.instance }} sees abnormal callers in {{ $labels.onceward_namespace }}"
           description: "Console: Retries. Command: `onceward stats --retries`. Nothing was blocked. Look at that sidecar, which names each caller and what is abnormal. Many callers together suggest an outage."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#callers-retry-too-much
       - alert: OncewardDuplicatesNearExpiry
         expr: sum by (namespace, onceward_namespace) (increase(onceward_late_duplicates_total{onceward_retention=~"tombstone"}[1h])) > 0
         for: 0m
@@ -368,3 +411,4 @@ groups:
         annotations:
           summary: Duplicates in {{ $labels.onceward_namespace }} arrive shortly before their records expire
           description: "Console: Retries. Command: `onceward stats --retries`. A slightly later duplicate would run the effect again. Raise the namespace's `tombstone_retention`."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#callers-retry-too-much

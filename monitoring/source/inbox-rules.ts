@@ -76,8 +76,7 @@ export const INBOX: readonly Rule[] = [
     lasts: "0m",
     severity: "critical",
     summary: `Dead letters of ${SOURCE} expired without reaching ${TARGET}`,
-    remedy:
-      "The sidecar's error log names each event. Redrive the remaining dead letters before they expire too.",
+    remedy: "The sidecar's error log names each event. Redrive the remaining dead letters before they expire too.",
   },
   {
     name: "OncewardInboxLagging",

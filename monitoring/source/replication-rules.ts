@@ -41,8 +41,7 @@ export const REPLICATION: readonly Rule[] = [
     lasts: "5m",
     severity: "warning",
     summary: "A sentinel is unreachable or rejects the sidecar",
-    remedy:
-      "A failover needs a majority of the sentinels. `onceward info` gives the reason.",
+    remedy: "A failover needs a majority of the sentinels. `onceward info` gives the reason.",
   },
   {
     name: "OncewardUnsafeFailover",

@@ -14,7 +14,7 @@ function stepsIn(mark: string) {
 }
 
 it.for([
-  { mark: "happened", state: "SUCCEEDED", retry: [201, '{"id":17}'], runs: 1 },
+  { mark: "happened", state: "SUCCEEDED", retry: [201, '{"id":17}\n'], runs: 1 },
   { mark: "released", state: "RETRYABLE", retry: [200, "charged"], runs: 2 },
 ])("leads from an Idempotency-Key to a $state record", { timeout: 120_000 }, async ({ mark, ...expected }) => {
   const folder = freshFolder();

@@ -14,7 +14,10 @@ const RUNS = Number(process.env.LEDGER_RUNS ?? 40);
 
 /** The options of the page's command for a provider, as the CLI reads them, in the words of the file's language. */
 function optionsOf(provider: string, translate: (word: string) => string) {
-  const commands = linesOf(page("docs/reference/exports.md"), "providers").join("\n").replaceAll("\\\n", "").split("\n");
+  const commands = linesOf(page("docs/reference/exports.md"), "providers")
+    .join("\n")
+    .replaceAll("\\\n", "")
+    .split("\n");
   const line = commands[commands.findIndex((one) => one.startsWith(`# ${provider},`)) + 1] ?? "";
   const words = [...line.matchAll(/"([^"]*)"|\S+/g)].map(([word, quoted]) => quoted ?? word);
   const command = reconcileCommand();

@@ -1,4 +1,4 @@
-/** Prints the detector's accuracy on generated traffic: `node test/telemetry/retries/accuracy.ts FIRST_SEED LAST_SEED`. */
+/** Prints the accuracy on generated traffic: `node test/telemetry/retries/accuracy.ts FIRST_SEED LAST_SEED`. */
 import { findingsOf, POPULATIONS } from "./populations.ts";
 import { plantedAbusers } from "./traffic.ts";
 

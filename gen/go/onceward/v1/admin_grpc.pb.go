@@ -46,7 +46,10 @@ const (
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
 // Lets operators find and resolve unfinished records, and read the sidecar's configuration and health. Errors are the
-// same as in IdempotencyService. docs/security.md lists the role that each call needs.
+// same as in IdempotencyService.
+//
+// With access control, ListRecords, GroupRecords, FindRecords, ListNamespaces, GetServerInfo, GetStats, GetActivity and
+// GetRetryStats need the role `observer`, and the others `operator`. Responses cover only the granted namespaces.
 type AdminServiceClient interface {
 	// Lists the unfinished records of a namespace. It reads an index and does not scan the store. For finished records,
 	// use FindRecords or IdempotencyService.Get.
@@ -331,7 +334,10 @@ func (c *adminServiceClient) GetRetryStats(ctx context.Context, in *GetRetryStat
 // for forward compatibility.
 //
 // Lets operators find and resolve unfinished records, and read the sidecar's configuration and health. Errors are the
-// same as in IdempotencyService. docs/security.md lists the role that each call needs.
+// same as in IdempotencyService.
+//
+// With access control, ListRecords, GroupRecords, FindRecords, ListNamespaces, GetServerInfo, GetStats, GetActivity and
+// GetRetryStats need the role `observer`, and the others `operator`. Responses cover only the granted namespaces.
 type AdminServiceServer interface {
 	// Lists the unfinished records of a namespace. It reads an index and does not scan the store. For finished records,
 	// use FindRecords or IdempotencyService.Get.

@@ -58,6 +58,10 @@ const (
 //   - INTERNAL: a stored record is corrupt (`STORE_DAMAGED`), or the sidecar has a bug. `ErrorInfo` has the request id
 //     under which the cause is logged.
 //
+// With access control, Get needs the role `observer`, and the others `caller`. Each item of a batch or a Session is
+// checked against its own namespace. If a caller is removed, its Session ends with UNAUTHENTICATED after the responses
+// to the calls that were already received.
+//
 // Set a deadline on every call. A caller that gets an outcome it does not recognize must not run the effect.
 type IdempotencyServiceClient interface {
 	// Checks whether the caller may run the effect now, and if so starts an attempt. Atomic per address.
@@ -251,6 +255,10 @@ type IdempotencyService_SessionClient = grpc.BidiStreamingClient[SessionRequest,
 //   - DEADLINE_EXCEEDED: the caller's deadline passed. The call may have taken effect; retry as for UNAVAILABLE.
 //   - INTERNAL: a stored record is corrupt (`STORE_DAMAGED`), or the sidecar has a bug. `ErrorInfo` has the request id
 //     under which the cause is logged.
+//
+// With access control, Get needs the role `observer`, and the others `caller`. Each item of a batch or a Session is
+// checked against its own namespace. If a caller is removed, its Session ends with UNAUTHENTICATED after the responses
+// to the calls that were already received.
 //
 // Set a deadline on every call. A caller that gets an outcome it does not recognize must not run the effect.
 type IdempotencyServiceServer interface {

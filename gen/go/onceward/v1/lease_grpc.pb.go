@@ -46,6 +46,9 @@ const (
 // If the nodes do not respond, a call fails with UNAVAILABLE and never returns `BUSY` or `LOST`. It may have taken
 // effect, and can safely be retried with the same arguments, including `attempt_id`. Other errors are the same as in
 // IdempotencyService.
+//
+// With access control, Inspect, List and CheckFence need the role `observer`, ForceRelease `operator`, and the others
+// `caller`. A KeepAlive ends if its role or namespace is withdrawn.
 type LeaseServiceClient interface {
 	// Acquires the lease on a resource, optionally waiting for it. Calls that wait in one sidecar are served in order of
 	// arrival, and a call that does not wait cannot overtake them. There is no such order across sidecars.
@@ -187,6 +190,9 @@ func (c *leaseServiceClient) CheckFence(ctx context.Context, in *CheckFenceReque
 // If the nodes do not respond, a call fails with UNAVAILABLE and never returns `BUSY` or `LOST`. It may have taken
 // effect, and can safely be retried with the same arguments, including `attempt_id`. Other errors are the same as in
 // IdempotencyService.
+//
+// With access control, Inspect, List and CheckFence need the role `observer`, ForceRelease `operator`, and the others
+// `caller`. A KeepAlive ends if its role or namespace is withdrawn.
 type LeaseServiceServer interface {
 	// Acquires the lease on a resource, optionally waiting for it. Calls that wait in one sidecar are served in order of
 	// arrival, and a call that does not wait cannot overtake them. There is no such order across sidecars.

@@ -36,7 +36,8 @@ const (
 // Use an ordered Begin and Complete for effects that can fail halfway. Use Advance only to drop outdated events, if
 // losing an effect after the check is acceptable or the check is the whole effect.
 //
-// Errors are the same as in IdempotencyService.
+// Errors are the same as in IdempotencyService. With access control, Get and ListStreams need the role `observer`,
+// Advance `caller`, and Reset and Skip `operator`.
 type SequenceServiceClient interface {
 	// Atomically moves a stream to a sequence number, if the ordering mode allows it.
 	Advance(ctx context.Context, in *AdvanceRequest, opts ...grpc.CallOption) (*AdvanceResponse, error)
@@ -122,7 +123,8 @@ func (c *sequenceServiceClient) ListStreams(ctx context.Context, in *ListStreams
 // Use an ordered Begin and Complete for effects that can fail halfway. Use Advance only to drop outdated events, if
 // losing an effect after the check is acceptable or the check is the whole effect.
 //
-// Errors are the same as in IdempotencyService.
+// Errors are the same as in IdempotencyService. With access control, Get and ListStreams need the role `observer`,
+// Advance `caller`, and Reset and Skip `operator`.
 type SequenceServiceServer interface {
 	// Atomically moves a stream to a sequence number, if the ordering mode allows it.
 	Advance(context.Context, *AdvanceRequest) (*AdvanceResponse, error)

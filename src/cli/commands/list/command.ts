@@ -59,8 +59,8 @@ export function listCommand(): Command {
   );
   withConnection(withCsv(command)).addHelpText(
     "after",
-    "\nA record must match all filters. An error pattern is the first line of the last error, with * for numbers, ids\n" +
-      "and email addresses. HTTP statuses are kept. With --json, prints one object per line for each record.",
+    "\nA record must match all filters. An error pattern is the first line of the last error, with * for numbers,\n" +
+      "ids and email addresses. HTTP statuses are kept. With --json, prints one object per line for each record.",
   );
   return withExample(
     command,

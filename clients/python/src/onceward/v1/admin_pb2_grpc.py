@@ -7,7 +7,10 @@ from onceward.v1 import admin_pb2 as onceward_dot_v1_dot_admin__pb2
 
 class AdminServiceStub(object):
     """Lets operators find and resolve unfinished records, and read the sidecar's configuration and health. Errors are the
-    same as in IdempotencyService. docs/security.md lists the role that each call needs.
+    same as in IdempotencyService.
+
+    With access control, ListRecords, GroupRecords, FindRecords, ListNamespaces, GetServerInfo, GetStats, GetActivity and
+    GetRetryStats need the role `observer`, and the others `operator`. Responses cover only the granted namespaces.
     """
 
     def __init__(self, channel):
@@ -120,7 +123,10 @@ class AdminServiceStub(object):
 
 class AdminServiceServicer(object):
     """Lets operators find and resolve unfinished records, and read the sidecar's configuration and health. Errors are the
-    same as in IdempotencyService. docs/security.md lists the role that each call needs.
+    same as in IdempotencyService.
+
+    With access control, ListRecords, GroupRecords, FindRecords, ListNamespaces, GetServerInfo, GetStats, GetActivity and
+    GetRetryStats need the role `observer`, and the others `operator`. Responses cover only the granted namespaces.
     """
 
     def ListRecords(self, request, context):
@@ -403,7 +409,10 @@ def add_AdminServiceServicer_to_server(servicer, server):
  # This class is part of an EXPERIMENTAL API.
 class AdminService(object):
     """Lets operators find and resolve unfinished records, and read the sidecar's configuration and health. Errors are the
-    same as in IdempotencyService. docs/security.md lists the role that each call needs.
+    same as in IdempotencyService.
+
+    With access control, ListRecords, GroupRecords, FindRecords, ListNamespaces, GetServerInfo, GetStats, GetActivity and
+    GetRetryStats need the role `observer`, and the others `operator`. Responses cover only the granted namespaces.
     """
 
     @staticmethod

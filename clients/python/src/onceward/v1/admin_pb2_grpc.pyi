@@ -8,7 +8,10 @@ import onceward.v1.admin_pb2
 
 class AdminServiceStub:
     """Lets operators find and resolve unfinished records, and read the sidecar's configuration and health. Errors are the
-    same as in IdempotencyService. docs/security.md lists the role that each call needs.
+    same as in IdempotencyService.
+
+    With access control, ListRecords, GroupRecords, FindRecords, ListNamespaces, GetServerInfo, GetStats, GetActivity and
+    GetRetryStats need the role `observer`, and the others `operator`. Responses cover only the granted namespaces.
     """
 
     def __init__(self, channel: grpc.Channel) -> None: ...
@@ -158,7 +161,10 @@ class AdminServiceStub:
 
 class AdminServiceServicer(metaclass=abc.ABCMeta):
     """Lets operators find and resolve unfinished records, and read the sidecar's configuration and health. Errors are the
-    same as in IdempotencyService. docs/security.md lists the role that each call needs.
+    same as in IdempotencyService.
+
+    With access control, ListRecords, GroupRecords, FindRecords, ListNamespaces, GetServerInfo, GetStats, GetActivity and
+    GetRetryStats need the role `observer`, and the others `operator`. Responses cover only the granted namespaces.
     """
 
     @abc.abstractmethod

@@ -30,6 +30,10 @@ class IdempotencyServiceStub(object):
     * INTERNAL: a stored record is corrupt (`STORE_DAMAGED`), or the sidecar has a bug. `ErrorInfo` has the request id
     under which the cause is logged.
 
+    With access control, Get needs the role `observer`, and the others `caller`. Each item of a batch or a Session is
+    checked against its own namespace. If a caller is removed, its Session ends with UNAUTHENTICATED after the responses
+    to the calls that were already received.
+
     Set a deadline on every call. A caller that gets an outcome it does not recognize must not run the effect.
     """
 
@@ -110,6 +114,10 @@ class IdempotencyServiceServicer(object):
     * DEADLINE_EXCEEDED: the caller's deadline passed. The call may have taken effect; retry as for UNAVAILABLE.
     * INTERNAL: a stored record is corrupt (`STORE_DAMAGED`), or the sidecar has a bug. `ErrorInfo` has the request id
     under which the cause is logged.
+
+    With access control, Get needs the role `observer`, and the others `caller`. Each item of a batch or a Session is
+    checked against its own namespace. If a caller is removed, its Session ends with UNAUTHENTICATED after the responses
+    to the calls that were already received.
 
     Set a deadline on every call. A caller that gets an outcome it does not recognize must not run the effect.
     """
@@ -299,6 +307,10 @@ class IdempotencyService(object):
     * DEADLINE_EXCEEDED: the caller's deadline passed. The call may have taken effect; retry as for UNAVAILABLE.
     * INTERNAL: a stored record is corrupt (`STORE_DAMAGED`), or the sidecar has a bug. `ErrorInfo` has the request id
     under which the cause is logged.
+
+    With access control, Get needs the role `observer`, and the others `caller`. Each item of a batch or a Session is
+    checked against its own namespace. If a caller is removed, its Session ends with UNAUTHENTICATED after the responses
+    to the calls that were already received.
 
     Set a deadline on every call. A caller that gets an outcome it does not recognize must not run the effect.
     """

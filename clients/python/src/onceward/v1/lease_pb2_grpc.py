@@ -19,6 +19,9 @@ class LeaseServiceStub(object):
     If the nodes do not respond, a call fails with UNAVAILABLE and never returns `BUSY` or `LOST`. It may have taken
     effect, and can safely be retried with the same arguments, including `attempt_id`. Other errors are the same as in
     IdempotencyService.
+
+    With access control, Inspect, List and CheckFence need the role `observer`, ForceRelease `operator`, and the others
+    `caller`. A KeepAlive ends if its role or namespace is withdrawn.
     """
 
     def __init__(self, channel):
@@ -83,6 +86,9 @@ class LeaseServiceServicer(object):
     If the nodes do not respond, a call fails with UNAVAILABLE and never returns `BUSY` or `LOST`. It may have taken
     effect, and can safely be retried with the same arguments, including `attempt_id`. Other errors are the same as in
     IdempotencyService.
+
+    With access control, Inspect, List and CheckFence need the role `observer`, ForceRelease `operator`, and the others
+    `caller`. A KeepAlive ends if its role or namespace is withdrawn.
     """
 
     def Acquire(self, request, context):
@@ -219,6 +225,9 @@ class LeaseService(object):
     If the nodes do not respond, a call fails with UNAVAILABLE and never returns `BUSY` or `LOST`. It may have taken
     effect, and can safely be retried with the same arguments, including `attempt_id`. Other errors are the same as in
     IdempotencyService.
+
+    With access control, Inspect, List and CheckFence need the role `observer`, ForceRelease `operator`, and the others
+    `caller`. A KeepAlive ends if its role or namespace is withdrawn.
     """
 
     @staticmethod

@@ -21,6 +21,9 @@ class LeaseServiceStub:
     If the nodes do not respond, a call fails with UNAVAILABLE and never returns `BUSY` or `LOST`. It may have taken
     effect, and can safely be retried with the same arguments, including `attempt_id`. Other errors are the same as in
     IdempotencyService.
+
+    With access control, Inspect, List and CheckFence need the role `observer`, ForceRelease `operator`, and the others
+    `caller`. A KeepAlive ends if its role or namespace is withdrawn.
     """
 
     def __init__(self, channel: grpc.Channel) -> None: ...
@@ -98,6 +101,9 @@ class LeaseServiceServicer(metaclass=abc.ABCMeta):
     If the nodes do not respond, a call fails with UNAVAILABLE and never returns `BUSY` or `LOST`. It may have taken
     effect, and can safely be retried with the same arguments, including `attempt_id`. Other errors are the same as in
     IdempotencyService.
+
+    With access control, Inspect, List and CheckFence need the role `observer`, ForceRelease `operator`, and the others
+    `caller`. A KeepAlive ends if its role or namespace is withdrawn.
     """
 
     @abc.abstractmethod

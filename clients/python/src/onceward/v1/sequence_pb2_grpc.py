@@ -12,7 +12,8 @@ class SequenceServiceStub(object):
     Use an ordered Begin and Complete for effects that can fail halfway. Use Advance only to drop outdated events, if
     losing an effect after the check is acceptable or the check is the whole effect.
 
-    Errors are the same as in IdempotencyService.
+    Errors are the same as in IdempotencyService. With access control, Get and ListStreams need the role `observer`,
+    Advance `caller`, and Reset and Skip `operator`.
     """
 
     def __init__(self, channel):
@@ -55,7 +56,8 @@ class SequenceServiceServicer(object):
     Use an ordered Begin and Complete for effects that can fail halfway. Use Advance only to drop outdated events, if
     losing an effect after the check is acceptable or the check is the whole effect.
 
-    Errors are the same as in IdempotencyService.
+    Errors are the same as in IdempotencyService. With access control, Get and ListStreams need the role `observer`,
+    Advance `caller`, and Reset and Skip `operator`.
     """
 
     def Advance(self, request, context):
@@ -139,7 +141,8 @@ class SequenceService(object):
     Use an ordered Begin and Complete for effects that can fail halfway. Use Advance only to drop outdated events, if
     losing an effect after the check is acceptable or the check is the whole effect.
 
-    Errors are the same as in IdempotencyService.
+    Errors are the same as in IdempotencyService. With access control, Get and ListStreams need the role `observer`,
+    Advance `caller`, and Reset and Skip `operator`.
     """
 
     @staticmethod

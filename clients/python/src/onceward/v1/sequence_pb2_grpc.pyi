@@ -13,7 +13,8 @@ class SequenceServiceStub:
     Use an ordered Begin and Complete for effects that can fail halfway. Use Advance only to drop outdated events, if
     losing an effect after the check is acceptable or the check is the whole effect.
 
-    Errors are the same as in IdempotencyService.
+    Errors are the same as in IdempotencyService. With access control, Get and ListStreams need the role `observer`,
+    Advance `caller`, and Reset and Skip `operator`.
     """
 
     def __init__(self, channel: grpc.Channel) -> None: ...
@@ -57,7 +58,8 @@ class SequenceServiceServicer(metaclass=abc.ABCMeta):
     Use an ordered Begin and Complete for effects that can fail halfway. Use Advance only to drop outdated events, if
     losing an effect after the check is acceptable or the check is the whole effect.
 
-    Errors are the same as in IdempotencyService.
+    Errors are the same as in IdempotencyService. With access control, Get and ListStreams need the role `observer`,
+    Advance `caller`, and Reset and Skip `operator`.
     """
 
     @abc.abstractmethod
