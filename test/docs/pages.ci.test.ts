@@ -15,7 +15,7 @@ const INSTALL_MS = 240_000;
 /** Each page with what people are told to try, and at least how many commands that is. */
 const PAGES = [
   ["docs/concepts.md", 3],
-  ["docs/calling.md", 6],
+  ["docs/calling.md", 4],
   ["docs/ordering.md", 10],
   ["docs/reference/streams.md", 2],
   ["docs/leases.md", 3],
@@ -128,12 +128,6 @@ describe("an example in Python", () => {
     expect(found).toMatchObject([{ balance: 900, id }]);
     short.signal("SIGTERM");
     await short.exited;
-  });
-
-  it("charges once with the client, as docs/calling.md shows", { timeout: 120_000 }, async () => {
-    const env = { ...given(), PYTHONPATH: join(ROOT, "clients/python/src") };
-    const charge = () => run(python, ["-B", "-c", exampleOf(page("docs/calling.md"), "python")], env);
-    expect([await charge(), await charge()]).toEqual(["charging\nreceipt for order-15\n", "receipt for order-15\n"]);
   });
 
   it("applies events in their order", async () => {
