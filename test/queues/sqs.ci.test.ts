@@ -1,15 +1,18 @@
 import { randomUUID } from "node:crypto";
+import { symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Message } from "@aws-sdk/client-sqs";
 import * as otel from "@opentelemetry/api";
 import { AsyncLocalStorageContextManager } from "@opentelemetry/context-async-hooks";
 import { W3CTraceContextPropagator } from "@opentelemetry/core";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { Fatal, type Onceward, openOnceward, Retryable } from "../../clients/typescript/src/index.ts";
+import { exampleOf, page, ROOT } from "../docs/followed.ts";
 import { freshFolder, killAll, startProcess } from "../support/sidecar.ts";
 import { trace } from "../support/traced.ts";
 import { describeFaults } from "./faults.ts";
-import { eventually } from "./lab.ts";
+import { eventually, openLab } from "./lab.ts";
 import { PROGRAMS } from "./programs.ts";
 import { describeSqsRecipe } from "./recipe-cases.ts";
 import { failing, type Start, startAdapter } from "./sqs-adapter.ts";
@@ -265,6 +268,23 @@ it("continues a message's trace, with and without OpenTelemetry", async () => {
     parents[Body] = otel.trace.getActiveSpan()?.spanContext().traceId;
   });
   expect(parents).toEqual({ a: traceparent.split("-")[1], b: undefined });
+});
+
+it("runs the example of docs/queues.md, which creates its tables and skips a duplicate", async () => {
+  const [lab, queue] = await Promise.all([openLab(), sqs.createQueue()]);
+  onTestFinished(lab.stop);
+  await lab.sql.query("DROP TABLE orders, onceward_effects");
+  const script = join(folder.path, "example.mts");
+  const example = exampleOf(page("docs/queues.md")).replace(/"@onceward\/client(?:\/(\w+))?"/g, (_, name = "index") =>
+    JSON.stringify(join(ROOT, `clients/typescript/src/${name}.ts`)),
+  );
+  writeFileSync(script, example);
+  symlinkSync(join(ROOT, "node_modules"), join(folder.path, "node_modules"));
+  for (const _ of ["first", "duplicate"]) await queue.sendOne('{"id": "order-17"}', keyed("order-17"));
+  await lab.startConsumer({ command: [process.execPath, script] }, queue.env);
+  await eventually(async () => expect(await queue.backlog()).toBe(0));
+  const { rows } = await lab.sql.query("SELECT id FROM orders");
+  expect([rows, await queue.countDeadLetters()]).toEqual([[{ id: "order-17" }], 0]);
 });
 
 describeSqsRecipe(() => sqs);

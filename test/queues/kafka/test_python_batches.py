@@ -2,9 +2,12 @@
 
 import os
 import sqlite3
+import subprocess
+import sys
 import threading
 from contextlib import closing, nullcontext, suppress
 from functools import partial
+from pathlib import Path
 from uuid import uuid4
 
 import psycopg
@@ -12,7 +15,7 @@ import pytest
 import sqlalchemy
 from sqlalchemy.orm import sessionmaker
 from support import record_of, until
-from topics import keyed
+from topics import BROKERS, keyed
 
 import onceward
 import onceward.kafka
@@ -63,6 +66,25 @@ def ledger(topic):
 
 def ids(count):
     return [f"id-{n}" for n in range(count)]
+
+
+def test_the_documented_consumer_creates_its_tables_and_skips_a_duplicate(topic, ledger):
+    page = (Path(__file__).parents[3] / "docs/kafka.md").read_text()
+    program = page.split("<!-- tried -->\n```python\n")[1].split("```")[0]
+    names = {"orders": topic.name, "billing": topic.name, "orders.dead": topic.dead}
+    for shown, name in (names | {"localhost:9092": BROKERS["bootstrap.servers"]}).items():
+        program = program.replace(f'"{shown}"', f'"{name}"')
+    [(schema,)] = ledger.query("SELECT current_schema")
+    ledger.query("DROP TABLE onceward_effects")
+    env = os.environ | {"PGOPTIONS": f"-c search_path={schema}", "PGCLIENTENCODING": "utf8"}
+    topic.send(*[keyed('{"id": "order-17"}', "order-17")] * 2)
+    with subprocess.Popen([sys.executable, "-c", program], env=env) as consumer:
+        try:
+            topic.drained()
+        finally:
+            consumer.terminate()
+    assert consumer.returncode == 0
+    assert (ledger.query("SELECT id FROM orders"), topic.dead_letters()) == ([("order-17",)], [])
 
 
 def test_records_share_transactions_of_up_to_50_and_get_no_sidecar_record(topic, ledger, monkeypatch):
