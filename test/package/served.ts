@@ -91,7 +91,11 @@ const app = new Hono<{ Variables: { user: string } }>().use((c, next) => (c.set(
     after: `const port = 0;${askTwice("fetch", "POST")}`,
     prints: PRINTED,
   },
-  grpc: { before: PAYMENTS, after: "server.forceShutdown();", prints: "" },
+  grpc: {
+    before: `${PAYMENTS}const verifyToken = (token?: string) => (token === "Bearer t1" ? "tenant-1" : undefined);`,
+    after: "server.forceShutdown();",
+    prints: "",
+  },
 };
 
 export interface ServedExample {

@@ -56,7 +56,7 @@ describe("the example of the client's page", () => {
 
 describe("the example of each service", () => {
   it("is there", () => {
-    const names = ["database", "codec", "queue", "enqueue", "workflow", "run", "leases", "sequences", "admin", "call"];
+    const names = ["database", "codec", "queue", "enqueue", "workflow", "leases", "sequences", "admin", "run", "call"];
     expect(others.map(({ name }) => name)).toEqual(names);
   });
 
