@@ -56,8 +56,8 @@ class _Configured:
         """Creates a client. It connects on the first call.
 
         `address` is host:port, https://host:port or unix:/path. Default: ONCEWARD_ADDRESS, or else 127.0.0.1:7600. The
-        credentials default to environment variables, which the README lists. Other options are the defaults of every
-        call.
+        credentials default to environment variables: see docs/security.md#client-credentials. Other options are the
+        defaults of every call.
         """
         tls = ca, certificate, private_key
         self._endpoint = Endpoint(address, token=token, token_file=token_file, tls=tls, plaintext=plaintext)
