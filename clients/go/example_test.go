@@ -75,6 +75,10 @@ func ExampleClient_WithLease() {
 
 func Example_http() {
 	charges := http.NotFoundHandler()
-	userOf := func(r *http.Request) string { return r.Header.Get("X-User-Id") } // Whose keys they are.
+	type userKey struct{} // Your authentication middleware runs first, and stores the verified user under this key.
+	userOf := func(r *http.Request) string {
+		user, _ := r.Context().Value(userKey{}).(string) // Without a user, the request gets 400.
+		return user
+	}
 	http.Handle("POST /charges", oncewardhttp.IdempotencyKey(client, userOf)(charges))
 }
