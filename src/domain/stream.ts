@@ -139,8 +139,8 @@ function rejectionReason(
   // Another record holds the reservation. Once its lease has lapsed, a higher sequence may overtake it in the modes
   // that allow gaps. In mode `exact` any record may overtake it, because a caller there retries under a new key, so the
   // record that holds the reservation would never be finished.
-  const passes = mode === "exact" || (mode !== "strict_next" && isAfter(ordering, held));
-  return live || !passes ? "stream_busy" : undefined;
+  const overtakes = mode === "exact" || (mode !== "strict_next" && isAfter(ordering, held));
+  return live || !overtakes ? "stream_busy" : undefined;
 }
 
 type Position = Pick<Reservation, "sequence" | "tiebreak">;

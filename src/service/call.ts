@@ -58,7 +58,7 @@ export async function runCall<Request extends object, Response>(
   const { caller, span, ended } = startCallSpan(deps, call.path, call.caller);
   if (call.part !== undefined) span?.set({ "onceward.call": call.part });
   try {
-    const work = () => admitted(deps, call, caller);
+    const work = () => authorizeAndRun(deps, call, caller);
     const response = await (span === undefined
       ? work()
       : deps.tracing.within(span, { batch: "items" in call.request }, work));
@@ -72,7 +72,7 @@ export async function runCall<Request extends object, Response>(
 }
 
 /** Authorizes and validates the call, and queues it if it contains Begins. */
-function admitted<Request extends object, Response>(
+function authorizeAndRun<Request extends object, Response>(
   deps: ServiceDeps,
   call: IncomingCall<Request, Response>,
   caller: Caller,
@@ -82,12 +82,12 @@ function admitted<Request extends object, Response>(
   deps.access.authorize(caller.identity, rpc.role, rpc.scope(request));
   checkUtf8(message);
   const begins = rpc.begins?.(request) ?? 0;
-  if (begins === 0) return inFlight(deps, call, rpc, caller);
-  return deps.begins.run(begins, caller, () => inFlight(deps, call, rpc, caller));
+  if (begins === 0) return runWithinLimits(deps, call, rpc, caller);
+  return deps.begins.run(begins, caller, () => runWithinLimits(deps, call, rpc, caller));
 }
 
 /** Runs the handler within the limits on concurrent calls and on response memory. */
-async function inFlight<Request extends object, Response>(
+async function runWithinLimits<Request extends object, Response>(
   deps: ServiceDeps,
   { path, part, request, budget }: IncomingCall<Request, Response>,
   rpc: Rpc<Request, Response>,

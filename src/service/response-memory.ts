@@ -52,16 +52,16 @@ export class ResponseMemory implements ResponseBudget {
   /** Bytes that running calls have reserved. */
   #expected = 0;
   /** The largest recent result, bytes. */
-  #longest: number;
+  #largestResult: number;
   /** The calls that wait for memory, in arrival order. */
-  readonly #line: Waiter[] = [];
+  readonly #queue: Waiter[] = [];
   #cancelTimer: (() => void) | undefined;
   /** True from a timeout of the waiters until a response is read. Meanwhile a call that does not fit is rejected. */
   #stuck = false;
 
   /** @param resultMax The largest allowed result, bytes. It is the estimate until real results have been seen. */
   constructor(resultMax: number) {
-    this.#longest = resultMax;
+    this.#largestResult = resultMax;
   }
 
   /**
@@ -73,21 +73,21 @@ export class ResponseMemory implements ResponseBudget {
   }
 
   expect(results: number): number {
-    return Math.min(results * Math.ceil(this.#longest), MESSAGE_BYTES_MAX);
+    return Math.min(results * Math.ceil(this.#largestResult), MESSAGE_BYTES_MAX);
   }
 
   observe(bytes: number): void {
-    this.#longest = Math.max(bytes, this.#longest * (1 - 1 / DECAY_RESULTS));
+    this.#largestResult = Math.max(bytes, this.#largestResult * (1 - 1 / DECAY_RESULTS));
   }
 
   enter(bytes: number): Promise<void> | undefined {
-    if (this.#line.length === 0 && this.#fits(bytes)) {
+    if (this.#queue.length === 0 && this.#fits(bytes)) {
       this.#expected += bytes;
       return undefined;
     }
     if (this.#stuck) throw overloaded();
     const { promise, resolve, reject } = Promise.withResolvers<void>();
-    this.#line.push({ bytes, start: resolve, reject });
+    this.#queue.push({ bytes, start: resolve, reject });
     this.#startWaiters();
     return promise;
   }
@@ -115,21 +115,21 @@ export class ResponseMemory implements ResponseBudget {
   }
 
   #startWaiters(): void {
-    for (let next = this.#line[0]; next !== undefined && this.#fits(next.bytes); next = this.#line[0]) {
-      this.#line.shift();
+    for (let next = this.#queue[0]; next !== undefined && this.#fits(next.bytes); next = this.#queue[0]) {
+      this.#queue.shift();
       this.#expected += next.bytes;
       next.start();
     }
     // Start the timeout only if unread responses alone block the waiters. Running calls end within the store's timeout,
     // but a caller may never read its response.
-    if (this.#line.length > 0 && this.#expected === 0)
+    if (this.#queue.length > 0 && this.#expected === 0)
       this.#cancelTimer ??= runAfter(UNREAD_MS_MAX, () => this.#rejectWaiters());
   }
 
   #rejectWaiters(): void {
     this.#cancelTimer = undefined;
     this.#stuck = true;
-    for (const { bytes, reject } of this.#line.splice(0)) {
+    for (const { bytes, reject } of this.#queue.splice(0)) {
       this.#expected += bytes; // `leave` subtracts it again
       reject(overloaded());
     }

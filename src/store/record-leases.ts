@@ -40,7 +40,7 @@ const LEASE_TOTAL_MS = durationMs(36_500 * 86_400_000);
 /** Matches any lease. */
 const ANY_TOKEN = fencingToken(0n);
 
-/** Length of the renewal that `#checkTombstone` sends to test a token, ms. */
+/** Length of the renewal that `#checkAfterForcedRelease` sends to test a token, ms. */
 const PROBE_LEASE_MS = durationMs(1);
 
 /** Describes for operators, by kind of store, what keeps the fencing tokens increasing. */
@@ -163,7 +163,7 @@ export class RecordLeases implements LeaseStore {
   async checkFence(at: LeaseAddress, token: FencingToken): Promise<CheckFenceOutcome> {
     const address = leaseRecordAddress(at);
     const found = await this.#store.get(address);
-    if (found.kind === "not_found") return this.#checkTombstone(address, token);
+    if (found.kind === "not_found") return this.#checkAfterForcedRelease(address, token);
     const known = found.record.token;
     if (token > known) throw unknownToken();
     return { kind: token === known ? "current" : "stale" };
@@ -175,7 +175,7 @@ export class RecordLeases implements LeaseStore {
    * lease that was acquired meanwhile: that lease has a new token, and even if the caller guessed it, the renewal is
    * for 1 ms.
    */
-  async #checkTombstone(address: RecordAddress, token: FencingToken): Promise<CheckFenceOutcome> {
+  async #checkAfterForcedRelease(address: RecordAddress, token: FencingToken): Promise<CheckFenceOutcome> {
     const probe = { token, leaseMs: PROBE_LEASE_MS, leaseTotalMs: LEASE_TOTAL_MS, retention: RETENTION };
     const { kind } = await this.#store.renew(address, probe);
     switch (kind) {

@@ -10,12 +10,12 @@ export interface HeldAttempt {
   readonly fencingToken: string;
 }
 
-const UNGUARDED = "0";
+const NO_TOKEN = "0";
 
 /** How long a Release is retried, ms. */
-const RELEASE_MS = 2000;
+const RELEASE_RETRY_MS = 2000;
 
-const LOST_FOR = {
+const LOSS_REASONS = {
   FENCED: "another attempt took over, or an operator deleted the record",
   FINISHED: "another client finished the attempt",
   NOT_FOUND: "the record no longer exists",
@@ -24,11 +24,11 @@ const LOST_FOR = {
 /** Renews the lease once, for a heartbeat. */
 export async function renewAttempt(held: HeldAttempt, timeoutMs: number, signal: AbortSignal): Promise<Renewal> {
   const { call, address, fencingToken } = held;
-  if (fencingToken === UNGUARDED) return { kind: "renewed", validMs: Number.POSITIVE_INFINITY };
+  if (fencingToken === NO_TOKEN) return { kind: "renewed", validMs: Number.POSITIVE_INFINITY };
   const { outcome, leaseMs } = await call("IdempotencyService/Renew", { address, fencingToken }, { timeoutMs, signal });
   if (outcome === "RENEWED") return { kind: "renewed", validMs: Number(leaseMs) };
-  const known: Readonly<Record<string, string>> = LOST_FOR;
-  return { kind: "lost", why: known[outcome] ?? `the sidecar returned ${outcome}` };
+  const reasons: Readonly<Record<string, string>> = LOSS_REASONS;
+  return { kind: "lost", why: reasons[outcome] ?? `the sidecar returned ${outcome}` };
 }
 
 /**
@@ -37,11 +37,11 @@ export async function renewAttempt(held: HeldAttempt, timeoutMs: number, signal:
  */
 export async function completeAttempt(
   { call, address, fencingToken }: HeldAttempt,
-  how: Omit<RpcRequest<"IdempotencyService/Complete">, "address" | "fencingToken">,
+  completion: Omit<RpcRequest<"IdempotencyService/Complete">, "address" | "fencingToken">,
   retry: RetryOptions,
 ): Promise<Messages["CompleteResponse"] | undefined> {
-  if (fencingToken === UNGUARDED) return undefined;
-  const request = { ...how, address, fencingToken };
+  if (fencingToken === NO_TOKEN) return undefined;
+  const request = { ...completion, address, fencingToken };
   return await callUntilAnswered((timeoutMs) => call("IdempotencyService/Complete", request, { timeoutMs }), {
     ...retry,
     retriesUnauthenticated: true,
@@ -55,11 +55,11 @@ export const LEFT_BEHIND =
 
 /** Releases an attempt that ran nothing, so that the next can start immediately. Returns false without a response. */
 export async function releaseAttempt({ call, address, fencingToken }: HeldAttempt): Promise<boolean> {
-  if (fencingToken === UNGUARDED) return true;
+  if (fencingToken === NO_TOKEN) return true;
   try {
     const request = { address, fencingToken };
     await callUntilAnswered((timeoutMs) => call("IdempotencyService/Release", request, { timeoutMs }), {
-      forMs: RELEASE_MS,
+      forMs: RELEASE_RETRY_MS,
     });
     return true;
   } catch (error) {

@@ -8,7 +8,7 @@ import type { CallSidecar } from "../sidecar.ts";
 import { releaseAttempt } from "./attempt.ts";
 
 /** How long to try to find an attempt whose Begin got no response, ms. */
-const ORPHAN_MS = 2000;
+const FIND_ATTEMPT_MS = 2000;
 /** The messages of grpc-js for a call that was never sent. */
 const NOT_SENT = /No connection established|Name resolution failed/;
 
@@ -92,7 +92,7 @@ async function releaseOrphan(begin: BeginCall): Promise<boolean> {
   const again = { ...request, waitMs: 0 };
   try {
     const response = await callUntilAnswered((tryMs) => call("IdempotencyService/Begin", again, { timeoutMs: tryMs }), {
-      forMs: ORPHAN_MS,
+      forMs: FIND_ATTEMPT_MS,
     });
     return await releaseIfOwn(begin, response);
   } catch (error) {

@@ -15,7 +15,7 @@ import { flushAndGetStatus } from "./replay.ts";
 import { toResult } from "./result.ts";
 
 /** Time after which a message explains what the command is waiting for, ms. */
-const SILENCE_MS = 5000;
+const NOTICE_DELAY_MS = 5000;
 
 export interface ConclusionOptions extends ConnectionOptions {
   /** After a lapse the next call runs the command again. */
@@ -46,7 +46,7 @@ export async function conclude(
     return endAs(signal);
   }
   const response = await complete(held, code, relay, options);
-  if (response !== undefined && !isKept(response)) return EXIT_CODE.no;
+  if (response !== undefined && !checkStored(response)) return EXIT_CODE.no;
   if (response?.resultOmitted) {
     printError(`the output, ${relay.size} bytes, is too large to store: later calls get only the exit status`);
   }
@@ -66,7 +66,7 @@ async function complete(held: HeldAttempt, status: number, relay: OutputRelay, o
   const interruption = new Interruption();
   const ended = `the command has run and exited with ${status}, which is not recorded`;
   const retrying = `retrying for up to ${formatDuration(options.completeTimeout)}`;
-  const cancelTimer = runAfter(SILENCE_MS, () => printError(`${ended}: ${retrying}`));
+  const cancelTimer = runAfter(NOTICE_DELAY_MS, () => printError(`${ended}: ${retrying}`));
   const retry = { forMs: options.completeTimeout, tryMs: options.timeout, signal: interruption.signal };
   try {
     const tombstoneRetentionMs = options.tombstoneRetention ?? 0;
@@ -84,7 +84,7 @@ async function complete(held: HeldAttempt, status: number, relay: OutputRelay, o
 }
 
 /** True if the result was stored, so that later callers get it. Prints a message for any unusual outcome. */
-function isKept(response: Messages["CompleteResponse"]): boolean {
+function checkStored(response: Messages["CompleteResponse"]): boolean {
   const { exit, meaning } = completionOutcomeText(response);
   if (exit === EXIT_CODE.done) return true;
   printError(`${printable(response.outcome)}: the command has run, but ${meaning}`);

@@ -36,7 +36,7 @@ export async function runAttempt(held: HeldAttempt, started: Started): Promise<n
     renew: (timeoutMs, signal) => renewAttempt(held, timeoutMs, signal),
   });
   const relay = new OutputRelay(openStdout(), { keptBytesMax: OUTPUT_BYTES_MAX });
-  const env = { ...process.env, ...describe(held, started) };
+  const env = { ...process.env, ...attemptEnv(held, started) };
   try {
     const outcome = await runWhileHeld(heartbeat, { command, env, input, onOutput: relay.read });
     if (outcome.hasRun) return await conclude(held, outcome, relay, started.options);
@@ -50,7 +50,7 @@ export async function runAttempt(held: HeldAttempt, started: Started): Promise<n
 }
 
 /** The environment variables that describe the attempt to the command. */
-function describe({ address, fencingToken }: HeldAttempt, { maybeExecuted }: Started): NodeJS.ProcessEnv {
+function attemptEnv({ address, fencingToken }: HeldAttempt, { maybeExecuted }: Started): NodeJS.ProcessEnv {
   return {
     ONCEWARD_NAMESPACE: address.namespace,
     ONCEWARD_OPERATION: address.operation,

@@ -58,11 +58,11 @@ export async function startChild(line: CommandLine): Promise<Child> {
       return false;
     }
   };
-  const last = () => void signal("SIGKILL");
-  process.once("exit", last);
+  const killOnExit = () => void signal("SIGKILL");
+  process.once("exit", killOnExit);
   const ended = new Promise<Ended>((resolve) => {
     child.once("exit", (code, name) => {
-      process.off("exit", last);
+      process.off("exit", killOnExit);
       resolve({ status: code ?? (name === null ? SIGNALLED : statusOfSignal(name)), signal: name ?? undefined });
     });
   });

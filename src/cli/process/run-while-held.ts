@@ -17,8 +17,8 @@ const GRACE = { share: 1 / 5, min: 200, max: 15_000 };
  * How long to wait for the command's remaining processes to exit, and how often to check, ms. The wait is limited
  * because a container may never reap them.
  */
-const CLEAR_MS_MAX = 200;
-const CLEAR_POLL_MS = 5;
+const EXIT_WAIT_MS = 200;
+const EXIT_POLL_MS = 5;
 
 export interface Outcome {
   /** False if the lease was lost before the command was started. */
@@ -58,7 +58,7 @@ export async function runWhileHeld(heartbeat: Heartbeat, line: CommandLine): Pro
   } finally {
     stopChecks();
     heartbeat.close();
-    await group.clear();
+    await group.killRemaining();
     signalsOff();
     process.off("SIGTSTP", group.suspend);
   }
@@ -130,9 +130,9 @@ class Group {
   }
 
   /** Kills the remaining processes of the group, before the lease is released. */
-  async clear(): Promise<void> {
-    const end = monotonicMs() + CLEAR_MS_MAX;
-    while (this.#child?.signal("SIGKILL") && monotonicMs() < end) await sleep(CLEAR_POLL_MS);
+  async killRemaining(): Promise<void> {
+    const end = monotonicMs() + EXIT_WAIT_MS;
+    while (this.#child?.signal("SIGKILL") && monotonicMs() < end) await sleep(EXIT_POLL_MS);
   }
 }
 

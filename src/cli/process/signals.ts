@@ -13,20 +13,20 @@ export function onSignals(listener: (name: NodeJS.Signals) => void): () => void 
 
 /** Watches for a termination signal until it is closed. */
 export class Interruption {
-  readonly #asked = new AbortController();
+  readonly #controller = new AbortController();
   readonly #off: () => void;
   #by: NodeJS.Signals | undefined;
 
   constructor() {
     this.#off = onSignals((name) => {
       this.#by ??= name;
-      this.#asked.abort();
+      this.#controller.abort();
     });
   }
 
   /** Aborted when the first signal comes. */
   get signal(): AbortSignal {
-    return this.#asked.signal;
+    return this.#controller.signal;
   }
 
   /** The signal that came first. */

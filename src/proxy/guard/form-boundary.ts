@@ -38,9 +38,9 @@ export class BoundaryFilter {
       this.#hash.update(left.subarray(0, offset + "--".length));
       left = left.subarray(offset + this.#delimiter.length);
     }
-    const sure = Math.max(left.length - this.#delimiter.length + 1, 0);
-    this.#hash.update(left.subarray(0, sure));
-    this.#rest = Buffer.from(left.subarray(sure));
+    const hashableEnd = Math.max(left.length - this.#delimiter.length + 1, 0);
+    this.#hash.update(left.subarray(0, hashableEnd));
+    this.#rest = Buffer.from(left.subarray(hashableEnd));
   }
 
   end(): void {

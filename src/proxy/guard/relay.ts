@@ -94,7 +94,7 @@ export class ResponseRelay {
   #sendEnd(): void {
     const { rawTrailers } = this.#upstreamResponse;
     if (this.#response.destroyed) return;
-    this.#begin();
+    this.#writeHead();
     if (rawTrailers.length > 0) this.#response.addTrailers(inPairs(rawTrailers));
     const [piece, ...more] = this.#unsent;
     if (piece === undefined) this.#response.end();
@@ -135,7 +135,7 @@ export class ResponseRelay {
 
   #sendHead(): void {
     if (this.#hasEnded || this.#response.destroyed) return;
-    this.#begin();
+    this.#writeHead();
     flushHead(this.#response);
   }
 
@@ -143,7 +143,7 @@ export class ResponseRelay {
     const pieces = this.#unsent;
     this.#unsent = [];
     if (this.#response.destroyed) return;
-    this.#begin();
+    this.#writeHead();
     const hasRoom = pieces.map((piece) => this.#response.write(piece)).every((written) => written);
     // A body within `keepMax` is in memory anyway, so the upstream is paused for a slow client only beyond that size.
     if (hasRoom || this.#kept !== undefined) return;
@@ -155,7 +155,7 @@ export class ResponseRelay {
     this.#response.on("drain", resume).on("close", resume);
   }
 
-  #begin(): void {
+  #writeHead(): void {
     if (this.#response.headersSent) return;
     writeResponseHead(this.#response, this.#upstreamResponse, this.#headers);
   }

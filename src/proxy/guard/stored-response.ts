@@ -22,7 +22,7 @@ const STATUS = "status";
 const STREAMED = "streamed";
 /** The metadata name that marks the guard's own 502, stored in place of a response. */
 const OWN_ERROR = "guard-error";
-const REPLAYED: ReadonlySet<string> = new Set(["idempotent-replayed"]);
+const REPLAYED_HEADER: ReadonlySet<string> = new Set(["idempotent-replayed"]);
 const HEADER = "header:";
 /** The metadata prefix for a header whose value is not UTF-8. HTTP allows such values, but metadata does not. */
 const HEADER_BASE64 = "header-base64:";
@@ -149,7 +149,13 @@ export async function replayResponse(
   if (response.closed) return true;
   const length = status === 204 || status === 304 ? [] : ["Content-Length", String(readable.body.length)];
   const cors = OWN_ERROR in metadata ? corsHeadersForError(request, route.key) : [];
-  const sent = [...exposed(without(readable.headers, REPLAYED)), ...cors, ...length, "Idempotent-Replayed", "true"];
+  const sent = [
+    ...exposed(without(readable.headers, REPLAYED_HEADER)),
+    ...cors,
+    ...length,
+    "Idempotent-Replayed",
+    "true",
+  ];
   response.writeHead(status, status < 400 ? sent : [...withoutRetry(sent, route.preset)]);
   response.end(readable.body);
   return true;
@@ -188,6 +194,6 @@ function accepts({ headers }: IncomingMessage, coding: string): boolean {
 
 /** Lets cross-origin pages read the guard's headers, if the upstream allows them to read the response. */
 function exposed(headers: readonly string[]): readonly string[] {
-  const isShared = headers.some((name, n) => n % 2 === 0 && name.toLowerCase() === "access-control-allow-origin");
-  return isShared ? [...headers, "Access-Control-Expose-Headers", EXPOSED_HEADERS] : headers;
+  const isCrossOrigin = headers.some((name, n) => n % 2 === 0 && name.toLowerCase() === "access-control-allow-origin");
+  return isCrossOrigin ? [...headers, "Access-Control-Expose-Headers", EXPOSED_HEADERS] : headers;
 }

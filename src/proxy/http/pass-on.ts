@@ -12,7 +12,7 @@ import { endToEnd, inPairs, lengthLast, type RawHeaders, without } from "./heade
 const COPIED_BYTES_MAX = 16 * 1024;
 
 /** How long a closing connection waits for the rest of an upload, ms. */
-const REST_MS_MAX = 1000;
+const UPLOAD_WAIT_MS = 1000;
 
 const NOTHING = Buffer.alloc(0);
 export const TRAILER: ReadonlySet<string> = new Set(["trailer"]);
@@ -45,15 +45,15 @@ export function flushHead(to: ClientRequest | ServerResponse): void {
 /**
  * Ends a response that will close its connection, after waiting briefly for the client to finish its upload. Closing
  * during the upload would reset the connection, and the client would not read the response.
- * @param isPatient keeps waiting for as long as the upload makes progress
+ * @param waitsWhileUploading keeps waiting for as long as the upload makes progress
  */
-export function endAfterUpload(response: ServerResponse, isPatient = false): void {
+export function endAfterUpload(response: ServerResponse, waitsWhileUploading = false): void {
   const { req: request } = response;
   const end = () => void response.end();
   const wait = () => {
     const before = request.socket.bytesRead;
-    const check = () => (isPatient && request.socket.bytesRead > before ? wait() : end());
-    cancel = afterRunning(REST_MS_MAX, check);
+    const check = () => (waitsWhileUploading && request.socket.bytesRead > before ? wait() : end());
+    cancel = afterRunning(UPLOAD_WAIT_MS, check);
   };
   let cancel = () => {};
   if (request.complete || response.closed) end();

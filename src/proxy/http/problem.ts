@@ -147,11 +147,11 @@ export function sendProblem(response: ServerResponse, problem: Problem): void {
   if (response.headersSent || response.closed) return;
   serverSpanOf(request)?.set({ "onceward.http.problem": problem.name });
   const { status, headers, text } = problemResponse(request, problem);
-  const isCutShort = !request.complete && mayHaveLongRest(request);
-  response.writeHead(status, isCutShort ? [...headers, "connection", "close"] : [...headers]);
+  const closesConnection = !request.complete && mayHaveLongRest(request);
+  response.writeHead(status, closesConnection ? [...headers, "connection", "close"] : [...headers]);
   const body = request.method === "HEAD" ? "" : text;
   request.resume();
-  if (!isCutShort) {
+  if (!closesConnection) {
     response.end(body);
     return;
   }

@@ -65,7 +65,7 @@ const UPSTREAM_MS_MAX = 10 * 60_000;
 /** Maximum size of an unverified body that is parsed, bytes. Slack's certificate check has two short fields. */
 const SSL_CHECK_BYTES_MAX = 1024;
 const NOT_PARSED: ParsedBody = { payload: undefined, isPlain: false };
-const OWN_LENGTH: ReadonlySet<string> = new Set(["content-length", "trailer"]);
+const FRAMING_HEADERS: ReadonlySet<string> = new Set(["content-length", "trailer"]);
 
 /** Responds to a delivery, and counts its result. It never rejects. */
 export async function handleDelivery(tools: DeliveryTools, exchange: Exchange): Promise<void> {
@@ -390,5 +390,5 @@ function sendUpstreamResponse(response: ServerResponse, { status, headers, body 
   if (response.closed) return;
   const length = status === 204 || status === 304 ? [] : ["Content-Length", String(body.length)];
   response.sendDate = false;
-  response.writeHead(status, [...without(endToEnd(headers), OWN_LENGTH), ...length]).end(body);
+  response.writeHead(status, [...without(endToEnd(headers), FRAMING_HEADERS), ...length]).end(body);
 }

@@ -13,7 +13,7 @@ const AFTER_MISMATCH_MS = 1000;
 /** The webhook or inbox target that has the secrets. `path` names it in the log. */
 export type SecretOwner = Pick<WebhookSettings, "path" | "sender" | "secrets" | "secret_sources">;
 
-interface Known<Value> {
+interface Cached<Value> {
   readonly values: readonly Value[];
   /** When the files were read, on the monotonic clock, ms. */
   readonly readAt: number;
@@ -22,8 +22,8 @@ interface Known<Value> {
 /** The secrets of all webhooks and targets. Those in files may change without a restart. */
 export class SecretFiles {
   readonly #logger: Logger;
-  readonly #secrets = new WeakMap<SecretOwner, Known<WebhookSecret>>();
-  readonly #headers = new WeakMap<TargetSettings, Known<string>>();
+  readonly #secrets = new WeakMap<SecretOwner, Cached<WebhookSecret>>();
+  readonly #headers = new WeakMap<TargetSettings, Cached<string>>();
 
   constructor(logger: Logger) {
     this.#logger = logger;
@@ -42,11 +42,11 @@ export class SecretFiles {
 
   /** The values of the extra headers that an inbox target is configured to receive, such as its credentials. */
   headerValuesOf(target: TargetSettings): readonly string[] {
-    const known = this.#headers.get(target) ?? { values: target.header_values, readAt: Number.NEGATIVE_INFINITY };
-    if (target.headers.length === 0 || monotonicMs() - known.readAt < FRESH_MS) return known.values;
+    const cached = this.#headers.get(target) ?? { values: target.header_values, readAt: Number.NEGATIVE_INFINITY };
+    if (target.headers.length === 0 || monotonicMs() - cached.readAt < FRESH_MS) return cached.values;
     const sources = target.headers.map(({ source }) => source);
     const read = reread(
-      known,
+      cached,
       sources,
       (source) => readHeaderValue(source, {}),
       (err) => {
@@ -58,10 +58,10 @@ export class SecretFiles {
   }
 
   #readSecrets(owner: SecretOwner, freshMs: number): readonly WebhookSecret[] {
-    const known = this.#secrets.get(owner) ?? { values: owner.secrets, readAt: Number.NEGATIVE_INFINITY };
-    if (monotonicMs() - known.readAt < freshMs) return known.values;
+    const cached = this.#secrets.get(owner) ?? { values: owner.secrets, readAt: Number.NEGATIVE_INFINITY };
+    if (monotonicMs() - cached.readAt < freshMs) return cached.values;
     const read = reread(
-      known,
+      cached,
       owner.secret_sources,
       (source) => readSecret(source, owner.sender, {}),
       (err) => {
@@ -75,11 +75,11 @@ export class SecretFiles {
 
 /** Reads again the values that come from files. If a file is unreadable or invalid, its previous value is kept. */
 function reread<Value>(
-  { values }: Known<Value>,
+  { values }: Cached<Value>,
   sources: readonly SecretSource[],
   read: (source: SecretSource) => Value,
   onError: (error: unknown) => void,
-): Known<Value> {
+): Cached<Value> {
   if (!sources.some(({ kind }) => kind === "file")) return { values, readAt: Number.POSITIVE_INFINITY };
   const current = values.map((value, n) => {
     const source = sources[n];

@@ -85,16 +85,16 @@ export function serveKeepAlive(
 class UpdateSender {
   readonly #call: Call;
   #blocked = false;
-  #held: { readonly update: LeaseUpdate; readonly heldAt: number } | undefined;
+  #pending: { readonly update: LeaseUpdate; readonly since: number } | undefined;
 
   constructor(call: Call) {
     this.#call = call;
     call.on("drain", () => {
       this.#blocked = false;
       call.resume();
-      const held = this.#held;
-      this.#held = undefined;
-      if (held !== undefined) this.send(aged(held.update, monotonicMs() - held.heldAt));
+      const pending = this.#pending;
+      this.#pending = undefined;
+      if (pending !== undefined) this.send(aged(pending.update, monotonicMs() - pending.since));
     });
   }
 
@@ -102,7 +102,7 @@ class UpdateSender {
     const call = this.#call;
     if (call.cancelled) return;
     if (this.#blocked && update.kind === "renewed") {
-      this.#held = { update, heldAt: monotonicMs() };
+      this.#pending = { update, since: monotonicMs() };
       return;
     }
     this.#blocked = !call.write(keepAliveResponse(update));

@@ -68,11 +68,11 @@ export async function begin(
     if (outcome.kind === "started") return respond(deps, prepared, outcome);
     return responseOf(outcome, retryAfter(deps, outcome));
   }
-  const progress = { hasResponded: false };
+  const progress = { sawOtherAttempt: false };
   try {
     return respond(deps, prepared, await beginOrWait({ store, waiting: deps.waiting }, prepared, caller, progress));
   } catch (error) {
-    return afterStoreError(deps, prepared, error, progress.hasResponded);
+    return afterStoreError(deps, prepared, error, progress.sawOtherAttempt);
   }
 }
 
@@ -145,18 +145,18 @@ export function prepareBegin(
 
 /**
  * Calls the store, and again while another attempt is running and `waitMs` has not passed. During such a wait it sets
- * `progress.hasResponded`, so that after a store error the caller knows that another attempt was seen.
+ * `progress.sawOtherAttempt`, so that after a store error the caller knows that another attempt was seen.
  */
 function beginOrWait(
   { store, waiting }: Pick<ServiceDeps, "waiting"> & { readonly store: BeginStore },
   { at, command, waitMs }: PreparedBegin,
   caller: Caller,
-  progress: { hasResponded: boolean },
+  progress: { sawOtherAttempt: boolean },
 ): Promise<BeginOutcome> {
   if (waitMs === 0) return store.begin(at, command);
   return waiting.until(at, waitMs, caller, async (notifyWhenEnded) => {
-    const outcome = await store.begin(at, command, { notifyWhenEnded, isRepeat: progress.hasResponded });
-    progress.hasResponded = true;
+    const outcome = await store.begin(at, command, { notifyWhenEnded, isRepeat: progress.sawOtherAttempt });
+    progress.sawOtherAttempt = true;
     const isRunning = outcome.kind === "in_progress";
     return { value: outcome, validForMs: isRunning ? timeLeft(outcome.record.leaseUntil, outcome.now) : undefined };
   });
@@ -171,11 +171,11 @@ async function afterStoreError(
   deps: ServiceDeps,
   prepared: PreparedBegin,
   error: unknown,
-  hasResponded: boolean,
+  sawOtherAttempt: boolean,
 ): Promise<BeginResponse> {
   const { at, command } = prepared;
   const isDamaged = error instanceof OncewardError && error.code === "STORE_DAMAGED";
-  if (!isDamaged || at.stream === "") return unguardedStart(deps, prepared, error, hasResponded);
+  if (!isDamaged || at.stream === "") return unguardedStart(deps, prepared, error, sawOtherAttempt);
   // This fails too if the record is corrupt rather than the stream.
   const found = await deps.store.get(at);
   if (found.kind !== "found") throw error;
@@ -189,18 +189,18 @@ async function afterStoreError(
 /**
  * Lets the effect run "unguarded", that is, without a record and so without deduplication, if the store is unavailable
  * and the namespace has `fail_open`.
- * @param hasResponded The store has already reported another running attempt to this Begin, so the effect must not run.
+ * @param sawOtherAttempt The store has already reported another running attempt to this Begin, so the effect must not run.
  * @throws `error` if the effect must not run without a record.
  */
 function unguardedStart(
   deps: ServiceDeps,
   { at, command }: PreparedBegin,
   error: unknown,
-  hasResponded: boolean,
+  sawOtherAttempt: boolean,
 ): BeginResponse {
   const isUnavailable = error instanceof OncewardError && error.code === "STORE_UNAVAILABLE" && !error.neverFailOpen;
   // An address with a stream always needs the store: its record may be ordered even if this Begin has no sequence.
-  const mustBeGuarded = command.lapsePolicy === "hold" || at.stream !== "" || hasResponded;
+  const mustBeGuarded = command.lapsePolicy === "hold" || at.stream !== "" || sawOtherAttempt;
   if (!policies(deps, at).fail_open || mustBeGuarded || !isUnavailable) throw error;
   observeUnguarded(deps, at, error);
   return { outcome: "STARTED", attempt: { number: 1, attemptId: command.attemptId, unguarded: true } };

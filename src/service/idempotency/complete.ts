@@ -96,17 +96,17 @@ export function prepareComplete(
     kind,
     result: result && toStoredResult(result, deps.settings.result_inline),
     error: kind === "succeeded" ? "" : truncateUtf8(request.error, ERROR_BYTES_MAX),
-    retryAfterMs: isFinal ? durationMs(0) : within(RETRY_AFTER, request.retryAfterMs),
+    retryAfterMs: isFinal ? durationMs(0) : clampMs(RETRY_AFTER, request.retryAfterMs),
     backoff: { base: policy.backoff_base, cap: policy.backoff_cap },
     jitter: deps.random(),
-    retentionMs: isFinal ? within(RETENTION, request.retentionMs) : durationMs(0),
-    retention: retentionOf(policy, isFinal ? within(TOMBSTONE, request.tombstoneRetentionMs) : undefined),
+    retentionMs: isFinal ? clampMs(RETENTION, request.retentionMs) : durationMs(0),
+    retention: retentionOf(policy, isFinal ? clampMs(TOMBSTONE, request.tombstoneRetentionMs) : undefined),
   };
   return { at, command, credential };
 }
 
 /** Parses milliseconds and clamps them to the bounds. 0 means not set, and stays 0. */
-function within({ min, max }: Bounds, value: string): DurationMs {
+function clampMs({ min, max }: Bounds, value: string): DurationMs {
   const ms = Number(value);
   return durationMs(ms === 0 ? 0 : Math.min(Math.max(ms, min), max));
 }

@@ -61,8 +61,8 @@ async function tryOnce(quorum: Quorum, attempt: AcquireTry, deadline: Deadline):
   const { ttlMs, owner } = attempt.command;
   const sentAt = monotonicMs();
   const count = await voteCount(quorum, attempt);
-  if (!count.won) return refusal(quorum, count);
-  const resumed = await resumable(quorum, count);
+  if (!count.won) return outcomeOfLostVote(quorum, count);
+  const resumed = await findEarlierAcquisition(quorum, count);
   if (resumed !== undefined) {
     const validity = validityOf(resumed.leftMs, monotonicMs() - sentAt);
     if (validity > 0) return { kind: "acquired", token: resumed.token, validityMs: durationMs(validity) };
@@ -88,7 +88,7 @@ async function tryOnce(quorum: Quorum, attempt: AcquireTry, deadline: Deadline):
 }
 
 /** Finds this lease if an earlier call acquired it. Waits for the remaining votes only if some node has its token. */
-async function resumable(quorum: Quorum, { replies, all }: VoteCount<Vote>) {
+async function findEarlierAcquisition(quorum: Quorum, { replies, all }: VoteCount<Vote>) {
   const now = findResumed(replies.values(), quorum.majority);
   const isKnown = [...replies.values()].some((vote) => vote.kind === "granted" && vote.token > 0n);
   if (now !== undefined || !isKnown) return now;
@@ -96,7 +96,7 @@ async function resumable(quorum: Quorum, { replies, all }: VoteCount<Vote>) {
   return findResumed(replies.values(), quorum.majority);
 }
 
-async function refusal(quorum: Quorum, { replies, all }: VoteCount<Vote>): Promise<TryOutcome> {
+async function outcomeOfLostVote(quorum: Quorum, { replies, all }: VoteCount<Vote>): Promise<TryOutcome> {
   const early = findHolder(replies.values(), quorum.majority);
   if (early?.isSettled === true) return early.busy;
   await all;

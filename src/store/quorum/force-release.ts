@@ -28,9 +28,9 @@ export async function forceRelease(quorum: Quorum, keys: LeaseKeys): Promise<For
   const deadline = quorum.deadline();
   const known = await readAll(quorum, keys);
   let wasHeld = false;
-  let reached = highest(known.map(({ counter }) => counter));
+  let highestCounter = highest(known.map(({ counter }) => counter));
   for (let round = 0; round < PROPOSALS_MAX && !deadline.isNear; round++) {
-    const token = fencingToken(reached + 1n);
+    const token = fencingToken(highestCounter + 1n);
     const count = await quorum.countAll({
       request: (node) => forceReleaseOn(node, keys, token),
       isFor: ({ behind }) => behind === undefined,
@@ -39,7 +39,7 @@ export async function forceRelease(quorum: Quorum, keys: LeaseKeys): Promise<For
     wasHeld ||= replies.some((reply) => reply.wasHeld);
     if (count.won && !deadline.isOver) return { kind: wasHeld ? "released" : "not_held" };
     quorum.assertMajority(count.replies);
-    reached = highest([token, ...replies.map(({ behind }) => behind ?? token)]);
+    highestCounter = highest([token, ...replies.map(({ behind }) => behind ?? token)]);
   }
   throw quorum.unavailable("the fence could not be raised in time");
 }
@@ -81,12 +81,12 @@ export async function endLease(quorum: Quorum, keys: LeaseKeys, token: FencingTo
 
 async function endLeaseOn(node: LeaseNode, keys: LeaseKeys, { leaseId, token }: LeaseHandle): Promise<string> {
   const { lock, index, ends, last, bucket, resource } = keys;
-  const proof = [leaseId, String(token), String(token + 1n)];
+  const leaseArgs = [leaseId, String(token), String(token + 1n)];
   return nodeReplyTag(
     await node.request(
       "end-lease",
       [lock, FENCE_KEY, index, ends, last],
-      [bucket, ...proof, resource, LAST_TOKEN_RETENTION_MS],
+      [bucket, ...leaseArgs, resource, LAST_TOKEN_RETENTION_MS],
     ),
   );
 }

@@ -20,7 +20,7 @@ export interface LeaseHistoryDeps {
 export class LeaseHistory {
   readonly #deps: LeaseHistoryDeps;
   /** When the record store was asked and reported no lease so far, by {@link monotonicMs}; otherwise undefined. */
-  #firstSince: number | undefined;
+  #noLeaseAsOf: number | undefined;
   #isQuerying = false;
   #hasResponded = false;
 
@@ -32,7 +32,7 @@ export class LeaseHistory {
   areFirst(views: readonly NodeView[]): boolean {
     const { majority } = this.#deps;
     if (views.filter(({ probe }) => probe !== undefined).length >= majority) void this.#request();
-    const since = this.#firstSince;
+    const since = this.#noLeaseAsOf;
     if (since === undefined) return false;
     // A sidecar that has granted a lease since then has marked a majority, which a probe would have found.
     const unused = views.filter(({ probe, seenForMs }) => {
@@ -48,7 +48,7 @@ export class LeaseHistory {
     this.#isQuerying = true;
     const sentAt = monotonicMs();
     try {
-      if (await firstLeases(nodes.map(({ address }) => address).join())) this.#firstSince = sentAt;
+      if (await firstLeases(nodes.map(({ address }) => address).join())) this.#noLeaseAsOf = sentAt;
       this.#hasResponded = true;
       onResponse();
     } catch {

@@ -12,7 +12,7 @@ const FIELDS_PER_LOCK = 6;
 interface Locks {
   readonly locks: readonly (Parameters<typeof findLease>[0][number] & { readonly resource: string })[];
   /** The last name that the node has read; undefined if it has read all. */
-  readonly lookedTo: string | undefined;
+  readonly lastRead: string | undefined;
 }
 
 /** Lists leases by name of resource. Each node reads `limit` names, held or not, so a page may be short. */
@@ -28,16 +28,16 @@ export async function listLeases(
   });
   quorum.assertMajority(replies);
   const pages = [...replies.values()];
-  const [bound] = pages.flatMap(({ lookedTo }) => (lookedTo === undefined ? [] : [lookedTo])).sort(byBytes);
+  const [pageEnd] = pages.flatMap(({ lastRead }) => (lastRead === undefined ? [] : [lastRead])).sort(byBytes);
   const within = pages
     .flatMap(({ locks }) => locks)
-    .filter(({ resource }) => bound === undefined || byBytes(resource, bound) <= 0);
+    .filter(({ resource }) => pageEnd === undefined || byBytes(resource, pageEnd) <= 0);
   const byName = [...Map.groupBy(within, ({ resource }) => resource)].sort(([a], [b]) => byBytes(a, b));
   const leases = byName.flatMap(([resource, locks]) => {
     const lease = findLease(locks, { namespace, resource }, quorum.majority);
     return lease === undefined ? [] : [lease];
   });
-  return { leases, next: bound === undefined ? "" : Buffer.from(bound).toString("base64url") };
+  return { leases, next: pageEnd === undefined ? "" : Buffer.from(pageEnd).toString("base64url") };
 }
 
 async function listOn(
@@ -57,7 +57,7 @@ async function listOn(
       leftMs: leftOf(left),
     };
   });
-  return { locks, lookedTo: hasMore === 1 ? textOf(last) : undefined };
+  return { locks, lastRead: hasMore === 1 ? textOf(last) : undefined };
 }
 
 /** Compares names as Redis sorts them. */

@@ -19,7 +19,7 @@ const PROBE_AGAIN_MS = 500;
 /** How often voting nodes are probed, ms. A node that stops syncing every write must be marked before it restarts. */
 const INSPECT_EVERY_MS = 1000;
 /** How often a starting store checks whether its nodes vote yet, ms. */
-const FIRST_DECISION_MS = 5;
+const STARTUP_POLL_MS = 5;
 
 export interface NodeMonitorDeps extends Omit<QuorumState, "hasServed" | "weakened" | "areFirst"> {
   readonly nodes: readonly LeaseNode[];
@@ -39,7 +39,7 @@ type Mark = Extract<VoterDecision, { kind: "mark" }>;
 export class NodeMonitor {
   readonly #deps: NodeMonitorDeps;
   readonly #stop: (() => void)[];
-  readonly #since = new Map<string, EpochMs>();
+  readonly #warningSince = new Map<string, EpochMs>();
   /** The last logged reason why each node does not vote; empty if it votes. */
   readonly #logged = new Map<LeaseNode, string>();
   /** All generations of {@link QuorumState.weakened}, from any node. */
@@ -63,8 +63,8 @@ export class NodeMonitor {
   async settled(withinMs: number): Promise<void> {
     const end = monotonicMs() + withinMs;
     const { nodes, majority } = this.#deps;
-    const isSettled = () => nodes.every((node) => node.tried) && nodes.filter((node) => node.votes).length >= majority;
-    while (!isSettled() && monotonicMs() < end) await sleep(FIRST_DECISION_MS);
+    const isReady = () => nodes.every((node) => node.tried) && nodes.filter((node) => node.votes).length >= majority;
+    while (!isReady() && monotonicMs() < end) await sleep(STARTUP_POLL_MS);
   }
 
   warnings(): readonly Warning[] {
@@ -72,10 +72,10 @@ export class NodeMonitor {
       (node.view.probe?.findings ?? []).map(({ code, message }) => ({ code, message: `${node.address}: ${message}` })),
     );
     const current = new Set(found.map(({ message }) => message));
-    for (const message of this.#since.keys()) if (!current.has(message)) this.#since.delete(message);
+    for (const message of this.#warningSince.keys()) if (!current.has(message)) this.#warningSince.delete(message);
     return found.map(({ code, message }) => {
-      const since = this.#since.get(message) ?? this.#deps.clock.now();
-      this.#since.set(message, since);
+      const since = this.#warningSince.get(message) ?? this.#deps.clock.now();
+      this.#warningSince.set(message, since);
       return { code, message, since };
     });
   }
@@ -91,8 +91,8 @@ export class NodeMonitor {
     for (const stop of this.#stop) stop();
   }
 
-  #probeNodes(whom: (node: LeaseNode) => boolean): void {
-    for (const node of this.#deps.nodes.filter(whom)) void node.probe();
+  #probeNodes(isIncluded: (node: LeaseNode) => boolean): void {
+    for (const node of this.#deps.nodes.filter(isIncluded)) void node.probe();
   }
 
   async #decideAll(): Promise<void> {

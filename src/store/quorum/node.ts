@@ -53,13 +53,13 @@ export class LeaseNode {
   #seenAs = "";
   #connected = false;
   /** Counts connections, so that the result of a probe on an earlier connection is ignored. */
-  #epoch = 0;
+  #connectionCount = 0;
   #probing: Promise<void> | undefined;
   /** A probe that was requested while another was running. That one may have started too early to see the change. */
   #nextProbe: Promise<void> | undefined;
   #tried = false;
   /** True if the last probe failed although the connection is open. */
-  #missed = false;
+  #lastProbeFailed = false;
   /** The marker with which the node votes; empty if it does not vote. */
   #votingAs = "";
   /** Why the node does not vote. */
@@ -150,12 +150,12 @@ export class LeaseNode {
       this.#fault = "";
     } catch (fault) {
       this.#fault = causeOf(fault);
-      if (refusalIn(fault)?.code === "NOSCRIPT") this.#distrust("its script cache was cleared");
+      if (refusalIn(fault)?.code === "NOSCRIPT") this.#stopVotingAndProbe("its script cache was cleared");
       if (refusalIn(fault)?.code === "NOPERM") this.#clearProbe(this.#fault, "NOPERM");
       throw fault;
     }
     if (String(reply[0]) !== "marker_changed") return reply;
-    if (marker === this.#votingAs) this.#distrust("it has lost its marker");
+    if (marker === this.#votingAs) this.#stopVotingAndProbe("it has lost its marker");
     throw this.#unavailable("it has lost its marker");
   }
 
@@ -208,7 +208,7 @@ export class LeaseNode {
   }
 
   async #probeOnce(): Promise<void> {
-    const epoch = this.#epoch;
+    const connectionCount = this.#connectionCount;
     if (!this.#connected) return;
     try {
       // This comes before loading scripts, because Redis disconnects a client that sends much before it is logged in.
@@ -217,12 +217,12 @@ export class LeaseNode {
       if (denied !== undefined) throw denied;
       const unloaded = this.votes ? [] : Object.values(this.#deps.scripts); // a voting node has them already
       await Promise.all(unloaded.map((script) => this.#connection.load(script)));
-      if (epoch === this.#epoch) this.#setProbe(probe);
-      this.#missed = false;
+      if (connectionCount === this.#connectionCount) this.#setProbe(probe);
+      this.#lastProbeFailed = false;
     } catch (fault) {
-      const isTransient = this.votes && !this.#missed; // one slow probe is safe: each vote checks the marker
-      this.#missed = true;
-      if (epoch !== this.#epoch || isTransient) return;
+      const isTransient = this.votes && !this.#lastProbeFailed; // one slow probe is safe: each vote checks the marker
+      this.#lastProbeFailed = true;
+      if (connectionCount !== this.#connectionCount || isTransient) return;
       // If the connection has closed, `onDown` reports why.
       const refusal = refusalIn(fault);
       if (refusal !== undefined || isTimeout(fault)) this.#clearProbe(causeOf(fault), refusal?.code);
@@ -252,7 +252,7 @@ export class LeaseNode {
     this.#deps.onChange();
   }
 
-  #distrust(why: string): void {
+  #stopVotingAndProbe(why: string): void {
     this.#seenAs = "";
     this.#clearProbe(why);
     void this.probe();
@@ -260,14 +260,14 @@ export class LeaseNode {
 
   #ready(): void {
     this.#connected = true;
-    this.#epoch += 1;
+    this.#connectionCount += 1;
     void this.probe();
   }
 
   #down({ message, code, saysNothing }: Refusal): void {
     const isKnown = saysNothing && !this.votes && !TRANSIENT.has(this.#reason);
     this.#connected = false;
-    this.#epoch += 1;
+    this.#connectionCount += 1;
     this.#clearProbe(isKnown ? this.#reason : message, isKnown ? this.#refusal : code);
   }
 

@@ -62,17 +62,17 @@ export async function propose(
   let token = first;
   for (let round = 0; round < PROPOSALS_MAX && !deadline.isNear; round++) {
     const count = await quorum.count({
-      request: (node) => proposeOn(node, attempt, { token, seen: seenOn(votes.get(node)) }),
+      request: (node) => proposeOn(node, attempt, { token, seen: existingToken(votes.get(node)) }),
       isFor: (reply) => reply.kind === "accepted",
     });
     if (count.won) return { kind: "accepted", token };
     await count.all;
     const replies = [...count.replies.values()];
     const lost = replies.find((reply) => reply.kind === "taken" || (reply.kind === "lost" && reply.id !== ""));
-    const able = replies.filter(({ kind }) => kind === "accepted" || kind === "behind").length;
-    if (able < quorum.majority) {
+    const withLock = replies.filter(({ kind }) => kind === "accepted" || kind === "behind").length;
+    if (withLock < quorum.majority) {
       if (lost !== undefined) return { kind: "lost", busy: busyFrom(replies, quorum, attempt.command.owner) };
-      return { kind: "unanswered", why: `${able} of ${quorum.nodes.length} could accept a token` };
+      return { kind: "unanswered", why: `${withLock} of ${quorum.nodes.length} could accept a token` };
     }
     const reached = replies.map((reply) => (reply.kind === "behind" ? reply.counter : token));
     token = fencingToken(highest(reached) + 1n);
@@ -83,13 +83,13 @@ export async function propose(
 /** Returns the outcome if one holder has a majority, or if every node has responded; otherwise undefined. */
 function busyFrom(replies: readonly Reply[], quorum: Quorum, own: string): AcquireOutcome | undefined {
   const lost = replies.filter((reply): reply is Lost => reply.kind === "lost" && reply.id !== "");
-  const [strongest = []] = [...Map.groupBy(lost, ({ id }) => id).values()].sort((a, b) => b.length - a.length);
-  if (strongest.length < quorum.majority && replies.length < quorum.nodes.length) return undefined;
-  const [one] = strongest;
+  const [largestGroup = []] = [...Map.groupBy(lost, ({ id }) => id).values()].sort((a, b) => b.length - a.length);
+  if (largestGroup.length < quorum.majority && replies.length < quorum.nodes.length) return undefined;
+  const [one] = largestGroup;
   return { kind: "busy", owner: one?.owner ?? own, leftMs: atLeastOne(one?.leftMs ?? 1) };
 }
 
-function seenOn(vote: Vote | undefined): string {
+function existingToken(vote: Vote | undefined): string {
   return vote?.kind === "granted" && vote.token > 0n ? String(vote.token) : "";
 }
 

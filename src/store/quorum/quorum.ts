@@ -33,7 +33,7 @@ export interface VoteCount<Reply> {
   readonly all: Promise<void>;
 }
 
-interface Box {
+interface BallotActions {
   readonly vote: (node: LeaseNode) => Promise<boolean>;
   readonly undo: (node: LeaseNode) => Promise<unknown>;
 }
@@ -57,7 +57,7 @@ export class Quorum {
   readonly operationMs: number;
   readonly #stepMs: number;
   readonly #redlock: Redlock;
-  readonly #boxes = new Map<string, Box>();
+  readonly #ballots = new Map<string, BallotActions>();
 
   constructor(deps: {
     readonly nodes: readonly LeaseNode[];
@@ -106,9 +106,9 @@ export class Quorum {
       replies.set(node, reply);
       return isFor(reply);
     };
-    this.#boxes.set(name, { vote, undo: undo ?? (() => Promise.resolve()) });
+    this.#ballots.set(name, { vote, undo: undo ?? (() => Promise.resolve()) });
     const { won, attempts } = await this.#decide(name, undo !== undefined);
-    const all = Promise.all(attempts).then(() => void this.#boxes.delete(name));
+    const all = Promise.all(attempts).then(() => void this.#ballots.delete(name));
     return { won, replies, all };
   }
 
@@ -152,10 +152,10 @@ export class Quorum {
   }
 
   async #reply(node: LeaseNode, sha: string, name: string): Promise<number> {
-    const box = this.#boxes.get(name);
-    if (box === undefined) throw new Error("an unknown ballot");
-    if (sha !== this.#redlock.scripts.releaseScript.hash) return (await box.vote(node)) ? 1 : 0;
-    await box.undo(node);
+    const ballot = this.#ballots.get(name);
+    if (ballot === undefined) throw new Error("an unknown ballot");
+    if (sha !== this.#redlock.scripts.releaseScript.hash) return (await ballot.vote(node)) ? 1 : 0;
+    await ballot.undo(node);
     return 1;
   }
 }
@@ -163,10 +163,10 @@ export class Quorum {
 /** Lists the nodes with their reasons. A reason that several share is given once, with the first node's wait time. */
 export function inOneSentence(nodes: ReadonlyArray<{ readonly address: string; readonly reason: string }>): string {
   const alike = Map.groupBy(nodes, ({ reason }) => reason.replace(/\d+ s\b/, ""));
-  const said = [...alike.values()].map((same) => {
+  const parts = [...alike.values()].map((same) => {
     return `${same.map(({ address }) => address).join(", ")}: ${same[0]?.reason}`;
   });
-  return said.join("; ");
+  return parts.join("; ");
 }
 
 /** Returns the time limit of an operation, ms. */

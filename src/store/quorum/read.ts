@@ -82,11 +82,11 @@ export async function inspectLease(quorum: Quorum, keys: LeaseKeys): Promise<Hel
   const known = await readAll(quorum, keys);
   const lease = findLease(known, keys, quorum.majority);
   if (lease !== undefined) return lease;
-  const silent = quorum.nodes.length - known.length;
-  const might = [...Map.groupBy(known, ({ id }) => id)].some(
-    ([id, same]) => id !== "" && same.length + silent >= quorum.majority && same.some(({ token }) => token > 0n),
+  const unresponsive = quorum.nodes.length - known.length;
+  const mayBeHeld = [...Map.groupBy(known, ({ id }) => id)].some(
+    ([id, same]) => id !== "" && same.length + unresponsive >= quorum.majority && same.some(({ token }) => token > 0n),
   );
-  if (might) throw quorum.unavailable("too few nodes responded to determine whether the lease is held");
+  if (mayBeHeld) throw quorum.unavailable("too few nodes responded to determine whether the lease is held");
   return undefined;
 }
 
@@ -127,8 +127,8 @@ export async function findOwnLease(quorum: Quorum, keys: LeaseKeys, leaseId: str
   const [one] = same;
   if (one === undefined) return undefined;
   if (same.length < quorum.majority) {
-    const silent = quorum.nodes.length - known.length;
-    if (same.length + silent < quorum.majority) return undefined;
+    const unresponsive = quorum.nodes.length - known.length;
+    if (same.length + unresponsive < quorum.majority) return undefined;
     throw quorum.unavailable("too few nodes responded to determine whether the caller holds the lease");
   }
   const left = leftOnMajority(

@@ -94,9 +94,9 @@ async function extendOn(
  * Releases a lease. The outcome is `released` if any node had it, or if the lock is free on a majority, so that a retry
  * succeeds. It is `lost` if another lease has the lock.
  */
-export async function release(quorum: Quorum, keys: LeaseKeys, proof: LeaseHandle): Promise<LeaseReleaseOutcome> {
+export async function release(quorum: Quorum, keys: LeaseKeys, handle: LeaseHandle): Promise<LeaseReleaseOutcome> {
   const { replies, won, all } = await quorum.count({
-    request: (node) => releaseOn(node, keys, proof),
+    request: (node) => releaseOn(node, keys, handle),
     isFor: () => true,
   });
   if (!won) {

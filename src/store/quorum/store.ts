@@ -66,9 +66,9 @@ export class QuorumLeases implements LeaseStore {
     return outcome;
   }
 
-  async release(at: LeaseAddress, proof: LeaseHandle): Promise<LeaseReleaseOutcome> {
-    await this.#repairing.get(proof.leaseId);
-    return release(this.#quorum, leaseKeysOf(at), proof);
+  async release(at: LeaseAddress, handle: LeaseHandle): Promise<LeaseReleaseOutcome> {
+    await this.#repairing.get(handle.leaseId);
+    return release(this.#quorum, leaseKeysOf(at), handle);
   }
 
   inspect(at: LeaseAddress): Promise<HeldLease | undefined> {
@@ -98,7 +98,7 @@ export class QuorumLeases implements LeaseStore {
     const serving = voting >= majority;
     const reasons = inOneSentence(nodes.filter(({ reason }) => reason !== ""));
     const reason = `${voting} of ${nodes.length} lease nodes vote, ${majority} are needed; ${reasons}`;
-    const fence = `each token is accepted by ${majority} of ${nodes.length} nodes${clockFloor ? FLOOR : ""}`;
+    const fence = `each token is accepted by ${majority} of ${nodes.length} nodes${clockFloor ? CLOCK_FLOOR_TEXT : ""}`;
     return {
       kind: "quorum",
       serving,
@@ -122,4 +122,4 @@ export class QuorumLeases implements LeaseStore {
   }
 }
 
-const FLOOR = ", and is not below their time in µs";
+const CLOCK_FLOOR_TEXT = ", and is not below their time in µs";

@@ -88,9 +88,9 @@ export function findHolder(
   const held = [...votes].filter((vote) => vote.kind === "held");
   const [first, ...rest] = Map.groupBy(held, ({ id }) => id).values();
   if (first === undefined) return undefined;
-  const strongest = rest.reduce((best, one) => (one.length > best.length ? one : best), first);
-  const lefts = strongest.map(({ leftMs }) => leftMs);
+  const largestGroup = rest.reduce((best, one) => (one.length > best.length ? one : best), first);
+  const lefts = largestGroup.map(({ leftMs }) => leftMs);
   const leftMs = leftOnMajority(lefts, Math.min(majority, lefts.length));
-  const busy = { kind: "busy", owner: strongest[0]?.owner ?? "", leftMs: atLeastOne(leftMs) } as const;
-  return { isSettled: strongest.length >= majority, busy };
+  const busy = { kind: "busy", owner: largestGroup[0]?.owner ?? "", leftMs: atLeastOne(leftMs) } as const;
+  return { isSettled: largestGroup.length >= majority, busy };
 }

@@ -221,8 +221,8 @@ function lossByRestart({ probe, isSettled }: ShardEvidence): Loss | undefined {
   const { facts, writes, lastRun } = probe;
   if (!isSettled || facts === undefined || lastRun === undefined) return undefined;
   if (facts.runId === lastRun.id || facts.runId === "") return undefined; // some servers report no run id
-  const goesOn = lastRun.history !== "" && [facts.history, facts.historyBefore].includes(lastRun.history);
-  if (!goesOn && lastRun.persistence === "aof_always") return undefined;
+  const continuesHistory = lastRun.history !== "" && [facts.history, facts.historyBefore].includes(lastRun.history);
+  if (!continuesHistory && lastRun.persistence === "aof_always") return undefined;
   const activeMs = lastRun.persistence.startsWith("aof") ? ACTIVE_MS.log : ACTIVE_MS.snapshots;
   if (writes.absent === 0 || writes.absent < writes.before - activeMs * 1000) return undefined;
   const what =

@@ -36,9 +36,11 @@ interface InspectDeps {
 export async function inspectNode(connection: Connection, deps: InspectDeps): Promise<NodeReport> {
   const { clock, durable } = deps;
   const optional = (...command: [string, ...string[]]) => connection.send(...command).catch(() => undefined);
-  const asked = clock.now();
-  const clockRead = connection.send("time").then((time) => ({ time: time as [Buffer, Buffer], answered: clock.now() }));
-  const [{ time, answered }, info, ...settings] = await Promise.all([
+  const sentAt = clock.now();
+  const clockRead = connection
+    .send("time")
+    .then((time) => ({ time: time as [Buffer, Buffer], receivedAt: clock.now() }));
+  const [{ time, receivedAt }, info, ...settings] = await Promise.all([
     clockRead,
     optional("info"),
     optional("config", "GET", "*appendfsync*"), // no-appendfsync-on-rewrite too
@@ -46,11 +48,11 @@ export async function inspectNode(connection: Connection, deps: InspectDeps): Pr
     optional("config", "GET", "timeout"),
   ]);
   const serverMs = Number(time[0]) * 1000 + Number(time[1]) / 1000;
-  const skewMs = (asked + answered) / 2 - serverMs;
+  const skewMs = (sentAt + receivedAt) / 2 - serverMs;
   const config = configOf(settings);
   connection.keepAwake((Number(config?.get("timeout")) || 0) * (1000 / 2));
   const facts = info === undefined ? undefined : serverFacts(Buffer.isBuffer(info) ? info.toString() : "", config);
-  const findings = facts === undefined ? [NOT_INSPECTED] : findingsOf(facts, skewMs, answered - asked);
+  const findings = facts === undefined ? [NOT_INSPECTED] : findingsOf(facts, skewMs, receivedAt - sentAt);
   if (facts !== undefined && durable !== undefined) findings.push(...durable.findingsOf(facts));
   findings.push(...sentinelFindings(facts, deps));
   return { facts, findings, now: epochMs(Math.floor(serverMs)) };

@@ -60,12 +60,12 @@ export interface DataLoss {
 export function parseShardMarker(text: string): ShardMarker | undefined {
   try {
     const marker: Partial<ShardMarker> | null = JSON.parse(text);
-    const whole =
+    const isValid =
       typeof marker?.generation === "string" &&
       typeof marker.shard === "string" &&
       typeof marker.stamp === "string" &&
       Array.isArray(marker.table);
-    return whole ? (marker as ShardMarker) : undefined;
+    return isValid ? (marker as ShardMarker) : undefined;
   } catch {
     return undefined;
   }

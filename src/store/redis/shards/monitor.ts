@@ -42,7 +42,7 @@ export class ShardMonitor implements NodeListener {
   #identity: ShardIdentity = { kind: "unseen" };
   #facts: ServerFacts | undefined;
   /** Counts connections, so that the result of a probe on an earlier connection is ignored. */
-  #epoch = 0;
+  #connectionCount = 0;
   /** When a rejected call last caused a probe, by {@link monotonicMs}. */
   #refusedAt = Number.NEGATIVE_INFINITY;
   #isFull = false;
@@ -190,12 +190,12 @@ export class ShardMonitor implements NodeListener {
   }
 
   #forgetConnection(): void {
-    this.#epoch += 1;
+    this.#connectionCount += 1;
     this.#timer.cancel();
   }
 
   async #probeOnce(): Promise<void> {
-    const epoch = this.#epoch;
+    const connectionCount = this.#connectionCount;
     this.#isProbing = true;
     this.#probeAgain = false;
     // Read before the probe: writes that are acknowledged meanwhile may be missing in what it sees.
@@ -204,9 +204,10 @@ export class ShardMonitor implements NodeListener {
       const deps = { ...this.#deps, node: this.node, sidecarIndex: this.sidecarIndex };
       const probe = await (deps.lane?.probe(deps, lastWrite) ?? probeShard(deps));
       const identity = keepClosed(this.#identity, probe.identity);
-      if (epoch === this.#epoch) await this.#decide({ ...probe, identity }, lastWrite, epoch);
+      if (connectionCount === this.#connectionCount)
+        await this.#decide({ ...probe, identity }, lastWrite, connectionCount);
     } catch (fault) {
-      if (epoch === this.#epoch) this.#probeFailed(fault);
+      if (connectionCount === this.#connectionCount) this.#probeFailed(fault);
     } finally {
       this.#isProbing = false;
     }
@@ -220,7 +221,7 @@ export class ShardMonitor implements NodeListener {
     this.#timer.retryAfter(code);
   }
 
-  async #decide(probe: ShardProbe, lastWrite: number, epoch: number): Promise<void> {
+  async #decide(probe: ShardProbe, lastWrite: number, connectionCount: number): Promise<void> {
     const { peers, name, strict, keys } = this.#deps;
     this.node.loadScripts();
     this.sidecarIndex = probe.writes.sidecarIndex;
@@ -242,10 +243,10 @@ export class ShardMonitor implements NodeListener {
       this.#setState({ kind: "refused", reason: refusal.message, code: refusal.code, isUnsupported: true });
       return this.#timer.probeIn(PROBE_AGAIN_MS);
     }
-    await this.#apply(decision, probe, epoch);
+    await this.#apply(decision, probe, connectionCount);
   }
 
-  async #apply(decision: ShardDecision, probe: ShardProbe, epoch: number): Promise<void> {
+  async #apply(decision: ShardDecision, probe: ShardProbe, connectionCount: number): Promise<void> {
     const { identity } = probe;
     const format = this.format.toStamp(identity, this.#deps.peers.identitiesBeside(this.#deps.name).others);
     switch (decision.kind) {
@@ -254,7 +255,7 @@ export class ShardMonitor implements NodeListener {
         if (identity.kind !== "ours") return;
         const completes = decision.kind === "complete_table";
         const marker = completes ? changeMarker(probe.marker, { tableWon: true }) : probe.marker;
-        if (!(await this.#stamp(probe, { marker, format, loss: decision.loss }, epoch))) return;
+        if (!(await this.#stamp(probe, { marker, format, loss: decision.loss }, connectionCount))) return;
         if (completes) this.#setIdentity({ ...identity, tableWon: true });
         return this.#serve(probe, identity.generation, format);
       }
@@ -263,7 +264,7 @@ export class ShardMonitor implements NodeListener {
         const isFirst = decision.kind === "claim";
         const { loss, tableWon } = isFirst ? { loss: BEGINNING, tableWon: false } : decision;
         const marker = newShardMarker(this.#deps, probe, { tableWon, isFirst, format });
-        if (!(await this.#stamp(probe, { marker: JSON.stringify(marker), format, loss }, epoch))) return;
+        if (!(await this.#stamp(probe, { marker: JSON.stringify(marker), format, loss }, connectionCount))) return;
         if (isFirst) this.#logNewStore();
         else this.#setIdentity({ kind: "ours", ...marker, format });
         // If the table is not complete yet, another probe shows which sidecar won the race to stamp it.
@@ -299,10 +300,14 @@ export class ShardMonitor implements NodeListener {
    * Returns false if the connection has closed meanwhile, or another sidecar was faster. The shard is then probed
    * again.
    */
-  async #stamp(probe: ShardProbe, change: Omit<StampOptions, "highestToken">, epoch: number): Promise<boolean> {
+  async #stamp(
+    probe: ShardProbe,
+    change: Omit<StampOptions, "highestToken">,
+    connectionCount: number,
+  ): Promise<boolean> {
     const stamped = await this.#stamper.stamp(probe, { ...change, highestToken: this.lastServed.highestToken });
-    if (!stamped && epoch === this.#epoch) this.probe();
-    return stamped && epoch === this.#epoch;
+    if (!stamped && connectionCount === this.#connectionCount) this.probe();
+    return stamped && connectionCount === this.#connectionCount;
   }
 
   #serve(probe: ShardProbe, generation: string, format: StampOptions["format"]): void {

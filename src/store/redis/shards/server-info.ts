@@ -83,8 +83,8 @@ export function serverRunOf(facts: ServerFacts | undefined): ServerRun | undefin
 export function parseServerRun(text: string): ServerRun | undefined {
   try {
     const run: Partial<ServerRun> | null = JSON.parse(text);
-    const whole = [run?.id, run?.history, run?.persistence].every((field) => typeof field === "string");
-    return whole ? (run as ServerRun) : undefined;
+    const isValid = [run?.id, run?.history, run?.persistence].every((field) => typeof field === "string");
+    return isValid ? (run as ServerRun) : undefined;
   } catch {
     return undefined;
   }

@@ -66,7 +66,7 @@ export class ShardSet implements ShardPeers {
   readonly all: readonly Shard[];
   readonly #cluster: Cluster | undefined;
   /** A summary of all shards' states when the waiting shards were last probed. */
-  #progress = "";
+  #lastSummary = "";
   #conflict: Shard | undefined;
   readonly #opened = new AbortController();
 
@@ -150,9 +150,9 @@ export class ShardSet implements ShardPeers {
     this.#conflict = this.all.find(({ monitor }) => monitor.identity.kind === "foreign");
     const kinds = this.all.map(({ monitor: { identity } }) => `${identity.kind} ${isTableComplete(identity)}`);
     // A lane waits for the first lane, for any lane or for all. Probing at every change would be quadratic.
-    const progress = (this.#cluster === undefined ? kinds : [kinds[0], ...new Set(kinds.toSorted())]).join();
-    if (progress !== this.#progress) {
-      this.#progress = progress;
+    const summary = (this.#cluster === undefined ? kinds : [kinds[0], ...new Set(kinds.toSorted())]).join();
+    if (summary !== this.#lastSummary) {
+      this.#lastSummary = summary;
       for (const { monitor } of this.all) if (monitor.state.kind === "waiting") monitor.probe();
     }
     const isDecided = ({ monitor: { state } }: Shard) => state.kind === "serving" || state.kind === "refused";

@@ -42,8 +42,8 @@ export const BEGINNING: DataLoss = { what: "", from: epochMs(0) };
  */
 export class Stamper {
   readonly #deps: StamperDeps;
-  #unrecorded: DataLoss | undefined;
-  #presentIn = "";
+  #unrecordedLoss: DataLoss | undefined;
+  #checkedRunId = "";
 
   constructor(deps: StamperDeps) {
     this.#deps = deps;
@@ -51,22 +51,22 @@ export class Stamper {
 
   /** True if Redis rejected the write that records a loss. Until it succeeds, any missing record may have been lost. */
   get hasUnrecordedLoss(): boolean {
-    return this.#unrecorded !== undefined;
+    return this.#unrecordedLoss !== undefined;
   }
 
   /** Writes the marker and loss. Returns false, and writes nothing, if another sidecar has done so since the probe. */
   async stamp(probe: ShardProbe, { marker, loss: noticed, ...header }: StampOptions): Promise<boolean> {
     const { warnings } = this.#deps;
-    const loss = merge(noticed, this.#unrecorded);
+    const loss = merge(noticed, this.#unrecordedLoss);
     let losses: Buffer | undefined = probe.losses;
     try {
       if (marker !== probe.marker || (loss !== undefined && !loss.known)) {
         losses = await this.#write(probe, { ...header, marker, loss });
       }
-      if (losses !== undefined) this.#unrecorded = undefined;
+      if (losses !== undefined) this.#unrecordedLoss = undefined;
     } catch (fault) {
       if (loss === undefined || marker !== probe.marker) throw fault;
-      this.#unrecorded = loss; // it is recorded later, and the remaining data is served meanwhile
+      this.#unrecordedLoss = loss; // it is recorded later, and the remaining data is served meanwhile
       losses = warnings.withLoss(probe.losses, loss, epochUs(probe.now * 1000));
     }
     if (losses !== undefined && loss !== undefined) warnings.setLosses(losses, true);
@@ -86,10 +86,10 @@ export class Stamper {
    */
   markPresent({ facts, writes }: ShardProbe, hasAllWrites: boolean): void {
     const runId = facts?.runId ?? "";
-    if (runId === this.#presentIn) return;
+    if (runId === this.#checkedRunId) return;
     const { connection, keys, scripts } = this.#deps;
     const noted = () => {
-      if (hasAllWrites) this.#presentIn = runId;
+      if (hasAllWrites) this.#checkedRunId = runId;
     };
     const args = [runId, uint64(writes.latest), hasAllWrites ? writes.sidecarIndex : ""];
     connection()

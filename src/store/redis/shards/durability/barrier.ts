@@ -45,7 +45,7 @@ export class Barrier {
   #next: Round = new Map();
   #inFlight: Round | undefined;
   /** Why the last WAIT on this connection failed. */
-  #shortfall: Refusal | undefined;
+  #lastFailure: Refusal | undefined;
 
   constructor(deps: BarrierDeps) {
     this.#deps = deps;
@@ -58,7 +58,7 @@ export class Barrier {
 
   /** The error for a call that should not be sent, because it could not be confirmed; otherwise undefined. */
   rejection(): OncewardError | undefined {
-    return this.#shortfall && this.#error(this.#shortfall);
+    return this.#lastFailure && this.#error(this.#lastFailure);
   }
 
   /** Runs a script of the shard or lane with these keys, and returns its reply once that is confirmed. */
@@ -102,7 +102,7 @@ export class Barrier {
     const rounds = [this.#inFlight, this.#next];
     this.#inFlight = undefined;
     this.#next = new Map();
-    this.#shortfall = undefined;
+    this.#lastFailure = undefined;
     for (const round of rounds) for (const { resolve } of round?.values() ?? []) resolve(CONNECTION_LOST);
     this.#deps.requestFlush();
   }
@@ -119,13 +119,13 @@ export class Barrier {
     const { connection, scripts } = this.#deps;
     const write = (sent: Promise<unknown>) => sent.then(() => undefined, reasonOf);
     const [unwritten, unconfirmed] = await Promise.all([write(connection.send("set", key, "")), this.#wait()]);
-    if (unwritten === undefined) return this.#note(unconfirmed);
+    if (unwritten === undefined) return this.#rememberResult(unconfirmed);
     if (unwritten.code !== "OOM") return unwritten;
-    return (await write(connection.run(scripts.barrier, [key], []))) ?? this.#note(await this.#wait());
+    return (await write(connection.run(scripts.barrier, [key], []))) ?? this.#rememberResult(await this.#wait());
   }
 
-  #note(result: Result): Result {
-    if (result !== CONNECTION_LOST) this.#shortfall = result;
+  #rememberResult(result: Result): Result {
+    if (result !== CONNECTION_LOST) this.#lastFailure = result;
     return result;
   }
 
