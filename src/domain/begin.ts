@@ -138,6 +138,7 @@ function outOfAttempts(record: UnfinishedRecord, command: BeginCommand): boolean
   return command.maxAttempts > 0 && record.attempts >= command.maxAttempts;
 }
 
+/** Ends a record that has used all its attempts, and commits or frees its sequence number. */
 function deadLetter(
   record: RunningRecord | RetryableRecord,
   { command, context, now }: BeginInput,

@@ -39,7 +39,10 @@ export interface CompleteCommand {
   readonly retention: Retention;
 }
 
-/** With `already_stored`, `differs` is true if this Complete reports another result than the first one did. */
+/**
+ * `fenced`: the record has another token. With `already_stored`, `differs` is true if this Complete reports another
+ * result than the first one did.
+ */
 export type CompleteOutcome =
   | ({
       readonly kind: "stored";

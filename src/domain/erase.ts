@@ -29,8 +29,8 @@ export function eraseFound(found: GetOutcome): Decision<EraseOutcome> {
 }
 
 /**
- * Keeps only which fields the result had. A tombstone that was compacted has the same form, so every client and
- * released version already handles it.
+ * Keeps only the names of the fields that the result had. The result of a compact tombstone has the same form, so older
+ * clients and sidecars can read it.
  */
 function erased(record: FinishedRecord): FinishedRecord {
   const { result, extensions } = record;

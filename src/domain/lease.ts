@@ -81,6 +81,7 @@ export interface HeldLease extends LeaseAddress {
 
 /** The outcome of a forced release. `fenced` means that a lease with another token is held, and was not released. */
 export type ForceReleaseOutcome = { readonly kind: "released" | "fenced" | "not_held" };
+/** `current`: the token is the resource's latest. `stale`: a later lease or a forced release has replaced it. */
 export type CheckFenceOutcome = { readonly kind: "current" | "stale" };
 
 /**

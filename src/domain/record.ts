@@ -34,9 +34,9 @@ interface RecordBase {
   readonly address: RecordAddress;
   /** The current fencing token: the one that the latest attempt got, or the one that a later Forget created. */
   readonly token: FencingToken;
-  /** Number of attempts that were started and not released. */
+  /** Number of attempts that were started and not released. A Resolve that allows a retry resets it to 0. */
   readonly attempts: number;
-  /** True if an earlier attempt lapsed and was taken over, so its effect may have happened. */
+  /** True if an earlier attempt lapsed and was taken over, so its effect may have happened. Reset like `attempts`. */
   readonly maybeExecuted: boolean;
   readonly createdAt: EpochMs;
   readonly updatedAt: EpochMs;
@@ -51,6 +51,7 @@ interface RecordBase {
   readonly fingerprint: Fingerprint | undefined;
   /** W3C trace context of the first attempt, or empty. */
   readonly traceparent: string;
+  /** The name that the caller of the latest attempt gave, such as its host name. */
   readonly owner: string;
   /** The retention that Begin requested, ms; 0 for the namespace's default. */
   readonly retentionMs: DurationMs;
@@ -61,6 +62,7 @@ interface RecordBase {
 /** An attempt holds a lease. From `leaseUntil` on the lease has lapsed, and the effect may or may not have happened. */
 export interface RunningRecord extends RecordBase, WithOrdering {
   readonly state: "in_progress";
+  /** The id from the attempt's Begin, by which a retry of that Begin is recognized. */
   readonly attemptId: string;
   readonly startedAt: EpochMs;
   readonly leaseUntil: EpochMs;
@@ -130,17 +132,17 @@ export function isFinished(record: StoredRecord): record is FinishedRecord {
   return record.state === "succeeded" || record.state === "failed";
 }
 
-/** True if callers can see the record: it exists, has not expired (deleted or not), and was not forgotten. */
+/** True if callers can see the record: it exists, has not expired (deleted or not), and was not removed by Forget. */
 export function isPresent(record: StoredRecord | undefined, now: EpochMs): record is UnfinishedRecord | FinishedRecord {
   return record !== undefined && record.state !== "forgotten" && now < record.expiresAt;
 }
 
-/** True if calls with an older token are still rejected because of this record. A forgotten record counts too. */
+/** True if calls with an older token are still rejected because of this record. That includes one that Forget left. */
 export function isFencing(record: StoredRecord | undefined, now: EpochMs): record is StoredRecord {
   return record !== undefined && now < record.expiresAt;
 }
 
-/** The state that callers see at `now`; undefined for a forgotten record. */
+/** The state that callers see at `now`; undefined for a record that Forget left. */
 export function recordState(record: StoredRecord, now: EpochMs): RecordState | undefined {
   if (record.state === "forgotten") return undefined;
   if (record.state === "in_progress") return isLive(record, now) ? "in_progress" : "unknown";

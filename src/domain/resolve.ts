@@ -31,6 +31,7 @@ export interface ResolveCommand {
   readonly audit?: AuditWrite | undefined;
 }
 
+/** Only `resolved` changes the record. `fenced`: it has changed since the operator saw it. */
 export type ResolveOutcome =
   | ({ readonly kind: "resolved" | "in_progress" | "finished" | "fenced" } & RecordAsOf)
   | { readonly kind: "not_found" };

@@ -17,7 +17,7 @@ export interface StoredResult {
   readonly reference: string;
   /** Size of the body in bytes, whether it is stored or not. */
   readonly bodySize: number;
-  /** SHA-256 of the body; undefined if the body is stored inside its record, because it can then be computed. */
+  /** SHA-256 of the body; undefined if the body is empty or stored inside its record, as it can then be computed. */
   readonly bodySha256: Uint8Array | undefined;
   /** Fields that were too long and are therefore empty, in the order of {@link OMITTABLE}. */
   readonly omitted: readonly Omittable[];
@@ -42,7 +42,7 @@ interface UnsentBody {
 
 /** Upper limit for the recorded size of a body that the caller did not send, bytes. */
 const BODY_SIZE_MAX = 2 ** 32 - 1;
-/** Replaces the digest of a body that the caller neither sent nor hashed. */
+/** Stored as the digest of a body that the caller neither sent nor hashed. */
 const UNKNOWN_DIGEST = new Uint8Array(32);
 
 /** Describes a body that the caller did not send. A digest of the wrong length is replaced by `UNKNOWN_DIGEST`. */
@@ -74,8 +74,8 @@ export function toStoredResult(input: ResultInput, inlineMax: number): StoredRes
 }
 
 /**
- * Prepares a result that will be deleted together with its record. A small body can then be stored inside the record
- * instead of separately. Removing its digest marks it as such.
+ * Marks a small body to be stored inside its record instead of separately, by removing its digest. Use it only if the
+ * record is deleted, or compacted to a tombstone, at the time when the body expires.
  */
 export function withSmallBodyInline(result: StoredResult): StoredResult {
   const isSmall = result.body !== undefined && result.bodySize <= SMALL_BODY_BYTES_MAX;

@@ -280,7 +280,10 @@ export function catchUp(
   return { ...streamAfter(ordering, current.epoch, now), reservation };
 }
 
-/** True if this attempt still holds its reservation, or if its sequence is next and not reserved. */
+/**
+ * True if this attempt still holds its reservation, or if its sequence may start now and the stream has no reservation.
+ * A revoked reservation never commits, and is ignored once its lease has ended.
+ */
 function mayCommit(stream: Stream | undefined, ordering: Ordering, holder: AttemptRef, now: EpochMs): boolean {
   const known = stream ?? newStream(ordering, now);
   if (isHeldBy(known, holder)) return known.reservation?.revoked === false;

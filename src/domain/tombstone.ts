@@ -26,6 +26,7 @@ export function reducedIfDue(record: StoredRecord | undefined, now: EpochMs): St
   return record !== undefined && isDueForCompaction(record, now) ? reduced(record) : record;
 }
 
+/** The compact tombstone of a succeeded record. */
 export function reduced(record: FinishedRecord): FinishedRecord {
   const { address, token, attempts, maybeExecuted, finishedAt, expiresAt, fingerprint, result } = record;
   return {

@@ -28,29 +28,40 @@ import type { Waiters } from "./waiters.ts";
 /** What the RPC handlers need: the stores, settings, limits and telemetry of the process. */
 export interface ServiceDeps extends Telemetry {
   readonly store: IdempotencyStore;
+  /** Stores the leases of resources (distributed locks). */
   readonly leases: LeaseStore;
+  /** The calls that wait for the lease of a resource. */
   readonly leaseQueue: LeaseQueue;
   readonly settings: Settings;
   readonly random: Random;
   /** The calls that wait for another attempt to end. */
   readonly waiting: Waiters;
   readonly logger: Logger;
+  /** Identifies and authorizes callers. */
   readonly access: Access;
+  /** Writes an audit log entry when an operator reads stored content. */
   readonly readAudit: ReadAudit;
   /** Limits the calls in flight. */
   readonly admission: Admission;
-  /** Queues or rejects Begins when too many are at the store. */
+  /** Queues or rejects new Begins while too many are waiting for the store to respond. */
   readonly begins: BeginQueue;
   /** Delays or rejects new requests in an overload, before they are read. */
   readonly intake: Intake;
+  /** Limits the memory of responses that callers have not read yet. */
   readonly responseMemory: ResponseMemory;
   /** Counts unfinished records in the background. */
   readonly census: CensusJob;
+  /** The call counts of the last hour, for GetActivity. */
   readonly activity: Activity;
+  /** Writes the indexes from which operators list namespaces, operations and blocked streams. */
   readonly indexer: Indexer;
+  /** Computes and caches a summary of each namespace, for operators. */
   readonly overview: Overview;
+  /** The inbox's current settings, and this process's delivery of its events. */
   readonly inbox: InboxHub;
+  /** The running backup, if any. It spans many ReadBackup calls. */
   readonly backups: CopySession<string, ReadBackupResponse>;
+  /** The running merge of copied data into this store, if any. It spans many Merge calls. */
   readonly merges: CopySession<MergeRequest__Output, MergeResponse>;
   readonly clock: Clock;
   readonly version: string;
@@ -58,6 +69,7 @@ export interface ServiceDeps extends Telemetry {
   readonly stopping: AbortSignal;
 }
 
+/** The settings of the address's namespace, such as its lease length and retention. */
 export function policies(deps: Pick<ServiceDeps, "settings">, address: RecordAddress): Policies {
   return policiesOf(deps.settings, address.namespace);
 }

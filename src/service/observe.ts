@@ -7,6 +7,7 @@ import type { CallName, OutcomeOf } from "../telemetry/outcomes.ts";
 import type { ServiceDeps } from "./context.ts";
 
 type Deps = Pick<ServiceDeps, "counters" | "tracing" | "retries" | "logger" | "settings">;
+/** The address of a record, or only the namespace for a call on something else, such as a lease. */
 type Named = Pick<RecordAddress, "namespace"> & Partial<RecordAddress>;
 
 /** Counts and traces a call that has no details beyond its outcome. */
@@ -20,6 +21,7 @@ export function observe<Call extends CallName>(
   tracing.answered(address, { outcome });
 }
 
+/** An outcome with `streamEpoch` rejects the sequence number. It has no record, and is not a duplicate. */
 export function observeBegin(deps: Deps, address: RecordAddress, outcome: BeginOutcome): void {
   const { counters, tracing } = deps;
   const { namespace } = address;

@@ -27,7 +27,10 @@ export function readOrdering(
   const exact = mode === "exact";
   const initial = value.initial === undefined ? INITIAL : BigInt(value.initial);
   if (exact && initial === 0n)
-    fields.reject("ordering.initial", "must be at least 1 in EXACT mode, where a stream starts at 0");
+    fields.reject(
+      "ordering.initial",
+      "must be at least 1 in EXACT mode, because a new stream's version is initial - 1",
+    );
   if (initial === UINT64_MAX) fields.reject("ordering.initial", "must be below 2^64-1");
   return {
     mode,

@@ -54,7 +54,7 @@ export function stateName(state: RecordState) {
   return STATE[state];
 }
 
-/** Returns null for a forgotten record, which callers never see. */
+/** Returns null for the placeholder that Forget leaves of a deleted record, which callers never see. */
 export function recordMessage(record: StoredRecord, now: EpochMs, view: RecordView): RecordMessage | null {
   const state = recordState(record, now);
   if (state === undefined) return null;
@@ -98,6 +98,7 @@ function endedAttemptMessage(attempt: EndedAttempt, view: RecordView): EndedAtte
   };
 }
 
+/** True if the result had a body that the caller does not get: it was not stored, has expired, or is redacted. */
 export function isBodyOmitted(record: FinishedRecord, now: EpochMs, { redacted }: RecordView = {}): boolean {
   const result = resultAt(record, now);
   return result !== undefined && (result.body === undefined || redacted === true) && result.bodySize > 0;
@@ -113,12 +114,12 @@ export function attemptMessage(outcome: BeginOutcome & { kind: "started" }): Att
     takeover,
     resumed,
     maybeExecuted: record.maybeExecuted,
-    // A checkpoint with this prefix only explains a failure. Released clients would take it for saved progress.
+    // A checkpoint with this prefix only explains a failure. Older clients would mistake it for saved progress.
     checkpoint: record.checkpoint?.name.startsWith(CAUSE_PREFIX) ? null : checkpointMessage(record.checkpoint),
   };
 }
 
-/** A number is cheaper to encode than a decimal string. It is exact for every token that the sidecar mints. */
+/** A number is cheaper to encode than a decimal string. Tokens are times in µs, so they normally fit in one. */
 function tokenNumber(token: FencingToken): number | string {
   const number = Number(token);
   return Number.isSafeInteger(number) ? number : String(token);
@@ -142,12 +143,14 @@ function redactedResult({ contentType, bodySize, metadata, reference, omitted }:
   return { contentType, bodySize, omitted: [...hidden, ...omitted] };
 }
 
+/** With `view.result`, a record that finished without a result gets an empty message instead of null. */
 function resultShown(result: StoredResult | undefined, view: RecordView): ResultMessage | null {
   if (view.result === true) return result === undefined ? {} : (view.redacted ? redactedResult : resultMessage)(result);
   if (view.omitted !== true || result === undefined || result.omitted.length === 0) return null;
   return { omitted: omittedFrom(result) };
 }
 
+/** The names of the result's fields whose content is not stored. */
 function omittedFrom({ body, bodySize, omitted }: StoredResult): string[] {
   return body === undefined && bodySize > 0 ? ["body", ...omitted] : [...omitted];
 }

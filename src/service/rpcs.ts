@@ -1,7 +1,8 @@
 /**
  * Every RPC of `proto/`, by service and name: its priority under load, the lowest role that may call it, how to find
- * the namespace to authorize (`scope`), and its handler. `begins` counts a request's Begins for overload control.
- * `auditsItsRead` means that the handler writes its own audit log entry.
+ * the namespace to authorize (`scope`; with `inHandler` the handler checks that itself), and its handler. `begins`
+ * counts a request's Begins for overload control. `auditsItsRead` means that the handler writes its own audit log
+ * entry.
  */
 import type { Role } from "../config/access/grant.ts";
 import { byAddress, byNamespace, inHandler } from "./access/scope.ts";

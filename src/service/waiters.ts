@@ -24,6 +24,7 @@ interface Bounds {
 interface Deps {
   readonly store: IdempotencyStore;
   readonly bounds: Bounds;
+  /** The metrics of waits. */
   readonly waits: WaitTimes;
 }
 

@@ -72,7 +72,7 @@ export interface InboxStore {
   replay(source: InboxSource, eventId: string, options: AddOptions & { readonly run: string }): Promise<ReplayOutcome>;
   /**
    * Applies the results of earlier claims in their order, then claims entries that are due. Entries that were never
-   * tried, or were woken (see {@link EntryResult}), are claimed first, in the order of their arrival.
+   * tried, or were made due by `wake` (see {@link EntryResult}), are claimed first, in the order of their arrival.
    */
   step(queue: InboxQueue, request: StepRequest): Promise<StepOutcome>;
   /** While a queue is paused, `step` claims nothing from it. Returns false if the queue was already in that state. */
@@ -107,6 +107,7 @@ export interface InboxStore {
 export interface Retention {
   /** Counted from when the event was accepted, so that the event expires before the records of its deliveries do. */
   readonly keepMs: number;
+  /** Maximum total size of a source's delivered events. */
   readonly keepBytes: number;
 }
 
@@ -139,6 +140,7 @@ export interface AddOptions {
 /** `memory`: Redis uses over 80% of `maxmemory`. `disk`: the embedded store has under 256 MiB of free disk space. */
 export type Shortage = "memory" | "disk";
 
+/** The event or its entries were not added, because this limit was reached. */
 export interface Full {
   readonly kind: "full";
   readonly limit: "backlog_bytes" | "backlog_entries" | Shortage;
@@ -181,8 +183,8 @@ export interface StepRequest {
   /** Maximum number of entries to claim, up to 1000; 0 only applies the results. */
   readonly count: number;
   /**
-   * Set to test whether a failing target has recovered. At most one entry is then claimed: the newest that was never
-   * tried, or else the one that has been due longest.
+   * True if this step tests whether a failing target has recovered. At most one entry is then claimed: the newest that
+   * was never tried, or else the one that has been due longest.
    */
   readonly probe?: boolean;
   /** Claims due retries before entries that were never tried. It is ignored if `probe` is set. */
@@ -259,6 +261,7 @@ export interface SourceStatus {
   readonly queues: readonly QueueStatus[];
 }
 
+/** Includes the number of entries in each state. */
 export interface QueueStatus extends Readonly<Record<EntryState, number>> {
   readonly target: string;
   readonly paused: boolean;
@@ -270,5 +273,6 @@ export interface QueueStatus extends Readonly<Record<EntryState, number>> {
 
 export interface TrimOutcome {
   readonly deleted: number;
+  /** True if more events may be ready for deletion. */
   readonly more: boolean;
 }

@@ -56,6 +56,7 @@ function observedSequences(sequences: SequenceStore, observe: Observe): Sequence
   return {
     advance: (at, command) => observe("advance", record(at), () => sequences.advance(at, command)),
     reset: (at, command) => observe("reset", record(at), () => sequences.reset(at, command)),
+    // "standing" is this call's name in metrics and spans, so it cannot be renamed.
     read: (at) => observe("standing", record(at), () => sequences.read(at)),
   };
 }

@@ -76,6 +76,7 @@ export interface IdempotencyStore {
   /** The streams that order this store's records. */
   readonly sequences: SequenceStore;
   readonly inbox: InboxAccess;
+  /** Lists for operators, such as the audit log and the blocked streams. */
   readonly indexes: IndexStore;
   readonly formats: StoreFormats;
   /** Lists unfinished records of one namespace from an index, without scanning all records. */
@@ -107,6 +108,7 @@ export interface IdempotencyStore {
  */
 export interface OwnStore {
   snapshot(): Promise<StoreSnapshot>;
+  /** Opens the store for merging copied data into it. */
   mergeTarget(): Promise<MergeTarget>;
 }
 
@@ -146,8 +148,9 @@ export interface LeaseStore {
   /** Lists the leases that are held in a namespace. `cursor` works like that of {@link ListQuery}. */
   list(query: LeaseQuery): Promise<{ readonly leases: readonly HeldLease[]; readonly next: string }>;
   /**
-   * Ends a lease and makes its token stale. With `token`, only the lease that has this token is ended; 0 or absent
-   * means any. If leases are kept in the record store, the audit log entry `audit` is written in the same atomic step.
+   * Ends a lease, so that `checkFence` reports its token as `stale`. With `token`, only the lease that has this token
+   * is ended; 0 or absent means any. If leases are kept in the record store, the audit log entry `audit` is written in
+   * the same atomic step.
    */
   forceRelease(at: LeaseAddress, token?: FencingToken, audit?: AuditWrite): Promise<ForceReleaseOutcome>;
   /**

@@ -25,7 +25,7 @@ import type { AuditWrite } from "../domain/operator/audit.ts";
 import { isLive, type RecordAsOf, type RunningRecord, type StoredRecord } from "../domain/record.ts";
 import type { IdempotencyStore, LeaseQuery, LeaseStore, LeaseStoreStatus, LeaseWatch } from "./port.ts";
 
-/** How long the record of a finished or revoked lease is kept. */
+/** How long the record of a lease is kept after the lease has ended. */
 const RETENTION = {
   result: LAST_TOKEN_RETENTION_MS,
   tombstone: LAST_TOKEN_RETENTION_MS,
@@ -170,9 +170,9 @@ export class RecordLeases implements LeaseStore {
   }
 
   /**
-   * Checks a token when Get finds no record. A forced release leaves a forgotten record, which Get hides. Renew does
-   * see that record, and reports an earlier token as `fenced`, so a renewal is used to read it. This cannot extend a
-   * lease that was acquired meanwhile: that lease has a new token, and even if the caller guessed it, the renewal is
+   * Checks a token when Get finds no record. A forced release uses Forget, which leaves a record that Get hides. Renew
+   * does see that record, and reports an earlier token as `fenced`, so a renewal is used to read it. This cannot extend
+   * a lease that was acquired meanwhile: that lease has a new token, and even if the caller guessed it, the renewal is
    * for 1 ms.
    */
   async #checkAfterForcedRelease(address: RecordAddress, token: FencingToken): Promise<CheckFenceOutcome> {

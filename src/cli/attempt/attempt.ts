@@ -6,7 +6,10 @@ import type { CallSidecar } from "../sidecar.ts";
 export interface HeldAttempt {
   readonly call: CallSidecar;
   readonly address: Messages["RecordAddress"];
-  /** "0" if the command runs unguarded. There is then nothing to renew, complete or release. */
+  /**
+   * "0" if the command runs without a record, as `fail_open` allows while the store is unavailable. There is then
+   * nothing to renew, complete or release.
+   */
   readonly fencingToken: string;
 }
 
@@ -15,6 +18,7 @@ const NO_TOKEN = "0";
 /** How long a Release is retried, ms. */
 const RELEASE_RETRY_MS = 2000;
 
+/** Why the lease is lost, by the outcome of Renew. */
 const LOSS_REASONS = {
   FENCED: "another attempt took over, or an operator deleted the record",
   FINISHED: "another client finished the attempt",
@@ -32,8 +36,8 @@ export async function renewAttempt(held: HeldAttempt, timeoutMs: number, signal:
 }
 
 /**
- * Reports how the command ended, and retries until the sidecar responds. Returns undefined for an unguarded run.
- * Rejects with {@link OncewardError}.
+ * Reports how the command ended, and retries until the sidecar responds. Returns undefined if the command ran without a
+ * record. Rejects with {@link OncewardError} if the call is invalid or the time in `retry` runs out.
  */
 export async function completeAttempt(
   { call, address, fencingToken }: HeldAttempt,
@@ -53,7 +57,7 @@ export const LEFT_BEHIND =
   "nothing was run, but an attempt may have been recorded: " +
   'if later calls return UNRESOLVED, run "onceward resolve --retry"';
 
-/** Releases an attempt that ran nothing, so that the next can start immediately. Returns false without a response. */
+/** Releases an attempt that ran nothing, so that the next can start immediately. Returns false if the call fails. */
 export async function releaseAttempt({ call, address, fencingToken }: HeldAttempt): Promise<boolean> {
   if (fencingToken === NO_TOKEN) return true;
   try {

@@ -41,7 +41,8 @@ export type Begun =
 
 /**
  * Calls Begin, and retries until it gets a response. If none comes, it tries to release an attempt that may have
- * started. Under `HOLD`, that attempt would otherwise need an operator, although nothing ran.
+ * started. With the lapse policy `HOLD`, that attempt would otherwise block the key until an operator resolves it,
+ * although nothing ran.
  */
 export async function beginForCommand(begin: BeginCall): Promise<Begun> {
   const { call, timeoutMs, signal } = begin;
@@ -66,7 +67,8 @@ export async function beginForCommand(begin: BeginCall): Promise<Begun> {
       const response = await callUntilAnswered((tryMs) => send(waitMs, tryMs), { forMs: timeoutMs + waitMs, signal });
       const { outcome, retryAfterMs } = response;
       if (response.ownAttempt && request === begin.request && (await releaseIfOwn(begin, response))) {
-        // An outage outlasted the lease of an attempt that an earlier try had started. The command has not run.
+        // An earlier try started an attempt, and its lease lapsed during an outage. The command has not run, so that
+        // attempt was released and a new one can begin.
         request = { ...request, attemptId: uniqueId() };
       } else if (waitMs > 0 && outcome === "STARTED") {
         // After a wait, it is unknown how much of the lease is left. Repeating the Begin without a wait reveals that.

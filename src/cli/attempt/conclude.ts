@@ -14,7 +14,7 @@ import { completeAttempt, type HeldAttempt } from "./attempt.ts";
 import { flushAndGetStatus } from "./replay.ts";
 import { toResult } from "./result.ts";
 
-/** Time after which a message explains what the command is waiting for, ms. */
+/** How long Complete is retried before a message tells the user so, ms. */
 const NOTICE_DELAY_MS = 5000;
 
 export interface ConclusionOptions extends ConnectionOptions {
@@ -54,7 +54,7 @@ export async function conclude(
 }
 
 /**
- * Calls Complete, and retries until it gets a response. Returns undefined for an unguarded run.
+ * Calls Complete, and retries until it gets a response. Returns undefined if the command ran without a record.
  * @throws {CommandFailed} after the timeout or a rejection, with the command that records the result manually
  */
 async function complete(held: HeldAttempt, status: number, relay: OutputRelay, options: ConclusionOptions) {

@@ -11,7 +11,7 @@ export function onSignals(listener: (name: NodeJS.Signals) => void): () => void 
   };
 }
 
-/** Watches for a termination signal until it is closed. */
+/** Watches for a termination signal until `close` is called. */
 export class Interruption {
   readonly #controller = new AbortController();
   readonly #off: () => void;

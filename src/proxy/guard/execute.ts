@@ -94,6 +94,7 @@ async function sendAndRecord(tools: UpstreamTools, exchange: Exchange, work: Wor
   relay.finish();
 }
 
+/** Aborts the upstream's event stream `ABANDONED_STREAM_MS_MAX` after the client has disconnected. */
 function limitAbandonedStream(upstreamResponse: IncomingMessage, response: ServerResponse): void {
   const limit = () => {
     if (!upstreamResponse.closed)
@@ -154,6 +155,7 @@ async function record(exchange: Exchange, work: Work, upstreamResponse: RelayedR
   return true;
 }
 
+/** Leaves the outcome unknown, with `why` as the cause that operators see. */
 function hold({ request }: Exchange, { attempt }: Work, why: string): Promise<void> {
   return attempt.hold(causeName(request.method ?? "", request.url ?? "", why));
 }

@@ -87,7 +87,7 @@ export function scopeReader({
   };
 }
 
-/** Empty if the request does not have this part. */
+/** Empty if the request does not have this part. The part `shared` puts all clients in one scope. */
 function valueOfPart(request: IncomingMessage, part: ScopePart, verified: VerifiedToken | undefined): string {
   if (part.kind === "shared") return "shared";
   if (part.kind === "header") return headerOf(request, part.name);
@@ -121,6 +121,7 @@ function payloadOf(token: string): string {
   return Buffer.from(token.split(".")[1] ?? "", "base64url").toString();
 }
 
+/** True if a credential may differ on a retry: it is a per-request signature, or a short-lived or expired token. */
 function expiresSoon(value: string, nowS: number): boolean {
   if (SIGNED_EACH_TIME.test(value)) return true;
   const [, token] = TOKEN.exec(value) ?? [];

@@ -18,7 +18,7 @@ import { PROBLEM_TYPE, presetText } from "../http/problem.ts";
 import { upstreamAborted } from "./rejections.ts";
 
 const STATUS = "status";
-/** The metadata name that marks a response whose body was streamed to the client and not stored. */
+/** The metadata name that marks a response whose body is not stored: it was too long, or an event stream. */
 const STREAMED = "streamed";
 /** The metadata name that marks the guard's own 502, stored in place of a response. */
 const OWN_ERROR = "guard-error";
@@ -52,7 +52,7 @@ interface EndedResponse {
   readonly status: number;
   /** Without the hop-by-hop headers. */
   readonly headers: RawHeaders;
-  /** Undefined if the body was too long to keep. */
+  /** Undefined if the body was too long to keep, or was an event stream. */
   readonly body: Buffer | undefined;
 }
 

@@ -158,6 +158,7 @@ function forwardResponse(upstreamResponse: IncomingMessage, response: ServerResp
     return;
   }
   writeResponseHead(response, upstreamResponse, headers);
+  // If the connection closes after this response, its end waits for the client to finish uploading.
   const closesEarly = !response.shouldKeepAlive && !response.req.complete;
   passOn(upstreamResponse, response, {
     client: response,

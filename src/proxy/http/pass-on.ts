@@ -45,7 +45,7 @@ export function flushHead(to: ClientRequest | ServerResponse): void {
 /**
  * Ends a response that will close its connection, after waiting briefly for the client to finish its upload. Closing
  * during the upload would reset the connection, and the client would not read the response.
- * @param waitsWhileUploading keeps waiting for as long as the upload makes progress
+ * @param waitsWhileUploading if true, the wait continues for as long as the upload makes progress
  */
 export function endAfterUpload(response: ServerResponse, waitsWhileUploading = false): void {
   const { req: request } = response;

@@ -36,6 +36,7 @@ type ReadEvent =
    */
   | { readonly kind: "no_event"; readonly isExpected: boolean }
   | { readonly kind: "id_missing"; readonly header: string }
+  /** The event must be ordered, but its payload has no valid sequence number. */
   | { readonly kind: "unordered" };
 
 /** True if the user's settings choose the id's field. By mistake, that field may identify an object, not an event. */
@@ -57,8 +58,8 @@ export function needsPayload(
   if (webhook.stream === undefined) return false;
   const type = eventTypeOf(webhook.sender, delivery, undefined);
   const isUnordered = type !== undefined && webhook.events?.includes(type) === false;
-  // An unordered event is parsed only to find the address under which an earlier version may have stored it. Those
-  // versions rejected bodies above `http.body_max`, so a larger event has no such record.
+  // An event of a type that is not ordered is parsed only to find the address under which an earlier version may have
+  // stored it. Those versions rejected bodies above `http.body_max`, so a larger event has no such record.
   return !isUnordered || delivery.body.length <= httpBodyMax;
 }
 

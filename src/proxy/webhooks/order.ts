@@ -74,8 +74,8 @@ export async function beginInOrder(
     const mayChange =
       "response" in result && (MAY_CHANGE.has(result.response.outcome) || (await isTie(deps, webhook, event, result)));
     if (!mayChange || leftMs === 0 || caller.signal().aborted) return result;
-    // A Begin with `wait_ms` waits for another attempt of the same record, but not for earlier events. The response has
-    // a record only in the first case.
+    // `wait_ms` makes Begin wait for another attempt of the same event, but not for an earlier event. The response has
+    // a record only if this event's own attempt blocks it.
     isBlockedByOwnRecord = result.response.record !== null && result.response.record !== undefined;
     await waiters.wait(stream, Math.min(leftMs, pauseMs), caller.signal());
     // Do not begin after the sender has disconnected: the event would be delivered, but the sender would not know.

@@ -52,6 +52,7 @@ interface Exchange {
   readonly source: SourceSettings | undefined;
 }
 
+/** An exchange whose body has been read. */
 interface ReadExchange extends Exchange {
   readonly body: Buffer;
   /** When the delivery must stop waiting, from the path's `wait` setting. It is a time on the monotonic clock. */
@@ -103,6 +104,7 @@ function rejectWithoutToken(tools: DeliveryTools, exchange: Exchange): WebhookRe
   if (verified.kind === "genuine") return undefined;
   const challenge = challengeFor(layout);
   if (challenge !== undefined) response.setHeader("www-authenticate", challenge);
+  // A sender with Basic credentials may send them only after this challenge, so that is not logged as a rejection.
   if (layout.location !== "basic" || verified.kind !== "unsigned") return reject(tools.deps, exchange, verified);
   sendProblem(response, rejectionProblem(verified, webhook));
   return "challenged";
@@ -224,6 +226,7 @@ function parse(
   const parsed = parseBody(sender, delivery, webhookBodyMax(deps.settings.http, webhook));
   // Here the body was parsed only for the event type, which helps to detect a reused id. An error is ignored.
   if (!isNeeded) return "payload" in parsed ? parsed : NOT_PARSED;
+  // Slack sends slash commands as forms, so a body that is not JSON is expected there.
   const isCommand = sender.sendsCommands && isUrlencoded(delivery.headers);
   if ("payload" in parsed && parsed.payload === undefined && !isCommand) {
     warn(path, { webhook: path }, "a webhook body is not JSON; forwarding it without reading an id or stream from it");

@@ -53,5 +53,5 @@ function methodOf(name: string): Method {
 }
 
 function notServed(): never {
-  throw new Error("a server writes no requests and reads no answers");
+  throw new Error("a server writes no requests and reads no responses");
 }

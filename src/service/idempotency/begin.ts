@@ -145,7 +145,7 @@ export function prepareBegin(
 
 /**
  * Calls the store, and again while another attempt is running and `waitMs` has not passed. During such a wait it sets
- * `progress.sawOtherAttempt`, so that after a store error the caller knows that another attempt was seen.
+ * `progress.sawOtherAttempt`, so that a later store error does not let the effect run under `fail_open`.
  */
 function beginOrWait(
   { store, waiting }: Pick<ServiceDeps, "waiting"> & { readonly store: BeginStore },
@@ -189,7 +189,7 @@ async function afterStoreError(
 /**
  * Lets the effect run "unguarded", that is, without a record and so without deduplication, if the store is unavailable
  * and the namespace has `fail_open`.
- * @param sawOtherAttempt The store has already reported another running attempt to this Begin, so the effect must not run.
+ * @param sawOtherAttempt The store has reported another running attempt to this Begin, so the effect must not run.
  * @throws `error` if the effect must not run without a record.
  */
 function unguardedStart(
@@ -230,6 +230,7 @@ function respond(deps: ServiceDeps, { at, command, callerName }: PreparedBegin, 
 }
 
 function responseOf(outcome: BeginOutcome, retryAfterMs: DurationMs): BeginResponse {
+  // Only an outcome that rejects the sequence number has `streamEpoch`. It has no record.
   if ("streamEpoch" in outcome) {
     const { kind, expectedSequence, streamEpoch } = outcome;
     const stream = { expectedSequence: String(expectedSequence), streamEpoch: String(streamEpoch) };
@@ -274,7 +275,7 @@ function shownRecord(outcome: Exclude<BeginOutcome, OutOfOrder>) {
   }
 }
 
-/** True if no attempt came before. `attempts` leaves out released attempts, which show in an earlier `createdAt`. */
+/** True if no attempt came before. `attempts` does not count released attempts, so the times are compared too. */
 function isFirst({ attempts, createdAt, startedAt }: RunningRecord): boolean {
   return attempts === 1 && createdAt === startedAt;
 }

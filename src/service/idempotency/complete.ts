@@ -70,6 +70,10 @@ export async function completeMany(
   });
 }
 
+/**
+ * A failed event can block its stream. `expectFailure` then reads the record's ordering before Complete removes it, so
+ * that the blocked stream can be listed for operators.
+ */
 function mayBlockStream({ at, command }: PreparedComplete): boolean {
   return command.kind === "failed" && at.stream !== "";
 }

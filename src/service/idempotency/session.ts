@@ -13,6 +13,7 @@ const CALLS = {
   checkpoint: Checkpoint,
   complete: Complete,
   completeBatch: CompleteBatch,
+  // A unary Get is open to the role `observer`, but every call on a Session needs the Session's role.
   get: { ...Get, role: Session.role },
   release: Release,
   renew: Renew,

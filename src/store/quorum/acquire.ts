@@ -96,6 +96,7 @@ async function findEarlierAcquisition(quorum: Quorum, { replies, all }: VoteCoun
   return findResumed(replies.values(), quorum.majority);
 }
 
+/** After too few nodes granted the lock: `busy` if another lease has a majority, otherwise `split`. */
 async function outcomeOfLostVote(quorum: Quorum, { replies, all }: VoteCount<Vote>): Promise<TryOutcome> {
   const early = findHolder(replies.values(), quorum.majority);
   if (early?.isSettled === true) return early.busy;

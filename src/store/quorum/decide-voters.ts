@@ -26,10 +26,11 @@ export interface NodeView {
 export interface QuorumState {
   /** More than half of all nodes. */
   readonly majority: number;
-  /** The longest that a lease or a call can last, ms. */
+  /** The longest that a lease or a call can last, ms. A node that lost data waits this long (its quarantine). */
   readonly waitMs: number;
   /**
-   * The generations (see marker.ts) of nodes that synced every write at first and later stopped, as any node reports.
+   * The generations (see marker.ts) of nodes that once synced every write to disk and no longer do. Every node stores
+   * this set.
    */
   readonly weakened: ReadonlySet<string>;
   /** True if the record store knows that no lease was ever granted. */
@@ -63,10 +64,14 @@ const REINITIALIZE_ADVICE =
 /** Advice for an operator who knows that the wait is unnecessary. */
 const SKIP_WAIT_ADVICE = `if no lease can still be held, SET ${NEW_KEY} 1 on each node`;
 
+/**
+ * `unseen`: it does not respond. `twin`: it is an earlier node under another address. `unmarked`: it has no marker, so
+ * it is new or was emptied. `first`: it was initialized as part of a new set of nodes, and has not voted yet.
+ */
 type NodeCondition = "unseen" | "replica" | "twin" | "unmarked" | "first" | Marked;
 /**
  * `weak`: its marker says that it syncs every write, but it no longer does. `kept`: it was restarted with all its data.
- * `lost`: it was restarted and may have lost data.
+ * `lost`: it was restarted and may have lost data. `joining`: it is marked as such, and waits before it may vote.
  */
 type Marked = "voting" | "weak" | "kept" | "lost" | "joining";
 
@@ -129,6 +134,7 @@ function mayRecover(views: readonly NodeView[], conditions: readonly NodeConditi
 
 interface VoterContext extends QuorumState {
   readonly conditions: readonly NodeCondition[];
+  /** The results of {@link mayReinitialize} and {@link mayRecover}. */
   readonly reinitializes: boolean;
   readonly recovers: boolean;
 }

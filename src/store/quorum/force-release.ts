@@ -14,7 +14,7 @@ import { highest, nodeReplyTag, tokenOf } from "./scripts/replies.ts";
 const PROPOSALS_MAX = 8;
 
 interface Reply {
-  /** The node's counter if that is too high; undefined if the node has accepted the token. */
+  /** The node's counter if the proposed token is not above it; undefined if the node has accepted the token. */
   readonly behind?: FencingToken;
   readonly wasHeld: boolean;
 }

@@ -9,6 +9,7 @@ import type { LeaseNode } from "./node.ts";
 export interface LeaseHistoryDeps {
   readonly nodes: readonly LeaseNode[];
   readonly majority: number;
+  /** Records the nodes in the record store, and returns true if no lease was granted before. */
   readonly firstLeases: ((nodes: string) => Promise<boolean>) | undefined;
   readonly onResponse: () => void;
 }
@@ -34,7 +35,8 @@ export class LeaseHistory {
     if (views.filter(({ probe }) => probe !== undefined).length >= majority) void this.#request();
     const since = this.#noLeaseAsOf;
     if (since === undefined) return false;
-    // A sidecar that has granted a lease since then has marked a majority, which a probe would have found.
+    // Another sidecar may have granted a lease since the query. It would have marked a majority of the nodes as voting,
+    // so the response still holds if a majority shows no sign of that.
     const unused = views.filter(({ probe, seenForMs }) => {
       if (probe?.marker !== undefined) return probe.marker.kind === "first"; // it has not voted
       return probe?.isMaster === true && seenForMs >= monotonicMs() - since;

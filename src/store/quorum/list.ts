@@ -11,7 +11,7 @@ const FIELDS_PER_LOCK = 6;
 
 interface Locks {
   readonly locks: readonly (Parameters<typeof findLease>[0][number] & { readonly resource: string })[];
-  /** The last name that the node has read; undefined if it has read all. */
+  /** The last resource name that the node has read; undefined if it has no more. */
   readonly lastRead: string | undefined;
 }
 
@@ -28,6 +28,7 @@ export async function listLeases(
   });
   quorum.assertMajority(replies);
   const pages = [...replies.values()];
+  // The page ends at the last name that every responding node has reached.
   const [pageEnd] = pages.flatMap(({ lastRead }) => (lastRead === undefined ? [] : [lastRead])).sort(byBytes);
   const within = pages
     .flatMap(({ locks }) => locks)

@@ -39,6 +39,7 @@ type Mark = Extract<VoterDecision, { kind: "mark" }>;
 export class NodeMonitor {
   readonly #deps: NodeMonitorDeps;
   readonly #stop: (() => void)[];
+  /** When each current warning first appeared, by its message. */
   readonly #warningSince = new Map<string, EpochMs>();
   /** The last logged reason why each node does not vote; empty if it votes. */
   readonly #logged = new Map<LeaseNode, string>();
@@ -128,7 +129,7 @@ export class NodeMonitor {
     }
     if (nodes.filter((node) => node.votes).length >= majority) this.#hasServed = true;
     await Promise.all(marks);
-    // Log only once every node was probed. Before that, a reason may only be that another was not.
+    // Log only once every node was probed. Until then, a node may be kept out only because another is still unknown.
     if (nodes.every((node) => node.tried || node.view.probe !== undefined)) for (const node of nodes) this.#log(node);
   }
 

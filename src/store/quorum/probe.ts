@@ -35,7 +35,7 @@ export interface NodeProbe {
   readonly isMaster: boolean;
   /** True if every write is known to be on disk before the server responds. */
   readonly keepsAll: boolean;
-  /** A lower bound of the server's uptime, ms. */
+  /** The server's uptime, ms. Redis reports whole seconds, so it can be off by up to a second either way. */
   readonly ranForMs: number;
   /** True if an operator has confirmed that no lease of this node can still be held. */
   readonly isNew: boolean;

@@ -17,6 +17,7 @@ const PROPOSALS_MAX = 8;
 
 export interface Proposal extends AcquireTry {
   readonly votes: ReadonlyMap<LeaseNode, Vote>;
+  /** The first token to propose. */
   readonly first: FencingToken;
   readonly deadline: Deadline;
 }
@@ -32,6 +33,10 @@ export type ProposalResult =
   /** The time ran out although every node responded in time, so this process stalled. */
   | { readonly kind: "late" };
 
+/**
+ * `taken`: another try of this lease has already set a token. `behind`: the token is not above the node's counter.
+ * `lost`: the node's lock does not belong to this lease.
+ */
 type Reply = { readonly kind: "accepted" | "taken" } | Behind | Lost;
 
 interface Behind {
@@ -89,6 +94,7 @@ function busyFrom(replies: readonly Reply[], quorum: Quorum, own: string): Acqui
   return { kind: "busy", owner: one?.owner ?? own, leftMs: atLeastOne(one?.leftMs ?? 1) };
 }
 
+/** The token that the node's lock already had when it voted, which this try may replace; empty if it had none. */
 function existingToken(vote: Vote | undefined): string {
   return vote?.kind === "granted" && vote.token > 0n ? String(vote.token) : "";
 }

@@ -16,6 +16,7 @@ const OPERATION_NODE_TIMEOUTS = 8;
 /** The time that must be left for one more step, in node timeouts: one for the step, and one to undo it. */
 const STEP_NODE_TIMEOUTS = 2;
 
+/** One request that is sent to every node. `isFor` decides whether a node's reply counts as a vote in favor. */
 export interface Ballot<Reply> {
   /** Requests one node's vote. Rejects within the node timeout if the node does not respond. */
   readonly request: (node: LeaseNode) => Promise<Reply>;
@@ -138,6 +139,9 @@ export class Quorum {
     throw this.unavailable(`${had}, ${majority} are needed`);
   }
 
+  /**
+   * Runs a ballot through `redlock`. Its `acquire` undoes the votes if there is no majority, and its `extend` does not.
+   */
   async #decide(name: string, undoes: boolean) {
     const { POSITIVE_INFINITY } = Number;
     try {

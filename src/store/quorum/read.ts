@@ -22,7 +22,7 @@ export interface NodeLease {
   readonly last: FencingToken;
   /** True if the node has lost no data since it accepted `last`. Otherwise it may have lost a later token. */
   readonly isLastSure: boolean;
-  /** The node may have lost tokens of this resource up to this one. */
+  /** The node's counter when it last recovered from a loss of data. It may have lost tokens up to this one. */
   readonly forgottenTo: FencingToken;
   /** The id of the lease that has the lock on this node; empty if the lock is free. */
   readonly id: string;

@@ -15,7 +15,7 @@ import { leftOf, leftOnMajority, nodeReplyTag, textOf } from "./scripts/replies.
 
 type Reply =
   | { readonly kind: "extended"; readonly left: number; readonly owner: string; readonly acquiredAt: string }
-  /** `unset`: the lock has this id, but not the token. */
+  /** `unset`: the lock has this id, but not the token. `missing`: it is free. `other`: another lease has it. */
   | { readonly kind: "unset" | "missing" | "other" };
 
 export interface RenewResult {

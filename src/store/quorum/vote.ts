@@ -27,6 +27,7 @@ export type Vote =
   | (Fence & { readonly kind: "granted"; readonly token: FencingToken; readonly leftMs: number })
   | (Fence & { readonly kind: "held"; readonly id: string; readonly owner: string; readonly leftMs: number });
 
+/** Requests the lock from every node. Without a majority, the locks that were granted are released again. */
 export function voteCount(quorum: Quorum, attempt: AcquireTry): Promise<VoteCount<Vote>> {
   return quorum.count({
     request: (node) => voteOn(node, attempt),

@@ -7,8 +7,8 @@
  * | `onceward:lease:new` | set by an operator: no lease of this node is held, so it need not wait before voting |
  * | `onceward:lease:weakened` | a set: generations of nodes, this one or others, that no longer sync every write |
  * | `onceward:lease:fence` | a hash: highest token accepted, by bucket |
- * | `onceward:lease:forgotten` | a hash: the same as it was when the node last lost data about single resources |
- * | `onceward:lease:lock:<namespace>:<resource>` | a hash, gone when the lease ends: who holds it, and its token |
+ * | `onceward:lease:forgotten` | a hash: a copy of the fence from when the node last recovered from a loss of data |
+ * | `onceward:lease:lock:<namespace>:<resource>` | a hash, deleted when the lease ends: who holds it, and its token |
  * | `onceward:lease:last:<namespace>:<resource>` | last token and its marker's generation, kept for 26 hours |
  * | `onceward:lease:index:<namespace>` | a sorted set: names of resources that are or were held |
  * | `onceward:lease:ends:<namespace>` | the same names by expiry time, for removing old names |
@@ -28,7 +28,10 @@ export const WEAKENED_KEY = "onceward:lease:weakened";
 export const FENCE_KEY = "onceward:lease:fence";
 export const FORGOTTEN_KEY = "onceward:lease:forgotten";
 
-/** A resource's keys, which are the same on every node, and the number (`bucket`) of its token counter. */
+/**
+ * A resource's keys, which are the same on every node, and the number (`bucket`) of its token counter. The table above
+ * describes the keys.
+ */
 export interface LeaseKeys {
   readonly namespace: string;
   readonly resource: string;

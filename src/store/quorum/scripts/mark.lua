@@ -1,5 +1,5 @@
 --[[
-mark: replaces a node's marker, by compare-and-set on marker and run, so that any number of sidecars may try, however
+mark: replaces a node's marker, only if marker and run id are unchanged, so that any number of sidecars may try, however
 late.
 KEYS[1]  the node's marker, a value that changes if the node restarts or loses data
 KEYS[2]  hash of token counters, each shared by many resources

@@ -7,11 +7,11 @@ KEYS[3]  hash of token counters, each shared by many resources
 KEYS[4]  the resource's last token
 ARGV[1]  the expected marker; if the stored one differs, the script does nothing
 ARGV[2]  id of the lease
-ARGV[3]  unique id of this attempt to acquire
+ARGV[3]  unique id of this try to acquire
 ARGV[4]  lease length, ms
 ARGV[5]  the field (bucket) of the resource's counter in that hash
 ARGV[6]  token proposed, decimal string, at most 2^53
-ARGV[7]  token that this try read in the lock, or empty; another token belongs to another try, and stays
+ARGV[7]  token that the lock had at this try's vote, or empty; if another try has set a new one, the reply is "taken"
 ARGV[8]  how long the resource's last token is remembered, ms
 Returns  {"accepted"} | {"behind", counter} | {"taken"} | {"lost", id or "", owner or "", left_ms} | {"marker_changed"}
 Writes   counter, lock and last token, on "accepted"; removes this try's older token, on "behind"

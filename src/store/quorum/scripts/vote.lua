@@ -7,7 +7,7 @@ KEYS[4]  the namespace's locks by name
 KEYS[5]  the same locks by expiry time
 ARGV[1]  the expected marker; if the stored one differs, the script does nothing
 ARGV[2]  id of the lease
-ARGV[3]  unique id of this attempt to acquire, with which undo.lua can remove the lock
+ARGV[3]  unique id of this try to acquire, with which undo.lua can remove the lock
 ARGV[4]  lease length, ms
 ARGV[5]  the field (bucket) of the resource's counter in that hash
 ARGV[6]  owner

@@ -4,8 +4,8 @@ import type { TransitionName } from "../scripts/load.ts";
 import type { StoreReply } from "../scripts/reply-values.ts";
 
 /**
- * Maximum number of arguments of a call, because it is sent as one byte. Only a Begin with hundreds of secrets comes
- * near.
+ * Maximum number of arguments of a call, because it is sent as one byte. Only a Begin with fingerprints for hundreds of
+ * secrets comes near.
  */
 const ARGS_MAX = 255;
 /** Maximum number of calls in one batch. Redis serves no other client while it runs, for a millisecond or two. */
@@ -39,8 +39,11 @@ export interface BatchedCall {
 }
 
 export interface TakeOptions {
+  /** The script's first argument: what this sidecar knows of the shard. */
   readonly shardState: Buffer;
+  /** The index under which the shard stores this sidecar's last write. */
   readonly sidecarIndex: number;
+  /** True if the server requires every key that the script uses to be listed in KEYS. */
   readonly declaresKeys: boolean;
 }
 

@@ -92,7 +92,7 @@ export class Batcher implements Flushable {
     for (const [name, batch] of this.#open) if (batch.calls.length > 0) this.#send(name, batch);
   }
 
-  /** While too few replicas confirm writes, only calls about a running attempt are sent. */
+  /** The error for a call while too few replicas confirm writes. Calls about a running attempt are still sent. */
   #notDurable(script: TransitionName): OncewardError | undefined {
     const { monitor } = this.#deps;
     const { barrier } = monitor.node.flusher;
@@ -215,8 +215,8 @@ export class Batcher implements Flushable {
   }
 
   /**
-   * Handles a call that Redis rejected. If Redis is full, it is sent again with a script that a full Redis runs, if
-   * any.
+   * Handles a call that Redis rejected. If Redis is out of memory, the call is sent again with the script's `allow-oom`
+   * variant, if there is one. `hasRun` is set if the call itself ran, and only the index update after it failed.
    */
   #refused(call: BatchedCall, [, message, hasRun]: readonly unknown[], script: Script): void {
     const { scripts, monitor, lane } = this.#deps;

@@ -1,6 +1,7 @@
 /**
  * What `onceward copy` writes into a shard. It keeps sidecars out by replacing the stamp (the digest of the shard table
- * in the shard's header, which every script checks), and stores the reason in a copy mark.
+ * in the shard's header, which every script checks), and stores the reason in a copy mark. Such a shard is called
+ * closed.
  */
 import { movedReason } from "../../advice.ts";
 import type { ShardIdentity } from "./marker.ts";
@@ -10,10 +11,13 @@ import type { Finding } from "./server-info.ts";
 export const IMPORTING_STAMP: Buffer = Buffer.from("copy: importing ");
 export const MOVED_STAMP: Buffer = Buffer.from("copy: moved away");
 
-/** Stored as JSON. A source has `to`, and a target has `from`. Neither has credentials. */
+/** Stored as JSON. The names of the stores have no credentials. */
 export interface CopyMark {
+  /** Identifies the copy. */
   readonly id?: string;
+  /** In the copy's source, the store that it is copied to. */
   readonly to?: string;
+  /** In the copy's target, the store that it is copied from. */
   readonly from?: string;
   readonly isAborted?: boolean;
 }
@@ -33,7 +37,9 @@ interface CopyIdentity {
   readonly what: string;
 }
 
-/** Undefined unless a copy has closed the shard. Like any shard of another table, such a shard never fails open. */
+/**
+ * Undefined unless `onceward copy` has closed the shard. It then counts as `foreign`, so `fail_open` does not apply.
+ */
 export function copyIdentity(header: Buffer | undefined, markText: string): CopyIdentity | undefined {
   const stamp = header?.subarray(0, MOVED_STAMP.length);
   const { to, from = "another store", isAborted } = parseCopyMark(markText) ?? {};
@@ -56,8 +62,8 @@ const EMPTIED = {
 };
 
 /**
- * Keeps a shard closed that was emptied after a copy had closed it. The records are on the other side of the copy, so
- * serving it as a new store would run finished effects again.
+ * Keeps a closed shard closed even if it has been emptied since. Its records are in the copy's other store, so serving
+ * it as a new store would run finished effects again.
  */
 export function keepClosed(before: ShardIdentity, found: ShardIdentity): ShardIdentity {
   const isEmptied = found.kind === "empty" || found.kind === "partial";

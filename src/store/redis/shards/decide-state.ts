@@ -40,7 +40,9 @@ export interface ShardEvidence {
   readonly servedGeneration: string | undefined;
   /** The time from which acknowledged writes are missing; undefined if this process's last write is there. */
   readonly missingSince: EpochMs | undefined;
-  /** True once all sidecars have had time to check their writes after a restart or replacement of the server. */
+  /**
+   * False just after a restart or replacement of the server, until all sidecars have had time to check their writes.
+   */
   readonly isSettled: boolean;
   readonly others: readonly ShardIdentity[];
   /** The other shards that come before this one in the table's order. */
@@ -81,7 +83,10 @@ export type ShardDecision =
   /** Refuse, and also stop all other sidecars from serving, because they cannot detect this loss themselves. */
   | { readonly kind: "block"; readonly reason: string; readonly loss: DataLoss };
 
-/** A sidecar whose last surviving write is within this time of the newest one may have had later, lost writes, ms. */
+/**
+ * A sidecar counts as active at a server's restart if its last surviving write is within this time of the newest one,
+ * ms. Its later writes may then be lost. `log` applies to a server with AOF, and `snapshots` to any other.
+ */
 const ACTIVE_MS = { log: 60_000, snapshots: 3_600_000 };
 
 /** True if a shard that is refused for this reason only waits for an operator's confirmation. */
@@ -103,7 +108,7 @@ export function decideShardState(evidence: ShardEvidence): ShardDecision {
   const { probe, others, strict } = evidence;
   const { identity } = probe;
   if (identity.kind === "foreign" && identity.copy === "importing") {
-    // Until the first shard opens, the others need not be checked often.
+    // Until the copy has finished the first shard, the others need not be checked often.
     const soon = evidence.before.length === 0 || others.some(({ kind }) => kind === "ours");
     return { kind: "wait", reason: identity.what, soon };
   }
@@ -222,6 +227,7 @@ function lossByRestart({ probe, isSettled }: ShardEvidence): Loss | undefined {
   if (!isSettled || facts === undefined || lastRun === undefined) return undefined;
   if (facts.runId === lastRun.id || facts.runId === "") return undefined; // some servers report no run id
   const continuesHistory = lastRun.history !== "" && [facts.history, facts.historyBefore].includes(lastRun.history);
+  // The same server restarted, and it had synced every write. After a failover, the replica may still lack some.
   if (!continuesHistory && lastRun.persistence === "aof_always") return undefined;
   const activeMs = lastRun.persistence.startsWith("aof") ? ACTIVE_MS.log : ACTIVE_MS.snapshots;
   if (writes.absent === 0 || writes.absent < writes.before - activeMs * 1000) return undefined;

@@ -50,6 +50,7 @@ export async function inspectNode(connection: Connection, deps: InspectDeps): Pr
   const serverMs = Number(time[0]) * 1000 + Number(time[1]) / 1000;
   const skewMs = (sentAt + receivedAt) / 2 - serverMs;
   const config = configOf(settings);
+  // Send a command twice per idle timeout (in seconds), so that the server does not close the connection.
   connection.keepAwake((Number(config?.get("timeout")) || 0) * (1000 / 2));
   const facts = info === undefined ? undefined : serverFacts(Buffer.isBuffer(info) ? info.toString() : "", config);
   const findings = facts === undefined ? [NOT_INSPECTED] : findingsOf(facts, skewMs, receivedAt - sentAt);

@@ -1,6 +1,6 @@
 /**
- * The stamp is a digest of the list of shard names (the shard table), stored in each shard's header key. The marker is
- * stored beside it.
+ * Each shard has two keys with metadata. The header starts with the stamp, a digest of the list of shard names (the
+ * shard table). The marker, defined here, identifies the shard's data.
  */
 import { uniqueId } from "../../../base/random.ts";
 import type { EpochMs } from "../../../base/units.ts";
@@ -15,44 +15,58 @@ import type { ShardTable } from "./shard-table.ts";
  * these field names must never change.
  */
 export interface ShardMarker {
+  /** The version of the records' byte encoding, `LAYOUT_VERSION`. It is only for people to read. */
   readonly layout: number;
   /** A unique id of the data. After a loss, the shard gets a new one. */
   readonly generation: string;
+  /** The shard's name. */
   readonly shard: string;
-  /** The shards' names in format 1. Later formats have a hint for older versions here, and the names in `shards`. */
+  /**
+   * In format 1, the shards' names. In later formats, the text "format N (update onceward)", which older versions log
+   * as if it were a name.
+   */
   readonly table: readonly string[];
+  /** The shards' names, from format 2 on. */
   readonly shards?: readonly string[] | undefined;
-  /** The store format; absent means 1. The header's stamp decides. */
+  /** The store format, which `onceward upgrade` raises; absent means 1. If the stamp differs, the stamp counts. */
   readonly format?: number | undefined;
   /** The digest of the shard table for this format, in hex. The shard's header starts with the same bytes. */
   readonly stamp: string;
-  /** The run id of the server when the marker was written. */
+  /** Redis's `run_id` when the marker was created. It is only for people to read. */
   readonly runId: string;
   /** True if an operator had accepted the loss of the shard's previous data. */
   readonly accepted: boolean;
   /**
-   * True if the shard's list of losses has the loss before this marker. Absent without a loss, and in older versions.
+   * True if this marker was created after a loss, and that loss is already in the shard's list of losses. Absent if an
+   * older version wrote the marker.
    */
   readonly lossTold?: boolean;
-  /** True if the data was created by a version that records the use of leases: `upkeep/record-lease-nodes.lua`. */
+  /**
+   * True if any use of lease nodes would be recorded in the shard (`upkeep/record-lease-nodes.lua`), so that a missing
+   * entry proves that they never granted a lease. False after a loss; absent if an older version wrote the marker.
+   */
   readonly tellsLeases?: boolean;
   /** The id of the `onceward copy` that brought the data here. */
   readonly copyId?: string;
   /**
-   * A loss that a strict sidecar found and no operator has accepted. That sidecar removed the header, to stop all
-   * others.
+   * A loss that a sidecar in strict mode found and no operator has accepted yet. That sidecar also removed the header,
+   * so that no other sidecar serves the shard.
    */
   readonly lacks?: DataLoss;
-  /** True once a sidecar has seen every shard of the table stamped. Each may then be served while others are down. */
+  /**
+   * True once a sidecar has seen this table's stamp on every shard, so that no competing table can claim one. Each
+   * shard may then be served while others are down.
+   */
   readonly tableWon: boolean;
 }
 
 /** Acknowledged writes that are gone, or may be. */
 export interface DataLoss {
+  /** Describes the loss for operators. */
   readonly what: string;
   /** Everything acknowledged from this time on may be gone; 0 for all earlier writes. */
   readonly from: EpochMs;
-  /** True if the shard's list of losses has it already. */
+  /** True if this loss is already in the shard's list of losses. */
   readonly known?: boolean;
 }
 
@@ -92,22 +106,26 @@ export function newShardMarker(
   return { ...data, shard, runId: facts?.runId ?? "", accepted, tableWon, lossTold: !isFirst, tellsLeases: isFirst };
 }
 
-/** Which data a shard holds, according to this process's last probe. */
+/** Which data a shard holds, according to this process's last read of its header and marker. */
 export type ShardIdentity =
   /** The shard was never reached since this process started. */
   | { readonly kind: "unseen" }
   /** It has neither header nor marker. */
   | { readonly kind: "empty" }
-  /** It belongs to this table, but its header or marker is missing. */
+  /** It belongs to this table, but its header or marker is missing. `lacks` describes that loss. */
   | {
       readonly kind: "partial";
       readonly lacks: DataLoss;
       readonly tableWon: boolean;
       readonly format?: StoreFormat | undefined;
     }
+  /** It is the expected shard of this table, with both header and marker. */
   | ({ readonly kind: "ours"; readonly format?: StoreFormat | undefined } & Pick<
       ShardMarker,
       "generation" | "accepted" | "lossTold" | "tableWon"
     >)
-  /** It belongs to another table, is another shard of this one, or is closed by a copy. `what` explains which. */
+  /**
+   * It must not be used, and `what` explains why: it belongs to another table or version, or is another shard of this
+   * table. With `copy`, `onceward copy` is filling it (`importing`) or has moved its data to another store (`moved`).
+   */
   | { readonly kind: "foreign"; readonly what: string; readonly copy?: "importing" | "moved" };

@@ -184,7 +184,8 @@ export class ShardMonitor implements NodeListener {
     if (this.#tracker.setDown(why)) this.#deps.peers.shardChanged();
     this.#forgetConnection();
     const identity = this.#identity;
-    // Other shards are stamped or served based on these two states, so they count only while they can be rechecked.
+    // Other shards are stamped or served because this one is empty or newly stamped. That may change while it is
+    // unreachable, so it no longer counts.
     const needsCheck = identity.kind === "empty" || (identity.kind === "ours" && !identity.tableWon);
     if (needsCheck) this.#setIdentity({ kind: "unseen" });
   }
@@ -234,7 +235,8 @@ export class ShardMonitor implements NodeListener {
     const { mergedAt } = this.#warnings;
     const decision = decideShardState({ ...evidence, hasEvicted, mergedAt, isLane: keys.isLane });
     const { refusal } = probe;
-    // A shard that is in use keeps serving the calls that still work. Any other is not stamped.
+    // If the server cannot run every script, a shard that is in use keeps serving the calls that still work. Any other
+    // shard is refused before it is stamped.
     if (
       refusal?.isUnsupported &&
       probe.identity.kind !== "foreign" &&

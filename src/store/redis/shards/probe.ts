@@ -82,13 +82,14 @@ export interface ShardProbe extends ServerReport {
   readonly writes: LastWrites;
 }
 
-/** Reads a server's settings and the shard's marker with ten small commands, which is cheap enough for every minute. */
+/** Reads a server's settings and the shard's marker with small commands, which is cheap enough to do every minute. */
 export async function inspectServer({ node, keys, scripts }: InspectDeps): Promise<ServerReport> {
   const { connection } = node;
   const text = (reply: unknown) => (Buffer.isBuffer(reply) ? reply.toString() : "");
   const [server, refusal, marker, run, losses, acceptLoss, copyMark] = await Promise.all([
     node.inspect(),
     runTrial(connection, { keys, scripts }),
+    // The marker is stored under `keys.generation`.
     connection.send("get", keys.generation),
     connection.send("get", keys.run),
     connection.send("get", keys.losses),

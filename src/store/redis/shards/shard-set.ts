@@ -149,7 +149,8 @@ export class ShardSet implements ShardPeers {
   shardChanged(): void {
     this.#conflict = this.all.find(({ monitor }) => monitor.identity.kind === "foreign");
     const kinds = this.all.map(({ monitor: { identity } }) => `${identity.kind} ${isTableComplete(identity)}`);
-    // A lane waits for the first lane, for any lane or for all. Probing at every change would be quadratic.
+    // A lane's decision depends only on the first lane and on which identities occur among the others. Probing all
+    // lanes at every change would be quadratic.
     const summary = (this.#cluster === undefined ? kinds : [kinds[0], ...new Set(kinds.toSorted())]).join();
     if (summary !== this.#lastSummary) {
       this.#lastSummary = summary;

@@ -33,7 +33,10 @@ export interface StampOptions {
   readonly format: StoreFormat;
 }
 
-/** The loss entry for a new shard. Tokens from before its first use belong to other data. */
+/**
+ * The first entry in a new shard's list of losses. It covers the time before the shard's first use, because the shard
+ * may replace an earlier one whose data is gone.
+ */
 export const BEGINNING: DataLoss = { what: "", from: epochMs(0) };
 
 /**
@@ -81,8 +84,8 @@ export class Stamper {
   }
 
   /**
-   * Records that this sidecar has checked the current run of the server, and, if true, that none of its writes is
-   * missing. A failure is ignored.
+   * Records the server's current run and its latest write, unless another sidecar already has. With `hasAllWrites`, it
+   * also records that this sidecar has found all its writes in that run. A failure is ignored.
    */
   markPresent({ facts, writes }: ShardProbe, hasAllWrites: boolean): void {
     const runId = facts?.runId ?? "";

@@ -12,7 +12,10 @@ import { LOGIN_CODES, type Refusal } from "../../redis-client/refusal.ts";
 import type { ShardIdentity } from "./marker.ts";
 
 export interface ShardState {
-  /** `serving`: it gets calls. `waiting`: it is connected, and will soon be probed again. */
+  /**
+   * `down`: it is not connected. `waiting`: it is connected, and will soon be probed again. `refused`: it responds, but
+   * must not be used in its present state. `serving`: it gets calls.
+   */
   readonly kind: "down" | "probing" | "waiting" | "refused" | "serving";
   /** Why it is not served, or why it rejects writes although it is served; empty if nothing is wrong. */
   readonly reason: string;

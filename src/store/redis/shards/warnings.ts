@@ -53,8 +53,8 @@ export class ShardWarnings {
     const { findings, losses, copyMark, marker } = report;
     this.#setFindings([...findings, ...copyFindings(copyMark)]);
     this.setLosses(losses);
-    // Only a merge records a later start time without a marker. An old list that has outlived its marker does not
-    // count.
+    // A start time that moves forward while there is no marker can only come from a merge. If it is unchanged, the
+    // marker was lost and the list of losses survived.
     const beginning = readLosses(losses.toString()).findLast(({ what }) => what === "")?.to ?? epochUs(0);
     if (marker !== "" || beginning === 0) this.#knownBeginning = beginning;
     this.#mergedAt = beginning > this.#knownBeginning ? toEpochMs(beginning) : undefined;

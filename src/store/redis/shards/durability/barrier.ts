@@ -107,7 +107,10 @@ export class Barrier {
     this.#deps.requestFlush();
   }
 
-  /** The moving lane's calls have run, so they must not get MOVED, after which they would be sent again. */
+  /**
+   * Repeats the barrier for all lanes except the one that is moving. That lane's calls have already run, so they fail
+   * with `LANE_MOVING`: after MOVED they would be sent again.
+   */
   #retryWithout(round: Round, moving: ShardKeys): void {
     for (const [keys, { resolve }] of round) {
       if (keys === moving) resolve(LANE_MOVING);
