@@ -30,8 +30,8 @@ func Ask[T any](ask func(ctx context.Context, attempt *Attempt) (result T, happe
 	}
 }
 
-// runsAfter is the backoff after an effect that did not happen. 0 would select the sidecar's default backoff.
-const runsAfter = time.Millisecond
+// minBackoff is the backoff after an effect that did not happen. 0 would select the sidecar's default backoff.
+const minBackoff = time.Millisecond
 
 // settle completes an unresolved attempt with the outcome that Ask reports, and calls Begin again. The record then
 // decides, even if another caller resolved it first.
@@ -51,7 +51,7 @@ func (c *Client) settle(
 	}
 	request := &oncewardv1.CompleteRequest{
 		Kind: oncewardv1.CompleteRequest_RETRYABLE, Error: "Ask reported that the effect did not happen",
-		RetryAfterMs: uint64(runsAfter.Milliseconds()),
+		RetryAfterMs: uint64(minBackoff.Milliseconds()),
 	}
 	if happened {
 		request = successOf(result.message(), s.tombstone)
@@ -60,6 +60,6 @@ func (c *Client) settle(
 		outcome, err := failureOf(err)
 		return nil, &NotRun{Outcome: outcome, RetryAfter: retryDelay(err), Err: err}
 	}
-	sleep(ctx, 2*runsAfter)
+	sleep(ctx, 2*minBackoff)
 	return c.begin(ctx, s)
 }

@@ -170,9 +170,9 @@ func Fatal(err error) error {
 }
 
 func endingOf(err error) *ending {
-	var said *ending
-	errors.As(err, &said)
-	return said
+	var classified *ending
+	errors.As(err, &classified)
+	return classified
 }
 
 // effectError wraps an effect's error for the caller of Once, and hides any Retryable, Fatal, NotRun or NotStored in

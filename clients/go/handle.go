@@ -36,14 +36,14 @@ type Verdict struct {
 func (v Verdict) Outcome() Outcome {
 	var notRun *NotRun
 	var notStored *NotStored
-	switch said := effectEnding(v.Err); {
+	switch classified := effectEnding(v.Err); {
 	case v.Err == nil:
 		return Done
 	case errors.As(v.Err, &notStored):
 		return notStored.Outcome
-	case said != nil && said.fatal:
+	case classified != nil && classified.fatal:
 		return Failed
-	case said != nil:
+	case classified != nil:
 		return RetryableError
 	case !errors.As(v.Err, &notRun):
 		return Unknown
@@ -97,10 +97,10 @@ func Handle(
 	effect func(ctx context.Context, attempt *Attempt) error, options ...Option,
 ) Verdict {
 	options = append([]Option{Wait(0)}, options...)
-	var last *settings
+	var applied *settings
 	start, backoff := time.Now(), laterPause
 	pause := func(delay time.Duration) bool {
-		if delay > last.retryFor-time.Since(start) {
+		if delay > applied.retryFor-time.Since(start) {
 			return false
 		}
 		select {
@@ -112,22 +112,22 @@ func Handle(
 	}
 	// After an outage, a new Begin would find the lease lapsed and the outcome unknown.
 	retryComplete := func() bool { return pause(laterPause) }
-	options = append(options, func(s *settings) { last, s.retryComplete = s, retryComplete })
+	options = append(options, func(s *settings) { applied, s.retryComplete = s, retryComplete })
 	for {
-		var failed error
+		var effectErr error
 		_, err := client.run(ctx, operation, key, func(ctx context.Context, attempt *Attempt) (Result, error) {
-			failed = effect(ctx, attempt)
-			return Result{}, failed
+			effectErr = effect(ctx, attempt)
+			return Result{}, effectErr
 		}, options)
-		if endingOf(failed) == nil && effectEnding(err) != nil {
+		if endingOf(effectErr) == nil && effectEnding(err) != nil {
 			err = effectError{err} // The classification belongs to a call inside the effect.
 		}
-		verdict := verdictOf(err, endingOf(failed))
-		if last.retryFor <= 0 || verdict.Action != Later || ctx.Err() != nil || verdict.Outcome() == Gap {
+		verdict := verdictOf(err, endingOf(effectErr))
+		if applied.retryFor <= 0 || verdict.Action != Later || ctx.Err() != nil || verdict.Outcome() == Gap {
 			return verdict
 		}
-		if failed != nil && verdict.Outcome() == Unknown {
-			if last.begin.LapsePolicy != oncewardv1.BeginRequest_TAKE_OVER && last.ask == nil {
+		if effectErr != nil && verdict.Outcome() == Unknown {
+			if applied.begin.LapsePolicy != oncewardv1.BeginRequest_TAKE_OVER && applied.ask == nil {
 				return Verdict{Action: Dead, Err: err}
 			}
 			verdict.Delay, backoff = backoff, min(2*backoff, backoffMax)
@@ -139,7 +139,7 @@ func Handle(
 }
 
 // verdictOf converts the error of a run to a verdict. said is set if the effect returned Retryable or Fatal.
-func verdictOf(err error, said *ending) Verdict {
+func verdictOf(err error, classified *ending) Verdict {
 	verdict := Verdict{Action: Later, Delay: laterPause, Err: err}
 	var notRun *NotRun
 	var notStored *NotStored
@@ -148,10 +148,10 @@ func verdictOf(err error, said *ending) Verdict {
 		// Redeliver: nothing else would end the attempt, which blocks the rest of its stream.
 	case err == nil, notStored != nil:
 		return Verdict{Action: Ack, Err: err}
-	case said != nil && said.fatal:
+	case classified != nil && classified.fatal:
 		return Verdict{Action: Ack, Err: err}
-	case said != nil:
-		verdict.Delay = max(said.after, laterPause)
+	case classified != nil:
+		verdict.Delay = max(classified.after, laterPause)
 	case errors.As(err, &notRun):
 		verdict.Delay = max(notRun.RetryAfter, laterPause)
 		switch notRun.Outcome {

@@ -32,11 +32,11 @@ func (c *Client) WithLease(
 		return &NotRun{Outcome: Refused, Err: err}
 	}
 	ctx = s.traced(ctx)
-	asked := &oncewardv1.AcquireRequest{
+	request := &oncewardv1.AcquireRequest{
 		Namespace: s.begin.Address.Namespace, Resource: resource, TtlMs: s.begin.LeaseMs,
 		Owner: s.begin.Owner, AttemptId: s.begin.AttemptId,
 	}
-	acquired, until, err := c.acquire(ctx, asked, s.wait)
+	acquired, until, err := c.acquire(ctx, request, s.wait)
 	if err != nil {
 		return err
 	}
@@ -45,13 +45,13 @@ func (c *Client) WithLease(
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		c.keepLease(renewing, asked, acquired, until, lose)
+		c.keepLease(renewing, request, acquired, until, lose)
 	}()
 	defer func() {
 		lose(nil) // Cancel the function's remaining work before another caller can acquire the lease.
 		stop()
 		<-ended
-		c.releaseLease(context.WithoutCancel(ctx), asked, acquired)
+		c.releaseLease(context.WithoutCancel(ctx), request, acquired)
 	}()
 	err = run(running, Lease{Token: acquired.FencingToken})
 	if lost := context.Cause(running); errors.Is(lost, ErrLeaseLost) && !errors.Is(err, ErrLeaseLost) {
@@ -62,41 +62,41 @@ func (c *Client) WithLease(
 
 // acquire acquires the lease, waiting if it is held. It also returns when the lease expires without a renewal.
 func (c *Client) acquire(
-	ctx context.Context, asked *oncewardv1.AcquireRequest, wait time.Duration,
+	ctx context.Context, request *oncewardv1.AcquireRequest, wait time.Duration,
 ) (*oncewardv1.AcquireResponse, time.Time, error) {
 	until := time.Now().Add(wait)
-	failures := time.Now().Add(callTimeout + wait)
-	for late := false; ; {
+	retryDeadline := time.Now().Add(callTimeout + wait)
+	for mustConfirm := false; ; {
 		left := max(time.Until(until), 0)
-		if late {
+		if mustConfirm {
 			left = 0
 		}
-		asked.WaitMs = uint64(min(left, waitMax).Milliseconds())
+		request.WaitMs = uint64(min(left, waitMax).Milliseconds())
 		try, cancel := context.WithTimeout(ctx, callTimeout+min(left, waitMax))
-		asking := time.Now()
-		response, err := c.leases.Acquire(try, asked)
+		sentAt := time.Now()
+		response, err := c.leases.Acquire(try, request)
 		cancel()
 		pause := retryDelay(err) + rand.N(2*pauseFirst)
 		switch {
 		case ctx.Err() != nil:
-			c.afterwards(func() { c.giveLeaseUp(context.WithoutCancel(ctx), asked) })
+			c.afterwards(func() { c.abandonAcquire(context.WithoutCancel(ctx), request) })
 			return nil, time.Time{}, &NotRun{Outcome: NoAnswer, Err: context.Cause(ctx)}
-		case err != nil && (!isPassing(err) || time.Now().Add(pause).After(failures)):
+		case err != nil && (!isPassing(err) || time.Now().Add(pause).After(retryDeadline)):
 			outcome, err := failureOf(err)
 			return nil, time.Time{}, &NotRun{Outcome: outcome, Err: err}
 		case response.GetOutcome() == oncewardv1.AcquireResponse_ACQUIRED:
 			validity := milliseconds(response.ValidityMs)
-			if asked.WaitMs == 0 || time.Since(asking) < validity/renewShareAfterFailure {
-				return response, asking.Add(validity), nil
+			if request.WaitMs == 0 || time.Since(sentAt) < validity/renewShareAfterFailure {
+				return response, sentAt.Add(validity), nil
 			}
 			// After a wait, the start of the lease is unknown. Repeating the call without a wait returns the time left.
-			late = true
+			mustConfirm = true
 			continue
 		case err == nil:
-			late = false
+			mustConfirm = false
 			pause = min(milliseconds(response.RetryAfterMs), time.Until(until))
 			if pause <= 0 {
-				held := fmt.Errorf("%s is held by %q", asked.Resource, response.Owner)
+				held := fmt.Errorf("%s is held by %q", request.Resource, response.Owner)
 				refused := &NotRun{Outcome: InProgress, RetryAfter: milliseconds(response.RetryAfterMs), Err: held}
 				return nil, time.Time{}, refused
 			}
@@ -107,7 +107,7 @@ func (c *Client) acquire(
 
 // keepLease renews the lease until ctx ends. It calls lose if the lease expires or is revoked.
 func (c *Client) keepLease(
-	ctx context.Context, asked *oncewardv1.AcquireRequest, acquired *oncewardv1.AcquireResponse,
+	ctx context.Context, request *oncewardv1.AcquireRequest, acquired *oncewardv1.AcquireResponse,
 	until time.Time, lose context.CancelCauseFunc,
 ) {
 	validity := milliseconds(acquired.ValidityMs)
@@ -117,11 +117,11 @@ func (c *Client) keepLease(
 			lose(fmt.Errorf("%w: no renewal succeeded in time", ErrLeaseLost))
 			return
 		}
-		asking := time.Now()
+		sentAt := time.Now()
 		try, cancel := context.WithDeadline(ctx, until)
 		response, err := c.leases.Renew(try, &oncewardv1.LeaseServiceRenewRequest{
-			Namespace: asked.Namespace, Resource: asked.Resource, LeaseId: acquired.LeaseId,
-			FencingToken: acquired.FencingToken, TtlMs: asked.TtlMs,
+			Namespace: request.Namespace, Resource: request.Resource, LeaseId: acquired.LeaseId,
+			FencingToken: acquired.FencingToken, TtlMs: request.TtlMs,
 		})
 		cancel()
 		pause = validity / renewShareAfterFailure
@@ -133,30 +133,30 @@ func (c *Client) keepLease(
 			return
 		}
 		validity = milliseconds(response.ValidityMs)
-		until = asking.Add(validity)
+		until = sentAt.Add(validity)
 		pause = validity / renewShare
 	}
 }
 
 // releaseLease releases the lease. Errors are ignored, because the lease will expire anyway.
 func (c *Client) releaseLease(
-	ctx context.Context, asked *oncewardv1.AcquireRequest, acquired *oncewardv1.AcquireResponse,
+	ctx context.Context, request *oncewardv1.AcquireRequest, acquired *oncewardv1.AcquireResponse,
 ) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	_, _ = c.leases.Release(ctx, &oncewardv1.LeaseServiceReleaseRequest{
-		Namespace: asked.Namespace, Resource: asked.Resource, LeaseId: acquired.LeaseId,
+		Namespace: request.Namespace, Resource: request.Resource, LeaseId: acquired.LeaseId,
 		FencingToken: acquired.FencingToken,
 	})
 }
 
-// giveLeaseUp repeats a canceled Acquire, which may have succeeded, and releases the lease.
-func (c *Client) giveLeaseUp(ctx context.Context, asked *oncewardv1.AcquireRequest) {
+// abandonAcquire repeats a canceled Acquire, which may have succeeded, and releases the lease.
+func (c *Client) abandonAcquire(ctx context.Context, request *oncewardv1.AcquireRequest) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	asked.WaitMs = 0
-	response, err := c.leases.Acquire(ctx, asked)
+	request.WaitMs = 0
+	response, err := c.leases.Acquire(ctx, request)
 	if err == nil && response.Outcome == oncewardv1.AcquireResponse_ACQUIRED {
-		c.releaseLease(ctx, asked, response)
+		c.releaseLease(ctx, request, response)
 	}
 }

@@ -87,20 +87,20 @@ func (c *Client) run(
 
 // replay returns the record of an effect that has succeeded, or a NotRun for any other outcome.
 func replay(response *oncewardv1.BeginResponse) (*oncewardv1.Record, error) {
-	not := &NotRun{Outcome: Unknown, RetryAfter: time.Duration(response.RetryAfterMs) * time.Millisecond}
+	notRun := &NotRun{Outcome: Unknown, RetryAfter: time.Duration(response.RetryAfterMs) * time.Millisecond}
 	switch response.Outcome {
 	case oncewardv1.BeginResponse_REPLAY:
 		if response.Record.GetState() == oncewardv1.Record_SUCCEEDED {
 			return response.Record, nil
 		}
-		not.Outcome = Failed
+		notRun.Outcome = Failed
 	case oncewardv1.BeginResponse_IN_PROGRESS, oncewardv1.BeginResponse_MISMATCH, oncewardv1.BeginResponse_UNRESOLVED,
 		oncewardv1.BeginResponse_BACKING_OFF, oncewardv1.BeginResponse_STALE, oncewardv1.BeginResponse_GAP,
 		oncewardv1.BeginResponse_CONFLICT:
-		not.Outcome = Outcome(response.Outcome.String())
+		notRun.Outcome = Outcome(response.Outcome.String())
 	}
 	if text := response.Record.GetLastError(); text != "" {
-		not.Err = fmt.Errorf("%s", text)
+		notRun.Err = fmt.Errorf("%s", text)
 	}
-	return nil, not
+	return nil, notRun
 }

@@ -193,8 +193,8 @@ func readKey(header []string) (string, error) {
 	if inner, quoted := strings.CutPrefix(key, `"`); quoted && strings.HasSuffix(inner, `"`) {
 		key = strings.NewReplacer(`\"`, `"`, `\\`, `\`).Replace(strings.TrimSuffix(inner, `"`))
 	}
-	strange := func(character rune) bool { return character < ' ' || character > '~' }
-	if key == "" || len(key) > keyMax || strings.ContainsFunc(key, strange) {
+	unprintable := func(character rune) bool { return character < ' ' || character > '~' }
+	if key == "" || len(key) > keyMax || strings.ContainsFunc(key, unprintable) {
 		return "", fmt.Errorf("the Idempotency-Key must be 1 to %d printable ASCII characters", keyMax)
 	}
 	return key, nil

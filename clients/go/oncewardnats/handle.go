@@ -10,8 +10,8 @@ import (
 	"github.com/onceward/onceward/clients/go"
 )
 
-// signPause is the interval between InProgress acknowledgements. The consumer's AckWait must be longer.
-const signPause = 500 * time.Millisecond
+// keepAliveInterval is the interval between InProgress acknowledgements. The consumer's AckWait must be longer.
+const keepAliveInterval = 500 * time.Millisecond
 
 // Message is the part of jetstream.Msg that this package uses, so that it does not depend on nats.go.
 type Message interface {
@@ -53,11 +53,11 @@ func keepAlive(message Message) (stop func()) {
 	stopping, stopped := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(stopped)
-		signs := time.NewTicker(signPause)
-		defer signs.Stop()
+		ticker := time.NewTicker(keepAliveInterval)
+		defer ticker.Stop()
 		for {
 			select {
-			case <-signs.C:
+			case <-ticker.C:
 				_ = message.InProgress() // If this fails, the redelivery finds the effect in progress.
 			case <-stopping:
 				return

@@ -24,7 +24,7 @@ export type AcquireOutcome =
   | { readonly kind: "unknown" };
 
 /** The timeout of the first renewal after waiting for a lease, ms. */
-const FIRST_RENEWAL_MS = 5000;
+const FIRST_RENEWAL_TIMEOUT_MS = 5000;
 
 /** Acquires the lease of a resource and starts renewing it. */
 export async function acquire(call: CallRpc, resource: Resource, options: AcquireOptions): Promise<AcquireOutcome> {
@@ -32,21 +32,21 @@ export async function acquire(call: CallRpc, resource: Resource, options: Acquir
   const message = { ...resource, ...fields, attemptId: randomUUID() };
   const sentAt = performance.now();
   try {
-    const answer = await call("LeaseService/Acquire", message, limits);
-    if (answer.outcome === "BUSY") return busy(answer);
-    if (answer.outcome !== "ACQUIRED") return { kind: "unknown" };
-    const lease = { ...resource, leaseId: answer.leaseId, fencingToken: answer.fencingToken, ttlMs: options.ttlMs };
-    const validMs = Number(answer.validityMs);
+    const response = await call("LeaseService/Acquire", message, limits);
+    if (response.outcome === "BUSY") return busy(response);
+    if (response.outcome !== "ACQUIRED") return { kind: "unknown" };
+    const lease = { ...resource, leaseId: response.leaseId, fencingToken: response.fencingToken, ttlMs: options.ttlMs };
+    const validMs = Number(response.validityMs);
     const heartbeat = new Heartbeat({
       lengthMs: options.ttlMs || validMs,
       validUntil: sentAt + validMs,
       renew: (timeoutMs, signal) => renew(call, lease, { timeoutMs, signal }),
     });
     // After a wait, the start of the lease is unknown. A renewal gives it a known end.
-    const isHeld = !options.waitMs || (await heartbeat.renew(FIRST_RENEWAL_MS)).kind === "renewed";
+    const isHeld = !options.waitMs || (await heartbeat.renew(FIRST_RENEWAL_TIMEOUT_MS)).kind === "renewed";
     if (!isHeld) return busy({ owner: "", retryAfterMs: "1" });
     heartbeat.start();
-    const { leaseId, fencingToken } = answer;
+    const { leaseId, fencingToken } = response;
     return { kind: "acquired", lease: new Lease({ call, resource, leaseId, token: BigInt(fencingToken), heartbeat }) };
   } catch (error) {
     if (error instanceof OncewardError && error.outcomeUnknown) void abandon(call, { ...message, waitMs: 0 });

@@ -120,7 +120,7 @@ function listsOver(call: CallRpc): Lists {
       do {
         const page = await call("AdminService/ListRecords", { ...fields, states, pageToken }, limits);
         const needsFilters = options.operation !== undefined || options.errorContains || options.group;
-        if (needsFilters && !page.supportsFilters) throw tooOld();
+        if (needsFilters && !page.supportsFilters) throw sidecarTooOld();
         yield* page.records.map(listedRecord);
         pageToken = page.nextPageToken;
       } while (pageToken !== "");
@@ -152,7 +152,7 @@ function listsOver(call: CallRpc): Lists {
   };
 }
 
-function tooOld(): OncewardError {
+function sidecarTooOld(): OncewardError {
   return new OncewardError("UNIMPLEMENTED", "the sidecar is too old for these filters: update it");
 }
 

@@ -103,7 +103,7 @@ export interface ResultInput {
   readonly bodySha256?: Uint8Array | undefined;
 }
 
-interface Final extends CallOptions {
+interface FinalOptions extends CallOptions {
   readonly token: bigint;
   readonly result?: ResultInput | undefined;
   /** How long the result is replayed, in ms. Default: the value passed to `begin`, or else the namespace's. */
@@ -114,9 +114,9 @@ interface Final extends CallOptions {
 
 export type CompleteOptions =
   /** The effect happened. */
-  | (Final & { readonly kind: "succeeded" })
+  | (FinalOptions & { readonly kind: "succeeded" })
   /** The effect failed permanently and must not be retried. */
-  | (Final & { readonly kind: "failed"; readonly error?: string | undefined })
+  | (FinalOptions & { readonly kind: "failed"; readonly error?: string | undefined })
   /** The effect did not happen and may be retried. */
   | (CallOptions & {
       readonly kind: "retryable";

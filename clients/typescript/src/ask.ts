@@ -23,7 +23,7 @@ export type Fate<Result> =
 /** Checks with the target whether an effect happened. Returns undefined if the target cannot determine that. */
 export type Ask<Result> = (attempt: OnceAttempt) => Maybe<Fate<Result> | undefined>;
 
-interface Asking {
+interface UnresolvedCall {
   readonly client: IdempotencyCalls;
   readonly address: Address;
   readonly encoding: Encoding;
@@ -31,13 +31,13 @@ interface Asking {
 }
 
 /** The backoff after an effect that did not happen, ms. 0 would select the sidecar's default backoff. */
-const RUNS_AFTER_MS = 1;
+const MIN_BACKOFF_MS = 1;
 
 /**
  * Completes an unresolved attempt with the outcome that `ask` reports. Returns false if the error is not `unresolved`,
  * or if the sidecar did not provide the attempt's token.
  */
-export async function isSettled({ client, address, options, encoding }: Asking, error: RunError, ask: Ask<unknown>) {
+export async function isSettled({ client, address, options, encoding }: UnresolvedCall, error: RunError, ask: Ask<unknown>) {
   const outcome = error.outcome as BeginOutcome | undefined;
   if (outcome?.kind !== "unresolved" || outcome.token === 0n) return false;
   const { record, token } = outcome;
@@ -55,16 +55,16 @@ export async function isSettled({ client, address, options, encoding }: Asking, 
   const { signal = new AbortController().signal, tombstoneRetentionMs } = options;
   const checkpoint = (name: string) => client.checkpoint(address, { token, name });
   const scope = { ...encoding, canRetry: false, startedAt: performance.now(), ledger: undefined };
-  const fate = await fateOf(ask, onceAttempt(address, { token, attempt, signal, checkpoint }, scope), encoding);
+  const fate = await askForCompletion(ask, onceAttempt(address, { token, attempt, signal, checkpoint }, scope), encoding);
   const ending = { client, address, attempt, tombstoneRetentionMs };
   await completed(ending, { ...fate, token }).catch((error: unknown) => {
     throw notRun(error);
   });
-  await new Promise((resolve) => setTimeout(resolve, 2 * RUNS_AFTER_MS));
+  await new Promise((resolve) => setTimeout(resolve, 2 * MIN_BACKOFF_MS));
   return true;
 }
 
-async function fateOf(ask: Ask<unknown>, attempt: OnceAttempt, encoding: Encoding) {
+async function askForCompletion(ask: Ask<unknown>, attempt: OnceAttempt, encoding: Encoding) {
   try {
     const fate = await force(ask(attempt));
     if (fate?.happened === true) {
@@ -73,7 +73,7 @@ async function fateOf(ask: Ask<unknown>, attempt: OnceAttempt, encoding: Encodin
     }
     if (fate?.happened === false) {
       const error = "ask reported that the effect did not happen";
-      return { kind: "retryable", error, retryAfterMs: RUNS_AFTER_MS } as const;
+      return { kind: "retryable", error, retryAfterMs: MIN_BACKOFF_MS } as const;
     }
   } catch (cause) {
     throw new NotRun("unresolved", { cause });

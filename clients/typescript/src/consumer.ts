@@ -16,12 +16,12 @@ import { inTraceOf } from "./trace.ts";
 import { DELAY_MS_MIN, type Handled, handled, type Later, later, ofNotRun } from "./verdict.ts";
 
 type Id = string | number | bigint;
-type Shared = "namespace" | "repeatable" | "owner" | "leaseMs" | "retentionMs" | "timeoutMs";
+type SharedOption = "namespace" | "repeatable" | "owner" | "leaseMs" | "retentionMs" | "timeoutMs";
 
 /**
  * Options shared with `once` have the same meaning. If a callback throws on a message, that message is dead-lettered.
  */
-export interface ConsumerOptions<Message> extends Pick<OnceOptions, Shared> {
+export interface ConsumerOptions<Message> extends Pick<OnceOptions, SharedOption> {
   /** Returns the idempotency key. Default: the attribute `idempotency-key` in any case, or the broker's message id. */
   readonly key?: ((message: Message) => Id) | undefined;
   /** The operation of the records. Default: the name of the queue. */
@@ -115,7 +115,7 @@ interface Call<Message> {
   readonly holding: Holding;
 }
 
-interface Ended {
+interface HandleResult {
   readonly verdict: Handled;
   readonly hasRun: boolean;
   /** The effect's last error. The sidecar does not store one that left the outcome unknown. */
@@ -168,21 +168,21 @@ export class Consumer<Message> {
       return { action: "dead", key, reason: reasonOf("BAD_MESSAGE", error) };
     }
     const call = { message, key, options, holding };
-    const isSameBody = fingerprintOf !== undefined || released.body === delivery.body;
+    const isSameFingerprint = fingerprintOf !== undefined || released.body === delivery.body;
     const earlier = {
       ...call,
       key: keyOf || !released.key ? key : shortened(released.key, "key"),
-      options: isSameBody ? options : { ...options, fingerprint: released.body },
+      options: isSameFingerprint ? options : { ...options, fingerprint: released.body },
     };
     return inTraceOf(delivery.header, async () => {
       if (earlier.key !== key) {
-        const decision = await this.#continueReleased(earlier);
+        const decision = await this.#continueOldRecord(earlier);
         if (decision !== undefined) return decision;
       }
       const ended = await this.#handle(call);
       // The record may have the fingerprint of release 0.1.0.
-      const mayBeReleased = !isSameBody && !ended.hasRun && ended.verdict.outcome === "mismatch";
-      return this.#decision(key, mayBeReleased ? await this.#handle({ ...earlier, key }) : ended);
+      const mayHaveOldFingerprint = !isSameFingerprint && !ended.hasRun && ended.verdict.outcome === "mismatch";
+      return this.#decision(key, mayHaveOldFingerprint ? await this.#handle({ ...earlier, key }) : ended);
     });
   }
 
@@ -201,7 +201,7 @@ export class Consumer<Message> {
   }
 
   /** Continues with the record that release 0.1.0 created for this message. Undefined if there is none. */
-  async #continueReleased(call: Call<Message>): Promise<Decision | undefined> {
+  async #continueOldRecord(call: Call<Message>): Promise<Decision | undefined> {
     const { key, options, holding } = call;
     const address = { namespace: options.namespace, stream: options.stream, operation: this.#operation, key };
     let isFound = false;
@@ -217,11 +217,11 @@ export class Consumer<Message> {
     return ended.verdict.outcome === "mismatch" ? undefined : this.#decision(key, ended);
   }
 
-  async #handle(call: Call<Message>): Promise<Ended> {
+  async #handle(call: Call<Message>): Promise<HandleResult> {
     const { onceward, apply } = this.#setup;
     const { message, key, options, holding } = call;
     const record = JSON.stringify([options.stream, key]);
-    const isHold = !options.repeatable && options.ask === undefined;
+    const blocksOnUnknown = !options.repeatable && options.ask === undefined;
     const retryComplete = completeRetries((verdict) => {
       this.#warnOfRetry(key, verdict);
       return pause(DELAY_MS_MIN, holding.stopping);
@@ -245,7 +245,7 @@ export class Consumer<Message> {
       if (isRunning) this.#running.delete(record);
       if (!isRunning) this.#breaker.skipped(call);
       else if (verdict.outcome === "done") this.#breaker.succeeded();
-      else if (isHold && hasThrown(verdict)) this.#breaker.failed(call);
+      else if (blocksOnUnknown && hasThrown(verdict)) this.#breaker.failed(call);
       if (verdict.outcome === "unknown") thrown = `last error: ${messageOf(verdict.error)}; `;
       return verdict;
     };
@@ -279,7 +279,7 @@ export class Consumer<Message> {
     };
   }
 
-  #decision(key: string, { verdict, thrown }: Omit<Ended, "hasRun">): Decision {
+  #decision(key: string, { verdict, thrown }: Omit<HandleResult, "hasRun">): Decision {
     const { action, outcome, error } = verdict;
     if (isClosed(verdict)) throw new ConsumerStopped("the onceward client was closed", { cause: error });
     if (action === "dead" && outcome === "refused") {

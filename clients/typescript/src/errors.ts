@@ -24,7 +24,7 @@ export interface ErrorDetails {
 }
 
 /** With these reasons, the sidecar has not executed the call. */
-const NOTHING_DONE: ReadonlySet<string> = new Set([
+const NOT_EXECUTED_REASONS: ReadonlySet<string> = new Set([
   "INBOX_FULL",
   "INVALID_ARGUMENT",
   "OVERLOADED",
@@ -33,7 +33,7 @@ const NOTHING_DONE: ReadonlySet<string> = new Set([
   "STORE_DAMAGED",
 ]);
 /** With these codes, the sidecar or a proxy rejected the call before it was executed. */
-const REFUSALS: ReadonlySet<Code> = new Set([
+const NOT_EXECUTED_CODES: ReadonlySet<Code> = new Set([
   "INVALID_ARGUMENT",
   "UNAUTHENTICATED",
   "PERMISSION_DENIED",
@@ -71,7 +71,7 @@ export class OncewardError extends Error {
 brand(OncewardError, "OncewardError");
 
 function mayHaveHappened(code: Code, reason: string | undefined): boolean {
-  return !REFUSALS.has(code) && !(reason !== undefined && NOTHING_DONE.has(reason));
+  return !NOT_EXECUTED_CODES.has(code) && !(reason !== undefined && NOT_EXECUTED_REASONS.has(reason));
 }
 
 /** The error with `outcomeUnknown` set, for a call whose earlier try may have been executed. */

@@ -4,7 +4,7 @@ import { brand } from "./shared.ts";
 /** A lease is renewed after this fraction of its last reported validity. */
 const RENEW_SHARE = 1 / 3;
 /** The timeout of a renewal, as a fraction of the validity. A frozen sidecar returns no error, so it needs one. */
-const ANSWER_SHARE = 1 / 5;
+const TIMEOUT_SHARE = 1 / 5;
 /** The pause after a failed renewal, as a fraction of the lease duration. */
 const RETRY_SHARE = 1 / 40;
 /** The minimum pause between renewals, ms. */
@@ -14,8 +14,8 @@ const MARGIN_SHARE = 1 / 20;
 /** A renewal that adds less than this fraction of the lease duration has reached the maximum hold time. */
 const GAIN_SHARE = 1 / 10;
 
-const SILENT = "the sidecar did not respond in time";
-const USED_UP = "the maximum hold time was reached";
+const NO_RESPONSE = "the sidecar did not respond in time";
+const HOLD_LIMIT_REACHED = "the maximum hold time was reached";
 
 /** The result of a renewal: how long the lease is guaranteed, in ms, or why it is lost. */
 export type Renewal =
@@ -59,9 +59,9 @@ export class Heartbeat {
   #validUntil: number;
   /** The validity that the last renewal returned, ms. */
   #validMs: number;
-  #trouble = SILENT;
+  #trouble = NO_RESPONSE;
   #nextRenewal: NodeJS.Timeout | undefined;
-  #end: NodeJS.Timeout | undefined;
+  #expiryTimer: NodeJS.Timeout | undefined;
 
   constructor(options: HeartbeatOptions) {
     this.#options = options;
@@ -90,7 +90,7 @@ export class Heartbeat {
 
   /** Renews in the background until `close` is called or the lease is lost. */
   start(): void {
-    this.#watchEnd();
+    this.#scheduleExpiry();
     this.#renewAfter(this.#validMs * RENEW_SHARE);
   }
 
@@ -112,16 +112,16 @@ export class Heartbeat {
       return;
     }
     const until = sentAt + renewal.validMs;
-    this.#trouble = until < this.#validUntil + this.lengthMs * GAIN_SHARE ? USED_UP : SILENT;
+    this.#trouble = until < this.#validUntil + this.lengthMs * GAIN_SHARE ? HOLD_LIMIT_REACHED : NO_RESPONSE;
     this.#validUntil = Math.max(this.#validUntil, until);
     if (Number.isFinite(renewal.validMs)) this.#validMs = renewal.validMs;
-    if (this.#end !== undefined) this.#watchEnd();
+    if (this.#expiryTimer !== undefined) this.#scheduleExpiry();
   }
 
   /** Stops renewing, without releasing the lease. Safe to call twice. */
   close(): void {
     clearTimeout(this.#nextRenewal);
-    clearTimeout(this.#end);
+    clearTimeout(this.#expiryTimer);
     this.#isClosed = true;
     this.#renewing?.abort();
   }
@@ -131,11 +131,11 @@ export class Heartbeat {
     this.#lost.abort(new LeaseLost(why));
   }
 
-  #watchEnd(): void {
-    clearTimeout(this.#end);
+  #scheduleExpiry(): void {
+    clearTimeout(this.#expiryTimer);
     const leftMs = this.#validUntil - this.lengthMs * MARGIN_SHARE - performance.now();
     if (!Number.isFinite(leftMs)) return;
-    this.#end = setTimeout(() => this.#lose(this.#trouble), Math.max(0, leftMs)).unref();
+    this.#expiryTimer = setTimeout(() => this.#lose(this.#trouble), Math.max(0, leftMs)).unref();
   }
 
   #renewAfter(ms: number): void {
@@ -146,12 +146,12 @@ export class Heartbeat {
   async #renewAgain(): Promise<void> {
     const sentAt = performance.now();
     try {
-      await this.renew(Math.max(1, Math.ceil(this.#validMs * ANSWER_SHARE)));
+      await this.renew(Math.max(1, Math.ceil(this.#validMs * TIMEOUT_SHARE)));
       this.#renewAfter(this.#validMs * RENEW_SHARE - (performance.now() - sentAt));
     } catch (error) {
       // The text of a deadline error adds nothing to the message.
-      const isLate = error instanceof OncewardError && error.code === "DEADLINE_EXCEEDED";
-      this.#trouble = isLate || !(error instanceof Error) ? SILENT : `${SILENT} (${error.message})`;
+      const isTimeout = error instanceof OncewardError && error.code === "DEADLINE_EXCEEDED";
+      this.#trouble = isTimeout || !(error instanceof Error) ? NO_RESPONSE : `${NO_RESPONSE} (${error.message})`;
       this.#renewAfter(this.lengthMs * RETRY_SHARE);
     }
   }

@@ -124,9 +124,9 @@ async function runOnce(
 ): Promise<RunResult> {
   const { tombstoneRetentionMs, ...options } = given;
   const { signal } = options;
-  let outcome = await claim(client, address, options);
-  if (outcome.kind === "unresolved" && (await clearOwn(client, address, options, outcome))) {
-    outcome = await claim(client, address, options);
+  let outcome = await beginAttempt(client, address, options);
+  if (outcome.kind === "unresolved" && (await clearOwnAttempt(client, address, options, outcome))) {
+    outcome = await beginAttempt(client, address, options);
   }
   if (outcome.kind === "replay") return replayed(outcome.record, outcome);
   if (outcome.kind !== "started") throw new RunError(`the effect was not run: ${outcome.kind}`, { outcome });
@@ -138,19 +138,19 @@ async function runOnce(
   const heartbeat = new AttemptHeartbeat({ client, address, attempt, signal });
   try {
     const running = { client, address, attempt, heartbeat, tombstoneRetentionMs, hooks };
-    return await noteInnerRuns(() => perform({ ...running, retryComplete: hooks?.retryComplete }, effect));
+    return await noteInnerRuns(() => runAndComplete({ ...running, retryComplete: hooks?.retryComplete }, effect));
   } finally {
     heartbeat.stop();
   }
 }
 
-function claim(client: IdempotencyCalls, address: Address, options: BeginOptions): Promise<BeginOutcome> {
+function beginAttempt(client: IdempotencyCalls, address: Address, options: BeginOptions): Promise<BeginOutcome> {
   const begin = {
     ...options,
     lapsePolicy: options.lapsePolicy ?? "hold",
     attemptId: options.attemptId || randomUUID(),
   };
-  return begun(client, address, begin).catch((error: unknown) => {
+  return beginAndWait(client, address, begin).catch((error: unknown) => {
     // A caller that chose the id may be running the effect with it.
     if (!options.attemptId) abandon(client, address, begin, error);
     throw error;
@@ -158,7 +158,7 @@ function claim(client: IdempotencyCalls, address: Address, options: BeginOptions
 }
 
 /** After an outage, the key may be held only by a call of this client. True if a new Begin may get another outcome. */
-async function clearOwn(
+async function clearOwnAttempt(
   client: IdempotencyCalls,
   address: Address,
   { attemptId }: BeginOptions,
@@ -178,7 +178,7 @@ interface Running extends Ending {
  * Calls Begin without a wait first, which is cheaper and usually enough. A sidecar that is shutting down or has too
  * many waiting calls ends a wait early, and returns a retry delay.
  */
-async function begun(client: IdempotencyCalls, address: Address, { waitMs = WAIT_MS, ...options }: RunOptions) {
+async function beginAndWait(client: IdempotencyCalls, address: Address, { waitMs = WAIT_MS, ...options }: RunOptions) {
   const until = performance.now() + waitMs;
   const left = () => Math.ceil(until - performance.now());
   let outcome = await client.begin(address, options);
@@ -201,8 +201,8 @@ function replayed(record: OncewardRecord, outcome: BeginOutcome): RunResult {
   return { result, replayed: true, resultOmitted, completion: undefined };
 }
 
-async function perform(running: Running, effect: Effect): Promise<RunResult> {
-  const given = await performed(running, effect);
+async function runAndComplete(running: Running, effect: Effect): Promise<RunResult> {
+  const given = await runEffect(running, effect);
   const result = resultOf(given);
   const succeeded = { kind: "succeeded", token: running.attempt.token, result } as const;
   const { hooks, heartbeat } = running;
@@ -221,9 +221,9 @@ async function perform(running: Running, effect: Effect): Promise<RunResult> {
       return { result, replayed: false, resultOmitted: false, completion };
     case "superseded":
     case "stored":
-      return done(result, completion);
+      return storedResult(result, completion);
     case "alreadyStored":
-      if (!completion.resultDiffers) return done(result, completion);
+      if (!completion.resultDiffers) return storedResult(result, completion);
       throw new RunError("the effect has run, but another result had been stored", { outcome: completion, result });
     default:
       throw new RunError(`the effect has run, but its result was not stored: ${completion?.kind}`, {
@@ -234,13 +234,13 @@ async function perform(running: Running, effect: Effect): Promise<RunResult> {
 }
 
 /** The caller gets its whole result. `omitted` lists the fields that retries will not get. */
-function done(result: Result, completion: Extract<CompleteOutcome, { readonly resultOmitted: boolean }>): RunResult {
+function storedResult(result: Result, completion: Extract<CompleteOutcome, { readonly resultOmitted: boolean }>): RunResult {
   const { resultOmitted, record } = completion;
   const omitted = record?.result?.omitted ?? (resultOmitted ? ["body"] : []);
   return { result: { ...result, omitted }, replayed: false, resultOmitted, completion };
 }
 
-async function performed(running: Running, effect: Effect): Promise<ResultInput | undefined> {
+async function runEffect(running: Running, effect: Effect): Promise<ResultInput | undefined> {
   const { attempt, heartbeat } = running;
   const { token } = attempt;
   try {

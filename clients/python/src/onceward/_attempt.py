@@ -31,13 +31,13 @@ if TYPE_CHECKING:
 
     from ._options import Settings
     from ._transport.sidecar import Sidecar
-    from .v1.types_pb2 import Attempt as Given
+    from .v1.types_pb2 import Attempt as AttemptMessage
 
     Ts = TypeVarTuple("Ts")
 T = TypeVar("T")
 
-_RENEW_SHARE = 3
-_RENEW_SHARE_AFTER_FAILURE = 20
+_RENEW_DIVISOR = 3
+_RENEW_DIVISOR_AFTER_FAILURE = 20
 """The renewal intervals, as divisors of the lease. After a failed renewal, the next one comes sooner."""
 _END_LEASE_TIMEOUT = 2.0
 """Longest wait for a heartbeat in flight, and then for ending the lease, in seconds."""
@@ -101,15 +101,15 @@ Tx = Any
 """A blocking connection with an open transaction, from a DB-API driver, SQLAlchemy or Django."""
 
 
-class _Asked(Awaitable[T]):
+class _MustAwait(Awaitable[T]):
     """An awaitable that raises if it is used as a bool, so that a missing `await` does not count as True."""
 
     def __init__(self, work: Coroutine[Any, Any, T]) -> None:
         self._work = work
-        self.is_forgotten = True
+        self.is_unawaited = True
 
     def __await__(self) -> Generator[Any, Any, T]:
-        self.is_forgotten = False
+        self.is_unawaited = False
         return self._work.__await__()
 
     def __bool__(self) -> bool:
@@ -117,14 +117,14 @@ class _Asked(Awaitable[T]):
         raise TypeError("this connection is async: await the result")
 
     def discard(self) -> None:
-        self.is_forgotten = False
+        self.is_unawaited = False
         self._work.close()
 
 
 class Attempt:
     """One attempt to run an effect. Get it with `onceward.attempt()`."""
 
-    def __init__(self, sidecar: Sidecar, settings: Settings, given: Given, codec: Codec | None = None) -> None:
+    def __init__(self, sidecar: Sidecar, settings: Settings, given: AttemptMessage, codec: Codec | None = None) -> None:
         self.number = given.number
         """1 for the first attempt."""
         self.token = given.fencing_token
@@ -153,7 +153,7 @@ class Attempt:
         )
         self._cause_of: Callable[[Exception], str] | None = None
         """Describes an unknown outcome for operators. A middleware sets it."""
-        self._awaitables: list[_Asked[Any]] = []
+        self._awaitables: list[_MustAwait[Any]] = []
         self._blocked_on: set[object] = set()
         """The inner calls that were rejected temporarily. An error response may be due to them, and is not stored."""
 
@@ -187,7 +187,7 @@ class Attempt:
         It writes a row to the table of `SCHEMA`, which commits or rolls back with the effect. If the parts of an effect
         can each have happened separately, name them: `first_time(tx, "mail")`.
         """
-        return self._asked(tx, self._transactions.first_time(tx, self.downstream_key_of(*part)))
+        return self._run_or_wrap(tx, self._transactions.first_time(tx, self.downstream_key_of(*part)))
 
     @overload
     def once_in(
@@ -201,7 +201,7 @@ class Attempt:
         If it has happened, returns the stored result, so a value such as a receipt number survives a crash. If it
         raises, roll the transaction back.
         """
-        return self._asked(tx, self._transactions.once_in(tx, self._id_of(part), effect, args))
+        return self._run_or_wrap(tx, self._transactions.once_in(tx, self._id_of(part), effect, args))
 
     @overload
     def in_tx(
@@ -218,19 +218,19 @@ class Attempt:
         `ambiguous_from_here`; otherwise the outcome is unknown. After `Fatal` no attempt runs the effect again. Do not
         commit or roll back inside `effect`, and give each transaction of one effect its own `part`.
         """
-        return self._asked(connection, self._transactions.in_tx(connection, self._id_of(part), effect, args))
+        return self._run_or_wrap(connection, self._transactions.in_tx(connection, self._id_of(part), effect, args))
 
-    def _asked(self, tx: Any, work: Coroutine[Any, Any, T]) -> Awaitable[T] | T:
+    def _run_or_wrap(self, tx: Any, work: Coroutine[Any, Any, T]) -> Awaitable[T] | T:
         if not is_async(tx):
             return run_blocking(work)
-        self._awaitables.append(asked := _Asked(work))
-        return asked
+        self._awaitables.append(call := _MustAwait(work))
+        return call
 
     def _require_awaited(self) -> None:
         """Raises if a call was not awaited. Otherwise success would be stored for a transaction that never ran."""
-        if forgotten := [asked for asked in self._awaitables if asked.is_forgotten]:
-            for asked in forgotten:
-                asked.discard()
+        if unawaited := [call for call in self._awaitables if call.is_unawaited]:
+            for call in unawaited:
+                call.discard()
             raise TransactionMisuse("the effect did not await in_tx, once_in or first_time on its async connection")
 
     def _id_of(self, part: str) -> str:
@@ -269,7 +269,7 @@ class Attempt:
         """Renews the lease until `end` is called. Calls `stop` if the attempt is lost."""
         self._stop = stop
         if not self.unguarded and self._next_renewal is None:
-            self._renew_in(self._lease / _RENEW_SHARE)
+            self._renew_in(self._lease / _RENEW_DIVISOR)
 
     def _renew_in(self, seconds: float) -> None:
         self._next_renewal = self._sidecar.runtime.later(seconds, self._renew)
@@ -277,13 +277,13 @@ class Attempt:
     async def _renew(self) -> None:
         renew = RenewRequest(address=self._settings.begin.address, fencing_token=self.token)
         # A failed renewal does not stop the effect: even after the lease expires, a late Complete is accepted.
-        pause = self._lease / _RENEW_SHARE_AFTER_FAILURE
+        pause = self._lease / _RENEW_DIVISOR_AFTER_FAILURE
         self._is_renewing = True
         try:
             if self._ended:
                 return
             response = await self._sidecar.ask(
-                SessionRequest(renew=renew), self._settings.traceparent, self._lease / _RENEW_SHARE
+                SessionRequest(renew=renew), self._settings.traceparent, self._lease / _RENEW_DIVISOR
             )
         except CallError:
             pass
@@ -294,7 +294,7 @@ class Attempt:
                     self._stop()
                 return
             self._lease = max(response.renew.lease_ms, 1) / 1000
-            pause = self._lease / _RENEW_SHARE
+            pause = self._lease / _RENEW_DIVISOR
         finally:
             self._is_renewing = False
         if not self._ended:

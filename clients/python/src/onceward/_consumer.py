@@ -54,7 +54,7 @@ _FINGERPRINT_BYTES_MAX = 1024 * 1024
 _NULL_FINGERPRINT = b"\0onceward:null"
 _POLL = 1.0
 """The pause before a message checks again what it waits for, in seconds."""
-_UNCLEAR_FOR = 60.0
+_UNCLEAR_RETRY_MAX = 60.0
 """How long a message is retried if it cannot be read and the cause is unclear, in seconds."""
 _REASON_MAX = 1000
 _WARNING_INTERVAL = 60.0
@@ -152,7 +152,7 @@ class Consumer(Generic[Message]):
         self._functions = {name: given.pop(name) for name in _PLACEHOLDERS if callable(given.get(name))}
         self._options: dict[str, Any] = {**_DEFAULTS, **client._defaults, "wait": 0, **given}
         self.is_ordered = "stream" in self._options or "stream" in self._functions
-        self._is_hold = not self._options.get("repeatable") and self._options.get("ask") is None
+        self._blocks_on_unknown = not self._options.get("repeatable") and self._options.get("ask") is None
         self._breaker = Breaker()
         self._running: set[bytes] = set()
         """The addresses whose effect is running, or whose outcome the sidecar has not stored yet."""
@@ -177,7 +177,7 @@ class Consumer(Generic[Message]):
         `pause` gets a verdict without an error while the whole consumer is paused, and one with `NotStored` while only
         the Complete is retried. `hold_for` is how long the adapter allows pauses.
         """
-        waited, wait_max = 0.0, min(_UNCLEAR_FOR, hold_for / 2)
+        waited, wait_max = 0.0, min(_UNCLEAR_RETRY_MAX, hold_for / 2)
         while True:
             try:
                 call = self.call_of(delivery)
@@ -198,11 +198,11 @@ class Consumer(Generic[Message]):
         with trace_of(delivery.headers) as traceparent:
             if traceparent is not None:
                 call.options["traceparent"] = lambda: traceparent
-            if call.released_key and (decision := await self._decide_as_released(delivery, call, pause)) is not None:
+            if call.released_key and (decision := await self._continue_old_record(delivery, call, pause)) is not None:
                 return decision
             return _decision(call.key, *await self._handle(delivery.message, call, pause))
 
-    async def _decide_as_released(self, delivery: Delivery[Message], call: Call, pause: Pause) -> Decision | None:
+    async def _continue_old_record(self, delivery: Delivery[Message], call: Call, pause: Pause) -> Decision | None:
         """Continues with the record that release 0.1.0 created for this message. None if there is no such record."""
         key, sidecar = call.released_key, self._client._sidecar()
         call = replace(call, key=key, settings=settings_of(call.operation, key, call.options))
@@ -238,7 +238,7 @@ class Consumer(Generic[Message]):
             self._running.discard(address)
             if verdict is not None and verdict.outcome is Outcome.DONE:
                 self._breaker.succeeded()
-            elif verdict is not None and verdict.outcome is Outcome.UNKNOWN and self._is_hold:
+            elif verdict is not None and verdict.outcome is Outcome.UNKNOWN and self._blocks_on_unknown:
                 self._breaker.failed(message)
 
         async def before_retry(verdict: Verdict) -> bool:

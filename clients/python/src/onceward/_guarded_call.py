@@ -27,7 +27,7 @@ replays the error. `retry` lets a retry run the handler again.
 
 _KEY_MAX = 479
 """The maximum length of an idempotency key, in bytes: the sidecar's limit of 512, minus the scope prefix."""
-_AT_ONCE = 0.001
+_MIN_BACKOFF = 0.001
 _DETAILS = "grpc-status-details-bin"
 _RETRYABLE = (grpc.StatusCode.UNAUTHENTICATED, grpc.StatusCode.ABORTED, grpc.StatusCode.RESOURCE_EXHAUSTED)
 _AMBIGUOUS = (
@@ -133,12 +133,12 @@ class GuardedCall:
         """Returns the options of `once`. The application's options override the guard's."""
         fingerprint = self._method.fingerprint
         if fingerprint is not None:
-            asked = fingerprint(self.request)
+            value = fingerprint(self.request)
         elif isinstance(self.request, Message):
-            asked = self.request.SerializeToString(deterministic=True)
+            value = self.request.SerializeToString(deterministic=True)
         else:
-            asked = self.request
-        options: Options = {"fingerprint": asked, **others, **given}  # type: ignore[typeddict-item]
+            value = self.request
+        options: Options = {"fingerprint": value, **others, **given}  # type: ignore[typeddict-item]
         return options
 
     def fail(self, error: Exception) -> None:
@@ -158,14 +158,14 @@ class GuardedCall:
             self._body = body = self._serialize(self.response)
             return _result(body, self.response)
         attempt()._transactions.allow_rollback()
-        if said := ending_of(failure.__cause__):
-            raise without_backoff(said)
+        if classified := ending_of(failure.__cause__):
+            raise without_backoff(classified)
         # The status may be due to an inner call or a database failure, and must not be stored.
         has_failed = failure.code not in _AMBIGUOUS and bool(attempt()._transactions.failed_rows)
         is_blocked = has_failed or bool(attempt()._blocked_on)
         is_ambiguous = is_blocked or failure.code in _AMBIGUOUS
         if failure.code in _RETRYABLE or (is_ambiguous and self._method.ambiguous == "retry"):
-            raise Retryable(failure.text, after=_AT_ONCE)
+            raise Retryable(failure.text, after=_MIN_BACKOFF)
         if is_blocked or (is_ambiguous and self._method.ambiguous == "hold"):
             raise Held(failure.text) from failure.__cause__
         status = status_pb2.Status(code=failure.code.value[0], message=failure.text)

@@ -16,8 +16,8 @@ from ._transport.status import CallError
 from .v1 import lease_pb2 as pb
 
 _WAIT_MAX = 10.0
-_RENEW_SHARE = 3
-_RENEW_SHARE_AFTER_FAILURE = 20
+_RENEW_DIVISOR = 3
+_RENEW_DIVISOR_AFTER_FAILURE = 20
 
 
 class Lease:
@@ -29,7 +29,7 @@ class Lease:
         self.lost = False
         """The lease was lost, so the block should stop. An async block is cancelled; a blocking one must check."""
         begin = settings.begin
-        self._asked = pb.AcquireRequest(
+        self._request = pb.AcquireRequest(
             namespace=begin.address.namespace,
             resource=begin.address.key,
             ttl_ms=begin.lease_ms,
@@ -39,49 +39,49 @@ class Lease:
         self._sidecar = sidecar
         self._settings = settings
         self._id = ""
-        self._validity = self._until = 0.0
+        self._validity = self._valid_until = 0.0
         self._ended = False
         self._stop: Stop = lambda: None
-        self._next: Handle | None = None
+        self._next_renewal: Handle | None = None
 
     async def acquire(self) -> None:
         """Acquires the lease, waiting if it is held."""
         try:
             await self._acquire()
         except NotRun as error:
-            note_not_run(self._asked.resource, error)
+            note_not_run(self._request.resource, error)
             raise
-        note_not_run(self._asked.resource, None)
+        note_not_run(self._request.resource, None)
 
     async def _acquire(self) -> None:
         end = monotonic() + self._settings.wait
-        failures = end + CALL_TIMEOUT
-        is_late = False
+        retry_deadline = end + CALL_TIMEOUT
+        must_confirm = False
         while True:
-            wait = 0.0 if is_late else min(max(end - monotonic(), 0.0), _WAIT_MAX)
-            self._asked.wait_ms = int(wait * 1000)
-            asking = monotonic()
+            wait = 0.0 if must_confirm else min(max(end - monotonic(), 0.0), _WAIT_MAX)
+            self._request.wait_ms = int(wait * 1000)
+            sent_at = monotonic()
             try:
-                call = self._call("Acquire", self._asked, CALL_TIMEOUT + wait)
+                call = self._call("Acquire", self._request, CALL_TIMEOUT + wait)
                 response = await self._sidecar.runtime.unless_left(call, self._give_up)
             except CallError as error:
                 pause = error.retry_delay + random() * 0.1
-                if not error.is_passing or monotonic() + pause > failures:
+                if not error.is_passing or monotonic() + pause > retry_deadline:
                     reason = error.reason(self._sidecar.runtime.connection.address)
                     raise NotRun(error.outcome, error.retry_delay, reason) from None
             else:
                 if response.outcome == pb.AcquireResponse.ACQUIRED:
                     # The validity counts from the request. After a long wait, repeat the call to get the time left.
-                    is_late = wait > 0 and monotonic() - asking > response.validity_ms / 1000 / 2
-                    if not is_late:
+                    must_confirm = wait > 0 and monotonic() - sent_at > response.validity_ms / 1000 / 2
+                    if not must_confirm:
                         self.token, self._id = response.fencing_token, response.lease_id
-                        self._hold_from(asking, response.validity_ms)
+                        self._hold_from(sent_at, response.validity_ms)
                         return
                     continue
-                is_late = False
+                must_confirm = False
                 pause = min(response.retry_after_ms / 1000, end - monotonic())
                 if pause <= 0:
-                    held = f"{self._asked.resource} is held by {response.owner!r}"
+                    held = f"{self._request.resource} is held by {response.owner!r}"
                     raise NotRun(Outcome.IN_PROGRESS, response.retry_after_ms / 1000, held)
             await self._sidecar.runtime.sleep(pause)
 
@@ -89,61 +89,61 @@ class Lease:
         connection = self._sidecar.runtime.connection
         return connection.call(f"LeaseService/{method}", request, timeout, self._settings.traceparent)
 
-    def _hold_from(self, asking: float, validity_ms: int) -> None:
+    def _hold_from(self, sent_at: float, validity_ms: int) -> None:
         self._validity = validity_ms / 1000
-        self._until = asking + self._validity
+        self._valid_until = sent_at + self._validity
 
     def keep(self, stop: Stop) -> None:
         """Renews the lease until `release` is called. Calls `stop` if it expires or is revoked."""
         self._stop = stop
-        self._renew_in(self._validity / _RENEW_SHARE)
+        self._renew_in(self._validity / _RENEW_DIVISOR)
 
     def _renew_in(self, pause: float) -> None:
         if not self._ended:
-            self._next = self._sidecar.runtime.later(max(min(pause, self._until - monotonic()), 0.0), self._renew)
+            self._next_renewal = self._sidecar.runtime.later(max(min(pause, self._valid_until - monotonic()), 0.0), self._renew)
 
     async def _renew(self) -> None:
-        asking = monotonic()
-        if asking >= self._until:
+        sent_at = monotonic()
+        if sent_at >= self._valid_until:
             self._lose()
             return
-        request = pb.LeaseServiceRenewRequest(ttl_ms=self._asked.ttl_ms, **self._held())
+        request = pb.LeaseServiceRenewRequest(ttl_ms=self._request.ttl_ms, **self._lease_fields())
         try:
-            response = await self._call("Renew", request, self._until - asking)
+            response = await self._call("Renew", request, self._valid_until - sent_at)
         except CallError:
-            self._renew_in(self._validity / _RENEW_SHARE_AFTER_FAILURE)
+            self._renew_in(self._validity / _RENEW_DIVISOR_AFTER_FAILURE)
             return
         if response.outcome != pb.LeaseServiceRenewResponse.RENEWED:
             self._lose()
             return
-        self._hold_from(asking, response.validity_ms)
-        self._renew_in(self._validity / _RENEW_SHARE)
+        self._hold_from(sent_at, response.validity_ms)
+        self._renew_in(self._validity / _RENEW_DIVISOR)
 
     def _lose(self) -> None:
         if not self._ended:
             self.lost = True
             self._stop()
 
-    def _held(self) -> dict[str, Any]:
-        asked = self._asked
-        held = {"namespace": asked.namespace, "resource": asked.resource}
+    def _lease_fields(self) -> dict[str, Any]:
+        request = self._request
+        held = {"namespace": request.namespace, "resource": request.resource}
         return {**held, "lease_id": self._id, "fencing_token": self.token}
 
     async def release(self) -> None:
         """Releases the lease. Errors are ignored, because the lease will expire anyway."""
         self._ended = True
-        if self._next is not None:
-            self._next.cancel()
+        if self._next_renewal is not None:
+            self._next_renewal.cancel()
         try:
-            await self._call("Release", pb.LeaseServiceReleaseRequest(**self._held()), CALL_TIMEOUT)
+            await self._call("Release", pb.LeaseServiceReleaseRequest(**self._lease_fields()), CALL_TIMEOUT)
         except CallError:
             return
 
     async def _give_up(self, response: Any) -> None:
         """Releases a lease that was acquired for a cancelled caller. If the response was lost, repeats Acquire."""
-        self._asked.wait_ms = 0
+        self._request.wait_ms = 0
         try:
-            response = response or await self._call("Acquire", self._asked, CALL_TIMEOUT)
+            response = response or await self._call("Acquire", self._request, CALL_TIMEOUT)
         except CallError:
             return
         if response.outcome == pb.AcquireResponse.ACQUIRED:

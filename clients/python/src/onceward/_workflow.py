@@ -49,8 +49,8 @@ class AsyncWorkflow:
 
         It calls `once` with the operation `<workflow>/<step>` and the instance as the key.
         """
-        every: Any = {**self._options, **options}
-        result: T = await self._client.once(operation_of(self._name, step), self._instance, effect, *args, **every)
+        merged: Any = {**self._options, **options}
+        result: T = await self._client.once(operation_of(self._name, step), self._instance, effect, *args, **merged)
         return result
 
 
@@ -68,6 +68,6 @@ class Workflow:
 
         It calls `once` with the operation `<workflow>/<step>` and the instance as the key.
         """
-        every: Any = {**self._options, **options}
-        result: T = self._client.once(operation_of(self._name, step), self._instance, effect, *args, **every)
+        merged: Any = {**self._options, **options}
+        result: T = self._client.once(operation_of(self._name, step), self._instance, effect, *args, **merged)
         return result

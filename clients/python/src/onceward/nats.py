@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
     Ts = TypeVarTuple("Ts")
 
-_SIGN_PAUSE = 0.5
+_KEEPALIVE_INTERVAL = 0.5
 """The interval between in-progress acknowledgements, in seconds. The consumer's ack_wait must be longer."""
 
 
@@ -60,15 +60,15 @@ async def handle(
 async def _kept_alive(message: Message) -> AsyncIterator[None]:
     """Sends in-progress acknowledgements while the block runs."""
 
-    async def sign() -> None:
+    async def keep_alive() -> None:
         while True:
-            await asyncio.sleep(_SIGN_PAUSE)
+            await asyncio.sleep(_KEEPALIVE_INTERVAL)
             with contextlib.suppress(Exception):  # If this fails, the redelivery finds the effect in progress.
                 await message.in_progress()
 
-    signing = asyncio.create_task(sign())
+    task = asyncio.create_task(keep_alive())
     try:
         yield
     finally:
-        signing.cancel()
-        await asyncio.wait((signing,))
+        task.cancel()
+        await asyncio.wait((task,))

@@ -45,8 +45,8 @@ _PREFETCH_MAX = 65_535
 _WAITING_MAX = 1000
 _WAITING_BYTES_MAX = 64 * 1024 * 1024
 """While the waiting messages are over either limit, the consumer fetches no messages to replace them."""
-_RENEW_INTERVAL = 0.1
-_outliving: set[asyncio.Task[None]] = set()
+_STARVATION_POLL = 0.1
+_still_running: set[asyncio.Task[None]] = set()
 """Keeps alive the effects that were still running when their consumer returned."""
 
 
@@ -144,7 +144,7 @@ class _Run:
 
         A subscription's prefetch count cannot change, and a larger one would withhold messages from other consumers.
         """
-        while await self._pause(Verdict(Action.LATER, _RENEW_INTERVAL)):
+        while await self._pause(Verdict(Action.LATER, _STARVATION_POLL)):
             if self._is_starved():
                 async with self._renewing:
                     await _logged("fetch further messages", self._renew_subscription())
@@ -154,7 +154,7 @@ class _Run:
         return (
             len(self._held) - len(waiting) < self._concurrency
             and len(waiting) < _WAITING_MAX
-            and sum(m.consumer_tag == self._tag and _is_held(m) for m in self._held.values()) >= self._concurrency
+            and sum(m.consumer_tag == self._tag and _is_channel_open(m) for m in self._held.values()) >= self._concurrency
             and sum(len(message.body) for message in waiting) < _WAITING_BYTES_MAX
         )
 
@@ -171,8 +171,8 @@ class _Run:
         if self._tasks:
             await asyncio.wait(self._tasks, timeout=SHUTDOWN_WAIT)
         for task in self._tasks:
-            _outliving.add(task)
-            task.add_done_callback(_outliving.discard)
+            _still_running.add(task)
+            task.add_done_callback(_still_running.discard)
         await self._copies.close()
         await self._requeue()
 
@@ -204,7 +204,7 @@ class _Run:
             raise
         finally:
             del self._held[id(message)]
-            if not is_finished and _is_held(message):
+            if not is_finished and _is_channel_open(message):
                 self._unfinished.append(message)
         # An acknowledgement during a renewal could cause a delivery to the cancelled subscription, which aiormq drops.
         async with self._renewing:
@@ -226,7 +226,7 @@ class _Run:
         async def pause(verdict: Verdict) -> bool:
             async with self._without_slot(message):
                 await self._pause(verdict)
-            return not self._stopping.is_set() and _is_held(message)
+            return not self._stopping.is_set() and _is_channel_open(message)
 
         async def pause_while_holding(verdict: Verdict) -> bool:
             if isinstance(verdict.error, NotStored):  # A copy or a redelivery would not know the effect's outcome.
@@ -234,10 +234,10 @@ class _Run:
             if (delay := min(verdict.delay, deadline - time.monotonic())) <= 0:
                 return False
             if verdict.error is None:  # Further messages would have to wait too.
-                return await self._pause(verdict) and _is_held(message)
+                return await self._pause(verdict) and _is_channel_open(message)
             return await pause(replace(verdict, delay=delay))
 
-        if not _is_held(message):
+        if not _is_channel_open(message):
             return False
         delivery = self._delivery_of(message)
         decision = await self._consumer.decide(delivery, pause_while_holding, self._hold_for)
@@ -290,7 +290,7 @@ def _copied_headers(message: AbstractIncomingMessage) -> dict[str, Any]:
     return {name: value for name, value in message.headers.items() if name not in _NOT_COPIED}
 
 
-def _is_held(message: AbstractIncomingMessage) -> bool:
+def _is_channel_open(message: AbstractIncomingMessage) -> bool:
     """False once its channel has closed: the broker then redelivers the message."""
     try:
         return not message.channel.is_closed

@@ -58,7 +58,7 @@ export function onceOf({ definition, keyOf, options }: GuardedMethod, request: u
   if (length > KEY_BYTES_MAX) {
     throw new BadCall(`the idempotency key has ${length} bytes, and may have ${KEY_BYTES_MAX}: use a hash of it`);
   }
-  const { ambiguous: _, responseType: __, fingerprint = wholeOf(definition), ...once } = options;
+  const { ambiguous: _, responseType: __, fingerprint = wholeRequestOf(definition), ...once } = options;
   const owner = createHash("sha256").update(scope).digest("hex").slice(0, 32); // it may be a credential
   return {
     operation: definition.path.slice(1),
@@ -67,15 +67,15 @@ export function onceOf({ definition, keyOf, options }: GuardedMethod, request: u
   };
 }
 
-function wholeOf(definition: MethodDefinition<unknown, unknown>) {
-  return (request: unknown) => definition.requestSerialize(inOrder(request));
+function wholeRequestOf(definition: MethodDefinition<unknown, unknown>) {
+  return (request: unknown) => definition.requestSerialize(withSortedKeys(request));
 }
 
 /** Sorts map entries by key, because they arrive in any order. Field order does not affect the serialization. */
-function inOrder(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(inOrder);
+function withSortedKeys(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(withSortedKeys);
   if (value === null || typeof value !== "object" || Object.getPrototypeOf(value) !== Object.prototype) return value;
-  const members = Object.entries(value).map(([name, member]) => [name, inOrder(member)] as const);
+  const members = Object.entries(value).map(([name, member]) => [name, withSortedKeys(member)] as const);
   return Object.fromEntries(members.sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
@@ -84,12 +84,12 @@ const TYPE = "message";
 const CONTENT_TYPE = "application/protobuf";
 
 /** These codes mean that nothing has happened, so a retry runs the handler again. */
-const NOTHING_HAPPENED: ReadonlySet<unknown> = new Set([
+const RETRYABLE_CODES: ReadonlySet<unknown> = new Set([
   status.UNAUTHENTICATED,
   status.ABORTED,
   status.RESOURCE_EXHAUSTED,
 ]);
-const NOBODY_KNOWS: ReadonlySet<unknown> = new Set([
+const AMBIGUOUS_CODES: ReadonlySet<unknown> = new Set([
   status.CANCELLED,
   status.UNKNOWN,
   status.DEADLINE_EXCEEDED,
@@ -108,11 +108,11 @@ export function judged({ definition, options }: GuardedMethod, answer: Answer): 
   const { code = status.UNKNOWN, details } = answer.failure;
   const failed = details || `the handler ended with ${status[code ?? status.UNKNOWN]}`;
   // The status may only reflect a database failure, or an inner `once` that has to wait, so it is never stored.
-  const mayChange = hasInnerError(isTemporary) || (!NOBODY_KNOWS.has(code) && failedRows().size > 0);
-  if (NOTHING_HAPPENED.has(code) || ((mayChange || NOBODY_KNOWS.has(code)) && ambiguous === "retry")) {
+  const mayChange = hasInnerError(isTemporary) || (!AMBIGUOUS_CODES.has(code) && failedRows().size > 0);
+  if (RETRYABLE_CODES.has(code) || ((mayChange || AMBIGUOUS_CODES.has(code)) && ambiguous === "retry")) {
     throw new Retryable(failed, { retryAfterMs: 1 });
   }
-  if (mayChange || (NOBODY_KNOWS.has(code) && ambiguous === "hold")) throw new Error(failed);
+  if (mayChange || (AMBIGUOUS_CODES.has(code) && ambiguous === "hold")) throw new Error(failed);
   return { body: toStatusBytes(answer.failure), contentType: CONTENT_TYPE, metadata: { [TYPE]: STATUS_TYPE } };
 }
 
@@ -126,8 +126,8 @@ export function repeated(
   { result, resultOmitted }: RunResult,
 ): { readonly message: unknown } | { readonly failure: Status } {
   const { [TYPE]: type } = result.metadata;
-  const isOther = type !== undefined && type !== (options.responseType ?? type);
-  if (resultOmitted || (isOther && type !== STATUS_TYPE)) throw new NotRun("resultGone");
+  const isOtherType = type !== undefined && type !== (options.responseType ?? type);
+  if (resultOmitted || (isOtherType && type !== STATUS_TYPE)) throw new NotRun("resultGone");
   try {
     if (type === STATUS_TYPE) return { failure: fromStatusBytes(result.body) };
     return { message: definition.responseDeserialize(result.body) };

@@ -108,8 +108,8 @@ export async function serveOnce<Request>(
     if (!scope) throw new BadRequest(400, "The request does not identify the client that owns the Idempotency-Key.");
     const owner = createHash("sha256").update(scope).digest("hex").slice(0, 32); // it may be a credential
     const { fingerprint } = guard.options;
-    const asked = await (fingerprint === undefined ? exchange.digest() : fingerprint(exchange.asked));
-    return await runOnce(guard, exchange, { owner, key, fingerprint: asked });
+    const identity = await (fingerprint === undefined ? exchange.digest() : fingerprint(exchange.asked));
+    return await runOnce(guard, exchange, { owner, key, fingerprint: identity });
   } catch (error) {
     if (!(error instanceof BadRequest)) throw error;
     const answer = problem(error.statusCode, error.message);
@@ -130,11 +130,11 @@ async function runOnce<Request>(
 ): Promise<Answer | undefined> {
   const { required: _, bodyMemoryBytes: __, bodyTimeoutMs: ___, ambiguous = "hold", ...given } = guard.options;
   const { head, signal, hasResponded, onMismatch } = exchange;
-  const left = new AbortController();
+  const waiting = new AbortController();
   let hasRun = false;
-  const leave = () => hasRun || left.abort(new Error("the client disconnected"));
-  signal.addEventListener("abort", leave);
-  if (signal.aborted) leave();
+  const onDisconnect = () => hasRun || waiting.abort(new Error("the client disconnected"));
+  signal.addEventListener("abort", onDisconnect);
+  if (signal.aborted) onDisconnect();
   const rollbacks: Rollbacks = new Map();
   const onRollback = (error: unknown, canRetry: boolean) => void rollbacks.set(error, canRetry);
   let last: Handled | undefined;
@@ -145,15 +145,15 @@ async function runOnce<Request>(
     resetFailedRows();
     const handled = await exchange.handle(attempt).catch((error: unknown): Handled => {
       if (rollbacks.get(error) || (error instanceof Retryable && !isOfAnyRun(error)))
-        return { answer: BROKEN_OFF, error };
+        return { answer: EMPTY_500, error };
       if (ambiguous === "hold" || isOwn(error)) throw error;
-      return { answer: BROKEN_OFF };
+      return { answer: EMPTY_500 };
     });
     last = handled;
     checkRollback(handled, rollbacks);
-    return judged(handled, ambiguous);
+    return resultToStore(handled, ambiguous);
   };
-  const options = { ...given, fingerprint: keyed.fingerprint, signal: left.signal };
+  const options = { ...given, fingerprint: keyed.fingerprint, signal: waiting.signal };
   try {
     for await (const key of hopKeys(guard.onceward, head, keyed, options)) {
       // The path is in the fingerprint. The route's name is not used: it depends on where the middleware is mounted.
@@ -175,7 +175,7 @@ async function runOnce<Request>(
     if (why.outcome === "refused") throw why;
     return refusalOf(why);
   } finally {
-    signal.removeEventListener("abort", leave);
+    signal.removeEventListener("abort", onDisconnect);
   }
 }
 
@@ -192,10 +192,10 @@ function isFailure({ metadata }: ResultInput): boolean {
   return Number(metadata?.status) >= 400;
 }
 
-const BROKEN_OFF: HandledAnswer = { status: 500, headers: {}, body: Buffer.alloc(0), isTooLong: false };
+const EMPTY_500: HandledAnswer = { status: 500, headers: {}, body: Buffer.alloc(0), isTooLong: false };
 
 /** These statuses mean that nothing has happened, so a retry runs the handler again. */
-const NOTHING_HAPPENED = new Set([401, 408, 425, 429]);
+const RETRYABLE_STATUSES = new Set([401, 408, 425, 429]);
 
 /** The application's errors that rolled back an `inTx`, each with whether the handler may run again. */
 type Rollbacks = Map<unknown, boolean>;
@@ -209,7 +209,7 @@ function checkRollback({ answer: { status }, error, isThrown, isAmbiguous }: Han
   if (status < 400) throw new Error(`the handler responded with ${status} after a rollback`);
 }
 
-function judged({ answer, error, isAmbiguous }: Handled, ambiguous: "hold" | "store" | "retry"): ResultInput {
+function resultToStore({ answer, error, isAmbiguous }: Handled, ambiguous: "hold" | "store" | "retry"): ResultInput {
   const isUnknown = answer.status >= 500 || isAmbiguous === true;
   if (error instanceof Retryable && !isOfAnyRun(error)) {
     throw new Retryable(error.message, { retryAfterMs: error.retryAfterMs ?? 1 });
@@ -218,7 +218,7 @@ function judged({ answer, error, isAmbiguous }: Handled, ambiguous: "hold" | "st
   if (error instanceof Fatal && !isOfAnyRun(error) && isUnknown && ambiguous !== "store")
     throw new Fatal(error.message);
   const failed = `the handler responded with ${answer.status}`;
-  if (isUnknown ? ambiguous === "retry" : NOTHING_HAPPENED.has(answer.status)) {
+  if (isUnknown ? ambiguous === "retry" : RETRYABLE_STATUSES.has(answer.status)) {
     throw new Retryable(failed, { retryAfterMs: 1 }); // no backoff: the client decides when to retry
   }
   if (isUnknown && ambiguous === "hold") throw new Error(failed);

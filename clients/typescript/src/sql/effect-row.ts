@@ -33,14 +33,14 @@ export interface EffectRow {
 }
 
 /** Classifies an error after which the effect's transaction is rolled back. */
-export type Undone = (error: unknown) => unknown;
+export type ClassifyError = (error: unknown) => unknown;
 
 export const ENDED_EARLY =
   "the transaction ended before the effect returned, so the outcome is unknown: do not commit or roll back inside " +
   "inTx or onceIn";
 
 /** Only PostgreSQL's timestamps are precise enough to identify a row. */
-const ORIGINS: Readonly<Record<Dialect, string>> = {
+const ORIGIN_SQL: Readonly<Record<Dialect, string>> = {
   postgres: "CAST(created_at AS TEXT)",
   mysql: "CONCAT_WS(' ', @@hostname, @@port, DATABASE())",
   sqlite: "(SELECT file FROM pragma_database_list WHERE name = 'main')",
@@ -55,7 +55,7 @@ export function fingerprintRow(effectId: string, fingerprint: Uint8Array | strin
 type Query = (sql: string, text?: string) => Maybe<Reply>;
 
 /** Ids and digests are hex, and need no placeholder. */
-interface Rows {
+interface RowContext {
   readonly id: string;
   readonly fingerprint: ReturnType<typeof fingerprintRow> | undefined;
   readonly dialect: Dialect;
@@ -64,14 +64,14 @@ interface Rows {
 
 export function effectRow(
   session: Session,
-  { id, fingerprint }: Pick<Rows, "id" | "fingerprint">,
-  undone: Undone,
+  { id, fingerprint }: Pick<RowContext, "id" | "fingerprint">,
+  classify: ClassifyError,
 ): EffectRow {
   const fail = (cause: unknown): never => {
     const problem = isAborted(cause)
       ? "an earlier SQL error aborted the transaction (let that error propagate, or use a savepoint)"
       : "cannot read or write onceward_effects (SCHEMA creates the table)";
-    throw undone(new Error(`${problem}: ${messageOf(cause)}`, { cause }));
+    throw classify(new Error(`${problem}: ${messageOf(cause)}`, { cause }));
   };
   const query: Query = (sql, text) => orElse(() => session.run(sql, text), fail);
   const rows = { id, fingerprint, dialect: session.dialect, query };
@@ -81,7 +81,7 @@ export function effectRow(
     id,
     insert() {
       if (!session.isAdapter && session.dialect === "postgres") return insertReturning(rows);
-      const inserted = session.isAdapter ? insertMarked(rows) : andThen(query(insertion(rows, "NULL")), wasInserted);
+      const inserted = session.isAdapter ? insertMarked(rows) : andThen(query(insertSql(rows, "NULL")), wasInserted);
       return andThen(inserted, (isNew) => isNew && andThen(upsertFingerprint(rows), () => true));
     },
     save(result) {
@@ -99,7 +99,7 @@ export function effectRow(
   };
 }
 
-function insertion({ id, dialect }: Rows, result: string, moreRows = ""): string {
+function insertSql({ id, dialect }: RowContext, result: string, moreRows = ""): string {
   const into = `INTO onceward_effects (id, result) VALUES ('${id}', ${result})${moreRows}`;
   return dialect === "mysql" ? `INSERT IGNORE ${into}` : `INSERT ${into} ON CONFLICT (id) DO NOTHING`;
 }
@@ -110,10 +110,10 @@ function wasInserted({ count }: Reply): boolean {
 }
 
 /** Inserts both rows in one statement. */
-async function insertReturning(rows: Rows): Promise<boolean> {
+async function insertReturning(rows: RowContext): Promise<boolean> {
   const { id, fingerprint, query } = rows;
   const second = fingerprint === undefined ? "" : `, ('${fingerprint.id}', '${fingerprint.digest}')`;
-  const returned = (await query(`${insertion(rows, "NULL", second)} RETURNING id`)).rows;
+  const returned = (await query(`${insertSql(rows, "NULL", second)} RETURNING id`)).rows;
   if (returned === undefined) throw unsupported("the driver did not return the inserted rows");
   const isNew = (rowId: string) => returned.some((row) => row.id === rowId);
   if (fingerprint !== undefined && isNew(id) !== isNew(fingerprint.id)) {
@@ -128,9 +128,9 @@ async function insertReturning(rows: Rows): Promise<boolean> {
  * An adapter may drop the count or the rows of an INSERT. So the new row gets a random mark, and a SELECT shows whose
  * row it is. This also proves, before the effect runs, that the adapter can write and read a result.
  */
-async function insertMarked(rows: Rows): Promise<boolean> {
+async function insertMarked(rows: RowContext): Promise<boolean> {
   const mark = JSON.stringify(randomUUID());
-  await rows.query(insertion(rows, "?"), mark);
+  await rows.query(insertSql(rows, "?"), mark);
   const found = await readRow(rows);
   if (found === undefined) throw unsupported("the row that query inserted cannot be read back");
   if (!found.result?.includes(mark.slice(1, -1))) return false;
@@ -139,7 +139,7 @@ async function insertMarked(rows: Rows): Promise<boolean> {
   return true;
 }
 
-function upsertFingerprint({ fingerprint, dialect, query }: Rows): Maybe<unknown> {
+function upsertFingerprint({ fingerprint, dialect, query }: RowContext): Maybe<unknown> {
   if (fingerprint === undefined) return undefined;
   const { id, digest } = fingerprint;
   const orUpdate = dialect === "mysql" ? "ON DUPLICATE KEY UPDATE" : "ON CONFLICT (id) DO UPDATE SET";
@@ -148,12 +148,12 @@ function upsertFingerprint({ fingerprint, dialect, query }: Rows): Maybe<unknown
   );
 }
 
-function readRow({ id, fingerprint, dialect, query }: Rows): Maybe<StoredRow | undefined> {
+function readRow({ id, fingerprint, dialect, query }: RowContext): Maybe<StoredRow | undefined> {
   // The row may be newer than the snapshot of a MySQL transaction.
   const lock = dialect === "mysql" ? " LOCK IN SHARE MODE" : "";
   const from = (rowId: string) => `FROM onceward_effects WHERE id = '${rowId}'${lock}`;
   const more = fingerprint === undefined ? "" : `, (SELECT result ${from(fingerprint.id)}) AS digest`;
-  return andThen(query(`SELECT result, ${ORIGINS[dialect]} AS origin${more} ${from(id)}`), ({ rows }) => {
+  return andThen(query(`SELECT result, ${ORIGIN_SQL[dialect]} AS origin${more} ${from(id)}`), ({ rows }) => {
     const row = rows?.[0];
     const digest = textOf(row?.digest);
     const isMismatch = digest !== undefined && digest !== fingerprint?.digest;

@@ -72,14 +72,14 @@ export interface TransactionScope extends Encoding {
 }
 
 /** One call of `inTx`, `onceIn` or `firstTime`. */
-interface Use {
+interface TxCall {
   readonly id: string;
   readonly scope: TransactionScope;
   readonly encoding: Encoding;
   readonly ledger: Ledger;
   readonly failedRows: Set<string>;
   /** Handles a failure of a statement on the row. */
-  undone(error: unknown): unknown;
+  classify(error: unknown): unknown;
   entry?: Entry;
   /** What the effect of `inTx` threw, unless the database caused it. */
   thrown?: unknown;
@@ -89,7 +89,7 @@ type TxEffect = (tx?: object) => unknown;
 
 /** `idOf` gives the id of an effect, or of its part. */
 export function openTransactions(scope: TransactionScope, idOf: (part?: string) => string): Transactions {
-  const use = (part: string | undefined): Use => {
+  const callOf = (part: string | undefined): TxCall => {
     scope.ledger ??= new Ledger(scope.startedAt, scope.hasResponded);
     // The codec describes the result of the whole effect.
     const encoding = part === undefined ? scope : { operation: scope.operation };
@@ -97,14 +97,14 @@ export function openTransactions(scope: TransactionScope, idOf: (part?: string) 
     const failed = failedRows();
     const onRowError = (error: unknown) => {
       if (!(error instanceof UsageError)) failed.add(id);
-      return undone(scope, error);
+      return classify(scope, error);
     };
-    return { id, scope, encoding, ledger: scope.ledger, failedRows: failed, undone: onRowError };
+    return { id, scope, encoding, ledger: scope.ledger, failedRows: failed, classify: onRowError };
   };
   return {
-    inTx: (database: object, effect: TxEffect, part?: string) => inTx(use(part), database, effect),
-    onceIn: (tx: object, effect: TxEffect, part?: string) => onceIn(use(part), tx, effect),
-    firstTime: (tx: object, part?: string) => join(use(part), tx, (_row, found) => found === undefined),
+    inTx: (database: object, effect: TxEffect, part?: string) => inTx(callOf(part), database, effect),
+    onceIn: (tx: object, effect: TxEffect, part?: string) => onceIn(callOf(part), tx, effect),
+    firstTime: (tx: object, part?: string) => join(callOf(part), tx, (_row, found) => found === undefined),
     ambiguousFromHere() {
       scope.canRetry = false;
     },
@@ -114,13 +114,13 @@ export function openTransactions(scope: TransactionScope, idOf: (part?: string) 
 /** `found` is undefined if the row was inserted. */
 type Claimed<T> = (row: EffectRow, found: StoredRow | undefined) => Maybe<T>;
 
-function claim<T>(use: Use, session: Session, owner: "caller" | "client", next: Claimed<T>): Maybe<T> {
-  const { id, scope } = use;
+function claim<T>(call: TxCall, session: Session, owner: "caller" | "client", next: Claimed<T>): Maybe<T> {
+  const { id, scope } = call;
   const fingerprint = scope.fingerprint === undefined ? undefined : fingerprintRow(id, scope.fingerprint);
-  const row = effectRow(session, { id, fingerprint }, use.undone);
-  return andThen(use.ledger.claim(row, owner === "caller" ? session : undefined), (entry) => {
-    use.entry = entry;
-    use.failedRows.delete(id);
+  const row = effectRow(session, { id, fingerprint }, call.classify);
+  return andThen(call.ledger.claim(row, owner === "caller" ? session : undefined), (entry) => {
+    call.entry = entry;
+    call.failedRows.delete(id);
     if (entry.found?.isMismatch) {
       scope.mismatch ??= new RowMismatch();
       scope.onMismatch?.();
@@ -130,39 +130,39 @@ function claim<T>(use: Use, session: Session, owner: "caller" | "client", next: 
   });
 }
 
-function abandon({ ledger, entry }: Use, error: unknown): never {
+function abandon({ ledger, entry }: TxCall, error: unknown): never {
   ledger.abandon(entry);
   throw error;
 }
 
-const OUTSIDE =
+const NO_TRANSACTION =
   "onceIn and firstTime need an open transaction: begin one and pass its connection or transaction object, or use inTx";
 
 /** Claims the row in the caller's transaction. */
-function join<T>(use: Use, tx: object, next: Claimed<T>): Maybe<T> {
+function join<T>(call: TxCall, tx: object, next: Claimed<T>): Maybe<T> {
   const requireOpen = (session: Session | undefined) =>
     andThen(session?.isOpen(), (isOpen) => {
-      if (session === undefined || isOpen === false) throw new UsageError(OUTSIDE);
+      if (session === undefined || isOpen === false) throw new UsageError(NO_TRANSACTION);
       return session;
     });
   const opened = orElse(
     () => andThen(sessionOf(tx), requireOpen),
-    (error) => abandon(use, use.undone(error)),
+    (error) => abandon(call, call.classify(error)),
   );
-  return andThen(opened, (session) => claim(use, session, "caller", next));
+  return andThen(opened, (session) => claim(call, session, "caller", next));
 }
 
-function onceIn(use: Use, tx: object, effect: TxEffect): Maybe<unknown> {
+function onceIn(call: TxCall, tx: object, effect: TxEffect): Maybe<unknown> {
   return orElse(
-    () => join(use, tx, (row, found) => (found ? resultOf(use, found) : perform(use, row, effect))),
+    () => join(call, tx, (row, found) => (found ? resultOf(call, found) : perform(call, row, effect))),
     (error) => {
-      if (hasTemporaryCode(error)) use.failedRows.add(use.id);
-      return abandon(use, error);
+      if (hasTemporaryCode(error)) call.failedRows.add(call.id);
+      return abandon(call, error);
     },
   );
 }
 
-function perform({ encoding }: Use, row: EffectRow, effect: TxEffect): Maybe<unknown> {
+function perform({ encoding }: TxCall, row: EffectRow, effect: TxEffect): Maybe<unknown> {
   return andThen(force(effect()), (value) => {
     const result = toJson(value, encoding);
     return andThen(row.save(result), () => fromJson(result, encoding));
@@ -173,20 +173,20 @@ const IGNORES_TX =
   "inTx rolled back, but its effect takes no transaction argument. Queries on a pool or an ORM instance use another " +
   "connection, so they are not rolled back and a retry repeats them. Run every query on the argument: (tx) => ….";
 
-function inTx(use: Use, database: object, effect: TxEffect): Maybe<unknown> {
+function inTx(call: TxCall, database: object, effect: TxEffect): Maybe<unknown> {
   const commit = (work: Work<unknown>) =>
     orElse(
       () => transaction(database, work, kindOf(effect) === "AsyncFunction"),
-      (error) => abandon(use, afterRollback(use, error)),
+      (error) => abandon(call, afterRollback(call, error)),
     );
   const work: Work<unknown> = (session, tx) =>
-    claim(use, session, "client", (row, found) => {
-      if (found !== undefined) return resultOf(use, found);
+    claim(call, session, "client", (row, found) => {
+      if (found !== undefined) return resultOf(call, found);
       return orElse(
-        () => perform(use, row, tx === undefined ? effect : () => effect(tx)),
+        () => perform(call, row, tx === undefined ? effect : () => effect(tx)),
         (error) => {
-          if (tx !== undefined && effect.length === 0) warnOnce(use.scope.operation, "connection", IGNORES_TX);
-          return andThen(noteThrown(use, session, error), () => rethrow(session, row, error));
+          if (tx !== undefined && effect.length === 0) warnOnce(call.scope.operation, "connection", IGNORES_TX);
+          return andThen(noteThrown(call, session, error), () => rethrow(session, row, error));
         },
       );
     });
@@ -194,18 +194,18 @@ function inTx(use: Use, database: object, effect: TxEffect): Maybe<unknown> {
     () => commit(work),
     (error) => {
       if (!(error instanceof Fatal && isOwn(error))) throw error;
-      return andThen(commit(noteFailure(use, error)), () => abandon(use, error));
+      return andThen(commit(saveFailure(call, error)), () => abandon(call, error));
     },
   );
-  if (result instanceof Promise) use.ledger.track(result);
+  if (result instanceof Promise) call.ledger.track(result);
   return result;
 }
 
 /** An error handler might turn a deadlock or a lost connection into a 4xx, which would be stored. */
-function noteThrown(use: Use, session: Session, error: unknown): Maybe<void> {
-  const verdict = use.scope.onRollback === undefined ? hasTemporaryCode(error) : isTemporaryFailure(error, session);
+function noteThrown(call: TxCall, session: Session, error: unknown): Maybe<void> {
+  const verdict = call.scope.onRollback === undefined ? hasTemporaryCode(error) : isTemporaryFailure(error, session);
   return andThen(verdict, (isTemporary) => {
-    if (!isTemporary) use.thrown = error;
+    if (!isTemporary) call.thrown = error;
   });
 }
 
@@ -220,27 +220,27 @@ function rethrow(session: Session, row: EffectRow, cause: unknown): Maybe<never>
 }
 
 /** Writes the row without the effect, so that an earlier attempt that is only slow does not run it. */
-function noteFailure(use: Use, failed: Fatal): Work<void> {
+function saveFailure(call: TxCall, failed: Fatal): Work<void> {
   return (session) =>
-    claim(use, session, "client", (row, found) => {
-      if (found === undefined) return row.save(FAILED + failed.message.toWellFormed().replaceAll("\0", ""));
-      resultOf(use, found);
+    claim(call, session, "client", (row, found) => {
+      if (found === undefined) return row.save(FAILED_PREFIX + failed.message.toWellFormed().replaceAll("\0", ""));
+      resultOf(call, found);
       throw new Error("the effect failed in this attempt, but another attempt has committed it");
     });
 }
 
 /** What `inTx` throws after its transaction has failed. */
-function afterRollback({ id, scope, thrown, failedRows }: Use, error: unknown): unknown {
+function afterRollback({ id, scope, thrown, failedRows }: TxCall, error: unknown): unknown {
   const isClassified = error instanceof UsageError || isOwn(error) || error === scope.mismatch;
   if (error !== thrown && !isClassified) failedRows.add(id);
-  const isApplications = error === thrown && !isClassified;
-  if (scope.onRollback === undefined || !isApplications) return undone(scope, error);
+  const isEffectError = error === thrown && !isClassified;
+  if (scope.onRollback === undefined || !isEffectError) return classify(scope, error);
   scope.onRollback(error, scope.canRetry);
   return error;
 }
 
 /** A rollback does not undo work outside the transaction, so only a repeatable effect becomes `Retryable`. */
-function undone({ canRetry, mismatch }: TransactionScope, error: unknown): unknown {
+function classify({ canRetry, mismatch }: TransactionScope, error: unknown): unknown {
   if (!canRetry || error === mismatch || isOwn(error) || error instanceof UsageError || isHttpException(error))
     return error;
   return new Retryable(messageOf(error), { cause: error });
@@ -258,10 +258,10 @@ export function isOwn(error: unknown): boolean {
 }
 
 /** Prefixes the result of a permanently failed effect, in every client. No JSON text starts with it. */
-const FAILED = "failed: ";
+const FAILED_PREFIX = "failed: ";
 
-function resultOf({ encoding }: Use, { result }: StoredRow): unknown {
-  if (result?.startsWith(FAILED)) throw new Fatal(result.slice(FAILED.length));
+function resultOf({ encoding }: TxCall, { result }: StoredRow): unknown {
+  if (result?.startsWith(FAILED_PREFIX)) throw new Fatal(result.slice(FAILED_PREFIX.length));
   if (result !== undefined) return fromJson(result, encoding);
   throw new Error("the effect's row has no result: it was written by firstTime, or committed before the effect ended");
 }

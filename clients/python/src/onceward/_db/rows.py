@@ -180,8 +180,8 @@ class Row:
 
     async def read(self) -> str | None:
         """Returns the stored result, or None if the row has none."""
-        kept: str | None = await self.value_of(self._select("result"))
-        return kept
+        stored: str | None = await self.value_of(self._select("result"))
+        return stored
 
     def _companion(self, kind: str) -> Row:
         """Metadata and the fingerprint have their own rows, so the result stays plain JSON for every release."""

@@ -32,8 +32,8 @@ RETRY_STATUSES = (401, 408, 425, 429)
 ANSWER_MAX = 1 << 20
 """The largest response that is buffered and stored, in bytes. A larger one is streamed, and its body is not stored."""
 _KEY = re.compile("[ -~]{1,255}")
-_KEY_TEXT = "The Idempotency-Key must be 1 to 255 printable ASCII characters."
-_AT_ONCE = 0.001
+_INVALID_KEY = "The Idempotency-Key must be 1 to 255 printable ASCII characters."
+_MIN_BACKOFF = 0.001
 """The backoff after a retryable response, in seconds. It is minimal, because the client decides when to retry."""
 _NOT_STORED = {
     *(b"authorization", b"connection", b"content-length", b"date", b"keep-alive", b"proxy-authenticate"),
@@ -73,7 +73,7 @@ def record_key(keys: list[bytes], scope: object) -> str:
     if len(key) > 1 and key[0] == key[-1] == '"':  # As the draft of the header has it; a bare one is the same.
         key = re.sub(r'\\(["\\])', r"\1", key[1:-1])
     if not _KEY.fullmatch(key):
-        raise BadRequest(HTTPStatus.BAD_REQUEST, _KEY_TEXT)
+        raise BadRequest(HTTPStatus.BAD_REQUEST, _INVALID_KEY)
     if isinstance(scope, (int, UUID)) and not isinstance(scope, bool):
         scope = str(scope)
     if not scope:
@@ -121,7 +121,7 @@ def to_result(answer: Answer, ambiguous: Ambiguous) -> Result:
     status = answer.status
     failed = f"the application responded with {status}"
     if status in RETRY_STATUSES or (status >= 500 and ambiguous == "retry"):
-        raise Retryable(failed, after=_AT_ONCE)
+        raise Retryable(failed, after=_MIN_BACKOFF)
     if status >= 500 and ambiguous == "hold":
         raise Held(failed)
     metadata = {"status": str(status)}

@@ -128,7 +128,7 @@ public abstract class CallOptions<S extends CallOptions<S>> {
    * only after the previous one.
    */
   public S inOrder(String stream, long place) {
-    return ordered(stream, placed("sequence number", place, Ordering.Mode.STRICT_NEXT));
+    return ordered(stream, orderingOf("sequence number", place, Ordering.Mode.STRICT_NEXT));
   }
 
   /**
@@ -136,7 +136,7 @@ public abstract class CallOptions<S extends CallOptions<S>> {
    * other version is {@link Outcome#STALE}.
    */
   public S newerOnly(String stream, long version) {
-    return ordered(stream, placed("version", version, Ordering.Mode.MONOTONIC));
+    return ordered(stream, orderingOf("version", version, Ordering.Mode.MONOTONIC));
   }
 
   /** Sets any ordering that {@link #inOrder} and {@link #newerOnly} do not cover. */
@@ -146,7 +146,7 @@ public abstract class CallOptions<S extends CallOptions<S>> {
     return self();
   }
 
-  private Ordering placed(String name, long place, Ordering.Mode mode) {
+  private Ordering orderingOf(String name, long place, Ordering.Mode mode) {
     return Ordering.newBuilder()
         .setSequence(settings.notNegative(name, place))
         .setMode(mode)

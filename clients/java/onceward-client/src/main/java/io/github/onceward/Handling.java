@@ -100,7 +100,7 @@ public final class Handling extends CallOptions<Handling> {
    * @return the new verdict; null if the next step is a Begin
    */
   Verdict completeAgain(Verdict previous) {
-    OncewardNotStoredException notStored = unreportedIn(previous.error());
+    OncewardNotStoredException notStored = unconfirmedIn(previous.error());
     if (notStored == null) {
       return null;
     }
@@ -126,7 +126,7 @@ public final class Handling extends CallOptions<Handling> {
    * Finds this key's unconfirmed Complete in the error. A RetryableException lists it among its
    * suppressed exceptions, possibly with those of other keys.
    */
-  private OncewardNotStoredException unreportedIn(Exception error) {
+  private OncewardNotStoredException unconfirmedIn(Exception error) {
     List<Throwable> candidates =
         error instanceof RetryableException
             ? List.of(error.getSuppressed())

@@ -14,7 +14,7 @@ import java.util.concurrent.TimeUnit;
 public final class Lease implements AutoCloseable {
   private final Calls calls;
   private final LeaseCalls leases;
-  private final AcquireRequest asked;
+  private final AcquireRequest acquire;
   private final AcquireResponse acquired;
   private final CompletableFuture<Void> lost = new CompletableFuture<>();
   private volatile boolean isClosed;
@@ -27,14 +27,14 @@ public final class Lease implements AutoCloseable {
   Lease(
       Calls calls,
       LeaseCalls leases,
-      AcquireRequest asked,
+      AcquireRequest acquire,
       AcquireResponse acquired,
-      long askedAt) {
+      long sentAt) {
     this.calls = calls;
     this.leases = leases;
-    this.asked = asked;
+    this.acquire = acquire;
     this.acquired = acquired;
-    extend(askedAt, acquired.getValidityMs());
+    extend(sentAt, acquired.getValidityMs());
     renewAfter(Math.min(validityNanos, until - System.nanoTime()) / Heartbeat.SHARE);
   }
 
@@ -67,15 +67,15 @@ public final class Lease implements AutoCloseable {
     }
     isClosed = true;
     try {
-      Caller.awaitAnyway(calls.beforeClose(leases.release(asked, acquired)));
+      Caller.awaitAnyway(calls.beforeClose(leases.release(acquire, acquired)));
     } catch (ExecutionException e) {
       // The lease will expire.
     }
   }
 
-  private void extend(long askedAt, long validityMs) {
+  private void extend(long sentAt, long validityMs) {
     validityNanos = TimeUnit.MILLISECONDS.toNanos(validityMs);
-    until = askedAt + validityNanos;
+    until = sentAt + validityNanos;
   }
 
   private void renewAfter(long nanos) {
@@ -90,35 +90,35 @@ public final class Lease implements AutoCloseable {
   }
 
   private void renew() {
-    long askedAt = System.nanoTime();
+    long sentAt = System.nanoTime();
     if (isClosed) {
       return;
     }
-    if (askedAt - until >= 0) {
+    if (sentAt - until >= 0) {
       lost.complete(null);
       return;
     }
     LeaseServiceRenewRequest request =
         LeaseServiceRenewRequest.newBuilder()
-            .setNamespace(asked.getNamespace())
-            .setResource(asked.getResource())
+            .setNamespace(acquire.getNamespace())
+            .setResource(acquire.getResource())
             .setLeaseId(acquired.getLeaseId())
             .setFencingToken(acquired.getFencingToken())
-            .setTtlMs(asked.getTtlMs())
+            .setTtlMs(acquire.getTtlMs())
             .build();
     leases
-        .renew(request, Duration.ofNanos(until - askedAt))
-        .whenComplete((response, error) -> renewed(askedAt, response, error));
+        .renew(request, Duration.ofNanos(until - sentAt))
+        .whenComplete((response, error) -> renewed(sentAt, response, error));
   }
 
-  private void renewed(long askedAt, LeaseServiceRenewResponse response, Throwable error) {
+  private void renewed(long sentAt, LeaseServiceRenewResponse response, Throwable error) {
     if (error != null) {
       renewAfter(validityNanos / Heartbeat.SHARE_AFTER_FAILURE);
     } else if (response.getOutcome() == LeaseServiceRenewResponse.Outcome.RENEWED) {
-      extend(askedAt, response.getValidityMs());
+      extend(sentAt, response.getValidityMs());
       renewAfter(validityNanos / Heartbeat.SHARE);
     } else if (!isClosed) {
-      until = askedAt;
+      until = sentAt;
       lost.complete(null);
     }
   }

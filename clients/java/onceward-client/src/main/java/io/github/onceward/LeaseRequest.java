@@ -55,10 +55,10 @@ public final class LeaseRequest {
    *     #waitAtMost}
    */
   public Lease acquire() {
-    com.onceward.v1.BeginRequest said = settings.request();
+    com.onceward.v1.BeginRequest begin = settings.request();
     AcquireRequest.Builder request = AcquireRequest.newBuilder();
-    request.setNamespace(said.getAddress().getNamespace()).setResource(said.getAddress().getKey());
-    request.setTtlMs(said.getLeaseMs()).setOwner(said.getOwner()).setAttemptId(said.getAttemptId());
+    request.setNamespace(begin.getAddress().getNamespace()).setResource(begin.getAddress().getKey());
+    request.setTtlMs(begin.getLeaseMs()).setOwner(begin.getOwner()).setAttemptId(begin.getAttemptId());
     try {
       return acquire(request, new Caller());
     } catch (Caller.LeftException e) {
@@ -70,34 +70,34 @@ public final class LeaseRequest {
 
   private Lease acquire(AcquireRequest.Builder request, Caller caller) throws Caller.LeftException {
     long until = System.nanoTime() + settings.wait.toNanos();
-    long failures = until + Calls.CALL_TIMEOUT.toNanos();
-    boolean isLate = false;
+    long retryDeadline = until + Calls.CALL_TIMEOUT.toNanos();
+    boolean mustConfirm = false;
     while (true) {
       long leftMs =
-          isLate ? 0 : Math.max(Duration.ofNanos(until - System.nanoTime()).toMillis(), 0);
+          mustConfirm ? 0 : Math.max(Duration.ofNanos(until - System.nanoTime()).toMillis(), 0);
       request.setWaitMs(Math.min(leftMs, WAIT_MAX_MS));
-      long asked = System.nanoTime();
+      long sentAt = System.nanoTime();
       Duration pause;
       try {
         AcquireResponse response = caller.await(leases.acquire(request.build()));
         Duration validity = Duration.ofMillis(response.getValidityMs());
         if (response.getOutcome() == AcquireResponse.Outcome.ACQUIRED) {
           boolean isFresh =
-              System.nanoTime() - asked < validity.toNanos() / Heartbeat.SHARE_AFTER_FAILURE;
+              System.nanoTime() - sentAt < validity.toNanos() / Heartbeat.SHARE_AFTER_FAILURE;
           if (request.getWaitMs() == 0 || isFresh) {
-            return new Lease(calls, leases, request.build(), response, asked);
+            return new Lease(calls, leases, request.build(), response, sentAt);
           }
           // After a wait, the start of the lease is unknown. Repeat the call to get the time left.
-          isLate = true;
+          mustConfirm = true;
           continue;
         }
-        isLate = false;
+        mustConfirm = false;
         pause = pauseWhileHeld(response, until, request.getResource());
       } catch (ExecutionException e) {
         Throwable error = e.getCause();
         long random = ThreadLocalRandom.current().nextLong(2 * Transport.PAUSE_FIRST_NANOS);
         pause = Statuses.retryDelay(error).plusNanos(random);
-        if (!Statuses.isPassing(error) || System.nanoTime() + pause.toNanos() > failures) {
+        if (!Statuses.isPassing(error) || System.nanoTime() + pause.toNanos() > retryDeadline) {
           throw Begin.notRun(error);
         }
       }

@@ -36,7 +36,7 @@ public final class TxBatch {
   private static final String UNFINISHED =
       "failed: the handler committed its batch early, so check whether this effect was applied";
 
-  private static final Set<String> ENDING = Set.of("commit", "rollback", "close");
+  private static final Set<String> ENDING_METHODS = Set.of("commit", "rollback", "close");
 
   /** The digest is null without a fingerprint, and the released ID if the key has not changed. */
   private record Entry(String id, String digest, String releasedId, TxWork<?> work) {}
@@ -212,7 +212,7 @@ public final class TxBatch {
             (proxy, method, arguments) -> {
               String name = method.getName();
               if (arguments == null
-                  ? ENDING.contains(name)
+                  ? ENDING_METHODS.contains(name)
                   : name.equals("setAutoCommit") && arguments[0].equals(true)) {
                 throw new SQLException("do not call " + name + " on the connection of runInTx");
               }

@@ -38,7 +38,7 @@ public final class Delivery {
   private long backoffSeconds = 1;
   private int unclearRetries;
   private Long gapSince;
-  private String warnedOf;
+  private String warnedOutcome;
   private long warnedAt;
 
   /** The sidecar does not store an exception with an unknown outcome, so it is kept here. */
@@ -97,7 +97,7 @@ public final class Delivery {
       lastError = verdict.error();
     }
     String reason = outcome + ": " + describe(verdict.error());
-    if (verdict.action() != Verdict.Action.LATER || isGapOver(outcome)) {
+    if (verdict.action() != Verdict.Action.LATER || hasGapTimedOut(outcome)) {
       boolean hasCause = outcome == Verdict.Outcome.UNRESOLVED && lastError != null;
       return deadLetter(tried, hasCause ? reason + "; last error: " + describe(lastError) : reason);
     }
@@ -109,7 +109,7 @@ public final class Delivery {
     // A long delay is taken in steps, because an operator may end it.
     long delayMs = Math.min(verdict.delay().toMillis(), BACKOFF_SECONDS_MAX * 1000);
     Duration delay = isWaiting ? PAUSE : Duration.ofMillis(delayMs);
-    return outcome == Verdict.Outcome.BACKING_OFF && warnedOf != null
+    return outcome == Verdict.Outcome.BACKING_OFF && warnedOutcome != null
         ? delay
         : retry(reason, delay);
   }
@@ -142,7 +142,7 @@ public final class Delivery {
     return retry("ERROR: " + describe(error), nextBackoff());
   }
 
-  private boolean isGapOver(Verdict.Outcome outcome) {
+  private boolean hasGapTimedOut(Verdict.Outcome outcome) {
     if (outcome != Verdict.Outcome.GAP) {
       return false;
     }
@@ -173,8 +173,8 @@ public final class Delivery {
 
   private Duration retry(String reason, Duration delay) {
     String outcome = reason.substring(0, reason.indexOf(':'));
-    if (!outcome.equals(warnedOf) || System.nanoTime() - warnedAt > WARNING_INTERVAL.toNanos()) {
-      warnedOf = outcome;
+    if (!outcome.equals(warnedOutcome) || System.nanoTime() - warnedAt > WARNING_INTERVAL.toNanos()) {
+      warnedOutcome = outcome;
       warnedAt = System.nanoTime();
       warn("blocks its partition and will be retried: " + reason);
     }
