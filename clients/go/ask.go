@@ -30,7 +30,7 @@ func Ask[T any](ask func(ctx context.Context, attempt *Attempt) (result T, happe
 	}
 }
 
-// minBackoff is the backoff after an effect that did not happen. 0 would select the sidecar's default backoff.
+// minBackoff is the backoff that is stored if the effect did not happen. 0 would select the sidecar's default backoff.
 const minBackoff = time.Millisecond
 
 // settle completes an unresolved attempt with the outcome that Ask reports, and calls Begin again. The record then
@@ -60,6 +60,6 @@ func (c *Client) settle(
 		outcome, err := failureOf(err)
 		return nil, &NotRun{Outcome: outcome, RetryAfter: retryDelay(err), Err: err}
 	}
-	sleep(ctx, 2*minBackoff)
+	sleep(ctx, 2*minBackoff) // Waits out the backoff, so that the Begin is not rejected.
 	return c.begin(ctx, s)
 }

@@ -46,12 +46,14 @@ type Attempt struct {
 	// retryComplete is copied from the settings. It may be nil.
 	retryComplete func() bool
 
-	mu        sync.Mutex
+	mu sync.Mutex
+	// step is the number of the last checkpoint.
 	step      uint64
 	lease     time.Duration
 	heartbeat *time.Timer
-	lose      context.CancelCauseFunc
-	stopped   bool
+	// lose cancels the effect's context.
+	lose    context.CancelCauseFunc
+	stopped bool
 	// pending has the operation and key of each inner call that can still succeed, and the row id of each failed
 	// transaction.
 	pending map[[2]string]bool
@@ -118,7 +120,7 @@ func (a *Attempt) run(ctx context.Context, effect func(context.Context, *Attempt
 	}()
 	result, err := effect(running, a)
 	if mismatch := a.mismatch.Load(); mismatch != nil {
-		// Frees the key for the request that wrote the row, unless this one may have had an effect.
+		// The effect's row belongs to another request. Free the key for it, unless this one may have had an effect.
 		if unknown = !a.repeatable || a.ambiguous.Load(); !unknown {
 			a.client.release(ctx, a.address, a.Token)
 		}
@@ -265,11 +267,13 @@ func (a *Attempt) stopHeartbeat() (renewed <-chan struct{}) {
 	return a.renewed
 }
 
-// endedLeaseMs is the shortest lease. A sidecar that does not know end_lease changes nothing when it gets this.
+// endedLeaseMs is the shortest lease. It is sent with end_lease, so that a sidecar that does not know that field does
+// not renew for a full lease.
 const endedLeaseMs = 100
 
-// endLease lets the next attempt start immediately after an unknown outcome, if that is safe: a request to a provider
-// may still be in flight. If the call fails, the lease expires as usual.
+// endLease lets the next attempt start immediately after an unknown outcome. It does nothing with Ask or after
+// AmbiguousFromHere, because a request to a provider may still be in flight. If the call fails, the lease expires as
+// usual.
 func (a *Attempt) endLease(ctx context.Context, renewed <-chan struct{}) {
 	if !a.repeatable || a.hasAsk || a.ambiguous.Load() || a.Unguarded {
 		return

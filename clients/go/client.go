@@ -17,9 +17,10 @@ type Client struct {
 	sequences oncewardv1.SequenceServiceClient
 	inbox     oncewardv1.InboxServiceClient
 	warnings  shared.Warnings
-	backlog   backlog
-	defaults  []Option
-	close     func() error
+	// backlog retries failed calls in the background.
+	backlog  backlog
+	defaults []Option
+	close    func() error
 	// cleaning is read-locked while an outcome is being stored, or an abandoned attempt or lease is being released.
 	cleaning sync.RWMutex
 }

@@ -44,7 +44,8 @@ const (
 	Denied Outcome = "DENIED"
 	// InboxFull means that [Client.Enqueue] stored nothing, because the topic's backlog is at its limit.
 	InboxFull Outcome = "INBOX_FULL"
-	// Unknown is an outcome that this version of the client does not know.
+	// Unknown is an outcome that this version of the client does not know. In a [Verdict], it also means that the
+	// effect returned an error that is neither [Retryable] nor [Fatal], so it may have happened.
 	Unknown Outcome = "UNKNOWN"
 )
 
@@ -96,8 +97,8 @@ func (e *NotRun) reason() string {
 
 func (e *NotRun) Unwrap() error { return e.Err }
 
-// NotStored is the error of an effect that ran, but whose result was not stored for retries. Once also returns the
-// result.
+// NotStored is the error of an effect that ran, but whose result was not stored for retries. [Once] returns the result
+// together with this error.
 type NotStored struct {
 	Outcome Outcome
 	Err     error
@@ -133,11 +134,13 @@ var explanations = map[Outcome]string{
 	Differs:    "a different result was already stored",
 }
 
-// ending is an error that the effect has classified as Retryable or Fatal.
+// ending is an error that is classified as Retryable or Fatal.
 type ending struct {
-	err       error
-	fatal     bool
-	after     time.Duration
+	err   error
+	fatal bool
+	// after is the backoff before the next attempt.
+	after time.Duration
+	// automatic is set if the client marked the error after a rollback, and not the application.
 	automatic bool
 }
 

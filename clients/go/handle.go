@@ -64,10 +64,9 @@ func effectEnding(err error) *ending {
 }
 
 const (
-	// laterPause is the minimum redelivery delay. If an attempt is still running, the next delivery gets its remaining
-	// lease.
+	// laterPause is the minimum redelivery delay. A longer delay from the sidecar or RetryableAfter takes precedence.
 	laterPause = time.Second
-	// backoffMax limits the delay after repeated errors with an unknown outcome.
+	// backoffMax is the longest pause between retries.
 	backoffMax = time.Minute
 )
 
@@ -106,11 +105,11 @@ func Handle(
 		select {
 		case <-ctx.Done():
 			return false
-		case <-time.After(min(delay, backoffMax)): // In steps, because an operator may end a long delay.
+		case <-time.After(min(delay, backoffMax)): // Capped, because an operator may end a long backoff early.
 			return true
 		}
 	}
-	// After an outage, a new Begin would find the lease lapsed and the outcome unknown.
+	// Retry only the Complete: after an outage, a new Begin would find the lease lapsed and the outcome unknown.
 	retryComplete := func() bool { return pause(laterPause) }
 	options = append(options, func(s *settings) { applied, s.retryComplete = s, retryComplete })
 	for {
@@ -120,7 +119,7 @@ func Handle(
 			return Result{}, effectErr
 		}, options)
 		if endingOf(effectErr) == nil && effectEnding(err) != nil {
-			err = effectError{err} // The classification belongs to a call inside the effect.
+			err = effectError{err} // Hides the Retryable or Fatal of a call inside the effect.
 		}
 		verdict := verdictOf(err, endingOf(effectErr))
 		if applied.retryFor <= 0 || verdict.Action != Later || ctx.Err() != nil || verdict.Outcome() == Gap {
@@ -138,7 +137,7 @@ func Handle(
 	}
 }
 
-// verdictOf converts the error of a run to a verdict. said is set if the effect returned Retryable or Fatal.
+// verdictOf converts the error of a run to a verdict. classified is set if the effect returned Retryable or Fatal.
 func verdictOf(err error, classified *ending) Verdict {
 	verdict := Verdict{Action: Later, Delay: laterPause, Err: err}
 	var notRun *NotRun

@@ -63,6 +63,7 @@ func (c *Client) run(
 	}
 	ctx = settings.traced(ctx)
 	response, err := c.begin(ctx, settings)
+	// The record may have the fingerprint that an earlier release computed.
 	if err == nil && response.Outcome == oncewardv1.BeginResponse_MISMATCH && len(settings.fingerprints) > 1 {
 		settings.begin = proto.CloneOf(settings.begin)
 		settings.begin.Fingerprint = fingerprintOf(settings.fingerprints[1])

@@ -39,8 +39,10 @@ type settings struct {
 	ask           func(context.Context, *Attempt) (Result, bool, error)
 	traceparent   func(context.Context) string
 	contentType   string
-	dial          access.Config
-	faults        []error
+	// dial has the options that only Dial accepts.
+	dial access.Config
+	// faults has an error for each invalid argument.
+	faults []error
 	// fingerprints has the request's fingerprint, and a second one if earlier releases computed it differently.
 	fingerprints [][]byte
 }
@@ -174,7 +176,7 @@ func (c *Client) apply(operation, key string, options []Option) *settings {
 		option(s)
 	}
 	if c.calls.credentials != nil {
-		s.dial = access.Config{} // Dial has used them.
+		s.dial = access.Config{} // Dial has used these defaults, so only a call's own dial option is an error.
 	}
 	for _, option := range options {
 		option(s)

@@ -42,7 +42,7 @@ func (t pgxTx[Tag, Row]) scan(ctx context.Context, to any, query string, args ..
 	return t.tx.QueryRow(ctx, query, args...).Scan(to)
 }
 
-// column returns the ids that a statement returns. pgxLike reads only one row, so the server joins them.
+// column returns the ids that a statement returns. pgxLike reads only one row, so the query concatenates them.
 func (t pgxTx[Tag, Row]) column(ctx context.Context, statement string, args ...any) ([]sql.Null[string], error) {
 	var joined sql.Null[string]
 	err := t.scan(ctx, &joined, `WITH written AS (`+statement+`) SELECT string_agg(id, ' ') FROM written`, args...)

@@ -31,7 +31,8 @@ func encode[T any](a *Attempt, value T) (Result, error) {
 	return result, nil
 }
 
-// encodeJSON warns if a replay would differ from the value. lost is the field that must make the replay fail, if any.
+// encodeJSON encodes the value, and warns if a replay would differ from it. lost is the path of a field that JSON
+// cannot restore, if any. A replay must then fail.
 func encodeJSON[T any](a *Attempt, value T) (body []byte, lost string, err error) {
 	body, difference, err := codec.Encode(value)
 	if lost = difference.Lost; lost != "" {

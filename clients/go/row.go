@@ -20,7 +20,7 @@ const (
 	differsPrefix = shared.ReplayDiffers + ": "
 )
 
-// mysqlSyntaxError is the number of an error that leaves the transaction whole.
+// mysqlSyntaxError is the number of MySQL's syntax error, which does not abort the transaction.
 const mysqlSyntaxError = "1064"
 
 // effectRow is a row of onceward_effects, as one transaction sees it. Statements use placeholders, since drivers and
@@ -99,10 +99,11 @@ func (r *effectRow) insertReturning(ctx context.Context, digest string) error {
 	if err != nil || digest == "" || len(inserted) != 1 {
 		return err
 	}
-	// Either an operator has deleted the effect's row alone, or that row has no known request.
+	// Only one row is new: an operator deleted only the effect's row, or that row was written without a fingerprint.
 	return r.setDigest(ctx, sql.NullString{String: digest, Valid: r.first})
 }
 
+// insertCounting inserts the rows one by one where RETURNING is not available, and relies on the affected row count.
 func (r *effectRow) insertCounting(ctx context.Context, digest string) (err error) {
 	if r.first, err = r.insertOne(ctx, r.id, nil); !r.first || digest == "" {
 		return err
@@ -151,7 +152,7 @@ func (r *effectRow) inDialect(statement string) string {
 // read returns the result column of a row, which is not valid if the row is missing or has no result.
 func (r *effectRow) read(ctx context.Context, id string) (sql.Null[string], error) {
 	query := `SELECT MAX(result) FROM onceward_effects WHERE id = $1`
-	if r.mysql { // The row may be younger than the transaction's view of the table.
+	if r.mysql { // A locking read also sees a row that is newer than the transaction's snapshot.
 		query = `SELECT MAX(result) FROM onceward_effects WHERE id = ? LOCK IN SHARE MODE`
 	}
 	return r.query(ctx, query, id)

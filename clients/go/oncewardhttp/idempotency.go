@@ -33,7 +33,7 @@ const (
 // An Option changes how requests are guarded.
 type Option func(*guard)
 
-// Required rejects POST and PATCH requests without a key with 400. By default they run unguarded.
+// Required rejects POST and PATCH requests without a key with 400. By default they pass through.
 func Required() Option { return func(g *guard) { g.required = true } }
 
 // OnAmbiguous sets what happens when a handler's outcome is unknown. The default is [Hold].
@@ -175,7 +175,7 @@ func (g *guard) serveOnce(w http.ResponseWriter, r *http.Request, id identity, b
 	switch notRun := (*onceward.NotRun)(nil); {
 	case answer.panicked != nil:
 		panic(answer.panicked)
-	case answer.ran && (answer.sent || !isMismatch(err)): // The effect's row may belong to a different request.
+	case answer.ran && (answer.sent || !isMismatch(err)): // Mismatch: the effect's row is another request's.
 		answer.send() // The handler ran, so its response is valid even if it was not stored.
 	case errors.As(err, &notRun):
 		refuse(w, notRun)

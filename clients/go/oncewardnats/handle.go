@@ -25,8 +25,9 @@ type Message interface {
 // ID as the key, such as its Nats-Msg-Id header. The message is not redelivered while the effect runs, provided that
 // the consumer's AckWait is at least 2 s.
 //
-// The verdict has already been applied, but log one that is [onceward.Dead], because the server never redelivers that
-// message. If the acknowledgement fails, its error is joined to Err and the server redelivers the message.
+// Handle has already acted on the verdict that it returns. Log it if its Action is [onceward.Dead], because the server
+// never redelivers that message. If the acknowledgement fails, its error is joined to the verdict's Err and the server
+// redelivers the message.
 func Handle(
 	ctx context.Context, client *onceward.Client, operation, key string, message Message,
 	effect func(ctx context.Context, attempt *onceward.Attempt) error, options ...onceward.Option,

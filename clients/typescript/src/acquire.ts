@@ -21,6 +21,7 @@ export type AcquireOutcome =
   | { readonly kind: "acquired"; readonly lease: Lease }
   /** Another caller holds the lease. `owner` is empty if it is unknown. */
   | { readonly kind: "busy"; readonly owner: string; readonly retryAfterMs: number }
+  /** The sidecar returned an outcome that this client does not recognize. */
   | { readonly kind: "unknown" };
 
 /** The timeout of the first renewal after waiting for a lease, ms. */

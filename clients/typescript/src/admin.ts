@@ -20,7 +20,7 @@ export interface GroupOptions extends CallOptions {
 }
 
 export interface ListOptions extends GroupOptions {
-  /** Only records of the group with this id. */
+  /** Only records of the group with this id, as `groups` returns it. */
   readonly group?: string | undefined;
 }
 
@@ -90,7 +90,10 @@ export interface Admin {
   find(key: string, options?: FindOptions): Promise<FoundRecords>;
   /** Reads a record with its result, and adds an audit entry. Resolves to undefined if there is no record. */
   readResult(address: Address, options: ReadResultOptions): Promise<ListedRecord | undefined>;
-  /** The namespaces of the store, with counts of their unfinished records. */
+  /**
+   * The namespaces of the store, with counts of their unfinished records. `recount` counts again even if the last
+   * counts are recent.
+   */
   namespaces(options?: CallOptions & { readonly recount?: boolean }): Promise<readonly NamespaceSummary[]>;
   /** The operator actions of a namespace, the newest first. */
   audit(options?: AuditOptions): AsyncGenerator<AuditEntry, void>;

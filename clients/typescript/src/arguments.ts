@@ -96,6 +96,7 @@ export interface ResultInput {
   readonly body?: Uint8Array | string | undefined;
   readonly contentType?: string | undefined;
   readonly metadata?: Readonly<Record<string, string>> | undefined;
+  /** The location of a large body, such as an object store URL. The sidecar never opens it. */
   readonly reference?: string | undefined;
   /** The size in bytes of a body that is not sent. Later callers get `resultOmitted`. Use it instead of `body`. */
   readonly bodySize?: number | undefined;
@@ -103,6 +104,7 @@ export interface ResultInput {
   readonly bodySha256?: Uint8Array | undefined;
 }
 
+/** The options of a `complete` that finishes the record. */
 interface FinalOptions extends CallOptions {
   readonly token: bigint;
   readonly result?: ResultInput | undefined;
@@ -135,7 +137,7 @@ export interface RenewOptions extends CallOptions {
   readonly token: bigint;
   /** The lease duration from now, in ms. Default: the duration passed to `begin`. */
   readonly leaseMs?: number | undefined;
-  /** Ends the lease now, with an unknown outcome. Also pass `leaseMs: 100`, so an older sidecar does not extend it. */
+  /** Ends the lease now, with an unknown outcome. Also pass `leaseMs: 100`: an older sidecar treats it as a renewal. */
   readonly endLease?: boolean | undefined;
 }
 

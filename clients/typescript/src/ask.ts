@@ -23,6 +23,7 @@ export type Fate<Result> =
 /** Checks with the target whether an effect happened. Returns undefined if the target cannot determine that. */
 export type Ask<Result> = (attempt: OnceAttempt) => Maybe<Fate<Result> | undefined>;
 
+/** The call of `once` whose Begin returned `unresolved`. */
 interface UnresolvedCall {
   readonly client: IdempotencyCalls;
   readonly address: Address;
@@ -30,17 +31,23 @@ interface UnresolvedCall {
   readonly options: BeginOptions & { readonly tombstoneRetentionMs?: number | undefined };
 }
 
-/** The backoff after an effect that did not happen, ms. 0 would select the sidecar's default backoff. */
+/** The backoff that is stored if the effect did not happen, ms. 0 would select the sidecar's default backoff. */
 const MIN_BACKOFF_MS = 1;
 
 /**
- * Completes an unresolved attempt with the outcome that `ask` reports. Returns false if the error is not `unresolved`,
- * or if the sidecar did not provide the attempt's token.
+ * Calls `ask`, stores its report as the outcome of the unresolved attempt, and returns true: Begin can then be retried.
+ * Does nothing and returns false if the error is not `unresolved`, or if the sidecar did not provide the attempt's
+ * token. Throws `NotRun` if `ask` cannot tell, or if storing fails.
  */
-export async function isSettled({ client, address, options, encoding }: UnresolvedCall, error: RunError, ask: Ask<unknown>) {
+export async function isSettled(
+  { client, address, options, encoding }: UnresolvedCall,
+  error: RunError,
+  ask: Ask<unknown>,
+) {
   const outcome = error.outcome as BeginOutcome | undefined;
   if (outcome?.kind !== "unresolved" || outcome.token === 0n) return false;
   const { record, token } = outcome;
+  // Rebuilds the earlier attempt from its record, as the argument of `ask`.
   const attempt = {
     number: record?.attempts ?? 1,
     attemptId: "",
@@ -55,15 +62,21 @@ export async function isSettled({ client, address, options, encoding }: Unresolv
   const { signal = new AbortController().signal, tombstoneRetentionMs } = options;
   const checkpoint = (name: string) => client.checkpoint(address, { token, name });
   const scope = { ...encoding, canRetry: false, startedAt: performance.now(), ledger: undefined };
-  const fate = await askForCompletion(ask, onceAttempt(address, { token, attempt, signal, checkpoint }, scope), encoding);
+  const fate = await askForCompletion(
+    ask,
+    onceAttempt(address, { token, attempt, signal, checkpoint }, scope),
+    encoding,
+  );
   const ending = { client, address, attempt, tombstoneRetentionMs };
   await completed(ending, { ...fate, token }).catch((error: unknown) => {
     throw notRun(error);
   });
+  // Waits out the backoff, so that the next Begin is not rejected.
   await new Promise((resolve) => setTimeout(resolve, 2 * MIN_BACKOFF_MS));
   return true;
 }
 
+/** Calls `ask`, and converts its report to the options of Complete. */
 async function askForCompletion(ask: Ask<unknown>, attempt: OnceAttempt, encoding: Encoding) {
   try {
     const fate = await force(ask(attempt));

@@ -40,6 +40,7 @@ export interface ConsumerOptions<Message> extends Pick<OnceOptions, SharedOption
   readonly tombstoneRetentionMs?: number | undefined;
 }
 
+/** The effect of a message. */
 export type Apply<Message> = (message: Message, attempt: OnceAttempt) => unknown;
 
 /** Why a message is dead-lettered. */
@@ -50,7 +51,10 @@ export interface DeadLetter {
   readonly reason: string;
 }
 
-/** `later`: the message is unfinished, because the signal aborted. */
+/**
+ * What the adapter must do with a message. `later`: it is unfinished, because its retries were ended. `gap`: an earlier
+ * message of its stream must run first.
+ */
 export interface Decision extends DeadLetter {
   readonly action: "ack" | "later" | "gap" | "dead";
 }
@@ -61,7 +65,7 @@ export interface Delivery<Message> {
   readonly body: string;
   /** The default key. */
   readonly key: string | undefined;
-  /** The default key and fingerprint that release 0.1.0 used for this message. */
+  /** The default key and fingerprint that version 0.1.0 used for this message. Its record may still be stored. */
   readonly released: Pick<Delivery<Message>, "key" | "body">;
   /** Where the producer sent the message, as JSON. */
   readonly origin: string;
@@ -117,6 +121,7 @@ interface Call<Message> {
 
 interface HandleResult {
   readonly verdict: Handled;
+  /** Whether the effect started in any try. */
   readonly hasRun: boolean;
   /** The effect's last error. The sidecar does not store one that left the outcome unknown. */
   readonly thrown: string;
@@ -127,6 +132,7 @@ export class Consumer<Message> {
   readonly #operation: string;
   /** The options that are the same for every message. */
   readonly #fixed: OnceOptions;
+  /** Pauses the consumer after repeated unknown outcomes, each of which blocks a key. */
   readonly #breaker: Breaker;
   /** The records whose effect is running, or whose outcome the sidecar has not stored yet. */
   readonly #running = new Set<string>();
@@ -169,6 +175,7 @@ export class Consumer<Message> {
     }
     const call = { message, key, options, holding };
     const isSameFingerprint = fingerprintOf !== undefined || released.body === delivery.body;
+    // The call that version 0.1.0 would have made.
     const earlier = {
       ...call,
       key: keyOf || !released.key ? key : shortened(released.key, "key"),
@@ -195,7 +202,10 @@ export class Consumer<Message> {
     return Object.fromEntries(Object.entries(all).filter(([, value]) => value !== ""));
   }
 
-  /** Whether a copy drops this header. Another spelling of the key's name stays if `key` may read it. */
+  /**
+   * Whether a copy of the message drops this header. `idempotency-key` in another letter case is dropped too, unless
+   * the `key` option is set and may read it.
+   */
   isReplaced(name: string): boolean {
     return OWN_HEADERS.has(name) || (this.#setup.options.key ? name : name.toLowerCase()) === KEY_HEADER;
   }
@@ -321,6 +331,7 @@ function nameOf(value: Id | undefined, kind: "key" | "stream"): string {
   throw new TypeError(`the ${kind} is ${JSON.stringify(value)}, but must be a non-empty string or an integer`);
 }
 
+/** The text, or its hash if it is too long for the sidecar. */
 function shortened(text: string, kind: keyof typeof BYTES_MAX): string {
   if (Buffer.byteLength(text) <= BYTES_MAX[kind]) return text;
   return `sha256:${createHash("sha256").update(text).digest("hex")}`;

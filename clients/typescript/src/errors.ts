@@ -50,6 +50,7 @@ export class OncewardError extends Error {
   readonly violations: readonly Violation[];
   /** How long to wait before a retry, in ms, if known. */
   readonly retryAfterMs: number | undefined;
+  /** The shard of the store that caused the error, if known. */
   readonly shard: string | undefined;
   /**
    * The call may have been executed although it failed. Retry a Begin with the same `attemptId`, or let its lease

@@ -43,7 +43,7 @@ export function idempotencyKey<Request extends IncomingMessage>(
     try {
       await serveNode({ onceward, scope, options }, exchange);
     } catch (error) {
-      // A handler passed as `next` has no error parameter, and would run unguarded.
+      // A handler passed as `next` has no error parameter, so `next(error)` would run it without the duplicate check.
       if (isHandled || next.length === 0) throw error;
       next(error);
     }

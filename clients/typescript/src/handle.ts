@@ -19,7 +19,7 @@ export interface HandleOptions extends OnceOptions {
   readonly retryForMs?: number | undefined;
 }
 
-/** The longest pause after an effect threw, ms. */
+/** The longest pause between retries, ms. */
 const BACKOFF_MS_MAX = 60_000;
 
 /** `once` for a message. The effect's return value is not stored. */
@@ -93,7 +93,10 @@ export function completeRetries(wait: Wait): RetryComplete {
   };
 }
 
-/** Caps a long delay: the next try gets the remainder from the sidecar, unless an operator has ended the backoff. */
+/**
+ * Pauses for at most a minute, because an operator may end a long backoff early. Otherwise the next try gets the
+ * remaining delay from the sidecar.
+ */
 export function pauseFor(delayMs: number, signal: AbortSignal | undefined): Promise<boolean> {
   return pause(Math.min(delayMs, BACKOFF_MS_MAX), signal);
 }

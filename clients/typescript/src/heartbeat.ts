@@ -53,7 +53,10 @@ export interface HeartbeatOptions {
 export class Heartbeat {
   readonly #options: HeartbeatOptions;
   readonly #lost = new AbortController();
-  /** Created on the first renewal, because aborting a controller is the main cost of a short effect's heartbeat. */
+  /**
+   * Cancels renewals in flight on `close`. Created on the first renewal, because aborting a controller is the main cost
+   * of a short effect's heartbeat.
+   */
   #renewing: AbortController | undefined;
   #isClosed = false;
   #validUntil: number;

@@ -98,7 +98,7 @@ export class RowMismatch extends NotRun {
 
 const FINAL: ReadonlySet<NotRunOutcome> = new Set(["mismatch", "failed", "resultGone", "stale", "conflict", "refused"]);
 
-/** Whether the error is a `NotRun` that a later call may not get. */
+/** Whether the error is a `NotRun` whose outcome can change, so that a later call may succeed. */
 export function isTemporary(error: unknown): boolean {
   return error instanceof NotRun && !FINAL.has(error.outcome);
 }

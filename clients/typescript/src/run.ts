@@ -48,7 +48,7 @@ export interface RunResult {
   readonly replayed: boolean;
   /** Retries get no body, because it was too large to store or has expired. */
   readonly resultOmitted: boolean;
-  /** The outcome of Complete. Undefined if the result was replayed or the attempt was unguarded. */
+  /** The outcome of Complete. Undefined if the result was replayed, or `attempt.unguarded` is set. */
   readonly completion: CompleteOutcome | undefined;
 }
 
@@ -157,7 +157,10 @@ function beginAttempt(client: IdempotencyCalls, address: Address, options: Begin
   });
 }
 
-/** After an outage, the key may be held only by a call of this client. True if a new Begin may get another outcome. */
+/**
+ * After an outage, the unresolved attempt may be this client's own: a Begin whose response was lost, or a call that
+ * awaits a background retry. Releases the former, or sends the latter. True if a new Begin may get another outcome.
+ */
 async function clearOwnAttempt(
   client: IdempotencyCalls,
   address: Address,
@@ -234,7 +237,10 @@ async function runAndComplete(running: Running, effect: Effect): Promise<RunResu
 }
 
 /** The caller gets its whole result. `omitted` lists the fields that retries will not get. */
-function storedResult(result: Result, completion: Extract<CompleteOutcome, { readonly resultOmitted: boolean }>): RunResult {
+function storedResult(
+  result: Result,
+  completion: Extract<CompleteOutcome, { readonly resultOmitted: boolean }>,
+): RunResult {
   const { resultOmitted, record } = completion;
   const omitted = record?.result?.omitted ?? (resultOmitted ? ["body"] : []);
   return { result: { ...result, omitted }, replayed: false, resultOmitted, completion };
@@ -272,5 +278,5 @@ async function runEffect(running: Running, effect: Effect): Promise<ResultInput 
   }
 }
 
-/** Discards an error that is less useful than the effect's own error or the expiry of the lease. */
+/** For best-effort calls. If one fails, the lease expires, which is safe. */
 function ignore(_error: unknown): void {}

@@ -40,7 +40,10 @@ export interface StreamPosition {
   readonly last: bigint | undefined;
   readonly epoch: bigint;
   readonly tiebreak: bigint;
-  /** The sequence number that an attempt has reserved. */
+  /**
+   * The sequence number that an attempt has reserved, and its remaining lease. `revoked`: after a higher epoch, `skip`
+   * or `reset`, the attempt will not advance the stream.
+   */
   readonly reservation: { readonly sequence: bigint; readonly leaseMs: number; readonly revoked: boolean } | undefined;
   /** Unix time in ms, by the store's clock. */
   readonly updatedAt: number | undefined;

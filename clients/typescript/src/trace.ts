@@ -6,7 +6,7 @@ import { shared } from "./shared.ts";
 /** Returns the W3C `traceparent` value for the current call, or undefined if there is none. */
 export type Traceparent = () => string | undefined;
 
-/** A sampled trace has an odd last digit. */
+/** Matches a `traceparent` whose sampled flag, the lowest bit of the last digit, is set. */
 const SAMPLED = /^[\da-f]{2}-[\da-f]{32}-[\da-f]{16}-[\da-f][13579bdf]$/;
 
 /** Returns the current trace context if it is sampled. Errors are ignored, because tracing must not fail a call. */

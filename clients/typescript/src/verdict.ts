@@ -30,9 +30,10 @@ export type Handled = Verdict & { readonly outcome: VerdictOutcome };
 
 export type Later = Extract<Handled, { readonly action: "later" }>;
 
-/** The minimum redelivery delay, ms. If an attempt is still running, the next delivery gets its remaining lease. */
+/** The minimum redelivery delay, ms. A longer delay from the sidecar or a `Retryable` takes precedence. */
 export const DELAY_MS_MIN = 1000;
 
+/** Adds `outcome` to a verdict. */
 export function handled(outcome: VerdictOutcome, verdict: Verdict): Handled {
   return Object.defineProperty(verdict, "outcome", { value: outcome }) as Handled;
 }
@@ -41,14 +42,20 @@ export function later(outcome: VerdictOutcome, error: unknown, delayMs = 0): Lat
   return handled(outcome, { action: "later", delayMs: Math.max(delayMs, DELAY_MS_MIN), error }) as Later;
 }
 
-/** A `Fatal` that was not stored is redelivered, because it would block the later events of its stream. */
+/**
+ * The verdict for an effect's error. A `Fatal` that was not stored is redelivered, because it would block the later
+ * events of its stream.
+ */
 export function ofEffect(error: unknown): Handled {
   if (error instanceof Retryable) return later("retryable", error, error.retryAfterMs);
   if (!(error instanceof Fatal)) return later("unknown", error);
   return isRecorded(error) ? handled("failed", { action: "ack", error }) : later("noAnswer", error);
 }
 
-/** An unconfirmed Complete is redelivered: nothing else would end the attempt, which blocks the rest of its stream. */
+/**
+ * The verdict for a result that was not stored. After an unconfirmed Complete the message is redelivered: nothing else
+ * would end the attempt, which blocks the rest of its stream.
+ */
 export function ofStoring(error: NotStored): Handled {
   const { outcome } = error;
   if (outcome === "noAnswer" || outcome === "denied") return later(outcome, error);

@@ -43,7 +43,7 @@ _END_LEASE_TIMEOUT = 2.0
 """Longest wait for a heartbeat in flight, and then for ending the lease, in seconds."""
 _HEARTBEAT_POLL = 0.005
 _SHORTEST_LEASE_MS = 100
-"""Sent with `end_lease`, so that a sidecar that does not know that field does not extend the lease."""
+"""Sent with `end_lease`, so that a sidecar that does not know that field does not renew for a full lease."""
 
 FINAL_OUTCOMES = (Outcome.MISMATCH, Outcome.FAILED, Outcome.RESULT_GONE, Outcome.STALE)
 """A later call would get the same outcome."""
@@ -66,7 +66,7 @@ def attempt() -> Attempt:
 
 
 def note_not_run(subject: object, error: NotRun | None) -> None:
-    """Records on the running attempt whether the last inner call for that subject was rejected temporarily."""
+    """Tracks whether an inner call of the running effect was rejected temporarily. `subject` identifies that call."""
     if (outer := CURRENT.get()) is None:
         return
     if error is None or error.outcome in FINAL_OUTCOMES or error.outcome in (Outcome.REFUSED, Outcome.CONFLICT):
@@ -141,6 +141,7 @@ class Attempt:
         self._sidecar = sidecar
         self._settings = settings
         self._step = given.checkpoint.step
+        """The number of the last checkpoint, or 0."""
         self._lease = given.lease_ms / 1000
         self._stop: Stop = lambda: None
         self._next_renewal: Handle | None = None
@@ -308,7 +309,7 @@ class Attempt:
 
     @property
     def _may_end_lease(self) -> bool:
-        """With `ask` or after `ambiguous_from_here`, a request that timed out needs the rest of the lease to land."""
+        """False with `ask` or after `ambiguous_from_here`: a request that timed out may still reach the target."""
         may_be_in_flight = self._settings.ask is not None or self._transactions.is_ambiguous
         return self._repeatable and not (may_be_in_flight or self.unguarded or self.lost)
 

@@ -64,7 +64,7 @@ class _Configured:
         self._defaults = defaults
         self._lock = threading.Lock()
         self._sidecars: dict[Any, Sidecar] = {}
-        """By event loop, or by process id."""
+        """The connections to the sidecar: one per event loop in `AsyncClient`, and one per process id in `Client`."""
 
     def _sidecar(self) -> Sidecar:
         raise NotImplementedError

@@ -52,8 +52,9 @@ _SEQUENCE_MAX = 2**64 - 2
 _FINGERPRINT_BYTES_MAX = 1024 * 1024
 """A longer body is hashed here, because a call to the sidecar is limited to 4 MiB."""
 _NULL_FINGERPRINT = b"\0onceward:null"
+"""The fingerprint of a message without a body, such as a Kafka tombstone. It differs from an empty body."""
 _POLL = 1.0
-"""The pause before a message checks again what it waits for, in seconds."""
+"""The pause between checks while a message waits for a duplicate, a paused consumer or a service, in seconds."""
 _UNCLEAR_RETRY_MAX = 60.0
 """How long a message is retried if it cannot be read and the cause is unclear, in seconds."""
 _REASON_MAX = 1000
@@ -77,7 +78,7 @@ class DeadLetter:
 
 
 def is_replaced(name: str, letter: DeadLetter) -> bool:
-    """Whether a dead letter drops this header. Other spellings of the key's name stay for any group's `key`."""
+    """Whether a dead letter drops this header. `Idempotency-Key` in another case stays, as `key` may read it."""
     return name in OWN_HEADERS or name in letter.headers
 
 
@@ -118,7 +119,10 @@ class Call:
 
 @dataclass(frozen=True)
 class Decision:
-    """What the adapter must do with a message. `later`: it is unfinished, because a pause returned False."""
+    """What the adapter must do with a message.
+
+    `later`: it is unfinished, because a pause returned False. `gap`: an earlier message of its stream must run first.
+    """
 
     action: Literal["ack", "later", "gap", "dead"]
     key: str
@@ -126,7 +130,7 @@ class Decision:
 
 
 class _Effect(partial[Any]):
-    """Reports its start. As a `partial`, it keeps the return type of the application's function."""
+    """Calls `on_start` before the application's function. As a `partial`, it keeps that function's return type."""
 
     on_start: Callable[[], None]
 
@@ -154,6 +158,7 @@ class Consumer(Generic[Message]):
         self.is_ordered = "stream" in self._options or "stream" in self._functions
         self._blocks_on_unknown = not self._options.get("repeatable") and self._options.get("ask") is None
         self._breaker = Breaker()
+        """Pauses the consumer after repeated unknown outcomes, each of which blocks a key."""
         self._running: set[bytes] = set()
         """The addresses whose effect is running, or whose outcome the sidecar has not stored yet."""
         self._warned_at: dict[str, float] = {}

@@ -22,7 +22,7 @@ class Outcome(str, Enum):
     FAILED = "FAILED"
     """An earlier attempt failed permanently."""
     RESULT_GONE = "RESULT_GONE"
-    """The effect succeeded, but its result was not stored or does not match the return type."""
+    """The effect succeeded, but its result was not stored, has expired, or does not match the return type."""
     STALE = "STALE"
     """The stream is past this sequence number."""
     GAP = "GAP"
@@ -163,6 +163,7 @@ class _Ending(OncewardError):
     """A failure that an effect classifies itself. It applies to that effect, not to an enclosing one."""
 
     _told = False
+    """Set once `once` has raised the error to its caller. An enclosing effect then does not treat it as its own."""
 
     def __str__(self) -> str:
         return super().__str__() or str(self.__cause__ or "") or type(self.__cause__ or self).__name__
@@ -193,7 +194,7 @@ def ending_of(error: BaseException | None) -> Retryable | Fatal | None:
 
 
 def without_backoff(error: Retryable | Fatal) -> Retryable | Fatal:
-    """For a request handler, whose caller decides when to retry. The sidecar's backoff would reject that retry."""
+    """Removes the default backoff from a request handler's `Retryable`, because its caller decides when to retry."""
     if isinstance(error, Fatal) or error.after is not None:
         return error
     immediate = Retryable(str(error), after=0)
@@ -202,7 +203,7 @@ def without_backoff(error: Retryable | Fatal) -> Retryable | Fatal:
 
 
 def told(error: BaseException) -> BaseException:
-    """Converts an effect's error into the one that `once` raises."""
+    """Converts an effect's error to the one that `once` raises. That of a nested call becomes an `EffectError`."""
     if isinstance(error, (NotRun, NotStored)) or (isinstance(error, _Ending) and error._told):
         outer = EffectError(str(error))
         outer.__cause__ = error

@@ -28,6 +28,7 @@ replays the error. `retry` lets a retry run the handler again.
 _KEY_MAX = 479
 """The maximum length of an idempotency key, in bytes: the sidecar's limit of 512, minus the scope prefix."""
 _MIN_BACKOFF = 0.001
+"""The backoff after a retryable status, in seconds. It is minimal, because the client decides when to retry."""
 _DETAILS = "grpc-status-details-bin"
 _RETRYABLE = (grpc.StatusCode.UNAUTHENTICATED, grpc.StatusCode.ABORTED, grpc.StatusCode.RESOURCE_EXHAUSTED)
 _AMBIGUOUS = (
@@ -65,7 +66,7 @@ class _Failure(Exception):
 
 
 class Held(Exception):
-    """The handler failed with an unknown outcome."""
+    """The handler failed with an unknown outcome. Raising this leaves the attempt without a result."""
 
 
 class GuardedCall:
@@ -191,7 +192,7 @@ class GuardedCall:
             self._body = stored.body
 
     def reject(self, error: NotRun) -> None:
-        """Handles `NotRun` from `once`. Once the handler has run, only a MISMATCH of its row changes the status."""
+        """Handles `NotRun` from `once`. Only a MISMATCH of the effect row replaces the response of a handler."""
         if self.has_run and error.outcome is Outcome.MISMATCH:
             self.failure = None
         elif self.has_run:

@@ -17,7 +17,7 @@ from ._options import Duration, Key, seconds_of, settings_of
 from ._transport.sidecar import Sidecar
 
 _LATER_PAUSE = 1.0
-"""The minimum redelivery delay, in seconds. If an attempt is running, the next delivery gets its remaining lease."""
+"""The minimum redelivery delay, in seconds. A longer delay from the sidecar or a `Retryable` takes precedence."""
 _PAUSE_MAX = 60.0
 """The longest pause between retries, in seconds."""
 
@@ -89,7 +89,8 @@ def pause_unless(stop: asyncio.Event | threading.Event | None, is_blocking: bool
         raise TypeError(f"stop must be of type {'threading' if is_blocking else 'asyncio'}.Event for this client")
 
     async def pause(verdict: Verdict) -> bool:
-        # Cap a long delay: the next try gets the remainder from the sidecar, unless an operator has ended it.
+        # An operator may end a long backoff early, so try again within a minute. If the backoff still applies, the
+        # sidecar returns the remaining delay.
         seconds, event = min(verdict.delay, _PAUSE_MAX), stop or kind()
         if isinstance(event, threading.Event):
             return not event.wait(seconds)
@@ -134,13 +135,14 @@ async def handle_message(
         except Exception as error:
             verdict = verdict_of(error)
         finally:
-            if settings is not None:  # A result that waits for a commit hook must not block that commit.
+            # A Complete may still be sent later, by a commit hook. Retrying it there would block the caller's commit.
+            if settings is not None:
                 settings.retry_complete = None
         if not seconds or verdict.action is not Action.LATER or verdict.outcome is Outcome.GAP:
             return verdict
-        if isinstance(verdict.error, NotStored):
+        if isinstance(verdict.error, NotStored):  # `retry_complete` has already given up.
             return verdict
-        if settings is None:
+        if settings is None:  # The arguments are invalid.
             return verdict_of(NotRun(Outcome.REFUSED, reason=str(verdict.error)))
         if verdict.outcome is Outcome.UNKNOWN and not isinstance(verdict.error, NotRun):
             if not options.get("repeatable") and settings.ask is None:

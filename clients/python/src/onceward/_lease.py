@@ -16,8 +16,10 @@ from ._transport.status import CallError
 from .v1 import lease_pb2 as pb
 
 _WAIT_MAX = 10.0
+"""The longest wait of one Acquire call, in seconds. A longer wait takes several calls."""
 _RENEW_DIVISOR = 3
 _RENEW_DIVISOR_AFTER_FAILURE = 20
+"""The renewal intervals, as divisors of the lease. After a failed renewal, the next one comes sooner."""
 
 
 class Lease:
@@ -71,7 +73,7 @@ class Lease:
                     raise NotRun(error.outcome, error.retry_delay, reason) from None
             else:
                 if response.outcome == pb.AcquireResponse.ACQUIRED:
-                    # The validity counts from the request. After a long wait, repeat the call to get the time left.
+                    # After a long wait, the start of the lease is unknown. Repeat the call to get the time left.
                     must_confirm = wait > 0 and monotonic() - sent_at > response.validity_ms / 1000 / 2
                     if not must_confirm:
                         self.token, self._id = response.fencing_token, response.lease_id
@@ -100,7 +102,9 @@ class Lease:
 
     def _renew_in(self, pause: float) -> None:
         if not self._ended:
-            self._next_renewal = self._sidecar.runtime.later(max(min(pause, self._valid_until - monotonic()), 0.0), self._renew)
+            self._next_renewal = self._sidecar.runtime.later(
+                max(min(pause, self._valid_until - monotonic()), 0.0), self._renew
+            )
 
     async def _renew(self) -> None:
         sent_at = monotonic()

@@ -116,10 +116,11 @@ class Settings:
     """Called when a Complete has failed. It pauses and returns True to have it sent again."""
     traceparent: str = ""
     fingerprint: bytes | None = None
-    """The current fingerprint, for the effect row. `begin` may hold the released one instead."""
+    """The fingerprint for the effect row. After a MISMATCH, `begin` may hold `released_fingerprint` instead."""
     released_fingerprint: bytes | None = None
     """The fingerprint that earlier releases computed, if it differs. It is tried after a MISMATCH."""
     faults: list[str] = field(default_factory=list)
+    """A message for each invalid argument."""
 
 
 def settings_of(operation: str, key: Key, *layers: Mapping[str, Any]) -> Settings:

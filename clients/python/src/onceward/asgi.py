@@ -35,7 +35,8 @@ class IdempotencyKey:
     responses. It receives the ASGI scope, and may be async. `required` rejects requests without a key. `ambiguous`
     selects what happens after a 5xx or an exception; the default, "hold", blocks the key until it is resolved.
     `body_memory` limits the bytes of all buffered request bodies (default 32 MiB), and `body_timeout` the wait for the
-    next part of a body (default 30 s).
+    next part of a body (default 30 s). `complete="response"` stores the response as soon as it is complete, instead of
+    when the application returns.
     """
 
     def __init__(

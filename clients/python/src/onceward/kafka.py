@@ -42,7 +42,7 @@ def consume(
     stop: threading.Event | None = None,
     **options: Unpack[ConsumerOptions],
 ) -> None:
-    """Runs `apply(message)` once for each record and commits it, until `stop` is set, or until SIGTERM without one.
+    """Runs `apply(message)` once for each record and commits it, until `stop` is set or, by default, until SIGTERM.
 
     Each partition has a thread and keeps its order; up to `concurrency` run at a time. `dead_letters` is a topic, a
     function of the raw message and a `DeadLetter`, or "stop". `decode`, such as `json.loads`, replaces the message's
@@ -133,7 +133,7 @@ def _consume(
 
 
 def _reject_own_dead_letters(dead_letters: str, topics: Sequence[str], config: Mapping[str, Any]) -> None:
-    """The poll loop checks its assignment too, because Kafka's regular expressions differ from Python's."""
+    """Raises if the dead-letter topic is consumed. Kafka's regex syntax differs, so the poll loop checks too."""
     matches = re.fullmatch if str(config.get("group.protocol")).lower() == "consumer" else re.search
     for topic in topics:
         with suppress(re.error):

@@ -43,7 +43,7 @@ async def handle(
     Use the message's id as the key, such as its Nats-Msg-Id header. The message is not redelivered while the effect
     runs, provided that the consumer's `ack_wait` is at least 2 s.
 
-    The verdict has already been applied, but log one that is `DEAD`, because the server never redelivers that message.
+    The returned verdict needs no action. Log it if it is `DEAD`, because the server never redelivers that message.
     """
     async with _kept_alive(message):
         verdict = await client.handle(operation, key, effect, *args, **options)

@@ -46,6 +46,7 @@ _WAITING_MAX = 1000
 _WAITING_BYTES_MAX = 64 * 1024 * 1024
 """While the waiting messages are over either limit, the consumer fetches no messages to replace them."""
 _STARVATION_POLL = 0.1
+"""How often to check whether waiting messages fill the prefetch window, in seconds."""
 _still_running: set[asyncio.Task[None]] = set()
 """Keeps alive the effects that were still running when their consumer returned."""
 
@@ -104,15 +105,17 @@ class _Run:
         self._failure: Exception | None = None
         self._tasks: set[asyncio.Task[None]] = set()
         self._unfinished: list[AbstractIncomingMessage] = []
+        """The messages to requeue once the subscription is cancelled."""
         self._is_cancelled = False
         self._copies = Copies()
         self._concurrency, self._slots = concurrency, asyncio.Semaphore(concurrency)
         self._tag = ""
+        """The consumer tag of the current subscription."""
         self._renewing = asyncio.Lock()
         self._held: dict[int, AbstractIncomingMessage] = {}
-        """The unfinished messages, by `id`."""
+        """The messages that are being processed, by `id`."""
         self._waiting: dict[int, AbstractIncomingMessage] = {}
-        """Those of them that need no slot at the moment."""
+        """Those of them that are paused, and do not count towards `concurrency`."""
 
     async def until(self, stop: asyncio.Event) -> None:
         channel = self._queue.channel
@@ -150,11 +153,13 @@ class _Run:
                     await _logged("fetch further messages", self._renew_subscription())
 
     def _is_starved(self) -> bool:
+        """Whether a slot is free but the broker sends nothing, because the prefetch window is full."""
         waiting = self._waiting.values()
         return (
             len(self._held) - len(waiting) < self._concurrency
             and len(waiting) < _WAITING_MAX
-            and sum(m.consumer_tag == self._tag and _is_channel_open(m) for m in self._held.values()) >= self._concurrency
+            and sum(m.consumer_tag == self._tag and _is_channel_open(m) for m in self._held.values())
+            >= self._concurrency
             and sum(len(message.body) for message in waiting) < _WAITING_BYTES_MAX
         )
 
@@ -177,7 +182,7 @@ class _Run:
         await self._requeue()
 
     async def _requeue(self) -> None:
-        """Only after the consumer is cancelled: until then each message would come back, and use up its deliveries."""
+        """Requeues only after the cancellation. Before it, a message would come back and use up its delivery limit."""
         while self._is_cancelled and self._unfinished:
             await _logged("requeue a message", self._unfinished.pop(0).nack(requeue=True))
 
@@ -233,7 +238,7 @@ class _Run:
                 return await self._pause(verdict)
             if (delay := min(verdict.delay, deadline - time.monotonic())) <= 0:
                 return False
-            if verdict.error is None:  # Further messages would have to wait too.
+            if verdict.error is None:  # The whole consumer is paused, so the message keeps its slot.
                 return await self._pause(verdict) and _is_channel_open(message)
             return await pause(replace(verdict, delay=delay))
 
@@ -313,7 +318,7 @@ async def _retried(copy: Callable[[], Awaitable[None]], pause: Callable[[Verdict
 
 
 async def _logged(what: str, step: Awaitable[object]) -> None:
-    """For a step whose failure only leads to a redelivery."""
+    """Runs a step and logs its error, for steps whose failure only leads to a redelivery."""
     try:
         await step
     except Exception as error:

@@ -44,7 +44,7 @@ if TYPE_CHECKING:
 _AnyClient = TypeVar("_AnyClient", Client, AsyncClient)
 _ADDRESS = "unix:memory"
 _TOKEN = "unused"
-"""Hides ONCEWARD_TOKEN_FILE, which may name a file that exists only in production."""
+"""A dummy token, so that ONCEWARD_TOKEN_FILE is not read. It may name a file that exists only in production."""
 _LEASE_MS = 30_000
 _POLL_MS = 20
 """How often a duplicate polls while another attempt is running."""
@@ -62,7 +62,7 @@ def client(**defaults: Unpack[Options]) -> Client:
 
 def _with_records(made: _AnyClient, memory: Memory) -> _AnyClient:
     made._connect = lambda endpoint: memory
-    if made._stand_in is not None:  # A test that creates a client expects it to be empty.
+    if made._stand_in is not None:  # Even inside `isolated`, a new test client has its own records.
         made._stand_in = None
     return made
 
@@ -94,6 +94,7 @@ class _Kept:
     state: Any = Record.STATE_UNSPECIFIED
     attempt: Attempt = field(default_factory=Attempt)
     hold: bool = False
+    """The attempt is not repeatable, so an expired lease blocks the key."""
     result: Result = field(default_factory=Result)
     error: str = ""
     lease: float = 0.0
@@ -137,7 +138,7 @@ class Memory:
         raise CallError(grpc.StatusCode.UNIMPLEMENTED, f"onceward.testing does not support {method}: use a sidecar")
 
     async def ask_lease(self, method: str, request: Message, timeout: float, traceparent: str) -> Any:
-        """The released name of `call` for LeaseService."""
+        """The name that earlier versions used for `call` on LeaseService."""
         return await self.call(f"LeaseService/{method}", request, timeout, traceparent)
 
     async def close(self) -> None:

@@ -89,6 +89,7 @@ const RETRYABLE_CODES: ReadonlySet<unknown> = new Set([
   status.ABORTED,
   status.RESOURCE_EXHAUSTED,
 ]);
+/** These codes leave the handler's outcome unknown. */
 const AMBIGUOUS_CODES: ReadonlySet<unknown> = new Set([
   status.CANCELLED,
   status.UNKNOWN,
@@ -98,7 +99,10 @@ const AMBIGUOUS_CODES: ReadonlySet<unknown> = new Set([
   status.DATA_LOSS,
 ]);
 
-/** Converts a response to the result to store. @throws if the response is not final. */
+/**
+ * Converts a response to the result to store. Throws `Retryable` if the handler may run again, or another error if its
+ * outcome is unknown.
+ */
 export function judged({ definition, options }: GuardedMethod, answer: Answer): ResultInput {
   const { ambiguous = "hold", responseType } = options;
   if ("message" in answer) {
@@ -107,7 +111,7 @@ export function judged({ definition, options }: GuardedMethod, answer: Answer): 
   }
   const { code = status.UNKNOWN, details } = answer.failure;
   const failed = details || `the handler ended with ${status[code ?? status.UNKNOWN]}`;
-  // The status may only reflect a database failure, or an inner `once` that has to wait, so it is never stored.
+  // A status that may be due to a database failure, or to an inner `once` that has to wait, is never stored.
   const mayChange = hasInnerError(isTemporary) || (!AMBIGUOUS_CODES.has(code) && failedRows().size > 0);
   if (RETRYABLE_CODES.has(code) || ((mayChange || AMBIGUOUS_CODES.has(code)) && ambiguous === "retry")) {
     throw new Retryable(failed, { retryAfterMs: 1 });

@@ -26,7 +26,7 @@ export type ScopeOf<Request> = (request: Request) => Maybe<string | number | big
 
 /** The options of `idempotencyKey`. The options of `once` apply to every request. */
 export interface IdempotencyOptions<Request> extends Omit<OnceOptions, "ask" | "fingerprint" | "signal">, BodyLimits {
-  /** Rejects POST and PATCH requests without a key with 400. Default: false, so they run unguarded. */
+  /** Rejects POST and PATCH requests without a key with 400. Default: false, so they pass through. */
   readonly required?: boolean | undefined;
   /**
    * What happens when the handler responds with a status of 500 or above, or fails without a response. Its outcome is
@@ -43,9 +43,9 @@ export interface Handled {
   readonly answer: HandledAnswer;
   /** The error that the framework turned into this response, if any. */
   readonly error?: unknown;
-  /** The error itself stands for the response, like `redirect()` in Next.js. */
+  /** The handler threw its response, as `redirect()` does in Next.js. */
   readonly isThrown?: boolean;
-  /** The outcome is unknown although the status is below 500. */
+  /** The outcome is unknown although the status is below 500, as with a timeout middleware's 408. */
   readonly isAmbiguous?: boolean;
 }
 
@@ -56,12 +56,13 @@ export interface Exchange<Request> {
   readonly head: RequestHead;
   /** Aborted when the client disconnects. That stops the wait for a duplicate, but never the handler. */
   readonly signal: AbortSignal;
+  /** Reads the request, and returns its default fingerprint. */
   digest(): Promise<Uint8Array>;
   /** Runs the handler, and holds back its response. Rejects if the handler fails without a response. */
   handle(attempt: OnceAttempt): Promise<Handled>;
-  /** For frameworks in which a handler responds before it returns. */
+  /** Whether the handler has responded, for frameworks in which it can do so before it returns. */
   readonly hasResponded?: () => boolean;
-  /** Called when it turns out, while the handler runs, that its response will be replaced. */
+  /** Called if the handler's effect row belongs to another request, so that its response will be replaced. */
   readonly onMismatch?: () => void;
 }
 
@@ -95,7 +96,7 @@ export function needsGuard(method: string | undefined, hasKey: boolean, required
 }
 
 /**
- * Resolves to the response to send instead of the handler's, or to undefined if the handler's response stands. Rejects
+ * Resolves to the response to send instead of the handler's, or to undefined to send the handler's own. Rejects
  * if the guard is misconfigured, and with `RolledBack` if the handler's response must not be sent.
  */
 export async function serveOnce<Request>(
@@ -118,6 +119,7 @@ export async function serveOnce<Request>(
 }
 
 interface Keyed {
+  /** A hash of the scope. */
   readonly owner: string;
   readonly key: string;
   readonly fingerprint: unknown;
@@ -192,6 +194,7 @@ function isFailure({ metadata }: ResultInput): boolean {
   return Number(metadata?.status) >= 400;
 }
 
+/** Used as the response of a handler that failed without one. */
 const EMPTY_500: HandledAnswer = { status: 500, headers: {}, body: Buffer.alloc(0), isTooLong: false };
 
 /** These statuses mean that nothing has happened, so a retry runs the handler again. */
@@ -209,6 +212,7 @@ function checkRollback({ answer: { status }, error, isThrown, isAmbiguous }: Han
   if (status < 400) throw new Error(`the handler responded with ${status} after a rollback`);
 }
 
+/** Throws `Retryable` if the handler may run again, `Fatal` for a permanent failure, and `Error` to block the key. */
 function resultToStore({ answer, error, isAmbiguous }: Handled, ambiguous: "hold" | "store" | "retry"): ResultInput {
   const isUnknown = answer.status >= 500 || isAmbiguous === true;
   if (error instanceof Retryable && !isOfAnyRun(error)) {
@@ -222,8 +226,8 @@ function resultToStore({ answer, error, isAmbiguous }: Handled, ambiguous: "hold
     throw new Retryable(failed, { retryAfterMs: 1 }); // no backoff: the client decides when to retry
   }
   if (isUnknown && ambiguous === "hold") throw new Error(failed);
-  // The response may only reflect a database failure, or an inner `once` that has to wait. The handler may have had
-  // other effects.
+  // An error response that may be due to a database failure, or to an inner `once` that has to wait, is not stored. The
+  // handler may have had other effects, so it runs again only with `retry`.
   const hasFailed = !isUnknown && failedRows().size > 0;
   if (answer.status >= 400 && (hasFailed || isTemporary(error) || hasInnerError(isTemporary))) {
     throw ambiguous === "retry" ? new Retryable(failed, { retryAfterMs: 1 }) : new Error(failed);

@@ -13,7 +13,7 @@ export const SCHEMA = `CREATE TABLE IF NOT EXISTS onceward_effects (
 )`;
 
 export interface StoredRow {
-  /** Undefined if `firstTime` wrote the row. */
+  /** The effect's result as text. Undefined if none was saved, as with `firstTime`. */
   readonly result: string | undefined;
   /** Distinguishes rows with the same id in different databases. */
   readonly origin: string;
@@ -23,38 +23,47 @@ export interface StoredRow {
 
 /** The row of one effect in one transaction. With SQLite, the methods are synchronous. */
 export interface EffectRow {
+  /** The effect's downstream key. */
   readonly id: string;
   /** Returns false if the row already existed. */
   insert(): Maybe<boolean>;
+  /** Stores the effect's result. Throws if the row is gone or already has a result. */
   save(result: string): Maybe<void>;
   read(): Maybe<StoredRow | undefined>;
-  /** Whether the row exists, with the result that was saved through this object. */
+  /** Whether the row exists and holds what `save` wrote, or no result if `save` was not called. */
   isIntact(): Maybe<boolean>;
 }
 
-/** Classifies an error after which the effect's transaction is rolled back. */
+/** Converts a failure of a statement on the row to the error to throw: `Retryable` if the effect may run again. */
 export type ClassifyError = (error: unknown) => unknown;
 
 export const ENDED_EARLY =
   "the transaction ended before the effect returned, so the outcome is unknown: do not commit or roll back inside " +
   "inTx or onceIn";
 
-/** Only PostgreSQL's timestamps are precise enough to identify a row. */
+/**
+ * The SQL expression for `StoredRow.origin`. PostgreSQL uses the row's creation time, which has microseconds. The
+ * others have only seconds, so they use the name of the database.
+ */
 const ORIGIN_SQL: Readonly<Record<Dialect, string>> = {
   postgres: "CAST(created_at AS TEXT)",
   mysql: "CONCAT_WS(' ', @@hostname, @@port, DATABASE())",
   sqlite: "(SELECT file FROM pragma_database_list WHERE name = 'main')",
 };
 
-/** A second row that records which request the effect's row belongs to. Every client computes it in the same way. */
+/**
+ * The id and content of a second row, which holds a digest of the request's fingerprint. Every client computes them in
+ * the same way.
+ */
 export function fingerprintRow(effectId: string, fingerprint: Uint8Array | string) {
   const digest = hash("sha256", Buffer.concat([Buffer.from(effectId), Buffer.from(fingerprint)]));
   return { id: hash("sha256", `fingerprint:${effectId}`), digest };
 }
 
+/** Runs a statement. `text` is the value of its `?` placeholder. */
 type Query = (sql: string, text?: string) => Maybe<Reply>;
 
-/** Ids and digests are hex, and need no placeholder. */
+/** What the statements for one effect need. Ids and digests are hex, so they are safe in SQL without a placeholder. */
 interface RowContext {
   readonly id: string;
   readonly fingerprint: ReturnType<typeof fingerprintRow> | undefined;
@@ -109,7 +118,7 @@ function wasInserted({ count }: Reply): boolean {
   return count === 1;
 }
 
-/** Inserts both rows in one statement. */
+/** Inserts the effect's row and the fingerprint row in one statement. Returns whether the effect's row is new. */
 async function insertReturning(rows: RowContext): Promise<boolean> {
   const { id, fingerprint, query } = rows;
   const second = fingerprint === undefined ? "" : `, ('${fingerprint.id}', '${fingerprint.digest}')`;
@@ -125,8 +134,9 @@ async function insertReturning(rows: RowContext): Promise<boolean> {
 }
 
 /**
- * An adapter may drop the count or the rows of an INSERT. So the new row gets a random mark, and a SELECT shows whose
- * row it is. This also proves, before the effect runs, that the adapter can write and read a result.
+ * Inserts the effect's row through an application's adapter, and returns whether it is new. An adapter may drop the
+ * count or the rows of an INSERT, so the row gets a random result, and a SELECT shows whether that was written. This
+ * also proves, before the effect runs, that the adapter can write and read a result.
  */
 async function insertMarked(rows: RowContext): Promise<boolean> {
   const mark = JSON.stringify(randomUUID());
@@ -149,7 +159,7 @@ function upsertFingerprint({ fingerprint, dialect, query }: RowContext): Maybe<u
 }
 
 function readRow({ id, fingerprint, dialect, query }: RowContext): Maybe<StoredRow | undefined> {
-  // The row may be newer than the snapshot of a MySQL transaction.
+  // A locking read also sees a row that is newer than the snapshot of a MySQL transaction.
   const lock = dialect === "mysql" ? " LOCK IN SHARE MODE" : "";
   const from = (rowId: string) => `FROM onceward_effects WHERE id = '${rowId}'${lock}`;
   const more = fingerprint === undefined ? "" : `, (SELECT result ${from(fingerprint.id)}) AS digest`;

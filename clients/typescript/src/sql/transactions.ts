@@ -62,10 +62,11 @@ export interface TransactionScope extends Encoding {
   readonly fingerprint?: Uint8Array | string | undefined;
   /** Set when a row belongs to another request. It ends the call, even if the effect catches it. */
   mismatch?: RowMismatch | undefined;
+  /** Called when `mismatch` is set. */
   readonly onMismatch?: (() => void) | undefined;
   /** If set, the effect's errors are reported here and rethrown unchanged, so that a framework can map them. */
   readonly onRollback?: ((error: unknown, canRetry: boolean) => void) | undefined;
-  /** Created by the first transaction. */
+  /** Tracks the attempt's rows, and whether their transactions have committed. Created by the first transaction. */
   ledger: Ledger | undefined;
   /** Whether the handler has already produced its response, which it can do before it returns. */
   readonly hasResponded?: (() => boolean) | undefined;
@@ -73,13 +74,16 @@ export interface TransactionScope extends Encoding {
 
 /** One call of `inTx`, `onceIn` or `firstTime`. */
 interface TxCall {
+  /** The id of the effect's row. */
   readonly id: string;
   readonly scope: TransactionScope;
   readonly encoding: Encoding;
   readonly ledger: Ledger;
+  /** The ids of the rows whose last transaction met a temporary database failure or could not commit. */
   readonly failedRows: Set<string>;
-  /** Handles a failure of a statement on the row. */
+  /** Records that a statement on the row failed, and returns the error to throw. */
   classify(error: unknown): unknown;
+  /** The ledger's entry for the row, once it is inserted or found. */
   entry?: Entry;
   /** What the effect of `inTx` threw, unless the database caused it. */
   thrown?: unknown;
@@ -111,9 +115,10 @@ export function openTransactions(scope: TransactionScope, idOf: (part?: string) 
   } as Transactions;
 }
 
-/** `found` is undefined if the row was inserted. */
+/** Continues after `claim`. `found` is the existing row, or undefined if the row was inserted. */
 type Claimed<T> = (row: EffectRow, found: StoredRow | undefined) => Maybe<T>;
 
+/** Inserts or finds the effect's row, and calls `next`. `owner` is who began the transaction. */
 function claim<T>(call: TxCall, session: Session, owner: "caller" | "client", next: Claimed<T>): Maybe<T> {
   const { id, scope } = call;
   const fingerprint = scope.fingerprint === undefined ? undefined : fingerprintRow(id, scope.fingerprint);
@@ -201,7 +206,10 @@ function inTx(call: TxCall, database: object, effect: TxEffect): Maybe<unknown> 
   return result;
 }
 
-/** An error handler might turn a deadlock or a lost connection into a 4xx, which would be stored. */
+/**
+ * Sets `thrown` unless the database caused the error. An error handler might turn a deadlock or a lost connection into
+ * a 4xx, which must not be stored.
+ */
 function noteThrown(call: TxCall, session: Session, error: unknown): Maybe<void> {
   const verdict = call.scope.onRollback === undefined ? hasTemporaryCode(error) : isTemporaryFailure(error, session);
   return andThen(verdict, (isTemporary) => {
@@ -219,7 +227,7 @@ function rethrow(session: Session, row: EffectRow, cause: unknown): Maybe<never>
   });
 }
 
-/** Writes the row without the effect, so that an earlier attempt that is only slow does not run it. */
+/** Stores a `Fatal` in the row, so that an earlier attempt that is still running does not apply the effect. */
 function saveFailure(call: TxCall, failed: Fatal): Work<void> {
   return (session) =>
     claim(call, session, "client", (row, found) => {

@@ -69,6 +69,7 @@ class Row:
         self._is_mysql = False
         self._has_returning = True
         self.probe = None if reports_transactions(self.tx) else Probe(self.tx, self.value_of)
+        """Finds the transaction state with SQL, for a driver that does not report it."""
 
     async def begin(self) -> Any:
         """Begins a transaction for the row, and returns an object with `commit` and `rollback`."""
@@ -98,7 +99,7 @@ class Row:
         return self.is_new
 
     async def _check_parameters(self, dialect: str) -> None:
-        """Rejects a library now that could not save the result after the effect."""
+        """Raises, before the effect runs, if the library cannot bind the parameter that saving the result needs."""
         self._is_mysql = dialect == "mysql"
         self._has_returning = not self._is_mysql
         self._style = self._style or ("qmark" if dialect == "sqlite" else "format")
@@ -121,7 +122,7 @@ class Row:
         """Also writes or compares the fingerprint row. A NULL digest matches every request."""
         inserted = await self._insert({self.id: None, self._companion("fingerprint").id: digest})
         self.is_new = self.id in inserted
-        other = self._companion("fingerprint")  # This copy knows the dialect.
+        other = self._companion("fingerprint")  # Copied after `_insert`, which detects the dialect.
         if self.is_new and other.id not in inserted:  # An operator deleted only the effect's row.
             await other._update(digest)
         elif not self.is_new and other.id in inserted:  # The effect's row was written without a fingerprint.
@@ -152,7 +153,7 @@ class Row:
         return {key for key, row in values.items() if await self._writes(statement.format(row))}
 
     async def _writes(self, sql: str, result: str | None = None) -> bool:
-        """Whether the statement wrote a row. Some drivers count no rows, so the database confirms a "no"."""
+        """Runs the statement, and returns whether it wrote a row. Not every driver reports a row count."""
         if self._has_returning:
             return bool((await self._ask(f"{sql} RETURNING id", result))[1])
         count, _ = await self._ask(sql, result)
@@ -184,7 +185,7 @@ class Row:
         return stored
 
     def _companion(self, kind: str) -> Row:
-        """Metadata and the fingerprint have their own rows, so the result stays plain JSON for every release."""
+        """The row that holds the `metadata` or `fingerprint`. They are separate so that old clients read plain JSON."""
         row = copy.copy(self)
         row.id = hashlib.sha256(f"{kind}:{self.id}".encode()).hexdigest()
         return row
@@ -221,7 +222,7 @@ class Row:
         return next(iter((await self._ask(sql))[1]), [])
 
     async def _ask(self, sql: str, result: str | None = None) -> tuple[int, list[list[Any]]]:
-        """The driver's row count, and the rows that the statement returned."""
+        """Runs a statement with `result` as its parameter. Returns the driver's row count, and the rows."""
         try:
             count, rows = await self._execute(sql, result)
         except Exception as error:  # Each driver has its own error classes.
@@ -263,7 +264,7 @@ class Row:
 
 
 async def _fetch(cursor: Any) -> Any:
-    """Released versions called only `fetchone`, so a wrapper may have nothing else."""
+    """Reads up to two rows if the cursor has only `fetchone`, which was all that earlier versions required."""
     if hasattr(cursor, "fetchall"):
         return await now(cursor.fetchall())
     rows: list[Any] = []

@@ -30,7 +30,7 @@ FORMS = ("application/x-www-form-urlencoded", "multipart/form-data")
 RETRY_STATUSES = (401, 408, 425, 429)
 """After these responses the next request runs the handler again."""
 ANSWER_MAX = 1 << 20
-"""The largest response that is buffered and stored, in bytes. A larger one is streamed, and its body is not stored."""
+"""The largest response body that is stored, in bytes. A larger one is sent, but cannot be replayed."""
 _KEY = re.compile("[ -~]{1,255}")
 _INVALID_KEY = "The Idempotency-Key must be 1 to 255 printable ASCII characters."
 _MIN_BACKOFF = 0.001
@@ -54,7 +54,7 @@ class Answer:
     """The names are in lower case."""
     body: bytes = b""
     streamed: bool = False
-    """The body was streamed to the client, and is not stored."""
+    """The body was streamed to the client or is too large, so it is not stored."""
 
 
 class BadRequest(Exception):
@@ -70,7 +70,7 @@ def record_key(keys: list[bytes], scope: object) -> str:
     if len(keys) != 1:
         raise missing_key()
     key = keys[0].decode("latin-1").strip(" \t")
-    if len(key) > 1 and key[0] == key[-1] == '"':  # As the draft of the header has it; a bare one is the same.
+    if len(key) > 1 and key[0] == key[-1] == '"':  # The IETF draft quotes the key. Unquoted, it is the same key.
         key = re.sub(r'\\(["\\])', r"\1", key[1:-1])
     if not _KEY.fullmatch(key):
         raise BadRequest(HTTPStatus.BAD_REQUEST, _INVALID_KEY)
@@ -153,7 +153,7 @@ def _leave_out_longest(metadata: dict[str, str]) -> None:
 
 
 class Held(Exception):
-    """The outcome is unknown. The message is stored for operators, so it never has the application's text."""
+    """Leaves the outcome unknown. Its message is stored for operators, so it must not quote the application."""
 
 
 def of_result(stored: Result) -> Answer:
@@ -184,7 +184,7 @@ def complete(answer: Answer) -> Answer:
 
 
 def refusal(error: NotRun, *, is_inner: bool = False) -> Answer:
-    """Converts `NotRun` to an error response. Before an inner call, the handler may have done other work."""
+    """Converts `NotRun` to an error response. `is_inner`: it came from a call inside a handler that has started."""
     status, retry = HTTPStatus.CONFLICT, error.retry_after
     detail = "The first request with this key has no response that can be replayed."
     if error.outcome in (Outcome.IN_PROGRESS, Outcome.BACKING_OFF):

@@ -35,8 +35,13 @@ public final class Attempt {
   private final com.onceward.v1.Attempt given;
   private final String traceparent;
   final Transactions transactions;
+
+  /** The calls inside this attempt that have not succeeded but still can. */
   final Set<RecordAddress> pendingCalls = ConcurrentHashMap.newKeySet();
+
+  /** The number of the last checkpoint. */
   private final AtomicLong step;
+
   private final CompletableFuture<Void> lost = new CompletableFuture<>();
 
   Attempt(

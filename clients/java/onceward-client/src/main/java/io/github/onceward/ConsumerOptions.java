@@ -40,6 +40,7 @@ public abstract class ConsumerOptions<S extends ConsumerOptions<S>> extends Call
    */
   protected final Handling handle(String operation, String key) {
     Settings call = settings.of(operationName(operation), keyName(key));
+    // Any nonzero retryFor returns DEAD if no retry can help. 1 ns is too short for a pause.
     return new Handling(calls, call).retryFor(Duration.ofNanos(1));
   }
 
@@ -53,8 +54,8 @@ public abstract class ConsumerOptions<S extends ConsumerOptions<S>> extends Call
   }
 
   /**
-   * Reports an outcome that the sidecar did not receive in the previous try of this message.
-   * Returns the new verdict, or null if the call should run.
+   * Sends the Complete again if it got no response in the previous try of this message. Returns the
+   * new verdict, or null if the call should run.
    */
   protected static Verdict completeAgain(Handling call, Verdict previous) {
     return call.completeAgain(previous);

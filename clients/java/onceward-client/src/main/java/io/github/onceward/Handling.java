@@ -14,8 +14,8 @@ import java.util.concurrent.ExecutionException;
  */
 public final class Handling extends CallOptions<Handling> {
   /**
-   * The minimum redelivery delay. If an attempt is still running, the next delivery gets its
-   * remaining lease.
+   * The minimum redelivery delay. A longer delay from the sidecar or a RetryableException takes
+   * precedence.
    */
   private static final Duration PAUSE = Duration.ofSeconds(1);
 
@@ -82,7 +82,7 @@ public final class Handling extends CallOptions<Handling> {
         if (verdict.delay().compareTo(retryFor.minusNanos(System.nanoTime() - start)) > 0) {
           break;
         }
-        // A long delay is taken in steps, because an operator may end it.
+        // The pause is capped, because an operator may end a long backoff early.
         caller.sleep(Collections.min(List.of(verdict.delay(), BACKOFF_MAX)));
         Verdict completed = completeAgain(verdict);
         verdict = completed == null ? runOnce(effect) : completed;

@@ -57,8 +57,13 @@ public final class LeaseRequest {
   public Lease acquire() {
     com.onceward.v1.BeginRequest begin = settings.request();
     AcquireRequest.Builder request = AcquireRequest.newBuilder();
-    request.setNamespace(begin.getAddress().getNamespace()).setResource(begin.getAddress().getKey());
-    request.setTtlMs(begin.getLeaseMs()).setOwner(begin.getOwner()).setAttemptId(begin.getAttemptId());
+    request
+        .setNamespace(begin.getAddress().getNamespace())
+        .setResource(begin.getAddress().getKey());
+    request
+        .setTtlMs(begin.getLeaseMs())
+        .setOwner(begin.getOwner())
+        .setAttemptId(begin.getAttemptId());
     try {
       return acquire(request, new Caller());
     } catch (Caller.LeftException e) {

@@ -31,8 +31,8 @@ public final class Onceward implements AutoCloseable {
         new ScheduledThreadPoolExecutor(1, task -> Calls.daemon(task, "onceward-timer"));
     timer.setRemoveOnCancelPolicy(true);
     timer.setExecuteExistingDelayedTasksAfterShutdownPolicy(false);
-    // The timer's thread wakes up whenever a task becomes the earliest one. With this task ahead of
-    // them, the timeout and the heartbeat of each call are scheduled and cancelled without that.
+    // The timer's thread wakes up whenever a new task becomes the earliest one. This empty task is
+    // usually earlier, so scheduling a call's timeout or heartbeat does not wake the thread.
     timer.scheduleWithFixedDelay(() -> {}, 1, 1, TimeUnit.SECONDS);
     this.channel = channel;
     this.calls = new Calls(new Transport(channel, timer), timer);

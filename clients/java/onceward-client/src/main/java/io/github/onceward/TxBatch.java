@@ -29,16 +29,19 @@ public final class TxBatch {
   private static final String DONE = "null";
 
   /**
-   * The result until all effects have run. Others see it only if an effect commits, for example
-   * with SQL text. Every client then reports a failure, instead of skipping an effect that never
-   * ran.
+   * The rows' result until all effects have run. Others see it only if an effect commits early, for
+   * example by executing COMMIT. Every client then reports a failure, instead of skipping an effect
+   * that never ran.
    */
   private static final String UNFINISHED =
       "failed: the handler committed its batch early, so check whether this effect was applied";
 
   private static final Set<String> ENDING_METHODS = Set.of("commit", "rollback", "close");
 
-  /** The digest is null without a fingerprint, and the released ID if the key has not changed. */
+  /**
+   * One effect. {@code digest} is null without a fingerprint. {@code releasedId} is the row id that
+   * version 0.1.0 used for the message, or null if it is the same.
+   */
   private record Entry(String id, String digest, String releasedId, TxWork<?> work) {}
 
   /** Some rows already exist, so the next transaction reads before it inserts. */
@@ -57,8 +60,8 @@ public final class TxBatch {
   public TxBatch() {}
 
   /**
-   * False if the call cannot join the batch: it is invalid, is ordered, or reuses a key of the
-   * batch with another fingerprint.
+   * Adds an effect. Returns false if it cannot join the batch: its call is invalid, is ordered, or
+   * reuses a key of the batch with another fingerprint.
    *
    * @param released the call that version 0.1.0 made for the same message; null if it is the same
    */
@@ -103,7 +106,8 @@ public final class TxBatch {
       entry.work.run(guarded);
     }
     nanosPerEffect = (System.nanoTime() - start) / batch.size();
-    // PostgreSQL turns COMMIT into ROLLBACK after a caught SQL error, but fails this statement.
+    // If an effect caught an SQL error, PostgreSQL fails this UPDATE. A COMMIT would roll back
+    // silently.
     List<String> values = new ArrayList<>(List.of(DONE, UNFINISHED));
     batch.forEach(entry -> values.add(entry.id));
     String save = "UPDATE onceward_effects SET result = ? WHERE result = ? AND id IN (%s)";
@@ -146,7 +150,7 @@ public final class TxBatch {
       throw new ExistingRowsException();
     }
     if (!releasedIds.isEmpty()) {
-      // They were inserted only to wait for a consumer of that version.
+      // These rows were inserted only to detect, or wait for, a consumer of version 0.1.0.
       update(tx, "DELETE" + fromRows(releasedIds), releasedIds);
     }
   }
@@ -203,7 +207,10 @@ public final class TxBatch {
     return String.join(", ", Collections.nCopies(count, parameters));
   }
 
-  /** A commit by one effect would also commit the rows of the effects that have not run yet. */
+  /**
+   * Wraps the connection so that an effect cannot end the transaction. A commit would include the
+   * rows of the effects that have not run yet.
+   */
   private static Connection withoutEnding(Connection tx) {
     return (Connection)
         Proxy.newProxyInstance(

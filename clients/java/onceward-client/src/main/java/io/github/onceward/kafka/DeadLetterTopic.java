@@ -15,7 +15,7 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
 
 /** Copies dead letters to a topic with {@code acks=all}. It connects on first use. */
 public final class DeadLetterTopic implements DeadLetters, AutoCloseable {
-  /** Limits the wait for a missing topic or broker, after which the copy is logged and retried. */
+  /** Limits the wait for a missing topic or broker, after which the send fails and is retried. */
   private static final int TIMEOUT_MS = 10_000;
 
   private static final int RECORD_BYTES_MAX = 32 * 1024 * 1024;
@@ -40,7 +40,8 @@ public final class DeadLetterTopic implements DeadLetters, AutoCloseable {
     config.put(ProducerConfig.ACKS_CONFIG, "all");
     config.putIfAbsent(ProducerConfig.LINGER_MS_CONFIG, 0);
     config.putIfAbsent(ProducerConfig.MAX_BLOCK_MS_CONFIG, TIMEOUT_MS);
-    // The topic's limit decides, and it applies after compression, as it did to the original.
+    // Only the topic's size limit should reject a copy. That limit applies after compression, so
+    // compress: the original may have fit only because it was compressed.
     config.putIfAbsent(ProducerConfig.MAX_REQUEST_SIZE_CONFIG, RECORD_BYTES_MAX);
     config.putIfAbsent(ProducerConfig.COMPRESSION_TYPE_CONFIG, "gzip");
   }

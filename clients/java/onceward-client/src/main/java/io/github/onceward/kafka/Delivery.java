@@ -28,7 +28,10 @@ public final class Delivery {
   private static final int REASON_LENGTH_MAX = 1000;
   private static final int CAUSES_MAX = 10;
 
-  /** With pauses that double from 1 s, these take 63 s. */
+  /**
+   * The retries of a decoding error that may be due to the record or to a service. With pauses that
+   * double from 1 s, they take 63 s.
+   */
   private static final int UNCLEAR_RETRIES_MAX = 6;
 
   private final String position;
@@ -37,7 +40,10 @@ public final class Delivery {
   private final Duration gapTimeout;
   private long backoffSeconds = 1;
   private int unclearRetries;
+
+  /** The {@link System#nanoTime} of the first GAP; null before it. */
   private Long gapSince;
+
   private String warnedOutcome;
   private long warnedAt;
 
@@ -104,9 +110,9 @@ public final class Delivery {
     if (hasThrown) {
       return retry(reason, nextBackoff());
     }
-    // Their delays are upper bounds: the other attempt may finish at any moment.
+    // These two are polled, because the attempt that they wait for may finish at any moment.
     boolean isWaiting = outcome == Verdict.Outcome.IN_PROGRESS || outcome == Verdict.Outcome.GAP;
-    // A long delay is taken in steps, because an operator may end it.
+    // The pause is capped, because an operator may end a long backoff early.
     long delayMs = Math.min(verdict.delay().toMillis(), BACKOFF_SECONDS_MAX * 1000);
     Duration delay = isWaiting ? PAUSE : Duration.ofMillis(delayMs);
     return outcome == Verdict.Outcome.BACKING_OFF && warnedOutcome != null
@@ -123,7 +129,7 @@ public final class Delivery {
     return afterBadRecord(error, null);
   }
 
-  /** As {@link #afterBadRecord(Exception)}, and names the operation, by which a redrive selects. */
+  /** As {@link #afterBadRecord(Exception)}, and puts the operation in the dead letter. */
   public Duration afterBadRecord(Exception error, String operation) {
     List<Throwable> causes = causesOf(error).toList();
     if (causes.stream().anyMatch(DecodingErrors::isOutage)) {
@@ -173,7 +179,8 @@ public final class Delivery {
 
   private Duration retry(String reason, Duration delay) {
     String outcome = reason.substring(0, reason.indexOf(':'));
-    if (!outcome.equals(warnedOutcome) || System.nanoTime() - warnedAt > WARNING_INTERVAL.toNanos()) {
+    if (!outcome.equals(warnedOutcome)
+        || System.nanoTime() - warnedAt > WARNING_INTERVAL.toNanos()) {
       warnedOutcome = outcome;
       warnedAt = System.nanoTime();
       warn("blocks its partition and will be retried: " + reason);

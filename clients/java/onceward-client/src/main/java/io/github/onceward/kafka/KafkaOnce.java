@@ -107,7 +107,10 @@ public final class KafkaOnce<K, V> extends RecordCalls<KafkaOnce<K, V>> implemen
     return this;
   }
 
-  /** Replaces the default operation, {@code group/topic}. A new one reprocesses every record. */
+  /**
+   * Replaces the default operation, {@code group/topic}. After a change, records that were already
+   * processed are no longer recognized as duplicates.
+   */
   public KafkaOnce<K, V> operation(String name) {
     operation = Objects.requireNonNull(name);
     return this;

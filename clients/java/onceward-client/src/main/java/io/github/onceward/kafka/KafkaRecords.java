@@ -14,7 +14,7 @@ import org.apache.kafka.common.header.Header;
 
 /** Reads the idempotency key, the fingerprint and the trace context of a record. */
 public final class KafkaRecords {
-  /** The header with a producer's ID for the record, in any case. */
+  /** The header with a producer's ID for the record. Its name may be in any letter case. */
   public static final String KEY_HEADER = "idempotency-key";
 
   /** The header with the reason why a record was dead-lettered. */
@@ -29,6 +29,7 @@ public final class KafkaRecords {
   /** The header with the operation of a dead letter's onceward record. */
   public static final String OPERATION_HEADER = "onceward-operation";
 
+  /** The fingerprint of a null value, which must differ from that of an empty one. */
   private static final String NULL_FINGERPRINT = "\0onceward:null";
 
   /** Larger bodies are hashed here, so that no record exceeds the sidecar's message limit. */
@@ -64,8 +65,8 @@ public final class KafkaRecords {
   }
 
   /**
-   * The key that version 0.1.0, which read only a lower-case header, gave a record that has this
-   * key now. Null if it is the same.
+   * The key that version 0.1.0 used for this record, or null if it equals {@code key}. That version
+   * ignored the header unless its name was in lower case.
    */
   static String releasedKeyOf(ConsumerRecord<?, ?> record, String key) {
     if (valueOf(record, KEY_HEADER) != null

@@ -138,6 +138,7 @@ public final class IdempotencyKeyFilter implements Filter {
         hop -> onceFor(Redirects.keyOf(key, hop), request, fingerprint);
     Function<Result, Result> toStore =
         fingerprint.coversBody() ? Function.identity() : StoredAnswer::withoutReplay;
+    // A client follows a 307 or 308 with the same key, so each redirect hop has its own record.
     int hop = 0;
     while (true) {
       try {
@@ -187,7 +188,7 @@ public final class IdempotencyKeyFilter implements Filter {
       this.scope = Objects.requireNonNull(scope);
     }
 
-    /** Rejects POST and PATCH requests without a key with 400. By default they run unguarded. */
+    /** Rejects POST and PATCH requests without a key with 400. By default they pass through. */
     public Builder required() {
       isRequired = true;
       return this;
