@@ -7,7 +7,7 @@ import { fresh } from "../support/wire.ts";
 const { start, close } = sidecars();
 afterEach(close);
 
-/** Reports on stderr when a package is loaded that interprets message descriptions. */
+/** Reports on stderr when a package that parses .proto files is loaded. */
 const SPY = `data:text/javascript,${encodeURIComponent(
   `import { registerHooks } from "node:module";
    registerHooks({ resolve(name, context, next) {
@@ -30,6 +30,7 @@ it("serving calls does not load a .proto parser, because loading it would block 
   expect(await client.acquire({ resource: "report" })).toMatchObject({ outcome: "ACQUIRED" });
   expect(await client.getSequence({ stream: "orders" })).toMatchObject({ found: false });
   expect(await client.getServerInfo({})).toMatchObject({ storeKind: "embedded" });
+  // The bytes 8, 1 encode the status SERVING.
   expect([...(await client.raw("/grpc.health.v1.Health/Check", Buffer.alloc(0)))]).toEqual([8, 1]);
   expect(sidecar.stderr()).toBe("");
 });

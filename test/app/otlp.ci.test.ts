@@ -33,7 +33,7 @@ describe("OTLP metrics", () => {
     for (const key of ["a", "a", "b"]) await client.begin({ address: { ...address(), namespace, key } });
     const of = (name: string) =>
       receiver.metrics.get(name)?.points.filter(({ attributes }) => attributes["onceward.namespace"] === namespace);
-    // Differences from earlier exports are added up.
+    // Sums the points of all attribute combinations in this namespace.
     const total = (name: string) => of(name)?.reduce((sum, { value }) => sum + value, 0);
     await vi.waitUntil(() => total("onceward.calls") === 3, BOUND);
     expect(of("onceward.calls")?.filter(({ value }) => value > 0)).toEqual([
@@ -84,7 +84,7 @@ describe("a TLS collector at an IP address", () => {
 });
 
 describe("OpenTelemetry's SDK", () => {
-  /** Reports on stderr when one of these packages is loaded. */
+  /** Reports on stderr when an OpenTelemetry package is loaded. */
   const SPY = `data:text/javascript,${encodeURIComponent(
     `import { registerHooks } from "node:module";
      registerHooks({ resolve(name, context, next) {

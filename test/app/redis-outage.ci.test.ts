@@ -45,7 +45,7 @@ async function saysServing(sidecar: RunningSidecar, serving: boolean): Promise<v
   await vi.waitUntil(async () => (await health()) === (serving ? "SERVING" : "NOT_SERVING"), BOUND);
 }
 
-/** Expects all calls to fail as UNAVAILABLE before their deadline, which is longer than the store's own limits. */
+/** Makes five kinds of call, and returns their errors. Their deadline is longer than the store's own timeouts. */
 async function everythingUnavailable() {
   const address = fresh();
   const held = { address, fencingToken: 1 };

@@ -24,6 +24,7 @@ afterAll(async () => {
 interface Start {
   readonly why: string;
   readonly env: Readonly<Record<string, string>>;
+  /** The expected stderr, in which DIR stands for the test's folder. */
   readonly told: string;
 }
 

@@ -12,13 +12,14 @@ afterEach(async () => {
   folder.remove();
 });
 
-it("for ONCEWARD_STOP_NOTICE after SIGTERM a sidecar is not ready but serves; another SIGTERM stops it", async () => {
+it("during ONCEWARD_STOP_NOTICE a sidecar is not ready but still serves; a second SIGTERM stops it", async () => {
   const sidecar = await startProcess({ ONCEWARD_STORE: `embedded:${folder.path}`, ONCEWARD_STOP_NOTICE: "10m" });
   const readiness = async () => {
     const response = await fetch(`http://${sidecar.ready.ops}/readyz`);
     return `${response.status} ${await response.text()}`;
   };
   const first = openClient(sidecar.ready.listen);
+  // The encoded response: [8, 1] is SERVING, and [8, 2] is NOT_SERVING.
   const health = async () => [...(await first.raw("/grpc.health.v1.Health/Check", Buffer.alloc(0)))];
   const address = fresh();
   const { attempt } = await first.begin({ address });

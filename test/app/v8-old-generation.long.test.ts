@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { expect, it } from "vitest";
 
-/** Longest time for one of the two programs, ms. It takes some seconds on a busy machine. */
+/** Time limit of the measured program, ms. It takes some seconds on a busy machine. */
 const PROGRAM_MS_MAX = 60_000;
 const MODULE = new URL("../../src/app/v8-tuning.ts", import.meta.url).href;
 

@@ -14,7 +14,7 @@ const CALLERS = 64;
 /** Number of calls after which frequently used code has been optimized. */
 const WARM_UP_CALLS = 8000;
 const CALLS = 5000;
-/** Largest allowed share of objects in the old generation. If any part of the tuning is missing, it is a sixth. */
+/** Largest allowed share of allocated bytes that reach the old generation. With incomplete tuning it is about 1/6. */
 const PROMOTED_SHARE_MAX = 0.03;
 /**
  * Longest time for the calls, ms. The client needs more time than the server, some milliseconds a call on a busy

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 
 const MODULE = new URL("../../src/app/v8-tuning.ts", import.meta.url).href;
 
-/** Twice 8 MiB. */
+/** The young generation's limit: two semi-spaces of 8 MiB. */
 const GROWN = 16 * 1024 * 1024;
 
 /** Sizes of the young generation after each part of a separate program that makes much garbage, in bytes. */

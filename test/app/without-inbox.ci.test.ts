@@ -46,6 +46,7 @@ it("a sidecar without an inbox sends no inbox commands to Redis", async () => {
   await expect.poll(async () => (await fetch(`http://${sidecar.ready.ops}/readyz`)).status, SOON).toBe(200);
   await sleep(WATCH_MS);
   expect(commands.length).toBeGreaterThan(0);
+  // Matches the inbox's keys, and the commands that only the inbox sends.
   expect(commands.filter((command) => /\{ow\d{4}\}[iqt]|^(persist|zscore|info memory)/i.test(command))).toEqual([]);
   expect(sidecar.stderr()).toBe("");
 });

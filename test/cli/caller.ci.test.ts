@@ -6,6 +6,7 @@ import { sleep } from "../../src/base/wait.ts";
 import { type Beside, labels, onceward, startBeside } from "./process.ts";
 
 describe("the CLI commands that callers use, such as begin, complete and get,", () => {
+  /** A running sidecar, with functions that run the CLI against it. */
   let beside: Beside;
   let folder: string;
   beforeAll(async () => {

@@ -5,6 +5,7 @@ import { type InboxLab, keys, ORDERS, openLab, POLL } from "../service/inbox/lab
 import { MAIN } from "../support/program.ts";
 import { labels, onceward } from "./process.ts";
 
+/** Contains shell metacharacters and terminal control characters. */
 const HOSTILE = "o'1 $(echo x) `y` \\ \u001b[2J\u202e\n#é";
 const CONTROL = /[^\n\P{Cc}]|\u202e/u;
 

@@ -19,6 +19,7 @@ const BEAT = `
   setInterval(beat, 2);
 `;
 
+/** A running sidecar, with functions that run the CLI against it. */
 let beside: Beside;
 let client: Client;
 beforeAll(async () => {

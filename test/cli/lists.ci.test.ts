@@ -9,6 +9,7 @@ const SHOP = ["--namespace", "shop"];
 const csvRows = (text: string) => Papa.parse<Record<string, string>>(text.trimEnd(), { header: true }).data;
 
 describe("the lookup commands:", { timeout: 120_000 }, () => {
+  /** A running sidecar, with functions that run the CLI against it. */
   let beside: Beside;
   beforeAll(async () => {
     beside = await startBeside();

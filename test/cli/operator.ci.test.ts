@@ -13,6 +13,7 @@ const BATCH = 400;
 const COMMANDS_MS_MAX = 120_000;
 
 describe("the operator CLI", { timeout: COMMANDS_MS_MAX }, () => {
+  /** A running sidecar, with functions that run the CLI against it. */
   let beside: Beside;
   beforeAll(async () => {
     beside = await startBeside();

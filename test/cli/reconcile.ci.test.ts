@@ -37,7 +37,7 @@ describe.each(["embedded", "redis"])("bulk operator commands on the %s store:", 
   const recordAt = async (address: At) => (await client.call("IdempotencyService/Get", { address })).record;
   const stateAt = async (address: At) => (await recordAt(address))?.state;
 
-  /** Leaves unknown records, and returns their tokens. */
+  /** Begins attempts, waits until their records are UNKNOWN, and returns their tokens. */
   async function crash(...addresses: readonly At[]) {
     const begun = await Promise.all(addresses.map((address) => begin(address)));
     for (const address of addresses) await vi.waitUntil(async () => (await stateAt(address)) === "UNKNOWN", 30_000);

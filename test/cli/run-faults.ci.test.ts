@@ -130,8 +130,10 @@ it("terminates a --take-over command at the maximum total lease time", TIME, asy
 });
 
 describe("onceward run with an unreliable connection to the sidecar", TIME, () => {
+  /** A running sidecar, with functions that run the CLI against it. */
   let beside: Beside;
   let client: Client;
+  /** A proxy in front of the sidecar. `fate` decides what happens to each call, and `asked` lists the calls. */
   let relay: Awaited<ReturnType<typeof openRelay>>;
   beforeAll(async () => {
     beside = await startBeside();

@@ -15,6 +15,7 @@ import { type Beside, onceward, startBeside } from "./process.ts";
 const BOUND = { timeout: 60_000, interval: 5 };
 const TIME = { timeout: 120_000 };
 
+/** A running sidecar, with functions that run the CLI against it. */
 let beside: Beside;
 let client: Client;
 beforeAll(async () => {

@@ -5,6 +5,7 @@ import { type Beside, labels, startBeside } from "./process.ts";
 const COMMANDS_MS_MAX = 120_000;
 
 describe("a stream managed with the CLI", { timeout: COMMANDS_MS_MAX }, () => {
+  /** A running sidecar, with functions that run the CLI against it. */
   let beside: Beside;
   beforeAll(async () => {
     beside = await startBeside();

@@ -11,6 +11,7 @@ const HOSTILE = "a\u001b]0;title\u0007\u009b2J\r\u202ez";
 const SPELLED = String.raw`a\u{1b}]0;title\u{7}\u{9b}2J\u{d}\u{202e}z`;
 
 describe("control characters in text that callers stored", { timeout: 120_000 }, () => {
+  /** A running sidecar, with functions that run the CLI against it. */
   let beside: Beside;
   beforeAll(async () => {
     beside = await startBeside();

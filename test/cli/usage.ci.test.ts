@@ -144,6 +144,7 @@ describe("the command line", () => {
 });
 
 describe("input that the sidecar rejects", () => {
+  /** A running sidecar, with functions that run the CLI against it. */
   let beside: Beside;
   beforeAll(async () => {
     beside = await startBeside();

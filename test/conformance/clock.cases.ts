@@ -5,8 +5,8 @@ import { reach } from "../support/situations.ts";
 import { narrow, type Subject, subjectOf } from "../support/subject.ts";
 import type { Harness } from "./harness.ts";
 
-// Tokens come from the store's clock. Addresses are hashed to slots, and all records of one stream share a slot. An
-// "ending" is any way in which an attempt ends so that its address can be started again.
+// Tokens come from the store's clock. An "ending" is any way in which an attempt ends so that its address can be
+// started again. Forget leaves a "fence": a marker that rejects the deleted record's tokens for a limited time.
 
 /** Tokens always increase, and a wrong clock alone breaks no guarantee. */
 export function clockCases(on: () => Harness): void {
@@ -39,7 +39,7 @@ const ENDINGS: Readonly<Record<string, (subject: Subject, token: bigint, on: Har
     await subject.forget(MINUTE);
     await on.advance(MINUTE);
   },
-  "a loss": (subject) => subject.lose(),
+  "a data loss": (subject) => subject.lose(),
   "an expiry": (_subject, _token, on) => on.advance(LEASE + RETENTION.unfinished),
   "a tombstone's expiry": async (subject, token, on) => {
     await subject.finish(token);
@@ -49,7 +49,7 @@ const ENDINGS: Readonly<Record<string, (subject: Subject, token: bigint, on: Har
     await on.advance(LEASE);
     await subject.resolve({ resolution: "retry" });
   },
-  "a Forget of a restored record": async (subject, token) => {
+  "a Forget of a lost record that Complete restored": async (subject, token) => {
     await subject.lose();
     await subject.finish(token);
     await subject.forget();

@@ -7,7 +7,7 @@ import { openReference, type ReferenceHarness } from "../support/reference-store
 import { SEED } from "../support/seeded.ts";
 import type { Harness } from "./harness.ts";
 
-/** The number of random histories. */
+/** The number of random histories. A history is a sequence of calls and clock changes. */
 const RUNS = Number(process.env.ONCEWARD_RUNS ?? 250);
 const HISTORY_LENGTH_MAX = 60;
 /** Time allowed per history on a busy machine, in ms. */
@@ -15,7 +15,7 @@ const HISTORY_MS_MAX = 2_000;
 /** Time allowed for all histories, including the shrinking of a failure, in ms. */
 const PLAY_MS_MAX = 60_000 + RUNS * HISTORY_MS_MAX;
 
-/** The stores must respond to random histories as the reference does. `share` is their part of the runs. */
+/** The stores must respond to random histories as the reference store does. `share` is the fraction of RUNS to run. */
 export function differentialCases(
   stores: Readonly<Record<string, (format: StoreFormat) => Promise<Harness>>>,
   { format, share, ...options }: { readonly format: StoreFormat; readonly share: number } & PlayOptions,

@@ -7,7 +7,9 @@ import type { Harness } from "./harness.ts";
 // does not run again. A compact tombstone is a smaller form of tombstone that keeps fewer fields.
 
 const FIELDS = { contentType: "text/plain", metadata: { email: "secret" }, reference: "s3://secret" };
+/** A result after Erase. The size of any non-empty body then reads 1. */
 const ERASED = { body: undefined, bodySize: 1, metadata: [], reference: "", contentType: "" };
+/** Where a body is stored depends on its size in bytes, and on whether the record outlives it. */
 const KINDS = [
   { name: "a body inside the record", size: 6, retention: { tombstone: HOUR } },
   { name: "a separate body", size: 6, retention: {} },
@@ -17,6 +19,7 @@ const KINDS = [
 ];
 
 export function eraseCases(on: () => Harness): void {
+  /** Creates a record with one failed attempt and a final one. Its error and its result contain "secret". */
   async function finished({ size, retention, stream = "" }: (typeof KINDS)[number], kind: "succeeded" | "failed") {
     const effect = subjectOf(on(), { stream });
     const begin = { fingerprints: [fingerprint("request")], retention };
@@ -73,7 +76,7 @@ export function eraseCases(on: () => Harness): void {
       }
     });
 
-    it("creates no record for an unused address, and does not bring back a forgotten record", async () => {
+    it("creates no record for an unused address, and does not restore a record that Forget deletes", async () => {
       const effect = await finished({ name: "", size: 6, retention: {} }, "succeeded");
       await Promise.all([on().store.erase(effect.at), effect.forget()]);
       for (const { at, start } of [effect, subjectOf(on())]) {

@@ -7,8 +7,10 @@ import type { Harness } from "./harness.ts";
 
 /** Too long for any result field except the body. */
 const LONG = "x".repeat(METADATA_BYTES_MAX);
+/** The client sent only the size and the hash of a body that was too large to store. */
 const NOT_SENT = { body: Buffer.alloc(0), unsent: { size: 5_000_000, sha256: Buffer.alloc(32, 9) } };
 
+/** `kept` is the result that Complete receives, and `lacks` the fields that the store must list as omitted. */
 const LACKING = [
   { what: "metadata", lacks: ["metadata"], kept: result({ metadata: { a: LONG } }) },
   {

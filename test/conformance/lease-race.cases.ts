@@ -4,7 +4,7 @@ import { type On, resourceOf } from "../support/leased.ts";
 
 /** Calls that race with a change of the lease's holder. */
 export function leaseRaceCases(on: On): void {
-  it("lets a holder resume (get back) its lease by lease id, but never grants a new lease that way", async () => {
+  it("returns a holder's lease to a resume call with its lease id, but never grants a new lease that way", async () => {
     const resource = resourceOf(on);
     const leaseId = uniqueId();
     expect(await resource.resume(leaseId)).toBeUndefined();

@@ -148,6 +148,7 @@ export function lifecycleRowCases(on: () => Harness): void {
   });
 }
 
+/** `answers` are the row's expected outcomes by column, and `leaves` is its cell that says what the call stores. */
 function rowCases(on: () => Harness, { name, answers, leaves }: DecisionRow, ways: readonly Way[]): void {
   const [stored = ""] = leaves.split(":");
   const states = stored === "no record" ? ["ABSENT"] : wordsIn(stored);

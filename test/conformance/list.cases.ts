@@ -45,7 +45,7 @@ async function keysOf(on: Harness, namespace: string, query: Query = {}) {
   return (await listed(on, namespace, query)).map(({ record }) => record.address.key).sort();
 }
 
-/** One record in each unfinished state, its key the state's name. */
+/** Creates a record in each unfinished state, with the state as its key. `first` is the lapsed attempt's token. */
 async function oneOfEach(on: Harness, namespace: string) {
   const [running, lapsed, failing, released, dead] = [
     subjectOf(on, { namespace, key: "in_progress" }),

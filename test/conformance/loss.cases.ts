@@ -77,7 +77,7 @@ function restored(on: () => Harness): void {
     expect(bodyOf(narrow("replay", await subject.begin()))).toBe("done");
   });
 
-  it.each(ABSENT)("is needed to restore it: a retryable one returns not_found (record: %s)", async (situation) => {
+  it.each(ABSENT)("cannot be replaced by a retryable one, which returns not_found (record: %s)", async (situation) => {
     const subject = await reach(on(), situation);
     expect(await subject.complete(subject.token, { kind: "retryable" })).toEqual({ kind: "not_found" });
     expect(await subject.state()).toBe("absent");

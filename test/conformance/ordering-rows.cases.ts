@@ -21,14 +21,19 @@ const everywhere = (place: bigint): ByMode => ({
 });
 /** The sequence numbers that attempts hold in the page's examples. */
 const HELD: ByMode = { strict_next: 5n, monotonic: 6n, last_write_wins: 6n, exact: 4n };
+/** The sequence numbers right after those in HELD. */
 const LATER: ByMode = { strict_next: 6n, monotonic: 7n, last_write_wins: 7n, exact: 5n };
 /** The sequence number that a stream accepts next. */
 const NEXT: ByMode = { strict_next: 5n, monotonic: 5n, last_write_wins: 5n, exact: 4n };
+/** The first sequence number of a stream or an epoch. */
 const INITIAL: ByMode = { ...everywhere(1n), exact: 0n };
 
 /** An event that arrives at a stream. */
 interface Turn {
-  /** The stream's initial state. By default it is at sequence 4, with no running attempt. */
+  /**
+   * The stream's initial state. By default it is at sequence 4, with no running attempt. Otherwise an attempt holds
+   * the number in HELD, a reset has revoked that attempt's reservation, its lease has lapsed, or the stream is new.
+   */
   readonly found?: "held" | "revoked" | "lapsed" | "unknown";
   readonly sequence: ByMode;
   readonly parts?: Partial<Ordering>;

@@ -196,7 +196,7 @@ function unknownStream(on: () => Harness): void {
     expect(await stream.effect(10n, required).begin()).toMatchObject({ kind: "started" });
   });
 
-  it("because it was lost fences a running attempt that is now out of order, and supersedes it", async () => {
+  it("after a data loss fences a running attempt that is now out of order, and supersedes it", async () => {
     const stream = streamOf(on(), "strict_next");
     await stream.commit(1n);
     const second = stream.effect(2n);
@@ -207,7 +207,7 @@ function unknownStream(on: () => Harness): void {
     expect(await stream.effect(3n).begin()).toMatchObject({ kind: "gap", expectedSequence: 1n });
   });
 
-  it("because it was lost lets a running attempt continue if a new stream would accept its number", async () => {
+  it("after a data loss lets a running attempt continue if a new stream would accept its number", async () => {
     const stream = streamOf(on(), "monotonic");
     await stream.commit(1n);
     const second = stream.effect(2n);

@@ -14,7 +14,7 @@ beforeAll(async () => {
 });
 afterAll(() => sentinel.remove());
 
-// With a barrier, so that the suite also shows that durability changes no outcome.
+// Every call waits for a replica, so that the suite also shows that this setting changes no outcome.
 const open = (db: number) => openSentinel(sentinel, db, { durability: parseDurability("replicas:1") });
 
 conformance("Sentinel", () => open(0));

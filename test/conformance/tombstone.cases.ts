@@ -12,7 +12,7 @@ const FULL_RESULT = result({ contentType: "text/plain", metadata: { status: "201
 const REQUEST = fingerprint("a shared prefix of over 16 bytes, then 1");
 const OTHER_REQUEST = fingerprint("a shared prefix of over 16 bytes, then 2");
 
-/** In format 1 the setting has no effect, so every outcome here must be the same with a full tombstone. */
+/** Format 1 ignores `compact` and keeps a full tombstone. `canCompact` marks the expectations that differ there. */
 export function tombstoneCases(on: () => Harness): void {
   const canCompact = () => on().store.formats.current() === 2;
 
@@ -64,6 +64,7 @@ export function tombstoneCases(on: () => Harness): void {
       await on().advance(HOUR);
       const [full, empty, none] = await Promise.all(effects.map(async ({ effect }) => effect.begin()));
       const omitted = canCompact() ? ["metadata", "reference", "content_type"] : [];
+      // A compact tombstone reports the size of any non-empty body as 1.
       expect(full).toMatchObject({ record: { result: { bodySize: canCompact() ? 1 : 4, omitted } } });
       expect(empty).toMatchObject({ record: { result: { bodySize: 0, omitted: [] } } });
       expect(none).toMatchObject({ kind: "replay", record: { result: undefined } });

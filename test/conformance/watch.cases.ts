@@ -6,6 +6,7 @@ import { reach } from "../support/situations.ts";
 import { type Subject, subjectOf } from "../support/subject.ts";
 import type { Harness } from "./harness.ts";
 
+/** Asks the store to wake the address's watchers when the attempt ends. A "wake" is a call of a watcher's callback. */
 const ANNOUNCE = { notifyWhenEnded: true } as const;
 /** How long a test checks that no wake arrives, ms. */
 const HINT_MS = 100;
@@ -40,14 +41,14 @@ async function watching(on: Harness, at: RecordAddress) {
   return { wakes: () => wakes, close: () => watch.close() };
 }
 
-/** Each ends an attempt that has lapsed, or is live where that is enough. */
+/** Ways to end an attempt whose lease is live. */
 const ENDINGS: readonly (readonly [string, (subject: Subject, token: bigint) => Promise<unknown>])[] = [
   ["a success", (subject, token) => subject.complete(token)],
   ["a failure", (subject, token) => subject.complete(token, { kind: "failed" })],
   ["a retryable failure", (subject, token) => subject.complete(token, { kind: "retryable" })],
   ["a release", (subject, token) => subject.release(token)],
-  ["the end of its lease", (subject, token) => subject.renew(token, { endLease: true })],
-  ["a forget", (subject) => subject.forget()],
+  ["a Renew with end_lease", (subject, token) => subject.renew(token, { endLease: true })],
+  ["a Forget", (subject) => subject.forget()],
 ];
 const RESOLUTIONS = ["succeeded", "failed", "retry"] as const;
 

@@ -1,4 +1,6 @@
-/** Redis finds a misspelled name only when its branch runs, and the pieces of a script share their locals. */
+// Redis finds a misspelled name only when its branch runs, so luacheck looks for one. It checks whole scripts, because
+// a script's include files share their local variables.
+
 import { spawnSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -89,6 +89,7 @@ describe("resource leases that are stored as records", () => {
       }),
     );
     const acquired = narrow("acquired", await leases.acquire(AT, command("holder", 1000)));
+    // 12 ms is the allowance for clock drift.
     expect(acquired.validityMs).toBe(1000 - 400 - 12);
     took = 999;
     const late = leases.acquire({ ...AT, resource: "another" }, command("other", 1000));

@@ -68,7 +68,7 @@ describe("the amount of money in duplicate requests", () => {
   });
 });
 
-// Both files were written by the release: the log with `key: header:x-request-id`, and its report with `--json`.
+// Release b3cb2b8 wrote both files: the log with `key: header:x-request-id`, and its report with `--json`.
 it("a log from a released version gives that version's figures, and suggested routes that require no key", async () => {
   const sample = join(import.meta.dirname, "b3cb2b8");
   const { code, stdout, stderr } = await onceward(["report", "--json", join(sample, "observed.jsonl")]);

@@ -6,7 +6,8 @@ import { numbered } from "../../support/inbox-queue.ts";
 
 // An event has one "entry" for each target that it must still be delivered to. A dead entry is a dead letter. A parked
 // entry waits for an earlier event of its stream. The backlog is all entries and their events. An event's digest is a
-// hash of its content. A replay run is one execution of the `replay` command.
+// hash of its content. A replay run is one execution of the `replay` command. The list "line" has the waiting and the
+// parked entries.
 
 export function addCases(setUp: SetUp): void {
   describe("adding an event", () => newEventCases(setUp));

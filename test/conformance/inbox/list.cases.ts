@@ -4,7 +4,7 @@ import type { SetUp } from "../../support/inbox-harness.ts";
 import { nameOf, numbered } from "../../support/inbox-queue.ts";
 
 // An event has one "entry" for each target that it must still be delivered to. An entry is waiting, parked (it waits
-// for an earlier event of its stream) or dead (a dead letter).
+// for an earlier event of its stream) or dead (a dead letter). The list "line" has the waiting and the parked entries.
 
 export function listCases(setUp: SetUp): void {
   describe("listing an inbox", () => pageCases(setUp));

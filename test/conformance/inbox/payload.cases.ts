@@ -98,6 +98,7 @@ function damageCases(setUp: SetUp): void {
     const { queue, overwrite } = setUp();
     await queue.addAll(["a", "b"], { stream: "s" });
     await overwrite(queue, await queue.head("a"), "head", value);
+    // The test queue shows an entry without a readable head as "?".
     expect(await queue.claim()).toEqual(["?"]);
     await queue.report("dead", "?");
     expect([await queue.list("dead"), await queue.list("dead", { key: "a" })]).toEqual([["?"], []]);

@@ -27,6 +27,7 @@ export function indexCases(on: () => Harness): void {
 
 function rows(on: () => Harness): void {
   const fresh = (): IndexName => `blocked:${freshNamespace()}`;
+  /** The new row replaces the rows that start with the same character. */
   const add = (name: IndexName, row: string, same = row, rowsMax = 3) =>
     on().store.indexes.add(name, 0, { row, replaces: row.slice(0, 1), same, rowsMax });
 

@@ -27,7 +27,7 @@ beforeEach(async () => {
 });
 afterEach(() => served.stop());
 
-/** Acquires a lease and opens a KeepAlive for it. */
+/** Acquires a lease and opens a KeepAlive for it. `told` collects the stream's responses. */
 async function keep(ttlMs: number, more: { everyMs?: number } = {}) {
   const { leaseId, fencingToken } = await served.client.acquire({ resource: RESOURCE, ttlMs });
   const lease = { resource: RESOURCE, leaseId, fencingToken };

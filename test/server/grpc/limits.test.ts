@@ -132,7 +132,7 @@ describe("while the store is unavailable", () => {
     expect((await client.begin({ address })).outcome).toBe("STARTED");
   });
 
-  it("Begin in a fail-open namespace returns STARTED with `unguarded` set and no fencing token", async () => {
+  it("Begin in a fail-open namespace returns STARTED with `unguarded` (not deduplicated) and no token", async () => {
     const namespace = freshNamespace();
     const { store, broken } = breakable((await openReference()).store);
     served = await serveStore(store, { namespaces: { [namespace]: { fail_open: true } } });

@@ -17,7 +17,7 @@ const TEST_MS_MAX = 120_000;
 const RESULT = Buffer.alloc(255 * 1024, 7);
 const LENGTH = RESULT.length;
 
-/** Creates a finished record with RESULT. */
+/** Stores RESULT in a new record, and returns the record's address. */
 async function replayed(client: Client) {
   const { at, token } = await beginner({ client })();
   await client.complete({ address: at, fencingToken: token, kind: "SUCCEEDED", result: { body: RESULT } });
@@ -27,7 +27,7 @@ async function replayed(client: Client) {
 describe("the memory of a sidecar", { timeout: TEST_MS_MAX }, () => {
   beforeEach((context) => needsLinux(context));
 
-  /** In MB. A sidecar run from source uses 120. Without its limits, each of these tests would take it above 500. */
+  /** A sidecar run from source uses 120 MB. Without its limits, each of these tests would take it above 500 MB. */
   const MEMORY_MAX = 400;
   const { start, close } = sidecars();
   let sidecar: RunningSidecar;
@@ -39,7 +39,7 @@ describe("the memory of a sidecar", { timeout: TEST_MS_MAX }, () => {
   });
   afterAll(close);
 
-  /** The sidecar's peak resident memory, in MB. */
+  /** The sidecar's peak resident memory. */
   function mostMemory(): number {
     const kib = /^VmHWM:\s+(\d+) kB$/m.exec(readFileSync(`/proc/${sidecar.pid}/status`, "utf8"))?.[1];
     return Number(kib) / 1024;
@@ -62,6 +62,7 @@ describe("the memory of a sidecar", { timeout: TEST_MS_MAX }, () => {
         session.write({ correlationId, begin: { address } });
       }
     }
+    // Backpressure has set in when the number of replays stays the same between two polls.
     let before = -1;
     const stands = async () => {
       const [last, now] = [before, await replays()];
@@ -123,6 +124,7 @@ describe("while a client does not read its unary responses", () => {
       return call; // deliberately not read yet
     });
     let refused = 0;
+    // Status 8 is RESOURCE_EXHAUSTED.
     for (const call of calls) call.on("response", (headers) => headers["grpc-status"] === "8" && refused++);
     await vi.waitUntil(() => refused > 0, BOUND);
     const refusal = await refusalOf(wire.client.begin({ address: fresh() }));

@@ -147,6 +147,7 @@ describe.each([
 
   it("decodes identically with unknown fields added", () => {
     const later = [numberField(200, 2n ** 63n), bytesField(201, "of a later version")];
+    // Unknown fields of the fixed 64-bit and 32-bit wire types.
     const fixed = [Buffer.from([0x89, 0x0d, 1, 2, 3, 4, 5, 6, 7, 8]), Buffer.from([0x8d, 0x0d, 1, 2, 3, 4])];
     fc.assert(
       fc.property(message as fc.Arbitrary<never>, (one) => {

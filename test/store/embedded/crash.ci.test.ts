@@ -13,8 +13,8 @@ import { narrow, subjectOf } from "../../support/subject.ts";
 
 const LOAD = fileURLToPath(new URL("../../support/embedded-load.ts", import.meta.url));
 /**
- * How each round ends: killed during its load, or this many ms after it has begun to flush memory to files before it
- * stops. At 0 nothing has been flushed, later a part or all of it.
+ * How each round ends: killed during its load ("at work"), or this many ms after it has begun to flush memory to
+ * files before it stops. At 0 nothing has been flushed, later a part or all of it.
  */
 const ENDS = ["at work", "at work", 0, "at work", 3, "at work", 8, 20] as const;
 /** Longest time that the load of a round runs, ms. */

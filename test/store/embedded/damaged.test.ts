@@ -8,6 +8,7 @@ import { beginningWith, keysBecome, LONG, nothingIsLeft, SWEEP_EVERY_MS } from "
 
 // The sweep is the background job that deletes expired records. It finds them through expiry entries: keys that are
 // sorted by the second at which a record is due. A record's location pointer is a separate key that holds that second.
+// The keys of expiry entries start with `e`, and those of location pointers with `r`.
 
 /**
  * Lets records expire, and resolves when the sweep has begun to write. The returned function lets the write continue.
@@ -50,7 +51,7 @@ describe("the sweep with corrupt data", () => {
     await subject.finish((await subject.start()).record.token, { retentionMs: LONG });
     const key = harness.keyOf(subject.at);
     const value = Buffer.from(harness.database().read(key) ?? []);
-    value[value.length - 1] = (value.at(-1) ?? 0) ^ 1; // of the body
+    value[value.length - 1] = (value.at(-1) ?? 0) ^ 1; // flips a bit of the body
     await harness.tamper([{ key, value }]);
     const [entry] = await beginningWith(harness, "e");
     const mayWrite = await holdNextWrite(harness);

@@ -119,7 +119,7 @@ describe("the sweep", () => {
     const gates = [firstMay, secondMay];
     harness.beforeWrite = async () => gates.shift()?.promise;
     const begun = [first.begin()];
-    await sweptTwice(); // it waits for the first
+    await sweptTwice(); // the sweep waits for the first Begin's write
     begun.push(second.begin({ leaseMs: SECOND, retention: { result: SECOND, tombstone: SECOND } }));
     await harness.advance(MINUTE);
     firstMay.resolve();

@@ -60,6 +60,7 @@ it("open snapshots delay the deletion of a trimmed event's payload file, but not
   const files = new PayloadFiles(path);
   await files.cleanUp(database);
   for (const id of ["trimmed", "erased"]) await files.write(id, [Buffer.from(id)]);
+  // An open snapshot holds the files like this. Calling the result releases them.
   const [first, second] = [files.hold(), files.hold()];
   await Promise.all([files.delete("trimmed"), files.erase("erased"), first()]);
   expect(readdirSync(join(path, "payloads"))).toEqual(["trimmed"]);

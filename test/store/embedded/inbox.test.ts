@@ -20,7 +20,7 @@ import { subjectOf } from "../../support/subject.ts";
 
 // An event has one "entry" for each target that it must still be delivered to. A dead entry is a dead letter. The
 // "reserve" is the free disk space that the inbox leaves for records. An operator accepts a data loss by creating a
-// file named accept-loss.
+// file named accept-loss. The list "line" has the entries that are not dead.
 
 const LOAD = fileURLToPath(new URL("../../support/inbox-load.ts", import.meta.url));
 const UNAVAILABLE = { code: "STORE_UNAVAILABLE" };

@@ -7,6 +7,7 @@ import { type EmbeddedHarness, openEmbedded } from "../../support/embedded-harne
 import { plain } from "../../support/plain.ts";
 import { freshFolder } from "../../support/sidecar.ts";
 
+// Each release has a data directory, and `stored.answers` has that release's own responses for the records in it.
 describe.each(RELEASES)("a directory written by $version", ({ folder, stored }) => {
   const { path: directory, remove } = freshFolder();
   let harness: EmbeddedHarness | undefined;

@@ -1,4 +1,6 @@
-/** SIGKILL keeps the page cache, so the crash tests cannot show that a change would survive a power failure. */
+// SIGKILL keeps the page cache, so the crash tests cannot show that a change would survive a power failure. These
+// tests check the sync calls instead.
+
 import { fstatSync } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
 import { setImmediate } from "node:timers/promises";

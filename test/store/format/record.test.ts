@@ -118,6 +118,7 @@ describe("a corrupt packed record", () => {
   });
 
   it("is rejected if a section length is wrong", () => {
+    // Byte offsets of the header's length fields.
     const lengths = [60, 61, 63, 64, 66, 67, 69, 73];
     fc.assert(
       fc.property(anyRecord, fc.constantFrom(...lengths), fc.integer({ min: 1, max: 255 }), (one, offset, by) => {

@@ -8,11 +8,13 @@ import type { NodeProbe } from "../../../src/store/quorum/probe.ts";
 // `joining` (may have lost data) or `voting`, and its generation is an id that changes when the node loses data. A node
 // that may have lost data "waits" for WAIT_MS, the longest that a lease can last. With `clockFloor`, tokens are never
 // below the nodes' time, so they keep increasing even if the counters are lost. A decision is `vote`, `keep_out` (no
-// vote), or "kind of the new marker, nodes to copy the counters from".
+// vote), or "kind of the new marker, nodes to copy the counters from". Those nodes are `nothing`, `voting` or `seen`
+// (all that respond).
 
 const WAIT_MS = 1000;
 const RULES = {
   ...{ majority: 2, waitMs: WAIT_MS, hasServed: false, clockFloor: false, areFirst: false },
+  // The generations of the nodes that are known to have stopped syncing every write.
   weakened: new Set<string>(),
 };
 
@@ -22,13 +24,17 @@ interface Seen {
   readonly kind?: NodeMarker["kind"];
   /** The marker is of an earlier run of the server. */
   readonly restarted?: boolean;
+  /** The node syncs every write to disk now. */
   readonly keepsAll?: boolean;
-  /** The marker's `keeps` value, if it differs from `keepsAll`. */
+  /** What the marker says about syncing: every write (`all`), not every write (`some`), or no longer (`less`). */
   readonly keeps?: NodeMarker["keeps"];
   readonly generation?: string;
   readonly isMaster?: boolean;
+  /** How long the sidecar has seen the node in this state. */
   readonly seenForMs?: number;
+  /** The server's uptime. */
   readonly ranForMs?: number;
+  /** An operator has confirmed that no lease of this node can still be held. */
   readonly isNew?: boolean;
 }
 

@@ -10,7 +10,7 @@ import { AOF_ALWAYS, type RedisServer } from "../../support/redis-server.ts";
 // earlier leases have expired, and then copies the counters before it votes again. With the option `clockFloor`, tokens
 // are never below the nodes' time, so they keep increasing even if the counters are lost.
 
-/** A node that lost its data is kept out for a little over eight node timeouts or the longest lease. */
+/** A node that lost its data waits a little over `ttlMax` or eight node timeouts, whichever is longer. */
 const QUICK = { nodeTimeout: durationMs(200), ttlMax: durationMs(1700) };
 /** A wait longer than any test. */
 const NEVER = { ttlMax: durationMs(3_600_000) };

@@ -104,7 +104,7 @@ describe("a quorum of Redis lease nodes", () => {
     for (const node of nodes) expect(await locks(node)).toEqual([]);
   });
 
-  it("releases its locks and returns busy while callers split the nodes, then acquires the lease", async () => {
+  it("releases its locks and returns busy while others each hold one node, then acquires the lease", async () => {
     const nodes = await lab.nodes(3);
     const store = await lab.open(nodes);
     const plant = (node: RedisServer, id: string) =>

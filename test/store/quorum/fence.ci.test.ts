@@ -68,7 +68,7 @@ describe("a quorum of lease nodes", () => {
     const vote = () => expect.poll(() => [0, 1, 2].map(state), SOON).toEqual(["voting", "voting", "voting"]);
     const first = await lease(store);
     await lab.client(nodes[2]!).save();
-    nodes[0]!.hold(); // it misses the second
+    nodes[0]!.hold(); // paused, so that it misses the second lease
     await expect.poll(() => state(0), SOON).not.toBe("voting");
     const second = await lease(store);
     nodes[0]!.letGo();

@@ -19,7 +19,7 @@ async function sidecar(nodes: readonly RedisServer[], server: RedisServer): Prom
   return leases.open(nodes, { firstLeases: store.firstLeases?.bind(store), firstVerifyTimeout: BRIEF });
 }
 
-/** How long opening waits for leases that are not served. */
+/** How long opening waits for the lease nodes to start voting. */
 const BRIEF = durationMs(1000);
 
 const WAITS = /starts voting in \d+ s; if no lease can still be held, SET onceward:lease:new 1 on each node/;

@@ -16,7 +16,7 @@ import { Refusal } from "../../../src/store/redis-client/refusal.ts";
 /** Concatenated replies of equal length, followed by the write number. */
 const alike = (answers: string) => Buffer.concat([Buffer.from(answers), Buffer.alloc(8)]);
 
-/** A batcher whose Redis returns `answer`, and the commands that it has sent. */
+/** A batcher whose Redis returns `answer`, and the commands that it has sent. `ran` is its clock. */
 function batcherAnswering(answer: unknown, ran = { ms: 0 }) {
   const sent: string[] = [];
   const connection = {

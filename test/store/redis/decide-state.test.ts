@@ -10,12 +10,16 @@ import type { Finding, ServerFacts, ServerRun } from "../../../src/store/redis/s
 // stamp, and "restamps" a shard after a data loss. A table is "complete" once all its shards were seen with the stamp.
 // After a server restart, each "writer" (a sidecar that wrote recently) checks that its last write survived. A strict
 // sidecar stops serving after a loss until an operator accepts it.
+// Inputs: `tableWon` says that the table is complete. `servedGeneration` identifies the data that this process last
+// served. `missingSince` is the time from which this sidecar's writes are missing. `isSettled` says that the writers
+// have had time to check. `others` are the other shards, and `before` are those whose names sort first.
 
 const NOW = epochMs(1_800_000_000_000);
 const OURS = { kind: "ours" as const, generation: "one", accepted: false, tableWon: true };
 const CLAIMED: ShardIdentity = { ...OURS, tableWon: false };
 const EMPTY: ShardIdentity = { kind: "empty" };
 const UNSEEN: ShardIdentity = { kind: "unseen" };
+/** A shard that has lost one of the keys that identify it. */
 const PARTIAL: ShardIdentity = {
   ...{ kind: "partial", tableWon: true },
   lacks: { what: "its header is missing", from: epochMs(0) },

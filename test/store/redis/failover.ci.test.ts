@@ -9,7 +9,9 @@ import { live, main, redisLab, SOON } from "../../support/redis-lab.ts";
 import { AOF_ALWAYS } from "../../support/redis-server.ts";
 import { subjectOf } from "../../support/subject.ts";
 
-// A strict sidecar stops serving after a data loss until an operator accepts the loss.
+// A strict sidecar stops serving after a data loss until an operator accepts the loss. A gap window is a period
+// for which the store may have lost records. Each opened store stands for one sidecar, and connects through a proxy
+// that the test can point at another server.
 
 const lab = redisLab();
 
@@ -32,7 +34,11 @@ async function pair() {
   return [first, second] as const;
 }
 
-/** Starts an attempt that both servers have, then stops the replica until it is promoted. */
+/**
+ * Starts an attempt that both servers have, then kills the replica so that it misses all later writes. `lastKept` is
+ * the time of that attempt. `promote` kills the master, restarts the replica as the new master, and points the proxy
+ * at it.
+ */
 async function missingReplica(strict = false) {
   const [first, second] = await pair();
   if (strict) await lab.accept(first);
@@ -81,7 +87,7 @@ describe("a failover", () => {
     const subject = subjectOf(live(store), record.address);
     expect((await subject.complete(record.token)).kind).toBe("stored");
     await promote();
-    await expect.poll(() => idle.status().gaps.length, SOON).toBe(1); // whichever reconnects first
+    await expect.poll(() => idle.status().gaps.length, SOON).toBe(1); // although it wrote nothing itself
     await expect.poll(() => store.status().gaps.length, SOON).toBe(1);
     expect(store.status().gaps[0]?.from).toBeLessThanOrEqual(lastKept);
     expect(store.status().gaps[0]?.from).toBeGreaterThan(lastKept - 60_000);

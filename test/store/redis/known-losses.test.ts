@@ -77,7 +77,7 @@ describe("a shard's list of data losses", () => {
     expect(await lab.client(server).get(LOSSES_KEY)).toBe(known);
   });
 
-  it("gets a loss from a sidecar that knew the old data, even if another took the shard for new", async () => {
+  it("gets a loss from a sidecar that knew the old data, even if another saw the shard as new", async () => {
     const server = await lab.server();
     const store = await lab.open(main(server));
     const subject = on(store);

@@ -136,7 +136,7 @@ describe("a data loss", () => {
 
   it("of one sidecar's writes is detected although another sidecar has written since", async () => {
     const server = await lab.server();
-    // Each draws another sidecarIndex for its last token.
+    // The two sidecars pick different last-writes indexes.
     const one = await lab.open(main(server), { random: () => 0.2 });
     const two = await lab.open(main(server), { random: () => 0.7 });
     await start(two);

@@ -99,6 +99,7 @@ describe("a call whose reply is lost", () => {
     const subjects = Array.from({ length: 64 }, () => subjectOf(live(store)));
     proxy.swallowReplies();
     const calls = Promise.allSettled(subjects.map((subject) => subject.begin({ attemptId: "mine" })));
+    // Waits until the proxy has dropped enough bytes for all 64 replies.
     await expect.poll(() => proxy.swallowed, SOON).toBeGreaterThan(64 * 73);
     proxy.pass();
     expect((await calls).every(({ status }) => status === "rejected")).toBe(true);

@@ -23,7 +23,7 @@ const on = (store: IdempotencyStore) => subjectOf(live(store));
 async function opened(url: string) {
   const said: string[] = [];
   const line = ({ reason, code }: { readonly reason?: string; readonly code?: string }, what: string) => {
-    if (code === undefined) said.push(reason ?? what); // a finding has a code
+    if (code === undefined) said.push(reason ?? what); // skips configuration warnings, which have a code
   };
   const logger = { info: line, warn: line, error: line, debug: () => {} } as unknown as Logger;
   return { store: await lab.open([{ name: "main", url }], { firstVerifyTimeout: BRIEF, logger }), said };

@@ -16,6 +16,7 @@ const record = packRecord(running, location.id).record;
 const read = (reply: Buffer) =>
   beginOutcome(reply, { address: at, location, source: "shard main, slot 1" }, command, running);
 
+/** Decodes a reply that consists of a letter for the outcome, the time 5000 and a packed record. */
 function answered(letter: string, what: Buffer = record) {
   const head = Buffer.alloc(7);
   head.write(letter, "latin1");
@@ -46,6 +47,7 @@ describe("the compact reply of begin.lua", () => {
 describe("the compact reply of complete.lua for a success or permanent failure within the lease", () => {
   const read = (reply: Buffer, kind: "succeeded" | "retryable" = "succeeded") =>
     completeOutcome(reply, { address: at, location, source: "shard main, slot 1" }, completeCommand(77n, { kind }));
+  // The reply's fixed-size fields. The owner ("cook") and the last error ("why") follow them.
   const numbers = Buffer.from(
     "000000001388000000001770000000001b58000000000fa000000000000000000002000000030100000004",
     "hex",

@@ -12,7 +12,7 @@ const pieces = sources(
   "src/store/redis/scripts/record/*.lua",
   "src/store/redis/scripts/indexes/audit.lua",
 );
-/** The template that wraps every transition. */
+/** The template that runs a batch of calls. The code for one call is inserted at its `@transition` line. */
 const BATCH = "batch.lua";
 const whole = sources(
   "src/store/redis/scripts/*.lua",

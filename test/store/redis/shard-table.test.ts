@@ -8,7 +8,7 @@ import "../../support/seeded.ts";
 // digest of its shard names, which is stored on every shard.
 
 const SLOTS = Array.from({ length: SLOT_COUNT }, (_, n) => slot(n));
-/** Tolerance for a fifth of 4096 slots: a fair share is rarely a tenth off. */
+/** The largest allowed ratio of a shard's slots to an equal share. Hashing rarely deviates by more than 10%. */
 const UNFAIRNESS_MAX = 1.15;
 
 const names = fc.uniqueArray(fc.stringMatching(/^[a-z0-9][a-z0-9-]{0,31}$/), { minLength: 1, maxLength: 8 });
@@ -68,7 +68,7 @@ describe("the shard table", () => {
   });
 
   // Stored data carries these stamps. If one changed, newer versions would reject the data of older ones.
-  it("keeps its released stamps and slot assignment", () => {
+  it("keeps the stamps and slot assignment of earlier releases", () => {
     expect(shardTable(["main"]).stamp.toString("hex")).toBe("5e2a84b0319baebb41efca7b2a3c4db9");
     const table = shardTable(["a", "b", "c"]);
     expect(table.stamp.toString("hex")).toBe("196fc75f05129582be878f24e9aa852c");

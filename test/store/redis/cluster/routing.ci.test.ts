@@ -35,7 +35,7 @@ async function withMoved(index: number, use: (move: (midway?: () => Promise<unkn
 }
 
 describe("lanes", () => {
-  it("keep their released hash tags and stamp, because stored data depends on them", () => {
+  it("keep the hash tags and stamp of earlier releases, because stored data depends on them", () => {
     const tags = LANES.map(({ keys }) => keys.tag(slot(0))).join();
     expect([hash("sha1", tags), LANE_TABLE.stamp.toString("hex")]).toMatchInlineSnapshot(`
       [
@@ -213,7 +213,7 @@ describe("the Lua scripts", () => {
     }
     const store = await openStore(cluster.url());
     const subject = subjectOf(live(store));
-    await subjectOf(live(store)).complete(BigInt(Date.now() - 1000) * 1000n); // reads the losses
+    await subjectOf(live(store)).complete(BigInt(Date.now() - 1000) * 1000n); // reads the list of data losses
     await subject.finish((await subject.start()).record.token, { result: resultOf(2000) });
     await Promise.all([subject.begin(), subject.get()]);
     const audit = (namespace: string) => ({ log: namespace, text: "row", rowsMax: 64 });
@@ -266,7 +266,7 @@ describe("a master that has lost its data", () => {
 
 describe("reconnecting to all masters", () => {
   it("transfers less than 1 MB", async () => {
-    const store = await openStore(cluster.url(), { random: () => 0.999 }); // the longest table of last writes
+    const store = await openStore(cluster.url(), { random: () => 0.999 }); // maximizes the last-writes key
     const effects = await fillLanes(store);
     const stats = async () => {
       const infos = await Promise.all(cluster.nodes.map((one) => cluster.group.info(one, "info", "stats")));
