@@ -9,14 +9,14 @@ import { freshFolder, killAll, type RunningSidecar, spawnSidecar, startProcess }
 import { fresh } from "../support/wire.ts";
 
 /** Longest time to wait for a condition, ms. */
-const BOUND = { timeout: 25_000 };
+const LONG_WAIT = { timeout: 25_000 };
 /** Time limit of tests that start several processes, ms. Each start may be slow on a busy machine. */
 const SEVERAL_STARTS = { timeout: 120_000 };
 /** A lease that outlasts every test, ms. */
 const LEASE = 600_000;
 /** Runs a command in its own mount namespace, so that no other process sees its mounts. */
-const ALONE = ["unshare", "--mount"] as const;
-const mayMount = spawnSync(ALONE[0], [ALONE[1], "mount", "-t", "tmpfs", "none", tmpdir()]).status === 0;
+const UNSHARE = ["unshare", "--mount"] as const;
+const mayMount = spawnSync(UNSHARE[0], [UNSHARE[1], "mount", "-t", "tmpfs", "none", tmpdir()]).status === 0;
 
 let folder: ReturnType<typeof freshFolder>;
 let env: Record<string, string>;
@@ -45,7 +45,7 @@ async function readiness({ ready }: RunningSidecar): Promise<[number, string]> {
 /** Runs `onceward serve` after some shell commands, in which `$1` is the test's folder. */
 function serveAfter(lines: string): readonly [string, ...string[]] {
   const script = `set -e; ${lines}; shift; exec "$@"`;
-  return [...ALONE, "sh", "-c", script, "sh", folder.path, process.execPath, MAIN, "serve"];
+  return [...UNSHARE, "sh", "-c", script, "sh", folder.path, process.execPath, MAIN, "serve"];
 }
 
 describe("a sidecar whose store directory is deleted", SEVERAL_STARTS, () => {
@@ -97,18 +97,18 @@ describe.runIf(mayMount)(
       const ballast = `/proc/${sidecar.pid}/root${folder.path}/ballast`;
       expect(() => writeFileSync(ballast, Buffer.alloc(8 * 1024 * 1024))).toThrow("ENOSPC");
       // Data that fits into the last page of LevelDB's log can still be written.
-      const begun = async () =>
+      const beginFails = async () =>
         client.begin({ address: fresh(), leaseMs: LEASE }).then(
           () => false,
           () => true,
         );
-      await vi.waitUntil(begun, { ...BOUND, interval: 0 });
+      await vi.waitUntil(beginFails, { ...LONG_WAIT, interval: 0 });
       expect(await readiness(sidecar)).toEqual([
         503,
         expect.stringMatching(/No space left on device|the disk is full/),
       ]);
       rmSync(ballast);
-      await vi.waitUntil(async () => (await readiness(sidecar))[0] === 200, BOUND);
+      await vi.waitUntil(async () => (await readiness(sidecar))[0] === 200, LONG_WAIT);
       expect(await client.begin(kept)).toMatchObject({ outcome: "IN_PROGRESS" });
     });
 

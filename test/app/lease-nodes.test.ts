@@ -9,7 +9,7 @@ import type { RedisServer } from "../support/redis-server.ts";
 import { freshFolder, killAll, spawnSidecar } from "../support/sidecar.ts";
 
 /** Longest time to wait for a condition, ms. */
-const BOUND = { timeout: 20_000, interval: 20 };
+const LONG_WAIT = { timeout: 20_000, interval: 20 };
 
 let nodes: readonly RedisServer[];
 const folder = freshFolder();
@@ -37,13 +37,13 @@ describe("a sidecar with lease nodes", () => {
     const sidecar = await startSidecar(settings, { logger: silentLogger });
     const client = openClient(sidecar.listen);
     const info = async () => (await client.getServerInfo({})).leases;
-    await vi.waitUntil(async () => (await info())?.serving === true, BOUND);
+    await vi.waitUntil(async () => (await info())?.serving === true, LONG_WAIT);
     expect(await info()).toMatchObject({ kind: "quorum", nodes: nodes.map(() => ({ state: "VOTING" })) });
     const resource = uniqueId();
     const first = await client.acquire({ resource });
     expect(first.outcome).toBe("ACQUIRED");
     await nodes[0]?.kill();
-    await vi.waitUntil(async () => (await info())?.nodes.some(({ state }) => state === "UNAVAILABLE"), BOUND);
+    await vi.waitUntil(async () => (await info())?.nodes.some(({ state }) => state === "UNAVAILABLE"), LONG_WAIT);
     const second = await client.acquire({ resource, waitMs: 10_000 });
     expect(second.outcome).toBe("ACQUIRED");
     expect(BigInt(second.fencingToken)).toBeGreaterThan(BigInt(first.fencingToken));

@@ -66,11 +66,11 @@ describe("a listen address that cannot be bound", () => {
     ["ENOTFOUND", "shop:80", "cannot resolve the host in shop:80: set X to a local address"],
     ["ENOENT", "unix:/no/s", "the directory of unix:/no/s does not exist: create it, or set X"],
     ["EOTHER", "127.0.0.1:80", "cannot listen on 127.0.0.1:80 (EOTHER): set X to another address"],
-  ])("is reported with a fix: %s on %s", async (code, listen, words) => {
-    const asNodeSays = Object.assign(new Error(`listen ${code}`), { code });
-    const asGrpcSays = new Error(`No address added out of total 1 resolved errors: [listen ${code}: not so]`);
+  ])("is reported with a fix: %s on %s", async (code, listen, message) => {
+    const nodeError = Object.assign(new Error(`listen ${code}`), { code });
+    const grpcError = new Error(`No address added out of total 1 resolved errors: [listen ${code}: not so]`);
     const ask = (error: Error) => openListener({ listen, setting: "X" }, () => Promise.reject(error));
-    await expect(ask(asNodeSays)).rejects.toThrow(words);
-    if (code !== "EOTHER") await expect(ask(asGrpcSays)).rejects.toThrow(words);
+    await expect(ask(nodeError)).rejects.toThrow(message);
+    if (code !== "EOTHER") await expect(ask(grpcError)).rejects.toThrow(message);
   });
 });

@@ -8,7 +8,7 @@ import { freshFolder } from "../support/sidecar.ts";
 import { openTlsFront } from "../support/tls-front.ts";
 import { secretAddress as address, SECRET, SERVICE, sidecars } from "../support/traced.ts";
 
-const BOUND = { timeout: 25_000 };
+const LONG_WAIT = { timeout: 25_000 };
 
 let receiver: Receiver;
 beforeAll(async () => {
@@ -35,7 +35,7 @@ describe("OTLP metrics", () => {
       receiver.metrics.get(name)?.points.filter(({ attributes }) => attributes["onceward.namespace"] === namespace);
     // Sums the points of all attribute combinations in this namespace.
     const total = (name: string) => of(name)?.reduce((sum, { value }) => sum + value, 0);
-    await vi.waitUntil(() => total("onceward.calls") === 3, BOUND);
+    await vi.waitUntil(() => total("onceward.calls") === 3, LONG_WAIT);
     expect(of("onceward.calls")?.filter(({ value }) => value > 0)).toEqual([
       {
         attributes: { "onceward.namespace": namespace, "onceward.call": "Begin", "onceward.outcome": "started" },
@@ -77,7 +77,7 @@ describe("a TLS collector at an IP address", () => {
       OTEL_SERVICE_NAME: service,
     });
     await client.begin({ address: address() });
-    await vi.waitUntil(() => receiver.spans.length > spans, BOUND);
+    await vi.waitUntil(() => receiver.spans.length > spans, LONG_WAIT);
     expect(receiver.spans.at(-1)?.resource).toMatchObject({ "service.name": service });
     front.close();
   });
@@ -118,7 +118,7 @@ describe("OpenTelemetry's SDK", () => {
     });
     await client.begin({ address: address() });
     const own = () => receiver.spans.find(({ resource }) => resource.run === `${protocol}=1`);
-    await vi.waitUntil(own, BOUND);
+    await vi.waitUntil(own, LONG_WAIT);
     expect(receiver.headers()).toMatchObject({ tenant: "a b" });
     expect(own()?.resource).toMatchObject({ "service.name": "onceward" });
     expect(sidecar.stdout()).toContain("OTEL_EXPORTER_OTLP_HEADERS: entry 1 is not a percent-encoded header=value");
@@ -127,9 +127,9 @@ describe("OpenTelemetry's SDK", () => {
 
   it("is not started if the endpoint is not a URL, which is logged once", async () => {
     const { sidecar } = await start({ OTEL_EXPORTER_OTLP_ENDPOINT: "collector:4318" });
-    const told = "OTEL_EXPORTER_OTLP_ENDPOINT=collector:4318 is not a URL: write http://collector:4318";
-    await vi.waitUntil(() => sidecar.stdout().includes(told), BOUND); // it follows the ready line
-    expect(sidecar.stdout().split(told)).toHaveLength(2);
+    const warning = "OTEL_EXPORTER_OTLP_ENDPOINT=collector:4318 is not a URL: write http://collector:4318";
+    await vi.waitUntil(() => sidecar.stdout().includes(warning), LONG_WAIT); // it follows the ready line
+    expect(sidecar.stdout().split(warning)).toHaveLength(2);
     expect(sidecar.stdout()).not.toContain("telemetry");
   });
 
@@ -139,14 +139,14 @@ describe("OpenTelemetry's SDK", () => {
     });
     await client.begin({ address: address() });
     const lines = () => sidecar.stdout().split("\n").slice(0, -1);
-    const said = (msg: string, name: string) =>
+    const logLine = (msg: string, name: string) =>
       lines()
         .map((line) => JSON.parse(line))
         .find((line) => line.msg === msg && line.name === name);
-    expect(await vi.waitUntil(() => said("a span", `${SERVICE}/Begin`), BOUND)).toMatchObject({
+    expect(await vi.waitUntil(() => logLine("a span", `${SERVICE}/Begin`), LONG_WAIT)).toMatchObject({
       ...{ kind: "server", failed: false, attributes: { "onceward.outcome": "started" } },
     });
-    expect(await vi.waitUntil(() => said("a metric", "onceward.starts"), BOUND)).toMatchObject({
+    expect(await vi.waitUntil(() => logLine("a metric", "onceward.starts"), LONG_WAIT)).toMatchObject({
       kind: "sum",
       unit: "{attempt}",
     });

@@ -21,8 +21,8 @@ afterEach(async () => {
 });
 
 /** Longest time to wait for a condition, ms. */
-const BOUND = { timeout: 25_000 };
-const GOOD_END = { code: 0, signal: null };
+const LONG_WAIT = { timeout: 25_000 };
+const CLEAN_EXIT = { code: 0, signal: null };
 
 function clientOf({ ready }: RunningSidecar): Client {
   const client = openClient(ready.listen);
@@ -32,7 +32,7 @@ function clientOf({ ready }: RunningSidecar): Client {
 
 /** Resolves when `count` calls wait in the sidecar. */
 function waiters(client: Client, count: number) {
-  return vi.waitUntil(async () => (await client.getStats({})).waiters === count, BOUND);
+  return vi.waitUntil(async () => (await client.getStats({})).waiters === count, LONG_WAIT);
 }
 
 /** Opens a call without sending its message, so that the sidecar cannot finish it. Resolves once the call is open. */
@@ -56,9 +56,9 @@ describe("a sidecar's output", () => {
       store: "embedded",
       msg: "onceward is ready",
     });
-    await vi.waitUntil(() => sidecar.stdout().includes("ONCEWARD_LEAS"), BOUND);
+    await vi.waitUntil(() => sidecar.stdout().includes("ONCEWARD_LEAS"), LONG_WAIT);
     sidecar.signal("SIGTERM");
-    expect(await sidecar.exited).toEqual(GOOD_END);
+    expect(await sidecar.exited).toEqual(CLEAN_EXIT);
     const lines = sidecar.stdout().trimEnd().split("\n");
     expect(lines.every((line) => typeof JSON.parse(line).msg === "string")).toBe(true);
     expect(sidecar.stderr()).toBe("");
@@ -80,7 +80,7 @@ describe("a sidecar's output", () => {
     for (let count = 0; count < 20; count++) await client.forget({ address, reason: "one line each" });
     expect((await client.begin({ address })).outcome).toBe("STARTED");
     sidecar.signal("SIGTERM");
-    expect(await sidecar.exited).toEqual(GOOD_END);
+    expect(await sidecar.exited).toEqual(CLEAN_EXIT);
   });
 });
 
@@ -102,7 +102,7 @@ describe("a sidecar that gets a stop signal", () => {
     const outcomes = (await Promise.all(waiting)).map((answer) => answer?.outcome);
     expect(outcomes).toEqual(["IN_PROGRESS", "IN_PROGRESS", "IN_PROGRESS"]);
     expect((await session.ended).code).toBe("UNAVAILABLE");
-    expect(await sidecar.exited).toEqual(GOOD_END);
+    expect(await sidecar.exited).toEqual(CLEAN_EXIT);
     expect(sidecar.stderr()).toBe("");
   });
 
@@ -110,7 +110,7 @@ describe("a sidecar that gets a stop signal", () => {
     const sidecar = await startProcess({ ...env, ONCEWARD_DRAIN: "300ms" });
     await openCall(clientOf(sidecar));
     sidecar.signal("SIGTERM");
-    expect(await sidecar.exited).toEqual(GOOD_END);
+    expect(await sidecar.exited).toEqual(CLEAN_EXIT);
   });
 
   it("still has, after a restart, every attempt that it started during a burst of Begins", async () => {
@@ -126,7 +126,7 @@ describe("a sidecar that gets a stop signal", () => {
     await Promise.race(burst);
     sidecar.signal("SIGTERM");
     const answered = (await Promise.all(burst)).filter((one) => one !== undefined);
-    expect(await sidecar.exited).toEqual(GOOD_END);
+    expect(await sidecar.exited).toEqual(CLEAN_EXIT);
     const again = clientOf(await startProcess(env));
     const kept = await Promise.all(
       answered.map(({ address, token }) => again.renew({ address, fencingToken: token ?? 0 })),
@@ -141,13 +141,13 @@ describe("a sidecar that gets a stop signal", () => {
     expect(await ready()).toBe(200);
     const call = await openCall(clientOf(sidecar));
     sidecar.signal("SIGTERM");
-    await vi.waitUntil(async () => (await ready()) === 503, BOUND);
+    await vi.waitUntil(async () => (await ready()) === 503, LONG_WAIT);
     for (const signal of ["SIGTERM", "SIGINT", "SIGTERM", "SIGINT"] as const) {
       sidecar.signal(signal);
       expect(await ready()).toBe(503);
     }
     call.cancel();
-    expect(await sidecar.exited).toEqual(GOOD_END);
+    expect(await sidecar.exited).toEqual(CLEAN_EXIT);
   });
 
   it("stops under `npm start` too, with exit code 0 and no process left running", async () => {

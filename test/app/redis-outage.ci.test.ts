@@ -14,7 +14,7 @@ afterEach(async () => {
 });
 
 /** Longest time to wait for a condition, ms. */
-const BOUND = { timeout: 25_000 };
+const LONG_WAIT = { timeout: 25_000 };
 
 async function redis(): Promise<RedisServer> {
   const server = await RedisServer.start({ args: AOF_ALWAYS });
@@ -40,13 +40,13 @@ async function health(): Promise<string> {
 }
 
 /** Resolves when all health checks of the sidecar agree that it serves, or that it does not. */
-async function saysServing(sidecar: RunningSidecar, serving: boolean): Promise<void> {
-  await vi.waitUntil(async () => (await ask(sidecar, "/readyz")).status === (serving ? 200 : 503), BOUND);
-  await vi.waitUntil(async () => (await health()) === (serving ? "SERVING" : "NOT_SERVING"), BOUND);
+async function waitForServing(sidecar: RunningSidecar, serving: boolean): Promise<void> {
+  await vi.waitUntil(async () => (await ask(sidecar, "/readyz")).status === (serving ? 200 : 503), LONG_WAIT);
+  await vi.waitUntil(async () => (await health()) === (serving ? "SERVING" : "NOT_SERVING"), LONG_WAIT);
 }
 
 /** Makes five kinds of call, and returns their errors. Their deadline is longer than the store's own timeouts. */
-async function everythingUnavailable() {
+async function errorsOfAllCalls() {
   const address = fresh();
   const held = { address, fencingToken: 1 };
   const deadline = { deadlineMs: 15_000 };
@@ -88,9 +88,9 @@ describe("a sidecar whose Redis is down at the start", () => {
   });
 
   it("returns UNAVAILABLE within the caller's deadline, and recovers when Redis starts", async () => {
-    for (const refusal of await everythingUnavailable()) expect(refusal).toMatchObject(UNAVAILABLE);
+    for (const refusal of await errorsOfAllCalls()) expect(refusal).toMatchObject(UNAVAILABLE);
     await server.restart();
-    await saysServing(sidecar, true);
+    await waitForServing(sidecar, true);
     expect((await client.begin({ address: fresh() })).outcome).toBe("STARTED");
     sidecar.signal("SIGTERM");
     expect((await sidecar.exited).code).toBe(0);
@@ -106,14 +106,14 @@ describe("a sidecar whose Redis fails while it serves", () => {
   it("rejects all calls during the outage, and has the same records afterwards", async () => {
     const server = await redis();
     const sidecar = await start(server.url());
-    await saysServing(sidecar, true);
+    await waitForServing(sidecar, true);
     const address = fresh();
     const { attempt } = await client.begin({ address, leaseMs: 600_000 });
     await server.kill();
-    for (const refusal of await everythingUnavailable()) expect(refusal).toMatchObject(UNAVAILABLE);
-    await saysServing(sidecar, false);
+    for (const refusal of await errorsOfAllCalls()) expect(refusal).toMatchObject(UNAVAILABLE);
+    await waitForServing(sidecar, false);
     await server.restart();
-    await saysServing(sidecar, true);
+    await waitForServing(sidecar, true);
     expect((await client.begin({ address })).outcome).toBe("IN_PROGRESS");
     const done = { address, fencingToken: attempt?.fencingToken ?? 0, kind: "SUCCEEDED" } as const;
     expect((await client.complete(done)).outcome).toBe("STORED");
@@ -122,21 +122,21 @@ describe("a sidecar whose Redis fails while it serves", () => {
   it("returns UNAVAILABLE within the caller's deadline when Redis hangs", async () => {
     const server = await redis();
     const sidecar = await start(server.url(), { ONCEWARD_REDIS_COMMAND_TIMEOUT: "1s" });
-    await saysServing(sidecar, true);
+    await waitForServing(sidecar, true);
     server.hold();
-    for (const refusal of await everythingUnavailable()) expect(refusal).toMatchObject(UNAVAILABLE);
+    for (const refusal of await errorsOfAllCalls()) expect(refusal).toMatchObject(UNAVAILABLE);
     server.letGo();
-    await saysServing(sidecar, true);
+    await waitForServing(sidecar, true);
     expect((await client.begin({ address: fresh() })).outcome).toBe("STARTED");
   });
 
   it("fails its waiting calls, and no longer counts them as waiting or in flight", async () => {
     const server = await redis();
-    await saysServing(await start(server.url()), true);
+    await waitForServing(await start(server.url()), true);
     const address = fresh();
     await client.begin({ address, leaseMs: 600_000 });
     const waiting = refusalOf(client.begin({ address, waitMs: 30_000 }));
-    await vi.waitUntil(async () => (await client.getStats({})).waiters === 1, BOUND);
+    await vi.waitUntil(async () => (await client.getStats({})).waiters === 1, LONG_WAIT);
     await server.kill();
     expect((await waiting).code).toBe("UNAVAILABLE");
     expect(await client.getStats({})).toMatchObject({ waiters: 0, inFlight: 1 });
@@ -148,7 +148,7 @@ describe("a sidecar with one shard down", () => {
     const [a, b] = [await redis(), await redis()];
     // A live Redis may be slow on a busy machine. A killed one is detected immediately despite the long timeout.
     const sidecar = await start(`a=${a.url()},b=${b.url()}`, { ONCEWARD_REDIS_COMMAND_TIMEOUT: "15s" });
-    await saysServing(sidecar, true);
+    await waitForServing(sidecar, true);
     await b.kill();
     const settled = await Promise.allSettled(Array.from({ length: 60 }, () => client.begin({ address: fresh() })));
     const outcomes = settled.map((one) => (one.status === "fulfilled" ? one.value.outcome : one.reason));
@@ -162,11 +162,11 @@ describe("a sidecar with one shard down", () => {
         errorInfo: { metadata: { shard: "b" } },
       });
     }
-    await vi.waitUntil(async () => (await ask(sidecar, "/readyz")).text.includes("b: "), BOUND);
+    await vi.waitUntil(async () => (await ask(sidecar, "/readyz")).text.includes("b: "), LONG_WAIT);
     expect((await ask(sidecar, "/readyz")).status).toBe(200);
     expect(await health()).toBe("SERVING");
     await b.restart();
-    await vi.waitUntil(async () => (await ask(sidecar, "/readyz")).text === "ok\n", BOUND);
+    await vi.waitUntil(async () => (await ask(sidecar, "/readyz")).text === "ok\n", LONG_WAIT);
     const { topology } = await client.getServerInfo({});
     expect(topology?.shards).toMatchObject([
       { name: "a", state: "SERVING" },

@@ -21,7 +21,7 @@ afterAll(async () => {
   remove();
 });
 
-interface Start {
+interface FailedStart {
   readonly why: string;
   readonly env: Readonly<Record<string, string>>;
   /** The expected stderr, in which DIR stands for the test's folder. */
@@ -35,8 +35,8 @@ async function start(command: "serve" | "inject", env: Readonly<Record<string, s
   return { code, stdout: child.stdout(), stderr: child.stderr().replaceAll(folder, "DIR") };
 }
 
-const CANNOT = "onceward cannot start: ";
-const SERVE: readonly Start[] = [
+const PREFIX = "onceward cannot start: ";
+const SERVE: readonly FailedStart[] = [
   {
     why: "a value is invalid",
     env: { ONCEWARD_LEASE: "30", ONCEWARD_STORE: "localhost:6379" },
@@ -63,36 +63,36 @@ const SERVE: readonly Start[] = [
     why: "its store path contains a file",
     env: { ONCEWARD_STORE: `embedded:${at("word")}/store` },
     told:
-      `${CANNOT}cannot create the directory DIR/word/store: part of the path is a file (ENOTDIR): remove it, ` +
+      `${PREFIX}cannot create the directory DIR/word/store: part of the path is a file (ENOTDIR): remove it, ` +
       "or set ONCEWARD_STORE to another directory",
   },
   {
     why: "its store is a file",
     env: { ONCEWARD_STORE: `embedded:${at("word")}` },
     told:
-      `${CANNOT}cannot open the database in DIR/word: part of the path is a file (ENOTDIR): remove it, ` +
+      `${PREFIX}cannot open the database in DIR/word: part of the path is a file (ENOTDIR): remove it, ` +
       "or set ONCEWARD_STORE to another directory",
   },
   {
     why: "its Redis CA file is missing",
     env: { ONCEWARD_STORE: "rediss://127.0.0.1:1", ONCEWARD_REDIS_CA: at("none.pem") },
-    told: `${CANNOT}ONCEWARD_REDIS_CA: cannot read DIR/none.pem: there is no such file`,
+    told: `${PREFIX}ONCEWARD_REDIS_CA: cannot read DIR/none.pem: there is no such file`,
   },
   {
     why: "its socket directory is missing",
     env: { ONCEWARD_STORE: `embedded:${at("a")}`, ONCEWARD_LISTEN: `unix:${at("none/s")}` },
-    told: `${CANNOT}the directory of unix:DIR/none/s does not exist: create it, or set ONCEWARD_LISTEN to another path`,
+    told: `${PREFIX}the directory of unix:DIR/none/s does not exist: create it, or set ONCEWARD_LISTEN to another path`,
   },
   {
     why: "its ops socket path is too long",
     env: { ONCEWARD_STORE: `embedded:${at("b")}`, ONCEWARD_OPS_LISTEN: `unix:${at("s".repeat(120))}` },
     told:
-      `${CANNOT}the path of unix:DIR/${"s".repeat(120)} is too long for a socket: ` +
+      `${PREFIX}the path of unix:DIR/${"s".repeat(120)} is too long for a socket: ` +
       "set ONCEWARD_OPS_LISTEN to a shorter one",
   },
 ];
 
-const INJECT: readonly Start[] = [
+const INJECT: readonly FailedStart[] = [
   {
     why: "a value is invalid",
     env: { ONCEWARD_INJECT_LISTEN: "10250", ONCEWARD_INJECT_LOG_LEVEL: "warning" },
@@ -103,37 +103,37 @@ const INJECT: readonly Start[] = [
   {
     why: "its template is missing",
     env: { ONCEWARD_INJECT_TEMPLATE: at("none.json") },
-    told: `${CANNOT}ONCEWARD_INJECT_TEMPLATE: cannot read DIR/none.json: there is no such file`,
+    told: `${PREFIX}ONCEWARD_INJECT_TEMPLATE: cannot read DIR/none.json: there is no such file`,
   },
   {
     why: "its template is invalid JSON",
     env: { ONCEWARD_INJECT_TEMPLATE: at("word") },
     told:
-      `${CANNOT}the template is not valid JSON: line 1, column 1: invalid value; strings need double quotes ("): ` +
+      `${PREFIX}the template is not valid JSON: line 1, column 1: invalid value; strings need double quotes ("): ` +
       "ONCEWARD_INJECT_TEMPLATE must point to the template rendered by this version's chart",
   },
   {
     why: "its template does not match its version",
     env: { ONCEWARD_INJECT_TEMPLATE: at("empty.json") },
     told:
-      `${CANNOT}the template does not match this version at version, native, transport, isEmbedded, ` +
+      `${PREFIX}the template does not match this version at version, native, transport, isEmbedded, ` +
       "acknowledgedPerPod, podLabels, embedded, variants: " +
       "ONCEWARD_INJECT_TEMPLATE must point to the template rendered by this version's chart",
   },
   {
     why: "its certificate is invalid",
     env: { ONCEWARD_INJECT_CERTIFICATE: at("word") },
-    told: `${CANNOT}ONCEWARD_INJECT_CERTIFICATE must point to a PEM file with a certificate`,
+    told: `${PREFIX}ONCEWARD_INJECT_CERTIFICATE must point to a PEM file with a certificate`,
   },
   {
     why: "its key is invalid",
     env: { ONCEWARD_INJECT_PRIVATE_KEY: at("word") },
-    told: `${CANNOT}ONCEWARD_INJECT_PRIVATE_KEY must point to a PEM file with a private key without a passphrase`,
+    told: `${PREFIX}ONCEWARD_INJECT_PRIVATE_KEY must point to a PEM file with a private key without a passphrase`,
   },
   {
     why: "its key is a directory",
     env: { ONCEWARD_INJECT_PRIVATE_KEY: at("folder") },
-    told: `${CANNOT}ONCEWARD_INJECT_PRIVATE_KEY: cannot read DIR/folder: it is a directory`,
+    told: `${PREFIX}ONCEWARD_INJECT_PRIVATE_KEY: cannot read DIR/folder: it is a directory`,
   },
 ];
 

@@ -4,7 +4,7 @@ import { freshFolder, killAll, startProcess } from "../support/sidecar.ts";
 import { fresh } from "../support/wire.ts";
 
 /** Longest time to wait for a condition, ms. */
-const BOUND = { timeout: 20_000 };
+const LONG_WAIT = { timeout: 20_000 };
 
 const folder = freshFolder();
 afterEach(async () => {
@@ -25,7 +25,7 @@ it("during ONCEWARD_STOP_NOTICE a sidecar is not ready but still serves; a secon
   const { attempt } = await first.begin({ address });
   expect([await readiness(), await health()]).toEqual(["200 ok\n", [8, 1]]);
   sidecar.signal("SIGTERM");
-  await vi.waitUntil(async () => (await readiness()) === "503 stopping\n", BOUND);
+  await vi.waitUntil(async () => (await readiness()) === "503 stopping\n", LONG_WAIT);
   expect(await health()).toEqual([8, 2]);
   const second = openClient(sidecar.ready.listen);
   const waiting = second.begin({ address, waitMs: 20_000 });
@@ -39,7 +39,7 @@ it("during ONCEWARD_STOP_NOTICE a sidecar is not ready but still serves; a secon
   await vi.waitUntil(() => {
     sidecar.signal("SIGTERM");
     return exit !== undefined;
-  }, BOUND);
+  }, LONG_WAIT);
   expect(exit).toEqual({ code: 0, signal: null });
   first.close();
   second.close();

@@ -3,7 +3,7 @@ import { type ReceivedSpan, type Receiver, startReceiver } from "../support/otlp
 import { openSession } from "../support/session.ts";
 import { secretAddress as address, CALLER_SPAN, SECRET, SERVICE, sidecars, trace } from "../support/traced.ts";
 
-const BOUND = { timeout: 25_000 };
+const LONG_WAIT = { timeout: 25_000 };
 
 let receiver: Receiver;
 beforeAll(async () => {
@@ -15,14 +15,14 @@ afterEach(close);
 
 async function spansOf(traceId: string, count: number): Promise<readonly ReceivedSpan[]> {
   const found = () => receiver.spans.filter((span) => span.traceId === traceId);
-  await vi.waitUntil(() => found().length >= count, BOUND);
+  await vi.waitUntil(() => found().length >= count, LONG_WAIT);
   return found();
 }
 
 async function serverSpanOf(traceId: string): Promise<ReceivedSpan> {
   const span = (await spansOf(traceId, 1)).find(({ kind }) => kind === "server");
   if (span !== undefined) return span;
-  await vi.waitUntil(() => receiver.spans.some((one) => one.traceId === traceId && one.kind === "server"), BOUND);
+  await vi.waitUntil(() => receiver.spans.some((one) => one.traceId === traceId && one.kind === "server"), LONG_WAIT);
   return serverSpanOf(traceId);
 }
 
@@ -41,12 +41,12 @@ describe.each([
     const { client } = await start({ ...given, OTEL_METRICS_EXPORTER: "none" }, store);
     const at = address();
     const effect = { address: at, owner: SECRET, fingerprint: { payload: Buffer.from(SECRET) } };
-    const [first, duplicate, patient, end] = [trace(), trace(), trace(), trace()];
+    const [first, duplicate, waiter, end] = [trace(), trace(), trace(), trace()];
     const [replay, get, lapsing, takeover, zombie] = [trace(), trace(), trace(), trace(), trace()];
     const started = await client.begin({ ...effect, leaseMs: 60_000 }, first);
     expect(await client.begin(effect, duplicate)).toMatchObject({ outcome: "IN_PROGRESS" });
-    const waiting = client.begin({ ...effect, waitMs: 10_000 }, patient);
-    await vi.waitUntil(async () => (await client.getStats({})).waiters === 1, BOUND);
+    const waiting = client.begin({ ...effect, waitMs: 10_000 }, waiter);
+    await vi.waitUntil(async () => (await client.getStats({})).waiters === 1, LONG_WAIT);
     const result = { body: Buffer.from(SECRET), metadata: { card: SECRET } };
     const completing = (fencingToken = "0") => ({ address: at, kind: "SUCCEEDED", result, fencingToken }) as const;
     await client.complete(completing(started.attempt?.fencingToken), end);
@@ -88,7 +88,7 @@ describe.each([
     });
     expect(await serverSpanOf(replay.traceId)).toMatchObject({ links: [linkTo(origin, "replay")] });
     expect(await serverSpanOf(get.traceId)).toMatchObject({ name: `${SERVICE}/Get`, links: [linkTo(origin, "found")] });
-    expect(await serverSpanOf(patient.traceId)).toMatchObject({
+    expect(await serverSpanOf(waiter.traceId)).toMatchObject({
       links: [linkTo(origin, "replay")],
       events: [
         { name: "onceward.wait.started", attributes: {} },
@@ -96,10 +96,15 @@ describe.each([
       ],
     });
 
-    const under = (await spansOf(first.traceId, 2)).find(({ kind }) => kind === "client");
+    const storeSpan = (await spansOf(first.traceId, 2)).find(({ kind }) => kind === "client");
     const redis = { "db.system.name": "redis", "db.operation.name": "EVALSHA" };
-    expect(under).toMatchObject({ name: "onceward.store begin", parentId: origin.spanId, links: [], failed: false });
-    expect(under?.attributes).toEqual({
+    expect(storeSpan).toMatchObject({
+      name: "onceward.store begin",
+      parentId: origin.spanId,
+      links: [],
+      failed: false,
+    });
+    expect(storeSpan?.attributes).toEqual({
       ...(store === "redis" ? redis : { "db.system.name": "leveldb" }),
       ...{ "db.stored_procedure.name": "begin", "onceward.shard": "main" },
     });

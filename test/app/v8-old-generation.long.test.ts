@@ -12,20 +12,20 @@ const LIMIT = /"gc":"s".*"old_gen_allocation_limit":(\d+)/;
  * How far the old generation of a program may grow before it is collected again, relative to what has survived. The
  * program gives V8 a slowly growing heap, as in a sidecar after some time.
  */
-function growthAfter(first: string): number {
+function growthAfter(setup: string): number {
   const program = `
     import { setHeapGrowth } from ${JSON.stringify(MODULE)};
     const make = () => Array.from({ length: 20 }, Math.random);
     const kept = Array.from({ length: 150_000 }, make);
-    ${first};
+    ${setup};
     gc();
     console.log("collected");
     for (let n = 0; n < 100_000; n++) make();
     process.exit(kept.length > 0 ? 0 : 1);`;
   const flags = ["--optimize-for-size", "--expose-gc", "--trace-gc-nvp"];
   const args = [...flags, "--input-type=module", "--eval", program];
-  const said = execFileSync(process.execPath, args, { encoding: "utf8", timeout: PROGRAM_MS_MAX });
-  const [before = "", after = ""] = said.split("collected\n");
+  const trace = execFileSync(process.execPath, args, { encoding: "utf8", timeout: PROGRAM_MS_MAX });
+  const [before = "", after = ""] = trace.split("collected\n");
   const survived = Number(SURVIVED.exec(before.slice(before.lastIndexOf("GC: ")))?.[1]);
   return Number(LIMIT.exec(after)?.[1]) / survived - 1;
 }

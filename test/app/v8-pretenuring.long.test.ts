@@ -24,10 +24,10 @@ const TIME_MS_MAX = 120_000;
 
 const COLLECTION = /"gc":"s".*"allocated":(\d+),"promoted":(\d+)/g;
 
-it("few objects reach V8's old generation with the embedded store", () => diesYoung("embedded"), TIME_MS_MAX);
-it("few objects reach V8's old generation with a Redis store", () => diesYoung("redis"), TIME_MS_MAX);
+it("few objects reach V8's old generation with the embedded store", () => expectFewPromotions("embedded"), TIME_MS_MAX);
+it("few objects reach V8's old generation with a Redis store", () => expectFewPromotions("redis"), TIME_MS_MAX);
 
-async function diesYoung(kind: "embedded" | "redis"): Promise<void> {
+async function expectFewPromotions(kind: "embedded" | "redis"): Promise<void> {
   const { sidecar, client } = await start({}, kind, COMMAND_LINE);
   const call = async (count: number) => {
     let left = count;

@@ -4,7 +4,7 @@ import { describe, expect, it } from "vitest";
 const MODULE = new URL("../../src/app/v8-tuning.ts", import.meta.url).href;
 
 /** The young generation's limit: two semi-spaces of 8 MiB. */
-const GROWN = 16 * 1024 * 1024;
+const LIMIT_BYTES = 16 * 1024 * 1024;
 
 /** Sizes of the young generation after each part of a separate program that makes much garbage, in bytes. */
 function sizesWith(flags: readonly string[], ...parts: readonly string[]): number[] {
@@ -35,19 +35,19 @@ describe("V8's young generation", () => {
   it("grows under load up to the limit that limitYoungGeneration sets", () => {
     const [grown, later] = sizesAfter("limitYoungGeneration()", "");
     for (const size of [grown, later]) {
-      expect(size).toBeGreaterThan(GROWN - 1e6);
-      expect(size).toBeLessThan(GROWN + 1e6);
+      expect(size).toBeGreaterThan(LIMIT_BYTES - 1e6);
+      expect(size).toBeLessThan(LIMIT_BYTES + 1e6);
     }
   });
 
   it("grows back to its limit after V8 has shrunk it", () => {
-    const takenBack = `gc({ type: "major", flavor: "last-resort" });
+    const shrink = `gc({ type: "major", flavor: "last-resort" });
       sizes.push(size())`;
-    const [, taken, again, takenAgain, oncemore] = sizesAfter("limitYoungGeneration()", takenBack, takenBack);
-    for (const size of [taken, takenAgain]) expect(size).toBeLessThan(GROWN / 4);
-    for (const size of [again, oncemore]) {
-      expect(size).toBeGreaterThan(GROWN - 1e6);
-      expect(size).toBeLessThan(GROWN + 1e6);
+    const [, shrunk, again, shrunkAgain, onceMore] = sizesAfter("limitYoungGeneration()", shrink, shrink);
+    for (const size of [shrunk, shrunkAgain]) expect(size).toBeLessThan(LIMIT_BYTES / 4);
+    for (const size of [again, onceMore]) {
+      expect(size).toBeGreaterThan(LIMIT_BYTES - 1e6);
+      expect(size).toBeLessThan(LIMIT_BYTES + 1e6);
     }
   });
 
@@ -58,8 +58,8 @@ describe("V8's young generation", () => {
     const flags = [`--max-semi-space-size=${semiMib}`];
     const size = sizesWith(flags, "limitYoungGeneration(() => true)", "await work(200_000)").at(-1);
     // The size counts only the pages that have been used.
-    expect(size).toBeGreaterThan((factor / 2) * GROWN + 1e6);
-    expect(size).toBeLessThan(factor * GROWN + 1e6);
+    expect(size).toBeGreaterThan((factor / 2) * LIMIT_BYTES + 1e6);
+    expect(size).toBeLessThan(factor * LIMIT_BYTES + 1e6);
   });
 
   it("exceeds that limit if limitYoungGeneration is not called", () => {

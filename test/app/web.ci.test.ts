@@ -5,7 +5,7 @@ import { freshFolder, killAll, startProcess } from "../support/sidecar.ts";
 import { fresh } from "../support/wire.ts";
 
 /** Longest time to wait for a condition, ms. */
-const BOUND = { timeout: 20_000 };
+const LONG_WAIT = { timeout: 20_000 };
 /** Reports on stderr when the code of the listener is loaded. */
 const SPY = `data:text/javascript,${encodeURIComponent(
   `import { registerHooks } from "node:module";
@@ -53,7 +53,7 @@ describe("the HTTP RPC listener", () => {
     expect(await (await begin({ address })).json()).toMatchObject({ outcome: "STARTED" });
     const waiting = begin({ address, waitMs: 30_000 });
     const metrics = async () => (await fetch(`http://${sidecar.ready.ops}/metrics`)).text();
-    await vi.waitUntil(async () => /^onceward_waiting_calls 1$/m.test(await metrics()), BOUND);
+    await vi.waitUntil(async () => /^onceward_waiting_calls 1$/m.test(await metrics()), LONG_WAIT);
     sidecar.signal("SIGTERM");
     expect(await (await waiting).json()).toMatchObject({ outcome: "IN_PROGRESS" });
     expect(await sidecar.exited).toEqual({ code: 0, signal: null });

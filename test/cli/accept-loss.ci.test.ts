@@ -15,7 +15,7 @@ async function strictSidecar(store: string): Promise<Beside> {
   return beside;
 }
 
-function waiting(beside: Beside) {
+function unconfirmedShards(beside: Beside) {
   return expect.poll(async () => (await beside.json("accept-loss", "--check")).value.shards?.length, SLOWLY);
 }
 
@@ -24,7 +24,7 @@ it("accept-loss confirms all lanes of a new cluster, and later only the lanes th
   const cluster = await RedisCluster.start({ aof: "everysec" });
   onTestFinished(() => cluster.remove());
   const beside = await strictSidecar(cluster.url());
-  await waiting(beside).toBe(64);
+  await unconfirmedShards(beside).toBe(64);
   expect(await beside.onceward("accept-loss")).toMatchObject({ code: 2, stderr: expect.stringContaining("--yes") });
   expect((await beside.onceward("accept-loss", "--yes")).stdout).toBe(
     "Confirmed lane-00, lane-01, lane-02 and 61 more.\n",
@@ -35,7 +35,7 @@ it("accept-loss confirms all lanes of a new cluster, and later only the lanes th
 
   await cluster.client(second).flushall();
   await cluster.client(second).call("client", "kill", "type", "normal");
-  await waiting(beside).toBe(22);
+  await unconfirmedShards(beside).toBe(22);
   await info().toMatchObject({ trouble: expect.stringMatching(/all its data is gone; .* run onceward accept-loss$/) });
   await beside.onceward("accept-loss", "--yes");
   await info().toMatchObject({
@@ -48,7 +48,7 @@ it("accept-loss confirms all lanes of a new cluster, and later only the lanes th
 it("accept-loss confirms a new standalone Redis with an audit entry, and does nothing the second time", async () => {
   const server = await lab.server({ args: AOF_ALWAYS });
   const beside = await strictSidecar(server.url());
-  await waiting(beside).toBe(1);
+  await unconfirmedShards(beside).toBe(1);
   expect((await beside.onceward("accept-loss", "--yes", "--actor", "ops")).stdout).toBe("Confirmed main.\n");
   expect(await lab.client(server).zrange("onceward:index:audit:*", 0, "-1")).toEqual([
     expect.stringMatching(/accept_loss.*ops/),

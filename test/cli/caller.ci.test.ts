@@ -28,11 +28,11 @@ describe("the CLI commands that callers use, such as begin, complete and get,", 
     const begin = await beside.onceward("begin", "order-1", "--operation", "charge", "--owner", "me");
     expect(begin).toMatchObject({ code: 0, stderr: "" });
     expect(begin.stdout).toMatch(/^STARTED: run the effect now/);
-    const told = labels(begin.stdout);
-    expect(told).toMatchObject({ attempt: "1", key: "order-1", operation: "charge", "lease left": "30s" });
-    expect(told["attempt id"]).toMatch(/^[\w-]{22}$/);
+    const fields = labels(begin.stdout);
+    expect(fields).toMatchObject({ attempt: "1", key: "order-1", operation: "charge", "lease left": "30s" });
+    expect(fields["attempt id"]).toMatch(/^[\w-]{22}$/);
 
-    const token = told.token ?? "";
+    const token = fields.token ?? "";
     const result = ["--result", '{"paid":true}', "--content-type", "application/json", "--metadata", "status=200"];
     const complete = await beside.onceward(
       ...["complete", "order-1", "-o", "charge", "--token", token, "--succeeded", ...result],

@@ -7,7 +7,7 @@ import { failureOf } from "../../src/cli/failure.ts";
 import { toServiceError } from "../../src/server/grpc/status.ts";
 import { statusOfFault } from "../support/grpc.ts";
 
-const ASKED = { address: "127.0.0.1:7600", timeout: durationMs(5000), deadlineMs: 5000, repeatWith: "--attempt-id a" };
+const CALL = { address: "127.0.0.1:7600", timeout: durationMs(5000), deadlineMs: 5000, repeatWith: "--attempt-id a" };
 
 /** The error that a client receives when a sidecar throws `thrown`. */
 function received(thrown: OncewardError) {
@@ -20,7 +20,7 @@ function received(thrown: OncewardError) {
 }
 
 function failure(thrown: OncewardError) {
-  const { exitCode, lines } = failureOf(received(thrown), ASKED);
+  const { exitCode, lines } = failureOf(received(thrown), CALL);
   return { exitCode, lines };
 }
 

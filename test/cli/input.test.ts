@@ -22,7 +22,7 @@ const ORDER = `{
 }
 `;
 
-const ALIKE: Readonly<Record<string, string | Uint8Array>> = {
+const EQUIVALENT_FILES: Readonly<Record<string, string | Uint8Array>> = {
   "with a byte order mark": `\ufeff${ORDER}`,
   "as UTF-16LE with a byte order mark": Buffer.from(`\ufeff${ORDER}`, "utf16le"),
   "as UTF-16BE with a byte order mark": Buffer.from(`\ufeff${ORDER}`, "utf16le").swap16(),
@@ -65,8 +65,8 @@ const REFUSED: readonly (readonly [what: string, content: string | Uint8Array, t
 ];
 
 describe("a JSON file", () => {
-  it.each(Object.keys(ALIKE))("has the same canonical form %s", async (way) => {
-    expect(await read(ALIKE[way] ?? "")).toBe(await read(ORDER));
+  it.each(Object.keys(EQUIVALENT_FILES))("has the same canonical form %s", async (way) => {
+    expect(await read(EQUIVALENT_FILES[way] ?? "")).toBe(await read(ORDER));
   });
 
   it.each(REFUSED)("is rejected with a specific message if it has %s", async (_what, content, told) => {

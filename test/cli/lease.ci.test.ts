@@ -9,9 +9,9 @@ import { RedisServer } from "../support/redis-server.ts";
 import { freshFolder, killAll, type SidecarProcess, spawnSidecar, startProcess } from "../support/sidecar.ts";
 import { type Beside, labels, startBeside } from "./process.ts";
 
-const BOUND = { timeout: 25_000, interval: 5 };
+const LONG_WAIT = { timeout: 25_000, interval: 5 };
 /** A process that keeps appending the monotonic time to a file, and ignores SIGTERM. */
-const BEAT = `
+const HEARTBEAT_SCRIPT = `
   const { appendFileSync } = require("node:fs");
   process.on("SIGTERM", () => {});
   const beat = () => appendFileSync(process.argv[1], process.hrtime.bigint() + "\\n");
@@ -47,7 +47,7 @@ function start(address: string, resource: string, ...rest: readonly string[]): S
 }
 
 /** A heartbeat command, and a reader for the times that it has written. */
-function beating() {
+function heartbeat() {
   const file = join(folder.path, uniqueId());
   const beats = () => {
     try {
@@ -56,7 +56,7 @@ function beating() {
       return [];
     }
   };
-  return { command: ["--", process.execPath, "-e", BEAT, file], file, beats };
+  return { command: ["--", process.execPath, "-e", HEARTBEAT_SCRIPT, file], file, beats };
 }
 
 async function isHeld(resource: string): Promise<boolean> {
@@ -82,8 +82,8 @@ describe("onceward lease run", () => {
       'echo "$1 $ONCEWARD_RESOURCE $ONCEWARD_NAMESPACE $ONCEWARD_FENCING_TOKEN $ONCEWARD_LEASE_ID"; echo e >&2';
     const { code, stdout, stderr } = await run(resource, "-n", "team", "--", "sh", "-c", script, "sh", "--json");
     expect({ code, stderr }).toEqual({ code: 0, stderr: "e\n" });
-    const [argument, told, namespace, token, leaseId = ""] = stdout.trim().split(" ");
-    expect([argument, told, namespace]).toEqual(["--json", resource, "team"]);
+    const [argument, givenResource, namespace, token, leaseId = ""] = stdout.trim().split(" ");
+    expect([argument, givenResource, namespace]).toEqual(["--json", resource, "team"]);
     expect(await client.checkFence({ namespace: "team", resource, fencingToken: token ?? "" })).toEqual({
       outcome: "CURRENT",
     });
@@ -112,7 +112,7 @@ describe("onceward lease run", () => {
   it("keeps the lease for as long as the command runs", async () => {
     const resource = uniqueId();
     const running = run(resource, "--ttl", "4s", "--", "sleep", "8");
-    await vi.waitUntil(() => isHeld(resource), BOUND);
+    await vi.waitUntil(() => isHeld(resource), LONG_WAIT);
     const { lease } = await client.inspect({ resource });
     for (let look = 0; look < 10; look++) {
       await sleep(500);
@@ -124,12 +124,12 @@ describe("onceward lease run", () => {
 
   it("terminates the command when the lease is force-released, reports LOST, and exits with 1", async () => {
     const resource = uniqueId();
-    const { command, beats } = beating();
-    const guard = start(beside.address, resource, "--ttl", "5s", ...command);
-    await vi.waitUntil(() => beats().length > 0, BOUND);
+    const { command, beats } = heartbeat();
+    const leaseRun = start(beside.address, resource, "--ttl", "5s", ...command);
+    await vi.waitUntil(() => beats().length > 0, LONG_WAIT);
     await client.forceRelease({ resource, reason: "stuck" });
-    expect(await guard.exited).toEqual({ code: 1, signal: null });
-    expect(guard.stderr()).toMatch(/^onceward: LOST: the lease on .+: the sidecar reports that .+\n$/);
+    expect(await leaseRun.exited).toEqual({ code: 1, signal: null });
+    expect(leaseRun.stderr()).toMatch(/^onceward: LOST: the lease on .+: the sidecar reports that .+\n$/);
     const last = beats().length;
     await sleep(100);
     expect(beats()).toHaveLength(last);
@@ -142,26 +142,26 @@ describe("onceward lease run", () => {
   ] as const)("forwards %s to the command, and releases the lease after it exits", async (signal, code) => {
     const resource = uniqueId();
     const script = 'console.log("up"); setInterval(() => {}, 1000)';
-    const guard = start(beside.address, resource, "--", process.execPath, "-e", script);
-    await vi.waitUntil(() => guard.stdout() === "up\n", BOUND);
-    guard.signal(signal);
-    expect(await guard.exited).toEqual({ code, signal: null });
+    const leaseRun = start(beside.address, resource, "--", process.execPath, "-e", script);
+    await vi.waitUntil(() => leaseRun.stdout() === "up\n", LONG_WAIT);
+    leaseRun.signal(signal);
+    expect(await leaseRun.exited).toEqual({ code, signal: null });
     expect(await isHeld(resource)).toBe(false);
   });
 
   it("lets the command handle a signal itself", async () => {
     const script = 'trap "echo bye; exit 5" TERM; echo up; while :; do sleep 0.05; done';
-    const guard = start(beside.address, uniqueId(), "--", "sh", "-c", script);
-    await vi.waitUntil(() => guard.stdout() === "up\n", BOUND);
-    guard.signal("SIGTERM");
-    expect(await guard.exited).toEqual({ code: 5, signal: null });
-    expect(guard.stdout()).toBe("up\nbye\n");
+    const leaseRun = start(beside.address, uniqueId(), "--", "sh", "-c", script);
+    await vi.waitUntil(() => leaseRun.stdout() === "up\n", LONG_WAIT);
+    leaseRun.signal("SIGTERM");
+    expect(await leaseRun.exited).toEqual({ code: 5, signal: null });
+    expect(leaseRun.stdout()).toBe("up\nbye\n");
   });
 
   it("leaves no process of the command's process group running after it releases the lease", async () => {
-    const { file, beats } = beating();
+    const { file, beats } = heartbeat();
     const script = '"$0" -e "$1" "$2" & while [ ! -s "$2" ]; do sleep 0.02; done';
-    const { code } = await run(uniqueId(), "--", "sh", "-c", script, process.execPath, BEAT, file);
+    const { code } = await run(uniqueId(), "--", "sh", "-c", script, process.execPath, HEARTBEAT_SCRIPT, file);
     expect(code).toBe(0);
     const last = beats().length;
     await sleep(200);
@@ -169,21 +169,21 @@ describe("onceward lease run", () => {
   });
 
   it("terminates the command after the CLI itself was suspended for longer than the lease's TTL", async () => {
-    const { command, beats } = beating();
-    const guard = start(beside.address, uniqueId(), "--ttl", "4s", ...command);
-    await vi.waitUntil(() => beats().length > 0, BOUND);
-    guard.signal("SIGSTOP");
+    const { command, beats } = heartbeat();
+    const leaseRun = start(beside.address, uniqueId(), "--ttl", "4s", ...command);
+    await vi.waitUntil(() => beats().length > 0, LONG_WAIT);
+    leaseRun.signal("SIGSTOP");
     await sleep(4500);
-    guard.signal("SIGCONT");
-    expect(await guard.exited).toEqual({ code: 1, signal: null });
-    expect(guard.stderr()).toMatch(/LOST/);
+    leaseRun.signal("SIGCONT");
+    expect(await leaseRun.exited).toEqual({ code: 1, signal: null });
+    expect(leaseRun.stderr()).toMatch(/LOST/);
   });
 
   it("reports an unreachable sidecar, runs nothing, and exits with 69", async () => {
-    const guard = start("127.0.0.1:1", "r", "--", "echo", "ran");
-    expect(await guard.exited).toEqual({ code: 69, signal: null });
-    expect(guard.stdout()).toBe("");
-    expect(guard.stderr()).toMatch(/cannot reach a sidecar at 127\.0\.0\.1:1/);
+    const leaseRun = start("127.0.0.1:1", "r", "--", "echo", "ran");
+    expect(await leaseRun.exited).toEqual({ code: 69, signal: null });
+    expect(leaseRun.stdout()).toBe("");
+    expect(leaseRun.stderr()).toMatch(/cannot reach a sidecar at 127\.0\.0\.1:1/);
   });
 });
 
@@ -200,18 +200,18 @@ describe("a command under a lease", () => {
       const env = { ONCEWARD_STORE: redis.url(), ONCEWARD_LOG_LEVEL: "silent" };
       const [mine, other] = await Promise.all([startProcess(env), startProcess(env)]);
       const resource = uniqueId();
-      const { command, beats } = beating();
-      const guard = start(mine.ready.listen, resource, "--ttl", "4s", ...command);
-      await vi.waitUntil(() => beats().length > 0, BOUND);
+      const { command, beats } = heartbeat();
+      const leaseRun = start(mine.ready.listen, resource, "--ttl", "4s", ...command);
+      await vi.waitUntil(() => beats().length > 0, LONG_WAIT);
       await sleep(1500);
       mine.signal(signal);
       const elsewhere = openClient(other.ready.listen);
-      const asked = await takeOver(elsewhere, resource);
+      const acquiredAt = await takeOver(elsewhere, resource);
       const last = beats().at(-1) ?? 0n;
       expect(last).toBeGreaterThan(0n);
-      expect(last).toBeLessThan(asked);
-      expect(await guard.exited).toEqual({ code: 1, signal: null });
-      expect(guard.stderr()).toMatch(/^onceward: LOST: .+ did not respond in time.*\n$/);
+      expect(last).toBeLessThan(acquiredAt);
+      expect(await leaseRun.exited).toEqual({ code: 1, signal: null });
+      expect(leaseRun.stderr()).toMatch(/^onceward: LOST: .+ did not respond in time.*\n$/);
       expect(beats().at(-1)).toBe(last);
       elsewhere.close();
     },

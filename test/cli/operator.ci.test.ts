@@ -61,8 +61,8 @@ describe("the operator CLI", { timeout: COMMANDS_MS_MAX }, () => {
   it("forgets a record", async () => {
     await beside.onceward("begin", "oblivion");
     const forget = ["forget", "oblivion", "--reason", "a test"];
-    const said = /^FORGOTTEN: [\s\S]*^DELETE FROM onceward_effects WHERE id = '[0-9a-f]{64}';$/m;
-    expect(await beside.onceward(...forget)).toMatchObject({ code: 0, stdout: expect.stringMatching(said) });
+    const expectedOutput = /^FORGOTTEN: [\s\S]*^DELETE FROM onceward_effects WHERE id = '[0-9a-f]{64}';$/m;
+    expect(await beside.onceward(...forget)).toMatchObject({ code: 0, stdout: expect.stringMatching(expectedOutput) });
     expect(await beside.json(...forget)).toMatchObject({ code: 1, value: { outcome: "NOT_FOUND" } });
   });
 
@@ -101,8 +101,8 @@ describe("the operator CLI", { timeout: COMMANDS_MS_MAX }, () => {
   });
 
   it("reports on stderr that no records match, and leaves stdout empty", async () => {
-    const people = await beside.onceward("list", "-n", "empty");
-    expect(people).toMatchObject({
+    const text = await beside.onceward("list", "-n", "empty");
+    expect(text).toMatchObject({
       code: 0,
       stdout: "",
       stderr: expect.stringMatching(/no matching unfinished records/),

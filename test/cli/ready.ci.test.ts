@@ -4,19 +4,19 @@ import { freshFolder, killAll, type RunningSidecar, startProcess } from "../supp
 import { onceward } from "./process.ts";
 
 /** The discard port (RFC 863), on which nothing normally listens. */
-const NOBODY = "127.0.0.1:9";
+const UNUSED_ADDRESS = "127.0.0.1:9";
 
 const folder = freshFolder();
 let sidecar: RunningSidecar;
 let redis: RedisServer;
 /** A sidecar whose Redis is gone. It responds, but is not ready. */
-let stranded: RunningSidecar;
+let withoutRedis: RunningSidecar;
 beforeAll(async () => {
   sidecar = await startProcess({ ONCEWARD_STORE: `embedded:${folder.path}/store` });
   redis = await RedisServer.start();
-  stranded = await startProcess({ ONCEWARD_STORE: redis.url(0) });
+  withoutRedis = await startProcess({ ONCEWARD_STORE: redis.url(0) });
   await redis.remove();
-  const isUnready = async () => (await onceward(["check", "--address", stranded.ready.listen])).code === 1;
+  const isUnready = async () => (await onceward(["check", "--address", withoutRedis.ready.listen])).code === 1;
   await vi.waitUntil(isUnready, { timeout: 25_000 });
 });
 afterAll(async () => {
@@ -31,7 +31,7 @@ describe("onceward check", () => {
   });
 
   it("exits with 1 and prints the reason for a sidecar that is not ready", async () => {
-    const ended = await onceward(["check", "--address", stranded.ready.listen]);
+    const ended = await onceward(["check", "--address", withoutRedis.ready.listen]);
     const why = `shard main: nothing is listening at ${redis.socket} (ENOENT): start Redis, or fix ONCEWARD_STORE`;
     expect(ended).toEqual({ code: 1, stdout: `not serving\n${why}\n`, stderr: "" });
   });
@@ -47,9 +47,9 @@ describe("onceward check", () => {
   });
 
   it("exits with 69 and names the address if there is no response", async () => {
-    const { code, stdout, stderr } = await onceward(["check", "--address", NOBODY]);
+    const { code, stdout, stderr } = await onceward(["check", "--address", UNUSED_ADDRESS]);
     expect([code, stdout]).toEqual([69, ""]);
-    expect(stderr).toContain(`no response from ${NOBODY}`);
+    expect(stderr).toContain(`no response from ${UNUSED_ADDRESS}`);
   });
 });
 
@@ -69,17 +69,17 @@ describe("onceward wait", () => {
   });
 
   it("exits with 69 when --for expires, and reports the sidecar's last status", async () => {
-    const nobody = await onceward(["wait", "--address", NOBODY, "--for", "2s"]);
+    const nobody = await onceward(["wait", "--address", UNUSED_ADDRESS, "--for", "2s"]);
     expect(nobody.code).toBe(69);
-    expect(nobody.stderr).toContain(`the sidecar at ${NOBODY} was not ready within 2s: `);
+    expect(nobody.stderr).toContain(`the sidecar at ${UNUSED_ADDRESS} was not ready within 2s: `);
     expect(nobody.stderr).toContain("ECONNREFUSED");
-    const unready = await onceward(["wait", "--address", stranded.ready.listen, "--for", "2s"]);
+    const unready = await onceward(["wait", "--address", withoutRedis.ready.listen, "--for", "2s"]);
     expect(unready.code).toBe(69);
     expect(unready.stderr).toContain("reports not ready");
   });
 
   it("with --live accepts a sidecar that responds but is not ready", async () => {
-    expect((await onceward(["wait", "--live", "--address", stranded.ready.listen, "--for", "25s"])).code).toBe(0);
-    expect((await onceward(["wait", "--live", "--address", NOBODY, "--for", "2s"])).code).toBe(69);
+    expect((await onceward(["wait", "--live", "--address", withoutRedis.ready.listen, "--for", "25s"])).code).toBe(0);
+    expect((await onceward(["wait", "--live", "--address", UNUSED_ADDRESS, "--for", "2s"])).code).toBe(69);
   });
 });

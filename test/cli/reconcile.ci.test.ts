@@ -129,7 +129,7 @@ describe.each(["embedded", "redis"])("bulk operator commands on the %s store:", 
   });
 
   /** The options in the printed line that matches, as a shell would split them. */
-  function advised(output: string, pattern: RegExp): string[] {
+  function suggestedOptions(output: string, pattern: RegExp): string[] {
     expect(output).toMatch(pattern);
     const options = pattern.exec(output)?.[1] ?? "";
     return Array.from(options.matchAll(/'([^']*)'|\S+/g), ([word, quoted]) => quoted ?? word);
@@ -153,7 +153,7 @@ ch_6,Paid,104234,WC-77120
     expect(first).toMatchObject({ code: 1, stdout: expect.stringContaining("Undecided, left unchanged: 4") });
     expect((await begin(at("other", "ord-1002"))).outcome).toBe("UNRESOLVED");
 
-    const second = await reconcile(csv, ...args, ...advised(first.stdout, /compare again with (.*text)\.$/m));
+    const second = await reconcile(csv, ...args, ...suggestedOptions(first.stdout, /compare again with (.*text)\.$/m));
     expect(await Promise.all(addresses.map(stateAt))).toEqual(Array(5).fill("SUCCEEDED").with(3, "UNKNOWN"));
     expect(second.stdout).toContain("--where 'Status=Pending' if it happened");
   });
@@ -166,11 +166,11 @@ ch_6,Paid,104234,WC-77120
     const report = await reconcile(csv, ...args);
     expect(report.stdout).toMatch(/^Event Type +RECORDS/m);
     expect(report.stderr).toContain('warning: The column "Event Type"');
-    args.push(...advised(report.stdout, /^Select the rows .* or (--where .*)\.$/m), ...APPLY);
+    args.push(...suggestedOptions(report.stdout, /^Select the rows .* or (--where .*)\.$/m), ...APPLY);
     const applied = await reconcile(csv, ...args);
     expect(applied).toMatchObject({ code: 1, stderr: "" });
     expect(await Promise.all([lost, refunded].map(stateAt))).toEqual(["UNKNOWN", "SUCCEEDED"]);
-    await reconcile(csv, ...args, ...advised(applied.stdout, /or (--failed-where .*) if not/));
+    await reconcile(csv, ...args, ...suggestedOptions(applied.stdout, /or (--failed-where .*) if not/));
     expect(await stateAt(lost)).toBe("RETRYABLE");
   });
 
@@ -179,8 +179,8 @@ ch_6,Paid,104234,WC-77120
     await crash(address);
     const [csv, args] = ["Status,key\nPaid,Order ORD-1001\n", ["-n", "text", ...APPLY]];
     const { stdout } = await reconcile(csv, ...args);
-    const options = advised(stdout, /inside a text, use (.*)$/m);
-    expect(advised(stdout, /the records' keys, add (.*)\.$/m)).toEqual(options);
+    const options = suggestedOptions(stdout, /inside a text, use (.*)$/m);
+    expect(suggestedOptions(stdout, /the records' keys, add (.*)\.$/m)).toEqual(options);
     expect((await reconcile(csv, ...args, ...options)).code).toBe(0);
     expect(await stateAt(address)).toBe("SUCCEEDED");
   });
@@ -193,10 +193,10 @@ ch_6,Paid,104234,WC-77120
     await crash(...addresses);
     const csv = `${header},key\n${paid},ord-a\n${declined},ord-b\n`;
     const args = ["-n", namespace, ...APPLY];
-    args.push(...advised((await reconcile(csv, ...args)).stdout, /as in (--where .*) if it happened/));
+    args.push(...suggestedOptions((await reconcile(csv, ...args)).stdout, /as in (--where .*) if it happened/));
     const { stdout } = await reconcile(csv, ...args);
-    args.push(...advised(stdout, /succeeded\.\nIf no column .* add (--all-succeeded)\.$/m));
-    args.push(...advised(stdout, /or (--failed-where .*) if not/));
+    args.push(...suggestedOptions(stdout, /succeeded\.\nIf no column .* add (--all-succeeded)\.$/m));
+    args.push(...suggestedOptions(stdout, /or (--failed-where .*) if not/));
     expect((await reconcile(csv, ...args)).code).toBe(0);
     expect(await Promise.all(addresses.map(stateAt))).toEqual(["SUCCEEDED", "RETRYABLE"]);
   });

@@ -18,8 +18,8 @@ import { freshFolder, killAll, spawnSidecar, startProcess } from "../support/sid
 import { type Beside, startBeside } from "./process.ts";
 
 /** The timeouts are long because these tests start many processes on a busy machine. */
-const BOUND = { timeout: 60_000, interval: 5 };
-const TIME = { timeout: 120_000 };
+const LONG_WAIT = { timeout: 60_000, interval: 5 };
+const SLOW_TEST = { timeout: 120_000 };
 
 const folder = freshFolder();
 afterEach(killAll);
@@ -31,15 +31,15 @@ function start(address: string, key: string, ...rest: readonly string[]) {
 }
 
 /** A shell script that runs until `end` deletes a file. */
-function whileThere() {
+function stoppableScript() {
   const file = join(folder.path, uniqueId());
   writeFileSync(file, "");
   return { script: `echo up; while [ -e ${file} ]; do sleep 0.02; done; echo done`, end: () => rmSync(file) };
 }
 
-describe("onceward run while its sidecar restarts", TIME, () => {
+describe("onceward run while its sidecar restarts", SLOW_TEST, () => {
   /** Sidecars started through this share one socket path and one store. */
-  function place() {
+  function restartableSidecar() {
     const path = join(folder.path, uniqueId());
     const listen = `unix:${path}.sock`;
     const env = { ONCEWARD_LISTEN: listen, ONCEWARD_STORE: `embedded:${path}`, ONCEWARD_LOG_LEVEL: "silent" };
@@ -47,16 +47,16 @@ describe("onceward run while its sidecar restarts", TIME, () => {
   }
 
   it("lets the command outlive its lease, and records the result when the sidecar is back", async () => {
-    const { listen, startSidecar } = place();
+    const { listen, startSidecar } = restartableSidecar();
     const sidecar = await startSidecar();
-    const [key, command] = [uniqueId(), whileThere()];
+    const [key, command] = [uniqueId(), stoppableScript()];
     const running = start(listen, key, "--lease", "1s", "--", "sh", "-c", command.script);
-    await vi.waitUntil(() => running.stdout() === "up\n", BOUND);
+    await vi.waitUntil(() => running.stdout() === "up\n", LONG_WAIT);
     sidecar.signal("SIGKILL");
     await sidecar.exited;
     await sleep(2000);
     command.end();
-    await vi.waitUntil(() => running.stdout() === "up\ndone\n", BOUND);
+    await vi.waitUntil(() => running.stdout() === "up\ndone\n", LONG_WAIT);
     await expect.poll(running.stderr).toContain("retrying for up to");
     await startSidecar();
     expect(await running.exited).toEqual({ code: 0, signal: null });
@@ -70,22 +70,23 @@ describe("onceward run while its sidecar restarts", TIME, () => {
     ["--complete-timeout expires", "1s", undefined],
     ["it gets SIGTERM", "1h", "SIGTERM"],
   ] as const)("prints the unrecorded result and how to record it when %s", async (_when, timeout, signal) => {
-    const { listen, startSidecar } = place();
+    const { listen, startSidecar } = restartableSidecar();
     const sidecar = await startSidecar();
-    const [key, command] = [uniqueId(), whileThere()];
+    const [key, command] = [uniqueId(), stoppableScript()];
     const running = start(listen, key, "--complete-timeout", timeout, "--", "sh", "-c", command.script);
-    await vi.waitUntil(() => running.stdout() === "up\n", BOUND);
+    await vi.waitUntil(() => running.stdout() === "up\n", LONG_WAIT);
     sidecar.signal("SIGKILL");
     await sidecar.exited;
     command.end();
-    await vi.waitUntil(() => running.stdout() === "up\ndone\n", BOUND);
+    await vi.waitUntil(() => running.stdout() === "up\ndone\n", LONG_WAIT);
     if (signal !== undefined) {
-      await vi.waitUntil(() => running.stderr().includes("retrying for up to 1h\n"), BOUND);
+      await vi.waitUntil(() => running.stderr().includes("retrying for up to 1h\n"), LONG_WAIT);
       running.signal(signal);
     }
     expect(await running.exited).toEqual({ code: 69, signal: null });
-    const told = /onceward: the command has run and exited with 0, which is not recorded: .+ --token (\d+) --succeeded/;
-    const token = told.exec(running.stderr())?.[1] ?? "";
+    const advice =
+      /onceward: the command has run and exited with 0, which is not recorded: .+ --token (\d+) --succeeded/;
+    const token = advice.exec(running.stderr())?.[1] ?? "";
     await startSidecar();
     const complete = [process.execPath, MAIN, "complete", "--token", token, "--succeeded", "--", key] as const;
     expect(await spawnSidecar({ ONCEWARD_ADDRESS: listen }, complete).exited).toEqual({ code: 0, signal: null });
@@ -93,7 +94,7 @@ describe("onceward run while its sidecar restarts", TIME, () => {
   });
 
   it("terminates a --take-over command shortly before its lease would lapse", async () => {
-    const { listen, startSidecar } = place();
+    const { listen, startSidecar } = restartableSidecar();
     await startSidecar();
     // The CLI's clock is frozen, and on SIGUSR2 jumps to 10 s before the end of the lease.
     const clock = 'let now = 0; performance.now = () => now; process.on("SIGUSR2", () => (now = 3_590_000))';
@@ -107,11 +108,11 @@ describe("onceward run while its sidecar restarts", TIME, () => {
   });
 
   it("terminates a --take-over command if the sidecar stops responding", async () => {
-    const { listen, startSidecar } = place();
+    const { listen, startSidecar } = restartableSidecar();
     const sidecar = await startSidecar();
     const script = "trap 'echo told; exit 0' TERM; echo up; while :; do sleep 0.02; done";
     const running = start(listen, uniqueId(), "--take-over", "--lease", "5s", "--", "sh", "-c", script);
-    await vi.waitUntil(() => running.stdout() === "up\n", BOUND);
+    await vi.waitUntil(() => running.stdout() === "up\n", LONG_WAIT);
     sidecar.signal("SIGSTOP");
     expect(await running.exited).toEqual({ code: 1, signal: null });
     expect(running.stdout()).toBe("up\ntold\n");
@@ -121,7 +122,7 @@ describe("onceward run while its sidecar restarts", TIME, () => {
   });
 });
 
-it("terminates a --take-over command at the maximum total lease time", TIME, async () => {
+it("terminates a --take-over command at the maximum total lease time", SLOW_TEST, async () => {
   const beside = await startBeside({ ONCEWARD_LEASE_TOTAL: "7s" });
   const running = start(beside.address, uniqueId(), "--take-over", "--lease", "5s", "--", "sleep", "60");
   expect(await running.exited).toEqual({ code: 1, signal: null });
@@ -129,7 +130,7 @@ it("terminates a --take-over command at the maximum total lease time", TIME, asy
   await beside.stop();
 });
 
-describe("onceward run with an unreliable connection to the sidecar", TIME, () => {
+describe("onceward run with an unreliable connection to the sidecar", SLOW_TEST, () => {
   /** A running sidecar, with functions that run the CLI against it. */
   let beside: Beside;
   let client: Client;
@@ -167,9 +168,9 @@ describe("onceward run with an unreliable connection to the sidecar", TIME, () =
     const key = uniqueId();
     relay.fate = () => "lose";
     const running = start(relay.address, key, "--lease", "1s", "--timeout", "1m", "--", "echo", "ran");
-    await vi.waitUntil(() => relay.asked.length > 0, BOUND);
+    await vi.waitUntil(() => relay.asked.length > 0, LONG_WAIT);
     relay.fate = () => ({ status: status.UNAVAILABLE });
-    await vi.waitUntil(async () => (await stateOf(key)) === "UNKNOWN", BOUND);
+    await vi.waitUntil(async () => (await stateOf(key)) === "UNKNOWN", LONG_WAIT);
     relay.fate = () => "pass";
     expect([await running.exited, running.stdout()]).toEqual([{ code: 0, signal: null }, "ran\n"]);
   });
@@ -211,7 +212,7 @@ describe("onceward run with an unreliable connection to the sidecar", TIME, () =
     const key = uniqueId();
     const { attempt } = await client.begin({ address: { key }, leaseMs: 600_000 });
     const waiting = start(beside.address, key, "--wait", "30s", "--", "echo", "ran");
-    await vi.waitUntil(async () => (await client.getStats({})).waiters === 1, BOUND);
+    await vi.waitUntil(async () => (await client.getStats({})).waiters === 1, LONG_WAIT);
     waiting.signal("SIGINT");
     expect(await waiting.exited).toEqual({ code: null, signal: "SIGINT" });
     expect({ out: waiting.stdout(), err: waiting.stderr() }).toEqual({ out: "", err: "" });
@@ -224,7 +225,7 @@ describe("onceward run with an unreliable connection to the sidecar", TIME, () =
     const { attempt } = await client.begin({ address: { key }, leaseMs: 600_000 });
     relay.fate = () => (relay.asked.length > 2 ? "pass" : { answer: { outcome: "IN_PROGRESS", retryAfterMs: 20 } });
     const waiting = start(relay.address, key, "--wait", "20s", "--", "echo", "ran");
-    await vi.waitUntil(() => relay.asked.length > 2, BOUND);
+    await vi.waitUntil(() => relay.asked.length > 2, LONG_WAIT);
     await client.release({ address: { key }, fencingToken: attempt?.fencingToken ?? "" });
     expect(await waiting.exited).toEqual({ code: 0, signal: null });
     expect(waiting.stdout()).toBe("ran\n");
@@ -238,17 +239,21 @@ describe("onceward run with an unreliable connection to the sidecar", TIME, () =
   });
 });
 
-it("in fail-open mode without a store, runs a --take-over command without deduplication and warns", TIME, async () => {
-  const redis = await RedisServer.start();
-  const env = { ONCEWARD_STORE: redis.url(), ONCEWARD_FAIL_OPEN: "true", ONCEWARD_LOG_LEVEL: "silent" };
-  const { ready } = await startProcess(env);
-  await redis.remove();
-  const args = ["--", "sh", "-c", "echo token $ONCEWARD_FENCING_TOKEN; exit 4"];
-  const running = start(ready.listen, uniqueId(), "--take-over", ...args);
-  expect(await running.exited).toEqual({ code: 4, signal: null });
-  expect(running.stdout()).toBe("token 0\n");
-  expect(running.stderr()).toMatch(/^onceward: UNGUARDED: .+\n$/);
-  const held = start(ready.listen, uniqueId(), "--timeout", "300ms", ...args);
-  expect(await held.exited).toEqual({ code: 69, signal: null });
-  expect(existsSync(redis.directory)).toBe(false);
-});
+it(
+  "in fail-open mode without a store, runs a --take-over command without deduplication and warns",
+  SLOW_TEST,
+  async () => {
+    const redis = await RedisServer.start();
+    const env = { ONCEWARD_STORE: redis.url(), ONCEWARD_FAIL_OPEN: "true", ONCEWARD_LOG_LEVEL: "silent" };
+    const { ready } = await startProcess(env);
+    await redis.remove();
+    const args = ["--", "sh", "-c", "echo token $ONCEWARD_FENCING_TOKEN; exit 4"];
+    const running = start(ready.listen, uniqueId(), "--take-over", ...args);
+    expect(await running.exited).toEqual({ code: 4, signal: null });
+    expect(running.stdout()).toBe("token 0\n");
+    expect(running.stderr()).toMatch(/^onceward: UNGUARDED: .+\n$/);
+    const held = start(ready.listen, uniqueId(), "--timeout", "300ms", ...args);
+    expect(await held.exited).toEqual({ code: 69, signal: null });
+    expect(existsSync(redis.directory)).toBe(false);
+  },
+);

@@ -12,8 +12,8 @@ import { freshFolder, killAll, spawnSidecar } from "../support/sidecar.ts";
 import { type Beside, onceward, startBeside } from "./process.ts";
 
 /** The timeouts are long because these tests start many processes on a busy machine. */
-const BOUND = { timeout: 60_000, interval: 5 };
-const TIME = { timeout: 120_000 };
+const LONG_WAIT = { timeout: 60_000, interval: 5 };
+const SLOW_TEST = { timeout: 120_000 };
 
 /** A running sidecar, with functions that run the CLI against it. */
 let beside: Beside;
@@ -41,7 +41,7 @@ function shell(script: string, ...given: readonly string[]) {
 
 /** Waits for a script to write a pid to the file, and returns it. */
 async function pidIn(file: string): Promise<number> {
-  await vi.waitUntil(() => existsSync(file) && readFileSync(file, "utf8").endsWith("\n"), BOUND);
+  await vi.waitUntil(() => existsSync(file) && readFileSync(file, "utf8").endsWith("\n"), LONG_WAIT);
   return Number(readFileSync(file, "utf8"));
 }
 
@@ -49,7 +49,7 @@ async function stateOf(key: string) {
   return (await client.get({ address: { key } })).record?.state;
 }
 
-describe("onceward run on a signal", TIME, () => {
+describe("onceward run on a signal", SLOW_TEST, () => {
   it.each([
     ["SIGTERM", { code: 143, signal: null }],
     ["SIGHUP", { code: 129, signal: null }],
@@ -58,7 +58,7 @@ describe("onceward run on a signal", TIME, () => {
   ] as const)("forwards %s, and records no result for the command that the signal terminated", async (signal, exit) => {
     const key = uniqueId();
     const running = start(process.execPath, MAIN, "run", key, "--", "sh", "-c", "echo up; exec sleep 60");
-    await vi.waitUntil(() => running.stdout() === "up\n", BOUND);
+    await vi.waitUntil(() => running.stdout() === "up\n", LONG_WAIT);
     running.signal(signal);
     expect(await running.exited).toEqual(exit);
     expect(running.stderr()).toMatch(new RegExp(`^onceward: ${signal} terminated the command`));
@@ -73,7 +73,7 @@ describe("onceward run on a signal", TIME, () => {
     const key = uniqueId();
     const script = `trap "exit ${status}" TERM; echo up; while :; do sleep 0.05; done`;
     const running = start(process.execPath, MAIN, "run", key, "--", "sh", "-c", script);
-    await vi.waitUntil(() => running.stdout() === "up\n", BOUND);
+    await vi.waitUntil(() => running.stdout() === "up\n", LONG_WAIT);
     running.signal("SIGTERM");
     expect(await running.exited).toEqual({ code, signal: null });
     expect(await stateOf(key)).toBe(state);
@@ -85,30 +85,30 @@ function stateOfProcess(pid: number): string | undefined {
   return /^\d+ \(.*\) (\w)/s.exec(readFileSync(`/proc/${pid}/stat`, "utf8"))?.[1];
 }
 
-it("onceward run and its command are both suspended by Ctrl-Z, and resume together", TIME, async (context) => {
+it("onceward run and its command are both suspended by Ctrl-Z, and resume together", SLOW_TEST, async (context) => {
   needsLinux(context);
   const [pid, beats] = [join(folder.path, uniqueId()), join(folder.path, uniqueId())];
   const script = `echo $$ > ${pid}.command; echo $PPID > ${pid}; while :; do echo >> ${beats}; sleep 0.01; done`;
   // Enable job control, as in an interactive shell. An orphaned process group ignores SIGTSTP.
   const running = shell('set -m; run "$1" -- sh -c "$2" & wait -f $!', uniqueId(), script);
-  const guard = await pidIn(pid);
+  const cliPid = await pidIn(pid);
   const count = () => (existsSync(beats) ? readFileSync(beats).length : 0);
-  await vi.waitUntil(() => count() > 0, BOUND);
-  process.kill(guard, "SIGTSTP");
-  await vi.waitUntil(() => stateOfProcess(guard) === "T", BOUND);
+  await vi.waitUntil(() => count() > 0, LONG_WAIT);
+  process.kill(cliPid, "SIGTSTP");
+  await vi.waitUntil(() => stateOfProcess(cliPid) === "T", LONG_WAIT);
   const command = await pidIn(`${pid}.command`);
   // A shell that was stopped in the middle of a vfork is in state D.
   await expect.poll(() => stateOfProcess(command)).toMatch(/[TD]/);
   const before = count();
   await sleep(300);
   expect(count()).toBe(before);
-  process.kill(guard, "SIGCONT");
-  await vi.waitUntil(() => count() > before, BOUND);
-  process.kill(guard, "SIGQUIT");
+  process.kill(cliPid, "SIGCONT");
+  await vi.waitUntil(() => count() > before, LONG_WAIT);
+  process.kill(cliPid, "SIGQUIT");
   expect(await running.exited).toEqual({ code: 131, signal: null });
 });
 
-describe("onceward run in a pipe", TIME, () => {
+describe("onceward run in a pipe", SLOW_TEST, () => {
   it("passes stdin to the command", async () => {
     const running = shell('printf "a\\nb\\n" | run "$1" -- sort -r', uniqueId());
     expect(await running.exited).toEqual({ code: 0, signal: null });
@@ -149,7 +149,7 @@ describe("onceward run in a pipe", TIME, () => {
     // More than a pipe's buffer, so output is still pending when the command exits.
     writeFileSync(file, "");
     const running = shell('run "$1" -- seq 20000 | (while [ -e "$2" ]; do sleep 0.05; done; wc -l)', key, file);
-    await vi.waitFor(async () => expect(await stateOf(key)).toBe("SUCCEEDED"), BOUND);
+    await vi.waitFor(async () => expect(await stateOf(key)).toBe("SUCCEEDED"), LONG_WAIT);
     rmSync(file);
     await running.exited;
     expect(running.stdout().trim()).toBe("20000");
@@ -159,11 +159,11 @@ describe("onceward run in a pipe", TIME, () => {
     const [key, pid] = [uniqueId(), join(folder.path, uniqueId())];
     const line = 'run "$1" --lease 4s -- sh -c "$2" "$3" | (while [ -e "$3" ]; do sleep 0.05; done)';
     const running = shell(line, key, 'echo $PPID > "$0"; exec timeout 60 yes', pid);
-    const guard = await pidIn(pid);
+    const cliPid = await pidIn(pid);
     await sleep(6000);
     expect(await stateOf(key)).toBe("IN_PROGRESS");
-    process.kill(guard, "SIGTERM");
-    await vi.waitUntil(() => /SIGTERM terminated the command/.test(running.stderr()), BOUND);
+    process.kill(cliPid, "SIGTERM");
+    await vi.waitUntil(() => /SIGTERM terminated the command/.test(running.stderr()), LONG_WAIT);
     rmSync(pid);
     await running.exited;
   });
@@ -190,14 +190,14 @@ describe("onceward run in a pipe", TIME, () => {
       file,
       'echo $$ > "$0"; exec sleep 600',
     );
-    const left = await pidIn(file);
+    const detachedPid = await pidIn(file);
     expect(await running.exited).toEqual({ code: 0, signal: null });
     expect(running.stdout()).toBe("main\n");
-    process.kill(left, "SIGKILL");
+    process.kill(detachedPid, "SIGKILL");
   });
 });
 
-describe("onceward run on a terminal", TIME, () => {
+describe("onceward run on a terminal", SLOW_TEST, () => {
   /** Runs a script on its own terminal, with the output of `typing` as keyboard input. */
   function onTerminal(typing: string, key: string, script: string) {
     const file = join(folder.path, uniqueId());
@@ -222,10 +222,10 @@ describe("onceward run on a terminal", TIME, () => {
     writeFileSync(`${pid}.held`, "");
     const typing = `printf '\\023'; while [ -e ${pid}.held ]; do sleep 0.05; done; printf '\\021'`;
     const running = onTerminal(typing, key, `trap "exit 7" TERM; echo $PPID > ${pid}; seq 1000000 & wait`);
-    const guard = await pidIn(pid);
+    const cliPid = await pidIn(pid);
     await sleep(500);
-    process.kill(guard, "SIGTERM");
-    await vi.waitFor(async () => expect(await stateOf(key)).toBe("FAILED"), BOUND);
+    process.kill(cliPid, "SIGTERM");
+    await vi.waitFor(async () => expect(await stateOf(key)).toBe("FAILED"), LONG_WAIT);
     rmSync(`${pid}.held`);
     expect(await running.exited).toEqual({ code: 7, signal: null });
   });

@@ -12,8 +12,8 @@ import { freshFolder, killAll, spawnSidecar } from "../support/sidecar.ts";
 import { type Beside, type Ended, onceward, startBeside } from "./process.ts";
 
 /** The timeouts are long because these tests start many processes on a busy machine. */
-const BOUND = { timeout: 60_000, interval: 5 };
-const TIME = { timeout: 120_000 };
+const LONG_WAIT = { timeout: 60_000, interval: 5 };
+const SLOW_TEST = { timeout: 120_000 };
 
 /** A running sidecar, with functions that run the CLI against it. */
 let beside: Beside;
@@ -52,7 +52,7 @@ async function recordOf(key: string, more: object = {}) {
   return (await client.get({ address: { key, ...more } })).record;
 }
 
-describe("onceward run", TIME, () => {
+describe("onceward run", SLOW_TEST, () => {
   it.each([
     [0, "SUCCEEDED"],
     [3, "FAILED"],
@@ -85,8 +85,8 @@ describe("onceward run", TIME, () => {
     const names = ["NAMESPACE", "OPERATION", "STREAM", "KEY", "FENCING_TOKEN", "MAYBE_EXECUTED"];
     const script = names.map((name) => `echo "$ONCEWARD_${name}"`).join(";");
     const { stdout } = await run(key, "-n", "team", "-o", "charge", "-s", "eu", "--", "sh", "-c", script);
-    const [namespace, operation, stream, told, token, maybe] = stdout.split("\n");
-    expect([namespace, operation, stream, told, maybe]).toEqual(["team", "charge", "eu", key, "false"]);
+    const [namespace, operation, stream, givenKey, token, maybe] = stdout.split("\n");
+    expect([namespace, operation, stream, givenKey, maybe]).toEqual(["team", "charge", "eu", key, "false"]);
     const { records } = await client.listRecords({ namespace: "team" });
     expect(records).toEqual([]);
     expect(token).toMatch(/^\d{16}$/);
@@ -104,7 +104,7 @@ describe("onceward run", TIME, () => {
     const { code, stdout, stderr } = await run(key, ...args);
     expect({ code, stdout }).toEqual({ code: 137, stdout: "half\n" });
     expect(stderr).toMatch(/^onceward: SIGKILL terminated the command\. Its outcome is unknown: .+resolve.+\n$/);
-    await vi.waitFor(async () => expect(await recordOf(key)).toMatchObject({ state: "UNKNOWN" }), BOUND);
+    await vi.waitFor(async () => expect(await recordOf(key)).toMatchObject({ state: "UNKNOWN" }), LONG_WAIT);
     const next = await run(key, ...args);
     expect(next).toMatchObject({ code: 1, stdout: "", stderr: expect.stringMatching(/^onceward: UNRESOLVED: /) });
   });
@@ -122,7 +122,7 @@ describe("onceward run", TIME, () => {
     const args = ["--retry-on", "70,75", "--", "sh", "-c", `test -e ${file} && exit 4; echo 1 > ${file}; exit 75`];
     expect(await run(key, ...args)).toMatchObject({ code: 75, stderr: "" });
     expect(await recordOf(key)).toMatchObject({ state: "RETRYABLE", lastError: "exit status 75" });
-    await vi.waitFor(async () => expect((await run(key, ...args)).code).toBe(4), BOUND);
+    await vi.waitFor(async () => expect((await run(key, ...args)).code).toBe(4), LONG_WAIT);
     expect(await recordOf(key)).toMatchObject({ state: "FAILED", attempts: 2 });
   });
 
@@ -138,7 +138,7 @@ describe("onceward run", TIME, () => {
   });
 });
 
-describe("an attempt started by onceward run", TIME, () => {
+describe("an attempt started by onceward run", SLOW_TEST, () => {
   it("is rejected if the key was used with a different payload", async () => {
     const key = uniqueId();
     await run(key, "--payload", "10 EUR", "--", "echo", "paid");
@@ -162,7 +162,7 @@ describe("an attempt started by onceward run", TIME, () => {
     const key = uniqueId();
     const file = join(folder.path, uniqueId());
     const first = run(key, "--", "sh", "-c", `echo > ${file}; while test -e ${file}; do sleep 0.02; done; echo one`);
-    await vi.waitUntil(() => existsSync(file), BOUND);
+    await vi.waitUntil(() => existsSync(file), LONG_WAIT);
     const busy = await run(key, "--", "echo", "two");
     expect(busy).toMatchObject({
       code: 1,
@@ -177,15 +177,15 @@ describe("an attempt started by onceward run", TIME, () => {
 
   it("respects the order of a stream", async () => {
     const stream = uniqueId();
-    const place = (n: number) => run(`${stream}-${n}`, "-s", stream, "--sequence", String(n), "--", "echo", String(n));
-    expect(await place(2)).toMatchObject({ code: 1, stderr: expect.stringMatching(/^onceward: GAP: /) });
-    expect([await place(1), await place(2)].map(({ stdout }) => stdout)).toEqual(["1\n", "2\n"]);
+    const runAt = (n: number) => run(`${stream}-${n}`, "-s", stream, "--sequence", String(n), "--", "echo", String(n));
+    expect(await runAt(2)).toMatchObject({ code: 1, stderr: expect.stringMatching(/^onceward: GAP: /) });
+    expect([await runAt(1), await runAt(2)].map(({ stdout }) => stdout)).toEqual(["1\n", "2\n"]);
   });
 
   it("is renewed for as long as the command runs", async () => {
     const key = uniqueId();
     const running = run(key, "--lease", "4s", "--", "sleep", "8");
-    await vi.waitUntil(async () => (await recordOf(key)) !== null, BOUND);
+    await vi.waitUntil(async () => (await recordOf(key)) !== null, LONG_WAIT);
     for (let look = 0; look < 10; look++) {
       expect(await recordOf(key)).toMatchObject({ state: "IN_PROGRESS" });
       await sleep(500);
@@ -197,7 +197,7 @@ describe("an attempt started by onceward run", TIME, () => {
     const [key, file] = [uniqueId(), join(folder.path, uniqueId())];
     const script = `trap "echo told >> ${file}; exit 0" TERM; echo up > ${file}; while :; do sleep 0.05; done`;
     const running = run(key, "--lease", "1s", "--", "sh", "-c", script);
-    await vi.waitUntil(() => existsSync(file), BOUND);
+    await vi.waitUntil(() => existsSync(file), LONG_WAIT);
     await client.forget({ address: { key }, reason: "a test", actor: "a test" });
     const { code, stderr } = await running;
     expect(code).toBe(1);
@@ -207,13 +207,13 @@ describe("an attempt started by onceward run", TIME, () => {
   });
 });
 
-describe("the output of a command under onceward run", TIME, () => {
+describe("the output of a command under onceward run", SLOW_TEST, () => {
   it("is streamed as it is written", async () => {
     const file = join(folder.path, uniqueId());
     const script = `echo one; while [ ! -e ${file} ]; do sleep 0.02; done; echo two`;
     const args = ["run", uniqueId(), "--address", beside.address, "--", "sh", "-c", script] as const;
     const running = spawnSidecar({}, [process.execPath, MAIN, ...args]);
-    await vi.waitUntil(() => running.stdout() === "one\n", BOUND);
+    await vi.waitUntil(() => running.stdout() === "one\n", LONG_WAIT);
     writeFileSync(file, "");
     expect(await running.exited).toEqual({ code: 0, signal: null });
     expect(running.stdout()).toBe("one\ntwo\n");

@@ -8,7 +8,7 @@ import { type Beside, startBeside } from "./process.ts";
 
 /** Sets the window title, clears the screen with a C1 control, returns the cursor and reverses the text. */
 const HOSTILE = "a\u001b]0;title\u0007\u009b2J\r\u202ez";
-const SPELLED = String.raw`a\u{1b}]0;title\u{7}\u{9b}2J\u{d}\u{202e}z`;
+const ESCAPED = String.raw`a\u{1b}]0;title\u{7}\u{9b}2J\u{d}\u{202e}z`;
 
 describe("control characters in text that callers stored", { timeout: 120_000 }, () => {
   /** A running sidecar, with functions that run the CLI against it. */
@@ -34,17 +34,17 @@ describe("control characters in text that callers stored", { timeout: 120_000 },
   }
 
   it.each([
-    [["list", "--csv"], `${SPELLED}\\nrow`],
-    [["result", "SUCCEEDED", "--reason", "test", "--raw"], SPELLED],
-  ])("are escaped by %j on a terminal, but not in a pipe", async (words, spelled) => {
-    expect(await onTerminal(...words)).toContain(spelled);
+    [["list", "--csv"], `${ESCAPED}\\nrow`],
+    [["result", "SUCCEEDED", "--reason", "test", "--raw"], ESCAPED],
+  ])("are escaped by %j on a terminal, but not in a pipe", async (words, escaped) => {
+    expect(await onTerminal(...words)).toContain(escaped);
     expect((await beside.onceward(...words)).stdout).toContain(HOSTILE);
   });
 
   it("are escaped on a terminal when `run` replays a command's output", async () => {
     const words = ["run", "job", "--", "printf", "%s", HOSTILE];
     expect((await beside.onceward(...words)).stdout).toBe(HOSTILE);
-    expect(await onTerminal(...words)).toBe(SPELLED);
+    expect(await onTerminal(...words)).toBe(ESCAPED);
   });
 
   it("are escaped by --json, including C1 controls and bidirectional marks", async () => {
@@ -57,7 +57,7 @@ describe("output for a terminal", () => {
   const colored = "\u001b[31mred\tcell\n";
 
   it("keeps line breaks and tabs, and keeps color codes except in a result's body", () => {
-    expect(textFor(terminal, colored + HOSTILE)).toBe(colored + SPELLED);
+    expect(textFor(terminal, colored + HOSTILE)).toBe(colored + ESCAPED);
     expect(String(commandOutputFor(terminal, Buffer.from(colored)))).toBe(`${colored}\u001b[0m`);
     expect(String(bodyFor(terminal, Buffer.from(colored)))).toBe("\\u{1b}[31mred\tcell\n");
   });

@@ -29,7 +29,7 @@ async function inProcess(args: readonly string[]): Promise<Ended> {
   return { code, stdout: text(stdout), stderr: text(stderr) };
 }
 
-const HELPED = COMMANDS.map(({ name }) => name);
+const COMMAND_NAMES = COMMANDS.map(({ name }) => name);
 
 /** Arguments that are rejected before any call, with the expected message. */
 const REFUSED: readonly (readonly [args: string, why: RegExp])[] = [
@@ -89,7 +89,7 @@ describe("the command line", () => {
     });
   });
 
-  it.each(HELPED)("has help with an example for %s", async (name) => {
+  it.each(COMMAND_NAMES)("has help with an example for %s", async (name) => {
     const { code, stdout, stderr } = await inProcess([name, "--help"]);
     expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
     expect(stdout).toMatch(new RegExp(`^Usage: onceward ${name} `));

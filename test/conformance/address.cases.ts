@@ -9,12 +9,12 @@ type Parts = readonly [namespace: string, operation: string, stream: string, key
 
 /** All four parts identify a record, and no part can be confused with another. */
 export function addressCases(on: () => Harness): void {
-  describe("two addresses", () => apart(on));
-  describe("an address", () => whole(on));
+  describe("two addresses", () => distinctAddressCases(on));
+  describe("an address", () => addressContentCases(on));
 }
 
 /** Addresses that would collide if their parts were concatenated, or if one part were ignored. */
-const TWINS: readonly (readonly [string, Parts, Parts])[] = [
+const LOOKALIKES: readonly (readonly [string, Parts, Parts])[] = [
   ["a delimiter in the key", ["n", "a", "", "b|c"], ["n", "a|b", "", "c"]],
   ["a delimiter in the stream", ["n", "a", "b|c", "d"], ["n", "a|b", "c", "d"]],
   ["a colon", ["n", "a", "b:c", "d"], ["n", "a:b", "c", "d"]],
@@ -33,8 +33,8 @@ const TWINS: readonly (readonly [string, Parts, Parts])[] = [
   ["a shifted boundary between namespace and operation", ["n.a", "b", "", "k"], ["n", "a.b", "", "k"]],
 ];
 
-function apart(on: () => Harness): void {
-  it.each(TWINS)("identify two separate records although they look alike: %s", async (_what, one, other) => {
+function distinctAddressCases(on: () => Harness): void {
+  it.each(LOOKALIKES)("identify two separate records although they look alike: %s", async (_what, one, other) => {
     const fresh = freshNamespace();
     const named = ([namespace, operation, stream, key]: Parts): RecordAddress => {
       return { namespace: `${fresh}${namespace}`, operation, stream, key };
@@ -79,7 +79,7 @@ function apart(on: () => Harness): void {
   });
 }
 
-function whole(on: () => Harness): void {
+function addressContentCases(on: () => Harness): void {
   const longest = {
     namespace: `n${"z".repeat(62)}`,
     operation: "ö".repeat(64),

@@ -10,8 +10,8 @@ import type { Harness } from "./harness.ts";
 
 /** Renew and Release, and what they share with Checkpoint, beyond the decision tables in the docs. */
 export function attemptCases(on: () => Harness): void {
-  describe("a call with an attempt's token", () => table(on));
-  describe("a call from a stale attempt", () => zombies(on));
+  describe("a call with an attempt's token", () => wrongTokenCases(on));
+  describe("a call from a stale attempt", () => staleAttemptCases(on));
   describe("a renewal", () => renewals(on));
   describe("a release", () => releases(on));
 }
@@ -28,7 +28,7 @@ const ENDED: readonly Situation[] = [
   ...(["succeeded, its body gone", "resolved as succeeded"] as const),
 ];
 
-function table(on: () => Harness): void {
+function wrongTokenCases(on: () => Harness): void {
   for (const name of CALL_NAMES) {
     it.each([...(["with a live lease", "with a lapsed lease", "released", "forgotten"] as const), ...ENDED])(
       `${name} is fenced with a lower token (record: %s)`,
@@ -61,7 +61,7 @@ function table(on: () => Harness): void {
   });
 }
 
-function zombies(on: () => Harness): void {
+function staleAttemptCases(on: () => Harness): void {
   const everyCall = async (subject: Subject, token: bigint) => [
     (await subject.renew(token)).kind,
     (await subject.checkpoint(token)).kind,
@@ -188,8 +188,8 @@ function renewals(on: () => Harness): void {
 
 function releases(on: () => Harness): void {
   it("ends the attempt without a backoff, and does not add it to the attempt count", async () => {
-    const print = { algorithm: "sha256", digest: Buffer.alloc(32, 3) };
-    const subject = await reach(on(), "with a live lease", { fingerprints: [print] });
+    const fingerprint = { algorithm: "sha256", digest: Buffer.alloc(32, 3) };
+    const subject = await reach(on(), "with a live lease", { fingerprints: [fingerprint] });
     await subject.fail(subject.token, { error: "busy", jitter: 0 });
     const second = await subject.start();
     await subject.checkpoint(second.record.token, { name: "sent" });

@@ -65,13 +65,13 @@ function absent(on: () => Harness): void {
 }
 
 function fingerprints(on: () => Harness): void {
-  const everywhere: Situation[] = [
+  const situations: Situation[] = [
     ...(["with a live lease", "with a lapsed lease", "backing off", "resolved to be retried"] as const),
     ...(["dead-lettered after a lapse", "dead-lettered after a failure", "succeeded", "failed"] as const),
     ...(["succeeded, its body gone", "resolved as succeeded"] as const),
   ];
 
-  it.each(everywhere)("is a mismatch and changes nothing (record: %s)", async (situation) => {
+  it.each(situations)("is a mismatch and changes nothing (record: %s)", async (situation) => {
     const subject = await reach(on(), situation, { fingerprints: [fingerprint("A")] });
     const before = await subject.snapshot();
     const outcome = narrow("mismatch", await subject.begin({ fingerprints: [fingerprint("B")] }));

@@ -11,8 +11,8 @@ import type { Harness } from "./harness.ts";
 /** Tokens always increase, and a wrong clock alone breaks no guarantee. */
 export function clockCases(on: () => Harness): void {
   describe("the fencing tokens of an address", () => tokens(on));
-  describe("a store whose clock is set back", () => back(on));
-  describe("a store whose clock jumps forward", () => forward(on));
+  describe("a store whose clock is set back", () => clockBackCases(on));
+  describe("a store whose clock jumps forward", () => clockForwardCases(on));
 }
 
 /** Runs `act` with the clock set back by `ms`, and sets it forward again by as much. */
@@ -108,7 +108,7 @@ function tokens(on: () => Harness): void {
   });
 }
 
-function back(on: () => Harness): void {
+function clockBackCases(on: () => Harness): void {
   it("revives no lease that was taken over, and keeps the stale attempt fenced", async () => {
     const subject = await reach(on(), "with a lapsed lease");
     const second = await subject.start();
@@ -135,15 +135,15 @@ function back(on: () => Harness): void {
 
   it("pauses only the leases that began before the change, so a new lease still lapses on time", async () => {
     const scope = { namespace: freshNamespace(), stream: "s" };
-    const [late, other] = [subjectOf(on(), scope), subjectOf(on(), scope)];
-    await late.start();
+    const [earlier, other] = [subjectOf(on(), scope), subjectOf(on(), scope)];
+    await earlier.start();
     await setBack(on(), HOUR, async () => {
       const first = await tokenOf(other);
       await on().advance(LEASE);
       const second = await other.start();
       expect(second).toMatchObject({ takeover: true });
       expect(second.record.token).toBeGreaterThan(first);
-      expect((await late.begin()).kind).toBe("in_progress");
+      expect((await earlier.begin()).kind).toBe("in_progress");
     });
   });
 
@@ -206,7 +206,7 @@ function back(on: () => Harness): void {
   });
 }
 
-function forward(on: () => Harness): void {
+function clockForwardCases(on: () => Harness): void {
   it("advances leases, backoffs and retentions by exactly the size of the jump", async () => {
     const [running, failing, done] = [
       await reach(on(), "with a live lease"),

@@ -14,9 +14,9 @@ import type { Harness } from "./harness.ts";
 export function completeCases(on: () => Harness): void {
   describe("a final completion with the current token", () => final(on));
   describe("a retryable completion with the current token", () => retryable(on));
-  describe("a second final completion of a finished record", () => first(on));
-  describe("a completion with a token below the record's token", () => fenced(on));
-  describe("a completion with a token above the record's token", () => above(on));
+  describe("a second final completion of a finished record", () => repeatedCompletionCases(on));
+  describe("a completion with a token below the record's token", () => lowerTokenCases(on));
+  describe("a completion with a token above the record's token", () => higherTokenCases(on));
 }
 
 const RUNNING_OR_ENDED: readonly (readonly [Situation, { readonly late: boolean }])[] = [
@@ -48,14 +48,14 @@ function final(on: () => Harness): void {
     });
   }
 
-  const PRINT = { algorithm: "sha256", digest: Buffer.alloc(32, 1) };
+  const FINGERPRINT = { algorithm: "sha256", digest: Buffer.alloc(32, 1) };
   const TRACE = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
   it.each([
     { what: "with minimal fields", begun: { owner: "" }, ended: { result: undefined } },
     { what: "with a separately stored body", begun: {}, ended: { result: result({ body: Buffer.alloc(5000, 7) }) } },
     {
       what: "with every field set",
-      begun: { fingerprints: [PRINT], traceparent: TRACE, owner: "Jürgen", retentionMs: 3 * MINUTE },
+      begun: { fingerprints: [FINGERPRINT], traceparent: TRACE, owner: "Jürgen", retentionMs: 3 * MINUTE },
       ended: { result: result({ contentType: "text/plain", metadata: { a: "1" }, reference: "s3://b" }), error: "é" },
     },
   ])("returns the same record that a later read returns, $what", async ({ begun, ended }) => {
@@ -67,11 +67,11 @@ function final(on: () => Harness): void {
   });
 
   it("is not late in the lease's last millisecond, and is late one millisecond after that", async () => {
-    const [early, tardy] = [await reach(on(), "with a live lease"), await reach(on(), "with a live lease")];
+    const [early, overdue] = [await reach(on(), "with a live lease"), await reach(on(), "with a live lease")];
     await on().advance(LEASE - 1);
     expect(await early.finish(early.token)).toMatchObject({ late: false });
     await on().advance(1);
-    expect(await tardy.finish(tardy.token)).toMatchObject({ late: true });
+    expect(await overdue.finish(overdue.token)).toMatchObject({ late: true });
   });
 
   it("keeps an earlier attempt's error if it reports no error itself, and deletes the checkpoint", async () => {
@@ -86,11 +86,13 @@ function final(on: () => Harness): void {
   });
 
   it("keeps the fingerprint, so that a different payload is still a mismatch", async () => {
-    const print = { algorithm: "sha256", digest: Buffer.alloc(32, 1) };
-    const subject = await reach(on(), "with a live lease", { fingerprints: [print] });
+    const fingerprint = { algorithm: "sha256", digest: Buffer.alloc(32, 1) };
+    const subject = await reach(on(), "with a live lease", { fingerprints: [fingerprint] });
     await subject.finish(subject.token);
-    expect((await subject.begin({ fingerprints: [{ ...print, digest: Buffer.alloc(32, 2) }] })).kind).toBe("mismatch");
-    expect((await subject.begin({ fingerprints: [print] })).kind).toBe("replay");
+    expect((await subject.begin({ fingerprints: [{ ...fingerprint, digest: Buffer.alloc(32, 2) }] })).kind).toBe(
+      "mismatch",
+    );
+    expect((await subject.begin({ fingerprints: [fingerprint] })).kind).toBe("replay");
   });
 }
 
@@ -146,7 +148,7 @@ function retryable(on: () => Harness): void {
   });
 }
 
-function first(on: () => Harness): void {
+function repeatedCompletionCases(on: () => Harness): void {
   it.each(["succeeded", "failed"] as const)("returns already_stored if it repeats the first: %s", async (kind) => {
     const subject = await reach(on(), "with a live lease");
     const parts = { kind, error: "", result: result({ body: Buffer.from("r"), metadata: { a: "1", b: "2" } }) };
@@ -217,7 +219,7 @@ function first(on: () => Harness): void {
   });
 }
 
-function fenced(on: () => Harness): void {
+function lowerTokenCases(on: () => Harness): void {
   const situations = [...RUNNING_OR_ENDED.map(([situation]) => situation), ...FINISHED, "forgotten"] as const;
   for (const kind of ["succeeded", "failed", "retryable"] as const) {
     it.each(situations)(`is fenced and writes nothing: ${kind} (record: %s)`, async (situation) => {
@@ -239,7 +241,7 @@ function fenced(on: () => Harness): void {
   });
 }
 
-function above(on: () => Harness): void {
+function higherTokenCases(on: () => Harness): void {
   it.each(FINISHED)("is fenced and writes nothing (record: %s)", async (situation) => {
     const subject = await reach(on(), situation);
     await on().advance(1);
@@ -282,11 +284,13 @@ function above(on: () => Harness): void {
 
   it("drops the earlier attempt's fingerprint, owner and checkpoint when it restores the record", async () => {
     const subject = subjectOf(on());
-    const first = await subject.start({ fingerprints: [{ algorithm: "sha256", digest: Buffer.alloc(32, 7) }] });
-    await subject.checkpoint(first.record.token);
+    const repeatedCompletionCases = await subject.start({
+      fingerprints: [{ algorithm: "sha256", digest: Buffer.alloc(32, 7) }],
+    });
+    await subject.checkpoint(repeatedCompletionCases.record.token);
     await on().advance(1);
     await on().noticeLoss(0);
-    await subject.finish(first.record.token + 1n);
+    await subject.finish(repeatedCompletionCases.record.token + 1n);
     const record = await subject.read();
     expect(record).toMatchObject({ state: "succeeded", fingerprint: undefined, owner: "", maybeExecuted: false });
     expect(record).not.toHaveProperty("checkpoint");

@@ -8,14 +8,14 @@ import type { Harness } from "./harness.ts";
  * A caller notices before executing that its request is wrong, releases the attempt, and begins a corrected request.
  */
 export function correctedCases(on: () => Harness): void {
-  describe("a key whose attempts were all released", () => untouched(on));
-  describe("a key with an attempt that may have run the effect", () => touched(on));
+  describe("a key whose attempts were all released", () => neverRanCases(on));
+  describe("a key with an attempt that may have run the effect", () => mayHaveRunCases(on));
 }
 
 const WRONG = { fingerprints: [fingerprint("A")] };
 const RIGHT = { fingerprints: [fingerprint("B")] };
 
-function untouched(on: () => Harness): void {
+function neverRanCases(on: () => Harness): void {
   it("accepts a corrected request, and from then on matches only the corrected fingerprint", async () => {
     const subject = await reach(on(), "released", WRONG);
     const { record } = await subject.start(RIGHT);
@@ -74,7 +74,7 @@ function untouched(on: () => Harness): void {
   });
 }
 
-function touched(on: () => Harness): void {
+function mayHaveRunCases(on: () => Harness): void {
   it("still rejects a different fingerprint after a retryable failure and a release", async () => {
     const subject = await reach(on(), "with a live lease", WRONG);
     await subject.fail(subject.token, { jitter: 0 });

@@ -50,8 +50,8 @@ type Finish = (subject: Subject, result: StoredResult, harness: Harness) => Prom
 
 const TOMBSTONE = 3 * HOUR;
 /** With these settings a record expires together with its result, unless the caller asks for less. */
-const EQUAL = { result: TOMBSTONE, tombstone: TOMBSTONE };
-const SHORTER = { result: HOUR, tombstone: TOMBSTONE };
+const RESULT_AS_LONG_AS_RECORD = { result: TOMBSTONE, tombstone: TOMBSTONE };
+const SHORT_RESULT = { result: HOUR, tombstone: TOMBSTONE };
 
 const completing =
   (begin: Parameters<Subject["start"]>[0], complete: Parameters<Subject["finish"]>[1]): Finish =>
@@ -59,7 +59,7 @@ const completing =
     subject.finish((await subject.start(begin)).record.token, { ...complete, result });
 
 const resolving =
-  (begin: Parameters<Subject["start"]>[0], retention: typeof EQUAL): Finish =>
+  (begin: Parameters<Subject["start"]>[0], retention: typeof RESULT_AS_LONG_AS_RECORD): Finish =>
   async (subject, result, harness) => {
     await subject.start(begin);
     await harness.advance(LEASE);
@@ -68,18 +68,21 @@ const resolving =
 
 /** Every way to store a result for one hour and its tombstone for three. */
 const WAYS: Readonly<Record<string, Finish>> = {
-  "Complete with the namespace's retention": completing({}, { retention: SHORTER }),
-  "Complete of a failure": completing({}, { kind: "failed", retention: SHORTER }),
-  "Complete with a shorter retention": completing({}, { retentionMs: HOUR, retention: EQUAL }),
-  "Complete after a Begin with a shorter retention": completing({ retentionMs: HOUR }, { retention: EQUAL }),
+  "Complete with the namespace's retention": completing({}, { retention: SHORT_RESULT }),
+  "Complete of a failure": completing({}, { kind: "failed", retention: SHORT_RESULT }),
+  "Complete with a shorter retention": completing({}, { retentionMs: HOUR, retention: RESULT_AS_LONG_AS_RECORD }),
+  "Complete after a Begin with a shorter retention": completing(
+    { retentionMs: HOUR },
+    { retention: RESULT_AS_LONG_AS_RECORD },
+  ),
   "Complete of a lost record": async (subject, result, harness) => {
     const { record } = await subject.start();
     await harness.lose(subject.at);
     await harness.noticeLoss(0);
-    expect(await subject.finish(record.token, { result, retention: SHORTER })).toMatchObject({ restored: true });
+    expect(await subject.finish(record.token, { result, retention: SHORT_RESULT })).toMatchObject({ restored: true });
   },
-  "Resolve with the namespace's retention": resolving({}, SHORTER),
-  "Resolve after a Begin with a shorter retention": resolving({ retentionMs: HOUR }, EQUAL),
+  "Resolve with the namespace's retention": resolving({}, SHORT_RESULT),
+  "Resolve after a Begin with a shorter retention": resolving({ retentionMs: HOUR }, RESULT_AS_LONG_AS_RECORD),
 };
 
 /** The embedded store may delete a record up to a minute late. */
@@ -114,12 +117,12 @@ describe.each(Object.entries({ embedded, redis, redisInBatches }))("a result's b
 
     // Also checks that such a body is stored inside the record, without a digest, exactly if it has at most 1024 bytes.
     it.each([
-      ["Complete", completing({}, { retention: EQUAL })],
+      ["Complete", completing({}, { retention: RESULT_AS_LONG_AS_RECORD })],
       [
         "Complete after a Begin with a longer retention",
-        completing({ retentionMs: TOMBSTONE }, { retention: SHORTER }),
+        completing({ retentionMs: TOMBSTONE }, { retention: SHORT_RESULT }),
       ],
-      ["Resolve", resolving({}, EQUAL)],
+      ["Resolve", resolving({}, RESULT_AS_LONG_AS_RECORD)],
     ])("that is retained as long as its record is deleted together with the record: %s", async (_way, finish) => {
       const inspect: Finish = async (subject, ...rest) => {
         await finish(subject, ...rest);

@@ -37,9 +37,9 @@ export function differentialCases(
       if (reference === undefined) throw new Error("the reference is not open");
       for await (const { event, answers } of play(reference, harnesses, history, options)) {
         const [expected, ...given] = answers;
-        const told = Object.fromEntries(Object.keys(stores).map((name, i) => [name, given[i]]));
-        const wanted = Object.fromEntries(Object.keys(stores).map((name) => [name, expected]));
-        expect(told, event.call).toEqual(wanted);
+        const actualByStore = Object.fromEntries(Object.keys(stores).map((name, i) => [name, given[i]]));
+        const expectedByStore = Object.fromEntries(Object.keys(stores).map((name) => [name, expected]));
+        expect(actualByStore, event.call).toEqual(expectedByStore);
       }
     });
     const limits = { interruptAfterTimeLimit: PLAY_MS_MAX, markInterruptAsFailure: true };

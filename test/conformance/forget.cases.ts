@@ -17,7 +17,7 @@ const PRESENT: readonly Situation[] = [
 /** Forget: the next Begin starts a new record, and stale attempts stay fenced. */
 export function forgetCases(on: () => Harness): void {
   describe("a forgotten record", () => forgotten(on));
-  describe("a Forget with options", () => guarded(on));
+  describe("a Forget with options", () => optionCases(on));
   describe("the fence that a forgotten record leaves", () => fence(on));
 }
 
@@ -54,7 +54,7 @@ function forgotten(on: () => Harness): void {
   });
 }
 
-function guarded(on: () => Harness): void {
+function optionCases(on: () => Harness): void {
   it.each(PRESENT)("is fenced and returns the record if the given token differs (record: %s)", async (situation) => {
     const subject = await reach(on(), situation);
     const before = await subject.snapshot();

@@ -6,29 +6,29 @@ import { subjectOf } from "../support/subject.ts";
 import type { Harness } from "./harness.ts";
 
 /** Too long for any result field except the body. */
-const LONG = "x".repeat(METADATA_BYTES_MAX);
+const TOO_LONG = "x".repeat(METADATA_BYTES_MAX);
 /** The client sent only the size and the hash of a body that was too large to store. */
 const NOT_SENT = { body: Buffer.alloc(0), unsent: { size: 5_000_000, sha256: Buffer.alloc(32, 9) } };
 
 /** `kept` is the result that Complete receives, and `lacks` the fields that the store must list as omitted. */
-const LACKING = [
-  { what: "metadata", lacks: ["metadata"], kept: result({ metadata: { a: LONG } }) },
+const INCOMPLETE_RESULTS = [
+  { what: "metadata", lacks: ["metadata"], kept: result({ metadata: { a: TOO_LONG } }) },
   {
     what: "a reference, with a separately stored body",
     lacks: ["reference"],
-    kept: result({ body: Buffer.alloc(5000, 7), metadata: { a: "1" }, reference: LONG }),
+    kept: result({ body: Buffer.alloc(5000, 7), metadata: { a: "1" }, reference: TOO_LONG }),
   },
   { what: "a body that was not sent", lacks: [], kept: result({ ...NOT_SENT, reference: "s3://b" }) },
   {
     what: "everything",
     lacks: ["metadata", "reference", "content_type"],
-    kept: result({ ...NOT_SENT, contentType: LONG, metadata: { a: LONG }, reference: LONG }),
+    kept: result({ ...NOT_SENT, contentType: TOO_LONG, metadata: { a: TOO_LONG }, reference: TOO_LONG }),
   },
 ] as const;
 
 /** Results with fields that were omitted because they were too long. */
 export function lackingCases(on: () => Harness): void {
-  describe.each(LACKING)("a result that had to be stored without $what", ({ lacks, kept }) => {
+  describe.each(INCOMPLETE_RESULTS)("a result that had to be stored without $what", ({ lacks, kept }) => {
     it.each([
       ["in time", 0],
       ["late", LEASE],

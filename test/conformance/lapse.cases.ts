@@ -63,10 +63,10 @@ function hold(on: () => Harness): void {
     ["hold", "take_over"],
     ["take_over", "hold"],
     ["hold", "hold"],
-  ] as const)("is unresolved if the lapsed attempt's policy is %s and the Begin's is %s", async (lapsed, inHand) => {
+  ] as const)("is unresolved if the lapsed attempt's policy is %s and the Begin's is %s", async (lapsed, requested) => {
     const subject = await reach(on(), "with a lapsed lease", { lapsePolicy: lapsed });
     const before = await subject.snapshot();
-    const outcome = narrow("unresolved", await subject.begin({ lapsePolicy: inHand }));
+    const outcome = narrow("unresolved", await subject.begin({ lapsePolicy: requested }));
     expect(outcome.record).toMatchObject({ state: "in_progress", token: subject.token, attempts: 1 });
     expect(await subject.state()).toBe("unknown");
     expect(await subject.snapshot()).toEqual(before);

@@ -36,12 +36,12 @@ export function leaseRaceCases(on: On): void {
       const resource = resourceOf(on);
       const first = await resource.hold();
       const leaseId = uniqueId();
-      const [, taken, next] = await Promise.all([
+      const [, forced, next] = await Promise.all([
         resource.release(first),
         resource.force(),
         resource.acquire({ leaseId }).catch(() => undefined), // votes may be split
       ]);
-      if (next?.kind !== "acquired" || taken.kind !== "not_held") continue;
+      if (next?.kind !== "acquired" || forced.kind !== "not_held") continue;
       expect((await resource.renew({ leaseId, token: next.token })).kind).toBe("renewed");
     }
   });

@@ -11,7 +11,7 @@ import { leaseRaceCases } from "./lease-race.cases.ts";
 // caller's lease. Checking a token reports whether it is still the resource's latest one (`current`) or not (`stale`).
 
 /** In ms. Short enough to wait for on a real clock, and long enough for a busy machine. */
-const SHORT = 1500;
+const SHORT_TTL_MS = 1500;
 
 export function leaseConformance(name: string, open: () => Promise<LeaseHarness>): void {
   describe(`leases on ${name}`, () => {
@@ -25,15 +25,15 @@ export function leaseConformance(name: string, open: () => Promise<LeaseHarness>
     });
     afterAll(async () => harness?.close());
 
-    holdingCases(on);
-    endingCases(on);
-    fenceCases(on);
-    lookingCases(on);
+    acquireAndRenewCases(on);
+    expiryAndReleaseCases(on);
+    tokenCheckCases(on);
+    inspectionCases(on);
     leaseRaceCases(on);
   });
 }
 
-function holdingCases(on: On): void {
+function acquireAndRenewCases(on: On): void {
   it("grants a free resource with a validity between half and all of the TTL", async () => {
     const { validityMs } = await resourceOf(on).hold();
     expect(validityMs).toBeLessThan(LONG);
@@ -61,7 +61,7 @@ function holdingCases(on: On): void {
     expect(outcomes.filter(({ kind }) => kind === "acquired").length).toBeLessThanOrEqual(1);
     // On several nodes, a split vote can leave the lease free. The next uncontended caller then gets it.
     const free = outcomes.every(({ kind }) => kind === "busy");
-    if (free) await on().pass(SHORT);
+    if (free) await on().pass(SHORT_TTL_MS);
     expect((await resource.acquire()).kind).toBe(free ? "acquired" : "busy");
   });
 
@@ -76,10 +76,10 @@ function holdingCases(on: On): void {
 
   it("extends a lease on renewal, and never shortens it", async () => {
     const resource = resourceOf(on);
-    const held = await resource.hold({ ttlMs: 4 * SHORT });
+    const held = await resource.hold({ ttlMs: 4 * SHORT_TTL_MS });
     const longer = narrow("renewed", await resource.renew(held, LONG));
     expect(longer.validityMs).toBeGreaterThan(LONG / 2);
-    const shorter = narrow("renewed", await resource.renew(held, SHORT));
+    const shorter = narrow("renewed", await resource.renew(held, SHORT_TTL_MS));
     expect(shorter.validityMs).toBeGreaterThan(LONG / 2);
   });
 
@@ -96,11 +96,11 @@ function holdingCases(on: On): void {
   });
 }
 
-function endingCases(on: On): void {
+function expiryAndReleaseCases(on: On): void {
   it("grants an expired lease to the next caller with a higher token; the old holder has lost it", async () => {
     const resource = resourceOf(on);
-    const first = await resource.hold({ ttlMs: SHORT });
-    await on().pass(2 * SHORT);
+    const first = await resource.hold({ ttlMs: SHORT_TTL_MS });
+    await on().pass(2 * SHORT_TTL_MS);
     expect(await resource.renew(first)).toEqual({ kind: "lost" });
     const second = await resource.hold();
     expect(second.token).toBeGreaterThan(first.token);
@@ -111,8 +111,8 @@ function endingCases(on: On): void {
 
   it("issues a higher token for the same lease id after expiry", async () => {
     const resource = resourceOf(on);
-    const first = await resource.hold({ ttlMs: SHORT });
-    await on().pass(2 * SHORT);
+    const first = await resource.hold({ ttlMs: SHORT_TTL_MS });
+    await on().pass(2 * SHORT_TTL_MS);
     const second = await resource.hold({ leaseId: first.leaseId });
     expect(second.token).toBeGreaterThan(first.token);
     expect(await resource.renew(first)).toEqual({ kind: "lost" });
@@ -167,7 +167,7 @@ function endingCases(on: On): void {
   });
 }
 
-function fenceCases(on: On): void {
+function tokenCheckCases(on: On): void {
   it("reports the latest token as current even after release, and earlier tokens as stale", async () => {
     const resource = resourceOf(on);
     const first = await resource.hold();
@@ -197,15 +197,15 @@ function fenceCases(on: On): void {
   });
 }
 
-function lookingCases(on: On): void {
+function inspectionCases(on: On): void {
   it("inspects a held lease, and finds none after it expires", async () => {
     const resource = resourceOf(on);
     expect(await on().leases.inspect(resource.at)).toBeUndefined();
-    const { token } = await resource.hold({ owner: "worker-7", ttlMs: SHORT });
+    const { token } = await resource.hold({ owner: "worker-7", ttlMs: SHORT_TTL_MS });
     const held = await on().leases.inspect(resource.at);
     expect(held).toMatchObject({ ...resource.at, owner: "worker-7", token });
-    expect(held?.leftMs).toBeLessThanOrEqual(SHORT);
-    await on().pass(2 * SHORT);
+    expect(held?.leftMs).toBeLessThanOrEqual(SHORT_TTL_MS);
+    await on().pass(2 * SHORT_TTL_MS);
     expect(await on().leases.inspect(resource.at)).toBeUndefined();
   });
 
@@ -214,8 +214,8 @@ function lookingCases(on: On): void {
     const held = new Set<string>();
     for (let n = 0; n < 5; n++) {
       const resource = resourceOf(on, { namespace });
-      const proof = await resource.hold();
-      if (n === 4) await resource.release(proof);
+      const lease = await resource.hold();
+      if (n === 4) await resource.release(lease);
       else held.add(resource.at.resource);
     }
     const listed: string[] = [];

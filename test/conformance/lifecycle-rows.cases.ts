@@ -27,15 +27,15 @@ function given(situations: readonly Situation[], call: Call, begun: Way["begun"]
   return situations.map((is) => ({ is, call, begun }));
 }
 
-const ONE = { fingerprints: [fingerprint("A")] };
-const ANOTHER = { fingerprints: [fingerprint("B")] };
+const FIRST_REQUEST = { fingerprints: [fingerprint("A")] };
+const OTHER_REQUEST = { fingerprints: [fingerprint("B")] };
 const OTHER_RESULT = { result: result({ body: Buffer.from("another") }) };
 
 const ABSENT = ["never begun", "expired", "lost"] as const;
 const FINISHED = ["succeeded", "failed", "resolved as succeeded"] as const;
 const DEAD_LETTERED = ["dead-lettered after a lapse", "dead-lettered after a failure"] as const;
 const ENDED = [...FINISHED, ...DEAD_LETTERED, "backing off", "resolved to be retried"] as const;
-const ANOTHERS = ["taken over", "finished by the next attempt", "forgotten"] as const;
+const TOKEN_OUTDATED = ["taken over", "finished by the next attempt", "forgotten"] as const;
 
 const begin =
   (parts: Parameters<Subject["begin"]>[0] = {}): Call =>
@@ -55,9 +55,9 @@ const resolve =
     subject.resolve({ token: subject.token, ...parts });
 
 const BEGIN: Readonly<Record<string, readonly Way[]>> = {
-  "begin-new": given([...ABSENT, "forgotten"], begin(ANOTHER), ONE),
-  "begin-corrected": given(["released"], begin(ANOTHER), ONE),
-  "begin-mismatch": given(["with a live lease", "with a lapsed lease", ...ENDED], begin(ANOTHER), ONE),
+  "begin-new": given([...ABSENT, "forgotten"], begin(OTHER_REQUEST), FIRST_REQUEST),
+  "begin-corrected": given(["released"], begin(OTHER_REQUEST), FIRST_REQUEST),
+  "begin-mismatch": given(["with a live lease", "with a lapsed lease", ...ENDED], begin(OTHER_REQUEST), FIRST_REQUEST),
   "begin-body-gone": given(["succeeded, its body gone"], begin()),
   "begin-finished": given(FINISHED, begin()),
   "begin-repeated": given(["with a live lease"], begin({ attemptId: "mine" }), { attemptId: "mine" }),
@@ -73,7 +73,7 @@ const BEGIN: Readonly<Record<string, readonly Way[]>> = {
   ],
   "begin-lapsed": given(["with a lapsed lease"], begin()),
   "begin-backing-off": given(["backing off"], begin()),
-  "begin-again": given(["released", "resolved to be retried"], begin(ONE), ONE),
+  "begin-again": given(["released", "resolved to be retried"], begin(FIRST_REQUEST), FIRST_REQUEST),
 };
 
 const COMPLETE: Readonly<Record<string, readonly Way[]>> = {
@@ -88,7 +88,7 @@ const COMPLETE: Readonly<Record<string, readonly Way[]>> = {
     ...given(["succeeded", "resolved as succeeded"], complete(OTHER_RESULT)),
     ...given(["failed"], complete()),
   ],
-  "complete-fenced": given([...ANOTHERS.slice(0, 2), "lost, and finished by the attempt before"], complete()),
+  "complete-fenced": given([...TOKEN_OUTDATED.slice(0, 2), "lost, and finished by the attempt before"], complete()),
   "complete-forgotten": given(["forgotten"], complete()),
   "complete-restored": given(["lost"], complete()),
   "complete-unknown": given(["never begun", "expired", "gone without a trace"], complete()),
@@ -99,7 +99,7 @@ const COMPLETE: Readonly<Record<string, readonly Way[]>> = {
     [...FINISHED, "released", "resolved to be retried", "dead-lettered after a lapse"],
     retryable,
   ),
-  "retryable-fenced": given(ANOTHERS, retryable),
+  "retryable-fenced": given(TOKEN_OUTDATED, retryable),
   "retryable-unknown": given(ABSENT, retryable),
 };
 
@@ -110,12 +110,12 @@ const WHILE_RUNNING: Readonly<Record<string, readonly Way[]>> = {
     subject.checkpoint(subject.token, { step: 1n }),
   ),
   "renew-ended": given([...ENDED, "released"], renew),
-  "renew-fenced": given(ANOTHERS, renew),
+  "renew-fenced": given(TOKEN_OUTDATED, renew),
   "renew-unknown": given(ABSENT, renew),
   "release-running": given(["with a live lease", "with a lapsed lease"], release),
   "release-repeated": given(["released"], release),
   "release-ended": given(ENDED, release),
-  "release-fenced": given(ANOTHERS, release),
+  "release-fenced": given(TOKEN_OUTDATED, release),
   "release-unknown": given(ABSENT, release),
 };
 
@@ -153,8 +153,8 @@ function rowCases(on: () => Harness, { name, answers, leaves }: DecisionRow, way
   const [stored = ""] = leaves.split(":");
   const states = stored === "no record" ? ["ABSENT"] : wordsIn(stored);
   for (const [column, words] of answers) {
-    const asked = column === "Outcome" ? "" : `${column} `;
-    it.each(ways)(`${name}: ${asked}${words.join(", ")} (record: $is)`, async ({ is, call, begun }) => {
+    const prefix = column === "Outcome" ? "" : `${column} `;
+    it.each(ways)(`${name}: ${prefix}${words.join(", ")} (record: $is)`, async ({ is, call, begun }) => {
       const subject = await reach(on(), is, begun);
       await on().advance(1); // a renewal at the same timestamp would change nothing
       const before = await subject.snapshot();

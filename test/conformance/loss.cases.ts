@@ -23,9 +23,9 @@ import type { Harness } from "./harness.ts";
 /** Records that the store has lost, and completions that restore them. */
 export function lossCases(on: () => Harness): void {
   describe("a final completion of a lost record", () => restored(on));
-  describe("a final completion without a matching attempt or a matching data loss", () => stray(on));
+  describe("a final completion without a matching attempt or a matching data loss", () => unmatchedCases(on));
   describe("the range of tokens for which a completion restores a record", () => timeWindow(on));
-  describe("a Begin after a loss", () => begun(on));
+  describe("a Begin after a loss", () => beginAfterLossCases(on));
 }
 
 const ABSENT: readonly Situation[] = ["lost", "expired", "never begun"];
@@ -112,7 +112,7 @@ function restored(on: () => Harness): void {
 }
 
 /** A Complete whose Begin was at a different address, with no data loss involved. */
-function stray(on: () => Harness): void {
+function unmatchedCases(on: () => Harness): void {
   it("returns not_found at an unused address, and stores nothing", async () => {
     const mine = await reach(on(), "with a live lease");
     const elsewhere = subjectOf(on());
@@ -244,7 +244,7 @@ function timeWindow(on: () => Harness): void {
   });
 }
 
-function begun(on: () => Harness): void {
+function beginAfterLossCases(on: () => Harness): void {
   it.each(["with a live lease", "with a lapsed lease", "backing off", "released", "succeeded", "forgotten"] as const)(
     "starts the first attempt of a new record with a higher token (lost record: %s)",
     async (situation) => {

@@ -13,7 +13,7 @@ export function orderingAttemptCases(on: () => Harness): void {
   describe("a stream that runs one attempt at a time", () => oneAtATime(on));
   describe("a failure in a stream", () => failures(on));
   describe("an event with a higher epoch", () => epochs(on));
-  describe("a Begin, which checks the key's record before the sequence number,", () => identity(on));
+  describe("a Begin, which checks the key's record before the sequence number,", () => recordBeforeSequenceCases(on));
 }
 
 function oneAtATime(on: () => Harness): void {
@@ -199,7 +199,7 @@ function epochs(on: () => Harness): void {
   });
 }
 
-function identity(on: () => Harness): void {
+function recordBeforeSequenceCases(on: () => Harness): void {
   it("replays a finished record instead of reporting it as stale", async () => {
     const stream = streamOf(on(), "strict_next");
     await stream.commit(1n);

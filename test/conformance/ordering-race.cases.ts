@@ -18,7 +18,7 @@ export function orderingRaceCases(on: () => Harness): void {
       const numbers = Array.from({ length: ITEMS }, (_, n) => FIRST + BigInt(n));
       const queue = shuffled([...numbers, ...numbers]);
       const committed: bigint[] = [];
-      const givenBack = new Set<bigint>();
+      const released = new Set<bigint>();
       let deliveries = 0;
 
       const deliver = async (number: bigint): Promise<"done" | "nack"> => {
@@ -27,8 +27,8 @@ export function orderingRaceCases(on: () => Harness): void {
         if (begun.kind === "replay" || begun.kind === "stale") return "done";
         if (begun.kind !== "started") return "nack";
         const { token } = begun.record;
-        if (number % 10n === 0n && !givenBack.has(number)) {
-          givenBack.add(number);
+        if (number % 10n === 0n && !released.has(number)) {
+          released.add(number);
           await effect.release(token);
           return "nack";
         }
@@ -46,7 +46,7 @@ export function orderingRaceCases(on: () => Harness): void {
       await Promise.all(Array.from({ length: WORKERS }, work));
       expect(committed).toEqual(numbers);
       expect(await stream.read()).toMatchObject({ last: numbers.at(-1), reservation: undefined });
-      expect(givenBack.size).toBe(ITEMS / 10);
+      expect(released.size).toBe(ITEMS / 10);
     });
   });
 }

@@ -10,7 +10,7 @@ import type { Harness } from "./harness.ts";
 /** How the redelivery of a finished event affects its stream. */
 export function orderingReplayCases(on: () => Harness): void {
   describe("a stream whose finished events are delivered again", () => catchingUp(on));
-  describe("the replay of a finished event", () => standingStill(on));
+  describe("the replay of a finished event", () => unchangedStreamCases(on));
 }
 
 const REPLAY = { kind: "replay" };
@@ -109,7 +109,7 @@ function catchingUp(on: () => Harness): void {
   });
 }
 
-function standingStill(on: () => Harness): void {
+function unchangedStreamCases(on: () => Harness): void {
   it("does not move the stream if its sequence number is already passed or is beyond the next", async () => {
     const stream = streamOf(on(), "strict_next");
     for (const sequence of [1n, 2n, 3n]) await stream.commit(sequence);

@@ -16,7 +16,7 @@ const PAGE = "docs/reference/streams.md";
 const EPOCH = 2n;
 
 type ByMode = Readonly<Record<OrderingMode, bigint>>;
-const everywhere = (place: bigint): ByMode => ({
+const inEveryMode = (place: bigint): ByMode => ({
   ...{ strict_next: place, monotonic: place, last_write_wins: place, exact: place },
 });
 /** The sequence numbers that attempts hold in the page's examples. */
@@ -26,10 +26,10 @@ const LATER: ByMode = { strict_next: 6n, monotonic: 7n, last_write_wins: 7n, exa
 /** The sequence number that a stream accepts next. */
 const NEXT: ByMode = { strict_next: 5n, monotonic: 5n, last_write_wins: 5n, exact: 4n };
 /** The first sequence number of a stream or an epoch. */
-const INITIAL: ByMode = { ...everywhere(1n), exact: 0n };
+const INITIAL: ByMode = { ...inEveryMode(1n), exact: 0n };
 
 /** An event that arrives at a stream. */
-interface Turn {
+interface Arrival {
   /**
    * The stream's initial state. By default it is at sequence 4, with no running attempt. Otherwise an attempt holds
    * the number in HELD, a reset has revoked that attempt's reservation, its lease has lapsed, or the stream is new.
@@ -41,26 +41,26 @@ interface Turn {
   readonly key?: string;
 }
 
-const TURNS: Readonly<Record<string, Turn>> = {
+const ARRIVALS: Readonly<Record<string, Arrival>> = {
   "order-old-epoch": { sequence: NEXT, parts: { epoch: 1n } },
   "order-new-epoch": { sequence: INITIAL, parts: { epoch: 3n } },
-  "order-next": { sequence: everywhere(5n) },
-  "order-ahead": { sequence: everywhere(6n) },
-  "order-current": { sequence: everywhere(4n) },
-  "order-tie": { sequence: everywhere(4n), parts: { tiebreak: 1n } },
-  "order-passed": { sequence: everywhere(3n) },
+  "order-next": { sequence: inEveryMode(5n) },
+  "order-ahead": { sequence: inEveryMode(6n) },
+  "order-current": { sequence: inEveryMode(4n) },
+  "order-tie": { sequence: inEveryMode(4n), parts: { tiebreak: 1n } },
+  "order-passed": { sequence: inEveryMode(3n) },
   "held-same": { found: "held", sequence: HELD },
   "held-later": { found: "held", sequence: LATER },
-  "held-earlier": { found: "held", sequence: everywhere(5n) },
+  "held-earlier": { found: "held", sequence: inEveryMode(5n) },
   "held-new-epoch": { found: "held", sequence: INITIAL, parts: { epoch: 3n } },
   "held-revoked": { found: "revoked", sequence: NEXT },
   "lapsed-own": { found: "lapsed", sequence: HELD, key: "holder" },
   "lapsed-same": { found: "lapsed", sequence: HELD },
   "lapsed-later": { found: "lapsed", sequence: LATER },
-  "lapsed-earlier": { found: "lapsed", sequence: everywhere(5n) },
+  "lapsed-earlier": { found: "lapsed", sequence: inEveryMode(5n) },
   "unknown-initial": { found: "unknown", sequence: INITIAL, parts: { onUnknownStream: "require_initial" } },
-  "unknown-required": { found: "unknown", sequence: everywhere(3n), parts: { onUnknownStream: "require_initial" } },
-  "unknown-adopted": { found: "unknown", sequence: everywhere(3n), parts: { onUnknownStream: "adopt" } },
+  "unknown-required": { found: "unknown", sequence: inEveryMode(3n), parts: { onUnknownStream: "require_initial" } },
+  "unknown-adopted": { found: "unknown", sequence: inEveryMode(3n), parts: { onUnknownStream: "adopt" } },
 };
 
 /** Checks every row of the page's decision tables: the call's outcome, and its effect on the stream. */
@@ -68,18 +68,18 @@ export function orderingRowCases(on: () => Harness): void {
   describe(PAGE, () => {
     const rows = decisionRows(PAGE);
     it("has a test for each row of its decision tables, and a row for each test", () => {
-      expect(rows.map(({ name }) => name).sort()).toEqual([...Object.keys(TURNS), ...Object.keys(MOVES)].sort());
+      expect(rows.map(({ name }) => name).sort()).toEqual([...Object.keys(ARRIVALS), ...Object.keys(MOVES)].sort());
     });
     for (const row of rows) {
-      const turn = TURNS[row.name];
-      if (turn !== undefined) turnCases(on, row, turn);
+      const turn = ARRIVALS[row.name];
+      if (turn !== undefined) arrivalCases(on, row, turn);
       moveCases(on, row, MOVES[row.name] ?? []);
     }
   });
 }
 
 /** Checks an arriving event in each mode. */
-function turnCases(on: () => Harness, { name, answers }: DecisionRow, turn: Turn): void {
+function arrivalCases(on: () => Harness, { name, answers }: DecisionRow, turn: Arrival): void {
   for (const [column, words] of answers) {
     const mode = column.toLowerCase() as OrderingMode; // the headings are the API's mode names
     it(`${name}: ${words.join(", ")} in ${column}`, async () => {
@@ -97,7 +97,7 @@ function turnCases(on: () => Harness, { name, answers }: DecisionRow, turn: Turn
 }
 
 /** Sets up a stream in the initial state that the page's tables assume. */
-async function found(harness: Harness, mode: OrderingMode, how: Turn["found"]) {
+async function found(harness: Harness, mode: OrderingMode, how: Arrival["found"]) {
   const stream = streamOf(harness, mode);
   if (how === "unknown") return stream;
   await stream.reset(undefined, 3n, EPOCH);

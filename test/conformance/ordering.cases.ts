@@ -8,7 +8,7 @@ import type { Harness } from "./harness.ts";
 // mode last_write_wins the sequence number is a timestamp, and the tiebreak is a second number that orders equal
 // timestamps.
 
-const HIGHEST_PLACE = 2n ** 64n - 2n;
+const HIGHEST_SEQUENCE = 2n ** 64n - 2n;
 
 /** Which sequence numbers may start, in each mode. */
 export function orderingCases(on: () => Harness): void {
@@ -31,7 +31,7 @@ function strictNext(on: () => Harness): void {
     expect(await stream.last()).toBe(2n);
   });
 
-  it.each([2n ** 32n - 1n, 2n ** 53n - 1n, 2n ** 63n - 1n, HIGHEST_PLACE - 2n])(
+  it.each([2n ** 32n - 1n, 2n ** 53n - 1n, 2n ** 63n - 1n, HIGHEST_SEQUENCE - 2n])(
     "continues counting from %d",
     async (last) => {
       const stream = streamOf(on(), "strict_next");
@@ -108,7 +108,7 @@ function monotonic(on: () => Harness): void {
     expect(await newer.begin()).toMatchObject({ kind: "stream_busy", leaseLeftMs: LEASE });
     await on().advance(LEASE);
     expect(await oldest.begin()).toMatchObject({ kind: "stream_busy", leaseLeftMs: 0 });
-    const passing = await newer.start();
+    const overtaking = await newer.start();
     expect(await older.renew(lapsed.record.token)).toMatchObject({ kind: "fenced" });
     expect(await older.checkpoint(lapsed.record.token)).toMatchObject({ kind: "fenced" });
     expect(await older.complete(lapsed.record.token)).toMatchObject({
@@ -117,7 +117,7 @@ function monotonic(on: () => Harness): void {
     });
     expect(await older.begin()).toMatchObject({ kind: "replay" });
     expect(await stream.read()).toMatchObject({ last: 1n, reservation: { sequence: 6n } });
-    await newer.complete(passing.record.token);
+    await newer.complete(overtaking.record.token);
     expect(await stream.last()).toBe(6n);
   });
 }
@@ -156,9 +156,12 @@ function exact(on: () => Harness): void {
 
   it("can count up to the highest version, 2^64 - 1", async () => {
     const stream = streamOf(on(), "exact");
-    await stream.commit(HIGHEST_PLACE, { onUnknownStream: "adopt" });
-    expect(await stream.last()).toBe(HIGHEST_PLACE + 1n);
-    expect(await stream.effect(3n).begin()).toMatchObject({ kind: "conflict", expectedSequence: HIGHEST_PLACE + 1n });
+    await stream.commit(HIGHEST_SEQUENCE, { onUnknownStream: "adopt" });
+    expect(await stream.last()).toBe(HIGHEST_SEQUENCE + 1n);
+    expect(await stream.effect(3n).begin()).toMatchObject({
+      kind: "conflict",
+      expectedSequence: HIGHEST_SEQUENCE + 1n,
+    });
   });
 
   it("is busy for a second caller that expects the same version", async () => {

@@ -11,7 +11,7 @@ const CALLERS = 64;
 export function raceCases(on: () => Harness): void {
   describe("concurrent Begins", () => begins(on));
   describe("concurrent completions", () => completions(on));
-  describe("a race between", () => contradictions(on));
+  describe("a race between", () => conflictingCallCases(on));
 }
 
 function tally(outcomes: readonly { readonly kind: string }[]): Record<string, number> {
@@ -20,7 +20,7 @@ function tally(outcomes: readonly { readonly kind: string }[]): Record<string, n
   return counts;
 }
 
-function callers<Outcome>(count: number, call: (n: number) => Promise<Outcome>): Promise<Outcome[]> {
+function concurrently<Outcome>(count: number, call: (n: number) => Promise<Outcome>): Promise<Outcome[]> {
   return Promise.all(Array.from({ length: count }, (_, n) => call(n)));
 }
 
@@ -31,7 +31,7 @@ function startedOf(outcomes: readonly BeginOutcome[]) {
 function begins(on: () => Harness): void {
   it("of one address start exactly one attempt", async () => {
     const subject = subjectOf(on());
-    const outcomes = await callers(CALLERS, () => subject.begin());
+    const outcomes = await concurrently(CALLERS, () => subject.begin());
     expect(tally(outcomes)).toEqual({ started: 1, in_progress: CALLERS - 1 });
     const [winner] = startedOf(outcomes);
     expect(await subject.read()).toMatchObject({ token: winner?.record.token, attempts: 1 });
@@ -39,7 +39,7 @@ function begins(on: () => Harness): void {
 
   it("with the same attempt id start one attempt, and all of them return that attempt", async () => {
     const subject = subjectOf(on());
-    const started = startedOf(await callers(CALLERS, () => subject.begin({ attemptId: "same" })));
+    const started = startedOf(await concurrently(CALLERS, () => subject.begin({ attemptId: "same" })));
     expect(started).toHaveLength(CALLERS);
     expect(started.filter(({ resumed }) => !resumed)).toHaveLength(1);
     expect(new Set(started.map(({ record }) => record.token)).size).toBe(1);
@@ -47,7 +47,7 @@ function begins(on: () => Harness): void {
 
   it("with three attempt ids start one attempt, and return it only to Begins with the winning id", async () => {
     const subject = subjectOf(on());
-    const outcomes = await callers(30, (n) => subject.begin({ attemptId: `attempt-${n % 3}` }));
+    const outcomes = await concurrently(30, (n) => subject.begin({ attemptId: `attempt-${n % 3}` }));
     const started = startedOf(outcomes);
     expect(tally(outcomes)).toEqual({ started: 10, in_progress: 20 });
     expect(new Set(started.map(({ record }) => record.attemptId)).size).toBe(1);
@@ -57,26 +57,26 @@ function begins(on: () => Harness): void {
     "start exactly one attempt, with a higher token (record: %s)",
     async (situation: Situation) => {
       const subject = await reach(on(), situation);
-      const outcomes = await callers(CALLERS, () => subject.begin());
+      const outcomes = await concurrently(CALLERS, () => subject.begin());
       expect(tally(outcomes)).toEqual({ started: 1, in_progress: CALLERS - 1 });
       expect(startedOf(outcomes)[0]?.record.token).toBeGreaterThan(subject.token);
     },
   );
 
   it("of 10 000 addresses start exactly 10 000 attempts", { timeout: 120_000 }, async () => {
-    const outcomes = await callers(10_000, () => subjectOf(on()).begin());
+    const outcomes = await concurrently(10_000, () => subjectOf(on()).begin());
     expect(tally(outcomes)).toEqual({ started: 10_000 });
   });
 
   it("of 64 addresses by 64 callers each start one attempt per address", { timeout: 120_000 }, async () => {
     const subjects = Array.from({ length: CALLERS }, () => subjectOf(on()));
-    const outcomes = await callers(CALLERS * CALLERS, (n) => (subjects[n % CALLERS] ?? subjectOf(on())).begin());
+    const outcomes = await concurrently(CALLERS * CALLERS, (n) => (subjects[n % CALLERS] ?? subjectOf(on())).begin());
     expect(tally(outcomes)).toEqual({ started: CALLERS, in_progress: CALLERS * (CALLERS - 1) });
   });
 
   it("of one stream get distinct tokens", async () => {
     const scope = { stream: `s-${on().nowUs()}`, namespace: "race" };
-    const started = startedOf(await callers(CALLERS, () => subjectOf(on(), scope).begin()));
+    const started = startedOf(await concurrently(CALLERS, () => subjectOf(on(), scope).begin()));
     expect(new Set(started.map(({ record }) => record.token)).size).toBe(CALLERS);
   });
 
@@ -84,7 +84,7 @@ function begins(on: () => Harness): void {
     const subject = subjectOf(on());
     const tokens: bigint[] = [];
     for (let round = 0; round < 50; round++) {
-      const started = startedOf(await callers(8, () => subject.begin()));
+      const started = startedOf(await concurrently(8, () => subject.begin()));
       expect(started).toHaveLength(1);
       const token = started[0]?.record.token ?? 0n;
       tokens.push(token);
@@ -99,7 +99,7 @@ function begins(on: () => Harness): void {
 function completions(on: () => Harness): void {
   it("with the same result store it once and report no difference", async () => {
     const subject = await reach(on(), "with a live lease");
-    const outcomes = await callers(2, () => subject.complete(subject.token));
+    const outcomes = await concurrently(2, () => subject.complete(subject.token));
     expect(tally(outcomes)).toEqual({ stored: 1, already_stored: 1 });
     expect(outcomes.find(({ kind }) => kind === "already_stored")).toMatchObject({ differs: false });
   });
@@ -122,7 +122,7 @@ function completions(on: () => Harness): void {
     const subject = await reach(on(), "with a live lease");
     await subject.finish(subject.token, { result: result({ body: Buffer.from("first") }) });
     const before = await subject.snapshot();
-    const outcomes = await callers(1000, (n) => {
+    const outcomes = await concurrently(1000, (n) => {
       const kind = n % 2 === 0 ? "succeeded" : "failed";
       return subject.complete(subject.token, { kind, result: result({ body: Buffer.from(`second ${n}`) }) });
     });
@@ -133,7 +133,7 @@ function completions(on: () => Harness): void {
 
   it("with a thousand different results store one result, and all of them return that result", async () => {
     const subject = await reach(on(), "with a live lease");
-    const outcomes = await callers(1000, (n) =>
+    const outcomes = await concurrently(1000, (n) =>
       subject.complete(subject.token, { result: result({ body: Buffer.from(`result ${n}`) }) }),
     );
     expect(tally(outcomes)).toEqual({ stored: 1, already_stored: 999 });
@@ -142,7 +142,7 @@ function completions(on: () => Harness): void {
   });
 }
 
-function contradictions(on: () => Harness): void {
+function conflictingCallCases(on: () => Harness): void {
   it("a late Complete and a takeover ends with the record either finished or taken over", async () => {
     for (let round = 0; round < 20; round++) {
       const subject = await reach(on(), "with a lapsed lease");

@@ -4,7 +4,7 @@ import { reach, type Situation } from "../support/situations.ts";
 import { bodyOf, narrow, resultOf } from "../support/subject.ts";
 import type { Harness } from "./harness.ts";
 
-const SETTLED_BY_NOBODY: readonly Situation[] = [
+const RESOLVABLE: readonly Situation[] = [
   ...(["with a lapsed lease", "backing off", "released", "resolved to be retried"] as const),
   ...(["dead-lettered after a lapse", "dead-lettered after a failure"] as const),
 ];
@@ -13,13 +13,13 @@ const SETTLED_BY_NOBODY: readonly Situation[] = [
 export function resolveCases(on: () => Harness): void {
   describe("a Resolve with the resolution", () => outcomes(on));
   describe("a Resolve with the resolution retry", () => retry(on));
-  describe("a Resolve as succeeded or failed", () => finalWord(on));
+  describe("a Resolve as succeeded or failed", () => finalResolutionCases(on));
 }
 
 function outcomes(on: () => Harness): void {
   const resolutions = ["succeeded", "failed", "retry"] as const;
   for (const resolution of resolutions) {
-    it.each(SETTLED_BY_NOBODY)(`${resolution} is applied (record: %s)`, async (situation) => {
+    it.each(RESOLVABLE)(`${resolution} is applied (record: %s)`, async (situation) => {
       const subject = await reach(on(), situation);
       await on().advance(1);
       const outcome = narrow("resolved", await subject.resolve({ resolution, token: subject.token }));
@@ -51,7 +51,7 @@ function outcomes(on: () => Harness): void {
       },
     );
 
-    it.each(SETTLED_BY_NOBODY)(`${resolution} is rejected if the record's token differs: %s`, async (situation) => {
+    it.each(RESOLVABLE)(`${resolution} is rejected if the record's token differs: %s`, async (situation) => {
       const subject = await reach(on(), situation);
       const before = await subject.snapshot();
       for (const token of [subject.token - 1n, subject.token + 1n, 1n, HIGHEST_TOKEN]) {
@@ -106,7 +106,7 @@ function retry(on: () => Harness): void {
   });
 }
 
-function finalWord(on: () => Harness): void {
+function finalResolutionCases(on: () => Harness): void {
   it("stores the operator's result, which later Begins replay", async () => {
     const subject = await reach(on(), "with a lapsed lease");
     const kept = result({ body: Buffer.from("as the bank says"), metadata: { by: "ops" }, contentType: "text/plain" });

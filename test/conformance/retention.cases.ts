@@ -12,7 +12,7 @@ import type { Harness } from "./harness.ts";
 export function retentionCases(on: () => Harness): void {
   describe("the retention of a result", () => results(on));
   describe("the retention of a tombstone", () => tombstones(on));
-  describe("a result", () => omitted(on));
+  describe("a result", () => resultBodyCases(on));
   describe("the retention of an unfinished record", () => unfinished(on));
 }
 
@@ -22,8 +22,8 @@ function results(on: () => Harness): void {
     async (size) => {
       const subject = await reach(on(), "with a live lease");
       const { body } = sized(size);
-      const told = { contentType: "application/json", metadata: { a: "1" }, reference: "s3://b/1" };
-      const kept = result({ ...told, body: body ?? Buffer.alloc(0) });
+      const fields = { contentType: "application/json", metadata: { a: "1" }, reference: "s3://b/1" };
+      const kept = result({ ...fields, body: body ?? Buffer.alloc(0) });
       await subject.finish(subject.token, { result: kept });
       await on().advance(RETENTION.result - 1);
       const before = narrow("replay", await subject.begin());
@@ -35,7 +35,7 @@ function results(on: () => Harness): void {
       const after = narrow("replay", await subject.begin());
       expect(after.record).toMatchObject({ state: "succeeded", token: subject.token });
       expect(resultOf(after)).toMatchObject({
-        ...{ body: undefined, contentType: told.contentType, metadata: [["a", "1"]], reference: told.reference },
+        ...{ body: undefined, contentType: fields.contentType, metadata: [["a", "1"]], reference: fields.reference },
         ...{ bodySize: size, bodySha256: expect.stringMatching(/^0x[0-9a-f]{64}$/) },
       });
       expect(whole).toMatchObject({ bodySize: size });
@@ -125,7 +125,7 @@ function tombstones(on: () => Harness): void {
   });
 }
 
-function omitted(on: () => Harness): void {
+function resultBodyCases(on: () => Harness): void {
   it.each([100, 5000])("is still compared with a repeated Complete after its %i-byte body expired", async (size) => {
     const subject = await reach(on(), "with a live lease");
     const kept = sized(size);

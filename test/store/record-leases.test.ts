@@ -12,7 +12,7 @@ import { openRedis } from "../support/redis-harness.ts";
 import { openReference } from "../support/reference-store.ts";
 import { narrow } from "../support/subject.ts";
 
-function on(open: () => Promise<Harness>): () => Promise<LeaseHarness> {
+function leaseHarnessOn(open: () => Promise<Harness>): () => Promise<LeaseHarness> {
   return async () => {
     const { store, advance, close } = await open();
     return { leases: new RecordLeases(store), pass: advance, close };
@@ -21,11 +21,11 @@ function on(open: () => Promise<Harness>): () => Promise<LeaseHarness> {
 
 leaseConformance(
   "the embedded store",
-  on(() => openEmbedded()),
+  leaseHarnessOn(() => openEmbedded()),
 );
 leaseConformance(
   "one Redis",
-  on(() => openRedis(1)),
+  leaseHarnessOn(() => openRedis(1)),
 );
 
 const AT = { namespace: "default", resource: "nightly" };

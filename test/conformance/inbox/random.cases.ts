@@ -25,7 +25,7 @@ export function randomCases(setUp: SetUp): void {
 /** Returns every outcome, in a form that is equal for all stores. */
 export async function playRandomCalls(harness: InboxHarness, seed: number): Promise<unknown[]> {
   let state = seed;
-  const below = (end: number) => {
+  const randomBelow = (end: number) => {
     state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0;
     return Math.floor((state / 2 ** 32) * end);
   };
@@ -33,9 +33,9 @@ export async function playRandomCalls(harness: InboxHarness, seed: number): Prom
   const claimed = new Map(queues.map((queue) => [queue, [] as string[]]));
   const outcomes: unknown[] = [];
   for (let call = 1; call <= CALLS; call++) {
-    const queue = queues[below(queues.length)] as TestQueue;
-    outcomes.push(await randomCall(queue, claimed.get(queue) ?? [], below));
-    await harness.advance(below(10) === 0 ? CLAIM_MS + 5 : 2 + below(50));
+    const queue = queues[randomBelow(queues.length)] as TestQueue;
+    outcomes.push(await randomCall(queue, claimed.get(queue) ?? [], randomBelow));
+    await harness.advance(randomBelow(10) === 0 ? CLAIM_MS + 5 : 2 + randomBelow(50));
     if (call % CHECK_EVERY === 0) outcomes.push(await checkSource(harness, queues));
   }
   for (const queue of queues) {
@@ -50,21 +50,33 @@ export async function playRandomCalls(harness: InboxHarness, seed: number): Prom
   return outcomes;
 }
 
-async function randomCall(queue: TestQueue, claimed: string[], below: (end: number) => number): Promise<unknown> {
-  const n = below(80);
+async function randomCall(queue: TestQueue, claimed: string[], randomBelow: (end: number) => number): Promise<unknown> {
+  const n = randomBelow(80);
   const limits = { backlogEntries: 50, backlogBytes: 40_000, bodyBytesMax: 2000 };
-  const options = { targets: below(2) === 0 ? TARGETS : [queue.target], limits, order: "newer" } as const;
-  const choice = below(20);
+  const options = { targets: randomBelow(2) === 0 ? TARGETS : [queue.target], limits, order: "newer" } as const;
+  const choice = randomBelow(20);
   if (choice < 8) {
     const place = [{}, { stream: "by arrival" }, { stream: "s", sequence: n }, { stream: "t", sequence: n % 3 }][n % 4];
-    return queue.add(`e${n}`, { ...options, ...place, body: Buffer.alloc(5 * n), digest: below(10) === 0 ? "x" : "y" });
+    return queue.add(`e${n}`, {
+      ...options,
+      ...place,
+      body: Buffer.alloc(5 * n),
+      digest: randomBelow(10) === 0 ? "x" : "y",
+    });
   }
-  if (choice < 10) return queue.replay(`e${n}`, below(2) === 0 ? "" : "run", options);
-  if (choice < 11) return queue.trim({ keepMs: below(100_000), keepBytes: below(30_000) });
-  const results: EntryResult[] = claimed.slice(-1 - below(8)).flatMap((name) => {
-    return below(2) === 0 ? [] : [queue.result(KINDS[below(KINDS.length)] ?? "done", name, below(2000))];
+  if (choice < 10) return queue.replay(`e${n}`, randomBelow(2) === 0 ? "" : "run", options);
+  if (choice < 11) return queue.trim({ keepMs: randomBelow(100_000), keepBytes: randomBelow(30_000) });
+  const results: EntryResult[] = claimed.slice(-1 - randomBelow(8)).flatMap((name) => {
+    return randomBelow(2) === 0
+      ? []
+      : [queue.result(KINDS[randomBelow(KINDS.length)] ?? "done", name, randomBelow(2000))];
   });
-  const request = { results, count: below(5), probe: below(8) === 0, ratePerSecond: below(4) === 0 ? 10 : undefined };
+  const request = {
+    results,
+    count: randomBelow(5),
+    probe: randomBelow(8) === 0,
+    ratePerSecond: randomBelow(4) === 0 ? 10 : undefined,
+  };
   const { claims, applied } = await queue.step(request);
   claimed.push(...claims.map(nameOf));
   return { claims: claims.map(({ entry }) => entry), applied };

@@ -57,9 +57,9 @@ describe("Resolve", () => {
     await wire.advance(LEASE);
     const result = { body: Buffer.from("declined") };
     await wire.client.resolve({ address: at, resolution: "FAILED", reason: "fraud suspected", result });
-    const told = await wire.client.begin({ address: at });
-    expect(told).toMatchObject({ outcome: "REPLAY", record: { state: "FAILED", lastError: "", result } });
-    expect(JSON.stringify(told)).not.toContain("fraud");
+    const response = await wire.client.begin({ address: at });
+    expect(response).toMatchObject({ outcome: "REPLAY", record: { state: "FAILED", lastError: "", result } });
+    expect(JSON.stringify(response)).not.toContain("fraud");
   });
 });
 

@@ -11,7 +11,7 @@ import { beginner, fresh } from "../../support/wire.ts";
 const KIB = 1024;
 const DAY = 86_400_000;
 /** A lone surrogate, which is invalid UTF-8 on the wire. */
-const HALF = "🎉".slice(0, 1);
+const LONE_SURROGATE = "🎉".slice(0, 1);
 const REPLACED = "\ufffd\ufffd\ufffd";
 
 type Complete = (client: Client, request: CompleteRequest) => Promise<CompleteResponse__Output | null | undefined>;
@@ -77,8 +77,12 @@ describe.each(["embedded", "redis"] as const)("on the %s store", (kind) => {
     });
 
     it("is stored with replacement characters for invalid UTF-8", async () => {
-      const result = { metadata: { [`a${HALF}`]: `b${HALF}` }, reference: HALF, contentType: HALF };
-      const { answer, record } = await completed({ kind: "FAILED", result, error: `declined ${HALF}` });
+      const result = {
+        metadata: { [`a${LONE_SURROGATE}`]: `b${LONE_SURROGATE}` },
+        reference: LONE_SURROGATE,
+        contentType: LONE_SURROGATE,
+      };
+      const { answer, record } = await completed({ kind: "FAILED", result, error: `declined ${LONE_SURROGATE}` });
       expect(answer).toMatchObject({ outcome: "STORED", record: { lastError: `declined ${REPLACED}` } });
       expect(record?.result).toMatchObject({
         ...{ metadata: { [`a${REPLACED}`]: `b${REPLACED}` }, reference: REPLACED, contentType: REPLACED },
@@ -97,12 +101,17 @@ describe.each(["embedded", "redis"] as const)("on the %s store", (kind) => {
     it("of kind RETRYABLE has its retry delay capped at 30 days", async () => {
       const { at, token } = await beginner({ client })();
       const request = { address: at, fencingToken: token, kind: "RETRYABLE", retryAfterMs: 99 * DAY } as const;
-      const answer = await complete(client, { ...request, error: HALF });
+      const answer = await complete(client, { ...request, error: LONE_SURROGATE });
       expect(answer).toMatchObject({ outcome: "STORED", retryAfterMs: String(30 * DAY) });
     });
 
     it("is rejected if its address is invalid UTF-8", async () => {
-      const request = { address: fresh({ key: HALF }), fencingToken: 1, kind: "SUCCEEDED", error: HALF } as const;
+      const request = {
+        address: fresh({ key: LONE_SURROGATE }),
+        fencingToken: 1,
+        kind: "SUCCEEDED",
+        error: LONE_SURROGATE,
+      } as const;
       expect(await complete(client, request).catch(() => undefined)).toBeUndefined();
     });
   });

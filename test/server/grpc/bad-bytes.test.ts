@@ -16,18 +16,18 @@ const RESOLVE = "/onceward.v1.AdminService/Resolve";
 const LIST_RECORDS = "/onceward.v1.AdminService/ListRecords";
 const MIB = 1024 * 1024;
 
-const reached: string[] = [];
+const storeCalls: string[] = [];
 let harness: ReferenceHarness;
 let served: Served;
 beforeAll(async () => {
   harness = await openReference();
   served = await serveStore(
     interposed(harness.store, async (call) => {
-      reached.push(call);
+      storeCalls.push(call);
     }),
   );
 });
-afterEach(() => void reached.splice(0));
+afterEach(() => void storeCalls.splice(0));
 afterAll(() => served.stop());
 
 /** The bytes of a `BeginRequest` with this key. */
@@ -54,7 +54,7 @@ describe("text that is not UTF-8", () => {
     const refusal = await refusalOf(served.client.raw(BEGIN, beginBytes(key)));
     expect(refusal.code).toBe("INVALID_ARGUMENT");
     expect(badFields(refusal)).toEqual(["address.key"]);
-    expect(reached).toEqual([]);
+    expect(storeCalls).toEqual([]);
   });
 
   it("is reported in one error that lists every affected field by its proto name", async () => {
@@ -65,7 +65,7 @@ describe("text that is not UTF-8", () => {
     ]);
     const refusal = await refusalOf(served.client.raw(BEGIN, bytes));
     expect(badFields(refusal)).toEqual(["address.namespace", "address.operation", "attempt_id", "fingerprint.json"]);
-    expect(reached).toEqual([]);
+    expect(storeCalls).toEqual([]);
   });
 
   it("is rejected in map keys and values, and an invalid value is reported under its key", async () => {
@@ -77,7 +77,7 @@ describe("text that is not UTF-8", () => {
       expect(refusal.code).toBe("INVALID_ARGUMENT");
       expect(badFields(refusal)).toEqual([field]);
     }
-    expect(reached).toEqual([]);
+    expect(storeCalls).toEqual([]);
   });
 
   it("in a map value is reported under its key, and a long key is truncated at a character boundary", async () => {
@@ -132,7 +132,7 @@ describe("a message", () => {
     const refusal = await refusalOf(served.client.begin({ address: fresh(), fingerprint: { payload } }));
     expect(refusal.code).toBe("RESOURCE_EXHAUSTED");
     expect(refusal.retryInfo).toBeUndefined();
-    expect(reached).toEqual([]);
+    expect(storeCalls).toEqual([]);
   });
 
   it("just below the size limit is accepted", async () => {
@@ -144,7 +144,7 @@ describe("a message", () => {
   it("that is malformed is rejected without a store call", async () => {
     const refusal = await refusalOf(served.client.raw(BEGIN, Buffer.from([0x0a, 0xff, 0xff, 0xff, 0xff])));
     expect(["INTERNAL", "INVALID_ARGUMENT"]).toContain(refusal.code);
-    expect(reached).toEqual([]);
+    expect(storeCalls).toEqual([]);
   });
 
   it("with unknown fields from a later version is accepted", async () => {
@@ -159,7 +159,7 @@ describe("a message", () => {
     const refusal = await refusalOf(served.client.raw(LIST_RECORDS, states));
     expect(refusal.code).toBe("INVALID_ARGUMENT");
     expect(badFields(refusal).every((field) => field.startsWith("states"))).toBe(true);
-    expect(reached).toEqual([]);
+    expect(storeCalls).toEqual([]);
   });
 });
 
@@ -170,7 +170,7 @@ describe("an unknown RPC", () => {
     ["/onceward.v2.IdempotencyService/Begin"],
   ])("is UNIMPLEMENTED: %s", async (path) => {
     expect((await refusalOf(served.client.raw(path, beginBytes("k")))).code).toBe("UNIMPLEMENTED");
-    expect(reached).toEqual([]);
+    expect(storeCalls).toEqual([]);
   });
 });
 
@@ -181,7 +181,7 @@ describe("a Session stream", () => {
     const refusal = refusalIn(answer.error ?? { code: 0, message: "", details: [] });
     expect(refusal.code).toBe("INVALID_ARGUMENT");
     expect(badFields(refusal)).toEqual(["call"]);
-    expect(reached).toEqual([]);
+    expect(storeCalls).toEqual([]);
     expect((await session.call({ get: { address: fresh() } })).get).toEqual({ found: false, record: null });
     expect(await session.halfClose()).toMatchObject({ code: "OK" });
   });
@@ -190,6 +190,6 @@ describe("a Session stream", () => {
     const session = openSession(served.client);
     const begin = { address: fresh(), fingerprint: { payload: Buffer.alloc(5 * MIB) } };
     await expect(session.call({ begin })).rejects.toThrow("RESOURCE_EXHAUSTED");
-    expect(reached).toEqual([]);
+    expect(storeCalls).toEqual([]);
   });
 });

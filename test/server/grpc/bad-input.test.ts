@@ -8,19 +8,19 @@ import { type Served, serveStore } from "../../support/sidecar.ts";
 import { fresh } from "../../support/wire.ts";
 
 /** Calls that reached the store. No test in this file may cause one. */
-const reached: string[] = [];
+const storeCalls: string[] = [];
 let served: Served;
 let client: Client;
 beforeAll(async () => {
   const { store } = await openReference();
   served = await serveStore(
     interposed(store, async (call) => {
-      reached.push(call);
+      storeCalls.push(call);
     }),
   );
   client = served.client;
 });
-afterEach(() => expect(reached).toEqual([]));
+afterEach(() => expect(storeCalls).toEqual([]));
 afterAll(() => served.stop());
 
 const AT = fresh();

@@ -192,8 +192,10 @@ describe("CompleteBatch", () => {
       items.push({ address: at, fencingToken: token, kind: "FAILED" });
     }
     const { items: answers } = await wire.client.completeBatch({ items });
-    const told = answers.map(({ response, error }) => response?.outcome ?? (error ? refusalIn(error).code : "nothing"));
-    expect(told).toEqual([...Array(3).fill("ALREADY_STORED"), "RESOURCE_EXHAUSTED", "RESOURCE_EXHAUSTED"]);
+    const outcomes = answers.map(
+      ({ response, error }) => response?.outcome ?? (error ? refusalIn(error).code : "nothing"),
+    );
+    expect(outcomes).toEqual([...Array(3).fill("ALREADY_STORED"), "RESOURCE_EXHAUSTED", "RESOURCE_EXHAUSTED"]);
     expect(await wire.client.complete(items[4] ?? {})).toMatchObject({
       outcome: "ALREADY_STORED",
       resultDiffers: true,

@@ -9,12 +9,12 @@ import { bytesField, numberField } from "../../support/protobuf.ts";
 import "../../support/seeded.ts";
 
 /** Nested message types are tested as part of their parent. */
-const DECLARED_WITHIN = /\.[A-Z]\w*\.[A-Z]/;
+const NESTED_TYPE = /\.[A-Z]\w*\.[A-Z]/;
 /** This codec represents the message's map as a list of entries, unlike proto-loader. */
-const LIST_OF_HEALTH = "grpc.health.v1.HealthListResponse";
-const ALIKE = Object.keys(MESSAGES).filter((type) => !DECLARED_WITHIN.test(type) && type !== LIST_OF_HEALTH);
+const HEALTH_LIST = "grpc.health.v1.HealthListResponse";
+const COMPARED_TYPES = Object.keys(MESSAGES).filter((type) => !NESTED_TYPE.test(type) && type !== HEALTH_LIST);
 
-describe.each(ALIKE)("the message %s", (type) => {
+describe.each(COMPARED_TYPES)("the message %s", (type) => {
   const theirs = loadedMessage(type);
 
   it("is decoded and encoded with the same result as by @grpc/proto-loader", () => {

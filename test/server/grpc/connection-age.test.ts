@@ -9,7 +9,7 @@ import { openKeepAlive } from "../../support/keep-alive.ts";
 import { openSession } from "../../support/session.ts";
 import { fresh, openWire, type Wire } from "../../support/wire.ts";
 
-const BOUND = { timeout: 20_000 };
+const LONG_WAIT = { timeout: 20_000 };
 
 describe("a connection that has reached its maximum age", () => {
   let wire: Wire;
@@ -18,11 +18,11 @@ describe("a connection that has reached its maximum age", () => {
   });
   afterEach(() => wire.stop());
 
-  const isOver = () => wire.client.calls.getChannel().getConnectivityState(false) !== connectivityState.READY;
+  const isClosing = () => wire.client.calls.getChannel().getConnectivityState(false) !== connectivityState.READY;
 
   it("is closed, and the next call uses a new connection", async () => {
     expect(await wire.client.begin({ address: fresh() })).toMatchObject({ outcome: "STARTED" });
-    await vi.waitUntil(isOver, BOUND);
+    await vi.waitUntil(isClosing, LONG_WAIT);
     expect(await wire.client.begin({ address: fresh() })).toMatchObject({ outcome: "STARTED" });
   });
 
@@ -31,15 +31,15 @@ describe("a connection that has reached its maximum age", () => {
     const session = openSession(wire.client);
     const waiting = session.call({ begin: { address: at, waitMs: 20 * SECOND } });
     const { leaseId, fencingToken } = await wire.client.acquire({ resource: "report", ttlMs: 60 * SECOND });
-    const kept = openKeepAlive(wire.client, { resource: "report", leaseId, fencingToken, ttlMs: 60 * SECOND });
-    await vi.waitUntil(() => isOver() && kept.told.length === 1, BOUND);
+    const keepAlive = openKeepAlive(wire.client, { resource: "report", leaseId, fencingToken, ttlMs: 60 * SECOND });
+    await vi.waitUntil(() => isClosing() && keepAlive.told.length === 1, LONG_WAIT);
     const leases = () => wire.client.leases.getChannel().getConnectivityState(false);
-    await vi.waitUntil(() => leases() !== connectivityState.READY, BOUND);
-    kept.send();
-    await vi.waitUntil(() => kept.told.length === 2, BOUND);
+    await vi.waitUntil(() => leases() !== connectivityState.READY, LONG_WAIT);
+    keepAlive.send();
+    await vi.waitUntil(() => keepAlive.told.length === 2, LONG_WAIT);
     await wire.client.complete({ address: at, fencingToken: token, kind: "SUCCEEDED" });
     expect((await waiting).begin).toMatchObject({ outcome: "REPLAY" });
-    expect([await kept.halfClose(), await session.halfClose()]).toMatchObject([{ code: "OK" }, { code: "OK" }]);
+    expect([await keepAlive.halfClose(), await session.halfClose()]).toMatchObject([{ code: "OK" }, { code: "OK" }]);
   });
 });
 
@@ -53,7 +53,7 @@ it("a closing connection can still be pinged while a call runs on it", async () 
   const session: ServerHttp2Session = stream.session;
   allowPingWhenClosed(session);
   session.close();
-  await vi.waitUntil(() => client.closed, BOUND);
+  await vi.waitUntil(() => client.closed, LONG_WAIT);
   const answered = new Promise((resolve) => {
     // grpc-js drops the connection unless ping returns true.
     expect(session.ping((error) => resolve(error))).toBe(true);

@@ -8,10 +8,10 @@ import { openReference } from "../../support/reference-store.ts";
 import { type Served, serveStore } from "../../support/sidecar.ts";
 
 const SERVICES = ["", "onceward.v1.IdempotencyService", "onceward.v1.LeaseService", "onceward.v1.AdminService"];
-const NOT_THERE = ["onceward.v1.NoService", "constructor"];
-const BOUND = { timeout: 20_000 };
+const UNKNOWN_SERVICES = ["onceward.v1.NoService", "constructor"];
+const LONG_WAIT = { timeout: 20_000 };
 /** A drain timeout longer than any test, in ms. */
-const NEVER = 600_000;
+const ENDLESS_DRAIN_MS = 600_000;
 
 type Status = { readonly status: string };
 interface HealthClient extends grpc.Client {
@@ -73,9 +73,11 @@ describe("the health service", () => {
   });
 
   it("reports NOT_FOUND or SERVICE_UNKNOWN for an unknown service", async () => {
-    expect(await Promise.all(NOT_THERE.map((name) => check(name)))).toEqual(NOT_THERE.map(() => "NOT_FOUND"));
+    expect(await Promise.all(UNKNOWN_SERVICES.map((name) => check(name)))).toEqual(
+      UNKNOWN_SERVICES.map(() => "NOT_FOUND"),
+    );
     const { told, cancel } = watch("onceward.v1.NoService");
-    await vi.waitUntil(() => told.length === 1, BOUND);
+    await vi.waitUntil(() => told.length === 1, LONG_WAIT);
     expect(told).toEqual(["SERVICE_UNKNOWN"]);
     cancel();
   });
@@ -95,10 +97,10 @@ describe("the health service", () => {
 
   it("reports NOT_SERVING while the store is down, and SERVING after it recovers", async () => {
     serving = false;
-    await vi.waitUntil(async () => (await check("")) === "NOT_SERVING", BOUND);
+    await vi.waitUntil(async () => (await check("")) === "NOT_SERVING", LONG_WAIT);
     expect(await Promise.all(SERVICES.map((name) => check(name)))).toEqual(SERVICES.map(() => "NOT_SERVING"));
     serving = true;
-    await vi.waitUntil(async () => (await check("")) === "SERVING", BOUND);
+    await vi.waitUntil(async () => (await check("")) === "SERVING", LONG_WAIT);
   });
 
   it("reports SERVING for the process and IdempotencyService if the store is down in fail-open mode", async () => {
@@ -127,11 +129,11 @@ describe("the health service", () => {
 
   it("sends a Watch the initial status and every change", async () => {
     const [process, service] = [watch(""), watch("onceward.v1.IdempotencyService")];
-    await vi.waitUntil(() => process.told.length === 1 && service.told.length === 1, BOUND);
+    await vi.waitUntil(() => process.told.length === 1 && service.told.length === 1, LONG_WAIT);
     serving = false;
-    await vi.waitUntil(() => process.told.length === 2 && service.told.length === 2, BOUND);
+    await vi.waitUntil(() => process.told.length === 2 && service.told.length === 2, LONG_WAIT);
     serving = true;
-    await vi.waitUntil(() => process.told.length === 3 && service.told.length === 3, BOUND);
+    await vi.waitUntil(() => process.told.length === 3 && service.told.length === 3, LONG_WAIT);
     for (const { told, cancel } of [process, service]) {
       expect(told).toEqual(["SERVING", "NOT_SERVING", "SERVING"]);
       cancel();
@@ -140,8 +142,8 @@ describe("the health service", () => {
 
   it("reports NOT_SERVING on shutdown and ends the Watch without delaying the shutdown", async () => {
     const watches = ["", "onceward.v1.NoService"].map(watch);
-    await vi.waitUntil(() => watches.every(({ told }) => told.length === 1), BOUND);
-    await served.stop(NEVER);
+    await vi.waitUntil(() => watches.every(({ told }) => told.length === 1), LONG_WAIT);
+    await served.stop(ENDLESS_DRAIN_MS);
     expect(await Promise.all(watches.map(({ ended }) => ended))).toEqual(["OK", "OK"]);
     expect(watches.map(({ told }) => told)).toEqual([["SERVING", "NOT_SERVING"], ["SERVICE_UNKNOWN"]]);
   });

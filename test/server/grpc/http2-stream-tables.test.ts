@@ -80,8 +80,8 @@ describe("a Node HTTP/2 session with replaced stream tables", () => {
   });
 
   it("replaceStreamTables returns false if the tables are in use or have an unexpected shape", async () => {
-    const unlike = { [Symbol("state")]: { streams: new Map() }, [Symbol("other")]: null };
-    expect(replaceStreamTables(unlike as unknown as ServerHttp2Session)).toBe(false);
+    const otherShape = { [Symbol("state")]: { streams: new Map() }, [Symbol("other")]: null };
+    expect(replaceStreamTables(otherShape as unknown as ServerHttp2Session)).toBe(false);
     const inUse = { [Symbol("state")]: { streams: new Map([[1, {}]]), pendingStreams: new Set() } };
     expect(replaceStreamTables(inUse as unknown as ServerHttp2Session)).toBe(false);
   });

@@ -10,7 +10,7 @@ import { protos } from "../../support/protos.ts";
 import { openReference, type ReferenceHarness } from "../../support/reference-store.ts";
 import { type Served, serveStore } from "../../support/sidecar.ts";
 
-const BOUND = { timeout: 20_000, interval: 5 };
+const LONG_WAIT = { timeout: 20_000, interval: 5 };
 const RESOURCE = "nightly";
 /** After this many messages without a renewal, the sidecar is assumed to have stopped reading. */
 const IDLE_SENDS = 2000;
@@ -28,7 +28,7 @@ beforeEach(async () => {
 afterEach(() => served.stop());
 
 /** Acquires a lease and opens a KeepAlive for it. `told` collects the stream's responses. */
-async function keep(ttlMs: number, more: { everyMs?: number } = {}) {
+async function acquireAndKeepAlive(ttlMs: number, more: { everyMs?: number } = {}) {
   const { leaseId, fencingToken } = await served.client.acquire({ resource: RESOURCE, ttlMs });
   const lease = { resource: RESOURCE, leaseId, fencingToken };
   return { lease, ...openKeepAlive(served.client, { ...lease, ttlMs, ...more }) };
@@ -36,22 +36,22 @@ async function keep(ttlMs: number, more: { everyMs?: number } = {}) {
 
 describe("a KeepAlive stream", () => {
   it("renews the lease on every message, and reuses the last TTL if a message sets none", async () => {
-    const { told, send, halfClose } = await keep(60 * SECOND);
-    await vi.waitUntil(() => told.length === 1, BOUND);
+    const { told, send, halfClose } = await acquireAndKeepAlive(60 * SECOND);
+    await vi.waitUntil(() => told.length === 1, LONG_WAIT);
     send();
-    await vi.waitUntil(() => told.length === 2, BOUND);
+    await vi.waitUntil(() => told.length === 2, LONG_WAIT);
     send({ ttlMs: 120 * SECOND });
-    await vi.waitUntil(() => told.length === 3, BOUND);
+    await vi.waitUntil(() => told.length === 3, LONG_WAIT);
     expect(Number(told[2]?.validityMs)).toBeGreaterThan(90 * SECOND);
     send();
-    await vi.waitUntil(() => told.length === 4, BOUND);
+    await vi.waitUntil(() => told.length === 4, LONG_WAIT);
     expect(Number(told[3]?.validityMs)).toBeGreaterThan(90 * SECOND);
     expect(await halfClose()).toMatchObject({ code: "OK" });
   });
 
   it("reports LOST and ends when the lease is force-released", async () => {
-    const { told, send, ended } = await keep(60 * SECOND);
-    await vi.waitUntil(() => told.length === 1, BOUND);
+    const { told, send, ended } = await acquireAndKeepAlive(60 * SECOND);
+    await vi.waitUntil(() => told.length === 1, LONG_WAIT);
     await served.client.forceRelease({ resource: RESOURCE, reason: "stuck" });
     send();
     expect(await ended).toMatchObject({ code: "OK" });
@@ -60,7 +60,7 @@ describe("a KeepAlive stream", () => {
   });
 
   it("reports LOST for a wrong lease id", async () => {
-    const { lease } = await keep(60 * SECOND);
+    const { lease } = await acquireAndKeepAlive(60 * SECOND);
     const { told, ended } = openKeepAlive(served.client, { ...lease, leaseId: "another" });
     await ended;
     expect(told).toMatchObject([{ outcome: "LOST" }]);
@@ -80,14 +80,14 @@ describe("a KeepAlive stream", () => {
   });
 
   it("reports LOST when the holder sends no message within every_ms", async () => {
-    const { told, ended } = await keep(600, { everyMs: 100 });
+    const { told, ended } = await acquireAndKeepAlive(600, { everyMs: 100 });
     await ended;
     expect(told.at(-1)).toMatchObject({ outcome: "LOST", reason: "no message from the holder for 100 ms" });
   });
 
   it.each(["halfClose", "cancel"] as const)("stops renewing after %s, but does not release the lease", async (way) => {
-    const kept = await keep(400);
-    await vi.waitUntil(() => kept.told.length >= 1, BOUND);
+    const kept = await acquireAndKeepAlive(400);
+    await vi.waitUntil(() => kept.told.length >= 1, LONG_WAIT);
     // Each open KeepAlive listens for the shutdown.
     const listeners = () => getEventListeners(served.deps.stopping, "abort").length;
     const before = listeners();
@@ -129,8 +129,8 @@ describe("a KeepAlive stream", () => {
   });
 
   it("counts each outcome that it reports in the call statistics", async () => {
-    const { told, send, ended } = await keep(60 * SECOND);
-    await vi.waitUntil(() => told.length === 1, BOUND);
+    const { told, send, ended } = await acquireAndKeepAlive(60 * SECOND);
+    await vi.waitUntil(() => told.length === 1, LONG_WAIT);
     await served.client.forceRelease({ resource: RESOURCE, reason: "stuck" });
     send();
     await ended;
@@ -142,15 +142,15 @@ describe("a KeepAlive stream", () => {
   });
 
   it("rejects an invalid TTL in a later message, and ends", async () => {
-    const { told, send, ended } = await keep(60 * SECOND);
-    await vi.waitUntil(() => told.length === 1, BOUND);
+    const { told, send, ended } = await acquireAndKeepAlive(60 * SECOND);
+    await vi.waitUntil(() => told.length === 1, LONG_WAIT);
     send({ ttlMs: 1 });
     expect(await ended).toMatchObject({ code: "INVALID_ARGUMENT" });
   });
 
   it("stops reading while the client reads no responses, and resumes when it does", async () => {
-    const { stream, told, send, cancel } = await keep(60 * SECOND);
-    await vi.waitUntil(() => told.length === 1, BOUND);
+    const { stream, told, send, cancel } = await acquireAndKeepAlive(60 * SECOND);
+    await vi.waitUntil(() => told.length === 1, LONG_WAIT);
     stream.pause();
     const renewed = () => [...served.deps.counters.calls()].find(({ outcome }) => outcome === "renewed")?.count ?? 0;
     // Send one message at a time until the sidecar stops reading, because unread responses fill the connection.
@@ -160,19 +160,19 @@ describe("a KeepAlive stream", () => {
       idle = renewed() === before ? idle + 1 : 0;
       before = renewed();
     }
-    const stood = renewed();
+    const renewalsAtStall = renewed();
     await sleep(100);
-    expect(renewed() - stood).toBeLessThan(2);
+    expect(renewed() - renewalsAtStall).toBeLessThan(2);
     stream.resume();
-    await vi.waitUntil(() => renewed() > stood + 1 && told.length > 1, BOUND);
+    await vi.waitUntil(() => renewed() > renewalsAtStall + 1 && told.length > 1, LONG_WAIT);
     expect(told.every(({ outcome }) => outcome === "RENEWED")).toBe(true);
     expect(Number(told.at(-1)?.validityMs)).toBeGreaterThan(30 * SECOND);
     cancel();
   });
 
   it("ends with UNAVAILABLE when the sidecar shuts down", async () => {
-    const { told, ended } = await keep(60 * SECOND);
-    await vi.waitUntil(() => told.length === 1, BOUND);
+    const { told, ended } = await acquireAndKeepAlive(60 * SECOND);
+    await vi.waitUntil(() => told.length === 1, LONG_WAIT);
     await served.stop(10_000);
     expect(await ended).toMatchObject({ code: "UNAVAILABLE", message: expect.stringMatching(/stopping/) });
   });

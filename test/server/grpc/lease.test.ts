@@ -118,11 +118,11 @@ describe("LeaseService", () => {
     const served = await serveStore(store);
     const { leaseId, fencingToken } = await served.client.acquire({ resource: "r" });
     broken.fault = unavailable();
-    const proof = { resource: "r", leaseId, fencingToken };
+    const lease = { resource: "r", leaseId, fencingToken };
     for (const call of [
       served.client.acquire({ resource: "r" }),
-      served.client.renewLease(proof),
-      served.client.releaseLease(proof),
+      served.client.renewLease(lease),
+      served.client.releaseLease(lease),
       served.client.inspect({ resource: "r" }),
       served.client.listLeases({}),
       served.client.forceRelease({ resource: "r", reason: "x" }),

@@ -7,23 +7,23 @@ import { openSession } from "../../support/session.ts";
 import { type Served, serveStore } from "../../support/sidecar.ts";
 import { fresh } from "../../support/wire.ts";
 
-const BOUND = { timeout: 20_000 };
+const LONG_WAIT = { timeout: 20_000 };
 
 let served: Served;
 afterEach(() => served.stop());
 
 /** Starts a sidecar that admits 8 calls, one reserved for running attempts, and blocks 7 Begins in the store. */
-async function crowded() {
+async function startAtLimit() {
   const { store, gate } = gated((await openReference()).store, "begin", "get");
   served = await serveStore(store, { env: { ONCEWARD_IN_FLIGHT: "8" } });
   const calls = Array.from({ length: 7 }, () => served.client.begin({ address: fresh() }));
-  await vi.waitUntil(() => gate.held === 7, BOUND);
+  await vi.waitUntil(() => gate.held === 7, LONG_WAIT);
   return { gate, calls };
 }
 
 describe("at the limit of calls in flight", () => {
   it("Begin, Get and GetStats are rejected with RetryInfo, and running calls are unaffected", async () => {
-    const { gate, calls } = await crowded();
+    const { gate, calls } = await startAtLimit();
     const address = fresh();
     for (const call of [served.client.begin({ address }), served.client.get({ address }), served.client.getStats({})]) {
       const refusal = await refusalOf(call);
@@ -41,7 +41,7 @@ describe("at the limit of calls in flight", () => {
   });
 
   it("Complete, Renew, Checkpoint and Release are served from the capacity reserved for them", async () => {
-    const { gate, calls } = await crowded();
+    const { gate, calls } = await startAtLimit();
     const held = { address: fresh(), fencingToken: 1 };
     expect((await served.client.complete({ ...held, kind: "SUCCEEDED" })).outcome).toBe("NOT_FOUND");
     expect((await served.client.renew(held)).outcome).toBe("NOT_FOUND");
@@ -54,7 +54,7 @@ describe("at the limit of calls in flight", () => {
   });
 
   it("a Begin on a Session stream is rejected, and the stream stays open", async () => {
-    const { gate, calls } = await crowded();
+    const { gate, calls } = await startAtLimit();
     const session = openSession(served.client);
     const { error } = await session.call({ begin: { address: fresh() } });
     expect(refusalIn(error ?? { code: 0, message: "", details: [] })).toMatchObject({
@@ -70,7 +70,7 @@ describe("at the limit of calls in flight", () => {
   });
 
   it("a Session message without a call gets INVALID_ARGUMENT and no RetryInfo", async () => {
-    const { gate, calls } = await crowded();
+    const { gate, calls } = await startAtLimit();
     const session = openSession(served.client);
     const { error } = await session.call({});
     expect(refusalIn(error ?? { code: 0, message: "", details: [] })).toMatchObject({
@@ -96,7 +96,7 @@ describe("at the limit of calls in flight", () => {
     expect(refusal.code).toBe("DEADLINE_EXCEEDED");
     expect(served.deps.admission.inFlight).toBe(gate.held);
     gate.open();
-    await vi.waitUntil(() => served.deps.admission.inFlight === 0, BOUND);
+    await vi.waitUntil(() => served.deps.admission.inFlight === 0, LONG_WAIT);
   });
 });
 

@@ -3,7 +3,7 @@ import { removeLongDeadline } from "../../../src/server/grpc/long-deadlines.ts";
 import { fresh, openWire, type Wire } from "../../support/wire.ts";
 
 const DAY = 86_400_000;
-const BOUND = { timeout: 20_000 };
+const LONG_WAIT = { timeout: 20_000 };
 
 let wire: Wire;
 beforeAll(async () => {
@@ -18,7 +18,7 @@ describe("a call with a very long deadline", () => {
     const { outcome, attempt } = await wire.client.begin({ address }, { deadlineMs });
     expect(outcome).toBe("STARTED");
     const waiting = wire.client.begin({ address, waitMs: 20_000 }, { deadlineMs });
-    await vi.waitUntil(() => wire.deps.waiting.waiting > 0, BOUND);
+    await vi.waitUntil(() => wire.deps.waiting.waiting > 0, LONG_WAIT);
     const fencingToken = attempt?.fencingToken ?? 0;
     await wire.client.complete({ address, fencingToken, kind: "SUCCEEDED" }, { deadlineMs });
     expect(await waiting).toMatchObject({ outcome: "REPLAY" });
@@ -26,7 +26,7 @@ describe("a call with a very long deadline", () => {
 });
 
 describe("the grpc-timeout header", () => {
-  const left = (timeout: string) => {
+  const headerAfterFilter = (timeout: string) => {
     const headers = { "grpc-timeout": timeout };
     removeLongDeadline(headers);
     return headers["grpc-timeout"];
@@ -34,13 +34,13 @@ describe("the grpc-timeout header", () => {
 
   it("is kept if it fits in a timer or is malformed", () => {
     for (const near of ["1n", "99999999u", "99999999m", "2147483S", "35791M", "596H", "0S", "soon", "5d"]) {
-      expect(left(near)).toBe(near);
+      expect(headerAfterFilter(near)).toBe(near);
     }
   });
 
   it("is removed if it would overflow a timer", () => {
     for (const far of ["2147484S", "35792M", "597H", "99999999S", "99999999M", "99999999H"]) {
-      expect(left(far)).toBeUndefined();
+      expect(headerAfterFilter(far)).toBeUndefined();
     }
   });
 });

@@ -13,7 +13,7 @@ beforeAll(async () => {
 beforeEach(() => void logged.splice(0));
 afterAll(() => wire.stop());
 
-const HIGHEST_PLACE = String(2n ** 64n - 2n);
+const HIGHEST_SEQUENCE = String(2n ** 64n - 2n);
 const AUDIT = { reason: "never sent", actor: "kim" };
 
 describe("Advance", () => {
@@ -31,7 +31,7 @@ describe("Advance", () => {
   });
 
   it("returns CONFLICT for a wrong `expected`, and also, with a retry delay, while an attempt runs", async () => {
-    const exact = { stream: uniqueId(), mode: "EXACT", sequence: HIGHEST_PLACE } as const;
+    const exact = { stream: uniqueId(), mode: "EXACT", sequence: HIGHEST_SEQUENCE } as const;
     expect(await wire.client.advance({ ...exact, expected: 1 })).toMatchObject({ outcome: "CONFLICT", last: "0" });
     expect(await wire.client.advance({ ...exact, expected: 0 })).toMatchObject({ outcome: "ADVANCED" });
     const stream = uniqueId();
@@ -47,8 +47,10 @@ describe("Advance", () => {
       wire.client.advance({ namespace: "No", stream: "", sequence: String(2n ** 64n - 1n), attemptId: "x".repeat(65) }),
     );
     expect(badFields(refusal)).toEqual(["attempt_id", "mode", "namespace", "sequence", "stream"]);
-    const beside = await refusalOf(wire.client.advance({ stream: "s", mode: "MONOTONIC", sequence: 3, expected: 2 }));
-    expect(badFields(beside)).toEqual(["expected"]);
+    const wrongMode = await refusalOf(
+      wire.client.advance({ stream: "s", mode: "MONOTONIC", sequence: 3, expected: 2 }),
+    );
+    expect(badFields(wrongMode)).toEqual(["expected"]);
     const backward = await refusalOf(wire.client.advance({ stream: "s", mode: "EXACT", sequence: 3, expected: 3 }));
     expect(badFields(backward)).toEqual(["expected"]);
   });

@@ -14,7 +14,7 @@ beforeEach(async () => {
 });
 afterEach(() => wire.stop());
 
-const BOUND = { timeout: 20_000 };
+const LONG_WAIT = { timeout: 20_000 };
 
 // A Session is a bidirectional gRPC stream that carries many calls, each with a correlation id.
 describe("a session", () => {
@@ -110,11 +110,11 @@ describe("a session", () => {
     let before = -1;
     await vi.waitFor(
       () => {
-        const stands = handled() > 0 && handled() === before;
+        const hasStalled = handled() > 0 && handled() === before;
         before = handled();
-        if (!stands) throw new Error("calls are still being handled");
+        if (!hasStalled) throw new Error("calls are still being handled");
       },
-      { ...BOUND, interval: 300 },
+      { ...LONG_WAIT, interval: 300 },
     );
     expect(handled()).toBeLessThan(calls);
     session.stream.resume();
@@ -128,7 +128,7 @@ describe("a session", () => {
     const session = openSession(served.client);
     const calls = Array.from({ length: 20 }, () => session.call({ begin: { address: fresh() } }));
     const ended = session.halfClose();
-    await vi.waitUntil(() => gate.held === 20, BOUND);
+    await vi.waitUntil(() => gate.held === 20, LONG_WAIT);
     gate.open();
     const answers = await Promise.all(calls);
     expect(answers.map(({ begin }) => begin?.outcome)).toEqual(Array(20).fill("STARTED"));
@@ -154,12 +154,12 @@ describe("a session that is cancelled or reaches its deadline", () => {
     expect((await session.call({ begin: { address: mine, attemptId: "mine" } })).begin?.outcome).toBe("STARTED");
     const waiting = [1, 2, 3].map(() => session.call({ begin: { address: at, waitMs: 30_000 } }));
     const broken = Promise.allSettled(waiting);
-    await vi.waitUntil(() => wire.deps.waiting.waiting === 3, BOUND);
+    await vi.waitUntil(() => wire.deps.waiting.waiting === 3, LONG_WAIT);
     session.cancel();
     expect((await session.ended).code).toBe("CANCELLED");
     expect((await broken).map(({ status }) => status)).toEqual(Array(3).fill("rejected"));
-    await vi.waitUntil(() => wire.deps.waiting.waiting === 0, BOUND);
-    await vi.waitUntil(() => wire.deps.admission.inFlight === 0, BOUND);
+    await vi.waitUntil(() => wire.deps.waiting.waiting === 0, LONG_WAIT);
+    await vi.waitUntil(() => wire.deps.admission.inFlight === 0, LONG_WAIT);
     expect((await wire.client.begin({ address: mine })).outcome).toBe("IN_PROGRESS");
     expect((await wire.client.begin({ address: mine, attemptId: "mine" })).attempt?.resumed).toBe(true);
   });
@@ -179,11 +179,11 @@ describe("a session that is cancelled or reaches its deadline", () => {
     const session = openSession(served.client);
     const address = fresh();
     session.call({ begin: { address, attemptId: "mine" } }).catch(() => {});
-    await vi.waitUntil(() => gate.held === 1, BOUND);
+    await vi.waitUntil(() => gate.held === 1, LONG_WAIT);
     session.cancel();
     await session.ended;
     gate.open();
-    await vi.waitUntil(() => served.deps.admission.inFlight === 0, BOUND);
+    await vi.waitUntil(() => served.deps.admission.inFlight === 0, LONG_WAIT);
     expect((await reference.store.begin(address, beginCommand({ attemptId: "mine" }))).kind).toBe("started");
     expect(await reference.store.begin(address, beginCommand())).toMatchObject({ kind: "in_progress" });
     await served.stop();
@@ -196,7 +196,7 @@ describe("a session during shutdown", () => {
     const session = openSession(wire.client);
     await session.call({ get: { address: at } });
     const waiting = session.call({ begin: { address: at, waitMs: 30_000 } });
-    await vi.waitUntil(() => wire.deps.waiting.waiting === 1, BOUND);
+    await vi.waitUntil(() => wire.deps.waiting.waiting === 1, LONG_WAIT);
     const stopped = wire.stop(60_000);
     expect((await waiting).begin?.outcome).toBe("IN_PROGRESS");
     const { code, metadata } = await session.ended;
@@ -224,7 +224,7 @@ describe("a session during shutdown", () => {
     const served = await serveStore(store);
     const session = openSession(served.client);
     const first = session.call({ begin: { address: fresh() } });
-    await vi.waitUntil(() => gate.held === 1, BOUND);
+    await vi.waitUntil(() => gate.held === 1, LONG_WAIT);
     served.deps.stop();
     const late = fresh();
     const refused = session.call({ complete: { address: late, fencingToken: Date.now() * 1000, kind: "SUCCEEDED" } });

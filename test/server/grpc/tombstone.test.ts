@@ -13,7 +13,7 @@ beforeAll(async () => {
 afterAll(() => wire.stop());
 
 /** A namespace's default tombstone retention. */
-const NAMESPACES = 7 * DAY;
+const DEFAULT_RETENTION = 7 * DAY;
 
 /** Time from completion until the record expires, in ms. */
 async function keptFor(address: RecordAddress__Output): Promise<number> {
@@ -33,7 +33,7 @@ describe("tombstone_retention_ms", () => {
   it.each([
     ["longer than the namespace's default", { tombstoneRetentionMs: 30 * DAY }, 30 * DAY],
     ["shorter than the default", { tombstoneRetentionMs: 2 * DAY }, 2 * DAY],
-    ["for the namespace's default if it is 0", { tombstoneRetentionMs: 0 }, NAMESPACES],
+    ["for the namespace's default if it is 0", { tombstoneRetentionMs: 0 }, DEFAULT_RETENTION],
     ["at least as long as the requested result retention", { tombstoneRetentionMs: SECOND, retentionMs: HOUR }, HOUR],
     ["at least as long as the default result retention", { tombstoneRetentionMs: SECOND }, DAY],
     ["for at least 1 s", { tombstoneRetentionMs: 1, retentionMs: SECOND }, SECOND],
@@ -54,16 +54,16 @@ describe("tombstone_retention_ms", () => {
 
   it("applies per item in a batch, and per call on a session", async () => {
     const lengths = [10 * DAY, 20 * DAY];
-    const asks = await Promise.all(lengths.map((tombstoneRetentionMs) => succeeded({ tombstoneRetentionMs })));
-    await wire.client.completeBatch({ items: asks });
-    expect(await Promise.all(asks.map(({ address }) => keptFor(address)))).toEqual(lengths);
+    const requests = await Promise.all(lengths.map((tombstoneRetentionMs) => succeeded({ tombstoneRetentionMs })));
+    await wire.client.completeBatch({ items: requests });
+    expect(await Promise.all(requests.map(({ address }) => keptFor(address)))).toEqual(lengths);
     const session = openSession(wire.client);
     const alone = await succeeded({ tombstoneRetentionMs: 40 * DAY });
     await session.call({ complete: alone });
     expect(await keptFor(alone.address)).toBe(40 * DAY);
-    const among = await succeeded({ tombstoneRetentionMs: 50 * DAY });
-    await session.call({ completeBatch: { items: [among] } });
-    expect(await keptFor(among.address)).toBe(50 * DAY);
+    const inBatch = await succeeded({ tombstoneRetentionMs: 50 * DAY });
+    await session.call({ completeBatch: { items: [inBatch] } });
+    expect(await keptFor(inBatch.address)).toBe(50 * DAY);
     await session.halfClose();
   });
 

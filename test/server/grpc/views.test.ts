@@ -13,7 +13,7 @@ const DATA = Buffer.from("checkpoint data");
 const BODY = Buffer.from("result body");
 
 /** Serializes responses with bytes as hex, so that they can be searched for a token or a body. */
-function everything(answers: readonly unknown[]): string {
+function asText(answers: readonly unknown[]): string {
   return JSON.stringify(answers, (_, value) => {
     const bytes: unknown = value?.type === "Buffer" ? value.data : undefined;
     return Array.isArray(bytes) ? Buffer.from(bytes).toString("hex") : value;
@@ -27,7 +27,7 @@ describe("the fencing token of a running attempt", () => {
     const { at, token } = await wire.begun({ attemptId: "mine", fingerprint });
     await client.checkpoint({ address: at, fencingToken: token, name: "half", data: DATA });
     const stale = { address: at, fencingToken: String(BigInt(token) - 1n) };
-    const wild = { address: at, fencingToken: String(BigInt(token) + 1_000_000n) };
+    const tooHigh = { address: at, fencingToken: String(BigInt(token) + 1_000_000n) };
     const answers = [
       await client.begin({ address: at, fingerprint }),
       await client.begin({ address: at }),
@@ -38,19 +38,19 @@ describe("the fencing token of a running attempt", () => {
       await client.get({ address: at, waitMs: 50 }),
       await client.complete({ ...stale, kind: "SUCCEEDED" }),
       await client.renew(stale),
-      await client.renew(wild),
+      await client.renew(tooHigh),
       await client.checkpoint({ ...stale, name: "mine" }),
       await client.release(stale),
       await client.beginBatch({ items: [{ address: at }, { address: at, fingerprint: { json: "{}" } }] }),
       await client.completeBatch({ items: [{ ...stale, kind: "RETRYABLE" }] }),
       await client.resolve({ address: at, resolution: "RETRY" }),
-      await client.resolve({ ...wild, resolution: "FAILED" }),
+      await client.resolve({ ...tooHigh, resolution: "FAILED" }),
       await client.getStats({}),
       await client.getServerInfo({}),
     ];
-    expect(everything(answers)).not.toContain(token);
+    expect(asText(answers)).not.toContain(token);
     expect((await client.renew({ address: at, fencingToken: token })).outcome).toBe("RENEWED");
-    expect(everything([await client.listRecords({})])).toContain(token);
+    expect(asText([await client.listRecords({})])).toContain(token);
   });
 });
 
@@ -73,8 +73,8 @@ describe("a caller whose Begin does not start an attempt", () => {
     await ask();
     await client.complete({ address: at, fencingToken: token, kind: "SUCCEEDED", result: { body: BODY } });
     await ask();
-    const said = everything(answers);
-    for (const secret of [token, DATA.toString("hex"), BODY.toString("hex")]) expect(said).not.toContain(secret);
+    const text = asText(answers);
+    for (const secret of [token, DATA.toString("hex"), BODY.toString("hex")]) expect(text).not.toContain(secret);
   });
 
   it("does not see the checkpoint of a running attempt", async () => {
@@ -83,7 +83,7 @@ describe("a caller whose Begin does not start an attempt", () => {
     await client.checkpoint({ address: at, fencingToken: token, name: "half", data: DATA });
     const answer = await client.begin({ address: at });
     expect(answer).toMatchObject({ outcome: "IN_PROGRESS", record: { checkpoint: null, result: null } });
-    expect(everything([answer])).not.toContain(DATA.toString("hex"));
+    expect(asText([answer])).not.toContain(DATA.toString("hex"));
   });
 });
 

@@ -11,12 +11,12 @@ beforeEach(async () => {
 });
 afterEach(() => wire.stop());
 
-const BOUND = { timeout: 20_000 };
+const LONG_WAIT = { timeout: 20_000 };
 const WAIT = { waitMs: 30_000 };
 
 /** Resolves when that many calls wait. */
 function waiters(count: number): Promise<unknown> {
-  return vi.waitUntil(() => wire.deps.waiting.waiting === count, BOUND);
+  return vi.waitUntil(() => wire.deps.waiting.waiting === count, LONG_WAIT);
 }
 
 /** Adds the gRPC frame header: a flag for no compression, and the length. */
@@ -58,7 +58,7 @@ describe("a call that waits for a running attempt", () => {
     const refusal = refusalOf(wire.client.begin({ address: at, ...WAIT }, { deadlineMs: 1 }));
     expect((await refusal).code).toBe("DEADLINE_EXCEEDED");
     await waiters(0);
-    await vi.waitUntil(() => wire.deps.admission.inFlight === 0, BOUND);
+    await vi.waitUntil(() => wire.deps.admission.inFlight === 0, LONG_WAIT);
   });
 
   it("stops waiting when it is cancelled, and starts no attempt afterwards", async () => {
@@ -98,7 +98,7 @@ describe("a call that waits for a running attempt", () => {
     void Promise.all(calls).then((all) => {
       answers = all;
     });
-    await vi.waitUntil(() => answers !== undefined, BOUND);
+    await vi.waitUntil(() => answers !== undefined, LONG_WAIT);
     expect(answers).toMatchObject([{ outcome: "IN_PROGRESS" }, { found: true }]);
     await stopped;
   });

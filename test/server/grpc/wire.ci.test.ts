@@ -40,10 +40,10 @@ const ordering = fc.record(
   },
   { requiredKeys: [] },
 );
-const resultSent = { body: bytes, contentType: text, metadata, reference: text, bodySize: uint64, bodySha256: bytes };
-const result = fc.record(resultSent, { requiredKeys: [] });
+const resultFields = { body: bytes, contentType: text, metadata, reference: text, bodySize: uint64, bodySha256: bytes };
+const result = fc.record(resultFields, { requiredKeys: [] });
 const omitted = fc.subarray(["body", "metadata", "reference", "content_type"]);
-const resultTold = fc.record({ ...resultSent, omitted }, { requiredKeys: [] });
+const resultInResponse = fc.record({ ...resultFields, omitted }, { requiredKeys: [] });
 const beginRequest = fc.record({
   ...{ address: maybe(address), fingerprint: maybe(fingerprint), attemptId: text, owner: text, leaseMs: uint64 },
   ...{ waitMs: uint64, retentionMs: uint64, lapsePolicy: choice(2), maxAttempts: count, ordering: maybe(ordering) },
@@ -72,7 +72,7 @@ const timestamp = fc.record({ seconds: uint64.filter((digits) => BigInt(digits) 
 const checkpoint = fc.record({ name: text, data: bytes, savedAt: maybe(timestamp), step: uint64 });
 const state = fc.constantFrom("IN_PROGRESS", "UNKNOWN", "SUCCEEDED", "FAILED", "RETRYABLE", "DEAD_LETTERED");
 const record = fc.record({
-  ...{ address: maybe(address), state, attempts: count, result: maybe(resultTold), owner: text, lastError: text },
+  ...{ address: maybe(address), state, attempts: count, result: maybe(resultInResponse), owner: text, lastError: text },
   ...{ createdAt: maybe(timestamp), updatedAt: maybe(timestamp), finishedAt: maybe(timestamp) },
   ...{ expiresAt: maybe(timestamp), leaseUntil: maybe(timestamp), checkpoint: maybe(checkpoint) },
   ...{ duplicates: uint64, traceparent: text, resultOmitted: fc.boolean(), fencingToken: uint64 },
@@ -203,8 +203,8 @@ describe("a string in a request", () => {
   it("is reported if it is invalid UTF-8, even after requests with a valid string of the same length", () => {
     const owner = (value: Buffer) => requests.readBeginRequest(bytesField(4, value));
     const [good, bad] = [Buffer.from("a worker"), Buffer.from("a w\xffrker", "latin1")];
-    const told = [good, good, bad, bad, good].map((value) => invalidUtf8Fields(owner(value)));
-    expect(told).toEqual([[], [], ["owner"], ["owner"], []]);
+    const invalidFields = [good, good, bad, bad, good].map((value) => invalidUtf8Fields(owner(value)));
+    expect(invalidFields).toEqual([[], [], ["owner"], ["owner"], []]);
     expect([good, good, bad].map((value) => owner(value).owner)).toEqual(["a worker", "a worker", "a w\ufffdrker"]);
   });
 

@@ -36,13 +36,13 @@ async function ask(path: string, method = "GET") {
 function askRaw(bytes: string): Promise<string> {
   const { hostname, port } = new URL(`http://${ops.address}`);
   const socket = connect(Number(port), hostname, () => socket.end(bytes));
-  let said = "";
+  let response = "";
   socket.on("data", (chunk) => {
-    said += chunk;
+    response += chunk;
   });
   return new Promise((resolve, reject) => {
     socket.on("error", reject);
-    socket.on("close", () => resolve(said.split("\r\n")[0] ?? ""));
+    socket.on("close", () => resolve(response.split("\r\n")[0] ?? ""));
   });
 }
 

@@ -16,14 +16,14 @@ afterEach(async () => {
   await wire.stop();
 });
 
-interface Asked {
+interface RequestOptions {
   readonly method?: string;
   readonly path?: string;
   readonly headers?: Readonly<Record<string, string>>;
 }
 
 /** Sends an empty message with arbitrary headers, including some that fetch does not allow. */
-function ask({ method = "POST", path = BEGIN, headers = {} }: Asked) {
+function ask({ method = "POST", path = BEGIN, headers = {} }: RequestOptions) {
   const { hostname, port } = new URL(`http://${web.address}`);
   const { promise, resolve, reject } = Promise.withResolvers<{ status: number; text: string; headers: object }>();
   const options = { hostname, port, method, path, headers: { "content-type": "application/json", ...headers } };
@@ -39,7 +39,7 @@ function ask({ method = "POST", path = BEGIN, headers = {} }: Asked) {
 }
 
 /** The response to an empty Begin that passes the HTTP checks. */
-const LET_IN = { status: 400, text: expect.stringContaining("address: is required") };
+const PASSED_HTTP_CHECKS = { status: 400, text: expect.stringContaining("address: is required") };
 
 describe("the HTTP RPC listener", () => {
   it.each([
@@ -51,7 +51,7 @@ describe("the HTTP RPC listener", () => {
     { origin: "http://localhost:3000" },
     { origin: "https://payments" },
   ])("accepts an allowed Host or Origin: %j", async (headers) => {
-    expect(await ask({ headers })).toMatchObject(LET_IN);
+    expect(await ask({ headers })).toMatchObject(PASSED_HTTP_CHECKS);
   });
 
   it.each([
@@ -102,6 +102,6 @@ describe("the HTTP RPC listener", () => {
   });
 
   it.each(["application/json; charset=utf-8", "Application/JSON"])("accepts the content type %s", async (type) => {
-    expect(await ask({ headers: { "content-type": type } })).toMatchObject(LET_IN);
+    expect(await ask({ headers: { "content-type": type } })).toMatchObject(PASSED_HTTP_CHECKS);
   });
 });

@@ -9,7 +9,7 @@ import { type RpcServer, startRpcServer } from "../../../src/server/http/web.ts"
 import { protos } from "../../support/protos.ts";
 import { fresh, openWire, type Wire } from "../../support/wire.ts";
 
-const BOUND = { timeout: 20_000 };
+const LONG_WAIT = { timeout: 20_000 };
 const BEGIN = "/onceward.v1.IdempotencyService/Begin";
 const JSON_TYPE = { "content-type": "application/json" };
 
@@ -129,7 +129,7 @@ describe("a call over HTTP", () => {
     socket.write(`${head}Expect: 100-continue\r\nContent-Length: 100\r\n\r\n{`);
     expect(String((await once(socket, "data"))[0])).toBe("HTTP/1.1 100 Continue\r\n\r\n");
     socket.destroy();
-    await web.stop(BOUND.timeout);
+    await web.stop(LONG_WAIT.timeout);
     expect(counted).not.toHaveBeenCalled();
   });
 
@@ -145,7 +145,7 @@ describe("a call over HTTP", () => {
 });
 
 describe("an HTTP call that waits for a running attempt", () => {
-  const waiting = (count: number) => vi.waitUntil(() => wire.deps.waiting.waiting === count, BOUND);
+  const waiting = (count: number) => vi.waitUntil(() => wire.deps.waiting.waiting === count, LONG_WAIT);
 
   it("stops waiting when the client disconnects", async () => {
     const { at } = await wire.begun();
@@ -172,7 +172,7 @@ describe("an HTTP call that waits for a running attempt", () => {
     const answer = ask("IdempotencyService/Begin", { address: at, waitMs: 30_000 });
     await waiting(1);
     wire.deps.stop();
-    const stopped = web.stop(BOUND.timeout);
+    const stopped = web.stop(LONG_WAIT.timeout);
     expect(await answer).toMatchObject({ status: 200, body: { outcome: "IN_PROGRESS" } });
     expect((await answer).headers.get("connection")).toBe("close");
     await stopped;

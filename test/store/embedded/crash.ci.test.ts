@@ -11,7 +11,7 @@ import { type EmbeddedHarness, openEmbedded } from "../../support/embedded-harne
 import { SEED } from "../../support/seeded.ts";
 import { narrow, subjectOf } from "../../support/subject.ts";
 
-const LOAD = fileURLToPath(new URL("../../support/embedded-load.ts", import.meta.url));
+const LOAD_SCRIPT = fileURLToPath(new URL("../../support/embedded-load.ts", import.meta.url));
 /**
  * How each round ends: killed during its load ("at work"), or this many ms after it has begun to flush memory to
  * files before it stops. At 0 nothing has been flushed, later a part or all of it.
@@ -42,20 +42,24 @@ interface Ended {
 }
 
 /** Runs the load of one round until it is killed. */
-async function runAndKill(directory: string, { number, end, endsAfterMs }: Round, told: Acknowledged): Promise<Ended> {
-  const args = [LOAD, directory, String(number), String(end)];
+async function runAndKill(
+  directory: string,
+  { number, end, endsAfterMs }: Round,
+  acknowledged: Acknowledged,
+): Promise<Ended> {
+  const args = [LOAD_SCRIPT, directory, String(number), String(end)];
   const child = spawn(process.execPath, args, { stdio: ["ignore", "pipe", "inherit"] });
   const overdue = setTimeout(() => child.kill("SIGINT"), END_MS_MAX);
   const ended = once(child, "close");
   const flush: string[] = [];
-  let heard = false;
+  let hasPrinted = false;
   for await (const line of createInterface({ input: child.stdout })) {
-    if (!heard) setTimeout(() => child.kill(end === "at work" ? "SIGKILL" : "SIGTERM"), endsAfterMs);
-    heard = true;
+    if (!hasPrinted) setTimeout(() => child.kill(end === "at work" ? "SIGKILL" : "SIGTERM"), endsAfterMs);
+    hasPrinted = true;
     const [what = "", key = "", token = "", length, mark] = line.split(" ");
     if (mark === undefined) continue; // a line truncated by the kill is not an acknowledgement
-    if (what === "begun") told.tokens.set(key, [...(told.tokens.get(key) ?? []), BigInt(token)]);
-    else if (what === "completed") told.completed.set(key, { token: BigInt(token), length: Number(length) });
+    if (what === "begun") acknowledged.tokens.set(key, [...(acknowledged.tokens.get(key) ?? []), BigInt(token)]);
+    else if (what === "completed") acknowledged.completed.set(key, { token: BigInt(token), length: Number(length) });
     else flush.push(what);
   }
   const [, signal] = await ended;
@@ -64,7 +68,7 @@ async function runAndKill(directory: string, { number, end, endsAfterMs }: Round
 }
 
 describe(`an embedded store that is killed under load and while closing, seed ${SEED}`, () => {
-  const told: Acknowledged = { tokens: new Map(), completed: new Map() };
+  const acknowledged: Acknowledged = { tokens: new Map(), completed: new Map() };
   const ended: Ended[] = [];
   let directory = "";
   let harness: EmbeddedHarness;
@@ -74,7 +78,9 @@ describe(`an embedded store that is killed under load and while closing, seed ${
     let random = SEED;
     for (const [number, end] of ENDS.entries()) {
       random = (random * 1_103_515_245 + 12_345) % 2 ** 31;
-      ended.push(await runAndKill(directory, { number, end, endsAfterMs: (random / 2 ** 31) * LOAD_MS_MAX }, told));
+      ended.push(
+        await runAndKill(directory, { number, end, endsAfterMs: (random / 2 ** 31) * LOAD_MS_MAX }, acknowledged),
+      );
     }
     // By this time the leases of attempts that ran during the kill have lapsed.
     harness = await openEmbedded({ directory, fromUs: (Date.now() + MINUTE) * 1000 });
@@ -88,13 +94,13 @@ describe(`an embedded store that is killed under load and while closing, seed ${
     expect(ended.map(({ signal }) => signal)).toEqual(ENDS.map(() => "SIGKILL"));
     expect(ended.map(({ flush }) => flush.includes("flushing"))).toEqual(ENDS.map((end) => end !== "at work"));
     expect(ended[ENDS.indexOf(0)]?.flush).toEqual(["flushing"]);
-    expect(told.completed.size).toBeGreaterThan(ENDS.length);
-    expect(told.tokens.size).toBeGreaterThan(told.completed.size);
+    expect(acknowledged.completed.size).toBeGreaterThan(ENDS.length);
+    expect(acknowledged.tokens.size).toBeGreaterThan(acknowledged.completed.size);
   });
 
   it("replays every completion that was acknowledged, with its result", async () => {
     const wrong: string[] = [];
-    for (const [key, { token, length }] of told.completed) {
+    for (const [key, { token, length }] of acknowledged.completed) {
       const { record } = narrow("replay", await subjectOf(harness, { key }).begin());
       const body = Buffer.from(record.result?.body ?? []);
       if (record.token !== token || !body.equals(resultOf(length).body ?? Buffer.alloc(0))) wrong.push(key);
@@ -104,9 +110,9 @@ describe(`an embedded store that is killed under load and while closing, seed ${
 
   it("starts each uncompleted address with a higher token, or replays an unacknowledged completion", async () => {
     const wrong: string[] = [];
-    for (const [key, tokens] of told.tokens) {
+    for (const [key, tokens] of acknowledged.tokens) {
       if (tokens.some((token, i) => token <= (tokens[i - 1] ?? 0n))) wrong.push(key);
-      if (told.completed.has(key)) continue;
+      if (acknowledged.completed.has(key)) continue;
       const highest = tokens.at(-1) ?? 0n;
       const outcome = await subjectOf(harness, { key }).begin();
       if (outcome.kind === "started" && outcome.record.token > highest) continue;
@@ -117,7 +123,7 @@ describe(`an embedded store that is killed under load and while closing, seed ${
   });
 
   it("issues tokens above all earlier ones", async () => {
-    const highest = [...told.tokens.values()].flat().reduce((a, b) => (a > b ? a : b));
+    const highest = [...acknowledged.tokens.values()].flat().reduce((a, b) => (a > b ? a : b));
     const { record } = await subjectOf(harness).start();
     expect(record.token).toBeGreaterThan(highest);
   });

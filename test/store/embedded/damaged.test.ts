@@ -76,12 +76,12 @@ describe("the sweep with corrupt data", () => {
   });
 
   it("keeps a record with a wrong location pointer; calls for it fail until it is forgotten", async () => {
-    const [subject, sound] = [subjectOf(harness), subjectOf(harness)];
+    const [subject, intact] = [subjectOf(harness), subjectOf(harness)];
     await subject.finish((await subject.start()).record.token, { result: resultOf(0) });
     await harness.tamper([{ key: sweepSecondKey(locationOf(subject.at).id), value: encodeSecond(7) }]);
     const before = await harness.keys();
     await harness.advance(MINUTE);
-    await sound.finish((await sound.start()).record.token);
+    await intact.finish((await intact.start()).record.token);
     await harness.advance(LONG);
     // Later records have been removed, so the sweep has passed.
     await keysBecome(harness, (keys) => keys.join() === before.join());
@@ -91,15 +91,15 @@ describe("the sweep with corrupt data", () => {
   });
 
   it("skips a record that cannot be read from disk, and deletes the other expired records", async () => {
-    const [damaged, sound] = [subjectOf(harness), subjectOf(harness)];
-    for (const subject of [damaged, sound]) await subject.finish((await subject.start()).record.token);
-    const unread = harness.keyOf(damaged.at);
+    const [damaged, intact] = [subjectOf(harness), subjectOf(harness)];
+    for (const subject of [damaged, intact]) await subject.finish((await subject.start()).record.token);
+    const unreadableKey = harness.keyOf(damaged.at);
     harness.beforeRead = (key) => {
-      if (key.equals(unread)) throw new Error("Corruption: block checksum mismatch");
+      if (key.equals(unreadableKey)) throw new Error("Corruption: block checksum mismatch");
     };
     await harness.advance(LONG);
     await keysBecome(harness, (keys) => keys.filter((key) => key.startsWith("e")).length === 1);
-    expect(await harness.keys()).toContain(unread.toString("latin1"));
+    expect(await harness.keys()).toContain(unreadableKey.toString("latin1"));
   });
 
   it("deletes the remaining keys, such as the body, of a record that was lost", async () => {
@@ -111,8 +111,8 @@ describe("the sweep with corrupt data", () => {
   });
 
   it("leaves a corrupt record for an operator to forget, and deletes the other expired records", async () => {
-    const [damaged, sound] = [subjectOf(harness), subjectOf(harness)];
-    for (const subject of [damaged, sound]) await subject.finish((await subject.start()).record.token);
+    const [damaged, intact] = [subjectOf(harness), subjectOf(harness)];
+    for (const subject of [damaged, intact]) await subject.finish((await subject.start()).record.token);
     const key = harness.keyOf(damaged.at);
     const value = harness.database().read(key) as Buffer;
     value[0] = 99; // the layout version

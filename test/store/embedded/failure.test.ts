@@ -8,7 +8,7 @@ import { RunningRecordCache } from "../../../src/store/embedded/running-cache.ts
 import { type EmbeddedHarness, openEmbedded } from "../../support/embedded-harness.ts";
 import { bodyOf, narrow, subjectOf } from "../../support/subject.ts";
 
-const UNKNOWN = { code: "STORE_UNAVAILABLE", shard: "main" };
+const UNAVAILABLE = { code: "STORE_UNAVAILABLE", shard: "main" };
 
 /** Lets the next write fail as on a full disk, and the following ones succeed. */
 function failOnce(harness: EmbeddedHarness): void {
@@ -18,7 +18,7 @@ function failOnce(harness: EmbeddedHarness): void {
   };
 }
 
-async function served(harness: EmbeddedHarness): Promise<void> {
+async function waitUntilServing(harness: EmbeddedHarness): Promise<void> {
   await expect.poll(() => harness.store.status().serving).toBe(true);
 }
 
@@ -36,7 +36,7 @@ describe("a failed write", () => {
     const calls = [subject.begin(), subject.begin(), subject.get(), subject.complete(1n), other.begin()];
     const told = await Promise.allSettled(calls);
     expect(told.map(({ status }) => status)).toEqual(calls.map(() => "rejected"));
-    for (const call of calls) await expect(call).rejects.toMatchObject(UNKNOWN);
+    for (const call of calls) await expect(call).rejects.toMatchObject(UNAVAILABLE);
   });
 
   it("also fails the calls that are queued behind it, because they may depend on its data", async () => {
@@ -48,23 +48,23 @@ describe("a failed write", () => {
     const behind = [subject.begin(), other.begin()];
     harness.beforeWrite = async () => {};
     reject(new Error("Input/output error"));
-    for (const call of [first, ...behind]) await expect(call).rejects.toMatchObject(UNKNOWN);
+    for (const call of [first, ...behind]) await expect(call).rejects.toMatchObject(UNAVAILABLE);
   });
 
   it("makes the store unavailable, with a reason, until the database is reopened", async () => {
     const subject = subjectOf(harness);
     failOnce(harness);
-    await expect(subject.begin()).rejects.toMatchObject({ ...UNKNOWN, isNotStored: false });
-    await expect(subject.begin()).rejects.toMatchObject({ ...UNKNOWN, isNotStored: true });
+    await expect(subject.begin()).rejects.toMatchObject({ ...UNAVAILABLE, isNotStored: false });
+    await expect(subject.begin()).rejects.toMatchObject({ ...UNAVAILABLE, isNotStored: true });
     const status = harness.store.status();
     expect(status).toMatchObject({ serving: false, shards: [{ state: "unavailable" }] });
     expect(status.reason).toContain("the disk is full: free some space");
     expect(status.warnings).toEqual([
       { code: "DISK_TROUBLE", message: status.reason, since: epochMs(Math.floor(harness.nowUs() / 1000)) },
     ]);
-    await expect(subject.get()).rejects.toMatchObject(UNKNOWN);
-    await expect(harness.store.list(everything(subject.at.namespace))).rejects.toMatchObject(UNKNOWN);
-    await served(harness);
+    await expect(subject.get()).rejects.toMatchObject(UNAVAILABLE);
+    await expect(harness.store.list(listQuery(subject.at.namespace))).rejects.toMatchObject(UNAVAILABLE);
+    await waitUntilServing(harness);
     expect(harness.store.status()).toMatchObject({ reason: "", warnings: [], shards: [{ state: "serving" }] });
   });
 
@@ -73,8 +73,8 @@ describe("a failed write", () => {
     const { record } = await kept.start();
     await kept.finish(record.token);
     failOnce(harness);
-    await expect(lost.begin()).rejects.toMatchObject(UNKNOWN);
-    await served(harness);
+    await expect(lost.begin()).rejects.toMatchObject(UNAVAILABLE);
+    await waitUntilServing(harness);
     expect(await lost.get()).toEqual({ kind: "not_found" });
     expect(bodyOf(narrow("replay", await kept.begin()))).toBe("done");
   });
@@ -83,8 +83,8 @@ describe("a failed write", () => {
     const subject = subjectOf(harness);
     const { record: before } = await subjectOf(harness).start();
     failOnce(harness);
-    await expect(subject.begin({ attemptId: "one" })).rejects.toMatchObject(UNKNOWN);
-    await served(harness);
+    await expect(subject.begin({ attemptId: "one" })).rejects.toMatchObject(UNAVAILABLE);
+    await waitUntilServing(harness);
     const { record, resumed } = await subject.start({ attemptId: "one" });
     expect(resumed).toBe(false);
     // Even if no caller received the token of the failed attempt, it is not used again.
@@ -98,8 +98,8 @@ describe("a failed write", () => {
       await harness.tamper(writes);
       throw new Error("Input/output error");
     };
-    await expect(subject.begin({ attemptId: "one" })).rejects.toMatchObject(UNKNOWN);
-    await served(harness);
+    await expect(subject.begin({ attemptId: "one" })).rejects.toMatchObject(UNAVAILABLE);
+    await waitUntilServing(harness);
     expect((await subject.start({ attemptId: "one" })).resumed).toBe(true);
   });
 
@@ -110,10 +110,10 @@ describe("a failed write", () => {
       if (++tries < 3) throw new Error("Read-only file system");
     };
     failOnce(harness);
-    await expect(subject.begin()).rejects.toMatchObject(UNKNOWN);
+    await expect(subject.begin()).rejects.toMatchObject(UNAVAILABLE);
     await expect.poll(() => harness.store.status().reason).toContain("the file system is read-only");
-    await expect(subject.begin()).rejects.toMatchObject(UNKNOWN);
-    await served(harness);
+    await expect(subject.begin()).rejects.toMatchObject(UNAVAILABLE);
+    await waitUntilServing(harness);
     expect(tries).toBe(3);
     expect((await subject.start()).record.attempts).toBe(1);
   });
@@ -135,7 +135,7 @@ describe("a failed write", () => {
       throw new Error("Read-only file system");
     };
     failOnce(harness);
-    await expect(subjectOf(harness).begin()).rejects.toMatchObject(UNKNOWN);
+    await expect(subjectOf(harness).begin()).rejects.toMatchObject(UNAVAILABLE);
     await harness.store.close();
     expect(harness.store.status().serving).toBe(false);
   });
@@ -143,15 +143,15 @@ describe("a failed write", () => {
 
 describe("closing the store", () => {
   it("flushes memory to table files unless the disk has failed", async () => {
-    const [well, ill] = [await openEmbedded(), await openEmbedded()];
-    for (const { store } of [well, ill]) await subjectOf({ ...well, store }).start();
-    failOnce(ill);
-    ill.beforeOpen = async () => {
+    const [healthy, failing] = [await openEmbedded(), await openEmbedded()];
+    for (const { store } of [healthy, failing]) await subjectOf({ ...healthy, store }).start();
+    failOnce(failing);
+    failing.beforeOpen = async () => {
       throw new Error("Input/output error");
     };
-    await expect(subjectOf(ill).begin()).rejects.toMatchObject(UNKNOWN);
-    for (const harness of [well, ill]) await harness.close();
-    expect([well.flushes(), ill.flushes()]).toEqual([1, 0]);
+    await expect(subjectOf(failing).begin()).rejects.toMatchObject(UNAVAILABLE);
+    for (const harness of [healthy, failing]) await harness.close();
+    expect([healthy.flushes(), failing.flushes()]).toEqual([1, 0]);
   });
 });
 
@@ -192,6 +192,6 @@ describe("a write that does not finish", () => {
   });
 });
 
-function everything(namespace: string) {
+function listQuery(namespace: string) {
   return { namespace, states: new Set<never>(), olderThan: 0 as never, limit: 1, cursor: "" };
 }

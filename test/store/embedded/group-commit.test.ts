@@ -6,7 +6,7 @@ import { narrow, subjectOf } from "../../support/subject.ts";
 const MIB = 1024 * 1024;
 
 /** Holds back every write to the disk until it is released, and counts the writes. */
-function hold(harness: EmbeddedHarness) {
+function holdWrites(harness: EmbeddedHarness) {
   const { promise, resolve } = Promise.withResolvers<void>();
   let count = 0;
   harness.beforeWrite = () => {
@@ -17,18 +17,18 @@ function hold(harness: EmbeddedHarness) {
 }
 
 /** The state of a call after a few turns of the event loop. */
-async function standing(call: Promise<unknown>): Promise<"answered" | "waiting"> {
-  let stands: "answered" | "waiting" = "waiting";
+async function stateOf(call: Promise<unknown>): Promise<"answered" | "waiting"> {
+  let state: "answered" | "waiting" = "waiting";
   call.then(
     () => {
-      stands = "answered";
+      state = "answered";
     },
     () => {
-      stands = "answered";
+      state = "answered";
     },
   );
   for (let turn = 0; turn < 20; turn++) await new Promise((resolve) => setImmediate(resolve));
-  return stands;
+  return state;
 }
 
 describe("the embedded store", () => {
@@ -40,32 +40,32 @@ describe("the embedded store", () => {
 
   it("does not respond to a call before its write is on disk", async () => {
     const subject = subjectOf(harness);
-    const disk = hold(harness);
+    const disk = holdWrites(harness);
     const begun = subject.start();
-    expect(await standing(begun)).toBe("waiting");
+    expect(await stateOf(begun)).toBe("waiting");
     disk.letGo();
     const { record } = await begun;
-    const again = hold(harness);
+    const again = holdWrites(harness);
     const calls = [subject.renew(record.token), subject.checkpoint(record.token), subject.complete(record.token)];
-    for (const call of calls) expect(await standing(call)).toBe("waiting");
+    for (const call of calls) expect(await stateOf(call)).toBe("waiting");
     again.letGo();
     expect((await Promise.all(calls)).map(({ kind }) => kind)).toEqual(["renewed", "saved", "stored"]);
   });
 
   it("does not respond to a call before the data that it read is on disk", async () => {
     const subject = subjectOf(harness);
-    const disk = hold(harness);
+    const disk = holdWrites(harness);
     const begun = subject.start({ attemptId: "one" });
     const calls = [subject.begin(), subject.begin({ attemptId: "one" }), subject.get(), subject.complete(1n)];
-    for (const call of [begun, ...calls]) expect(await standing(call)).toBe("waiting");
+    for (const call of [begun, ...calls]) expect(await stateOf(call)).toBe("waiting");
     disk.letGo();
     expect((await Promise.all(calls)).map(({ kind }) => kind)).toEqual(["in_progress", "started", "found", "fenced"]);
     const { record } = await begun;
 
-    const again = hold(harness);
+    const again = holdWrites(harness);
     const finished = subject.finish(record.token);
     const more = [subject.begin(), subject.complete(record.token), subject.get(), subject.renew(record.token)];
-    for (const call of [finished, ...more]) expect(await standing(call)).toBe("waiting");
+    for (const call of [finished, ...more]) expect(await stateOf(call)).toBe("waiting");
     again.letGo();
     expect((await Promise.all(more)).map(({ kind }) => kind)).toEqual([
       "replay",
@@ -80,30 +80,30 @@ describe("the embedded store", () => {
     const [subject, other] = [subjectOf(harness), subjectOf(harness)];
     const { record } = await subject.start();
     await subject.finish(record.token);
-    const disk = hold(harness);
+    const disk = holdWrites(harness);
     const begun = other.start();
-    expect(await standing(begun)).toBe("waiting");
-    expect(await standing(subject.get())).toBe("answered");
-    expect(await standing(subject.begin())).toBe("answered");
+    expect(await stateOf(begun)).toBe("waiting");
+    expect(await stateOf(subject.get())).toBe("answered");
+    expect(await stateOf(subject.begin())).toBe("answered");
     disk.letGo();
     await begun;
   });
 
   it("combines the record changes of one event-loop turn into one disk write", async () => {
-    const disk = hold(harness);
+    const disk = holdWrites(harness);
     disk.letGo();
     await Promise.all(Array.from({ length: 100 }, () => subjectOf(harness).start()));
     expect(disk.writes()).toBe(1);
   });
 
   it("combines record changes that arrive during a disk write into the next write", async () => {
-    const disk = hold(harness);
+    const disk = holdWrites(harness);
     const first = subjectOf(harness).start();
-    expect(await standing(first)).toBe("waiting");
+    expect(await stateOf(first)).toBe("waiting");
     const later: Promise<unknown>[] = [];
     for (let turn = 0; turn < 10; turn++) {
       later.push(subjectOf(harness).start());
-      expect(await standing(first)).toBe("waiting");
+      expect(await stateOf(first)).toBe("waiting");
     }
     expect(disk.writes()).toBe(1);
     disk.letGo();
@@ -151,17 +151,17 @@ describe("the embedded store", () => {
   it("wakes callers that wait for an attempt only once the attempt's end is on disk", async () => {
     const subject = subjectOf(harness);
     const { record } = await subject.start();
-    let woken = 0;
+    let wakes = 0;
     const watch = harness.store.watch(subject.at, () => {
-      woken++;
+      wakes++;
     });
-    const disk = hold(harness);
+    const disk = holdWrites(harness);
     const finished = subject.finish(record.token);
-    expect(await standing(finished)).toBe("waiting");
-    expect(woken).toBe(0);
+    expect(await stateOf(finished)).toBe("waiting");
+    expect(wakes).toBe(0);
     disk.letGo();
     await finished;
-    expect(woken).toBe(1);
+    expect(wakes).toBe(1);
     watch.close();
     expect(narrow("replay", await subject.begin()).record.token).toBe(record.token);
   });

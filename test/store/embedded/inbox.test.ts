@@ -22,7 +22,7 @@ import { subjectOf } from "../../support/subject.ts";
 // "reserve" is the free disk space that the inbox leaves for records. An operator accepts a data loss by creating a
 // file named accept-loss. The list "line" has the entries that are not dead.
 
-const LOAD = fileURLToPath(new URL("../../support/inbox-load.ts", import.meta.url));
+const LOAD_SCRIPT = fileURLToPath(new URL("../../support/inbox-load.ts", import.meta.url));
 const UNAVAILABLE = { code: "STORE_UNAVAILABLE" };
 
 function newDirectory(): string {
@@ -74,7 +74,9 @@ describe("the embedded inbox", () => {
     const directory = newDirectory();
     const printed = { accepted: [] as string[], done: [] as string[] };
     for (const round of [1, 2, 3]) {
-      const child = spawn(process.execPath, [LOAD, directory, String(round)], { stdio: ["ignore", "pipe", "inherit"] });
+      const child = spawn(process.execPath, [LOAD_SCRIPT, directory, String(round)], {
+        stdio: ["ignore", "pipe", "inherit"],
+      });
       const closed = once(child, "close");
       let lines = 0;
       for await (const line of createInterface({ input: child.stdout })) {

@@ -7,7 +7,7 @@ import { readLevelLog } from "../../../src/store/embedded/leveldb/level-log.ts";
 import { readManifest } from "../../../src/store/embedded/leveldb/manifest.ts";
 import { SEED } from "../../support/seeded.ts";
 
-const DAMAGES = 30;
+const CORRUPTIONS_PER_TEST = 30;
 const BLOCK_BYTES = 32 * 1024;
 /**
  * Lengths of values: some fit into one block of the log, some need several, and one fills its block except for a few
@@ -27,7 +27,7 @@ describe(`the reader of LevelDB's log format, seed ${SEED}`, () => {
   let parent = "";
   let log: Buffer;
   let seed = SEED;
-  const below = (limit: number) => {
+  const randomBelow = (limit: number) => {
     seed = (seed * 1_103_515_245 + 12_345) % 2 ** 31;
     return Math.floor((seed / 2 ** 31) * limit);
   };
@@ -57,9 +57,9 @@ describe(`the reader of LevelDB's log format, seed ${SEED}`, () => {
       (database) => database.close().then(() => true),
       () => false,
     );
-    const said = await readFile(join(directory, "LOG"), "utf8");
+    const levelDbLog = await readFile(join(directory, "LOG"), "utf8");
     return opened
-      ? [...said.matchAll(/: dropping (\d+) bytes/g)].reduce((sum, [, n]) => sum + Number(n), 0)
+      ? [...levelDbLog.matchAll(/: dropping (\d+) bytes/g)].reduce((sum, [, n]) => sum + Number(n), 0)
       : undefined;
   }
 
@@ -69,11 +69,11 @@ describe(`the reader of LevelDB's log format, seed ${SEED}`, () => {
 
   it("drops as many bytes as LevelDB itself drops after a flipped bit or a zeroed range", async () => {
     let lost = 0;
-    for (let n = 0; n < DAMAGES; n++) {
+    for (let n = 0; n < CORRUPTIONS_PER_TEST; n++) {
       const damaged = Buffer.from(log);
-      const at = below(log.length);
-      if (n % 2 === 0) damaged[at] = (damaged[at] ?? 0) ^ (1 << below(8));
-      else damaged.fill(0, at, Math.min(at + below(2 * BLOCK_BYTES), log.length));
+      const at = randomBelow(log.length);
+      if (n % 2 === 0) damaged[at] = (damaged[at] ?? 0) ^ (1 << randomBelow(8));
+      else damaged.fill(0, at, Math.min(at + randomBelow(2 * BLOCK_BYTES), log.length));
       const { lostBytes } = read(damaged);
       expect({ at, lostBytes }).toEqual({ at, lostBytes: await droppedByLevelDb(LOG, damaged) });
       lost += lostBytes;
@@ -82,8 +82,8 @@ describe(`the reader of LevelDB's log format, seed ${SEED}`, () => {
   });
 
   it("reports no loss for a truncated log or trailing zeros", async () => {
-    for (let n = 0; n < DAMAGES; n++) {
-      const cut = log.subarray(0, below(log.length));
+    for (let n = 0; n < CORRUPTIONS_PER_TEST; n++) {
+      const cut = log.subarray(0, randomBelow(log.length));
       expect(read(cut).lostBytes).toBe(0);
     }
     expect(read(Buffer.concat([log, Buffer.alloc(100_000)]))).toEqual({ entries: VALUE_BYTES.length, lostBytes: 0 });
@@ -94,7 +94,7 @@ describe(`the reader of LevelDB's log format, seed ${SEED}`, () => {
     expect(readManifest(manifest)).toEqual({ log: Number.parseInt(LOG, 10), tables: new Map() });
     for (let at = 0; at < manifest.length; at++) {
       const damaged = Buffer.from(manifest);
-      damaged[at] = (damaged[at] ?? 0) ^ (1 << below(8));
+      damaged[at] = (damaged[at] ?? 0) ^ (1 << randomBelow(8));
       const refused = (await droppedByLevelDb(MANIFEST, damaged)) === undefined;
       expect({ at, refused }).toEqual({ at, refused: readManifest(damaged) === undefined });
     }

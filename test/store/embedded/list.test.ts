@@ -84,8 +84,8 @@ describe("the list of unfinished records", () => {
   it("omits a corrupt record", async () => {
     const namespace = freshNamespace();
     const [key] = await begin(namespace, 2);
-    const place = (await harness.keys()).filter((one) => one.startsWith("u") && one.includes(namespace))[1] ?? "";
-    const record = Buffer.concat([Buffer.from("r"), Buffer.from(place.slice(-24), "latin1")]);
+    const indexKey = (await harness.keys()).filter((one) => one.startsWith("u") && one.includes(namespace))[1] ?? "";
+    const record = Buffer.concat([Buffer.from("r"), Buffer.from(indexKey.slice(-24), "latin1")]);
     await harness.tamper([{ key: record, value: Buffer.from("damaged") }]);
     expect(await pages({ namespace })).toEqual([[key]]);
   });

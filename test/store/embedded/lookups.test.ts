@@ -46,7 +46,7 @@ function lookupsOf(act: () => unknown): number {
   return count;
 }
 
-function untilFiltered(open: Database, absent = ABSENT): Promise<void> {
+function waitUntilFilterIsBuilt(open: Database, absent = ABSENT): Promise<void> {
   return expect.poll(() => lookupsOf(() => open.read(absent)), POLL).toBe(0);
 }
 
@@ -76,7 +76,7 @@ describe("the key filter", () => {
     await db.write(puts(keysOf(0, 1000)));
     await db.flush();
     await db.write(puts([...keysOf(1000, 1000), Buffer.from("mother")]));
-    await untilFiltered(db);
+    await waitUntilFilterIsBuilt(db);
     await db.write(puts(keysOf(2000, 100)));
     expect(keysOf(0, 2100).filter((key) => db.read(key) === undefined)).toEqual([]);
     expect(db.read(Buffer.from("mother"))).toEqual(OLD);
@@ -94,7 +94,7 @@ describe("the key filter", () => {
       await db.write(writes);
       await db.flush();
     }
-    await untilFiltered(db);
+    await waitUntilFilterIsBuilt(db);
     expect(keys.filter((key) => db.read(key) === undefined)).toEqual([]);
   });
 
@@ -103,23 +103,23 @@ describe("the key filter", () => {
       yield* scanKeys(running, ...rest);
       await running.write(puts([keyOf(1)]));
     });
-    await untilFiltered(db);
+    await waitUntilFilterIsBuilt(db);
     expect(db.read(keyOf(1))).toEqual(OLD);
   });
 
   it("delays its scan until a pending write has finished, and then includes the written key", async () => {
     const scan = vi.fn(scanKeys);
     const db = await open(scan);
-    const sized = vi.spyOn(ClassicLevel.prototype, "approximateSize").mockResolvedValue(0);
+    const approximateSize = vi.spyOn(ClassicLevel.prototype, "approximateSize").mockResolvedValue(0);
     const release = holdNextWrite();
     const written = db.write(puts([keyOf(1)]));
     db.read(ABSENT);
     await new Promise(setImmediate);
-    const [started, scans] = [sized.mock.calls.length, scan.mock.calls.length];
+    const [started, scans] = [approximateSize.mock.calls.length, scan.mock.calls.length];
     release();
     await written;
     expect({ started, scans }).toEqual({ started: 1, scans: 0 });
-    await untilFiltered(db);
+    await waitUntilFilterIsBuilt(db);
     expect(db.read(keyOf(1))).toEqual(OLD);
   });
 
@@ -165,8 +165,8 @@ describe("the key filter", () => {
     const harness = await openEmbedded({ filtersEagerly: true });
     try {
       const { at } = subjectOf(harness, { stream: "account" });
-      await untilFiltered(harness.database(), sweepSecondKey(locationOf(at).id));
-      await untilFiltered(harness.database(), streamKey(streamLocationOf(at).id));
+      await waitUntilFilterIsBuilt(harness.database(), sweepSecondKey(locationOf(at).id));
+      await waitUntilFilterIsBuilt(harness.database(), streamKey(streamLocationOf(at).id));
     } finally {
       await harness.close();
     }

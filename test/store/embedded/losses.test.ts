@@ -41,13 +41,13 @@ describe("the embedded store's list of data losses", () => {
     const { record } = await subject.start();
     await harness.lose(subject.at);
     await harness.noticeLoss(record.createdAt);
-    const told = harness.store.status();
-    expect(told.gaps).toEqual([{ shard: "main", from: record.createdAt, to: record.createdAt }]);
-    expect(told.warnings).toEqual([
+    const status = harness.store.status();
+    expect(status.gaps).toEqual([{ shard: "main", from: record.createdAt, to: record.createdAt }]);
+    expect(status.warnings).toEqual([
       { code: "DATA_LOST", message: "shard main: a test took it", since: record.createdAt },
     ]);
     await restart();
-    expect(harness.store.status()).toEqual(told);
+    expect(harness.store.status()).toEqual(status);
     expect(await again(subject).finish(record.token)).toMatchObject({ restored: true });
   });
 

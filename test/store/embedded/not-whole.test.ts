@@ -30,7 +30,7 @@ const openOnFullDisk: OpenDatabase = async (directory, options) => ({
   write: () => Promise.reject(new Error("No space left on device")),
 });
 /** Opens the database while another process tries to open it, too. */
-const openBesideAnother: OpenDatabase = async (directory, options) => {
+const openWithCompetitor: OpenDatabase = async (directory, options) => {
   const database = await openDatabase(directory, options);
   await expect(openDatabase(directory, options)).rejects.toMatchObject({ cause: { code: "LEVEL_LOCKED" } });
   return database;
@@ -44,7 +44,7 @@ async function finish(store: IdempotencyStore, keys: readonly string[]): Promise
 }
 
 /** Number of finished effects that would run again. */
-async function runAgain(store: IdempotencyStore): Promise<number> {
+async function countRunAgain(store: IdempotencyStore): Promise<number> {
   const outcomes = await Promise.all(KEYS.map((key) => store.begin(address({ key }), beginCommand())));
   return outcomes.filter(({ kind }) => kind !== "replay").length;
 }
@@ -97,7 +97,7 @@ describe("an embedded store with missing or corrupt files", () => {
   /**
    * The reason why the store does not open. It is checked twice, because the first attempt must not change any file.
    */
-  async function refusal(directory: string, strict = false): Promise<string> {
+  async function openError(directory: string, strict = false): Promise<string> {
     const before = await contents(directory);
     const reasons: string[] = [];
     for (let time = 0; time < 2; time++) {
@@ -112,7 +112,7 @@ describe("an embedded store with missing or corrupt files", () => {
 
   it("opens normally after a crash that damaged nothing", async () => {
     const store = await open((await copy()).directory, true);
-    expect(await runAgain(store)).toBe(0);
+    expect(await countRunAgain(store)).toBe(0);
     expect(store.status()).toMatchObject({ serving: true, warnings: [], gaps: [] });
     await store.close();
   });
@@ -130,10 +130,10 @@ describe("an embedded store with missing or corrupt files", () => {
     ["a table is truncated", /table \d+\.ldb has 1000 bytes/, async ({ table }) => truncate(table, 1000)],
   ] satisfies ReadonlyArray<
     readonly [string, string | RegExp, (files: Awaited<ReturnType<typeof copy>>) => Promise<void>]
-  >)("does not open, and changes no file, if %s", async (_title, what, harm) => {
+  >)("does not open, and changes no file, if %s", async (_title, what, corrupt) => {
     const files = await copy();
-    await harm(files);
-    const why = await refusal(files.directory);
+    await corrupt(files);
+    const why = await openError(files.directory);
     expect(why).toContain(`${files.directory} is corrupt`);
     expect(why).toMatch(what);
     expect(why).toContain("Copy it again with all its files, or set ONCEWARD_STORE to another directory");
@@ -142,7 +142,7 @@ describe("an embedded store with missing or corrupt files", () => {
   it("does not open without its log until an operator accepts the loss", async () => {
     const { directory, log } = await copy();
     await rm(log);
-    const why = await refusal(directory);
+    const why = await openError(directory);
     expect(why).toMatch(/the log \d+\.log is missing/);
     const acceptance = join(directory, "accept-loss");
     expect(why).toContain(`create the empty file ${acceptance}`);
@@ -155,7 +155,7 @@ describe("an embedded store with missing or corrupt files", () => {
     expect(gap?.from).toBeGreaterThanOrEqual(firstLife);
     expect(gap?.to).toBeGreaterThanOrEqual(secondLife);
     expect(store.status().warnings).toMatchObject([{ code: "DATA_LOST", message: expect.stringContaining("missing") }]);
-    expect(await runAgain(store)).toBe(EFFECTS);
+    expect(await countRunAgain(store)).toBe(EFFECTS);
     await store.close();
     expect(await readdir(directory)).not.toContain("accept-loss");
   });
@@ -176,22 +176,22 @@ describe("an embedded store with missing or corrupt files", () => {
     const damaged = await readFile(log);
     lines.length = 0;
     const store = await open(directory);
-    const again = await runAgain(store);
+    const again = await countRunAgain(store);
     expect(again).toBeGreaterThan(0);
     expect(again).toBeLessThan(EFFECTS);
-    const told = store.status();
-    expect(told).toMatchObject({
+    const status = store.status();
+    expect(status).toMatchObject({
       warnings: [{ code: "DATA_LOST", message: expect.stringMatching(/log \d+\.log is damaged: \d+ bytes/) }],
       gaps: [{ shard: "main" }],
     });
     // Only a part of the data is lost, because the log is intact up to its middle.
-    expect(told.gaps[0]?.from).toBeGreaterThanOrEqual(secondLife);
+    expect(status.gaps[0]?.from).toBeGreaterThanOrEqual(secondLife);
     expect(lines.map((line) => JSON.parse(line))).toMatchObject([{ level: 50, directory }]);
     expect(lines[0]).toContain("acknowledged records are lost");
     await store.close();
     expect(damaged.equals(await readFile(`${log}.damaged`))).toBe(true);
     const restarted = await open(directory, true);
-    expect(restarted.status()).toMatchObject({ warnings: told.warnings, gaps: told.gaps });
+    expect(restarted.status()).toMatchObject({ warnings: status.warnings, gaps: status.gaps });
     await restarted.close();
   });
 
@@ -206,9 +206,9 @@ describe("an embedded store with missing or corrupt files", () => {
     ],
   ] satisfies ReadonlyArray<readonly [string, (files: Awaited<ReturnType<typeof copy>>) => Promise<void>]>)(
     "reports that its log was %s, even if the startup that detected this then failed",
-    async (what, harm) => {
+    async (what, corrupt) => {
       const files = await copy();
-      await harm(files);
+      await corrupt(files);
       await expect(open(files.directory, false, openOnFullDisk)).rejects.toThrow("the disk is full");
       const store = await open(files.directory);
       expect(store.status()).toMatchObject({ warnings: [{ message: expect.stringContaining(what) }], gaps: [{}] });
@@ -232,13 +232,13 @@ describe("an embedded store with missing or corrupt files", () => {
   it("does not open if the file that lists losses not yet reported (untold-losses) is corrupt", async () => {
     const { directory } = await copy();
     await writeFile(join(directory, "untold-losses"), "[");
-    expect(await refusal(directory, false)).toMatch(/untold-losses cannot be read: make it readable, or remove it/);
+    expect(await openError(directory, false)).toMatch(/untold-losses cannot be read: make it readable, or remove it/);
   });
 
   it("reports its loss even if another process tries to open it concurrently", async () => {
     const { directory, log } = await copy();
     await damage(log);
-    const store = await open(directory, false, openBesideAnother);
+    const store = await open(directory, false, openWithCompetitor);
     expect(store.status().gaps).toHaveLength(1);
     await store.close();
   });
@@ -246,7 +246,7 @@ describe("an embedded store with missing or corrupt files", () => {
   it("does not open with a corrupt log in strict mode until an operator accepts the loss", async () => {
     const { directory, log } = await copy();
     await damage(log);
-    const why = await refusal(directory, true);
+    const why = await openError(directory, true);
     expect(why).toMatch(/^strict: .* is damaged: \d+ bytes/);
     await writeFile(join(directory, "accept-loss"), "");
     const store = await open(directory, true);
@@ -265,7 +265,7 @@ describe("an embedded store with missing or corrupt files", () => {
     const bytes = await readFile(join(parent, "young-crashed", log));
     await writeFile(join(parent, "young-crashed", log), bytes.fill(0, 0, 100));
     const store = await open(join(parent, "young-crashed"));
-    expect(await runAgain(store)).toBeLessThan(KEYS.length);
+    expect(await countRunAgain(store)).toBeLessThan(KEYS.length);
     await store.close();
   });
 
@@ -275,7 +275,7 @@ describe("an embedded store with missing or corrupt files", () => {
       await writeFile(join(directory, name), "");
     }
     const store = await open(directory, true);
-    expect(await runAgain(store)).toBe(KEYS.length);
+    expect(await countRunAgain(store)).toBe(KEYS.length);
     await store.close();
   });
 });

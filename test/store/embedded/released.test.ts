@@ -24,9 +24,9 @@ describe.each(RELEASES)("a directory written by $version", ({ folder, stored }) 
     const seen = await harness?.store.get(addressOf(name));
     if (seen?.kind !== "found") return expect(stored.answers).toMatchObject({ records: { [name]: { found: false } } });
     const { address, attempts, owner, lastError, traceparent, duplicates, token, ...rest } = seen.record;
-    const told = { address, attempts, owner, lastError, traceparent, duplicates: String(duplicates) };
+    const fields = { address, attempts, owner, lastError, traceparent, duplicates: String(duplicates) };
     const result = "result" in rest ? { body: plain(rest.result?.body ?? Buffer.alloc(0)) } : null;
-    expect(stored.answers).toMatchObject({ records: { [name]: { record: { ...told, result } } } });
+    expect(stored.answers).toMatchObject({ records: { [name]: { record: { ...fields, result } } } });
     expect(String(token)).toBe(stored.tokens[name]);
   });
 });

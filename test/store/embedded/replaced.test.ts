@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { type EmbeddedHarness, openEmbedded } from "../../support/embedded-harness.ts";
 import { subjectOf } from "../../support/subject.ts";
 
-const UNKNOWN = { code: "STORE_UNAVAILABLE", shard: "main" };
+const UNAVAILABLE = { code: "STORE_UNAVAILABLE", shard: "main" };
 /** Longest time until the store checks its directory, ms. It does so every second, but the machine may be busy. */
 const SOON = { timeout: 20_000 };
 
@@ -35,13 +35,13 @@ describe("an embedded store whose directory is removed or replaced while it serv
 
   it("starts no more attempts, and does not create a new database", async () => {
     await rm(directory, { recursive: true });
-    await expect(subjectOf(harness).begin()).rejects.toMatchObject(UNKNOWN);
+    await expect(subjectOf(harness).begin()).rejects.toMatchObject(UNAVAILABLE);
     let opened = 0;
     harness.beforeOpen = async () => void opened++;
     await mkdir(directory);
     // This is longer than the store waits before it reopens after a failed write.
     await new Promise((resolve) => setTimeout(resolve, 500));
-    await expect(subjectOf(harness).begin()).rejects.toMatchObject(UNKNOWN);
+    await expect(subjectOf(harness).begin()).rejects.toMatchObject(UNAVAILABLE);
     expect(opened).toBe(0);
     expect(await readdir(directory)).toEqual([]);
   });
@@ -63,7 +63,7 @@ describe("an embedded store whose directory is removed or replaced while it serv
 
   it("also stops if only the LOCK file is deleted, because another process could then open it", async () => {
     await rm(join(directory, "LOCK"));
-    await expect(subjectOf(harness).begin()).rejects.toMatchObject(UNKNOWN);
+    await expect(subjectOf(harness).begin()).rejects.toMatchObject(UNAVAILABLE);
     expect(harness.store.status().reason).toContain(`${join(directory, "LOCK")} was removed or replaced`);
   });
 
@@ -72,7 +72,7 @@ describe("an embedded store whose directory is removed or replaced while it serv
       await rm(directory, { recursive: true });
       throw new Error("No such file or directory");
     };
-    await expect(subjectOf(harness).begin()).rejects.toMatchObject(UNKNOWN);
+    await expect(subjectOf(harness).begin()).rejects.toMatchObject(UNAVAILABLE);
     expect(harness.store.status().reason).toContain("was removed or replaced");
     expect(await readdir(parent)).toEqual([]);
   });

@@ -47,7 +47,7 @@ beforeEach(async () => {
 afterEach(() => vi.restoreAllMocks());
 
 /** What the disk has finished between the start of a call and its response. */
-async function during(call: () => Promise<unknown>): Promise<string[]> {
+async function diskOperationsDuring(call: () => Promise<unknown>): Promise<string[]> {
   finished = [];
   await call();
   return [...finished];
@@ -79,13 +79,13 @@ describe("the embedded store syncs to disk before it responds", () => {
       erase: () => harness.store.erase(subject.at),
       forget: () => subject.forget(),
     };
-    for (const [name, call] of Object.entries(calls)) expect(await during(call), name).toEqual([SYNCED]);
+    for (const [name, call] of Object.entries(calls)) expect(await diskOperationsDuring(call), name).toEqual([SYNCED]);
   });
 
   it("to a call that changes a stream", async () => {
     const stream = streamOf(harness, "strict_next");
-    expect(await during(() => stream.advance(1n))).toEqual([SYNCED]);
-    expect(await during(() => stream.effect(2n).start())).toEqual([SYNCED]);
+    expect(await diskOperationsDuring(() => stream.advance(1n))).toEqual([SYNCED]);
+    expect(await diskOperationsDuring(() => stream.effect(2n).start())).toEqual([SYNCED]);
   });
 });
 
@@ -105,11 +105,11 @@ describe("the embedded inbox syncs to disk before it responds", () => {
       erase: () => queue.inbox.erase(queue, queue.eventId("a")),
       pause: () => queue.inbox.setPaused(queue, true),
     };
-    for (const [name, call] of Object.entries(calls)) expect(await during(call), name).toEqual([SYNCED]);
+    for (const [name, call] of Object.entries(calls)) expect(await diskOperationsDuring(call), name).toEqual([SYNCED]);
   });
 
   it("to a large event: first the payload file, then its directory, and then the database", async () => {
-    const steps = await during(() => queue.add("large", { body: Buffer.alloc(2 * CHUNK_BYTES + 1) }));
+    const steps = await diskOperationsDuring(() => queue.add("large", { body: Buffer.alloc(2 * CHUNK_BYTES + 1) }));
     expect(steps.slice(0, 2)).toEqual([`file synced at ${CHUNK_BYTES + 1}`, "directory synced"]);
     expect(new Set(steps.slice(2))).toEqual(new Set([SYNCED]));
   });

@@ -13,7 +13,7 @@ import { bodyKey, openRedis } from "../../support/redis-harness.ts";
 import { type Subject, subjectOf } from "../../support/subject.ts";
 
 /** A store, and functions that change its data without its own code. */
-interface Damaged {
+interface RawAccess {
   readonly harness: Harness;
   read(at: RecordAddress): Promise<Buffer>;
   write(at: RecordAddress, record: Buffer): Promise<unknown>;
@@ -24,7 +24,7 @@ interface Damaged {
 const STATE_OFFSET = 1;
 
 const STORES = {
-  embedded: async (): Promise<Damaged> => {
+  embedded: async (): Promise<RawAccess> => {
     const harness = await openEmbedded();
     const value = (key: Buffer) => Buffer.from(harness.database().read(key) ?? []);
     return {
@@ -39,7 +39,7 @@ const STORES = {
       },
     };
   },
-  redis: async (): Promise<Damaged> => {
+  redis: async (): Promise<RawAccess> => {
     const harness = await openRedis(1);
     const get = async (key: string) => (await harness.call("GET", key)) as Buffer;
     const set = (key: string, value: Buffer) => harness.call("SET", key, value, "KEEPTTL");
@@ -58,7 +58,7 @@ function flipped(bytes: Buffer, at: number): Buffer {
   return changed;
 }
 
-function uncounted(record: Buffer): string {
+function withoutDuplicateCount(record: Buffer): string {
   return Buffer.from(record)
     .fill(0, DUPLICATES_OFFSET, DUPLICATES_OFFSET + 4)
     .toString("hex");
@@ -91,7 +91,7 @@ describe.each(Object.entries(STORES))("a corrupt record in the %s store", (_name
       await expect(one.get()).rejects.toMatchObject(REFUSED);
       await expect(one.complete(token, { result: resultOf(9) })).rejects.toMatchObject(REFUSED);
       await expect(one.resolve({ resolution: "retry" })).rejects.toMatchObject(REFUSED);
-      expect(uncounted(await damaged.read(one.at))).toEqual(uncounted(record));
+      expect(withoutDuplicateCount(await damaged.read(one.at))).toEqual(withoutDuplicateCount(record));
     };
     return { ...damaged, one, expectRefused };
   }

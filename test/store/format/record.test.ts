@@ -26,8 +26,8 @@ const idOf = (one: StoredRecord) => locationOf(one.address).id;
 const pack = (one: StoredRecord) => packRecord(one, idOf(one));
 
 function readBack(one: StoredRecord, changed: Buffer = pack(one).record): UnpackedRecord {
-  const apart = pack(one).body;
-  const body = apart === undefined ? undefined : Buffer.from(apart);
+  const separateBody = pack(one).body;
+  const body = separateBody === undefined ? undefined : Buffer.from(separateBody);
   return unpackRecord(changed, { address: one.address, id: idOf(one), body, name: NAME });
 }
 
@@ -66,11 +66,11 @@ describe("a packed record", () => {
     fc.assert(
       fc.property(anyRecord.filter(isFinished), (one) => {
         const kept = one.result?.body;
-        const { record: packed, body: apart } = pack(one);
-        if (kept === undefined || one.result?.bodySha256 === undefined) expect(apart).toBeUndefined();
-        else expect(apart).toBe(kept);
+        const { record: packed, body: separateBody } = pack(one);
+        if (kept === undefined || one.result?.bodySha256 === undefined) expect(separateBody).toBeUndefined();
+        else expect(separateBody).toBe(kept);
         const { record: back } = unpackRecord(packed, { address: one.address, id: idOf(one), name: NAME });
-        const without = apart === undefined || one.result === undefined ? one.result : withoutBody(one.result);
+        const without = separateBody === undefined || one.result === undefined ? one.result : withoutBody(one.result);
         expect(plain(back)).toEqual(plain({ ...one, result: without }));
       }),
     );

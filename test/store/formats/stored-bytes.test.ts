@@ -22,12 +22,12 @@ import { narrow, subjectOf } from "../../support/subject.ts";
 
 type Part = "record" | "body";
 
-interface Exposed extends Harness {
+interface RawAccess extends Harness {
   read(part: Part, at: RecordAddress): Promise<Buffer>;
   write(part: Part, at: RecordAddress, bytes: Buffer): Promise<unknown>;
 }
 
-async function redis(format: StoreFormat): Promise<Exposed> {
+async function redis(format: StoreFormat): Promise<RawAccess> {
   const harness = await openRedis(1, { format });
   const keyOf = (part: Part, at: RecordAddress) => new ShardKeys()[part](locationOf(at));
   return {
@@ -37,7 +37,7 @@ async function redis(format: StoreFormat): Promise<Exposed> {
   };
 }
 
-async function embedded(format: StoreFormat): Promise<Exposed> {
+async function embedded(format: StoreFormat): Promise<RawAccess> {
   const harness = await openEmbedded({ format });
   const keyOf = async (part: Part, at: RecordAddress) => {
     if (part === "record") return harness.keyOf(at);
@@ -54,7 +54,7 @@ async function embedded(format: StoreFormat): Promise<Exposed> {
 const json = (bytes: number) => Buffer.alloc(bytes, '{"status":"paid","amount":100}');
 
 describe.each(Object.entries({ embedded, redis }))("in the %s store", (_name, open) => {
-  let store: Exposed;
+  let store: RawAccess;
   beforeAll(async () => {
     store = await open(2);
   });

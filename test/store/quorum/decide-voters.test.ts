@@ -20,7 +20,7 @@ const RULES = {
 
 let runs = 0;
 
-interface Seen {
+interface NodeSetup {
   readonly kind?: NodeMarker["kind"];
   /** The marker is of an earlier run of the server. */
   readonly restarted?: boolean;
@@ -38,7 +38,7 @@ interface Seen {
   readonly isNew?: boolean;
 }
 
-function node(seen: Seen = {}): NodeView {
+function node(seen: NodeSetup = {}): NodeView {
   const { kind, restarted = false, keepsAll = false, keeps = keepsAll ? "all" : "some", generation = "g" } = seen;
   const { isMaster = true, seenForMs = 0, ranForMs = WAIT_MS, isNew = false } = seen;
   const runId = `a${++runs}`;
@@ -49,12 +49,12 @@ function node(seen: Seen = {}): NodeView {
   return { probe, seenForMs };
 }
 
-const SILENT: NodeView = { probe: undefined, seenForMs: 0 };
+const UNREACHABLE: NodeView = { probe: undefined, seenForMs: 0 };
 const VOTING = { kind: "voting" } as const;
-const JOINED = { kind: "joining", seenForMs: WAIT_MS } as const;
+const HAS_WAITED = { kind: "joining", seenForMs: WAIT_MS } as const;
 
 /** Each node's decision as a short string. */
-function words(views: readonly NodeView[], parts: Partial<typeof RULES> = {}): string[] {
+function decisions(views: readonly NodeView[], parts: Partial<typeof RULES> = {}): string[] {
   const word = (decision: VoterDecision) =>
     decision.kind === "mark" ? `${decision.as}, ${decision.copy}` : decision.kind;
   return decideVoters(views, { ...RULES, ...parts }).map(word);
@@ -62,80 +62,102 @@ function words(views: readonly NodeView[], parts: Partial<typeof RULES> = {}): s
 
 describe("decideVoters", () => {
   it("marks all empty nodes as first, and then as voting with the counters of all responding nodes", () => {
-    expect(words([node(), node(), node()])).toEqual(["first, nothing", "first, nothing", "first, nothing"]);
+    expect(decisions([node(), node(), node()])).toEqual(["first, nothing", "first, nothing", "first, nothing"]);
     const first = { kind: "first" } as const;
-    expect(words([node(first), node(), node(first)])).toEqual(["keep_out", "first, nothing", "keep_out"]);
-    expect(words([node(first), node(first), node(first)])).toEqual(["voting, seen", "voting, seen", "voting, seen"]);
-    expect(words([node(VOTING), node(first), SILENT])).toEqual(["vote", "voting, seen", "keep_out"]);
+    expect(decisions([node(first), node(), node(first)])).toEqual(["keep_out", "first, nothing", "keep_out"]);
+    expect(decisions([node(first), node(first), node(first)])).toEqual([
+      "voting, seen",
+      "voting, seen",
+      "voting, seen",
+    ]);
+    expect(decisions([node(VOTING), node(first), UNREACHABLE])).toEqual(["vote", "voting, seen", "keep_out"]);
   });
 
   it("does not initialize empty nodes while one does not respond, or if they have served before", () => {
-    expect(words([node(), node(), SILENT])).toEqual(["keep_out", "keep_out", "keep_out"]);
-    expect(words([node(), node(), node()], { hasServed: true })).toEqual(["keep_out", "keep_out", "keep_out"]);
+    expect(decisions([node(), node(), UNREACHABLE])).toEqual(["keep_out", "keep_out", "keep_out"]);
+    expect(decisions([node(), node(), node()], { hasServed: true })).toEqual(["keep_out", "keep_out", "keep_out"]);
   });
 
   it("excludes a node that may have lost data until it has waited and can copy a majority's counters", () => {
-    expect(words([node(VOTING), node(VOTING), node()])[2]).toBe("joining, nothing");
-    expect(words([node(VOTING), node(VOTING), node({ ...VOTING, restarted: true })])[2]).toBe("joining, nothing");
-    expect(words([node(VOTING), node(VOTING), node({ kind: "joining", seenForMs: WAIT_MS - 1 })])[2]).toBe("keep_out");
-    expect(words([node(VOTING), node(VOTING), node(JOINED)])[2]).toBe("voting, voting");
-    expect(words([node(VOTING), SILENT, node(JOINED)])[2]).toBe("keep_out");
-    expect(words([node(VOTING), node(JOINED), node(JOINED)])).toEqual(["vote", "keep_out", "keep_out"]);
+    expect(decisions([node(VOTING), node(VOTING), node()])[2]).toBe("joining, nothing");
+    expect(decisions([node(VOTING), node(VOTING), node({ ...VOTING, restarted: true })])[2]).toBe("joining, nothing");
+    expect(decisions([node(VOTING), node(VOTING), node({ kind: "joining", seenForMs: WAIT_MS - 1 })])[2]).toBe(
+      "keep_out",
+    );
+    expect(decisions([node(VOTING), node(VOTING), node(HAS_WAITED)])[2]).toBe("voting, voting");
+    expect(decisions([node(VOTING), UNREACHABLE, node(HAS_WAITED)])[2]).toBe("keep_out");
+    expect(decisions([node(VOTING), node(HAS_WAITED), node(HAS_WAITED)])).toEqual(["vote", "keep_out", "keep_out"]);
   });
 
   it("readmits a restarted node immediately if it synced every write both before and after the restart", () => {
     const kept = { ...VOTING, keepsAll: true, restarted: true };
-    expect(words([node(kept), node(kept), node(kept)])).toEqual(Array(3).fill("voting, nothing"));
+    expect(decisions([node(kept), node(kept), node(kept)])).toEqual(Array(3).fill("voting, nothing"));
     const [view] = [node(kept)];
-    const sometime: NodeView = { ...view, seenForMs: 0, probe: { ...view!.probe!, keepsAll: false } };
-    expect(words([sometime, node(VOTING), node(VOTING)])[0]).toBe("joining, nothing");
+    const syncsNoLonger: NodeView = { ...view, seenForMs: 0, probe: { ...view!.probe!, keepsAll: false } };
+    expect(decisions([syncsNoLonger, node(VOTING), node(VOTING)])[0]).toBe("joining, nothing");
   });
 
   it("records that a node stopped syncing every write, and makes that node wait after a restart", () => {
     const weak = { ...VOTING, keeps: "all", keepsAll: false } as const;
-    expect(words([node(weak), node(VOTING), node(VOTING)])[0]).toBe("voting, nothing");
-    expect(words([node({ ...weak, keeps: "less" }), node(VOTING), node(VOTING)])[0]).toBe("vote");
+    expect(decisions([node(weak), node(VOTING), node(VOTING)])[0]).toBe("voting, nothing");
+    expect(decisions([node({ ...weak, keeps: "less" }), node(VOTING), node(VOTING)])[0]).toBe("vote");
     const restarted = { ...VOTING, keepsAll: true, restarted: true, generation: "g1" };
     const others = [node(VOTING), node(VOTING)] as const;
-    expect(words([node({ ...restarted, keeps: "less" }), ...others])[0]).toBe("joining, nothing");
+    expect(decisions([node({ ...restarted, keeps: "less" }), ...others])[0]).toBe("joining, nothing");
     // The node may have lost its own marker update, so the other nodes record it too.
     const weakened = new Set(["g1"]);
-    expect(words([node(restarted), ...others], { weakened })[0]).toBe("joining, nothing");
-    expect(words([node({ ...restarted, restarted: false }), ...others], { weakened })[0]).toBe("joining, nothing");
-    expect(words([node({ ...restarted, generation: "g2" }), ...others], { weakened })[0]).toBe("voting, nothing");
+    expect(decisions([node(restarted), ...others], { weakened })[0]).toBe("joining, nothing");
+    expect(decisions([node({ ...restarted, restarted: false }), ...others], { weakened })[0]).toBe("joining, nothing");
+    expect(decisions([node({ ...restarted, generation: "g2" }), ...others], { weakened })[0]).toBe("voting, nothing");
   });
 
   it("waits before initializing empty nodes, unless they have run for the wait or are declared new", () => {
     const young = { ranForMs: WAIT_MS - 1 };
-    expect(words([node(), node(), node(young)])).toEqual(Array(3).fill("keep_out"));
-    expect(words([node(), node(), node({ ...young, seenForMs: WAIT_MS })])).toEqual(Array(3).fill("first, nothing"));
-    expect(words([node(), node(), node({ ...young, isNew: true })])).toEqual(Array(3).fill("first, nothing"));
+    expect(decisions([node(), node(), node(young)])).toEqual(Array(3).fill("keep_out"));
+    expect(decisions([node(), node(), node({ ...young, seenForMs: WAIT_MS })])).toEqual(
+      Array(3).fill("first, nothing"),
+    );
+    expect(decisions([node(), node(), node({ ...young, isNew: true })])).toEqual(Array(3).fill("first, nothing"));
     const first = { ...young, kind: "first" } as const;
-    expect(words([node(first), node(young), node(first)])[1]).toBe("keep_out");
-    expect(words([node(first), node(first), node(first)])).toEqual(Array(3).fill("voting, seen"));
+    expect(decisions([node(first), node(young), node(first)])[1]).toBe("keep_out");
+    expect(decisions([node(first), node(first), node(first)])).toEqual(Array(3).fill("voting, seen"));
   });
 
   it("with clockFloor readmits a majority that lost its data, once each of those nodes has waited", () => {
-    const anew = { clockFloor: true, hasServed: true };
-    expect(words([node(VOTING), node(JOINED), node(JOINED)], anew)).toEqual(["vote", "voting, seen", "voting, seen"]);
+    const withClockFloor = { clockFloor: true, hasServed: true };
+    expect(decisions([node(VOTING), node(HAS_WAITED), node(HAS_WAITED)], withClockFloor)).toEqual([
+      "vote",
+      "voting, seen",
+      "voting, seen",
+    ]);
     const early = node({ kind: "joining", seenForMs: WAIT_MS - 1 });
-    expect(words([node(VOTING), node(JOINED), early], anew)).toEqual(["vote", "keep_out", "keep_out"]);
-    expect(words([node(VOTING), node(JOINED), SILENT], anew)).toEqual(["vote", "keep_out", "keep_out"]);
-    expect(words([node(VOTING), node(JOINED), node(JOINED)])).toEqual(["vote", "keep_out", "keep_out"]);
+    expect(decisions([node(VOTING), node(HAS_WAITED), early], withClockFloor)).toEqual([
+      "vote",
+      "keep_out",
+      "keep_out",
+    ]);
+    expect(decisions([node(VOTING), node(HAS_WAITED), UNREACHABLE], withClockFloor)).toEqual([
+      "vote",
+      "keep_out",
+      "keep_out",
+    ]);
+    expect(decisions([node(VOTING), node(HAS_WAITED), node(HAS_WAITED)])).toEqual(["vote", "keep_out", "keep_out"]);
   });
 
   it("with clockFloor initializes the nodes again if all lost their data, once every node has waited", () => {
-    const anew = { clockFloor: true, hasServed: true };
+    const withClockFloor = { clockFloor: true, hasServed: true };
     const waited = { seenForMs: WAIT_MS };
-    expect(words([node(waited), node(JOINED), node(waited)], anew)).toEqual(Array(3).fill("first, nothing"));
-    expect(words([node(waited), node(JOINED), node()], anew)).not.toContain("first, nothing");
-    expect(words([node(waited), node(JOINED), SILENT], anew)).not.toContain("first, nothing");
+    expect(decisions([node(waited), node(HAS_WAITED), node(waited)], withClockFloor)).toEqual(
+      Array(3).fill("first, nothing"),
+    );
+    expect(decisions([node(waited), node(HAS_WAITED), node()], withClockFloor)).not.toContain("first, nothing");
+    expect(decisions([node(waited), node(HAS_WAITED), UNREACHABLE], withClockFloor)).not.toContain("first, nothing");
   });
 
   it("gives no vote to a replica, and only one vote to a server that is listed twice", () => {
-    expect(words([node(VOTING), node({ ...VOTING, isMaster: false }), node(VOTING)])[1]).toBe("keep_out");
+    expect(decisions([node(VOTING), node({ ...VOTING, isMaster: false }), node(VOTING)])[1]).toBe("keep_out");
     const one = node(VOTING);
-    expect(words([one, { ...one }, node(VOTING)])).toEqual(["vote", "keep_out", "vote"]);
+    expect(decisions([one, { ...one }, node(VOTING)])).toEqual(["vote", "keep_out", "vote"]);
   });
 
   it("reads markers with parseMarker, which ignores malformed text and parses what markerText writes", () => {

@@ -11,9 +11,9 @@ import { AOF_ALWAYS, type RedisServer } from "../../support/redis-server.ts";
 // are never below the nodes' time, so they keep increasing even if the counters are lost.
 
 /** A node that lost its data waits a little over `ttlMax` or eight node timeouts, whichever is longer. */
-const QUICK = { nodeTimeout: durationMs(200), ttlMax: durationMs(1700) };
+const SHORT_WAIT = { nodeTimeout: durationMs(200), ttlMax: durationMs(1700) };
 /** A wait longer than any test. */
-const NEVER = { ttlMax: durationMs(3_600_000) };
+const ENDLESS_WAIT = { ttlMax: durationMs(3_600_000) };
 const SOON = { timeout: 25_000, interval: 10 };
 const UNAVAILABLE = expect.objectContaining({ code: "STORE_UNAVAILABLE" });
 
@@ -23,7 +23,7 @@ describe("lease nodes", () => {
   const allVote = (store: LeaseStore) => expect.poll(() => new Set(states(store)), SOON).toEqual(new Set(["voting"]));
 
   /** Acquires and releases one resource `count` times, and returns the last token. */
-  const wear = async (store: LeaseStore, count: number): Promise<FencingToken> => {
+  const acquireAndRelease = async (store: LeaseStore, count: number): Promise<FencingToken> => {
     let last = 0n as FencingToken;
     for (let n = 0; n < count; n++) {
       const command = leaseOf(1000);
@@ -46,18 +46,18 @@ describe("lease nodes", () => {
 
   it("that lose their data one at a time keep tokens rising, and do not vote while they rejoin", async () => {
     const nodes = await lab.nodes(3);
-    const store = await lab.open(nodes, QUICK);
-    const before = await wear(store, 5);
+    const store = await lab.open(nodes, SHORT_WAIT);
+    const before = await acquireAndRelease(store, 5);
     const seen: string[] = [];
     await restartEach(nodes, store, seen);
     expect(seen).toContain("joining");
-    expect(await wear(store, 1)).toBeGreaterThan(before);
+    expect(await acquireAndRelease(store, 1)).toBeGreaterThan(before);
   });
 
   it("that all lose their data stop serving, and the status says how to reinitialize them", async () => {
     const nodes = await lab.nodes(3);
-    const store = await lab.open(nodes, QUICK);
-    await wear(store, 2);
+    const store = await lab.open(nodes, SHORT_WAIT);
+    await acquireAndRelease(store, 2);
     for (const node of nodes) await node.kill(); // so that no node sees another return
     for (const node of nodes) await node.restart();
     await expect.poll(() => store.status().reason, SOON).toMatch(/all nodes have lost their data; to reinitialize/);
@@ -66,43 +66,43 @@ describe("lease nodes", () => {
 
   it("that all lose their data are reinitialized automatically if clockFloor is set", async () => {
     const nodes = await lab.nodes(3);
-    const store = await lab.open(nodes, { ...QUICK, clockFloor: true });
-    const before = await wear(store, 2);
+    const store = await lab.open(nodes, { ...SHORT_WAIT, clockFloor: true });
+    const before = await acquireAndRelease(store, 2);
     expect(before).toBeGreaterThan(1_000_000_000_000_000n);
     for (const node of nodes) await node.restart();
     await expect.poll(() => states(store), SOON).toContain("joining");
     await allVote(store);
-    expect(await wear(store, 1)).toBeGreaterThan(before);
+    expect(await acquireAndRelease(store, 1)).toBeGreaterThan(before);
   });
 
   it("that all lose their data wait for earlier leases to expire, even with a new sidecar", async () => {
     const nodes = await lab.nodes(3);
-    const store = await lab.open(nodes, NEVER);
-    await wear(store, 1);
+    const store = await lab.open(nodes, ENDLESS_WAIT);
+    await acquireAndRelease(store, 1);
     await store.close();
     for (const node of nodes) await node.restart();
-    const next = await lab.open(nodes, { ...NEVER, clockFloor: true, firstVerifyTimeout: durationMs(500) });
+    const next = await lab.open(nodes, { ...ENDLESS_WAIT, clockFloor: true, firstVerifyTimeout: durationMs(500) });
     expect(next.status().reason).toMatch(/it may have been emptied, and starts voting in \d+ s/);
     await expect(next.acquire(ADDRESS, leaseOf(1000))).rejects.toEqual(UNAVAILABLE);
-    const soon = await lab.open(nodes, QUICK);
+    const soon = await lab.open(nodes, SHORT_WAIT);
     await allVote(soon);
     acquired(await soon.acquire(ADDRESS, leaseOf(1000)));
   });
 
   it("rejoin after the wait if a majority lost its data and clockFloor is set", async () => {
     const nodes = await lab.nodes(3);
-    const store = await lab.open(nodes, { ...QUICK, clockFloor: true });
-    const before = await wear(store, 2);
+    const store = await lab.open(nodes, { ...SHORT_WAIT, clockFloor: true });
+    const before = await acquireAndRelease(store, 2);
     for (const node of nodes.slice(1)) await node.restart();
     await expect.poll(() => store.status().serving, SOON).toBe(false);
     await allVote(store);
-    expect(await wear(store, 1)).toBeGreaterThan(before);
+    expect(await acquireAndRelease(store, 1)).toBeGreaterThan(before);
   });
 
   it("stop serving if a majority lost its data without clockFloor, and the status says what to do", async () => {
     const nodes = await lab.nodes(3);
-    const store = await lab.open(nodes, QUICK);
-    await wear(store, 2);
+    const store = await lab.open(nodes, SHORT_WAIT);
+    await acquireAndRelease(store, 2);
     for (const node of nodes.slice(1)) await node.restart();
     await expect.poll(() => store.status().reason, SOON).toMatch(/delete onceward:lease:marker on every lease node/);
     expect(store.status().serving).toBe(false);
@@ -110,32 +110,32 @@ describe("lease nodes", () => {
 
   it("reinitialize with the surviving counters once an operator deletes the markers", async () => {
     const nodes = await lab.nodes(3);
-    const store = await lab.open(nodes, QUICK);
-    const before = await wear(store, 3);
+    const store = await lab.open(nodes, SHORT_WAIT);
+    const before = await acquireAndRelease(store, 3);
     for (const node of nodes.slice(1)) await node.restart();
     await expect.poll(() => store.status().serving, SOON).toBe(false);
     await store.close();
     for (const node of nodes) await lab.client(node).del("onceward:lease:marker");
-    const next = await lab.open(nodes, QUICK);
+    const next = await lab.open(nodes, SHORT_WAIT);
     await allVote(next);
-    expect(await wear(next, 1)).toBeGreaterThan(before);
+    expect(await acquireAndRelease(next, 1)).toBeGreaterThan(before);
   });
 
   it("that kept all their data through a restart vote again immediately", async () => {
     const nodes = await lab.nodes(3, { args: AOF_ALWAYS });
-    const store = await lab.open(nodes, NEVER);
+    const store = await lab.open(nodes, ENDLESS_WAIT);
     expect(store.status().warnings).toEqual([]);
-    const before = await wear(store, 3);
+    const before = await acquireAndRelease(store, 3);
     const command = leaseOf(60_000);
     const { token } = acquired(await store.acquire({ ...ADDRESS, resource: "held" }, command));
     await restartEach(nodes, store);
-    expect(await wear(store, 1)).toBeGreaterThan(before);
+    expect(await acquireAndRelease(store, 1)).toBeGreaterThan(before);
     expect(acquired(await store.acquire({ ...ADDRESS, resource: "held" }, command)).token).toBe(token);
   });
 
   it("that had stopped syncing every write wait after a restart, even if their marker is outdated", async () => {
     const nodes = await lab.nodes(3, { args: AOF_ALWAYS });
-    const store = await lab.open(nodes, NEVER);
+    const store = await lab.open(nodes, ENDLESS_WAIT);
     const [first, second] = nodes;
     const marker = (node: RedisServer) => lab.client(node).get("onceward:lease:marker");
     await lab.client(first!).config("SET", "appendonly", "no"); // an operator, while the disk is full
@@ -148,7 +148,7 @@ describe("lease nodes", () => {
     await first!.restart();
     await expect.poll(() => store.status().nodes[0]?.reason, SOON).toMatch(/may have lost data, and joins in/);
     // A new sidecar learns this from the other nodes.
-    const after = await lab.open(nodes, { ...NEVER, firstVerifyTimeout: durationMs(300) });
+    const after = await lab.open(nodes, { ...ENDLESS_WAIT, firstVerifyTimeout: durationMs(300) });
     await expect.poll(() => states(after), SOON).toEqual(["joining", "voting", "voting"]);
     await second!.restart();
     await expect.poll(() => store.status().nodes[1]?.reason, SOON).toMatch(/may have lost data/);
@@ -156,10 +156,10 @@ describe("lease nodes", () => {
 
   it("that restart from an older snapshot do not vote until they have copied the counters", async () => {
     const nodes = await lab.nodes(3);
-    const store = await lab.open(nodes, QUICK);
-    await wear(store, 1);
+    const store = await lab.open(nodes, SHORT_WAIT);
+    await acquireAndRelease(store, 1);
     await lab.client(nodes[0]!).save();
-    const before = await wear(store, 5);
+    const before = await acquireAndRelease(store, 5);
     await nodes[0]!.restart();
     await expect.poll(() => states(store)[0], SOON).toBe("joining");
     await allVote(store);
@@ -168,27 +168,27 @@ describe("lease nodes", () => {
 
   it("that were flushed without a restart are also detected, and stop voting", async () => {
     const nodes = await lab.nodes(3);
-    const store = await lab.open(nodes, NEVER);
-    const before = await wear(store, 3);
+    const store = await lab.open(nodes, ENDLESS_WAIT);
+    const before = await acquireAndRelease(store, 3);
     await lab.client(nodes[1]!).flushall();
-    expect(await wear(store, 1)).toBeGreaterThan(before);
+    expect(await acquireAndRelease(store, 1)).toBeGreaterThan(before);
     await expect.poll(() => store.status().nodes[1]?.reason, SOON).toMatch(/may have lost data, and joins in \d+ s/);
     expect(states(store)).toEqual(["voting", "joining", "voting"]);
   });
 
   it("that restarted rejoin for every sidecar, and tokens keep rising across sidecars", async () => {
     const nodes = await lab.nodes(3);
-    const [store, other] = [await lab.open(nodes, QUICK), await lab.open(nodes, QUICK)];
-    const before = await wear(store, 3);
+    const [store, other] = [await lab.open(nodes, SHORT_WAIT), await lab.open(nodes, SHORT_WAIT)];
+    const before = await acquireAndRelease(store, 3);
     await nodes[2]!.restart();
     await Promise.all([allVote(store), allVote(other)]);
-    expect(await wear(other, 1)).toBeGreaterThan(before);
-    expect(await wear(store, 1)).toBeGreaterThan(before + 1n);
+    expect(await acquireAndRelease(other, 1)).toBeGreaterThan(before);
+    expect(await acquireAndRelease(store, 1)).toBeGreaterThan(before + 1n);
   });
 
   it("that restarted empty store a running lease again when its holder renews it", async () => {
     const nodes = await lab.nodes(3);
-    const store = await lab.open(nodes, { ...QUICK, ttlMax: durationMs(2000) });
+    const store = await lab.open(nodes, { ...SHORT_WAIT, ttlMax: durationMs(2000) });
     const command = leaseOf(2000);
     const { token } = acquired(await store.acquire(ADDRESS, command));
     const renew = () => store.renew(ADDRESS, { ...command, token }).then(({ kind }) => kind);
@@ -205,7 +205,7 @@ describe("lease nodes", () => {
   it("do not vote at the first start until all are reachable", async () => {
     const nodes = await lab.nodes(3);
     await nodes[2]!.kill();
-    const store = await lab.open(nodes, { ...NEVER, firstVerifyTimeout: durationMs(500) });
+    const store = await lab.open(nodes, { ...ENDLESS_WAIT, firstVerifyTimeout: durationMs(500) });
     expect(store.status()).toMatchObject({ serving: false });
     expect(store.status().reason).toMatch(/not all nodes respond/);
     await nodes[2]!.restart();
@@ -216,15 +216,15 @@ describe("lease nodes", () => {
 
   it("are initialized and readmitted consistently by five concurrent sidecars", async () => {
     const nodes = await lab.nodes(3);
-    const stores = await Promise.all(Array.from({ length: 5 }, () => lab.open(nodes, QUICK)));
+    const stores = await Promise.all(Array.from({ length: 5 }, () => lab.open(nodes, SHORT_WAIT)));
     await Promise.all(stores.map(allVote));
-    let last = await wear(stores[0]!, 3);
+    let last = await acquireAndRelease(stores[0]!, 3);
     for (const node of nodes) {
       await node.restart();
       await expect.poll(() => stores.flatMap(states), SOON).toContain("joining");
       await Promise.all(stores.map(allVote));
       for (const store of stores) {
-        const next = await wear(store, 1);
+        const next = await acquireAndRelease(store, 1);
         expect(next).toBeGreaterThan(last);
         last = next;
       }
@@ -234,7 +234,7 @@ describe("lease nodes", () => {
   it("do not serve if several URLs lead to one server", async () => {
     const [node] = await lab.nodes(1);
     const proxies = [await lab.proxy(node!), await lab.proxy(node!), await lab.proxy(node!)];
-    const store = await lab.open(proxies, { ...NEVER, firstVerifyTimeout: durationMs(300) });
+    const store = await lab.open(proxies, { ...ENDLESS_WAIT, firstVerifyTimeout: durationMs(300) });
     expect(store.status().serving).toBe(false);
     expect(store.status().reason).toMatch(/same server/);
   });

@@ -5,9 +5,9 @@ import { ADDRESS, acquired, leaseLab, leaseOf } from "../../support/lease-lab.ts
 import type { RedisServer } from "../../support/redis-server.ts";
 
 /** Short enough for a silent node to time out during a test. */
-const IMPATIENT = { nodeTimeout: durationMs(400) };
+const SHORT_TIMEOUT = { nodeTimeout: durationMs(400) };
 /** So long that a test fails if any call waits for this timeout. */
-const FOR_EVER = { nodeTimeout: durationMs(600_000) };
+const ENDLESS_TIMEOUT = { nodeTimeout: durationMs(600_000) };
 const SOON = { timeout: 20_000, interval: 10 };
 const UNAVAILABLE = expect.objectContaining({ code: "STORE_UNAVAILABLE" });
 
@@ -43,7 +43,7 @@ describe("a quorum of Redis lease nodes", () => {
 
   it("fails every call when a majority is down, and leaves no new lock on the remaining nodes", async () => {
     const nodes = await lab.nodes(3);
-    const store = await lab.open(nodes, IMPATIENT);
+    const store = await lab.open(nodes, SHORT_TIMEOUT);
     const command = leaseOf();
     const { token } = acquired(await store.acquire({ ...ADDRESS, resource: "held" }, command));
     await nodes[0]!.kill();
@@ -67,7 +67,7 @@ describe("a quorum of Redis lease nodes", () => {
 
   it("does not wait for a node that hangs", async () => {
     const nodes = await lab.nodes(3);
-    const store = await lab.open(nodes, FOR_EVER);
+    const store = await lab.open(nodes, ENDLESS_TIMEOUT);
     nodes[1]!.hold();
     acquired(await store.acquire(ADDRESS, leaseOf()));
     nodes[1]!.letGo();
@@ -76,7 +76,7 @@ describe("a quorum of Redis lease nodes", () => {
   it("fails an Acquire whose replies were dropped, and a retry with the same id gets the lease", async () => {
     const nodes = await lab.nodes(3);
     const proxies = await Promise.all(nodes.map((node) => lab.proxy(node)));
-    const store = await lab.open(proxies, IMPATIENT);
+    const store = await lab.open(proxies, SHORT_TIMEOUT);
     const command = leaseOf();
     for (const proxy of proxies.slice(0, 2)) proxy.swallowReplies();
     await expect(store.acquire(ADDRESS, command)).rejects.toEqual(UNAVAILABLE);
@@ -107,10 +107,10 @@ describe("a quorum of Redis lease nodes", () => {
   it("releases its locks and returns busy while others each hold one node, then acquires the lease", async () => {
     const nodes = await lab.nodes(3);
     const store = await lab.open(nodes);
-    const plant = (node: RedisServer, id: string) =>
+    const addForeignLock = (node: RedisServer, id: string) =>
       lab.client(node).hset("onceward:lease:lock:payments:ledger/42", { id, owner: id, token: "", try: id });
-    await plant(nodes[0]!, "one");
-    await plant(nodes[1]!, "two");
+    await addForeignLock(nodes[0]!, "one");
+    await addForeignLock(nodes[1]!, "two");
     expect(await store.acquire(ADDRESS, leaseOf())).toMatchObject({ kind: "busy" });
     expect(await locks(nodes[2]!)).toEqual([]);
     await lab.client(nodes[1]!).del("onceward:lease:lock:payments:ledger/42");

@@ -36,8 +36,8 @@ describe("a quorum of lease nodes", () => {
     const { store } = await open();
     const token = await lease(store);
     await expect(store.checkFence(ADDRESS, fencingToken(token + 1n))).rejects.toEqual(UNAVAILABLE);
-    const nowhere = { ...ADDRESS, resource: "never held" };
-    await expect(store.checkFence(nowhere, fencingToken(5n))).rejects.toEqual(UNAVAILABLE);
+    const neverHeld = { ...ADDRESS, resource: "never held" };
+    await expect(store.checkFence(neverHeld, fencingToken(5n))).rejects.toEqual(UNAVAILABLE);
   });
 
   it("reports a token as stale if the resource's last token is gone but the bucket's counter covers it", async () => {
@@ -65,18 +65,19 @@ describe("a quorum of lease nodes", () => {
     const nodes = await lab.nodes(3);
     const store = await lab.open(nodes, { nodeTimeout: durationMs(200), ttlMax: durationMs(1700) });
     const state = (n: number) => store.status().nodes[n]?.state;
-    const vote = () => expect.poll(() => [0, 1, 2].map(state), SOON).toEqual(["voting", "voting", "voting"]);
+    const waitUntilAllVote = () =>
+      expect.poll(() => [0, 1, 2].map(state), SOON).toEqual(["voting", "voting", "voting"]);
     const first = await lease(store);
     await lab.client(nodes[2]!).save();
     nodes[0]!.hold(); // paused, so that it misses the second lease
     await expect.poll(() => state(0), SOON).not.toBe("voting");
     const second = await lease(store);
     nodes[0]!.letGo();
-    await vote();
+    await waitUntilAllVote();
     expect(await store.checkFence(ADDRESS, first)).toEqual({ kind: "stale" });
     await nodes[2]!.restart();
     await expect.poll(() => state(2), SOON).not.toBe("voting");
-    await vote();
+    await waitUntilAllVote();
     await nodes[1]!.kill(); // the only remaining node that has the second token
     await expect.poll(() => state(1), SOON).not.toBe("voting");
     await expect(store.checkFence(ADDRESS, first)).rejects.toEqual(UNAVAILABLE);

@@ -22,7 +22,7 @@ async function sidecar(nodes: readonly RedisServer[], server: RedisServer): Prom
 /** How long opening waits for the lease nodes to start voting. */
 const BRIEF = durationMs(1000);
 
-const WAITS = /starts voting in \d+ s; if no lease can still be held, SET onceward:lease:new 1 on each node/;
+const WAITING_REASON = /starts voting in \d+ s; if no lease can still be held, SET onceward:lease:new 1 on each node/;
 
 describe("new lease nodes with a new record store", () => {
   it("serve all sidecars immediately", async () => {
@@ -41,7 +41,7 @@ describe("new lease nodes with a new record store", () => {
     await first.close();
     for (const node of nodes) await node.restart(); // they have no persistence
     const second = await sidecar(nodes, server);
-    await expect.poll(() => second.status().reason, SOON).toMatch(WAITS);
+    await expect.poll(() => second.status().reason, SOON).toMatch(WAITING_REASON);
   });
 });
 
@@ -53,5 +53,5 @@ it("new lease nodes wait if the record store's first version did not record whet
   expect(tellsLeases).toBe(true);
   await client.set(GENERATION_KEY, JSON.stringify(marker));
   const one = await sidecar(nodes, server);
-  await expect.poll(() => one.status().reason, SOON).toMatch(WAITS);
+  await expect.poll(() => one.status().reason, SOON).toMatch(WAITING_REASON);
 });

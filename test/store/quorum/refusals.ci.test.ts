@@ -13,18 +13,18 @@ afterEach(() => leases?.close());
 
 /** Opens leases on the nodes, and collects the log messages. */
 async function opened(nodes: readonly string[]) {
-  const said: string[] = [];
-  const line = ({ reason }: { readonly reason?: string }, what: string) => said.push(reason ?? what);
+  const logged: string[] = [];
+  const line = ({ reason }: { readonly reason?: string }, what: string) => logged.push(reason ?? what);
   const logger = { info: line, warn: line, error: line, debug: () => {} } as unknown as Logger;
   const { clock, random, connectTimeout } = storeOptions([]);
   leases = await openQuorumLeases({
     ...{ nodes, logger, clock, random, connectTimeout, clockFloor: true },
     ...{ nodeTimeout: durationMs(5000), ttlMax: durationMs(HOUR), firstVerifyTimeout: durationMs(1500) },
   });
-  return { store: leases, said };
+  return { store: leases, logged };
 }
 
-const acquire = (store: LeaseStore) =>
+const tryInspect = (store: LeaseStore) =>
   store.inspect({ namespace: "default", resource: "report" }).then(
     () => "an answer",
     (fault: Error) => fault.message,
@@ -33,23 +33,23 @@ const acquire = (store: LeaseStore) =>
 describe("lease nodes (Redis servers that vote on leases) that cannot vote", () => {
   it("are reported with each node's reason, both in the caller's error and once in the log", async () => {
     const nodes = await Promise.all([1, 2, 3].map(() => lab.server({ args: ["--requirepass", "right"] })));
-    const { store, said } = await opened(nodes.map((node) => node.url()));
+    const { store, logged } = await opened(nodes.map((node) => node.url()));
     const reason = "Redis requires a password (NOAUTH): add it to ONCEWARD_LEASE_NODES";
     await expect.poll(() => store.status().nodes.map((node) => node.reason), SOON).toEqual(Array(3).fill(reason));
     const each = `${nodes.map((node) => node.socket).join(", ")}: ${reason}`;
-    expect(await acquire(store)).toBe(`lease nodes: 0 of 3 vote, 2 are needed: ${each}`);
+    expect(await tryInspect(store)).toBe(`lease nodes: 0 of 3 vote, 2 are needed: ${each}`);
     await expect(store.inspect({ namespace: "default", resource: "r" })).rejects.toMatchObject({ refusal: "NOAUTH" });
-    expect(said).toEqual(Array(3).fill(reason));
+    expect(logged).toEqual(Array(3).fill(reason));
   });
 
   it("because they may have lost data report when they will vote, and how to skip the wait", async () => {
     const nodes = await Promise.all([1, 2, 3].map(() => lab.server()));
-    const { store, said } = await opened(nodes.map((node) => node.url()));
+    const { store, logged } = await opened(nodes.map((node) => node.url()));
     const waiting = /starts voting in \d+ s; if no lease can still be held, SET onceward:lease:new 1 on each node/;
-    await expect.poll(() => acquire(store), SOON).toMatch(waiting);
+    await expect.poll(() => tryInspect(store), SOON).toMatch(waiting);
     for (const node of nodes) await lab.client(node).set("onceward:lease:new", "1");
     await expect.poll(() => store.status().serving, SOON).toBe(true);
-    expect(await acquire(store)).toBe("an answer");
-    expect(said.filter((line) => waiting.test(line))).toHaveLength(3);
+    expect(await tryInspect(store)).toBe("an answer");
+    expect(logged.filter((line) => waiting.test(line))).toHaveLength(3);
   });
 });

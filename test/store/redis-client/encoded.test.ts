@@ -5,10 +5,10 @@ import { expect, it } from "vitest";
 import { EncodedCommand } from "../../../src/store/redis-client/encoded.ts";
 
 setFlagsFromString("--expose-gc");
-const collect: () => void = runInNewContext("gc");
+const collectGarbage: () => void = runInNewContext("gc");
 
 /** Creates a command, and a weak reference to its bytes. */
-function made(send: boolean) {
+function newCommand(send: boolean) {
   const bytes = Buffer.alloc(100_000);
   const command = new EncodedCommand("evalsha", bytes);
   if (send) expect(command.toWritable()).toBe(bytes);
@@ -16,16 +16,16 @@ function made(send: boolean) {
 }
 
 it("an encoded command keeps its bytes in memory only until they are sent", async () => {
-  const waiting = made(false);
-  const sent = made(true);
+  const waiting = newCommand(false);
+  const sent = newCommand(true);
   await pause(1); // a WeakRef's target stays alive until the current turn ends
-  collect();
+  collectGarbage();
   expect(waiting.bytes.deref()?.length).toBe(100_000);
   expect(sent.bytes.deref()).toBeUndefined();
   expect(waiting.command.name).toBe(sent.command.name); // keeps both commands alive
 });
 
 it("an encoded command cannot be sent twice, because later replies would go to the wrong commands", () => {
-  const { command } = made(true);
+  const { command } = newCommand(true);
   expect(() => command.toWritable()).toThrow(/sent once/);
 });

@@ -7,7 +7,7 @@ import { ReplyTimeout, ReplyTimer } from "../../../src/store/redis-client/reply-
 const TIMEOUT = durationMs(80);
 
 /** Blocks this process, as CPU throttling does. */
-function holdUp(ms: number): void {
+function blockEventLoop(ms: number): void {
   const end = monotonicMs() + ms;
   while (monotonicMs() < end);
 }
@@ -28,7 +28,7 @@ describe("the timer that waits for a reply from Redis", () => {
   it("does not count time in which this process did not run", async () => {
     const timer = new ReplyTimer({ timeout: TIMEOUT, onSilent: () => {} });
     const answer = timer.wait(sleep(1).then(() => "an answer"));
-    holdUp(5 * TIMEOUT);
+    blockEventLoop(5 * TIMEOUT);
     expect(await answer).toBe("an answer");
   });
 });

@@ -26,7 +26,7 @@ beforeEach(async () => {
 const subjects = (count: number) => Array.from({ length: count }, () => subjectOf(live(store)));
 
 /** The number of EVALSHA calls that Redis has run. */
-async function called(): Promise<number> {
+async function evalshaCount(): Promise<number> {
   const stats = await lab.client(server).info("commandstats");
   return Number(/cmdstat_evalsha:calls=(\d+)/.exec(stats)?.[1] ?? 0);
 }
@@ -34,9 +34,9 @@ async function called(): Promise<number> {
 describe("store calls that are made in the same event-loop turn", () => {
   it("are sent in batches of 100, and each gets its own outcome", async () => {
     const many = subjects(MANY);
-    const before = await called();
+    const before = await evalshaCount();
     const begun = await Promise.all(many.map((one) => one.start()));
-    expect((await called()) - before).toBe(Math.ceil(MANY / 100));
+    expect((await evalshaCount()) - before).toBe(Math.ceil(MANY / 100));
     expect(begun.map(({ record }) => record.address)).toEqual(many.map(({ at }) => at));
     const ends = many.map((one, n) => one.complete(begun[n]?.record.token ?? 0n, { result: resultOf(n * 20) }));
     expect((await Promise.all(ends)).every(({ kind }) => kind === "stored")).toBe(true);
@@ -48,7 +48,7 @@ describe("store calls that are made in the same event-loop turn", () => {
 
   it("share batches with the calls of later turns while Redis is busy", async () => {
     const many = subjects(MANY / 10);
-    const before = await called();
+    const before = await evalshaCount();
     const admin = lab.client(server);
     await admin.call("CLIENT", "PAUSE", "200", "ALL");
     const begun: ReturnType<(typeof many)[number]["start"]>[] = [];
@@ -57,7 +57,7 @@ describe("store calls that are made in the same event-loop turn", () => {
       await new Promise((resolve) => setImmediate(resolve));
     }
     expect((await Promise.all(begun)).map(({ record }) => record.address)).toEqual(many.map(({ at }) => at));
-    expect((await called()) - before).toBeLessThan(many.length / 2);
+    expect((await evalshaCount()) - before).toBeLessThan(many.length / 2);
   });
 
   it("keep their order", async () => {
@@ -106,10 +106,10 @@ describe("store calls that are made in the same event-loop turn", () => {
   it("are split into more batches when large bodies exceed the size limit", async () => {
     const many = subjects(12);
     const begun = await Promise.all(many.map((one) => one.start()));
-    const before = await called();
+    const before = await evalshaCount();
     const large = resultOf(100_000);
     await Promise.all(many.map((one, n) => one.finish(begun[n]?.record.token ?? 0n, { result: large })));
-    expect((await called()) - before).toBe(4);
+    expect((await evalshaCount()) - before).toBe(4);
     expect(
       await lab
         .client(server)

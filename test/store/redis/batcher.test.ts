@@ -14,7 +14,7 @@ import { Refusal } from "../../../src/store/redis-client/refusal.ts";
 // returns them as one string, followed by an 8-byte write number that is used to detect lost writes.
 
 /** Concatenated replies of equal length, followed by the write number. */
-const alike = (answers: string) => Buffer.concat([Buffer.from(answers), Buffer.alloc(8)]);
+const concatenatedReply = (answers: string) => Buffer.concat([Buffer.from(answers), Buffer.alloc(8)]);
 
 /** A batcher whose Redis returns `answer`, and the commands that it has sent. `ran` is its clock. */
 function batcherAnswering(answer: unknown, ran = { ms: 0 }) {
@@ -72,7 +72,7 @@ function call(key: string, { script = "begin", args = ["x"] }: Partial<Options> 
 
 describe("equal-length replies that are concatenated into one string", () => {
   it("go to their calls in order", async () => {
-    const { batcher, noteWrite } = batcherAnswering(alike("onetwosix"));
+    const { batcher, noteWrite } = batcherAnswering(concatenatedReply("onetwosix"));
     const calls = ["1", "2", "3"].map((key) => call(key));
     for (const { asked } of calls) batcher.add(asked);
     expect(await Promise.all(calls.map(({ outcome }) => outcome))).toEqual(["one", "two", "six"]);
@@ -80,7 +80,7 @@ describe("equal-length replies that are concatenated into one string", () => {
   });
 
   it("fail all calls if the string cannot be split evenly", async () => {
-    const { batcher } = batcherAnswering(alike("onetw"));
+    const { batcher } = batcherAnswering(concatenatedReply("onetw"));
     const calls = ["1", "2"].map((key) => call(key));
     for (const { asked } of calls) batcher.add(asked);
     const faults = await Promise.all(calls.map(({ outcome }) => outcome));
@@ -119,14 +119,14 @@ it("Begins are rejected, but Completes are still sent, while replies take almost
   const first = asked("begin", "first");
   await expect.poll(() => answers.length).toBe(1);
   ran.ms = 800;
-  answers[0]?.(alike("one"));
+  answers[0]?.(concatenatedReply("one"));
   expect(await first).toBe("one");
   const second = asked("begin", "second"); // no call is pending by then
   await expect.poll(() => answers.length).toBe(2);
   expect(await asked("begin", "third")).toContain("more calls are queued for shard a than it can serve in time");
   const ending = asked("complete", "fourth");
   await expect.poll(() => answers.length).toBe(3);
-  for (const answer of answers) answer(alike("one"));
+  for (const answer of answers) answer(concatenatedReply("one"));
   expect(await Promise.all([second, ending])).toEqual(["one", "one"]);
   expect(sent.join()).not.toContain("third");
 });
@@ -145,7 +145,7 @@ describe("a call that cannot be encoded", () => {
   };
 
   it("throws, and leaves no partial bytes in the batch", async () => {
-    const { batcher, sent } = batcherAnswering(alike("onetwo"));
+    const { batcher, sent } = batcherAnswering(concatenatedReply("onetwo"));
     const calls = ["first", "second"].map((key) => call(key));
     const [first, second] = calls;
     batcher.add(first?.asked ?? broken);

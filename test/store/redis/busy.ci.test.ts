@@ -11,7 +11,7 @@ const [records, leases] = [redisLab(), leaseLab()];
 /** Timeout of the store and the lease nodes, in ms. This process is blocked for several times as long. */
 const TIMEOUT = durationMs(150);
 
-function holdUp(): void {
+function blockEventLoop(): void {
   const end = monotonicMs() + 5 * TIMEOUT;
   while (monotonicMs() < end);
 }
@@ -21,7 +21,7 @@ it("store calls do not time out because the sidecar's own event loop was blocked
   const store = await records.open(main(server), { commandTimeout: TIMEOUT });
   const many = Array.from({ length: 500 }, () => subjectOf(live(store)).begin());
   await new Promise((resolve) => setImmediate(resolve)); // the calls have been sent
-  holdUp();
+  blockEventLoop();
   expect((await Promise.all(many)).every(({ kind }) => kind === "started")).toBe(true);
 });
 
@@ -31,8 +31,8 @@ it("lease Acquires do not time out because the sidecar's own event loop was bloc
     return store.acquire({ ...ADDRESS, resource: `report ${n}` }, leaseOf());
   });
   await new Promise((resolve) => setImmediate(resolve)); // the calls have been sent
-  holdUp();
-  holdUp();
+  blockEventLoop();
+  blockEventLoop();
   const settled = await Promise.allSettled(many);
   expect(settled.filter(({ status }) => status === "rejected")).toEqual([]);
   for (const one of settled) if (one.status === "fulfilled") acquired(one.value);

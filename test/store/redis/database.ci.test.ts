@@ -18,8 +18,8 @@ const refusalIn = (setting: string) =>
 describe("a database number that Redis rejects", () => {
   it("is not served, is logged once, and causes no write to another database", async () => {
     const server = await lab.server();
-    const said: string[] = [];
-    const logger = { warn: (about: { reason?: string }) => said.push(about.reason ?? "") } as unknown as Logger;
+    const logged: string[] = [];
+    const logger = { warn: (about: { reason?: string }) => logged.push(about.reason ?? "") } as unknown as Logger;
     const store = await lab.open(main(server, 99), { firstVerifyTimeout: A_WHILE, logger });
     expect(store.status()).toMatchObject({ serving: false, reason: `shard main: ${refusalIn("ONCEWARD_STORE")}` });
     const subject = subjectOf(live(store));
@@ -27,7 +27,7 @@ describe("a database number that Redis rejects", () => {
     const message = `shard main is not served: ${refusalIn("ONCEWARD_STORE")}`;
     await expect(subject.begin()).rejects.toMatchObject({ code: "STORE_UNAVAILABLE", message });
     watch.close();
-    expect(said).toEqual([refusalIn("ONCEWARD_STORE")]);
+    expect(logged).toEqual([refusalIn("ONCEWARD_STORE")]);
     expect(await lab.client(server).info("keyspace")).toBe("# Keyspace\r\n");
     expect(await lab.client(server).info("commandstats")).not.toContain("cmdstat_get:");
   });

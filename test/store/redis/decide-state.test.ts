@@ -26,12 +26,18 @@ const PARTIAL: ShardIdentity = {
 };
 const FOREIGN: ShardIdentity = { kind: "foreign", what: "it is stamped for the table of x, y" };
 const SINCE = epochMs(NOW - 90_000);
-const UNKNOWN = epochMs(0);
+const UNKNOWN_START = epochMs(0);
 const RUN = { id: "r1", history: "h1", persistence: "aof_always" } as const;
 /** Every sidecar that wrote to the server's last run has checked the current run. */
-const ALL_HERE = { sidecarIndex: 0, own: SINCE * 1000, latest: SINCE * 1000, before: SINCE * 1000, absent: 0 };
+const ALL_WRITERS_CHECKED = {
+  sidecarIndex: 0,
+  own: SINCE * 1000,
+  latest: SINCE * 1000,
+  before: SINCE * 1000,
+  absent: 0,
+};
 /** A sidecar that wrote recently has not checked it. */
-const ONE_GONE = { ...ALL_HERE, absent: SINCE * 1000 - 1_000_000 };
+const ONE_WRITER_MISSING = { ...ALL_WRITERS_CHECKED, absent: SINCE * 1000 - 1_000_000 };
 const RESTARTED = { runId: "r2", history: "h2" };
 const FACTS: ServerFacts = {
   runId: "r1",
@@ -48,7 +54,7 @@ const FACTS: ServerFacts = {
 
 const REPLICA: Finding = { code: "NOT_MASTER", message: "its role is slave" };
 
-const lossOf = (what: RegExp, from = UNKNOWN) => ({ what: expect.stringMatching(what), from });
+const lossOf = (what: RegExp, from = UNKNOWN_START) => ({ what: expect.stringMatching(what), from });
 
 interface Parts extends Partial<Omit<ShardEvidence, "probe">> {
   readonly identity?: ShardIdentity;
@@ -61,7 +67,7 @@ interface Parts extends Partial<Omit<ShardEvidence, "probe">> {
 
 function decide(parts: Parts) {
   const { identity = OURS, facts, findings = [], acceptLoss = false, ...others } = parts;
-  const { writes = ALL_HERE, lastRun, ...rest } = others;
+  const { writes = ALL_WRITERS_CHECKED, lastRun, ...rest } = others;
   return decideShardState({
     probe: { identity, facts: { ...FACTS, ...facts }, findings, acceptLoss, writes, lastRun },
     servedGeneration: undefined,
@@ -78,9 +84,9 @@ function decide(parts: Parts) {
 
 describe("a replica", () => {
   it.each([OURS, EMPTY, PARTIAL])("causes a reconnect, whatever data it has: %j", (identity) => {
-    const left = { kind: "reconnect", reason: expect.stringContaining("replica") };
-    expect(decide({ identity, isReplica: true, servedGeneration: "one" })).toEqual(left);
-    expect(decide({ identity, isReplica: true, strict: true, findings: [REPLICA] })).toEqual(left);
+    const reconnect = { kind: "reconnect", reason: expect.stringContaining("replica") };
+    expect(decide({ identity, isReplica: true, servedGeneration: "one" })).toEqual(reconnect);
+    expect(decide({ identity, isReplica: true, strict: true, findings: [REPLICA] })).toEqual(reconnect);
   });
 });
 
@@ -113,7 +119,7 @@ describe("an intact shard with our stamp", () => {
     "is served without a loss after a restart (persistence: %s) if all writers have checked it",
     (persistence) => {
       const lastRun = { ...RUN, persistence };
-      for (const writes of [ALL_HERE, { ...ALL_HERE, absent: (SINCE - 7_200_000) * 1000 }]) {
+      for (const writes of [ALL_WRITERS_CHECKED, { ...ALL_WRITERS_CHECKED, absent: (SINCE - 7_200_000) * 1000 }]) {
         for (const strict of [false, true]) {
           expect(decide({ facts: RESTARTED, lastRun, writes, strict })).toEqual({ kind: "serve", loss: undefined });
         }
@@ -124,7 +130,7 @@ describe("an intact shard with our stamp", () => {
   it.each(["aof_paused", "aof_everysec", "aof_no", "aof_unknown", "snapshots", "none", "unknown"] as const)(
     "is served with a possible loss after a restart (persistence: %s) if a writer never checks it",
     (persistence) => {
-      const restarted = { facts: RESTARTED, lastRun: { ...RUN, persistence }, writes: ONE_GONE };
+      const restarted = { facts: RESTARTED, lastRun: { ...RUN, persistence }, writes: ONE_WRITER_MISSING };
       const loss = lossOf(/a sidecar that wrote to it is gone/, SINCE);
       for (const servedGeneration of ["one", undefined]) {
         expect(decide({ ...restarted, servedGeneration })).toEqual({ kind: "serve", loss });
@@ -142,7 +148,7 @@ describe("an intact shard with our stamp", () => {
   );
 
   it("needs no check by its writers after a restart with appendfsync always, but does after a failover", () => {
-    const gone = { lastRun: RUN, writes: ONE_GONE };
+    const gone = { lastRun: RUN, writes: ONE_WRITER_MISSING };
     expect(decide({ ...gone, facts: RESTARTED })).toEqual({ kind: "serve", loss: undefined });
     const facts = { runId: "r2", history: "h2", historyBefore: "h1" };
     expect(decide({ ...gone, facts })).toMatchObject({ kind: "serve", loss: lossOf(/replaced/, SINCE) });

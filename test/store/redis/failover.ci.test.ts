@@ -17,19 +17,19 @@ const lab = redisLab();
 
 const start = (store: IdempotencyStore, at = address()) => subjectOf(live(store), at).start();
 
-const QUICK = ["--repl-diskless-sync-delay", "0"];
+const NO_SYNC_DELAY = ["--repl-diskless-sync-delay", "0"];
 
 /** A master and a fully synced replica. */
-async function pair() {
-  const first = await lab.server({ tcp: true, args: [...QUICK, ...AOF_ALWAYS] });
+async function masterAndReplica() {
+  const first = await lab.server({ tcp: true, args: [...NO_SYNC_DELAY, ...AOF_ALWAYS] });
   const second = await lab.server({
     tcp: true,
-    args: [...QUICK, ...AOF_ALWAYS, "--replicaof", "127.0.0.1", String(first.port)],
+    args: [...NO_SYNC_DELAY, ...AOF_ALWAYS, "--replicaof", "127.0.0.1", String(first.port)],
   });
-  const [master, next] = [lab.client(first), lab.client(second)];
+  const [master, replica] = [lab.client(first), lab.client(second)];
   await expect.poll(() => master.info("replication"), SOON).toContain("state=online");
   // Wait until the initial sync is also on the replica's disk.
-  const onDisk = async () => /aof_enabled:1[\s\S]*aof_rewrite_in_progress:0/.test(await next.info("persistence"));
+  const onDisk = async () => /aof_enabled:1[\s\S]*aof_rewrite_in_progress:0/.test(await replica.info("persistence"));
   await expect.poll(onDisk, SOON).toBe(true);
   return [first, second] as const;
 }
@@ -39,15 +39,15 @@ async function pair() {
  * the time of that attempt. `promote` kills the master, restarts the replica as the new master, and points the proxy
  * at it.
  */
-async function missingReplica(strict = false) {
-  const [first, second] = await pair();
+async function masterWithStoppedReplica(strict = false) {
+  const [first, second] = await masterAndReplica();
   if (strict) await lab.accept(first);
   const proxy = await lab.proxy(first);
   const store = await lab.open(main(proxy), { strict });
   const { record } = await start(store);
   const lastKept = Date.now();
-  const next = lab.client(second);
-  await expect.poll(() => next.exists(recordKey(locationOf(record.address))), SOON).toBe(1);
+  const replica = lab.client(second);
+  await expect.poll(() => replica.exists(recordKey(locationOf(record.address))), SOON).toBe(1);
   await store.close();
   await second.kill();
   const promote = async () => {
@@ -63,15 +63,15 @@ async function missingReplica(strict = false) {
 
 describe("a failover", () => {
   it.each([false, true])("that is planned and loses nothing causes no warning (strict: %s)", async (strict) => {
-    const [first, second] = await pair();
+    const [first, second] = await masterAndReplica();
     if (strict) await lab.accept(first);
     const proxy = await lab.proxy(first);
     const stores = [await lab.open(main(proxy), { strict }), await lab.open(main(proxy), { strict })] as const;
     const [one, other] = stores.map((store) => subjectOf(live(store)));
     for (const subject of [one, other]) await subject?.finish((await subject.start()).record.token);
-    const next = lab.client(second);
+    const replica = lab.client(second);
     await lab.client(first).call("FAILOVER", "TO", "127.0.0.1", String(second.port)); // waits for the last write
-    await expect.poll(() => next.info("replication"), SOON).toContain("role:master");
+    await expect.poll(() => replica.info("replication"), SOON).toContain("role:master");
     proxy.retarget(second.socket);
     proxy.cut();
     for (const subject of [one, other]) {
@@ -82,7 +82,7 @@ describe("a failover", () => {
   });
 
   it("to a replica that missed a result opens a gap window from the replica's last write", async () => {
-    const { proxy, record, lastKept, promote } = await missingReplica();
+    const { proxy, record, lastKept, promote } = await masterWithStoppedReplica();
     const [store, idle] = [await lab.open(main(proxy)), await lab.open(main(proxy))];
     const subject = subjectOf(live(store), record.address);
     expect((await subject.complete(record.token)).kind).toBe("stored");
@@ -95,14 +95,14 @@ describe("a failover", () => {
   });
 
   it("opens a gap window from the last replicated write, even if other sidecars have written since", async () => {
-    const { first, proxy, lastKept, promote } = await missingReplica();
-    const late = await lab.proxy(first);
-    const [writer, other] = [await lab.open(main(late)), await lab.open(main(proxy))];
+    const { first, proxy, lastKept, promote } = await masterWithStoppedReplica();
+    const writerProxy = await lab.proxy(first);
+    const [writer, other] = [await lab.open(main(writerProxy)), await lab.open(main(proxy))];
     const { record } = await start(writer);
     const promoted = await promote();
     await expect.poll(() => start(other).catch(() => "not yet"), SOON).toMatchObject({ kind: "started" });
-    late.retarget(promoted.socket);
-    late.cut();
+    writerProxy.retarget(promoted.socket);
+    writerProxy.cut();
     await expect.poll(() => writer.status().gaps.length, SOON).toBe(1);
     expect(writer.status().gaps[0]?.from).toBeLessThanOrEqual(lastKept);
     await expect.poll(() => writer.status().serving, SOON).toBe(true);
@@ -110,17 +110,17 @@ describe("a failover", () => {
   });
 
   it("to a replica that missed a result stops all strict sidecars until the loss is accepted", async () => {
-    const { proxy, record, promote } = await missingReplica(true);
+    const { proxy, record, promote } = await masterWithStoppedReplica(true);
     const strict = { strict: true };
     const [writer, idle] = [await lab.open(main(proxy), strict), await lab.open(main(proxy), strict)];
     await subjectOf(live(writer), record.address).finish(record.token);
     const promoted = await promote();
-    const lacks = /strict: it has lost the writes acknowledged since [-\dT:]+Z; .+ SET onceward:accept-loss yes/;
+    const lossMessage = /strict: it has lost the writes acknowledged since [-\dT:]+Z; .+ SET onceward:accept-loss yes/;
     const later = await lab.open(main(proxy), strict);
     for (const store of [writer, idle, later]) {
-      await expect.poll(() => store.status().reason, SOON).toMatch(lacks);
+      await expect.poll(() => store.status().reason, SOON).toMatch(lossMessage);
       await expect(subjectOf(live(store), record.address).begin()).rejects.toMatchObject({
-        message: expect.stringMatching(lacks),
+        message: expect.stringMatching(lossMessage),
       });
     }
     await lab.accept(promoted);
@@ -153,19 +153,19 @@ describe("a failover", () => {
     ["reports its role", "+@all"],
     ["denies INFO", "+@all -info"],
   ])("is detected without a disconnect when the old master becomes a replica and %s", async (_what, rights) => {
-    const quick = ["--repl-diskless-sync-delay", "0"];
-    const first = await lab.server({ tcp: true, args: quick });
-    const second = await lab.server({ tcp: true, args: quick });
-    const [old, next] = [lab.client(first), lab.client(second)];
-    for (const client of [old, next])
+    const noSyncDelay = ["--repl-diskless-sync-delay", "0"];
+    const first = await lab.server({ tcp: true, args: noSyncDelay });
+    const second = await lab.server({ tcp: true, args: noSyncDelay });
+    const [old, replica] = [lab.client(first), lab.client(second)];
+    for (const client of [old, replica])
       await client.acl("SETUSER", "plain", "on", ">pw", "~*", "&*", ...rights.split(" "));
     const proxy = await lab.proxy(first);
     const url = proxy.url().replace("//", "//plain:pw@localhost");
     const store = await lab.open([{ name: "main", url }]);
     const { record } = await start(store);
-    await next.replicaof("127.0.0.1", first.port ?? 0);
-    await expect.poll(() => next.exists(recordKey(locationOf(record.address))), SOON).toBe(1);
-    await next.replicaof("NO", "ONE");
+    await replica.replicaof("127.0.0.1", first.port ?? 0);
+    await expect.poll(() => replica.exists(recordKey(locationOf(record.address))), SOON).toBe(1);
+    await replica.replicaof("NO", "ONE");
     proxy.retarget(second.socket); // open connections stay
     await old.replicaof("127.0.0.1", second.port ?? 0);
     const begin = () => subjectOf(live(store)).begin();

@@ -29,7 +29,7 @@ beforeAll(async () => {
 afterAll(() => rm(folder, { recursive: true }));
 
 /** A Redis that speaks TLS only, and its port. */
-async function secured(wantsClients: "yes" | "no") {
+async function tlsServer(requiresClientCertificate: "yes" | "no") {
   const port = await reservePort();
   const files = [
     "--tls-cert-file",
@@ -39,7 +39,7 @@ async function secured(wantsClients: "yes" | "no") {
     "--tls-ca-cert-file",
     file("ca"),
   ];
-  const args = ["--tls-port", String(port), "--tls-auth-clients", wantsClients, ...files];
+  const args = ["--tls-port", String(port), "--tls-auth-clients", requiresClientCertificate, ...files];
   return { server: await lab.server({ args }), port };
 }
 
@@ -50,25 +50,25 @@ const filesOf = (named: Partial<RedisFiles>): RedisFiles => ({
   password: "",
   ...named,
 });
-const shown = () => filesOf({ ca: file("ca"), certificate: file("client"), privateKey: file("client-key") });
+const mutualTlsFiles = () => filesOf({ ca: file("ca"), certificate: file("client"), privateKey: file("client-key") });
 
 const opened = (url: string, tls: Partial<RedisFiles> = {}) =>
   lab.open([{ name: "main", url }], { firstVerifyTimeout: BRIEF, connectTimeout: BRIEF, files: filesOf(tls) });
 
 describe("a Redis that is reached over TLS", () => {
   it("is served if its CA is configured, and is reported as untrusted otherwise", async () => {
-    const { port } = await secured("no");
+    const { port } = await tlsServer("no");
     const url = `rediss://localhost:${port}`;
     await expect.poll(async () => (await opened(url, { ca: file("ca") })).status().serving, SOON).toBe(true);
     const reason = /its certificate is not trusted \([A-Z_]+\): set ONCEWARD_REDIS_CA to its CA/;
-    const stranger = await opened(url);
-    await expect.poll(() => stranger.status().reason, SOON).toMatch(reason);
+    const untrusting = await opened(url);
+    await expect.poll(() => untrusting.status().reason, SOON).toMatch(reason);
   });
 
   it("that requires a client certificate is served with one, and reported if none is configured", async () => {
-    const { port } = await secured("yes");
+    const { port } = await tlsServer("yes");
     const url = `rediss://localhost:${port}`;
-    const known = await opened(url, shown());
+    const known = await opened(url, mutualTlsFiles());
     await expect.poll(() => known.status().serving, SOON).toBe(true);
     const reason =
       /Redis requires a client certificate \([A-Z0-9_]+\): set ONCEWARD_REDIS_CERTIFICATE to one that it trusts/;
@@ -82,15 +82,15 @@ describe("a Redis that is reached over TLS", () => {
     const asked: (string | false | null)[] = [];
     const proxy = createServer(identity, (socket) => {
       asked.push(socket.servername);
-      const far = connect(redis.socket);
+      const toRedis = connect(redis.socket);
       for (const [end, other] of [
-        [socket, far],
-        [far, socket],
+        [socket, toRedis],
+        [toRedis, socket],
       ] as const) {
         end.on("error", () => {}); // either end may close first
         end.on("close", () => other.destroy());
       }
-      socket.pipe(far).pipe(socket);
+      socket.pipe(toRedis).pipe(socket);
     });
     proxy.listen(0, "127.0.0.1");
     await once(proxy, "listening");
@@ -108,7 +108,7 @@ describe("a Redis that is reached over TLS", () => {
     const wrong = await opened(`rediss://localhost:${plain.port}`);
     const noTls = /does not respond over TLS \(ETIMEDOUT\): .+ without TLS, use redis:\/\//;
     await expect.poll(() => wrong.status().reason, SOON).toMatch(noTls);
-    const { port } = await secured("no");
+    const { port } = await tlsServer("no");
     const bare = await opened(`redis://localhost:${port}`);
     const wants = /write rediss:\/\/ /; // Redis usually disconnects before its TLS alert is read
     await expect.poll(() => bare.status().reason, SOON).toMatch(wants);
@@ -142,19 +142,19 @@ describe("a password in a file", () => {
 
 describe("files for TLS", () => {
   it("are reloaded for each connection, and the last valid files stay in use if a reload fails", async () => {
-    const { port, server } = await secured("yes");
+    const { port, server } = await tlsServer("yes");
     await writeFile(file("renewed"), client.certificate);
-    const said: string[] = [];
-    const warn = ({ reason = "" }: { reason?: string }) => said.push(reason);
+    const logged: string[] = [];
+    const warn = ({ reason = "" }: { reason?: string }) => logged.push(reason);
     const logger = { warn, info: () => {}, debug: () => {}, error: () => {} } as unknown as Logger;
-    const files = { ...shown(), certificate: file("renewed") };
+    const files = { ...mutualTlsFiles(), certificate: file("renewed") };
     const url = `rediss://localhost:${port}`;
     const store = await lab.open([{ name: "main", url }], { firstVerifyTimeout: BRIEF, files, logger });
     await expect.poll(() => store.status().serving, SOON).toBe(true);
     await writeFile(file("renewed"), "half a certifi");
     await server.restart();
     const bad = /ONCEWARD_REDIS_CERTIFICATE and ONCEWARD_REDIS_PRIVATE_KEY/;
-    await expect.poll(() => said.filter((line) => bad.test(line)).length, SOON).toBe(1);
+    await expect.poll(() => logged.filter((line) => bad.test(line)).length, SOON).toBe(1);
     await expect.poll(() => store.status().serving, SOON).toBe(true);
   });
 

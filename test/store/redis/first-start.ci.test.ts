@@ -32,7 +32,7 @@ async function threeServers(): Promise<Servers> {
   return { a, b, c };
 }
 
-const on = (servers: Servers, names: readonly string[], db = 0) =>
+const shardsNamed = (servers: Servers, names: readonly string[], db = 0) =>
   names.map((name) => ({ name, url: servers[name]?.url(db) ?? "" }));
 
 const ownerOf = (names: readonly string[], at: ReturnType<typeof address>) => {
@@ -41,7 +41,7 @@ const ownerOf = (names: readonly string[], at: ReturnType<typeof address>) => {
 };
 
 /** An address that each of two tables assigns to a shard that the other table lacks. */
-function disputed(one: readonly string[], two: readonly string[]) {
+function disputedAddress(one: readonly string[], two: readonly string[]) {
   for (;;) {
     const at = address();
     if (!two.includes(ownerOf(one, at) ?? "") && !one.includes(ownerOf(two, at) ?? "")) return at;
@@ -71,10 +71,10 @@ describe("two sidecars with different shard tables that start together on unused
       const servers = await threeServers();
       let winners = 0;
       for (let db = 0; db < ROUNDS; db++) {
-        const at = disputed(one, two);
+        const at = disputedAddress(one, two);
         const run = async (names: readonly string[]) => {
           // Calls from the start, to catch a loser that serves even briefly.
-          const store = await lab.open(on(servers, names, db), { firstVerifyTimeout: durationMs(1) });
+          const store = await lab.open(shardsNamed(servers, names, db), { firstVerifyTimeout: durationMs(1) });
           for (let left = TRIES; ; left--) {
             try {
               return await start(store, at);
@@ -99,8 +99,8 @@ describe("a shard table that is not fully claimed", () => {
   it("is not served if another table won one of its shards, even after that shard goes down", async () => {
     const servers = await threeServers();
     await servers.c?.stop();
-    const loser = await lab.open(on(servers, ["a", "c"]), { firstVerifyTimeout: BRIEF });
-    const winner = await lab.open(on(servers, ["a", "b"]));
+    const loser = await lab.open(shardsNamed(servers, ["a", "c"]), { firstVerifyTimeout: BRIEF });
+    const winner = await lab.open(shardsNamed(servers, ["a", "b"]));
     expect(states(winner)).toEqual(["serving", "serving"]);
     await servers.a?.stop();
     await servers.c?.restart();
@@ -111,7 +111,7 @@ describe("a shard table that is not fully claimed", () => {
 
   it("is not served, not even from its stamped shards, until all its shards are stamped", async () => {
     const servers = await threeServers();
-    await (await lab.open(on(servers, ["a", "c"]))).close();
+    await (await lab.open(shardsNamed(servers, ["a", "c"]))).close();
     // The state after a sidecar exits between stamping the first shard and the second.
     const [a, c] = [lab.client(servers.a as RedisServer), lab.client(servers.c as RedisServer)];
     const marker = JSON.parse((await a.get(GENERATION_KEY)) ?? "");
@@ -119,7 +119,7 @@ describe("a shard table that is not fully claimed", () => {
     await a.set(GENERATION_KEY, JSON.stringify({ ...marker, tableWon: false }));
     await c.flushall();
     await servers.c?.stop();
-    const store = await lab.open(on(servers, ["a", "c"]), { firstVerifyTimeout: BRIEF });
+    const store = await lab.open(shardsNamed(servers, ["a", "c"]), { firstVerifyTimeout: BRIEF });
     expect(store.status().shards[0]).toMatchObject({
       state: "unavailable",
       reason: "waiting until every shard in the table is stamped",

@@ -13,15 +13,16 @@ import { subjectOf } from "../../support/subject.ts";
 
 const lab = redisLab();
 
-const on = (store: IdempotencyStore, at = address()) => subjectOf(live(store), at);
+const effectOn = (store: IdempotencyStore, at = address()) => subjectOf(live(store), at);
 
 /** Closes all other connections to a server, so that stores reconnect and probe it. */
-const cut = (server: RedisServer) => lab.client(server).call("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes");
+const disconnectStores = (server: RedisServer) =>
+  lab.client(server).call("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes");
 
 /** Empties a server, and waits until the store has detected that and serves again. */
 async function flush(server: RedisServer, store: IdempotencyStore): Promise<void> {
   await lab.client(server).flushall();
-  await expect(on(store).begin()).rejects.toMatchObject({ code: "STORE_UNAVAILABLE" });
+  await expect(effectOn(store).begin()).rejects.toMatchObject({ code: "STORE_UNAVAILABLE" });
   await expect.poll(() => store.status().serving, SOON).toBe(true);
 }
 
@@ -29,7 +30,7 @@ describe("a shard's list of data losses", () => {
   it("lets later completions restore records, also through a new sidecar, which reports the loss", async () => {
     const server = await lab.server();
     const first = await lab.open(main(server));
-    const [one, two] = [on(first), on(first)];
+    const [one, two] = [effectOn(first), effectOn(first)];
     const tokens = [(await one.start()).record.token, (await two.start()).record.token] as const;
     await flush(server, first);
     expect(await one.finish(tokens[0])).toMatchObject({ restored: true });
@@ -40,22 +41,22 @@ describe("a shard's list of data losses", () => {
     expect(status.gaps).toEqual([{ shard: "main", from: 0, to: expect.any(Number) }]);
     expect(second.status().warnings.at(-1)).toEqual(status.warnings.at(-1));
     expect(status.warnings.at(-1)).toMatchObject({ code: "DATA_LOST", message: "shard main: all its data is gone" });
-    expect(await on(second, two.at).finish(tokens[1])).toMatchObject({ restored: true });
-    expect((await on(second, one.at).begin()).kind).toBe("replay");
+    expect(await effectOn(second, two.at).finish(tokens[1])).toMatchObject({ restored: true });
+    expect((await effectOn(second, one.at).begin()).kind).toBe("replay");
   });
 
   it("does not cover attempts that began after the loss", async () => {
     const server = await lab.server();
     const store = await lab.open(main(server));
     await flush(server, store);
-    const { record } = await on(store).start();
-    expect(await on(store).complete(record.token)).toEqual({ kind: "not_found" });
+    const { record } = await effectOn(store).start();
+    expect(await effectOn(store).complete(record.token)).toEqual({ kind: "not_found" });
   });
 
   it("covers every attempt while the check for losses after a Redis restart is still pending", async () => {
     const server = await lab.server({ args: ["--appendonly", "yes"] });
     const gone = await lab.open(main(server));
-    const one = on(gone);
+    const one = effectOn(gone);
     const { record } = await one.start();
     await gone.close();
     await lab.client(server).del(recordKey(locationOf(record.address))); // as if the log ended before it
@@ -63,7 +64,7 @@ describe("a shard's list of data losses", () => {
     await server.restart();
     const later = await lab.open(main(server));
     await expect.poll(() => later.status().serving, SOON).toBe(true);
-    expect(await on(later, one.at).finish(record.token)).toMatchObject({ restored: true });
+    expect(await effectOn(later, one.at).finish(record.token)).toMatchObject({ restored: true });
   });
 
   it("is reported by a sidecar that did not see the loss, which does not add a second entry", async () => {
@@ -71,7 +72,7 @@ describe("a shard's list of data losses", () => {
     const [one, two] = [await lab.open(main(server)), await lab.open(main(server))];
     await flush(server, one);
     const known = await lab.client(server).get(LOSSES_KEY);
-    await cut(server);
+    await disconnectStores(server);
     await expect.poll(() => two.status().gaps, SOON).toEqual(one.status().gaps);
     await expect.poll(() => two.status().serving, SOON).toBe(true);
     expect(await lab.client(server).get(LOSSES_KEY)).toBe(known);
@@ -80,23 +81,23 @@ describe("a shard's list of data losses", () => {
   it("gets a loss from a sidecar that knew the old data, even if another saw the shard as new", async () => {
     const server = await lab.server();
     const store = await lab.open(main(server));
-    const subject = on(store);
+    const subject = effectOn(store);
     const { record } = await subject.start();
     await lab.client(server).flushall();
     const other = await lab.open(main(server));
     expect(other.status().gaps).toEqual([]);
-    await cut(server);
+    await disconnectStores(server);
     await expect.poll(() => store.status().gaps.length, SOON).toBe(1);
     await expect.poll(() => store.status().serving, SOON).toBe(true);
     expect(await subject.finish(record.token)).toMatchObject({ restored: true });
-    await cut(server);
+    await disconnectStores(server);
     await expect.poll(() => other.status().gaps, SOON).toEqual(store.status().gaps);
   });
 
   it("is stored once a full Redis accepts writes again, and results are replayed until then", async () => {
     const server = await lab.server();
     const store = await lab.open(main(server));
-    const [lost, done] = [on(store), on(store)];
+    const [lost, done] = [effectOn(store), effectOn(store)];
     const { token } = (await lost.start()).record;
     await done.finish((await done.start()).record.token);
     const client = lab.client(server);
@@ -104,7 +105,7 @@ describe("a shard's list of data losses", () => {
     await client.del(recordKey(locationOf(lost.at)), LOSSES_KEY);
     await client.set(GENERATION_KEY, JSON.stringify({ ...marker, generation: "another" })); // as an older version does
     await client.config("SET", "maxmemory", "1");
-    await cut(server);
+    await disconnectStores(server);
     await expect.poll(() => store.status().gaps.length, SOON).toBe(1);
     await expect.poll(() => done.begin().catch(() => undefined), SOON).toMatchObject({ kind: "replay" });
     expect(await lost.finish(token)).toMatchObject({ restored: true }); // a full Redis accepts a Complete
@@ -117,25 +118,25 @@ describe("a shard's list of data losses", () => {
   it("covers all attempts from before Redis was found empty, even if no sidecar saw the flush", async () => {
     const server = await lab.server();
     const first = await lab.open(main(server));
-    const subject = on(first);
+    const subject = effectOn(first);
     const { record } = await subject.start();
     await first.close();
     await lab.client(server).flushall();
     const second = await lab.open(main(server));
     expect(second.status()).toMatchObject({ serving: true, gaps: [] });
-    expect(await on(second, subject.at).finish(record.token)).toMatchObject({ restored: true });
+    expect(await effectOn(second, subject.at).finish(record.token)).toMatchObject({ restored: true });
   });
 
   it("counts as empty if it is corrupt, and the store still serves", async () => {
     const server = await lab.server();
     const store = await lab.open(main(server));
-    const subject = on(store);
+    const subject = effectOn(store);
     const { record } = await subject.start();
     const client = lab.client(server);
     await client.set(LOSSES_KEY, Buffer.from([0xff, 0x00, 0x7b]));
-    expect(await on(store).complete(record.token)).toEqual({ kind: "not_found" });
+    expect(await effectOn(store).complete(record.token)).toEqual({ kind: "not_found" });
     await client.del(GENERATION_KEY);
-    await cut(server);
+    await disconnectStores(server);
     await expect.poll(() => store.status().gaps.length, SOON).toBe(1);
     await expect.poll(() => store.status().serving, SOON).toBe(true);
     await client.del(recordKey(locationOf(subject.at)));
@@ -147,7 +148,7 @@ describe("a Redis with an eviction policy", () => {
   it("lets a Complete restore an absent record but not replace a running one, until noeviction is set", async () => {
     const server = await lab.server({ args: ["--maxmemory-policy", "allkeys-lru"] });
     const store = await lab.open(main(server));
-    const [lost, running] = [on(store), on(store)];
+    const [lost, running] = [effectOn(store), effectOn(store)];
     await running.start();
     const { record } = await lost.start();
     const client = lab.client(server);
@@ -156,9 +157,9 @@ describe("a Redis with an eviction policy", () => {
     expect(await lost.finish(record.token)).toMatchObject({ restored: true });
     expect(store.status().gaps).toEqual([]);
     await client.config("SET", "maxmemory-policy", "noeviction");
-    await cut(server);
+    await disconnectStores(server);
     await expect.poll(() => store.status().warnings.map(({ code }) => code), SOON).not.toContain("MAXMEMORY_POLICY");
     await expect.poll(() => store.status().serving, SOON).toBe(true);
-    expect(await on(store).complete((await running.read()).token)).toEqual({ kind: "not_found" });
+    expect(await effectOn(store).complete((await running.read()).token)).toEqual({ kind: "not_found" });
   });
 });

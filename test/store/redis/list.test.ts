@@ -85,8 +85,8 @@ describe("the list of a namespace's unfinished records", () => {
     const servers = await Promise.all([lab.server(), lab.server(), lab.server()]);
     store = await lab.open(servers.map((one, n) => ({ name: `shard-${n}`, url: one.url() })));
     const namespace = freshNamespace();
-    const crowd = await startMany(30, { namespace, stream: "one" });
-    const started = [...crowd, ...(await startMany(60, { namespace }))];
+    const inOneStream = await startMany(30, { namespace, stream: "one" });
+    const started = [...inOneStream, ...(await startMany(60, { namespace }))];
     const found = await pages(namespace, limit);
     expect(found.slice(0, -1).every((page) => page.length === limit)).toBe(true);
     expect(found.flat().sort()).toEqual(keysOf(started));
@@ -122,24 +122,24 @@ describe("the list of a namespace's unfinished records", () => {
 
   it.each(["list", "census"])("removes only absent and finished records from its index during a %s", async (by) => {
     const namespace = freshNamespace();
-    const [gone, finished, damaged, foreign, there] = await startMany(5, { namespace, stream: "one" });
-    if (!gone || !finished || !damaged || !foreign || !there) throw new Error();
+    const [gone, finished, damaged, wrongType, running] = await startMany(5, { namespace, stream: "one" });
+    if (!gone || !finished || !damaged || !wrongType || !running) throw new Error();
     const index = unfinishedKey(namespace);
     const { token } = await subjectOf(live(store), finished).read();
     await subjectOf(live(store), finished).finish(token);
     await redis.call("ZADD", index, "1", recordKey(locationOf(finished)));
     await redis.del(recordKey(locationOf(gone)));
     await redis.set(recordKey(locationOf(damaged)), "no record");
-    await redis.del(recordKey(locationOf(foreign)));
-    await redis.lpush(recordKey(locationOf(foreign)), "not even a string");
+    await redis.del(recordKey(locationOf(wrongType)));
+    await redis.lpush(recordKey(locationOf(wrongType)), "not even a string");
     if (by === "list") {
       const page = await store.list(query(namespace));
-      expect(page.records.map((one) => one.record.address)).toEqual([there]);
+      expect(page.records.map((one) => one.record.address)).toEqual([running]);
     } else {
       const { in_progress, ...others } = await censusOf(store, namespace, 100);
       expect([in_progress?.records, others]).toEqual([1, {}]);
     }
-    const kept = [damaged, foreign, there].map((at) => recordKey(locationOf(at))).sort();
+    const kept = [damaged, wrongType, running].map((at) => recordKey(locationOf(at))).sort();
     await expect.poll(async () => (await redis.zrange(index, "0", "-1")).sort(), SOON).toEqual(kept);
   });
 

@@ -20,20 +20,21 @@ const AOF_UNSYNCED = ["--appendonly", "yes", "--appendfsync", "no"];
 
 const start = (store: IdempotencyStore, at = address()) => subjectOf(live(store), at).start();
 const codes = (store: IdempotencyStore) => store.status().warnings.map(({ code }) => code);
-const lost = (store: IdempotencyStore) => codes(store).includes("DATA_LOST");
+const reportsLoss = (store: IdempotencyStore) => codes(store).includes("DATA_LOST");
 
 /** Waits until the shard has recorded whether the server's current run lacks any data. */
-async function settled(server: RedisServer): Promise<void> {
+async function waitForLossCheck(server: RedisServer): Promise<void> {
   const client = lab.client(server);
   const run = /run_id:(\w+)/.exec(await client.info("server"))?.[1] ?? "";
   await expect.poll(() => client.get(RUN_KEY), SOON).toContain(run);
 }
 
 /** Closes all other connections to a server, so that stores reconnect and probe it. */
-const cut = (server: RedisServer) => lab.client(server).call("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes");
+const disconnectStores = (server: RedisServer) =>
+  lab.client(server).call("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes");
 
 /** Sets the last write recorded on a server back by `us` µs, and returns the new value in ms. */
-async function fallBack(server: RedisServer, us: bigint): Promise<number> {
+async function rewindLastWrite(server: RedisServer, us: bigint): Promise<number> {
   const client = lab.client(server);
   const tokens = (await client.getBuffer(TOKENS_KEY)) ?? Buffer.alloc(0);
   const at = tokens.length - 8; // only one sidecar has an entry
@@ -94,7 +95,7 @@ describe("a data loss", () => {
     await lab.client(server).flushall();
     await expect(start(one)).rejects.toMatchObject({ code: "STORE_UNAVAILABLE" });
     await expect.poll(() => one.status().serving, SOON).toBe(true);
-    await cut(server);
+    await disconnectStores(server);
     await expect.poll(() => two.status().gaps.length, SOON).toBe(1);
     await expect.poll(() => two.status().serving, SOON).toBe(true);
     expect(one.status().gaps).toHaveLength(1);
@@ -106,7 +107,7 @@ describe("a data loss", () => {
     await start(store);
     await server.kill();
     await server.restart();
-    await expect.poll(() => lost(store), SOON).toBe(true);
+    await expect.poll(() => reportsLoss(store), SOON).toBe(true);
     await expect.poll(() => store.status().serving, SOON).toBe(true);
     expect(store.status().gaps).toHaveLength(1);
   });
@@ -116,7 +117,7 @@ describe("a data loss", () => {
       const server = await lab.server();
       const store = await lab.open(main(server));
       await lab.client(server).del(key);
-      await cut(server);
+      await disconnectStores(server);
       await expect.poll(() => store.status().gaps.length, SOON).toBe(1);
       await expect.poll(() => store.status().serving, SOON).toBe(true);
       expect(await lab.stamped(server)).toBe(true);
@@ -127,8 +128,8 @@ describe("a data loss", () => {
     const server = await lab.server();
     const store = await lab.open(main(server));
     await start(store);
-    const from = await fallBack(server, 1n);
-    await cut(server);
+    const from = await rewindLastWrite(server, 1n);
+    await disconnectStores(server);
     await expect.poll(() => store.status().gaps.length, SOON).toBe(1);
     expect(store.status().warnings.at(-1)?.message).toContain("has lost the writes acknowledged since");
     expect(store.status().gaps[0]?.from).toBe(from);
@@ -145,7 +146,7 @@ describe("a data loss", () => {
     for (let n = 0; n < 5; n++) await start(two);
     await client.mset(...saved.flat().map((part) => part ?? ""));
     await start(one);
-    await cut(server);
+    await disconnectStores(server);
     await expect.poll(() => two.status().gaps.length, SOON).toBe(1);
     expect(two.status().warnings.at(-1)?.message).toContain("has lost the writes acknowledged since");
   });
@@ -168,7 +169,7 @@ describe("a data loss", () => {
     const at = address();
     await subjectOf(live(one), at).start({ attemptId: "mine" });
     expect((await subjectOf(live(two), at).start({ attemptId: "mine" })).resumed).toBe(true);
-    await cut(server);
+    await disconnectStores(server);
     // A response now comes through a new connection, and therefore after a probe.
     await expect
       .poll(
@@ -188,7 +189,7 @@ describe("a data loss", () => {
       // Each shard is probed again once the other has been reached. Both serve by then.
       for (let n = 0; n < 50; n++) await start(store);
       expect(store.status().gaps).toEqual([]);
-      expect(lost(store)).toBe(false);
+      expect(reportsLoss(store)).toBe(false);
     }
   });
 
@@ -197,8 +198,8 @@ describe("a data loss", () => {
     const store = await lab.open(shardsOn(two));
     const all = Array.from({ length: 20 }, () => address());
     for (const at of all) await start(store, at);
-    const from = await fallBack(two[1], 1_000_000n);
-    for (const server of two) await cut(server);
+    const from = await rewindLastWrite(two[1], 1_000_000n);
+    for (const server of two) await disconnectStores(server);
     await expect.poll(() => store.status().gaps.length, SOON).toBe(1);
     expect(store.status().gaps).toEqual([{ shard: "b", from, to: expect.any(Number) }]);
     expect(store.status().warnings.at(-1)?.message).toContain("has lost the writes acknowledged since");
@@ -224,7 +225,7 @@ describe("a data loss", () => {
     await server.kill();
     for (const store of stores) await expect.poll(() => store.status().serving, SOON).toBe(false);
     await server.restart();
-    await settled(server);
+    await waitForLossCheck(server);
     for (const store of stores) expect(store.status()).toMatchObject({ serving: true, gaps: [] });
   });
 
@@ -238,7 +239,7 @@ describe("a data loss", () => {
       await ended.close();
       await server.kill();
       await server.restart();
-      await settled(server);
+      await waitForLossCheck(server);
       expect(stays.status()).toMatchObject({ serving: true, gaps: [] });
     },
   );
@@ -248,12 +249,12 @@ describe("a data loss", () => {
     async (strict) => {
       const server = await lab.server({ args: AOF_UNSYNCED });
       if (strict) await lab.accept(server);
-      const way = await lab.proxy(server);
-      const [gone, stays] = [await lab.open(main(way), { strict }), await lab.open(main(server), { strict })];
+      const proxy = await lab.proxy(server);
+      const [gone, stays] = [await lab.open(main(proxy), { strict }), await lab.open(main(server), { strict })];
       await start(stays);
       await start(gone);
       const last = Date.now();
-      await way.close();
+      await proxy.close();
       await server.kill();
       await server.restart();
       const later = await lab.open(main(server), { strict });

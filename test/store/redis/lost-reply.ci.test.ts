@@ -18,7 +18,7 @@ async function scriptsRun(client: Redis): Promise<number> {
   return calls("evalsha") - calls("config|get") / 3;
 }
 
-async function setting() {
+async function setUp() {
   const server = await lab.server();
   const proxy = await lab.proxy(server);
   const store = await lab.open(main(proxy), { commandTimeout: COMMAND_TIMEOUT });
@@ -47,14 +47,14 @@ async function reconnected(store: IdempotencyStore): Promise<void> {
 
 describe("a call whose reply is lost", () => {
   it("executes once and times out, and a retried Begin gets the same attempt back", async () => {
-    const { losing, subject } = await setting();
+    const { losing, subject } = await setUp();
     expect(await losing(() => subject.begin({ attemptId: "mine" }))).toBe(1);
     const { record, resumed } = await subject.start({ attemptId: "mine" });
     expect({ resumed, attempts: record.attempts }).toEqual({ resumed: true, attempts: 1 });
   });
 
   it("executes once if it is a batch of Begins, and each retried Begin gets its attempt back", async () => {
-    const { store, losing } = await setting();
+    const { store, losing } = await setUp();
     const many = Array.from({ length: 20 }, () => subjectOf(live(store)));
     const begin = (one: Subject) => one.begin({ attemptId: "mine" });
     const settled: PromiseSettledResult<unknown>[] = [];
@@ -71,7 +71,7 @@ describe("a call whose reply is lost", () => {
   });
 
   it("executes once if it is a Complete, and a retry returns already_stored", async () => {
-    const { losing, subject } = await setting();
+    const { losing, subject } = await setUp();
     const { record } = await subject.start();
     const result = resultOf(5000);
     expect(await losing(() => subject.complete(record.token, { result }))).toBe(1);
@@ -88,14 +88,14 @@ describe("a call whose reply is lost", () => {
     ["Get", (subject) => subject.get(), "found"],
     ["Resolve", (subject) => subject.resolve({ resolution: "failed" }), "in_progress"],
   ])("executes once, and a retry returns the expected outcome: %s", async (_call, call, repeated) => {
-    const { losing, subject } = await setting();
+    const { losing, subject } = await setUp();
     const { record } = await subject.start();
     expect(await losing(() => call(subject, record.token))).toBe(1);
     expect((await call(subject, record.token)).kind).toBe(repeated);
   });
 
   it("executes once when many replies are lost together and the connection is closed", async () => {
-    const { store, proxy } = await setting();
+    const { store, proxy } = await setUp();
     const subjects = Array.from({ length: 64 }, () => subjectOf(live(store)));
     proxy.swallowReplies();
     const calls = Promise.allSettled(subjects.map((subject) => subject.begin({ attemptId: "mine" })));
@@ -111,7 +111,7 @@ describe("a call whose reply is lost", () => {
 
 describe("a server that does not respond", () => {
   it("makes calls time out, and the store reconnects", async () => {
-    const { store, proxy, subject } = await setting();
+    const { store, proxy, subject } = await setUp();
     const before = proxy.connections;
     proxy.hold();
     await expect(subject.begin()).rejects.toMatchObject({ code: "STORE_UNAVAILABLE" });

@@ -178,8 +178,8 @@ describe("restoring an older copy of the data directory of a Redis with appendfs
   ])("%s", async (_title, isStopped, gapCount) => {
     const server = await lab.server({ args: AOF_ALWAYS });
     const [log, older] = [join(server.directory, "appendonlydir"), join(server.directory, "older")];
-    const file = (await lab.client(server).info("server")).includes("redis_version:6.");
-    const data = file ? join(server.directory, "appendonly.aof") : log;
+    const hasSingleAofFile = (await lab.client(server).info("server")).includes("redis_version:6.");
+    const data = hasSingleAofFile ? join(server.directory, "appendonly.aof") : log;
     const first = await lab.open(main(server));
     await finishOne(first);
     await cp(data, older, { recursive: true });

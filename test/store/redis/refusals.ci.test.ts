@@ -15,9 +15,9 @@ const lab = redisLab();
 /** How long opening waits for a store that is not served. It allows several connection attempts. */
 const BRIEF = durationMs(1500);
 
-type Told = (fault: Error) => void;
+type LookupCallback = (fault: Error) => void;
 
-const on = (store: IdempotencyStore) => subjectOf(live(store));
+const effectOn = (store: IdempotencyStore) => subjectOf(live(store));
 
 /** Opens a store, and collects the reasons that it logs for its shard. */
 async function opened(url: string) {
@@ -30,12 +30,12 @@ async function opened(url: string) {
 }
 
 /** Expects the same reason in a call's error, in the store's status, and once in the log. */
-async function isNotServed({ store, said }: Awaited<ReturnType<typeof opened>>, reason: string, refusal: string) {
+async function expectNotServed({ store, said }: Awaited<ReturnType<typeof opened>>, reason: string, refusal: string) {
   const told = { code: "STORE_UNAVAILABLE", refusal, message: `shard main is not served: ${reason}` };
   await expect
     .poll(
       () =>
-        on(store)
+        effectOn(store)
           .begin()
           .catch((fault: unknown) => fault),
       SOON,
@@ -55,37 +55,44 @@ describe("a Redis that rejects writes", () => {
       { "min-replicas-to-write": "0" },
       "too few replicas are reachable (NOREPLICAS): restore them, or lower min-replicas-to-write on the master",
     ],
-  ])("is reported with %s, still replays results, and recovers automatically", async (word, worse, mended, cause) => {
-    const server = await lab.server();
-    const { store, said } = await opened(server.url());
-    const [done, next] = [on(store), on(store)];
-    await done.finish((await done.start()).record.token);
-    const client = lab.client(server);
-    const set = async (settings: object) => {
-      for (const [name, value] of Object.entries(settings)) await client.config("SET", name, value);
-    };
-    await set(worse);
-    const refused = { code: "STORE_UNAVAILABLE", refusal: word, message: `shard main rejected the call: ${cause}` };
-    await expect(next.begin()).rejects.toMatchObject(refused);
-    const reason = `it rejects writes: ${cause}. Results are still replayed`;
-    await expect.poll(() => store.status(), SOON).toMatchObject({ serving: false, reason: `shard main: ${reason}` });
-    expect(store.status().warnings.map(({ code }) => code)).toContain("WRITES_REFUSED");
-    expect((await done.begin()).kind).toBe("replay");
-    for (let n = 0; n < 20; n++) await expect(next.begin()).rejects.toMatchObject({ ...refused, isNotStored: true });
-    const later = await opened(server.url());
-    expect(later.store.status().reason).toContain(cause);
-    await set(mended);
-    await expect.poll(() => store.status().serving, SOON).toBe(true);
-    expect((await next.begin()).kind).toBe("started");
-    expect(said).toEqual(["the shard is served", reason, "the shard is served"]);
-  });
+  ])(
+    "is reported with %s, still replays results, and recovers automatically",
+    async (errorCode, breakingConfig, fixedConfig, cause) => {
+      const server = await lab.server();
+      const { store, said } = await opened(server.url());
+      const [done, next] = [effectOn(store), effectOn(store)];
+      await done.finish((await done.start()).record.token);
+      const client = lab.client(server);
+      const set = async (settings: object) => {
+        for (const [name, value] of Object.entries(settings)) await client.config("SET", name, value);
+      };
+      await set(breakingConfig);
+      const refused = {
+        code: "STORE_UNAVAILABLE",
+        refusal: errorCode,
+        message: `shard main rejected the call: ${cause}`,
+      };
+      await expect(next.begin()).rejects.toMatchObject(refused);
+      const reason = `it rejects writes: ${cause}. Results are still replayed`;
+      await expect.poll(() => store.status(), SOON).toMatchObject({ serving: false, reason: `shard main: ${reason}` });
+      expect(store.status().warnings.map(({ code }) => code)).toContain("WRITES_REFUSED");
+      expect((await done.begin()).kind).toBe("replay");
+      for (let n = 0; n < 20; n++) await expect(next.begin()).rejects.toMatchObject({ ...refused, isNotStored: true });
+      const later = await opened(server.url());
+      expect(later.store.status().reason).toContain(cause);
+      await set(fixedConfig);
+      await expect.poll(() => store.status().serving, SOON).toBe(true);
+      expect((await next.begin()).kind).toBe("started");
+      expect(said).toEqual(["the shard is served", reason, "the shard is served"]);
+    },
+  );
 });
 
 describe("a Redis that is out of memory", () => {
   it("accepts Complete, Renew, Checkpoint and Release, and rejects only new attempts", async () => {
     const server = await lab.server();
     const { store } = await opened(server.url());
-    const [ran, runs, other] = [on(store), on(store), on(store)];
+    const [ran, runs, other] = [effectOn(store), effectOn(store), effectOn(store)];
     const [first, second, third] = [await ran.start(), await runs.start(), await other.start()];
     await lab.client(server).config("SET", "maxmemory", "1");
     const calls = [
@@ -97,7 +104,7 @@ describe("a Redis that is out of memory", () => {
     expect((await Promise.all(calls)).map(({ kind }) => kind)).toEqual(["stored", "renewed", "saved", "released"]);
     expect((await runs.complete(second.record.token)).kind).toBe("stored");
     expect((await ran.begin()).kind).toBe("replay");
-    await expect(on(store).begin()).rejects.toMatchObject({ refusal: "OOM" });
+    await expect(effectOn(store).begin()).rejects.toMatchObject({ refusal: "OOM" });
   });
 });
 
@@ -106,10 +113,10 @@ describe("a Redis that rejects the login", () => {
     const server = await lab.server({ tcp: true, args: ["--requirepass", "right"] });
     const wrong = await opened(`redis://:wr0ng@127.0.0.1:${server.port}`);
     const reason = "Redis authentication failed (WRONGPASS): check the user and password in ONCEWARD_STORE";
-    await isNotServed(wrong, reason, "WRONGPASS");
+    await expectNotServed(wrong, reason, "WRONGPASS");
     const none = await opened(server.tcpUrl());
     const missing = "Redis requires a password (NOAUTH): add it to ONCEWARD_STORE";
-    await isNotServed(none, missing, "NOAUTH");
+    await expectNotServed(none, missing, "NOAUTH");
     expect(JSON.stringify([wrong.said, wrong.store.status()])).not.toContain("wr0ng");
   });
 
@@ -124,7 +131,7 @@ describe("a Redis that rejects the login", () => {
       for (const store of some) {
         await expect.poll(() => store.status().reason, SOON).toMatch(reason);
         expect(store.status().isUnsupported).toBe(neverFailOpen);
-        await expect(on(store).begin()).rejects.toMatchObject({ code: "STORE_UNAVAILABLE", neverFailOpen });
+        await expect(effectOn(store).begin()).rejects.toMatchObject({ code: "STORE_UNAVAILABLE", neverFailOpen });
       }
     };
     await expectAll(stores, /WRONGPASS|NOAUTH|rejected database/, true);
@@ -153,12 +160,12 @@ describe("a host and port, or a socket, where no Redis listens", () => {
     const port = await reservePort();
     const nobody = await opened(`redis://127.0.0.1:${port}`);
     const reason = `nothing is listening at 127.0.0.1:${port} (ECONNREFUSED): start Redis, or fix ONCEWARD_STORE`;
-    await isNotServed(nobody, reason, "ECONNREFUSED");
+    await expectNotServed(nobody, reason, "ECONNREFUSED");
     const server = await lab.server();
     await server.stop();
     const stopped = await opened(server.url());
     const missing = `nothing is listening at ${server.socket} (ENOENT): start Redis, or fix ONCEWARD_STORE`;
-    await isNotServed(stopped, missing, "ENOENT");
+    await expectNotServed(stopped, missing, "ENOENT");
     await server.restart();
     await expect.poll(() => stopped.store.status().serving, SOON).toBe(true);
     expect(stopped.said).toEqual([missing, "the shard is served"]);
@@ -171,12 +178,16 @@ describe("a host and port, or a socket, where no Redis listens", () => {
       code: "ENOTFOUND",
       syscall: "getaddrinfo",
     });
-    const lookup = vi.spyOn(dns, "lookup").mockImplementation(((_host: string, _options: object, told: Told) => {
+    const lookup = vi.spyOn(dns, "lookup").mockImplementation(((
+      _host: string,
+      _options: object,
+      told: LookupCallback,
+    ) => {
       process.nextTick(told, unknown);
     }) as typeof dns.lookup);
     try {
       const reason = "the name localhost cannot be resolved (ENOTFOUND): fix it in ONCEWARD_STORE";
-      await isNotServed(await opened(`redis://localhost:${port}`), reason, "ENOTFOUND");
+      await expectNotServed(await opened(`redis://localhost:${port}`), reason, "ENOTFOUND");
     } finally {
       lookup.mockRestore();
     }
@@ -202,7 +213,7 @@ describe("an error from Redis that onceward has no specific advice for", () => {
     const strange = await StrangeRedis.start("MOONPHASE is wrong for key order-1 and password hunter2");
     try {
       const reason = "Redis returned an error (MOONPHASE): see its log and documentation";
-      await isNotServed(await opened(strange.url), reason, "MOONPHASE");
+      await expectNotServed(await opened(strange.url), reason, "MOONPHASE");
     } finally {
       await strange.close();
     }
@@ -214,7 +225,7 @@ describe("an error from Redis that onceward has no specific advice for", () => {
     await client.config("SET", "maxclients", "1");
     const full = await opened(server.url());
     const reason = "Redis returned an error (ERR max number of clients reached): see its log and documentation";
-    await isNotServed(full, reason, "ERR");
+    await expectNotServed(full, reason, "ERR");
     await client.config("SET", "maxclients", "100");
     await expect.poll(() => full.store.status().serving, SOON).toBe(true);
   });
@@ -240,7 +251,7 @@ describe("a replica that has lost its master", () => {
     const proxy = await lab.proxy(await lab.server({ args }));
     const replica = await opened(proxy.url());
     const reason = "it is a replica that has lost its master (MASTERDOWN): set ONCEWARD_STORE to the master";
-    await isNotServed(replica, reason, "MASTERDOWN");
+    await expectNotServed(replica, reason, "MASTERDOWN");
     proxy.retarget(master.socket);
     await expect.poll(() => replica.store.status().serving, SOON).toBe(true);
     expect(replica.said).toEqual([reason, "the shard is served"]);

@@ -7,14 +7,14 @@ import { sources } from "../../support/tree.ts";
 const scripts = readStoreScripts();
 
 const names = Object.keys(scripts) as StoreScriptName[]; // Object.keys loses the key type
-const pieces = sources(
+const includeFiles = sources(
   "src/store/redis/scripts/lib/*.lua",
   "src/store/redis/scripts/record/*.lua",
   "src/store/redis/scripts/indexes/audit.lua",
 );
 /** The template that runs a batch of calls. The code for one call is inserted at its `@transition` line. */
 const BATCH = "batch.lua";
-const whole = sources(
+const scriptFiles = sources(
   "src/store/redis/scripts/*.lua",
   "src/store/redis/scripts/upkeep/*.lua",
   "src/store/redis/scripts/indexes/write.lua",
@@ -24,18 +24,20 @@ describe("the Lua scripts", () => {
   const lab = redisLab();
 
   it("have all includes expanded", () => {
-    expect(names.length).toBe(whole.length);
+    expect(names.length).toBe(scriptFiles.length);
     for (const name of names) expect(scripts[name].text, name).not.toMatch(/@include|@transition/);
   });
 
   it("use every include file", () => {
     const used = [
       BATCH,
-      ...[...whole, ...pieces].flatMap(({ text }) =>
+      ...[...scriptFiles, ...includeFiles].flatMap(({ text }) =>
         [...text.matchAll(/@include \w+\/(\S+)/g)].map((match) => match[1]),
       ),
     ];
-    expect(pieces.map(({ path }) => path.replace(/^.*\//, "")).filter((name) => !used.includes(name))).toEqual([]);
+    expect(includeFiles.map(({ path }) => path.replace(/^.*\//, "")).filter((name) => !used.includes(name))).toEqual(
+      [],
+    );
   });
 
   it("have the SHA that Redis computes", async () => {
@@ -44,12 +46,12 @@ describe("the Lua scripts", () => {
   });
 
   it("wake waiting callers on the channel that the sidecar subscribes to", () => {
-    const wake = pieces.find(({ path }) => path.endsWith("/wake.lua"));
+    const wake = includeFiles.find(({ path }) => path.endsWith("/wake.lua"));
     expect(wake?.text).toContain(`'${ENDED_CHANNEL}'`);
   });
 
   it("call TIME at most once, and only in lib/clock.lua, which tests can replace", () => {
-    for (const { path, text } of [...pieces, ...whole]) {
+    for (const { path, text } of [...includeFiles, ...scriptFiles]) {
       expect(text.match(/'TIME'/g)?.length ?? 0, path).toBe(path.endsWith("lib/clock.lua") ? 1 : 0);
     }
     for (const name of names.filter((one) => one !== "trial")) {
@@ -64,6 +66,6 @@ describe("the Lua scripts", () => {
   });
 
   it("never use tostring, which keeps only 14 digits of a number", () => {
-    for (const { path, text } of [...pieces, ...whole]) expect(text, path).not.toMatch(/\btostring\b/);
+    for (const { path, text } of [...includeFiles, ...scriptFiles]) expect(text, path).not.toMatch(/\btostring\b/);
   });
 });

@@ -76,8 +76,8 @@ describe("a store behind Sentinel", () => {
     const store = await open(sentinel.url());
     await serving(store);
     const effect = subjectOf(live(store));
-    const woken = vi.fn();
-    store.watch(effect.at, woken);
+    const onWake = vi.fn();
+    store.watch(effect.at, onWake);
     const old = await sentinel.master();
     await sentinel.client(old).call("acl", "setuser", "default", "-slaveof", "-replicaof"); // it stays a master
     const master = await sentinel.failover();
@@ -86,9 +86,9 @@ describe("a store behind Sentinel", () => {
     await expect.poll(() => sentinel.client(master).pubsub("CHANNELS", "onceward:*"), SOON).toHaveLength(1);
     const { token } = (await effect.start()).record;
     await effect.begin({}, { notifyWhenEnded: true });
-    woken.mockClear();
+    onWake.mockClear();
     await effect.finish(token);
-    await expect.poll(() => woken.mock.calls.length, SOON).toBeGreaterThan(0);
+    await expect.poll(() => onWake.mock.calls.length, SOON).toBeGreaterThan(0);
   });
 
   it("ignores a paused sentinel, and a sentinel that has missed a failover", async () => {

@@ -9,7 +9,7 @@ import "../../support/seeded.ts";
 
 const SLOTS = Array.from({ length: SLOT_COUNT }, (_, n) => slot(n));
 /** The largest allowed ratio of a shard's slots to an equal share. Hashing rarely deviates by more than 10%. */
-const UNFAIRNESS_MAX = 1.15;
+const IMBALANCE_MAX = 1.15;
 
 const names = fc.uniqueArray(fc.stringMatching(/^[a-z0-9][a-z0-9-]{0,31}$/), { minLength: 1, maxLength: 8 });
 
@@ -19,13 +19,13 @@ function holder(table: ShardTable, at: Slot): string {
 
 describe("the shard table", () => {
   it("gives every slot to exactly one shard", () => {
-    const deal = (given: string[]) => {
+    const check = (given: string[]) => {
       const table = shardTable(given);
-      const dealt = table.names.flatMap((name) => table.slotsOf(name));
-      expect(dealt.sort((a, b) => a - b)).toEqual(SLOTS);
+      const assigned = table.names.flatMap((name) => table.slotsOf(name));
+      expect(assigned.sort((a, b) => a - b)).toEqual(SLOTS);
       for (const name of given) expect(table.slotsOf(name).every((at) => holder(table, at) === name)).toBe(true);
     };
-    fc.assert(fc.property(names, deal), { numRuns: 20 });
+    fc.assert(fc.property(names, check), { numRuns: 20 });
   });
 
   it("depends only on the shard names, not on their order", () => {
@@ -44,7 +44,7 @@ describe("the shard table", () => {
     const after = shardTable(["a", "b", "c", "d", "e"]);
     const moved = SLOTS.filter((at) => holder(before, at) !== holder(after, at));
     expect(moved.every((at) => holder(after, at) === "e")).toBe(true);
-    expect(moved.length).toBeLessThan((SLOT_COUNT / 5) * UNFAIRNESS_MAX);
+    expect(moved.length).toBeLessThan((SLOT_COUNT / 5) * IMBALANCE_MAX);
   });
 
   it("moves only the slots of a shard that is removed", () => {
@@ -57,7 +57,7 @@ describe("the shard table", () => {
   it.each([2, 3, 5, 8])("gives %i shards roughly equal shares", (count) => {
     const table = shardTable(Array.from({ length: count }, (_, n) => `shard-${n}`));
     const shares = table.names.map((name) => table.slotsOf(name).length);
-    expect(Math.max(...shares)).toBeLessThan((SLOT_COUNT / count) * UNFAIRNESS_MAX);
+    expect(Math.max(...shares)).toBeLessThan((SLOT_COUNT / count) * IMBALANCE_MAX);
   });
 
   it("has a different stamp for every set of names", () => {

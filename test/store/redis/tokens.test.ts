@@ -14,7 +14,7 @@ describe("a record whose token is higher than the shard's token counter and its 
   afterAll(() => Promise.all([ahead.close(), behind.close()]));
 
   /** Copies only the record of a released attempt, so that neither the shard nor the sidecar knows its token. */
-  async function survivor() {
+  async function copiedRecord() {
     await ahead.advance(DAY);
     const original = subjectOf(ahead);
     const { token } = (await original.start()).record;
@@ -25,7 +25,7 @@ describe("a record whose token is higher than the shard's token counter and its 
   }
 
   it("gives its next attempt a higher token, and rejects the earlier attempt's Complete", async () => {
-    const { subject, token } = await survivor();
+    const { subject, token } = await copiedRecord();
     const { record } = await subject.start();
     expect(record.token).toBeGreaterThan(token);
     expect((await subject.complete(token)).kind).toBe("fenced");
@@ -33,7 +33,7 @@ describe("a record whose token is higher than the shard's token counter and its 
   });
 
   it("still rejects its attempt's Complete after a Forget, and the next token is higher", async () => {
-    const { subject, token } = await survivor();
+    const { subject, token } = await copiedRecord();
     await subject.forget();
     expect((await subject.complete(token)).kind).toBe("fenced");
     expect((await subject.start()).record.token).toBeGreaterThan(token);

@@ -19,27 +19,27 @@ function cutLog(server: RedisServer, writes: number): void {
 }
 
 /** Opens a store. `tear` makes its Redis load half of the last transaction, which happens at the second restart. */
-async function setting() {
+async function setUp() {
   const server = await lab.server({ args: AOF_ALWAYS });
   const store = await lab.open(main(server));
-  const again = async () => {
+  const restart = async () => {
     await server.restart();
     await expect.poll(() => store.status().serving, SOON).toBe(true);
   };
   const tear = async (writes = 1) => {
     await server.kill();
     cutLog(server, writes);
-    await again();
+    await restart();
     await subjectOf(live(store)).start(); // appended after the partial transaction
     await server.kill();
-    await again();
+    await restart();
   };
   return { stream: streamOf(live(store), "strict_next"), tear };
 }
 
 describe("a Redis that restarts from an append-only file (AOF) with half a transaction in it", () => {
   it("replays the result of a partly written Complete, and the replay advances the stream", async () => {
-    const { stream, tear } = await setting();
+    const { stream, tear } = await setUp();
     await stream.commit(1n);
     const second = stream.effect(2n);
     await second.finish((await second.start()).record.token);
@@ -49,7 +49,7 @@ describe("a Redis that restarts from an append-only file (AOF) with half a trans
   });
 
   it("never has a finished record without its body", async () => {
-    const { stream, tear } = await setting();
+    const { stream, tear } = await setUp();
     const first = stream.effect(1n);
     const { token } = (await first.start()).record;
     await first.finish(token);
@@ -60,7 +60,7 @@ describe("a Redis that restarts from an append-only file (AOF) with half a trans
   });
 
   it("lets the event of a partly written Begin start again", async () => {
-    const { stream, tear } = await setting();
+    const { stream, tear } = await setUp();
     await stream.commit(1n);
     await stream.effect(2n).start();
     await tear();

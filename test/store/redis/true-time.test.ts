@@ -9,14 +9,14 @@ import { bodyOf, narrow, subjectOf } from "../../support/subject.ts";
 const lab = redisLab();
 
 /** More than two clocks on one machine can differ by, in µs. */
-const ANY_MINUTE = 60_000_000;
+const CLOCK_TOLERANCE_US = 60_000_000;
 
 describe("with the real clock of Redis instead of a test clock,", () => {
   it("tokens match the current time, and a lease lapses and is taken over", async () => {
     const store = await lab.open(main(await lab.server()));
     const subject = subjectOf(live(store));
     const first = await subject.start({ leaseMs: 100 });
-    expect(Math.abs(Number(first.record.token) - systemClock.nowUs())).toBeLessThan(ANY_MINUTE);
+    expect(Math.abs(Number(first.record.token) - systemClock.nowUs())).toBeLessThan(CLOCK_TOLERANCE_US);
     await expect.poll(() => subject.state(), SOON).toBe("unknown");
     const second = await subject.start();
     expect(second).toMatchObject({ takeover: true, record: { attempts: 2, maybeExecuted: true } });
