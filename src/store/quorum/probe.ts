@@ -35,7 +35,7 @@ export interface NodeProbe {
   readonly isMaster: boolean;
   /** True if every write is known to be on disk before the server responds. */
   readonly keepsAll: boolean;
-  /** The server's uptime, ms. Redis reports whole seconds, so it can be off by up to a second either way. */
+  /** A lower bound of the server's uptime, ms. */
   readonly ranForMs: number;
   /** True if an operator has confirmed that no lease of this node can still be held. */
   readonly isNew: boolean;
@@ -103,7 +103,8 @@ export function serverOf(info: string, sync: unknown): Omit<NodeProbe, "text" | 
     findings.push({ code: "NOT_AOF_ALWAYS", message });
   }
   const runId = field("run_id");
-  const ranForMs = Number(field("uptime_in_seconds")) * 1000;
+  // Redis subtracts two timestamps of whole seconds, so its uptime can be almost a second too high.
+  const ranForMs = Math.max(0, Number(field("uptime_in_seconds")) - 1) * 1000;
   return { runId, isMaster, keepsAll, ranForMs, findings };
 }
 
