@@ -19,7 +19,7 @@ export function completeCases(on: () => Harness): void {
   describe("a completion with a token above the record's token", () => higherTokenCases(on));
 }
 
-const RUNNING_OR_ENDED: readonly (readonly [Situation, { readonly late: boolean }])[] = [
+const UNFINISHED: readonly (readonly [Situation, { readonly late: boolean }])[] = [
   ["with a live lease", { late: false }],
   ["with a lapsed lease", { late: true }],
   ["backing off", { late: true }],
@@ -32,7 +32,7 @@ const FINISHED: readonly Situation[] = ["succeeded", "failed", "succeeded, its b
 
 function final(on: () => Harness): void {
   for (const kind of ["succeeded", "failed"] as const) {
-    it.each(RUNNING_OR_ENDED)(`is stored as ${kind} (record: %s, %o)`, async (situation, { late }) => {
+    it.each(UNFINISHED)(`is stored as ${kind} (record: %s, %o)`, async (situation, { late }) => {
       const subject = await reach(on(), situation);
       const before = await subject.read();
       const parts = { kind, result: result({ body: Buffer.from("receipt 7") }), error: "as told" };
@@ -220,7 +220,7 @@ function repeatedCompletionCases(on: () => Harness): void {
 }
 
 function lowerTokenCases(on: () => Harness): void {
-  const situations = [...RUNNING_OR_ENDED.map(([situation]) => situation), ...FINISHED, "forgotten"] as const;
+  const situations = [...UNFINISHED.map(([situation]) => situation), ...FINISHED, "forgotten"] as const;
   for (const kind of ["succeeded", "failed", "retryable"] as const) {
     it.each(situations)(`is fenced and writes nothing: ${kind} (record: %s)`, async (situation) => {
       const subject = await reach(on(), situation);
@@ -251,7 +251,7 @@ function higherTokenCases(on: () => Harness): void {
     expect(await subject.snapshot()).toEqual(before);
   });
 
-  const unfinished = RUNNING_OR_ENDED.map(([situation]) => situation);
+  const unfinished = UNFINISHED.map(([situation]) => situation);
   it.each(unfinished)("returns not_found and changes nothing (record: %s)", async (situation) => {
     const subject = await reach(on(), situation);
     await on().advance(1);
@@ -284,13 +284,13 @@ function higherTokenCases(on: () => Harness): void {
 
   it("drops the earlier attempt's fingerprint, owner and checkpoint when it restores the record", async () => {
     const subject = subjectOf(on());
-    const repeatedCompletionCases = await subject.start({
+    const first = await subject.start({
       fingerprints: [{ algorithm: "sha256", digest: Buffer.alloc(32, 7) }],
     });
-    await subject.checkpoint(repeatedCompletionCases.record.token);
+    await subject.checkpoint(first.record.token);
     await on().advance(1);
     await on().noticeLoss(0);
-    await subject.finish(repeatedCompletionCases.record.token + 1n);
+    await subject.finish(first.record.token + 1n);
     const record = await subject.read();
     expect(record).toMatchObject({ state: "succeeded", fingerprint: undefined, owner: "", maybeExecuted: false });
     expect(record).not.toHaveProperty("checkpoint");

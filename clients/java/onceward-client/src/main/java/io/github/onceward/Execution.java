@@ -259,7 +259,7 @@ final class Execution {
       var notStored =
           new OncewardNotStoredException(
               Statuses.outcomeOf(error), value, Statuses.reasonOf(error), cause);
-      notStored.unsent = notStored.outcome() == Outcome.NO_ANSWER ? request.build() : null;
+      notStored.unconfirmed = notStored.outcome() == Outcome.NO_ANSWER ? request.build() : null;
       throw notStored;
     } finally {
       heartbeat.stop();

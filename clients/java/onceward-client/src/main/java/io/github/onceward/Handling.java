@@ -106,11 +106,11 @@ public final class Handling extends CallOptions<Handling> {
     }
     CompleteResponse response;
     try {
-      response = new Completion(calls, settings.tracedBy()).storeAgain(notStored.unsent);
+      response = new Completion(calls, settings.tracedBy()).storeAgain(notStored.unconfirmed);
     } catch (ExecutionException e) {
       return Statuses.outcomeOf(e.getCause()) == Outcome.NO_ANSWER ? previous : null;
     }
-    if (notStored.unsent.getKind() != CompleteRequest.Kind.SUCCEEDED) {
+    if (notStored.unconfirmed.getKind() != CompleteRequest.Kind.SUCCEEDED) {
       return notStored.getCause() instanceof FatalException failed
           ? new Verdict(Verdict.Action.ACK, Duration.ZERO, failed)
           : null;
@@ -134,8 +134,8 @@ public final class Handling extends CallOptions<Handling> {
     OncewardNotStoredException last = null;
     for (Throwable candidate : candidates) {
       if (candidate instanceof OncewardNotStoredException notStored
-          && notStored.unsent != null
-          && notStored.unsent.getAddress().equals(settings.address.build())) {
+          && notStored.unconfirmed != null
+          && notStored.unconfirmed.getAddress().equals(settings.address.build())) {
         last = notStored;
       }
     }

@@ -13,7 +13,7 @@ public final class OncewardNotStoredException extends OncewardException {
   private final transient Object result;
 
   /** The Complete that got no response; null if it got one. */
-  transient CompleteRequest unsent;
+  transient CompleteRequest unconfirmed;
 
   OncewardNotStoredException(Outcome outcome, Object result, String reason, Throwable cause) {
     super(
