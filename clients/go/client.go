@@ -39,8 +39,8 @@ func New(conn grpc.ClientConnInterface, defaults ...Option) *Client {
 }
 
 // Close closes the client, and its connection if [Dial] created it. It waits up to 5 s to store pending results and
-// release abandoned attempts. Let all effects finish first: an effect whose result is not stored has an unknown
-// outcome.
+// release attempts that may have started after their caller stopped waiting. Let all effects finish first: an effect
+// whose result is not stored has an unknown outcome.
 func (c *Client) Close() error {
 	c.calls.begins.close()
 	ctx, cleaned := context.WithTimeout(context.Background(), callTimeout)

@@ -53,6 +53,7 @@ export async function completeMany(
   deps: ServiceDeps,
   many: readonly PreparedComplete[],
 ): Promise<PromiseSettledResult<CompleteResponse>[]> {
+  // An effect that ran without a record (`fail_open`) has nothing to store.
   const guarded = many.filter(({ command }) => !isUnguarded(command.token));
   const failureRecorders = guarded.some(mayBlockStream)
     ? await Promise.all(guarded.map((one) => (mayBlockStream(one) ? expectFailure(deps, one.at) : undefined)))
@@ -133,6 +134,7 @@ function respond(
   deps.analytics.complete(at, outcome, command, credential);
   if (outcome.kind === "not_found") return { outcome: "NOT_FOUND" };
   const { record, now } = outcome;
+  // `superseded`: the result is stored, but the attempt had lost its reservation, so its stream did not advance.
   const isKept = outcome.kind === "stored" || outcome.kind === "superseded";
   const isOwn = isKept || (outcome.kind === "already_stored" && !outcome.differs);
   return {

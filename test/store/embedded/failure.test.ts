@@ -91,7 +91,7 @@ describe("a failed write", () => {
     expect(record.token).toBeGreaterThan(before.token + 1n);
   });
 
-  it("that did reach the disk has started an attempt, which a retry with the same id gets back", async () => {
+  it("may still reach the disk, and then a retry with the same attempt id resumes that attempt", async () => {
     const subject = subjectOf(harness);
     harness.beforeWrite = async (writes) => {
       harness.beforeWrite = async () => {};
@@ -142,7 +142,7 @@ describe("a failed write", () => {
 });
 
 describe("closing the store", () => {
-  it("flushes memory to table files unless the disk has failed", async () => {
+  it("flushes LevelDB's memtable to disk unless the disk has failed", async () => {
     const [healthy, failing] = [await openEmbedded(), await openEmbedded()];
     for (const { store } of [healthy, failing]) await subjectOf({ ...healthy, store }).start();
     failOnce(failing);
@@ -156,7 +156,7 @@ describe("closing the store", () => {
 });
 
 describe("a write that does not finish", () => {
-  it("does not time out because of time in which the process was paused", async () => {
+  it("is given more time if the process itself was paused", async () => {
     const failures: unknown[] = [];
     const commit = new GroupCommit({
       running: new RunningRecordCache(),

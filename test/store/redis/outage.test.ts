@@ -52,7 +52,7 @@ describe("a Redis that is down", () => {
     }
   });
 
-  it("makes a Begin's error say isNotStored only if the Begin was rejected before it was sent", async () => {
+  it("marks a failed Begin as certainly not stored only if it was never sent", async () => {
     const server = await lab.server();
     const store = await lab.open(main(server));
     const subject = subjectOf(live(store));

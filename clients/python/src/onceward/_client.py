@@ -133,7 +133,8 @@ class AsyncClient(_Configured):
     ) -> Verdict:
         """Runs the effect of a queue message once, even if it is redelivered, and returns what to do with the message.
 
-        Use the message's id as the key. It waits for another consumer of the message only if `wait` is passed.
+        Use the message's id as the key. If another consumer is running it, the verdict is `LATER`, unless you pass
+        `wait`.
         `retry_for` retries in process instead of returning `LATER`, for that many seconds or until `stop` is set.
         """
         merged, pause = {**self._defaults, "wait": 0, **options}, pause_unless(stop, is_blocking=False)
@@ -250,7 +251,8 @@ class Client(_Configured):
     ) -> Verdict:
         """Runs the effect of a queue message once, even if it is redelivered, and returns what to do with the message.
 
-        Use the message's id as the key. It waits for another consumer of the message only if `wait` is passed.
+        Use the message's id as the key. If another consumer is running it, the verdict is `LATER`, unless you pass
+        `wait`.
         `retry_for` retries in process instead of returning `LATER`, for that many seconds or until `stop` is set.
         """
         _check_blocking(effect)

@@ -38,7 +38,7 @@ if TYPE_CHECKING:
 DeadLetters = str | Callable[[AbstractIncomingMessage, DeadLetter], Any]
 
 _GAP_HEADER = "onceward-gap-since"
-"""When a republished message first met a gap, in milliseconds since the epoch."""
+"""When a republished message first had to wait for an earlier one of its stream (`GAP`), in Unix ms."""
 _NOT_COPIED = frozenset({"CC", "BCC", "x-delivery-count", _GAP_HEADER, *OWN_HEADERS})
 """CC and BCC would route a copy to further queues."""
 _PREFETCH_MAX = 65_535
@@ -234,11 +234,11 @@ class _Run:
             return not self._stopping.is_set() and _is_channel_open(message)
 
         async def pause_while_holding(verdict: Verdict) -> bool:
-            if isinstance(verdict.error, NotStored):  # A copy or a redelivery would not know the effect's outcome.
+            if isinstance(verdict.error, NotStored):  # The effect has run, so keep retrying its Complete here.
                 return await self._pause(verdict)
             if (delay := min(verdict.delay, deadline - time.monotonic())) <= 0:
                 return False
-            if verdict.error is None:  # The whole consumer is paused, so the message keeps its slot.
+            if verdict.error is None:  # The circuit breaker has paused the consumer, so keep the message.
                 return await self._pause(verdict) and _is_channel_open(message)
             return await pause(replace(verdict, delay=delay))
 
@@ -259,7 +259,9 @@ class _Run:
             return await _retried(lambda: self._dead_letter(message, letter), pause)
         # Unlike a requeue, a copy does not count towards the queue's delivery limit.
         added = self._consumer.copy_headers(delivery, decision)
-        if not decision.key:  # The header would hide a key of release 0.1.0 that has not been looked up yet.
+        # Version 0.1.0 may have stored this message under the broker's id, and that has not been checked yet. A copy
+        # with this header would skip the check.
+        if not decision.key:
             added.pop(KEY_HEADER, None)
         headers = _copied_headers(message) | added | ({_GAP_HEADER: since} if decision.action == "gap" else {})
         if not await pause(Verdict(Action.LATER, 1.0)):
@@ -275,7 +277,7 @@ class _Run:
         }
         if not message.exchange:  # Copies arrive through the default exchange.
             origin = first_origin(message.headers, origin, "queue")
-            writable: Any = message  # Only the concrete class has slots for these.
+            writable: Any = message  # Only the concrete class declares these attributes as writable.
             writable.exchange, writable.routing_key = origin["exchange"], origin["routingKey"]
         return Delivery(message, message.body, message.headers, self._operation, message.message_id, origin)
 
@@ -314,7 +316,7 @@ async def _retried(copy: Callable[[], Awaitable[None]], pause: Callable[[Verdict
             log.warning("could not copy a message, so it stays unacknowledged: %r", error)
         if not await pause(Verdict(Action.LATER, delay)):
             return False
-        delay *= 2  # `pause` caps it.
+        delay *= 2  # Each pause is still limited, by `pause_unless`.
 
 
 async def _logged(what: str, step: Awaitable[object]) -> None:

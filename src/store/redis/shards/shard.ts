@@ -33,6 +33,7 @@ export class Shard {
     const { name, table } = this.#deps;
     const { kind, reason } = this.monitor.state;
     const about = { name, address: this.monitor.node.address, slots: table.slotsOf(name).length };
+    // A serving shard has a reason only while Redis rejects its writes.
     const isRefused = kind === "refused" || (kind === "serving" && reason !== "");
     const state = isRefused ? "refused" : kind === "serving" ? "serving" : "unavailable";
     const removed = this.monitor.facts?.removed;
@@ -45,7 +46,7 @@ export class Shard {
     return this.use(({ connection }) => connection.run(this.#deps.scripts[script], keys, args));
   }
 
-  /** Like {@link run}, for a script whose effect a caller relies on: it also waits for ONCEWARD_DURABILITY. */
+  /** Like {@link run}, for a script whose effect a caller relies on: it also waits until the write is durable. */
   runDurably(script: Script, keys: readonly string[], args: readonly Argument[]): Promise<unknown> {
     return this.use(({ flusher }) => {
       const rejection = flusher.barrier?.rejection();
@@ -81,7 +82,10 @@ export class Shard {
     }
   }
 
-  /** First records a clean shutdown, so that this process's writes are not suspected lost after a restart of Redis. */
+  /**
+   * Records a clean shutdown, and then closes. Without that record, other sidecars must assume after a restart of Redis
+   * that this process's last writes may be lost.
+   */
   async close(): Promise<void> {
     const { sidecarIndex, lastServed } = this.monitor;
     const hasWritten = lastServed.lastWrite > 0;

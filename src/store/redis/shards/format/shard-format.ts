@@ -1,6 +1,7 @@
 /**
  * Reads and upgrades a shard's store format. The format is encoded in the stamp in the shard's header key (stamps.ts),
- * and repeated in its JSON metadata, the marker. Each sidecar registers its highest format under its own index.
+ * and repeated in its JSON metadata, the marker. Each running sidecar has a number, its index, which a later sidecar
+ * may reuse. It registers the highest format that it supports under that index.
  */
 import { type EpochMs, epochMs } from "../../../../base/units.ts";
 import { LATEST_FORMAT, type StoreFormat } from "../../../../domain/store-format.ts";
@@ -15,7 +16,7 @@ import { formatMembers, formatOfStamp, stampOfFormat } from "./stamps.ts";
 
 /** A sidecar counts as running for this long after its last write, ms. */
 const RUNNING_MS = 10 * 60_000;
-/** A sidecar's registration applies to writes under its index for this long, ms. Later, another may have that index. */
+/** Writes up to this long after a registration are attributed to the sidecar that registered, ms. */
 const REGISTRATION_MS = 3 * 60_000;
 /** How many times an upgrade is tried if other sidecars change the marker meanwhile. */
 const UPGRADE_TRIES = 5;
@@ -83,6 +84,7 @@ export class ShardFormat {
   /** The last write of each running sidecar that has not registered the latest format. */
   async oldSidecars(): Promise<EpochMs[]> {
     const { connection, keys, scripts } = this.#deps;
+    // `keys.tokens` holds the time of each sidecar's last write in µs, by index.
     const [nowUs, numbers, registrations] = await Promise.all([
       connection().run(scripts.time, [keys.header], []),
       connection().send("getrange", keys.tokens, 0, -1),

@@ -3,8 +3,8 @@ package io.github.onceward;
 import com.onceward.v1.CompleteRequest;
 
 /**
- * The effect has run, but its result was not stored for retries. If the effect failed permanently,
- * its own exception is the cause.
+ * The effect has run, but storing its result failed or was not confirmed. If the effect failed
+ * permanently, its own exception is the cause.
  */
 public final class OncewardNotStoredException extends OncewardException {
   private static final long serialVersionUID = 1;
@@ -12,7 +12,7 @@ public final class OncewardNotStoredException extends OncewardException {
   private final Outcome outcome;
   private final transient Object result;
 
-  /** The Complete that got no response; null if it got one. */
+  /** The Complete that got no response, kept to be sent again; null if it got one. */
   transient CompleteRequest unconfirmed;
 
   OncewardNotStoredException(Outcome outcome, Object result, String reason, Throwable cause) {
