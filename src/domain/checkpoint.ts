@@ -14,7 +14,7 @@ import { recordNow, type TransitionContext } from "./transition-context.ts";
 /** Saves an attempt's progress, and renews its lease. */
 export interface CheckpointCommand extends Omit<RenewCommand, "endLease"> {
   readonly name: string;
-  /** Increases with each checkpoint of a record. With 0, the checkpoint that arrives last is kept. */
+  /** Increases with each checkpoint of a record. A step of 0 skips that order check. */
   readonly step: bigint;
   readonly data: Uint8Array;
 }
@@ -27,12 +27,14 @@ export function decideCheckpoint(
   command: CheckpointCommand,
   context: TransitionContext,
 ): Decision<CheckpointOutcome> {
+  // The clock can step back. `asOf` is never before the record's last change, and `now` also not before its stream's.
   const asOf = recordNow(record, context);
   const held = findHeldAttempt(record, command.token, asOf);
   if (held.kind !== "held") return { outcome: held };
   const before = held.record;
   const now = attemptNow(before, context, asOf);
   const renewal = extendLease(before, command, now);
+  // An ordered attempt also renews the reservation of its sequence number, and is fenced if it has lost that.
   const reservation = renewReservation(renewal, context, now);
   if (reservation === "gone") return { outcome: { kind: "fenced" } };
   if (before.checkpoint !== undefined && isStale(command, before.checkpoint)) {

@@ -37,6 +37,7 @@ export function decideRenew(
   command: RenewCommand,
   context: TransitionContext,
 ): Decision<RenewOutcome> {
+  // The clock can step back. `asOf` is never before the record's last change, and `now` also not before its stream's.
   const asOf = recordNow(record, context);
   const held = findHeldAttempt(record, command.token, asOf);
   if (held.kind !== "held") return { outcome: held };

@@ -51,7 +51,7 @@ export function reduced(record: FinishedRecord): FinishedRecord {
   };
 }
 
-/** Removes a result's content, and keeps only the information which fields it had. */
+/** Removes a result's content, and records only which fields were present. */
 export function withoutContent(result: StoredResult): StoredResult {
   return reducedResult(result.bodySize > 0, fieldsOf(result));
 }
@@ -61,7 +61,7 @@ function fieldsOf({ metadata, reference, contentType, omitted }: StoredResult): 
   return OMITTABLE.filter((field) => present[field] || omitted.includes(field));
 }
 
-/** A result that records only which fields it had. If it had a body, that appears as an omitted body of one byte. */
+/** A result that records only which fields it had. If it had a body, `bodySize` is 1 and no body is stored. */
 export function reducedResult(hadBody: boolean, omitted: readonly Omittable[]): StoredResult {
   const { size: bodySize, sha256: bodySha256 } = unsentBody(hadBody ? 1 : 0, new Uint8Array());
   return { body: undefined, contentType: "", metadata: [], reference: "", bodySize, bodySha256, omitted };

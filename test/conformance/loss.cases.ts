@@ -226,7 +226,7 @@ function timeWindow(on: () => Harness): void {
     expect(await subject.state()).toBe("absent");
   });
 
-  it("excludes the token of an expired record", async () => {
+  it("excludes the token of a record that expired without a loss", async () => {
     const old = await reach(on(), "expired");
     expect(await old.complete(old.token)).toEqual({ kind: "not_found" });
     const young = await reach(on(), "with a live lease", { retention: { unfinished: MINUTE } });

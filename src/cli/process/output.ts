@@ -50,7 +50,7 @@ export class OutputRelay {
 
   readonly read = (from: Readable): void => {
     this.#from = from;
-    // An error here means that the writers were killed, and everything they wrote has been read.
+    // A read error ends the output, and what was read so far is kept. The command's exit status decides the outcome.
     from.on("error", () => {});
     from.on("data", (chunk: Buffer) => {
       this.#keep(chunk);

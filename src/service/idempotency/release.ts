@@ -20,6 +20,7 @@ export async function release(deps: ServiceDeps, request: ReleaseRequest__Output
   const token = fields.token("fencing_token", request.fencingToken, allowsUnguarded(deps, address));
   fields.check();
   const command = { token, retention: retentionOf(policies(deps, address)) };
+  // Token 0 marks an attempt that `fail_open` started without a record, so there is nothing to release.
   const outcome: ReleaseOutcome = isUnguarded(token)
     ? { kind: "not_found" }
     : await deps.store.release(address, command);

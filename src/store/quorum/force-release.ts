@@ -65,7 +65,7 @@ export async function endLease(quorum: Quorum, keys: LeaseKeys, token: FencingTo
   const known = await readAll(quorum, keys);
   const current = findLease(known, keys, quorum.majority);
   if (current !== undefined && current.token !== token) return { kind: "fenced" };
-  // Such a token was never issued, so it is a typo. Raising the counter above it could block all future leases.
+  // A token above every counter was never issued. Raising the counter above it could block all future leases.
   if (token > highest(known.map(({ counter }) => counter))) return { kind: "not_held" };
   const leaseId = known.find((one) => one.token === token)?.id ?? "";
   const count = await quorum.countAll({

@@ -12,7 +12,7 @@ import java.util.UUID;
 public final class InMemory {
   private final Records records = new Records();
 
-  /** Records for a client that outlives a test, such as a bean in Spring's cached context. */
+  /** Creates empty records for a client that outlives a test, such as a cached Spring bean. */
   public InMemory() {}
 
   /** Removes all records. Call it before each test. */
@@ -22,13 +22,13 @@ public final class InMemory {
 
   /**
    * Returns a builder for a client with its own in-memory records, which behave like a sidecar's.
-   * Ordering, sequences, resource leases and {@code enqueue} need a real sidecar.
+   * Ordered calls, {@code sequences()}, resource leases and {@code enqueue} need a real sidecar.
    */
   public static Onceward.Builder builder() {
     return new InMemory().client();
   }
 
-  /** Builds a client that uses these records. */
+  /** Returns a builder for a client that uses these records. */
   public Onceward.Builder client() {
     String name = "onceward " + UUID.randomUUID();
     Server server =
