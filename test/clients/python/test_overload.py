@@ -87,14 +87,39 @@ async def test_the_newest_go_first_for_one_second_after_the_oldest_has_failed(cl
     newer.cancel()
 
 
-async def test_the_oldest_of_too_many_waiting_calls_fails(client, monkeypatch):
+async def test_after_a_full_line_calls_fail_instead_of_waiting_until_none_has_for_a_second(client, monkeypatch):
+    now = 1.0
+    monkeypatch.setattr(begin_window, "monotonic", lambda: now)
     monkeypatch.setattr(begin_window, "WAITING_MAX", 1)
     window = await fill(client)
-    oldest, newest = await waiting(window.enter(HOUR)), await waiting(window.enter(HOUR))
+    first = await waiting(window.enter(HOUR))
     with pytest.raises(NotRun, match=NOT_SENT):
-        await oldest
+        await window.enter(HOUR)
     window.leave()
-    assert await newest < HOUR
+    assert await first == HOUR
+    for _ in range(2):
+        now += 0.75
+        with pytest.raises(NotRun, match=NOT_SENT):
+            await window.enter(HOUR)
+    window.leave()
+    assert await window.enter(HOUR) == HOUR  # A free slot is still used.
+    now += 1
+    later = await waiting(window.enter(HOUR))
+    window.leave()
+    assert await later == HOUR
+
+
+async def test_a_caller_that_retries_in_a_loop_does_not_block_the_event_loop(client, monkeypatch):
+    monkeypatch.setattr(begin_window, "WAITING_MAX", 0)
+    window = await fill(client)
+    asyncio.get_running_loop().call_soon(window.leave)
+    outcomes = []
+    while len(outcomes) < 2000 and "done" not in outcomes:
+        try:
+            outcomes.append(await client.once("pay", "a", effect))
+        except NotRun:
+            outcomes.append("rejected")
+    assert (outcomes[0], outcomes[-1]) == ("rejected", "done")
 
 
 @pytest.mark.parametrize("gets_slot", [False, True])

@@ -1,10 +1,11 @@
-"""Limits a client's unanswered Begins. All four clients have this rule: see "Overload" in docs/calling.md."""
+"""Limits a client's unanswered Begins. See "Overload" in docs/calling.md."""
 
 from __future__ import annotations
 
 import threading
 from collections import OrderedDict
 from dataclasses import dataclass
+from itertools import count
 from time import monotonic
 
 from .._errors import NotRun, Outcome
@@ -12,13 +13,20 @@ from .runtime import Latch, Runtime
 
 UNANSWERED_MAX = 1000
 """Further calls wait while this many Begins are unanswered."""
-WAITING_MAX = 50_000
-"""If more calls wait, the oldest fails."""
+WAITING_MAX = 10_000
+"""This many waiting calls are more than Python can serve within their timeout, so they start an overload."""
+OVERLOAD = 1.0
+"""In an overload, calls fail instead of waiting. It ends after this many seconds without such a failure.
+
+The other clients let 50,000 calls wait and fail the oldest. Python's garbage collector would then take so long to scan
+the waiting calls that running effects lose their leases.
+"""
 WAIT_SHARE = 4 / 5
 """A call fails unsent after this share of its timeout, because a Begin that times out may hold its key."""
 NEWEST_FIRST = 1.0
 """For this many seconds after the oldest call has failed, the newest go first."""
 RETRY_AFTER = 1.0
+_NOT_SENT = "the sidecar or this process is stalled or overloaded, so the call was not sent"
 
 
 @dataclass(eq=False, slots=True)
@@ -39,6 +47,8 @@ class BeginWindow:
         self._unanswered = 0
         self._waiting: OrderedDict[_Waiter, None] = OrderedDict()
         self._newest_first_until = 0.0
+        self._overloaded_until = 0.0
+        self._rejections = count(1)
         self._is_closed = False
 
     async def enter(self, timeout: float, is_nested: bool = False) -> float:
@@ -51,10 +61,16 @@ class BeginWindow:
                 self._unanswered += 1
                 return timeout
             since, wait = monotonic(), WAIT_SHARE * timeout
-            waiter = _Waiter(since + wait, self._runtime.latch())
-            self._waiting[waiter] = None
-            if len(self._waiting) > WAITING_MAX:
-                self._fail(next(iter(self._waiting)))
+            waiter = None
+            if len(self._waiting) >= WAITING_MAX or since < self._overloaded_until:
+                self._overloaded_until = since + OVERLOAD
+            else:
+                waiter = _Waiter(since + wait, self._runtime.latch())
+                self._waiting[waiter] = None
+        if waiter is None:
+            if next(self._rejections) % UNANSWERED_MAX == 0:
+                await self._runtime.sleep(0)  # A caller that retries in a loop must not block the event loop.
+            raise NotRun(Outcome.NO_ANSWER, RETRY_AFTER, _NOT_SENT)
         try:
             await waiter.ended.wait(wait)
         except BaseException:  # Such as a cancellation or KeyboardInterrupt.
@@ -70,8 +86,7 @@ class BeginWindow:
             return timeout - min(monotonic() - since, wait)
         if self._is_closed:
             raise NotRun(Outcome.NO_ANSWER, reason="the client was closed, so the call was not sent")
-        reason = "the sidecar or this process is stalled or overloaded, so the call was not sent"
-        raise NotRun(Outcome.NO_ANSWER, RETRY_AFTER, reason)
+        raise NotRun(Outcome.NO_ANSWER, RETRY_AFTER, _NOT_SENT)
 
     def leave(self) -> None:
         """Returns a slot."""

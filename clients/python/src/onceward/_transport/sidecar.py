@@ -106,10 +106,15 @@ class Sidecar:
     async def begin(self, begin: BeginRequest, traceparent: str, is_nested: bool) -> BeginResponse:
         """Asks whether an effect may run. An attempt whose caller has left in the meantime is released."""
         within = self.call_timeout + begin.wait_ms / 1000
-        slot = ExitStack()
         # A Begin that waits for another attempt takes no slot, because it would hold it for that whole wait.
         if not begin.wait_ms:
             within = await self.begins.enter(within, is_nested)
+        return await self._send_begin(begin, traceparent, within)
+
+    async def _send_begin(self, begin: BeginRequest, traceparent: str, within: float) -> BeginResponse:
+        """This is a separate method so that a waiting call has fewer objects for the garbage collector to scan."""
+        slot = ExitStack()
+        if not begin.wait_ms:
             slot.callback(self.begins.leave)
 
         async def send() -> BeginResponse:

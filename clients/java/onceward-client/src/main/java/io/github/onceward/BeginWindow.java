@@ -10,8 +10,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
- * Limits a client's unanswered Begins. All four clients have this rule: see "Overload" in
- * docs/calling.md.
+ * Limits a client's unanswered Begins. See "Overload" in docs/calling.md.
  *
  * <p>Calls wait in order until the oldest fails. The next ones would then be sent just before their
  * timeout, so the newest go first. The others still wait before they fail, which slows a worker
