@@ -13,6 +13,6 @@ it("a lease node whose INFO omits a setting gets the warning NOT_INSPECTED, and 
 });
 
 it("a lease node's uptime is never overstated, so an emptied node waits until its leases have expired", () => {
-  const ranForMs = (seconds: number) => serverOf(`uptime_in_seconds:${seconds}\r\n`, KEEPS_ALL).ranForMs;
+  const ranForMs = (seconds: number) => serverOf(`uptime_in_seconds:${seconds}\r\n`, SYNC_ALWAYS_CONFIG).ranForMs;
   expect([0, 1, 2, 62].map(ranForMs)).toEqual([0, 0, 1000, 61_000]);
 });
