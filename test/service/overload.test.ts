@@ -28,7 +28,7 @@ async function simulate(
   bottleneck: string,
   ms: number,
   arrivals: (now: number) => number,
-  { isStalled = (_: number): boolean => false, limits = LIMITS } = {},
+  { isStalled = (_: number): boolean => false, limits = LIMITS, deadlineMs = Infinity } = {},
 ) {
   let now = 0;
   let rejectingMs = 0;
@@ -44,7 +44,7 @@ async function simulate(
     rejectingMs = 0;
     if (bottleneck === "cpu" && isStalled(now)) continue;
     for (const call of calls.slice(read)) {
-      const timeLeft = () => call.at + TIMEOUT_MS - now;
+      const timeLeft = () => call.at + deadlineMs - now;
       const start = () => (call.startedAt = now);
       const reject = () => {
         call.rejectedAt = now;
@@ -108,6 +108,14 @@ describe.each(["cpu", "store"])("when the %s is the bottleneck", (bottleneck) =>
     const calls = await simulate(bottleneck, 10_000, (now) => (now === 0 ? 15_000 : 0));
     expect(calls.filter(({ startedAt }) => startedAt !== undefined).length).toBeGreaterThan(8000);
     expect(calls.filter(({ startedAt = 0 }) => startedAt >= TIMEOUT_MS)).toEqual([]);
+  });
+
+  it("a call with a deadline waits for at most half of it, because it may have been read late", async () => {
+    const calls = await simulate(bottleneck, 6000, (now) => (now === 0 ? 10_000 : 0), { deadlineMs: 5000 });
+    const lastStart = Math.max(...calls.map(({ startedAt = 0 }) => startedAt));
+    // In the simulated store, a call counts as started when it has finished, which takes about half a second.
+    expect(lastStart).toBeGreaterThan(2400);
+    expect(lastStart).toBeLessThan(bottleneck === "cpu" ? 2500 : 3100);
   });
 
   it.each([
