@@ -20,3 +20,8 @@ export function monotonicMs(): number {
 export function utcText(seconds: number): string {
   return new Date(seconds * 1000).toISOString().slice(0, -".000Z".length);
 }
+
+/** Formats milliseconds since 1970 without rounding: `2026-11-22T13:07:06Z`, or `2026-11-22T13:07:06.250Z`. */
+export function exactUtcText(ms: number): string {
+  return new Date(ms).toISOString().replace(".000Z", "Z");
+}

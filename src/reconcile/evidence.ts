@@ -3,7 +3,7 @@ import { CsvError } from "../csv/read.ts";
 import type { Seen } from "./bulk.ts";
 import type { Cell, ExportRow, ExportRows } from "./export-rows.ts";
 import { detached } from "./files.ts";
-import { MARGIN_MS_DEFAULT, type Period, periodOf, periodText } from "./period.ts";
+import { inWholeSeconds, MARGIN_MS_DEFAULT, type Period, periodOf, periodText } from "./period.ts";
 import type { Forms } from "./record-keys.ts";
 import { isScientific, unwrapped } from "./spreadsheet.ts";
 import { roleOf } from "./status-columns.ts";
@@ -107,7 +107,7 @@ export class Evidence {
     const needed = periodOf(record, margin, lostUntil);
     const isCovered = period !== undefined && period.from <= needed.from && needed.to <= period.to;
     const mayLackAttempts = Date.parse(record.createdAt) < lostUntil;
-    const needs = `an export that covers ${periodText(needed)}${mayLackAttempts ? GAP_WINDOW_NOTE : ""}`;
+    const needs = `an export that covers ${periodText(inWholeSeconds(needed))}${mayLackAttempts ? GAP_WINDOW_NOTE : ""}`;
     const { failed } = this.#notes;
     if (failed === undefined)
       return { kind: "missing", retry: isCovered, note: period && !isCovered ? `needs ${needs}` : "" };

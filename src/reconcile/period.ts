@@ -1,5 +1,5 @@
 /** The time that an export covers. Only for that time does a missing row mean that nothing happened. */
-import { utcText } from "../base/clock.ts";
+import { exactUtcText, utcText } from "../base/clock.ts";
 import type { Seen } from "./bulk.ts";
 
 /** Allows for clocks that differ, and for a request that reached the provider after its attempt's lease had ended. */
@@ -32,8 +32,14 @@ function parseTime(text: string): number | undefined {
   return Number.isNaN(at) || !utcText(Date.parse(`${day}`) / 1000).startsWith(`${day}`) ? undefined : at;
 }
 
+/** The exact period, as `parsePeriod` reads it. A command with a wider period could release more records. */
 export function periodText({ from, to }: Period): string {
-  return `${utcText(Math.floor(from / 1000))}Z..${utcText(Math.ceil(to / 1000))}Z`;
+  return `${exactUtcText(from)}..${exactUtcText(to)}`;
+}
+
+/** The shortest period of whole seconds that contains the given one. */
+export function inWholeSeconds({ from, to }: Period): Period {
+  return { from: Math.floor(from / 1000) * 1000, to: Math.ceil(to / 1000) * 1000 };
 }
 
 /** When the latest of GetServerInfo's gap windows ended, in milliseconds since 1970; 0 if there is none. */

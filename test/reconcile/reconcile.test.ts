@@ -4,7 +4,7 @@ import { describe, expect, it } from "vitest";
 import { effectIdOf } from "../../src/cli/effect-row.ts";
 import { FirstRows } from "../../src/reconcile/first-rows.ts";
 import { KeyFilter } from "../../src/reconcile/key-filter.ts";
-import { parsePeriod } from "../../src/reconcile/period.ts";
+import { parsePeriod, periodText } from "../../src/reconcile/period.ts";
 import { keyColumnsOf, type ReconcileOptions, reconcile } from "../../src/reconcile/reconcile.ts";
 import { compare, DAY, fileOf, unknown } from "./compare.ts";
 
@@ -623,6 +623,14 @@ describe("the period of an export", () => {
     ["2026-11-30T00:00Z..2026-12-03T00:00Z", expect.stringMatching(/future/)],
   ])("reads %s", (text, period) => {
     expect(parsePeriod(text, Date.parse("2026-12-02T00:00Z"))).toEqual(period);
+  });
+
+  it.each([
+    [DAY, "2026-11-30T00:00:00Z..2026-12-01T00:00:00Z"],
+    [{ from: DAY.from + 250, to: DAY.to + 1 }, "2026-11-30T00:00:00.250Z..2026-12-01T00:00:00.001Z"],
+  ])("is printed exactly, so a printed command decides the same records", (period, text) => {
+    expect(periodText(period)).toBe(text);
+    expect(parsePeriod(text, period.to)).toEqual(period);
   });
 });
 
