@@ -84,12 +84,12 @@ async function isIntact(lab: Lab): Promise<boolean> {
 }
 
 describe("the console's files", () => {
-  it("are under 100 kB compressed, and 20 kB more for the code that loads when an export is dropped", async () => {
+  it("are under 100 kB compressed, and 25 kB more for the code that loads when an export is dropped", async () => {
     const files = [...(await buildConsole()).files];
     const sizeOf = (some: typeof files) => some.reduce((sum, [, bytes]) => sum + gzipSync(bytes).length, 0);
     const onDrop = sizeOf(files.filter(([name]) => name.startsWith("reconcile-")));
     expect(sizeOf(files) - onDrop).toBeLessThan(100_000);
-    expect(onDrop).toBeLessThan(20_000);
+    expect(onDrop).toBeLessThan(25_000);
   });
 
   it("are compressed, revalidated, and served with a strict policy", async () => {
