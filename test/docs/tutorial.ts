@@ -52,7 +52,8 @@ export async function followTutorial(variant: "express" | "fastapi", setup: Setu
   const cleanUp = "trap 'kill $(jobs -p) 2>/dev/null; cat onceward.log server.log >&2' EXIT";
   const { stdout, stderr } = await execute(shell, "bash", "-c", `${cleanUp}\ncd onceward\n${script}`);
 
-  const expected = [...commands.matchAll(/^# (.*)$/gm)].map(([, line]) => line);
+  const shellBlocks = blocks.flatMap(([, , file, code]) => (file ? [] : [code])).join("");
+  const expected = [...shellBlocks.matchAll(/^# (.*)$/gm)].map(([, line]) => line);
   expect(expected).toContain("2|order-2");
   expect(stdout.trimEnd().split("\n").slice(-expected.length), stdout + stderr).toEqual(expected);
 }
