@@ -2,7 +2,7 @@
  * Resolves or forgets many records, for the CLI and the console. There is no job in the store: each change does nothing
  * if its record has changed since it was listed. So a run can be stopped and repeated.
  */
-import { utcText } from "../base/clock.ts";
+import { exactUtcText } from "../base/clock.ts";
 import { MESSAGE_BYTES_MAX } from "../base/limits.ts";
 
 export interface Address {
@@ -136,9 +136,7 @@ export function filterDetails({ namespace: _, ...filters }: Readonly<Record<stri
     const isSet = name === "operation" ? value !== undefined : text !== "" && value !== 0 && value !== false;
     if (!isSet) return [];
     const field = name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
-    return [
-      field.startsWith("started_") ? [field.replace(/_ms$/, ""), `${utcText(Number(value) / 1000)}Z`] : [field, text],
-    ];
+    return [field.startsWith("started_") ? [field.replace(/_ms$/, ""), exactUtcText(Number(value))] : [field, text]];
   });
   return Object.fromEntries(details);
 }
