@@ -80,6 +80,14 @@ describe("a merge of streams", () => {
     expect(merged(streamAt(5n, 0n, NOW), running(1n))).toMatchObject({ last: 5n, reservation: { revoked: true } });
     expect(merged(streamAt(5n, 0n, NOW), running(6n))).toMatchObject({ last: 5n, reservation: { revoked: false } });
   });
+
+  it("keeps a running compare-and-set valid if the source was reset to the same version", () => {
+    const atVersion5 = { ...running(5n), last: 5n, tiebreak: 0n };
+    expect(merged(streamAt(5n, 0n, NOW), atVersion5)).toMatchObject({ last: 5n, reservation: { revoked: false } });
+    expect(merged(streamAt(6n, 0n, NOW), atVersion5)).toMatchObject({ last: 6n, reservation: { revoked: true } });
+    const withTiebreak = { ...atVersion5, reservation: { ...atVersion5.reservation, tiebreak: 1n } } as Stream;
+    expect(merged(streamAt(5n, 0n, NOW), withTiebreak)).toMatchObject({ reservation: { revoked: true } });
+  });
 });
 
 describe("a merge of losses", () => {

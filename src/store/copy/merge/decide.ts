@@ -68,7 +68,9 @@ function decideStream(item: StreamItem, stored: Buffer | undefined, now: EpochMs
   const isSameEpoch = inSource.epoch === inTarget.epoch;
   if (isSameEpoch && !isAfter(positionOf(inSource), positionOf(inTarget))) return {};
   const held = inTarget.reservation;
-  const isAhead = isSameEpoch && held !== undefined && isAfter(held, positionOf(inSource));
+  // Only in mode `exact` does an attempt reserve the current position. It stays valid while the version is the same.
+  const keepsVersion = inSource.last === inTarget.last && held?.sequence === inTarget.last && held.tiebreak === 0n;
+  const isAhead = isSameEpoch && held !== undefined && (keepsVersion || isAfter(held, positionOf(inSource)));
   const reservation = isAhead ? held : (revokeReservation(inTarget, now) ?? inSource.reservation);
   const updatedAt = streamNow(inSource, inTarget.updatedAt);
   return { write: { ...item, bytes: packStream({ ...inSource, reservation, updatedAt }) } };
