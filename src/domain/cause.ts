@@ -13,8 +13,8 @@ const PATH_LENGTH_MAX = 128;
 const NAME_BYTES_MAX = 256;
 
 /**
- * Builds the checkpoint name for a failed request to the URL `target`. The host, query and parameters are left out,
- * because they may hold a secret. For the same reason, `failure` must not be the message of an Error.
+ * Builds the checkpoint name for a failed request to the URL `target`. The host and everything after a `?` or `;` are
+ * left out, because they may hold a secret. For the same reason, `failure` must not be the message of an Error.
  */
 export function causeName(method: string, target: string, failure: string): string {
   const path = target.replace(/^[a-z]+:\/\/[^/]*|[?#;].*/gis, "").slice(0, PATH_LENGTH_MAX);

@@ -65,7 +65,7 @@ export interface Stream {
   readonly epoch: bigint;
   /** The last committed sequence. In a new stream, it is one less than the first sequence, so it can be -1. */
   readonly last: bigint;
-  /** The tiebreak of the last commit; {@link UINT64_MAX} if there was none, so that nothing ties with it. */
+  /** The tiebreak of the last commit; {@link UINT64_MAX} if `last` was set otherwise, so that no tie beats it. */
   readonly tiebreak: bigint;
   readonly reservation: Reservation | undefined;
   /** The attempt id of the Advance that set `last`; empty if another call set it. */
@@ -150,7 +150,7 @@ export function positionOf({ last, tiebreak }: Stream): Position {
   return { sequence: last, tiebreak };
 }
 
-/** True if `a` comes after `b`. The tiebreaks are 0 outside of `last_write_wins`. */
+/** True if `a` has the higher sequence, or the same sequence and the higher tiebreak. */
 export function isAfter(a: Position, b: Position): boolean {
   return a.sequence > b.sequence || (a.sequence === b.sequence && a.tiebreak > b.tiebreak);
 }

@@ -1,6 +1,6 @@
 /**
- * Compact tombstones: once its result has expired, a succeeded record is reduced to the fields that later calls need to
- * decide their outcome. `redis/scripts/record/store-tombstone.lua` and `read-tombstone.lua` do the same on Redis.
+ * With `tombstones: compact` (off by default), a succeeded record whose result has expired is reduced to the fields
+ * that later calls need. `redis/scripts/record/store-tombstone.lua` and `read-tombstone.lua` do the same on Redis.
  */
 
 import { durationMs, type EpochMs } from "../base/units.ts";

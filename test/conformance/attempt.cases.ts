@@ -6,7 +6,7 @@ import type { Harness } from "./harness.ts";
 
 // A call is "fenced" if it is rejected because its fencing token is outdated. A stale attempt is one that a later
 // attempt has replaced. The "total limit" (`leaseTotalMs`) caps how long one attempt may hold its lease, renewals
-// included.
+// included. A forgotten record is the placeholder that Forget leaves.
 
 /** Renew and Release, and what they share with Checkpoint, beyond the decision tables in the docs. */
 export function attemptCases(on: () => Harness): void {

@@ -38,7 +38,7 @@ const FIX = "ONCEWARD_HTTP_SCOPE to a stable identity such as header:x-user-id, 
 export interface RequestScope {
   /** The value of the first configured part, which every request must have. */
   readonly first: string;
-  /** The names and values of the scope's parts after the first; empty if the request has none. */
+  /** The names and values of the scope's other parts, and the exact first value if `first` is a rounded number. */
   readonly further: string;
   /** The error to return if a value is short-lived. */
   readonly unstable: Problem | undefined;

@@ -34,6 +34,7 @@ export const PROBLEMS = {
   key_reused: { status: 422, retry: false },
   head_too_long: { status: 431, retry: false },
   not_guarded: { status: 500, retry: false },
+  /** The request was sent to a webhook's `upstream` path instead of its `path`. */
   webhook_elsewhere: { status: 404, retry: false },
   webhook_no_upstream: { status: 404, retry: false },
   webhook_unsigned: { status: 400, retry: false },
@@ -43,6 +44,7 @@ export const PROBLEMS = {
   webhook_too_new: { status: 403, retry: true },
   webhook_id_missing: { status: 400, retry: false },
   webhook_id_reused: { status: 422, retry: false },
+  /** The event belongs to a stream, but has no sequence number. */
   webhook_unordered: { status: 422, retry: false },
   webhook_postponed: { status: 503, retry: true },
   webhook_inbox_full: { status: 503, retry: true },

@@ -3,10 +3,11 @@ import { uniqueId } from "../../base/random.ts";
 /**
  * A value in each lease node that states whether the current run of its server has all its data. Votes and tokens
  * depend on nodes that keep their data, and a server that restarted empty responds like any other. Every lease script
- * compares the whole marker, so a restart, a flush or an older snapshot stops the node's votes immediately.
+ * rejects a missing or changed marker. A restart can keep the marker, but it closes the connection, and after
+ * reconnecting the node votes only once a probe has compared `runId` with the server's.
  *
  * `voting`: it has all its data. `joining`: it may have lost some, and votes again once nothing depends on that.
- * `first`: it was initialized when no node had a marker.
+ * `first`: it was initialized when no node had a marker, and does not vote yet.
  */
 export interface NodeMarker {
   readonly kind: NodeMarkerKind;
@@ -15,8 +16,9 @@ export interface NodeMarker {
    * did at first and later stopped, so its disk may hold the state of any time since.
    */
   readonly keeps: "all" | "some" | "less";
+  /** The `run_id` of the verified Redis process, which is new after each restart. */
   readonly runId: string;
-  /** A random id that changes only when the node loses data. */
+  /** A random id, which is replaced when the node is initialized or may have lost data. */
   readonly generation: string;
 }
 

@@ -211,7 +211,7 @@ export class LeaseNode {
     const connectionCount = this.#connectionCount;
     if (!this.#connected) return;
     try {
-      // This comes before loading scripts, because Redis disconnects a client that sends much before it is logged in.
+      // This comes before loading scripts, because Redis disconnects a client that sends large commands before login.
       const needed = this.votes ? [] : NODE_PERMISSIONS;
       const { probe, denied } = await checkPermissions(this.#connection, needed, inspectNode(this.#connection));
       if (denied !== undefined) throw denied;

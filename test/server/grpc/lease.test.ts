@@ -163,7 +163,7 @@ describe("a bad request to LeaseService", () => {
     expect(badFields(refusal)).toEqual(fields);
   });
 
-  it("to List reports invalid fields in the same order as ListRecords, with page_size first", async () => {
+  it("gets invalid fields in the same order from List as from ListRecords, with page_size first", async () => {
     const bad = { namespace: "lease:x", pageSize: 1001 };
     for (const call of [wire.client.listLeases(bad), wire.client.listRecords(bad)]) {
       expect((await refusalOf(call)).message).toMatch(/^page_size: .*; namespace: /);

@@ -21,7 +21,7 @@ function asText(answers: readonly unknown[]): string {
 }
 
 describe("the fencing token of a running attempt", () => {
-  it("appears in no response to another caller, except in that of ListRecords", async () => {
+  it("is hidden from other callers' requests for the record, but returned by ListRecords", async () => {
     const { client } = wire;
     const fingerprint = { payload: Buffer.from("A") };
     const { at, token } = await wire.begun({ attemptId: "mine", fingerprint });

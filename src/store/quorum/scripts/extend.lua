@@ -1,6 +1,6 @@
 --[[
 extend: extends a lease if this id has the lock with this token. It never becomes shorter.
-KEYS[1]  the node's marker, a value that changes if the node restarts or loses data
+KEYS[1]  the node's marker, a value that shows whether the node has all its data (marker.ts)
 KEYS[2]  lock of the resource
 KEYS[3]  the resource's last token
 ARGV[1]  the expected marker; if the stored one differs, the script does nothing

@@ -1,6 +1,6 @@
 --[[
 force-release: ends the current lease, if any, and raises the token counter above that lease's token, in one step.
-KEYS[1]  the node's marker, a value that changes if the node restarts or loses data
+KEYS[1]  the node's marker, a value that shows whether the node has all its data (marker.ts)
 KEYS[2]  lock of the resource
 KEYS[3]  hash of token counters, each shared by many resources
 KEYS[4]  the namespace's locks by name

@@ -1,6 +1,6 @@
 --[[
 list: returns a page of the locks of a namespace on this node, by name.
-KEYS[1]  the node's marker, a value that changes if the node restarts or loses data
+KEYS[1]  the node's marker, a value that shows whether the node has all its data (marker.ts)
 KEYS[2]  lock of a resource with an empty name: the prefix of all locks of the namespace
 KEYS[3]  the namespace's locks by name
 KEYS[4]  the same locks by expiry time

@@ -1,7 +1,7 @@
 --[[
 mark: replaces a node's marker, only if marker and run id are unchanged, so that any number of sidecars may try, however
 late.
-KEYS[1]  the node's marker, a value that changes if the node restarts or loses data
+KEYS[1]  the node's marker, a value that shows whether the node has all its data (marker.ts)
 KEYS[2]  hash of token counters, each shared by many resources
 KEYS[3]  a copy of the counters from when the node last lost its data
 KEYS[4]  set by an operator: the node is new

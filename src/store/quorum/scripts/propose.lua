@@ -1,7 +1,7 @@
 --[[
 propose: accepts a token for the lease that has the lock here, if the counter has not reached it yet. A node accepts a
 number once, and none below one it accepted before.
-KEYS[1]  the node's marker, a value that changes if the node restarts or loses data
+KEYS[1]  the node's marker, a value that shows whether the node has all its data (marker.ts)
 KEYS[2]  lock of the resource
 KEYS[3]  hash of token counters, each shared by many resources
 KEYS[4]  the resource's last token

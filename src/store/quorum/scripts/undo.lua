@@ -1,6 +1,6 @@
 --[[
 undo: removes the lock that one try to acquire has set here, and no other.
-KEYS[1]  the node's marker, a value that changes if the node restarts or loses data
+KEYS[1]  the node's marker, a value that shows whether the node has all its data (marker.ts)
 KEYS[2]  lock of the resource
 KEYS[3]  the namespace's locks by name
 KEYS[4]  the same locks by expiry time

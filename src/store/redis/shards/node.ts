@@ -19,7 +19,7 @@ import { Subscriber } from "./subscriber.ts";
 /** The setting that has the URLs, named in errors and logs. */
 export const STORE_SETTING = "ONCEWARD_STORE";
 
-/** How often the server's settings and the markers of its shards are read again, ms. */
+/** How often the server's settings and its shards' markers (keys that reveal data loss) are read again, ms. */
 const INSPECT_EVERY_MS = 60_000;
 /** The same for a server that may evict keys: a restart or a failover resets its count of evictions. */
 const EVICTING_EVERY_MS = 5000;
@@ -135,7 +135,7 @@ export class RedisNode {
     return inspection;
   }
 
-  /** Loads the scripts, once per connection. Call it after a probe: Redis drops clients that send much before login. */
+  /** Loads the scripts, once per connection. Call it after a probe: Redis rejects large commands before login. */
   loadScripts(): void {
     this.connection.preload(Object.values(this.#deps.scripts));
   }

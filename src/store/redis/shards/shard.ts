@@ -61,8 +61,8 @@ export class Shard {
   }
 
   /**
-   * Lets `request` send one command to the shard's server. If a lane is redirected, it is called once more with the new
-   * server. @throws STORE_UNAVAILABLE unless the shard is served.
+   * Lets `request` send one command to the shard's server. If a lane is redirected, `request` is retried once on the
+   * new server. @throws STORE_UNAVAILABLE unless the shard is served.
    */
   async use<T>(request: (node: RedisNode) => Promise<T>): Promise<T> {
     const { monitor } = this;

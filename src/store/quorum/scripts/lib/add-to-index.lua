@@ -1,4 +1,5 @@
--- Adds a lock to both indexes, and removes up to two expired ones, so that the indexes stay small.
+-- Adds a lock to the index by name (`index_key`) and the index by expiry (`ends_key`). Removes up to two expired locks,
+-- so that the indexes stay small.
 -- Needs lock_key, index_key, ends_key, resource, ttl_ms, now_us
 local now_ms = math.floor(now_us / 1000)
 local lock_prefix = string.sub(lock_key, 1, -#resource - 1)

@@ -1,4 +1,5 @@
--- The node's clock, for display and as a lower bound of tokens. It decides no lease. A script reads it once.
+-- The node's clock, for display, index cleanup and a lower bound for tokens. A script reads it once.
+-- Leases do not depend on it: they expire with their keys.
 -- Sets  now_us  now, whole microseconds since 1970: exact as a Lua number until the year 2255
 -- A test may put its own text in place of this file, to move the clock without waiting.
 local time = redis.call('TIME')

@@ -40,7 +40,8 @@ public abstract class ConsumerOptions<S extends ConsumerOptions<S>> extends Call
    */
   protected final Handling handle(String operation, String key) {
     Settings call = settings.of(operationName(operation), keyName(key));
-    // Any nonzero retryFor returns DEAD if no retry can help. 1 ns is too short for a pause.
+    // A nonzero retryFor enables the verdict DEAD, for failures that no retry can fix. With 1 ns,
+    // there is no time for a retry, so the call never sleeps.
     return new Handling(calls, call).retryFor(Duration.ofNanos(1));
   }
 

@@ -92,7 +92,8 @@ public final class LeaseRequest {
           if (request.getWaitMs() == 0 || isFresh) {
             return new Lease(calls, leases, request.build(), response, sentAt);
           }
-          // After a wait, the start of the lease is unknown. Repeat the call to get the time left.
+          // After a wait, it is unknown when the lease began. Repeating the call with the same
+          // attempt id returns the same lease with its remaining time.
           mustConfirm = true;
           continue;
         }
