@@ -1,9 +1,12 @@
 /** Open-loop load on the sidecar's two queues, in simulated time. */
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { getHeapStatistics } from "node:v8";
 import { describe, expect, it } from "vitest";
 import { seeded } from "../../bench/random.ts";
 import { BeginQueue } from "../../src/service/overload/begin-queue.ts";
 import { Intake } from "../../src/service/overload/intake.ts";
+import { memoryCheck } from "../../src/service/overload/memory.ts";
+import { silentLogger } from "../../src/telemetry/logger.ts";
 import { SEED } from "../support/seeded.ts";
 
 const TICK_MS = 24;
@@ -209,5 +212,14 @@ describe("the intake", () => {
     expect(intake.hasBacklog).toBe(true);
     for (let n = 0; n < 25; n++) await clump(80, 20);
     expect([await clump(80, 20), intake.hasBacklog]).toEqual(["wait", false]);
+  });
+});
+
+describe("the memory check", () => {
+  it("reports a nearly empty heap as short only if the reserve no longer fits", () => {
+    const free = getHeapStatistics().heap_size_limit - getHeapStatistics().used_heap_size;
+    const margin = 100 * 2 ** 20;
+    expect(memoryCheck(silentLogger, free - margin)()).toBe(false);
+    expect(memoryCheck(silentLogger, free + margin)()).toBe(true);
   });
 });
