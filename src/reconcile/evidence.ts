@@ -107,7 +107,8 @@ export class Evidence {
     const needed = periodOf(record, margin, lostUntil);
     const isCovered = period !== undefined && period.from <= needed.from && needed.to <= period.to;
     const mayLackAttempts = Date.parse(record.createdAt) < lostUntil;
-    const needs = `an export that covers ${periodText(inWholeSeconds(needed))}${mayLackAttempts ? GAP_WINDOW_NOTE : ""}`;
+    const neededText = periodText(inWholeSeconds(needed));
+    const needs = `an export that covers ${neededText}${mayLackAttempts ? GAP_WINDOW_NOTE : ""}`;
     const { failed } = this.#notes;
     if (failed === undefined)
       return { kind: "missing", retry: isCovered, note: period && !isCovered ? `needs ${needs}` : "" };
