@@ -17,7 +17,6 @@ import {
   effects,
   isInGap,
   POLL,
-  promote,
   releasedStoreAt,
   replicaOf,
   server,
@@ -60,7 +59,7 @@ async function failOverLosing<Lost>(primary: PostgresServer, replica: PostgresSe
   const lost = await lose();
   await primary.stop();
   await replica.resume();
-  await promote(replica);
+  await replica.promote();
   return lost;
 }
 
@@ -71,7 +70,7 @@ describe.for(["this version", "0.2.0"] as const)("a late sidecar of %s", (versio
     const first = await sidecar("this version", { strict: true });
     await Promise.all([effects(first.store, "a", 10), effects(last.store, "b", 10)]);
     await primary.stop();
-    await promote(replica);
+    await replica.promote();
     first.pointAt(replica);
     await expect.poll(() => first.store.status().reason, POLL).toMatch(/strict: .*withdrawn if all reconnect/);
     late.pointAt(replica);
@@ -112,7 +111,7 @@ describe("a window for a late sidecar stays", () => {
     const { primary, replica, database, sidecar, inMeta } = await group(context, true);
     const [first, late] = [await sidecar(), await sidecar()];
     await primary.stop();
-    await promote(replica);
+    await replica.promote();
     first.pointAt(replica);
     await gapCount(first.store).toBe(1);
     // After the clock has stepped back, such a loss changes neither the window nor its description.
@@ -152,7 +151,7 @@ it("a switchover moves every connection off an old primary that stays up and rea
   primary.configure("default_transaction_read_only = on");
   await primary.reload();
   for (const { store } of sidecars) await expect.poll(() => store.status().reason, POLL).toMatch(/read-only/);
-  await promote(replica);
+  await replica.promote();
   for (const { store, pointAt } of sidecars) {
     pointAt(replica);
     await serving(store);

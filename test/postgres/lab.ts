@@ -63,8 +63,6 @@ export async function replicaOf(primary: PostgresServer, isSynchronous = false):
   return replica;
 }
 
-export const promote = (replica: PostgresServer) => replica.sql("SELECT pg_promote()");
-
 /** Like {@link storeAt}, with the code of 0.2.0. Undefined if the clone has no history. */
 export async function releasedStoreAt(url: string, parts?: PostgresParts): Promise<IdempotencyStore | undefined> {
   const tree = treeOf({ commit: "cbf7019" });

@@ -245,7 +245,7 @@ describe("a login", () => {
     const both = db.url(database).replace("@", `@${encodeURIComponent(replica.folder)}:5432,`);
     expect((await begin(await storeAt(both), "k")).kind).toBe("replay");
 
-    await replica.sql("SELECT pg_promote()");
+    await replica.promote();
     await replica.sql(`ALTER DATABASE ${database} SET default_transaction_read_only = on`);
     await effect(await storeAt(`${both}?target_session_attrs=read-write`), "written");
     expect((await begin(await storeAt(db.url(database)), "written")).kind).toBe("replay");

@@ -16,7 +16,6 @@ import {
   isInGap,
   owned,
   POLL,
-  promote,
   replicaOf,
   server,
   serving,
@@ -74,7 +73,7 @@ describe("nothing is lost or reported", () => {
     const stopped = Promise.allSettled(traffic);
     await expect.poll(() => Math.min(...done), POLL).toBeGreaterThan(20);
     await primary.stop();
-    await promote(replica);
+    await replica.promote();
     pooler.pointAt(replica);
     isStopping = true;
     await stopped;
@@ -181,7 +180,7 @@ describe("a gap window covers every lost effect", () => {
     const { record } = narrow("started", await begin(store, "running", "mine"));
     await primary.stop();
     await replica.resume();
-    await promote(replica);
+    await replica.promote();
     pooler.pointAt(replica);
     // The first call that succeeds has already found the loss.
     expect([await countKept(store, "kept", 10), await countKept(store, "lost", 100)]).toEqual([10, 0]);

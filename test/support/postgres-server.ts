@@ -227,6 +227,11 @@ export class PostgresServer {
     return copy;
   }
 
+  /** Not with `pg_promote()`, because a replica may cancel that query while it replays its log. */
+  async promote(): Promise<void> {
+    await this.#run("pg_ctl", "promote", "-D", this.data);
+  }
+
   /** Runs one of PostgreSQL's client programs as a superuser, and returns its output. */
   client(program: string, ...args: readonly string[]): Promise<string> {
     return this.#run(program, "-h", this.folder, "-p", String(this.port), "-U", ADMIN, ...args);

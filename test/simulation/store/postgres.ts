@@ -102,7 +102,7 @@ export class FaultyPostgres implements ChaosStore {
     const thaw = fault === "freeze" ? old.freeze() : await old.stop(fault === "failover" ? "SIGINT" : "SIGQUIT");
     try {
       if (fault === "isolate") await this.#replica.resume();
-      await this.#replica.sql("SELECT pg_promote()");
+      await this.#replica.promote();
       this.#primary = this.#replica;
       this.link.target = this.#primary.socket;
       await Promise.all([this.#addReplica(), thaw && sleep(FROZEN_MS)]);
