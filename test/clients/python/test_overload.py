@@ -122,6 +122,21 @@ async def test_a_caller_that_retries_in_a_loop_does_not_block_the_event_loop(cli
     assert (outcomes[0], outcomes[-1]) == ("rejected", "done")
 
 
+async def test_each_worker_of_a_pool_is_rejected_at_most_once_per_turn_of_the_event_loop(client, monkeypatch):
+    monkeypatch.setattr(begin_window, "WAITING_MAX", 0)
+    await fill(client)
+    rejected = []
+
+    async def worker(name):
+        for _ in range(3):
+            with pytest.raises(NotRun, match=NOT_SENT):
+                await client.once("pay", name, effect)
+            rejected.append(name)
+
+    await asyncio.gather(worker("a"), worker("b"))
+    assert rejected == ["a", "b"] * 3
+
+
 @pytest.mark.parametrize("gets_slot", [False, True])
 async def test_a_cancelled_call_leaks_no_slot(client, gets_slot):
     window = await fill(client)

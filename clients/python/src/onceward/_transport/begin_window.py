@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import threading
 from collections import OrderedDict
+from contextvars import ContextVar
 from dataclasses import dataclass
-from itertools import count
 from time import monotonic
 
 from .._errors import NotRun, Outcome
@@ -27,6 +27,7 @@ NEWEST_FIRST = 1.0
 """For this many seconds after the oldest call has failed, the newest go first."""
 RETRY_AFTER = 1.0
 _NOT_SENT = "the sidecar or this process is stalled or overloaded, so the call was not sent"
+_was_rejected: ContextVar[bool] = ContextVar("onceward_was_rejected", default=False)
 
 
 @dataclass(eq=False, slots=True)
@@ -48,7 +49,6 @@ class BeginWindow:
         self._waiting: OrderedDict[_Waiter, None] = OrderedDict()
         self._newest_first_until = 0.0
         self._overloaded_until = 0.0
-        self._rejections = count(1)
         self._is_closed = False
 
     async def enter(self, timeout: float, is_nested: bool = False) -> float:
@@ -68,8 +68,11 @@ class BeginWindow:
                 waiter = _Waiter(since + wait, self._runtime.latch())
                 self._waiting[waiter] = None
         if waiter is None:
-            if next(self._rejections) % UNANSWERED_MAX == 0:
-                await self._runtime.sleep(0)  # A caller that retries in a loop must not block the event loop.
+            # A task that retries in a loop must not block the event loop. Yielding on its first rejection too would
+            # lower the throughput of a server that has one task per request.
+            if _was_rejected.get():
+                await self._runtime.sleep(0)
+            _was_rejected.set(True)
             raise NotRun(Outcome.NO_ANSWER, RETRY_AFTER, _NOT_SENT)
         try:
             await waiter.ended.wait(wait)
