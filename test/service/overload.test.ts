@@ -6,7 +6,7 @@ import { seeded } from "../../bench/random.ts";
 import { BeginQueue } from "../../src/service/overload/begin-queue.ts";
 import { Intake } from "../../src/service/overload/intake.ts";
 import { memoryCheck } from "../../src/service/overload/memory.ts";
-import { silentLogger } from "../../src/telemetry/logger.ts";
+import { openLogger, silentLogger } from "../../src/telemetry/logger.ts";
 import { SEED } from "../support/seeded.ts";
 
 const TICK_MS = 24;
@@ -221,5 +221,11 @@ describe("the memory check", () => {
     const margin = 100 * 2 ** 20;
     expect(memoryCheck(silentLogger, free - margin)()).toBe(false);
     expect(memoryCheck(silentLogger, free + margin)()).toBe(true);
+  });
+
+  it("names the heap's settings in its warning, because a higher memory limit alone leaves the heap as it is", () => {
+    const lines: string[] = [];
+    memoryCheck(openLogger({ level: "warn", out: { write: (line: string) => lines.push(line) } }), Infinity)();
+    expect(lines).toEqual([expect.stringContaining("heapMiB in the charts, or --max-old-space-size")]);
   });
 });

@@ -34,7 +34,8 @@ export function memoryCheck(logger: Logger, reserveBytes = 0): () => boolean {
       limitMiB: Math.round(limit / MIB),
       heapMiB: Math.round(heap.used_heap_size / MIB),
     };
-    warn("memory", fields, "rejecting part of a burst because memory is short; raise the sidecar's memory limit");
+    const fix = "raise the sidecar's memory limit and its heap (heapMiB in the charts, or --max-old-space-size)";
+    warn("memory", fields, `rejecting part of a burst because memory is short; ${fix}`);
     return true;
   };
 }
