@@ -4,6 +4,7 @@ import { OncewardError } from "../../src/base/errors.ts";
 import { errorOf } from "../../src/cli/bulk/steps.ts";
 import {
   type Change,
+  filterDetails,
   listAll,
   onlyIfUnchanged,
   runChanges,
@@ -118,5 +119,15 @@ describe("a run", () => {
       rpc.endsWith("Run") ? Promise.reject(new ClientError("UNIMPLEMENTED", rpc)) : call(rpc, request);
     expect(await apply(retry, {}, old)).toEqual({ runId: undefined, done: targets, changed: [], left: 0 });
     expect(await audit({ runs: "COLLAPSED" })).toMatchObject(targets.map(() => ({ action: "resolve", ...WHO })));
+  });
+});
+
+describe("the details of a bulk run", () => {
+  it("have the exact times of its filter", () => {
+    const second = Date.parse("2026-11-30T00:00Z");
+    expect(filterDetails({ startedAfterMs: second + 250, startedBeforeMs: second + 1000 })).toEqual({
+      started_after: "2026-11-30T00:00:00.250Z",
+      started_before: "2026-11-30T00:00:01Z",
+    });
   });
 });
