@@ -1,7 +1,8 @@
 """Calls wait while 1,000 Begins are unanswered. The shared scenarios in test/clients/stalls.ts add real stalls."""
 
 import asyncio
-from concurrent.futures import Future
+import contextlib
+from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
 
 import pytest
 
@@ -9,7 +10,8 @@ from onceward import NotRun, testing
 from onceward._transport import begin_window, sidecar
 from onceward._transport.mailbox import Call, Mailbox
 from onceward._transport.runtime import run_blocking
-from onceward.v1.idempotency_pb2 import BeginRequest, SessionRequest
+from onceward.v1.idempotency_pb2 import BeginRequest, BeginResponse, SessionRequest, SessionResponse
+from onceward.v1.types_pb2 import Ordering
 
 HOUR = 3600.0
 NOT_SENT = "overloaded, so the call was not sent"
@@ -68,6 +70,65 @@ async def test_a_waiting_call_has_captured_its_fingerprint(client):
     assert await client.once("pay", "a", effect, fingerprint={"cents": 1}) == "done"
 
 
+async def test_a_waiting_call_has_captured_its_ordering_and_its_wait_counts_toward_its_timeout(client, monkeypatch):
+    now, sent = 1.0, []
+
+    async def ask(request, _traceparent, within):
+        sent.append((request.begin.ordering.sequence, within))
+        return SessionResponse(begin=BeginResponse(outcome=BeginResponse.STALE))
+
+    monkeypatch.setattr(begin_window, "monotonic", lambda: now)
+    monkeypatch.setattr(client._sidecar(), "ask", ask)
+    window, ordering = await fill(client), Ordering(sequence=1)
+    call = await waiting(client.once("pay", "a", effect, stream="s", ordering=ordering))
+    ordering.sequence = 2
+    now += 3
+    window.leave()
+    with pytest.raises(NotRun, match="the stream is past"):
+        await call
+    assert sent == [(1, sidecar._FIRST_TIMEOUT - 3)]
+
+
+@pytest.mark.parametrize(
+    ("key", "options", "expected"),
+    [
+        ("new", {}, "done"),
+        ("old", {"fingerprint": "1"}, "done"),
+        ("old", {"fingerprint": "2"}, "another request"),
+        ("old", {"fingerprint": 0.5}, "0.5 is a float"),
+        ("", {}, "the key is empty"),
+        ("new", {"lease": 1}, "unknown onceward option: lease"),
+        ("new", {"returns": complex}, "complex"),
+    ],
+)
+async def test_a_call_ends_the_same_after_waiting_and_returns_its_slot_once(client, key, options, expected):
+    async def call():
+        try:
+            return await client.once("pay", key, effect, **options)
+        except (NotRun, TypeError) as error:
+            return repr(error) + str(error)
+
+    await client.once("pay", "old", effect, fingerprint="1")
+    window = await fill(client)
+    waited = await waiting(call())
+    window.leave()
+    assert expected in await waited
+    assert await call() == await waited
+    assert await window.enter(HOUR) == HOUR
+    assert window.must_wait(is_nested=False)
+
+
+def test_blocking_calls_start_when_slots_become_free(monkeypatch):
+    monkeypatch.setattr(begin_window, "WAITING_MAX", 60)
+    with testing.client() as client, ThreadPoolExecutor(61) as pool:
+        window = run_blocking(fill(client))
+        calls = [pool.submit(client.once, "pay", n + 1, lambda: "done") for n in range(61)]
+        (oldest,), others = wait(calls, return_when=FIRST_COMPLETED)
+        assert NOT_SENT in str(oldest.exception())
+        window.leave()
+        assert [call.result() for call in others] == ["done"] * 60
+
+
 async def test_the_newest_go_first_for_one_second_after_the_oldest_has_failed(client, monkeypatch):
     now = 1.0
     monkeypatch.setattr(begin_window, "monotonic", lambda: now)
@@ -87,54 +148,64 @@ async def test_the_newest_go_first_for_one_second_after_the_oldest_has_failed(cl
     newer.cancel()
 
 
-async def test_after_a_full_line_calls_fail_instead_of_waiting_until_none_has_for_a_second(client, monkeypatch):
+async def test_the_oldest_of_too_many_fails_and_the_newest_go_first_until_after_its_wait(client, monkeypatch):
     now = 1.0
     monkeypatch.setattr(begin_window, "monotonic", lambda: now)
-    monkeypatch.setattr(begin_window, "WAITING_MAX", 1)
+    monkeypatch.setattr(begin_window, "WAITING_MAX", 3)
     window = await fill(client)
-    first = await waiting(window.enter(HOUR))
+    oldest, older, newer, newest = [await waiting(window.enter(t)) for t in (500, HOUR, HOUR, HOUR)]
     with pytest.raises(NotRun, match=NOT_SENT):
-        await window.enter(HOUR)
+        await oldest
+    now += 400.5
     window.leave()
-    assert await first == HOUR
-    for _ in range(2):
-        now += 0.75
-        with pytest.raises(NotRun, match=NOT_SENT):
-            await window.enter(HOUR)
+    assert await newest == HOUR - 400.5
+    now += 0.5
     window.leave()
-    assert await window.enter(HOUR) == HOUR  # A free slot is still used.
-    now += 1
-    later = await waiting(window.enter(HOUR))
-    window.leave()
-    assert await later == HOUR
+    assert await older == HOUR - 401
+    assert not newer.done()
+    newer.cancel()
 
 
-async def test_a_caller_that_retries_in_a_loop_does_not_block_the_event_loop(client, monkeypatch):
-    monkeypatch.setattr(begin_window, "WAITING_MAX", 0)
+async def test_every_call_fails_when_its_wait_ends_although_no_slot_becomes_free(client):
     window = await fill(client)
-    asyncio.get_running_loop().call_soon(window.leave)
-    outcomes = []
-    while len(outcomes) < 2000 and "done" not in outcomes:
-        try:
-            outcomes.append(await client.once("pay", "a", effect))
-        except NotRun:
-            outcomes.append("rejected")
-    assert (outcomes[0], outcomes[-1]) == ("rejected", "done")
+    for _ in range(2):
+        failures = await asyncio.gather(*(window.enter(t) for t in (0.01, 0.02, 0.03)), return_exceptions=True)
+        assert [NOT_SENT in str(failure) for failure in failures] == [True] * 3
 
 
-async def test_each_worker_of_a_pool_is_rejected_at_most_once_per_turn_of_the_event_loop(client, monkeypatch):
-    monkeypatch.setattr(begin_window, "WAITING_MAX", 0)
-    await fill(client)
-    rejected = []
+@pytest.mark.parametrize(("has_failed", "first_group"), [(False, 200), (True, 48)])
+async def test_waiting_calls_start_in_groups_only_while_the_newest_go_first(
+    client, monkeypatch, has_failed, first_group
+):
+    monkeypatch.setattr(begin_window, "WAITING_MAX", 200)
+    window = await fill(client)
+    calls = [await waiting(window.enter(HOUR)) for _ in range(200 + has_failed)]
+    for _ in range(1000):
+        window.leave()
+    await asyncio.sleep(0)
+    assert sum(call.done() and not call.exception() for call in calls) == first_group
+    await asyncio.gather(*calls[has_failed:])
 
-    async def worker(name):
-        for _ in range(3):
-            with pytest.raises(NotRun, match=NOT_SENT):
-                await client.once("pay", name, effect)
-            rejected.append(name)
 
-    await asyncio.gather(worker("a"), worker("b"))
-    assert rejected == ["a", "b"] * 3
+async def test_a_call_made_while_all_tasks_are_cancelled_still_starts(client, monkeypatch):
+    monkeypatch.setattr(begin_window, "WAITING_MAX", 100)
+    window, others = await fill(client), asyncio.all_tasks()
+
+    async def clean_up():
+        with contextlib.suppress(asyncio.CancelledError):
+            await asyncio.Event().wait()
+        return await client.once("pay", "a", effect)
+
+    cleanup = await waiting(clean_up())
+    calls = [await waiting(window.enter(HOUR)) for _ in range(101)]
+    for _ in range(1000):
+        window.leave()
+    for _ in range(2):  # The timer for the second group has then started its task.
+        await asyncio.sleep(0)
+    for task in [cleanup, *(asyncio.all_tasks() - others - {cleanup})]:
+        task.cancel()
+    await asyncio.gather(*calls, return_exceptions=True)
+    assert await cleanup == "done"
 
 
 @pytest.mark.parametrize("gets_slot", [False, True])

@@ -7,16 +7,18 @@ import inspect
 import os
 import threading
 from collections.abc import Awaitable, Callable, Coroutine
+from functools import partial
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, TypeVar, overload
 
+from ._attempt import CURRENT
 from ._decorator import decorator
 from ._enqueue import Enqueued, EventOptions, enqueue
 from ._exists import exists
 from ._handle import Verdict, handle_message, pause_unless
 from ._lease import AsyncHolding, Holding, Lease
-from ._once import run_once
-from ._options import Duration, Key, Options, settings_of
+from ._once import run_in_slot, run_once
+from ._options import Duration, Key, Options, captured, settings_of
 from ._sequences import AsyncSequences, Sequences
 from ._transport.aio import AioRuntime
 from ._transport.aio_connection import AioConnection
@@ -119,7 +121,13 @@ class AsyncClient(_Configured):
         return self._run(operation, key, effect, *args, **options)
 
     async def _run(self, operation: str, key: Key, effect: Callable[..., Any], *args: Any, **options: Any) -> Any:
-        return await run_once(self._sidecar(), settings_of(operation, key, self._defaults, options), effect, args)
+        sidecar = self._sidecar()
+        if not sidecar.begins.must_wait(is_nested=CURRENT.get() is not None):
+            return await run_once(sidecar, settings_of(operation, key, self._defaults, options), effect, args)
+        # Wait before preparing the call, which costs so much that failing calls alone could saturate the event loop.
+        options = captured(self._defaults, options)
+        timeout = await sidecar.begins.enter(sidecar.call_timeout)
+        return await run_in_slot(sidecar, timeout, partial(settings_of, operation, key, options), effect, args)
 
     async def handle(
         self,

@@ -61,6 +61,20 @@ async def run_once(sidecar: Sidecar, settings: Settings, effect: Callable[..., A
     return await (sidecar.runtime.to_its_end(work) if settings.detached else work)
 
 
+async def run_in_slot(
+    sidecar: Sidecar, timeout: float, prepare: Callable[[], Settings], effect: Callable[..., Any], args: tuple[Any, ...]
+) -> Any:
+    """`run_once` for a call that already has a slot of the window. It returns the slot if it makes no Begin."""
+    settings = None
+    try:
+        settings = prepare()
+        settings.slot_timeout = timeout
+        return await run_once(sidecar, settings, effect, args)
+    finally:
+        if settings is None or settings.slot_timeout is not None:
+            sidecar.begins.leave()
+
+
 async def start(sidecar: Sidecar, settings: Settings, codec: Codec, args: tuple[Any, ...]) -> Attempt | Record:
     """Starts an attempt, or returns the record to replay. Raises `NotRun` otherwise."""
     pending = sidecar.pending.get(settings.begin.address.SerializeToString()) if sidecar.pending else None
@@ -114,8 +128,9 @@ async def _begin(sidecar: Sidecar, settings: Settings) -> BeginResponse:
 async def _begin_once(sidecar: Sidecar, settings: Settings, begin: BeginRequest) -> BeginResponse:
     """Makes one Begin, with retries. An attempt whose caller has left in the meantime is released."""
     runtime, is_nested = sidecar.runtime, CURRENT.get() is not None
+    slot_timeout, settings.slot_timeout = settings.slot_timeout, None
     try:
-        response = await sidecar.begin(begin, settings.traceparent, is_nested)
+        response = await sidecar.begin(begin, settings.traceparent, is_nested, slot_timeout)
         if response.own_attempt:  # The first response was lost, and the retries took longer than the lease.
             await runtime.to_its_end(sidecar.release(begin, response.record.fencing_token, settings.traceparent))
             begin.attempt_id = settings.begin.attempt_id = secrets.token_hex(16)

@@ -6,9 +6,10 @@ import re
 import secrets
 import socket
 from collections.abc import Awaitable, Callable, Mapping
+from copy import deepcopy
 from dataclasses import dataclass, field
 from datetime import timedelta
-from typing import Any, TypedDict
+from typing import Any, NamedTuple, TypedDict
 from uuid import UUID
 
 from ._errors import NotRun, NotStored, Outcome
@@ -121,6 +122,33 @@ class Settings:
     """The fingerprint that earlier releases computed, if it differs. It is tried after a MISMATCH."""
     faults: list[str] = field(default_factory=list)
     """A message for each invalid argument."""
+    slot_timeout: float | None = None
+    """Set while the call holds a slot of the window for its first Begin: the rest of that Begin's timeout."""
+
+
+class _Fingerprint(NamedTuple):
+    """The option `fingerprint`, computed. `fault` says why that failed."""
+
+    payload: bytes = b""
+    released: bytes | None = None
+    fault: str | None = None
+
+    @staticmethod
+    def of(value: Any) -> _Fingerprint:
+        try:
+            return value if isinstance(value, _Fingerprint) else _Fingerprint(*fingerprints_of(value))
+        except (TypeError, ValueError) as error:
+            return _Fingerprint(fault=str(error))
+
+
+def captured(defaults: Mapping[str, Any], options: Mapping[str, Any]) -> dict[str, Any]:
+    """Merges the options for a later `settings_of`, so that a change to the caller's objects no longer affects them."""
+    merged = {**defaults, **options}
+    if "fingerprint" in merged:
+        merged["fingerprint"] = _Fingerprint.of(merged["fingerprint"])
+    if "ordering" in merged:
+        merged["ordering"] = deepcopy(merged["ordering"])
+    return merged
 
 
 def settings_of(operation: str, key: Key, *layers: Mapping[str, Any]) -> Settings:
@@ -142,11 +170,10 @@ def settings_of(operation: str, key: Key, *layers: Mapping[str, Any]) -> Setting
     _set_ordering(settings, options)
     settings.begin.max_attempts = options.get("max_attempts", 0)
     if "fingerprint" in options:
-        try:
-            settings.fingerprint, settings.released_fingerprint = fingerprints_of(options["fingerprint"])
-            settings.begin.fingerprint.payload = settings.fingerprint
-        except (TypeError, ValueError) as error:
-            settings.faults.append(str(error))
+        settings.fingerprint, settings.released_fingerprint, fault = _Fingerprint.of(options["fingerprint"])
+        settings.begin.fingerprint.payload = settings.fingerprint
+        if fault is not None:
+            settings.faults.append(fault)
     if settings.faults:
         raise NotRun(Outcome.REFUSED, reason="; ".join(settings.faults))
     return settings

@@ -32,7 +32,7 @@ class AioRuntime:
         await asyncio.sleep(seconds)
 
     def latch(self) -> Latch:
-        return _Latch(self._loop)
+        return self._loop.create_future()
 
     async def perform(self, effect: Callable[..., Any], args: tuple[Any, ...]) -> Any:
         value = effect(*args)
@@ -63,8 +63,12 @@ class AioRuntime:
             raise left
         return task.result()
 
-    async def unless_left(self, work: Work[T], left: Callable[[T | None], Work[None]]) -> T:
+    async def unless_left(
+        self, work: Work[T], left: Callable[[T | None], Work[None]], on_end: Callable[[], None] | None = None
+    ) -> T:
         task = self.start(work)
+        if on_end is not None:
+            task.add_done_callback(lambda _: on_end())
         try:
             await self._end_of(task)
         except asyncio.CancelledError:
@@ -97,22 +101,6 @@ class AioRuntime:
         while self._tasks and (left := end - self._loop.time()) > 0:  # A task may start another one.
             await asyncio.wait(self._tasks, timeout=left)
         await self.connection.close()
-
-
-class _Latch:
-    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
-        self._opened: asyncio.Future[None] = loop.create_future()
-
-    def open(self) -> None:
-        if not self._opened.done():
-            self._opened.set_result(None)
-
-    async def wait(self, seconds: float) -> None:
-        timer = self._opened.get_loop().call_later(seconds, self.open)
-        try:
-            await self._opened
-        finally:
-            timer.cancel()
 
 
 class _Stoppable:

@@ -4,88 +4,74 @@ from __future__ import annotations
 
 import threading
 from collections import OrderedDict
-from contextvars import ContextVar
-from dataclasses import dataclass
 from time import monotonic
 
 from .._errors import NotRun, Outcome
-from .runtime import Latch, Runtime
+from .runtime import Handle, Latch, Runtime
 
 UNANSWERED_MAX = 1000
 """Further calls wait while this many Begins are unanswered."""
-WAITING_MAX = 10_000
-"""This many waiting calls are more than Python can serve within their timeout, so they start an overload."""
-OVERLOAD = 1.0
-"""In an overload, calls fail instead of waiting. It ends after this many seconds without such a failure.
-
-The other clients let 50,000 calls wait and fail the oldest. Python's garbage collector would then take so long to scan
-the waiting calls that running effects lose their leases.
-"""
+WAITING_MAX = 50_000
+"""If more calls wait, the oldest fails."""
 WAIT_SHARE = 4 / 5
 """A call fails unsent after this share of its timeout, because a Begin that times out may hold its key."""
 NEWEST_FIRST = 1.0
-"""For this many seconds after the oldest call has failed, the newest go first."""
+"""When the oldest call fails, the newest go first until this many seconds after its wait would have ended."""
+STARTS_PER_TURN = 48
+"""While the newest go first, waiting calls start in groups of this size, with a turn of the event loop in between.
+
+A whole window at once lives long enough to cause full garbage collections, which then prolong the overload.
+"""
 RETRY_AFTER = 1.0
 _NOT_SENT = "the sidecar or this process is stalled or overloaded, so the call was not sent"
-_was_rejected: ContextVar[bool] = ContextVar("onceward_was_rejected", default=False)
-
-
-@dataclass(eq=False, slots=True)
-class _Waiter:
-    until: float
-    ended: Latch
-    has_slot: bool = False
 
 
 class BeginWindow:
     """Calls wait in order until the oldest fails. The next ones would then be sent just before their timeout, so the
     newest go first. The others still wait before they fail, which slows a worker pool down.
+
+    The garbage collector scans every object of every waiting call, and can take most of the CPU in an overload. So a
+    waiting call has only a latch, and all share one timer, which fails them in the order of their arrival.
     """
 
     def __init__(self, runtime: Runtime) -> None:
         self._runtime = runtime
         self._lock = threading.RLock()  # A finalizer can make a call in any thread, at any time.
         self._unanswered = 0
-        self._waiting: OrderedDict[_Waiter, None] = OrderedDict()
+        self._waiting: OrderedDict[Latch, float] = OrderedDict()
+        """When each call fails unsent. Its latch gets True if it has a slot before then."""
+        self._timer: Handle | None = None
+        self._starts_left = STARTS_PER_TURN
         self._newest_first_until = 0.0
-        self._overloaded_until = 0.0
         self._is_closed = False
 
-    async def enter(self, timeout: float, is_nested: bool = False) -> float:
-        """Takes a slot, which the caller must return with `leave`. Returns the rest of the timeout, or raises `NotRun`.
+    def must_wait(self, is_nested: bool) -> bool:
+        """A nested call does not wait, because its failure would leave the outcome of the enclosing effect unknown."""
+        has_room = self._unanswered < UNANSWERED_MAX and not self._waiting
+        return not (has_room or is_nested or self._is_closed)
 
-        A nested call does not wait, because its failure would leave the outcome of the enclosing effect unknown.
-        """
+    async def enter(self, timeout: float, is_nested: bool = False) -> float:
+        """Takes a slot, to be returned with `leave`. Returns the rest of the timeout, or raises `NotRun`."""
         with self._lock:
-            if self._unanswered < UNANSWERED_MAX or is_nested or self._is_closed:
+            if not self.must_wait(is_nested):
                 self._unanswered += 1
                 return timeout
-            since, wait = monotonic(), WAIT_SHARE * timeout
-            waiter = None
-            if len(self._waiting) >= WAITING_MAX or since < self._overloaded_until:
-                self._overloaded_until = since + OVERLOAD
-            else:
-                waiter = _Waiter(since + wait, self._runtime.latch())
-                self._waiting[waiter] = None
-        if waiter is None:
-            # A task that retries in a loop must not block the event loop. Yielding on its first rejection too would
-            # lower the throughput of a server that has one task per request.
-            if _was_rejected.get():
-                await self._runtime.sleep(0)
-            _was_rejected.set(True)
-            raise NotRun(Outcome.NO_ANSWER, RETRY_AFTER, _NOT_SENT)
+            since, wait, latch = monotonic(), WAIT_SHARE * timeout, self._runtime.latch()
+            self._waiting[latch] = since + wait
+            if len(self._waiting) == 1:
+                self._set_timer()
+            elif len(self._waiting) > WAITING_MAX:
+                self._fail(next(iter(self._waiting)))
         try:
-            await waiter.ended.wait(wait)
+            has_slot = await latch
         except BaseException:  # Such as a cancellation or KeyboardInterrupt.
             with self._lock:
-                self._waiting.pop(waiter, None)
-            if waiter.has_slot:
+                self._waiting.pop(latch, None)
+                self._set_timer()  # Cancelling all tasks may have cancelled the timer's too.
+            if latch.done() and not latch.cancelled() and latch.result():
                 self.leave()
             raise
-        with self._lock:
-            if waiter in self._waiting:
-                self._fail(waiter)
-        if waiter.has_slot:
+        if has_slot:
             return timeout - min(monotonic() - since, wait)
         if self._is_closed:
             raise NotRun(Outcome.NO_ANSWER, reason="the client was closed, so the call was not sent")
@@ -95,28 +81,56 @@ class BeginWindow:
         """Returns a slot."""
         with self._lock:
             self._unanswered -= 1
-            while self._waiting and self._unanswered < UNANSWERED_MAX:
-                now = monotonic()
-                waiter = next(reversed(self._waiting) if now < self._newest_first_until else iter(self._waiting))
-                if now < waiter.until:
-                    self._unanswered += 1
-                    waiter.has_slot = True
-                    self._end(waiter)
-                else:  # Its timer is late.
-                    self._fail(waiter)
+            self._start_waiting()
 
     def close(self) -> None:
         """Fails the waiting calls. Later calls do not wait."""
         with self._lock:
             self._is_closed = True
-            for waiter in list(self._waiting):
-                self._end(waiter)
+            for latch in list(self._waiting):
+                self._end(latch, has_slot=False)
+            self._set_timer()  # Cancels it.
 
-    def _fail(self, waiter: _Waiter) -> None:
-        if waiter is next(iter(self._waiting)):
-            self._newest_first_until = monotonic() + NEWEST_FIRST
-        self._end(waiter)
+    def _start_waiting(self) -> None:
+        while self._waiting and self._unanswered < UNANSWERED_MAX and self._starts_left:
+            now = monotonic()
+            is_newest_first = now < self._newest_first_until
+            latch = next(reversed(self._waiting) if is_newest_first else iter(self._waiting))
+            if now >= self._waiting[latch]:  # The timer is late.
+                self._fail(latch)
+            elif self._end(latch, has_slot=True):
+                self._unanswered += 1
+                if is_newest_first:
+                    self._starts_left -= 1
+                    if not self._starts_left:
+                        self._set_timer()
 
-    def _end(self, waiter: _Waiter) -> None:
-        del self._waiting[waiter]
-        waiter.ended.open()
+    def _set_timer(self) -> None:
+        """Sets it for the next group if the starts are used up, and otherwise for the end of the oldest call's wait."""
+        if self._timer is not None:
+            self._timer.cancel()
+        if self._waiting:
+            seconds = next(iter(self._waiting.values())) - monotonic() if self._starts_left else 0
+            self._timer = self._runtime.later(seconds, self._on_timer)
+
+    async def _on_timer(self) -> None:
+        with self._lock:
+            now = monotonic()
+            while self._waiting and now >= self._waiting[oldest := next(iter(self._waiting))]:
+                self._fail(oldest)
+            self._starts_left = STARTS_PER_TURN
+            self._start_waiting()
+            self._set_timer()
+
+    def _fail(self, latch: Latch) -> None:
+        if latch is next(iter(self._waiting)):
+            self._newest_first_until = max(monotonic(), self._waiting[latch]) + NEWEST_FIRST
+        self._end(latch, has_slot=False)
+
+    def _end(self, latch: Latch, has_slot: bool) -> bool:
+        """Returns False if the call was already cancelled."""
+        del self._waiting[latch]
+        if latch.done():
+            return False
+        latch.set_result(has_slot)
+        return True

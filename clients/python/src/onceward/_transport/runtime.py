@@ -6,7 +6,7 @@ that `run_blocking` gets their result in one step.
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Coroutine
+from collections.abc import Awaitable, Callable, Coroutine, Generator
 from contextlib import AbstractContextManager
 from types import AsyncGeneratorType, GeneratorType
 from typing import Any, Protocol, TypeVar
@@ -48,13 +48,17 @@ class Handle(Protocol):
 
 
 class Latch(Protocol):
-    """Lets one caller wait until another opens it."""
+    """A future that one caller awaits until another sets its result."""
 
-    def open(self) -> None: ...
+    def __await__(self) -> Generator[Any, None, bool]: ...
 
-    async def wait(self, seconds: float) -> None:
-        """Returns when it is open, or after that time."""
-        ...
+    def done(self) -> bool: ...
+
+    def cancelled(self) -> bool: ...
+
+    def result(self) -> bool: ...
+
+    def set_result(self, result: bool, /) -> None: ...
 
 
 class Runtime(Protocol):
@@ -82,8 +86,13 @@ class Runtime(Protocol):
         """Does something that has to be done, even if its caller leaves meanwhile. The caller leaves after it."""
         ...
 
-    async def unless_left(self, work: Work[T], left: Callable[[T | None], Work[None]]) -> T:
-        """Does something. Where its caller leaves before the end, `left` gets what came of it: None = not known."""
+    async def unless_left(
+        self, work: Work[T], left: Callable[[T | None], Work[None]], on_end: Callable[[], None] | None = None
+    ) -> T:
+        """Runs `work`. If its caller leaves before the end, `left` gets the result, or None if that is unknown.
+
+        `on_end` is called when the work has ended in any way, even if it was cancelled before it started.
+        """
         ...
 
     def afterwards(self, work: Work[None]) -> None:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Awaitable, Callable
-from contextlib import ExitStack
 from functools import partial
 from random import random
 from time import monotonic
@@ -103,26 +102,22 @@ class Sidecar:
         """How long to retry a call that may be the client's first, in seconds."""
         return CALL_TIMEOUT if self._has_answered else _FIRST_TIMEOUT
 
-    async def begin(self, begin: BeginRequest, traceparent: str, is_nested: bool) -> BeginResponse:
-        """Asks whether an effect may run. An attempt whose caller has left in the meantime is released."""
-        within = self.call_timeout + begin.wait_ms / 1000
-        # A Begin that waits for another attempt takes no slot, because it would hold it for that whole wait.
-        if not begin.wait_ms:
-            within = await self.begins.enter(within, is_nested)
-        return await self._send_begin(begin, traceparent, within)
+    async def begin(
+        self, begin: BeginRequest, traceparent: str, is_nested: bool, slot_timeout: float | None = None
+    ) -> BeginResponse:
+        """Asks whether an effect may run. An attempt whose caller has left in the meantime is released.
 
-    async def _send_begin(self, begin: BeginRequest, traceparent: str, within: float) -> BeginResponse:
-        """This is a separate method so that a waiting call has fewer objects for the garbage collector to scan."""
-        slot = ExitStack()
-        if not begin.wait_ms:
-            slot.callback(self.begins.leave)
-
-        async def send() -> BeginResponse:
-            with slot.pop_all():
-                return (await self.ask(SessionRequest(begin=begin), traceparent, within)).begin
-
-        with slot:  # Returns the slot if the task of `send` is cancelled before it starts.
-            return await self.runtime.unless_left(send(), partial(self._give_back, begin))
+        With `slot_timeout`, the caller already has a slot of the window, and hands it over.
+        """
+        if slot_timeout is not None:
+            within = slot_timeout
+        elif begin.wait_ms:  # It takes no slot, because it would hold it while it waits for another attempt.
+            within = self.call_timeout + begin.wait_ms / 1000
+        else:
+            within = await self.begins.enter(self.call_timeout, is_nested)
+        work = self.ask(SessionRequest(begin=begin), traceparent, within)
+        leave = None if begin.wait_ms else self.begins.leave
+        return (await self.runtime.unless_left(work, partial(self._give_back, begin), leave)).begin
 
     async def close(self) -> None:
         """Fails the waiting calls, and waits for results that are being stored."""
@@ -133,9 +128,9 @@ class Sidecar:
         """Releases an attempt that the Begin started."""
         await self.ask(SessionRequest(release=ReleaseRequest(address=begin.address, fencing_token=token)), traceparent)
 
-    async def _give_back(self, begin: BeginRequest, response: BeginResponse | None) -> None:
+    async def _give_back(self, begin: BeginRequest, response: SessionResponse | None) -> None:
         """Releases, in the background, what a Begin started for a caller that has left. None: the response is lost."""
         if response is None:
             self.recovery.add(SessionRequest(begin=begin))
-        elif token := own_token(response):
+        elif token := own_token(response.begin):
             self.recovery.add(SessionRequest(release=ReleaseRequest(address=begin.address, fencing_token=token)))

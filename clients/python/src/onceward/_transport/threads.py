@@ -54,7 +54,9 @@ class ThreadRuntime:
         finally:
             self._leave()
 
-    async def unless_left(self, work: Work[T], left: Callable[[T | None], Work[None]]) -> T:
+    async def unless_left(
+        self, work: Work[T], left: Callable[[T | None], Work[None]], on_end: Callable[[], None] | None = None
+    ) -> T:
         try:
             return await work
         except CallError:
@@ -62,6 +64,9 @@ class ThreadRuntime:
         except BaseException:  # Such as KeyboardInterrupt, or the time limit of a task queue.
             self.afterwards(left(None))
             raise
+        finally:
+            if on_end is not None:
+                on_end()
 
     def afterwards(self, work: Work[None]) -> None:
         self._enter()
@@ -99,15 +104,9 @@ class ThreadRuntime:
         await self.connection.close()
 
 
-class _Latch:
-    def __init__(self) -> None:
-        self._opened = threading.Event()
-
-    def open(self) -> None:
-        self._opened.set()
-
-    async def wait(self, seconds: float) -> None:
-        self._opened.wait(seconds)
+class _Latch(Future[bool]):
+    def __await__(self) -> Generator[None, None, bool]:
+        return _Done(self.result()).__await__()
 
 
 class _Done(Awaitable[T]):
