@@ -17,7 +17,7 @@ const (
 	waitingMax = 50_000
 	// A call fails unsent after waitShare of its timeout, because a Begin that times out may hold its key.
 	waitShare = 4.0 / 5
-	// For newestFirst after the oldest call has failed, the newest go first.
+	// When the oldest call fails, the newest go first until newestFirst after its wait would have ended.
 	newestFirst = time.Second
 	retryAfter  = time.Second
 )
@@ -120,7 +120,7 @@ func (w *beginWindow) close() {
 // fail and end require the lock. They do nothing if the wait has already ended.
 func (w *beginWindow) fail(call *waiter) {
 	if call.element != nil && call.element == w.waiting.Front() {
-		w.newestFirstUntil = time.Now().Add(newestFirst)
+		w.newestFirstUntil = time.Now().Add(max(0, time.Until(call.until)) + newestFirst)
 	}
 	w.end(call, &NotRun{Outcome: NoAnswer, RetryAfter: retryAfter, Err: errOverloaded})
 }

@@ -54,6 +54,9 @@ func TestTheOldestOfTooManyWaitingCallsFails(t *testing.T) {
 	if window.waiting.Len() != 50_000 {
 		t.Fatal("waiting calls:", window.waiting.Len())
 	}
+	if window.newestFirstUntil.Before(calls[0].until.Add(newestFirst / 2)) {
+		t.Fatal("the backlog would go first again before its wait has ended")
+	}
 }
 
 func TestCloseFailsWaitingCalls(t *testing.T) {

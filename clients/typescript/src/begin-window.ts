@@ -10,7 +10,7 @@ const UNANSWERED_MAX = 1000;
 const WAITING_MAX = 50_000;
 /** A call fails unsent after this share of its timeout, because a Begin that times out may hold its key. */
 const WAIT_SHARE = 4 / 5;
-/** For this long after the oldest call has failed, the newest go first. */
+/** When the oldest call fails, the newest go first until this long after its wait would have ended. */
 const NEWEST_FIRST_MS = 1000;
 export const RETRY_AFTER_MS = 1000;
 
@@ -110,7 +110,7 @@ export class BeginWindow {
   }
 
   readonly #fail = (waiter: Waiter): void => {
-    if (waiter === this.#oldest) this.#newestFirstUntil = performance.now() + NEWEST_FIRST_MS;
+    if (waiter === this.#oldest) this.#newestFirstUntil = Math.max(performance.now(), waiter.until) + NEWEST_FIRST_MS;
     waiter.end(NOT_SENT);
   };
 

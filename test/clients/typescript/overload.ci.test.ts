@@ -155,11 +155,12 @@ describe("the window", () => {
     expect(window.mustWait()).toBe(false);
   });
 
-  it("fails the oldest of more than 50,000 waiting calls", () => {
+  it("fails the oldest of more than 50,000 waiting calls, and does not return to that backlog", () => {
     const { window, events, add } = fullWindow();
     for (let n = 0; n <= 50_000; n++) add(String(n));
+    vi.advanceTimersByTime(3999);
     window.leave();
-    expect(events).toEqual(["0 failed", "50000 sent after 0"]);
+    expect(events).toEqual(["0 failed", "50000 sent after 3999"]);
   });
 });
 

@@ -26,7 +26,7 @@ final class BeginWindow {
   /** A call fails unsent after this share of its timeout: a Begin that times out may hold a key. */
   private static final double WAIT_SHARE = 4.0 / 5;
 
-  /** For this long after the oldest call has failed, the newest go first. */
+  /** When the oldest fails, the newest go first until this long after its wait would have ended. */
   private static final Duration NEWEST_FIRST = Duration.ofSeconds(1);
 
   private static final Duration RETRY_AFTER = Duration.ofSeconds(1);
@@ -140,7 +140,8 @@ final class BeginWindow {
   /** Like {@link #end}, it requires the lock, and does nothing if the wait has already ended. */
   private void fail(Waiter waiter) {
     if (!waiting.isEmpty() && waiting.first() == waiter) {
-      newestFirstUntil = System.nanoTime() + NEWEST_FIRST.toNanos();
+      long now = System.nanoTime();
+      newestFirstUntil = now + Math.max(0, waiter.until() - now) + NEWEST_FIRST.toNanos();
     }
     end(waiter, false);
   }

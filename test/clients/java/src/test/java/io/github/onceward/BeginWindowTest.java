@@ -66,9 +66,12 @@ class BeginWindowTest {
   }
 
   @Test
-  void theOldestOfTooManyWaitingCallsFails() {
+  void theOldestOfTooManyWaitingCallsFailsAndTheNewestGoFirstUntilAfterItsWait() throws Exception {
     List<Waiter> calls = Stream.generate(() -> window.join(LONG, false)).limit(50_001).toList();
     assertEquals(false, calls.get(0).ended().getNow(null));
+    Thread.sleep(1100);
+    window.leave();
+    assertEquals(true, calls.get(50_000).ended().getNow(null));
     assertFalse(calls.get(1).ended().isDone());
   }
 
