@@ -33,7 +33,7 @@ import java.util.concurrent.atomic.AtomicReference;
 
 /** Makes a call of a method behind the interceptor, as a scenario asks. */
 final class GrpcCall {
-  private static final MethodDescriptor<StringValue, StringValue> CHARGE =
+  static final MethodDescriptor<StringValue, StringValue> CHARGE =
       MethodDescriptor.<StringValue, StringValue>newBuilder()
           .setType(MethodDescriptor.MethodType.UNARY)
           .setFullMethodName("conformance.Charges/Charge")

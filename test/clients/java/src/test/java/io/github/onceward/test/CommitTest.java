@@ -1,28 +1,50 @@
 package io.github.onceward.test;
 
+import static io.github.onceward.test.GrpcCall.CHARGE;
 import static io.github.onceward.test.TransactionsTest.insertMail;
 import static io.github.onceward.test.TransactionsTest.mails;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.google.protobuf.StringValue;
 import io.github.onceward.Attempt;
 import io.github.onceward.Effect;
 import io.github.onceward.EffectException;
+import io.github.onceward.Once;
 import io.github.onceward.OncewardException;
+import io.github.onceward.Result;
 import io.github.onceward.RetryableException;
 import io.github.onceward.TxEffect;
+import io.github.onceward.grpc.GuardedMethod;
+import io.github.onceward.grpc.GuardedMethod.Ambiguous;
+import io.github.onceward.grpc.OnceInterceptor;
+import io.grpc.CallOptions;
+import io.grpc.ManagedChannel;
+import io.grpc.Server;
+import io.grpc.ServerServiceDefinition;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import io.grpc.inprocess.InProcessChannelBuilder;
+import io.grpc.inprocess.InProcessServerBuilder;
+import io.grpc.stub.ClientCalls;
+import io.grpc.stub.ServerCalls;
 import java.io.IOException;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Proxy;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.sql.Statement;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.Callable;
+import java.util.function.Consumer;
 import javax.sql.DataSource;
 import org.jdbi.v3.core.Jdbi;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -30,6 +52,10 @@ import org.junit.jupiter.params.provider.ValueSource;
 class CommitTest extends ClientTestBase {
   private static final List<DataSource> DATABASES = Servers.databases();
   private static final DataSource POSTGRES = DATABASES.get(0);
+  private static final String CONFLICT = "DO $$ BEGIN RAISE SQLSTATE '40001'; END $$";
+  private static final String FAILS_AT_COMMIT =
+      "CREATE TEMP TABLE t (n INT UNIQUE INITIALLY DEFERRED); INSERT INTO t VALUES (1), (1)";
+  private static final String TRY_AGAIN = "FAILED_PRECONDITION: try again";
 
   static List<DataSource> databases() {
     return DATABASES;
@@ -257,6 +283,108 @@ class CommitTest extends ClientTestBase {
                       () -> attempt.inTx(failingAfter("commit"), String.class, this::send));
                   return attempt.inTx(POSTGRES, String.class, this::send);
                 }));
+    assertEquals(1, mails(POSTGRES, id));
+  }
+
+  /** Calls a guarded gRPC method whose handler maps a database failure to a final status. */
+  private String callGrpc(
+      Ambiguous ambiguous, Consumer<Once<Result>> options, Callable<String> handler)
+      throws IOException {
+    ServerCalls.UnaryMethod<StringValue, StringValue> method =
+        (request, observer) -> {
+          try {
+            observer.onNext(StringValue.of(handler.call()));
+            observer.onCompleted();
+          } catch (StatusRuntimeException e) {
+            observer.onError(e);
+          } catch (Exception e) {
+            observer.onError(Status.FAILED_PRECONDITION.withDescription("try again").asException());
+          }
+        };
+    GuardedMethod<StringValue> guarded =
+        new GuardedMethod<>(
+            StringValue::getValue,
+            ambiguous,
+            (once, request) -> options.accept(once.waitAtMost(Duration.ofMinutes(1))));
+    Server server =
+        InProcessServerBuilder.forName(id)
+            .addService(
+                ServerServiceDefinition.builder(CHARGE.getServiceName())
+                    .addMethod(CHARGE, ServerCalls.asyncUnaryCall(method))
+                    .build())
+            .intercept(
+                OnceInterceptor.builder(CLIENT, headers -> id).method(CHARGE, guarded).build())
+            .build()
+            .start();
+    ManagedChannel channel = InProcessChannelBuilder.forName(id).build();
+    try {
+      return ClientCalls.blockingUnaryCall(channel, CHARGE, CallOptions.DEFAULT, StringValue.of(id))
+          .getValue();
+    } catch (StatusRuntimeException e) {
+      return e.getMessage();
+    } finally {
+      channel.shutdownNow();
+      server.shutdownNow();
+    }
+  }
+
+  /** A handler that inserts the row with {@code inTx}, and then runs the statement. */
+  private Callable<String> sendThen(DataSource database, String sql) {
+    TxEffect<String, SQLException> work =
+        tx -> {
+          String sent = send(tx);
+          try (Statement statement = tx.createStatement()) {
+            statement.execute(sql);
+          }
+          return sent;
+        };
+    return () -> Attempt.current().inTx(database, String.class, work);
+  }
+
+  private void expectGrpcRetryToSend(Ambiguous ambiguous, String failingSql) throws Exception {
+    assertEquals(TRY_AGAIN, callGrpc(ambiguous, Once::repeatable, sendThen(POSTGRES, failingSql)));
+    assertEquals(0, mails(POSTGRES, id));
+    assertEquals("sent", callGrpc(ambiguous, Once::repeatable, sendThen(POSTGRES, "SELECT 1")));
+    assertEquals(1, mails(POSTGRES, id));
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  void aGrpcErrorAfterATemporaryFailureIsNotStored(Ambiguous ambiguous) throws Exception {
+    expectGrpcRetryToSend(ambiguous, CONFLICT);
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  void aGrpcErrorAfterAFailedCommitIsNotStored(Ambiguous ambiguous) throws Exception {
+    expectGrpcRetryToSend(ambiguous, FAILS_AT_COMMIT);
+  }
+
+  @Test
+  void theApplicationsOwnGrpcErrorIsReplayedEvenAfterItRetriedAConflict() throws Exception {
+    Callable<String> declining =
+        () -> {
+          assertThrows(RetryableException.class, sendThen(POSTGRES, CONFLICT)::call);
+          assertThrows(
+              RetryableException.class,
+              sendThen(POSTGRES, "DO $$ BEGIN RAISE 'no funds'; END $$")::call);
+          throw Status.FAILED_PRECONDITION.withDescription("declined").asRuntimeException();
+        };
+    for (Callable<String> handler : List.of(declining, sendThen(POSTGRES, "SELECT 1"))) {
+      assertEquals(
+          "FAILED_PRECONDITION: declined", callGrpc(Ambiguous.HOLD, Once::repeatable, handler));
+    }
+    assertEquals(0, mails(POSTGRES, id));
+  }
+
+  @Test
+  void aGrpcRetryAfterAnUnconfirmedCommitIsToldThatTheOutcomeIsUnknown() throws Exception {
+    Consumer<Once<Result>> lapsing = once -> once.leaseTime(Duration.ofSeconds(1));
+    assertEquals(
+        TRY_AGAIN, callGrpc(Ambiguous.HOLD, lapsing, sendThen(failingAfter("commit"), "SELECT 1")));
+    expectText(
+        "was not run again: the outcome of an earlier attempt is unknown",
+        callGrpc(Ambiguous.HOLD, lapsing, sendThen(POSTGRES, "SELECT 1")));
     assertEquals(1, mails(POSTGRES, id));
   }
 }
