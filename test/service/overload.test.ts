@@ -1,15 +1,13 @@
 /** Open-loop load on the sidecar's two queues, in simulated time. */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { getHeapStatistics } from "node:v8";
-import { describe, expect, it, vi } from "vitest";
+import { describe, expect, it } from "vitest";
 import { seeded } from "../../bench/random.ts";
 import { BeginQueue } from "../../src/service/overload/begin-queue.ts";
 import { Intake } from "../../src/service/overload/intake.ts";
 import { memoryCheck } from "../../src/service/overload/memory.ts";
-import { openLogger } from "../../src/telemetry/logger.ts";
+import { openLogger, silentLogger } from "../../src/telemetry/logger.ts";
 import { SEED } from "../support/seeded.ts";
-
-vi.mock("node:v8", { spy: true });
 
 const TICK_MS = 24;
 /** The intake starts this many calls per turn, so both bottlenecks serve 2,000 calls per second. */
@@ -218,22 +216,16 @@ describe("the intake", () => {
 });
 
 describe("the memory check", () => {
-  /** Runs the check with that share of the heap limit in use. */
-  function check(share: number) {
-    vi.mocked(getHeapStatistics, { partial: true }).mockReturnValueOnce({
-      heap_size_limit: 1e9,
-      used_heap_size: share * 1e9,
-    });
-    const lines: string[] = [];
-    const isShort = memoryCheck(openLogger({ level: "warn", out: { write: (line: string) => lines.push(line) } }))();
-    return { isShort, lines };
-  }
-
-  it("reports memory as short once three fifths of the heap limit are used", () => {
-    expect([check(0.59), check(0.61).isShort]).toEqual([{ isShort: false, lines: [] }, true]);
+  it("reports a nearly empty heap as short only if the reserve no longer fits", () => {
+    const free = getHeapStatistics().heap_size_limit - getHeapStatistics().used_heap_size;
+    const margin = 100 * 2 ** 20;
+    expect(memoryCheck(silentLogger, free - margin)()).toBe(false);
+    expect(memoryCheck(silentLogger, free + margin)()).toBe(true);
   });
 
   it("names the heap's settings in its warning, because a higher memory limit alone leaves the heap as it is", () => {
-    expect(check(1).lines).toEqual([expect.stringContaining("heapMiB in the charts, or --max-old-space-size")]);
+    const lines: string[] = [];
+    memoryCheck(openLogger({ level: "warn", out: { write: (line: string) => lines.push(line) } }), Infinity)();
+    expect(lines).toEqual([expect.stringContaining("heapMiB in the charts, or --max-old-space-size")]);
   });
 });

@@ -42,8 +42,6 @@ type unaryConn struct {
 	encoder   *hpack.Encoder
 	nextID    uint32
 	calls     map[uint32]*unaryCall
-	// streams has an element for each open call. Its capacity is the server's limit.
-	streams chan struct{}
 }
 
 type unaryCall struct {
@@ -65,28 +63,9 @@ func dialUnary(address string) (*unaryConn, error) {
 	c.framer.ReadMetaHeaders = hpack.NewDecoder(headerTableBytes, nil)
 	c.unsent.WriteString(http2.ClientPreface)
 	c.sent(c.framer.WriteSettings(), c.framer.WriteWindowUpdate(0, math.MaxInt32-windowBytes))
-	settings, err := c.readSettings()
-	if err != nil {
-		return nil, err
-	}
-	limit, hasLimit := settings.Value(http2.SettingMaxConcurrentStreams)
-	if !hasLimit {
-		limit = math.MaxInt32
-	}
-	c.streams = make(chan struct{}, limit)
-	c.receive(settings)
 	go c.write(socket)
 	go c.read()
 	return c, nil
-}
-
-// readSettings reads the server's first frame.
-func (c *unaryConn) readSettings() (*http2.SettingsFrame, error) {
-	frame, err := c.framer.ReadFrame()
-	if settings, ok := frame.(*http2.SettingsFrame); ok {
-		return settings, nil
-	}
-	return nil, errors.Join(errors.New("the server sent no HTTP/2 settings"), err)
 }
 
 func (c *unaryConn) Invoke(ctx context.Context, path string, request, response any, _ ...grpc.CallOption) error {
@@ -95,11 +74,6 @@ func (c *unaryConn) Invoke(ctx context.Context, path string, request, response a
 		return err
 	}
 	binary.BigEndian.PutUint32(message[1:], uint32(len(message)-prefixBytes))
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case c.streams <- struct{}{}:
-	}
 	call := c.start(path, message)
 	select {
 	case <-ctx.Done():
@@ -180,7 +154,6 @@ func (c *unaryConn) receive(frame http2.Frame) {
 				check(err)
 				c.calls[id].code <- codes.Code(code)
 				delete(c.calls, id)
-				<-c.streams
 			}
 		}
 	case *http2.WindowUpdateFrame:

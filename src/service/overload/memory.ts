@@ -10,25 +10,25 @@ const USABLE_SHARE = 5 / 6;
 /** This is lower, because V8's heap limit includes the young generation, which cannot hold a backlog. */
 const USABLE_HEAP_SHARE = 3 / 5;
 const MIB = 1024 * 1024;
-/** A waiting unary call takes about a third of this. */
-const HEAP_BYTES_PER_STREAM = 12 * 1024;
+/**
+ * The part of V8's heap limit that waiting unary calls must leave free. One turn of the event loop can read 20,000 more
+ * from a connection, and they take up to 100 MB until the turn ends, even if all are rejected. The rest is the young
+ * generation.
+ */
+export const UNARY_RESERVE_BYTES = 160 * MIB;
 
 /**
- * How many gRPC calls one connection may have open. One turn of the event loop can read 20,000 calls, which take memory
- * until the turn ends, even if all are rejected. Together with a full line, they would exhaust a small heap.
+ * Returns a function that reports whether the memory or the heap is near its limit, and logs a warning if so.
+ * The heap also counts as near its limit if less than `reserveBytes` of it is free.
  */
-export function streamsPerConnection(): number {
-  return Math.floor(getHeapStatistics().heap_size_limit / HEAP_BYTES_PER_STREAM);
-}
-
-/** Returns a function that reports whether the memory or the heap is near its limit, and logs a warning if so. */
-export function memoryCheck(logger: Logger): () => boolean {
+export function memoryCheck(logger: Logger, reserveBytes = 0): () => boolean {
   const warn = throttledWarnings(logger);
   return () => {
     const used = anonymousBytes();
     const limit = Math.min(process.constrainedMemory() || Infinity, totalmem());
     const heap = getHeapStatistics();
-    if (used <= USABLE_SHARE * limit && heap.used_heap_size <= USABLE_HEAP_SHARE * heap.heap_size_limit) return false;
+    const usableHeap = Math.min(USABLE_HEAP_SHARE * heap.heap_size_limit, heap.heap_size_limit - reserveBytes);
+    if (used <= USABLE_SHARE * limit && heap.used_heap_size <= usableHeap) return false;
     const fields = {
       usedMiB: Math.round(used / MIB),
       limitMiB: Math.round(limit / MIB),

@@ -1,12 +1,9 @@
-import { once } from "node:events";
-import { connect } from "node:http2";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { heapFlags } from "../../../src/injector/resources.ts";
 import { BeginQueue } from "../../../src/service/overload/begin-queue.ts";
 import { refusalOf } from "../../support/grpc.ts";
 import { gated } from "../../support/interposed.ts";
 import { openReference } from "../../support/reference-store.ts";
-import { freshFolder, killAll, serveStore, startProcess } from "../../support/sidecar.ts";
+import { serveStore } from "../../support/sidecar.ts";
 import { fresh } from "../../support/wire.ts";
 
 const POLL = { timeout: 60_000 };
@@ -55,16 +52,4 @@ describe("a sidecar with a backlog of Begins", { timeout: 120_000 }, () => {
     rejects.mockRestore();
     expect((await served.client.begin({ address })).outcome).toBe("STARTED");
   });
-});
-
-it("with the charts' heap, a connection has streams for a full line and few more", async () => {
-  const folder = freshFolder();
-  onTestFinished(() => killAll().then(folder.remove));
-  const { ready } = await startProcess({ ONCEWARD_STORE: `embedded:${folder.path}`, NODE_OPTIONS: heapFlags(160) });
-  const session = connect(`http://${ready.listen}`);
-  const [{ maxConcurrentStreams }] = await once(session, "remoteSettings");
-  session.destroy();
-  // With fewer, the line would never be full, and Completes would wait in the caller behind its backlog.
-  expect(maxConcurrentStreams).toBeGreaterThan(4 * 4096 + 1024);
-  expect(maxConcurrentStreams).toBeLessThan(20_000);
 });
