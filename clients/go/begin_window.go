@@ -27,8 +27,9 @@ var errOverloaded = status.Error(codes.ResourceExhausted,
 
 // beginWindow limits a client's unanswered Begins. See "Overload" in docs/calling.md.
 //
-// Calls wait in order until the oldest fails. The next ones would then be sent just before their timeout, so the newest
-// go first. The others still wait before they fail, which slows a worker pool down. The zero value is ready to use.
+// Calls wait in order until the oldest fails or is cancelled. The next ones would then be sent just before their
+// timeout, so the newest go first. The others still wait before they fail, which slows a worker pool down. The zero
+// value is ready to use.
 type beginWindow struct {
 	mu               sync.Mutex
 	unanswered       int
@@ -48,7 +49,12 @@ type waiter struct {
 // enter takes a slot, which the caller must return with leave. A nested call does not wait, because its failure would
 // leave the outcome of the enclosing effect unknown. The error is a *NotRun.
 func (w *beginWindow) enter(ctx context.Context, isNested bool) error {
-	call := w.join(isNested)
+	timeout := callTimeout
+	// A call that starts just before its context's deadline would be cancelled in its effect.
+	if deadline, ok := ctx.Deadline(); ok {
+		timeout = min(timeout, time.Until(deadline))
+	}
+	call := w.join(timeout, isNested)
 	if call == nil {
 		return nil
 	}
@@ -64,6 +70,7 @@ func (w *beginWindow) enter(ctx context.Context, isNested bool) error {
 	case <-ctx.Done():
 		cancelled := &NotRun{Outcome: NoAnswer, Err: context.Cause(ctx)}
 		w.mu.Lock()
+		w.noteFailure(call, 0)
 		w.end(call, cancelled)
 		w.mu.Unlock()
 		if <-call.ended == nil { // It got a slot at the same moment.
@@ -74,14 +81,14 @@ func (w *beginWindow) enter(ctx context.Context, isNested bool) error {
 }
 
 // join returns nil if the call has a slot without waiting.
-func (w *beginWindow) join(isNested bool) *waiter {
+func (w *beginWindow) join(timeout time.Duration, isNested bool) *waiter {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.unanswered < unansweredMax || isNested || w.closed {
 		w.unanswered++
 		return nil
 	}
-	call := &waiter{until: time.Now().Add(time.Duration(waitShare * float64(callTimeout))), ended: make(chan error, 1)}
+	call := &waiter{until: time.Now().Add(time.Duration(waitShare * float64(timeout))), ended: make(chan error, 1)}
 	call.element = w.waiting.PushBack(call)
 	if w.waiting.Len() > waitingMax {
 		w.fail(w.waiting.Front().Value.(*waiter))
@@ -117,12 +124,16 @@ func (w *beginWindow) close() {
 	}
 }
 
-// fail and end require the lock. They do nothing if the wait has already ended.
+// fail, noteFailure and end require the lock. They do nothing if the wait has already ended.
 func (w *beginWindow) fail(call *waiter) {
-	if call.element != nil && call.element == w.waiting.Front() {
-		w.newestFirstUntil = time.Now().Add(max(0, time.Until(call.until)) + newestFirst)
-	}
+	w.noteFailure(call, max(0, time.Until(call.until)))
 	w.end(call, &NotRun{Outcome: NoAnswer, RetryAfter: retryAfter, Err: errOverloaded})
+}
+
+func (w *beginWindow) noteFailure(call *waiter, waitLeft time.Duration) {
+	if call.element != nil && call.element == w.waiting.Front() {
+		w.newestFirstUntil = time.Now().Add(waitLeft + newestFirst)
+	}
 }
 
 func (w *beginWindow) end(call *waiter, err error) {

@@ -15,7 +15,7 @@ func fullWindow(waiting int) (*beginWindow, []*waiter) {
 	window := &beginWindow{unanswered: unansweredMax}
 	calls := make([]*waiter, waiting)
 	for index := range calls {
-		calls[index] = window.join(false)
+		calls[index] = window.join(callTimeout, false)
 		calls[index].until = time.Now().Add(time.Hour)
 	}
 	return window, calls
@@ -59,10 +59,42 @@ func TestTheOldestOfTooManyWaitingCallsFails(t *testing.T) {
 	}
 }
 
+func TestTheNewestGoFirstAfterTheOldestWasCancelled(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	for _, older := range []int{0, 1} {
+		window, _ := fullWindow(older)
+		if err := window.enter(ctx, false); !errors.Is(err, context.Canceled) {
+			t.Fatal(err)
+		}
+		if until := window.newestFirstUntil; until.IsZero() != (older > 0) || time.Until(until) > newestFirst {
+			t.Fatalf("behind %d calls, the newest go first until %v", older, until)
+		}
+	}
+}
+
+// reportedDeadline has a deadline, but does not end then.
+type reportedDeadline struct {
+	context.Context
+	at time.Time
+}
+
+func (c reportedDeadline) Deadline() (time.Time, bool) { return c.at, true }
+
+func TestACallWaitsForAShareOfItsContextsDeadline(t *testing.T) {
+	window, _ := fullWindow(0)
+	ctx, cancel := context.WithTimeout(t.Context(), callTimeout*3/4)
+	defer cancel()
+	soon := reportedDeadline{ctx, time.Now().Add(time.Millisecond)}
+	if err := window.enter(soon, false); !errors.Is(err, errOverloaded) {
+		t.Fatal(err)
+	}
+}
+
 func TestCloseFailsWaitingCalls(t *testing.T) {
 	client := New(nil)
 	client.calls.begins.unanswered = unansweredMax
-	call := client.calls.begins.join(false)
+	call := client.calls.begins.join(callTimeout, false)
 	client.Close()
 	expectEnded(t, call, errClosed)
 }

@@ -38,8 +38,8 @@ interface Waiter {
 }
 
 /**
- * Calls wait in order until the oldest fails. The next ones would then be sent just before their timeout, so the newest
- * go first. The others still wait before they fail, which slows a worker pool down.
+ * Calls wait in order until the oldest fails or is aborted. The next ones would then be sent just before their timeout,
+ * so the newest go first. The others still wait before they fail, which slows a worker pool down.
  */
 export class BeginWindow {
   /** While a call is being started, how long it has waited. That counts toward its timeout. */
@@ -73,7 +73,10 @@ export class BeginWindow {
       const since = performance.now();
       const waitMs = Math.floor(WAIT_SHARE * (timeoutMs || this.#timeoutMs));
       const context = new AsyncResource("onceward.begin");
-      const onAbort = () => end();
+      const onAbort = () => {
+        this.#noteFailure(waiter, performance.now());
+        end();
+      };
       const end = (error?: OncewardError) => {
         clearTimeout(timer);
         signal?.removeEventListener("abort", onAbort);
@@ -110,9 +113,13 @@ export class BeginWindow {
   }
 
   readonly #fail = (waiter: Waiter): void => {
-    if (waiter === this.#oldest) this.#newestFirstUntil = Math.max(performance.now(), waiter.until) + NEWEST_FIRST_MS;
+    this.#noteFailure(waiter, Math.max(performance.now(), waiter.until));
     waiter.end(NOT_SENT);
   };
+
+  #noteFailure(waiter: Waiter, waitEnd: number): void {
+    if (waiter === this.#oldest) this.#newestFirstUntil = waitEnd + NEWEST_FIRST_MS;
+  }
 
   #remove(waiter: Waiter): void {
     const { older, newer } = waiter;

@@ -1,7 +1,6 @@
 """Calls wait while 1,000 Begins are unanswered. The shared scenarios in test/clients/stalls.ts add real stalls."""
 
 import asyncio
-import contextlib
 from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
 
 import pytest
@@ -187,25 +186,44 @@ async def test_waiting_calls_start_in_groups_only_while_the_newest_go_first(
     await asyncio.gather(*calls[has_failed:])
 
 
-async def test_a_call_made_while_all_tasks_are_cancelled_still_starts(client, monkeypatch):
-    monkeypatch.setattr(begin_window, "WAITING_MAX", 100)
-    window, others = await fill(client), asyncio.all_tasks()
+@pytest.mark.parametrize("has_noticed", [False, True])
+@pytest.mark.parametrize(("cancelled", "ms", "next_one"), [(0, 999, 3), (0, 1000, 1), (1, 0, 0)])
+async def test_the_newest_go_first_for_a_second_after_the_oldest_was_cancelled(
+    client, monkeypatch, *, has_noticed, cancelled, ms, next_one
+):
+    now = 1.0
+    monkeypatch.setattr(begin_window, "monotonic", lambda: now)
+    window = await fill(client)
+    calls = [await waiting(window.enter(HOUR)) for _ in range(4)]
+    calls[cancelled].cancel()
+    if has_noticed or ms == 1000:
+        await asyncio.sleep(0)
+    now += ms / 1000
+    window.leave()
+    await asyncio.sleep(0)
+    assert {n for n, call in enumerate(calls) if call.done()} == {cancelled, next_one}
+    window.close()
+    await asyncio.gather(*calls, return_exceptions=True)
 
-    async def clean_up():
-        with contextlib.suppress(asyncio.CancelledError):
-            await asyncio.Event().wait()
-        return await client.once("pay", "a", effect)
 
-    cleanup = await waiting(clean_up())
-    calls = [await waiting(window.enter(HOUR)) for _ in range(101)]
+async def test_groups_keep_starting_while_a_call_is_cancelled_in_every_turn(client):
+    window = await fill(client)
+    calls = [await waiting(window.enter(HOUR)) for _ in range(300)]
+    calls[0].cancel()
     for _ in range(1000):
         window.leave()
-    for _ in range(2):  # The timer for the second group has then started its task.
+    for call in calls[1:30]:
+        call.cancel()
         await asyncio.sleep(0)
-    for task in [cleanup, *(asyncio.all_tasks() - others - {cleanup})]:
-        task.cancel()
-    await asyncio.gather(*calls, return_exceptions=True)
-    assert await cleanup == "done"
+    assert all(call.done() and call.result() for call in calls[30:])
+
+
+def test_a_call_from_a_finalizer_that_interrupts_the_window_does_not_block_it_forever(monkeypatch):
+    monkeypatch.setattr(sidecar, "_FIRST_TIMEOUT", 0.01)
+    with testing.client() as client:
+        window = run_blocking(fill(client))
+        with window._lock, pytest.raises(NotRun, match=NOT_SENT):
+            client.once("pay", "a", lambda: "done")
 
 
 @pytest.mark.parametrize("gets_slot", [False, True])

@@ -120,7 +120,7 @@ describe("the window", () => {
     const window = new BeginWindow(5000);
     for (let n = 0; n < 1000; n++) window.enter();
     const events: string[] = [];
-    const add = (name: string) => {
+    const add = (name: string, options = {}) => {
       const start = async () => {
         window.enter();
         events.push(`${name} sent after ${window.waitedMs}`);
@@ -129,7 +129,7 @@ describe("the window", () => {
         events.push(`${name} failed`);
         return error;
       };
-      window.wait({}, start, errorOf).catch(() => {});
+      window.wait(options, start, errorOf).catch(() => {});
     };
     return { window, events, add };
   }
@@ -144,6 +144,21 @@ describe("the window", () => {
       window.leave();
     }
     expect(events).toEqual(["a sent after 3999", "b failed", "e sent after 1000", "c sent after 1001"]);
+  });
+
+  it.each([
+    ["a", 999, "d"],
+    ["a", 1000, "b"],
+    ["b", 0, "a"],
+  ])("sends the newest first for a second if the oldest is aborted: %s, then %i ms", (aborted, ms, next) => {
+    const { window, events, add } = fullWindow();
+    const controller = new AbortController();
+    for (const name of ["a", "b", "c", "d"]) add(name, name === aborted ? { signal: controller.signal } : {});
+    controller.abort();
+    vi.advanceTimersByTime(ms);
+    window.leave(); // The aborted call has started too, so that it can fail.
+    window.leave();
+    expect(events).toEqual([`${aborted} sent after 0`, `${next} sent after ${ms}`]);
   });
 
   it("does not send a call whose timer is late", () => {

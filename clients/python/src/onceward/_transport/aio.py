@@ -31,7 +31,7 @@ class AioRuntime:
     async def sleep(self, seconds: float) -> None:
         await asyncio.sleep(seconds)
 
-    def latch(self) -> Latch:
+    def latch(self, seconds: float) -> Latch:
         return self._loop.create_future()
 
     async def perform(self, effect: Callable[..., Any], args: tuple[Any, ...]) -> Any:
@@ -95,6 +95,9 @@ class AioRuntime:
 
     def later(self, seconds: float, work: Callable[[], Work[None]]) -> Handle:
         return self._loop.call_later(seconds, lambda: self.start(work()))
+
+    def call_later(self, seconds: float, action: Callable[[], None]) -> Handle:
+        return self._loop.call_later(seconds, action)
 
     async def close(self) -> None:
         end = self._loop.time() + CLOSE_TIMEOUT

@@ -27,8 +27,8 @@ _NOT_SENT = "the sidecar or this process is stalled or overloaded, so the call w
 
 
 class BeginWindow:
-    """Calls wait in order until the oldest fails. The next ones would then be sent just before their timeout, so the
-    newest go first. The others still wait before they fail, which slows a worker pool down.
+    """Calls wait in order until the oldest fails or is cancelled. The next ones would then be sent just before their
+    timeout, so the newest go first. The others still wait before they fail, which slows a worker pool down.
 
     The garbage collector scans every object of every waiting call, and can take most of the CPU in an overload. So a
     waiting call has only a latch, and all share one timer, which fails them in the order of their arrival.
@@ -56,22 +56,20 @@ class BeginWindow:
             if not self.must_wait(is_nested):
                 self._unanswered += 1
                 return timeout
-            since, wait, latch = monotonic(), WAIT_SHARE * timeout, self._runtime.latch()
+            since, wait = monotonic(), WAIT_SHARE * timeout
+            latch = self._runtime.latch(wait)
             self._waiting[latch] = since + wait
             if len(self._waiting) == 1:
                 self._set_timer()
             elif len(self._waiting) > WAITING_MAX:
                 self._fail(next(iter(self._waiting)))
         try:
-            has_slot = await latch
+            await latch
         except BaseException:  # Such as a cancellation or KeyboardInterrupt.
-            with self._lock:
-                self._waiting.pop(latch, None)
-                self._set_timer()  # Cancelling all tasks may have cancelled the timer's too.
-            if latch.done() and not latch.cancelled() and latch.result():
+            if self._stop_waiting(latch, is_cancelled=True):
                 self.leave()
             raise
-        if has_slot:
+        if self._stop_waiting(latch):
             return timeout - min(monotonic() - since, wait)
         if self._is_closed:
             raise NotRun(Outcome.NO_ANSWER, reason="the client was closed, so the call was not sent")
@@ -91,19 +89,29 @@ class BeginWindow:
                 self._end(latch, has_slot=False)
             self._set_timer()  # Cancels it.
 
+    def _stop_waiting(self, latch: Latch, is_cancelled: bool = False) -> bool:
+        """Returns whether the call has a slot."""
+        with self._lock:
+            if latch in self._waiting:
+                if is_cancelled:
+                    latch.cancel()
+                self._fail(latch)
+        return not latch.cancelled() and latch.result()
+
     def _start_waiting(self) -> None:
         while self._waiting and self._unanswered < UNANSWERED_MAX and self._starts_left:
             now = monotonic()
             is_newest_first = now < self._newest_first_until
             latch = next(reversed(self._waiting) if is_newest_first else iter(self._waiting))
-            if now >= self._waiting[latch]:  # The timer is late.
+            if latch.cancelled() or now >= self._waiting[latch]:  # Its task or the timer has not run yet.
                 self._fail(latch)
-            elif self._end(latch, has_slot=True):
-                self._unanswered += 1
-                if is_newest_first:
-                    self._starts_left -= 1
-                    if not self._starts_left:
-                        self._set_timer()
+                continue
+            self._unanswered += 1
+            self._end(latch, has_slot=True)
+            if is_newest_first:
+                self._starts_left -= 1
+                if not self._starts_left:
+                    self._set_timer()
 
     def _set_timer(self) -> None:
         """Sets it for the next group if the starts are used up, and otherwise for the end of the oldest call's wait."""
@@ -111,9 +119,9 @@ class BeginWindow:
             self._timer.cancel()
         if self._waiting:
             seconds = next(iter(self._waiting.values())) - monotonic() if self._starts_left else 0
-            self._timer = self._runtime.later(seconds, self._on_timer)
+            self._timer = self._runtime.call_later(seconds, self._on_timer)
 
-    async def _on_timer(self) -> None:
+    def _on_timer(self) -> None:
         with self._lock:
             now = monotonic()
             while self._waiting and now >= self._waiting[oldest := next(iter(self._waiting))]:
@@ -124,13 +132,11 @@ class BeginWindow:
 
     def _fail(self, latch: Latch) -> None:
         if latch is next(iter(self._waiting)):
-            self._newest_first_until = max(monotonic(), self._waiting[latch]) + NEWEST_FIRST
+            wait_end = 0.0 if latch.cancelled() else self._waiting[latch]
+            self._newest_first_until = max(monotonic(), wait_end) + NEWEST_FIRST
         self._end(latch, has_slot=False)
 
-    def _end(self, latch: Latch, has_slot: bool) -> bool:
-        """Returns False if the call was already cancelled."""
+    def _end(self, latch: Latch, has_slot: bool) -> None:
         del self._waiting[latch]
-        if latch.done():
-            return False
-        latch.set_result(has_slot)
-        return True
+        if not latch.cancelled():
+            latch.set_result(has_slot)

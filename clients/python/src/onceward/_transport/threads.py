@@ -8,7 +8,7 @@ import itertools
 import threading
 import time
 from collections.abc import Awaitable, Callable, Generator
-from concurrent.futures import Future
+from concurrent.futures import Future, wait
 from contextlib import AbstractContextManager, nullcontext
 from typing import Any
 
@@ -28,8 +28,8 @@ class ThreadRuntime:
     async def sleep(self, seconds: float) -> None:
         time.sleep(seconds)  # noqa: ASYNC251  # Nothing else runs in this thread.
 
-    def latch(self) -> Latch:
-        return _Latch()
+    def latch(self, seconds: float) -> Latch:
+        return _Latch(seconds)
 
     async def perform(self, effect: Callable[..., Any], args: tuple[Any, ...]) -> Any:
         value = effect(*args)
@@ -86,7 +86,10 @@ class ThreadRuntime:
         run_blocking(work)
 
     def later(self, seconds: float, work: Callable[[], Work[None]]) -> Handle:
-        return self._timer.at(time.monotonic() + seconds, lambda: self.afterwards(work()))
+        return self.call_later(seconds, lambda: self.afterwards(work()))
+
+    def call_later(self, seconds: float, action: Callable[[], None]) -> Handle:
+        return self._timer.at(time.monotonic() + seconds, action)
 
     def _enter(self) -> None:
         with self._idle:
@@ -105,8 +108,12 @@ class ThreadRuntime:
 
 
 class _Latch(Future[bool]):
-    def __await__(self) -> Generator[None, None, bool]:
-        return _Done(self.result()).__await__()
+    def __init__(self, seconds: float) -> None:
+        super().__init__()
+        self._seconds = seconds
+
+    def __await__(self) -> Generator[None, None, object]:
+        return _Done(wait([self], self._seconds)).__await__()
 
 
 class _Done(Awaitable[T]):
@@ -162,10 +169,10 @@ class _Timer:
             while not self._closed:
                 while self._alarms and self._alarms[0][2].action is None:
                     heapq.heappop(self._alarms)
-                wait = self._alarms[0][0] - time.monotonic() if self._alarms else None
-                if wait is not None and wait <= 0:
+                left = self._alarms[0][0] - time.monotonic() if self._alarms else None
+                if left is not None and left <= 0:
                     return heapq.heappop(self._alarms)[2]
-                self._changed.wait(wait)
+                self._changed.wait(left)
             return None
 
     def close(self) -> None:

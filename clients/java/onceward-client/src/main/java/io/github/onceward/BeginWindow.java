@@ -12,9 +12,9 @@ import java.util.concurrent.locks.ReentrantLock;
 /**
  * Limits a client's unanswered Begins. See "Overload" in docs/calling.md.
  *
- * <p>Calls wait in order until the oldest fails. The next ones would then be sent just before their
- * timeout, so the newest go first. The others still wait before they fail, which slows a worker
- * pool down.
+ * <p>Calls wait in order until the oldest fails or is cancelled. The next ones would then be sent
+ * just before their timeout, so the newest go first. The others still wait before they fail, which
+ * slows a worker pool down.
  */
 final class BeginWindow {
   /** Further calls wait while this many Begins are unanswered. */
@@ -51,7 +51,8 @@ final class BeginWindow {
    */
   Duration enter(Caller caller, Duration timeout, boolean isNested) throws Caller.LeftException {
     long since = System.nanoTime();
-    Waiter waiter = join(timeout, isNested);
+    // A call that starts just before its caller's deadline would be cancelled in its effect.
+    Waiter waiter = join(caller.timeLeft(timeout), isNested);
     if (waiter == null) {
       return timeout;
     }
@@ -59,7 +60,7 @@ final class BeginWindow {
     try {
       caller.await(waiter.ended().copy().completeOnTimeout(false, waitNanos, TimeUnit.NANOSECONDS));
     } catch (Caller.LeftException e) {
-      locked(() -> end(waiter, false));
+      locked(() -> fail(waiter, 0));
       if (waiter.ended().join()) { // It got a slot at the same moment.
         leave();
       }
@@ -139,9 +140,12 @@ final class BeginWindow {
 
   /** Like {@link #end}, it requires the lock, and does nothing if the wait has already ended. */
   private void fail(Waiter waiter) {
+    fail(waiter, Math.max(0, waiter.until() - System.nanoTime()));
+  }
+
+  private void fail(Waiter waiter, long waitLeftNanos) {
     if (!waiting.isEmpty() && waiting.first() == waiter) {
-      long now = System.nanoTime();
-      newestFirstUntil = now + Math.max(0, waiter.until() - now) + NEWEST_FIRST.toNanos();
+      newestFirstUntil = System.nanoTime() + waitLeftNanos + NEWEST_FIRST.toNanos();
     }
     end(waiter, false);
   }

@@ -1,6 +1,7 @@
 package io.github.onceward;
 
 import io.grpc.Context;
+import io.grpc.Deadline;
 import java.time.Duration;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
@@ -36,6 +37,14 @@ final class Caller {
     if (context.isCancelled()) {
       throw contextEnded();
     }
+  }
+
+  /** The time until the deadline of the gRPC call that it serves, but at most {@code max}. */
+  Duration timeLeft(Duration max) {
+    Deadline deadline = context.getDeadline();
+    return deadline == null
+        ? max
+        : Duration.ofNanos(Math.min(max.toNanos(), deadline.timeRemaining(TimeUnit.NANOSECONDS)));
   }
 
   private LeftException contextEnded() {

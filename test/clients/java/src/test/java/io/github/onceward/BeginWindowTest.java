@@ -9,11 +9,17 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import io.github.onceward.BeginWindow.Waiter;
 import io.github.onceward.testing.InMemory;
+import io.grpc.Context;
+import io.grpc.Deadline;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executors;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -114,6 +120,39 @@ class BeginWindowTest {
     window.leave();
     assertNull(window.join(LONG, false));
     assertNotNull(window.join(LONG, false));
+  }
+
+  @Test
+  void theNewestGoFirstAfterTheOldestWasCancelled() {
+    Thread oldest = startWaitingCall();
+    Waiter older = window.join(LONG, false);
+    Waiter newest = window.join(LONG, false);
+    oldest.interrupt();
+    assertEquals(InterruptedException.class, failureOfCall().getCause().getClass());
+    window.leave();
+    assertEquals(true, newest.ended().getNow(null));
+    assertFalse(older.ended().isDone());
+  }
+
+  @Test
+  void aCallWaitsForAShareOfItsCallersDeadline() throws Exception {
+    // The clock stands still and the timer is busy, so the context does not end.
+    Deadline.Ticker stopped =
+        new Deadline.Ticker() {
+          @Override
+          public long nanoTime() {
+            return 0;
+          }
+        };
+    ScheduledExecutorService busy = Executors.newSingleThreadScheduledExecutor();
+    busy.submit(() -> new CountDownLatch(1).await(1, TimeUnit.HOURS));
+    Deadline deadline = Deadline.after(10, TimeUnit.MILLISECONDS, stopped);
+    try (Context.CancellableContext context = Context.current().withDeadline(deadline, busy)) {
+      Caller caller = context.call(Caller::new);
+      assertThrows(OncewardNotRunException.class, () -> window.enter(caller, LONG, false));
+    } finally {
+      busy.shutdownNow();
+    }
   }
 
   @Test
