@@ -17,9 +17,9 @@ const (
 	waitingMax = 50_000
 	// A call fails unsent after waitShare of its timeout, because a Begin that times out may hold its key.
 	waitShare = 4.0 / 5
-	// When the oldest call fails, the newest go first until newestFirst after its wait would have ended.
-	newestFirst = time.Second
-	retryAfter  = time.Second
+	// When the oldest call fails, the newest go first until this share of its timeout after its wait would have ended.
+	newestFirstShare = 1.0 / 5
+	retryAfter       = time.Second
 )
 
 var errOverloaded = status.Error(codes.ResourceExhausted,
@@ -39,7 +39,8 @@ type beginWindow struct {
 }
 
 type waiter struct {
-	until time.Time
+	until   time.Time
+	timeout time.Duration
 	// element is nil once the wait has ended.
 	element *list.Element
 	// ended gets nil with a slot, or the reason why the call is not sent.
@@ -88,7 +89,8 @@ func (w *beginWindow) join(timeout time.Duration, isNested bool) *waiter {
 		w.unanswered++
 		return nil
 	}
-	call := &waiter{until: time.Now().Add(time.Duration(waitShare * float64(timeout))), ended: make(chan error, 1)}
+	until := time.Now().Add(time.Duration(waitShare * float64(timeout)))
+	call := &waiter{until: until, timeout: timeout, ended: make(chan error, 1)}
 	call.element = w.waiting.PushBack(call)
 	if w.waiting.Len() > waitingMax {
 		w.fail(w.waiting.Front().Value.(*waiter))
@@ -132,7 +134,7 @@ func (w *beginWindow) fail(call *waiter) {
 
 func (w *beginWindow) noteFailure(call *waiter, waitLeft time.Duration) {
 	if call.element != nil && call.element == w.waiting.Front() {
-		w.newestFirstUntil = time.Now().Add(waitLeft + newestFirst)
+		w.newestFirstUntil = time.Now().Add(waitLeft + time.Duration(newestFirstShare*float64(call.timeout)))
 	}
 }
 

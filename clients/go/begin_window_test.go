@@ -54,7 +54,7 @@ func TestTheOldestOfTooManyWaitingCallsFails(t *testing.T) {
 	if window.waiting.Len() != 50_000 {
 		t.Fatal("waiting calls:", window.waiting.Len())
 	}
-	if window.newestFirstUntil.Before(calls[0].until.Add(newestFirst / 2)) {
+	if window.newestFirstUntil.Before(calls[0].until.Add(time.Second / 2)) {
 		t.Fatal("the backlog would go first again before its wait has ended")
 	}
 }
@@ -67,7 +67,7 @@ func TestTheNewestGoFirstAfterTheOldestWasCancelled(t *testing.T) {
 		if err := window.enter(ctx, false); !errors.Is(err, context.Canceled) {
 			t.Fatal(err)
 		}
-		if until := window.newestFirstUntil; until.IsZero() != (older > 0) || time.Until(until) > newestFirst {
+		if until := window.newestFirstUntil; until.IsZero() != (older > 0) || time.Until(until) > time.Second {
 			t.Fatalf("behind %d calls, the newest go first until %v", older, until)
 		}
 	}
@@ -88,6 +88,9 @@ func TestACallWaitsForAShareOfItsContextsDeadline(t *testing.T) {
 	soon := reportedDeadline{ctx, time.Now().Add(time.Millisecond)}
 	if err := window.enter(soon, false); !errors.Is(err, errOverloaded) {
 		t.Fatal(err)
+	}
+	if time.Until(window.newestFirstUntil) > time.Millisecond {
+		t.Fatal("the newest go first for longer than the failed call's timeout")
 	}
 }
 

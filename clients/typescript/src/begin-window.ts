@@ -10,8 +10,8 @@ const UNANSWERED_MAX = 1000;
 const WAITING_MAX = 50_000;
 /** A call fails unsent after this share of its timeout, because a Begin that times out may hold its key. */
 const WAIT_SHARE = 4 / 5;
-/** When the oldest call fails, the newest go first until this long after its wait would have ended. */
-const NEWEST_FIRST_MS = 1000;
+/** When the oldest call fails, the newest go first until this share of its timeout after its wait would have ended. */
+const NEWEST_FIRST_SHARE = 1 / 5;
 export const RETRY_AFTER_MS = 1000;
 
 /** One error for all calls, because a stack trace for each would add to the load. */
@@ -31,6 +31,7 @@ export function beginWindowOf(client: object): BeginWindow | undefined {
 interface Waiter {
   /** When the call fails unsent, by `performance.now`. */
   readonly until: number;
+  readonly timeoutMs: number;
   /** Leaves the queue, and starts the call unless there is an error. */
   end(error?: OncewardError): void;
   older: Waiter | undefined;
@@ -65,13 +66,14 @@ export class BeginWindow {
    * its Begin synchronously. The options must be valid, and the signal not yet aborted.
    */
   wait<T>(
-    { timeoutMs, signal }: CallOptions,
+    { timeoutMs: ownTimeoutMs, signal }: CallOptions,
     start: () => Promise<T>,
     errorOf: (error: OncewardError) => Error = (error) => error,
   ): Promise<T> {
     return new Promise((resolve, reject) => {
       const since = performance.now();
-      const waitMs = Math.floor(WAIT_SHARE * (timeoutMs || this.#timeoutMs));
+      const timeoutMs = ownTimeoutMs || this.#timeoutMs;
+      const waitMs = Math.floor(WAIT_SHARE * timeoutMs);
       const context = new AsyncResource("onceward.begin");
       const onAbort = () => {
         this.#noteFailure(waiter, performance.now());
@@ -87,7 +89,7 @@ export class BeginWindow {
         this.waitedMs = 0;
       };
       signal?.addEventListener("abort", onAbort);
-      const waiter: Waiter = { until: since + waitMs, end, older: this.#newest, newer: undefined };
+      const waiter: Waiter = { until: since + waitMs, timeoutMs, end, older: this.#newest, newer: undefined };
       const timer = setTimeout(this.#fail, waitMs, waiter);
       if (this.#newest === undefined) this.#oldest = waiter;
       else this.#newest.newer = waiter;
@@ -101,11 +103,12 @@ export class BeginWindow {
     this.#unanswered++;
   }
 
-  leave(): void {
+  /** The slot of an aborted Begin goes to the newest call, because the oldest may be the next one to be aborted. */
+  leave(wasAborted = false): void {
     this.#unanswered--;
     while (this.#oldest !== undefined && this.#newest !== undefined && this.#unanswered < UNANSWERED_MAX) {
       const now = performance.now();
-      const next = now < this.#newestFirstUntil ? this.#newest : this.#oldest;
+      const next = wasAborted || now < this.#newestFirstUntil ? this.#newest : this.#oldest;
       // After a long turn of the event loop, a response can be read before an expired timer fires.
       if (now < next.until) next.end();
       else this.#fail(next);
@@ -118,7 +121,7 @@ export class BeginWindow {
   };
 
   #noteFailure(waiter: Waiter, waitEnd: number): void {
-    if (waiter === this.#oldest) this.#newestFirstUntil = waitEnd + NEWEST_FIRST_MS;
+    if (waiter === this.#oldest) this.#newestFirstUntil = waitEnd + NEWEST_FIRST_SHARE * waiter.timeoutMs;
   }
 
   #remove(waiter: Waiter): void {

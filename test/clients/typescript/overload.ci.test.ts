@@ -98,6 +98,20 @@ describe("a client with 1,000 unanswered Begins", { timeout: 120_000 }, () => {
     expect(effect).not.toHaveBeenCalled();
   });
 
+  it("gives the slot of an aborted Begin to the newest call, and then keeps the order", async () => {
+    const { client, gate } = await stalledSidecar();
+    gate.open();
+    const window = Reflect.get(client, BEGIN_WINDOW) as BeginWindow;
+    for (let n = 1; n < 1000; n++) window.enter();
+    const controller = new AbortController();
+    const aborted = client.begin({ key: "aborted" }, { signal: controller.signal }).catch((error) => error.reason);
+    const started: string[] = [];
+    const calls = ["a", "b", "c"].map((key) => client.once("pay", key, () => started.push(key), { timeoutMs: 60_000 }));
+    controller.abort();
+    await Promise.all(calls);
+    expect([await aborted, started]).toEqual(["CLIENT_ABORTED", ["c", "a", "b"]]);
+  });
+
   it("sends Renew, Complete, Release and a nested Begin immediately", async () => {
     const { client, gate } = await stalledSidecar();
     gate.open();
@@ -159,6 +173,17 @@ describe("the window", () => {
     window.leave(); // The aborted call has started too, so that it can fail.
     window.leave();
     expect(events).toEqual([`${aborted} sent after 0`, `${next} sent after ${ms}`]);
+  });
+
+  it("sends the newest first for a fifth of the failed call's own timeout", () => {
+    const { window, events, add } = fullWindow();
+    add("a", { timeoutMs: 1000 });
+    for (const name of ["b", "c", "d"]) add(name);
+    for (const ms of [999, 1]) {
+      vi.advanceTimersByTime(ms);
+      window.leave();
+    }
+    expect(events).toEqual(["a failed", "d sent after 999", "b sent after 1000"]);
   });
 
   it("does not send a call whose timer is late", () => {

@@ -16,7 +16,10 @@ WAITING_MAX = 50_000
 WAIT_SHARE = 4 / 5
 """A call fails unsent after this share of its timeout, because a Begin that times out may hold its key."""
 NEWEST_FIRST = 1.0
-"""When the oldest call fails, the newest go first until this many seconds after its wait would have ended."""
+"""When the oldest call fails, the newest go first until this many seconds after its wait would have ended.
+
+It is a fifth of the timeout, which in Python is the same for all calls.
+"""
 STARTS_PER_TURN = 48
 """While the newest go first, waiting calls start in groups of this size, with a turn of the event loop in between.
 

@@ -26,13 +26,16 @@ final class BeginWindow {
   /** A call fails unsent after this share of its timeout: a Begin that times out may hold a key. */
   private static final double WAIT_SHARE = 4.0 / 5;
 
-  /** When the oldest fails, the newest go first until this long after its wait would have ended. */
-  private static final Duration NEWEST_FIRST = Duration.ofSeconds(1);
+  /**
+   * When the oldest call fails, the newest go first until this share of its timeout after its wait
+   * would have ended.
+   */
+  private static final double NEWEST_FIRST_SHARE = 1.0 / 5;
 
   private static final Duration RETRY_AFTER = Duration.ofSeconds(1);
 
   /** The future completes when the wait ends, with true if the call got a slot. */
-  record Waiter(long number, long until, CompletableFuture<Boolean> ended) {}
+  record Waiter(long number, long until, Duration timeout, CompletableFuture<Boolean> ended) {}
 
   private final ReentrantLock lock = new ReentrantLock();
   private final NavigableSet<Waiter> waiting =
@@ -90,7 +93,7 @@ final class BeginWindow {
         return null;
       }
       long until = System.nanoTime() + (long) (WAIT_SHARE * timeout.toNanos());
-      Waiter waiter = new Waiter(joined++, until, new CompletableFuture<>());
+      Waiter waiter = new Waiter(joined++, until, timeout, new CompletableFuture<>());
       waiting.add(waiter);
       if (waiting.size() > WAITING_MAX) {
         fail(waiting.first());
@@ -145,7 +148,8 @@ final class BeginWindow {
 
   private void fail(Waiter waiter, long waitLeftNanos) {
     if (!waiting.isEmpty() && waiting.first() == waiter) {
-      newestFirstUntil = System.nanoTime() + waitLeftNanos + NEWEST_FIRST.toNanos();
+      long nanos = waitLeftNanos + (long) (NEWEST_FIRST_SHARE * waiter.timeout().toNanos());
+      newestFirstUntil = System.nanoTime() + nanos;
     }
     end(waiter, false);
   }

@@ -61,21 +61,21 @@ class BeginWindowTest {
   }
 
   @Test
-  void theNewestGoFirstOnlyAfterTheOldestHasFailed() {
+  void theNewestGoFirstForAShareOfTheFailedCallsTimeout() {
     List<Waiter> calls =
         Stream.of(LONG, Duration.ZERO, LONG, LONG).map(time -> window.join(time, false)).toList();
     window.leave();
     window.leave();
+    // That share of no time has already passed.
     assertEquals(
-        Arrays.asList(true, false, null, true),
+        Arrays.asList(true, false, true, null),
         calls.stream().map(waiter -> waiter.ended().getNow(null)).toList());
   }
 
   @Test
-  void theOldestOfTooManyWaitingCallsFailsAndTheNewestGoFirstUntilAfterItsWait() throws Exception {
+  void theOldestOfTooManyWaitingCallsFailsAndTheNewestGoFirst() {
     List<Waiter> calls = Stream.generate(() -> window.join(LONG, false)).limit(50_001).toList();
     assertEquals(false, calls.get(0).ended().getNow(null));
-    Thread.sleep(1100);
     window.leave();
     assertEquals(true, calls.get(50_000).ended().getNow(null));
     assertFalse(calls.get(1).ended().isDone());
