@@ -4,7 +4,7 @@ import { useLayoutEffect, useState } from "preact/hooks";
 import { ApiError, call, fetchSettings, type Messages, secret, token } from "./lib/api.ts";
 import { sentence } from "./lib/format.ts";
 import { refreshAll, useQuery } from "./lib/query.ts";
-import { hrefWith, redirect, route } from "./lib/route.ts";
+import { route, setDefaultNamespace } from "./lib/route.ts";
 import { SessionContext, unfinishedIn } from "./lib/session.ts";
 import { useStore } from "./lib/store.ts";
 import { Logo, Shell } from "./shell.tsx";
@@ -21,7 +21,7 @@ export function App(): VNode {
   const namespaces = listed.data?.namespaces ?? [];
   const first = info.data && !listed.loading ? firstNamespace(namespaces, info.data) : undefined;
   useLayoutEffect(() => {
-    if (!params.ns && first) redirect(hrefWith({ ns: first }));
+    if (!params.ns && first) setDefaultNamespace(first);
   }, [params, first]);
 
   const error = info.error ?? settings.error;

@@ -52,8 +52,11 @@ export function navigate(url: string): void {
   location.hash = url;
 }
 
-/** Changes the URL without an entry in the browser's history. */
-export function redirect(url: string): void {
-  history.replaceState(null, "", url);
+/** Adds the namespace to a URL that has none, without an entry in the browser's history. */
+export function setDefaultNamespace(ns: string): void {
+  // The URL can be newer than `route`, because `hashchange` comes later.
+  route.set(readRoute());
+  if (route.get().params.ns) return;
+  history.replaceState(null, "", hrefWith({ ns }));
   route.set(readRoute());
 }

@@ -189,6 +189,22 @@ describe("the console", () => {
     await user.sees("There is no such record");
   });
 
+  it("keeps a link that is opened just before it has chosen the first namespace", async () => {
+    await addRecord("linked");
+    const user = await visit(lab.url);
+    await settled(user.page);
+    // This changes the URL without `hashchange`, as in the moment before the browser delivers that event.
+    await user.page.route("**/ListNamespaces", async (route) => {
+      await user.page.evaluate(`history.replaceState(null, "", ${JSON.stringify(recordUrl("linked"))})`);
+      await route.continue();
+    });
+    await user.page.goto(`${lab.url}?again`);
+    await user.page.locator("h1").waitFor();
+    await user.page.unrouteAll({ behavior: "wait" });
+    expect(user.page.url()).toBe(recordUrl("linked"));
+    await user.sees("The effect has not completed.");
+  });
+
   it("says what to do next when it is empty, the store is down or the sidecar is gone", async () => {
     const redis = await RedisServer.start();
     const empty = await startLab({ ONCEWARD_STORE: redis.url() }, { inbox: false });
