@@ -192,13 +192,13 @@ describe("the console", () => {
   it("keeps a link that is opened just before it has chosen the first namespace", async () => {
     await addRecord("linked");
     const user = await visit(lab.url);
-    await settled(user.page);
+    await user.page.goto("about:blank"); // so that no poll of the first page is intercepted
     // This changes the URL without `hashchange`, as in the moment before the browser delivers that event.
     await user.page.route("**/ListNamespaces", async (route) => {
       await user.page.evaluate(`history.replaceState(null, "", ${JSON.stringify(recordUrl("linked"))})`);
       await route.continue();
     });
-    await user.page.goto(`${lab.url}?again`);
+    await user.page.goto(lab.url);
     await user.page.locator("h1").waitFor();
     await user.page.unrouteAll({ behavior: "wait" });
     expect(user.page.url()).toBe(recordUrl("linked"));
