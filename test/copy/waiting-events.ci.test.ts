@@ -101,7 +101,8 @@ describe.each(KINDS)("a merge on %s", SLOW, (kind) => {
   it("holds the events of a backup until a discard is repeated, by the steps of a strict sidecar", async () => {
     const [from, to, file] = [await STORES[kind](), await STORES[kind](), backupFile()];
     const { delivered, config } = await openTarget(200);
-    await storeWithEvent(from);
+    // A backup of a running sidecar can catch an attempt, and discard skips that delivery until its lease expires.
+    await (await storeWithEvent(from)).stop();
     await copy(from, file);
     const strict = await sidecarOn(to, { ...ENV, ONCEWARD_STRICT: "true" }, config);
     await expect.poll(strict.readiness, POLL).toMatch(/--merge --pause.*accept-loss/);
@@ -113,7 +114,11 @@ describe.each(KINDS)("a merge on %s", SLOW, (kind) => {
     expect(await countReplays(strict, 1)).toBe(1);
     expect(await queueOf(strict)).toMatchObject({ paused: true, waiting: "1" });
     const discard = ["inbox", "discard", "orders", "--state", "waiting", "-n", "shop", "--reason", "forged"];
-    expect(await run(...discard)).toMatchObject({ code: 0 });
+    expect(await run(...discard)).toEqual({
+      code: 0,
+      stdout: "orders to audit: discarded 1 waiting delivery\n",
+      stderr: "",
+    });
     await follow(stdout, "inbox resume", strict.address);
     await enqueue(strict, "second");
     await expect.poll(() => delivered, POLL).toEqual(["second"]);
