@@ -8,6 +8,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.LongSupplier;
 
 /**
  * Limits a client's unanswered Begins. See "Overload" in docs/calling.md.
@@ -37,13 +38,19 @@ final class BeginWindow {
   /** The future completes when the wait ends, with true if the call got a slot. */
   record Waiter(long number, long until, Duration timeout, CompletableFuture<Boolean> ended) {}
 
+  private final LongSupplier nanoTime;
   private final ReentrantLock lock = new ReentrantLock();
   private final NavigableSet<Waiter> waiting =
       new TreeSet<>(Comparator.comparingLong(Waiter::number));
   private long joined;
   private int unanswered;
-  private long newestFirstUntil = System.nanoTime();
+  private long newestFirstUntil;
   private volatile boolean isClosed;
+
+  BeginWindow(LongSupplier nanoTime) {
+    this.nanoTime = nanoTime;
+    newestFirstUntil = nanoTime.getAsLong();
+  }
 
   /**
    * Takes a slot, which the caller must return with {@link #leave}. A nested call does not wait,
@@ -53,7 +60,7 @@ final class BeginWindow {
    * @throws OncewardNotRunException if the call is not to be sent
    */
   Duration enter(Caller caller, Duration timeout, boolean isNested) throws Caller.LeftException {
-    long since = System.nanoTime();
+    long since = nanoTime.getAsLong();
     // A call that starts just before its caller's deadline would be cancelled in its effect.
     Waiter waiter = join(caller.timeLeft(timeout), isNested);
     if (waiter == null) {
@@ -73,7 +80,7 @@ final class BeginWindow {
     }
     locked(() -> fail(waiter));
     if (waiter.ended().join()) {
-      return timeout.minusNanos(Math.min(System.nanoTime() - since, waitNanos));
+      return timeout.minusNanos(Math.min(nanoTime.getAsLong() - since, waitNanos));
     }
     if (isClosed) {
       throw new OncewardNotRunException(
@@ -92,7 +99,7 @@ final class BeginWindow {
         unanswered++;
         return null;
       }
-      long until = System.nanoTime() + (long) (WAIT_SHARE * timeout.toNanos());
+      long until = nanoTime.getAsLong() + (long) (WAIT_SHARE * timeout.toNanos());
       Waiter waiter = new Waiter(joined++, until, timeout, new CompletableFuture<>());
       waiting.add(waiter);
       if (waiting.size() > WAITING_MAX) {
@@ -109,7 +116,7 @@ final class BeginWindow {
         () -> {
           unanswered--;
           while (unanswered < UNANSWERED_MAX && !waiting.isEmpty()) {
-            long now = System.nanoTime();
+            long now = nanoTime.getAsLong();
             Waiter next = now - newestFirstUntil < 0 ? waiting.last() : waiting.first();
             if (now - next.until() < 0) {
               unanswered++;
@@ -143,13 +150,13 @@ final class BeginWindow {
 
   /** Like {@link #end}, it requires the lock, and does nothing if the wait has already ended. */
   private void fail(Waiter waiter) {
-    fail(waiter, Math.max(0, waiter.until() - System.nanoTime()));
+    fail(waiter, Math.max(0, waiter.until() - nanoTime.getAsLong()));
   }
 
   private void fail(Waiter waiter, long waitLeftNanos) {
     if (!waiting.isEmpty() && waiting.first() == waiter) {
       long nanos = waitLeftNanos + (long) (NEWEST_FIRST_SHARE * waiter.timeout().toNanos());
-      newestFirstUntil = System.nanoTime() + nanos;
+      newestFirstUntil = nanoTime.getAsLong() + nanos;
     }
     end(waiter, false);
   }

@@ -34,7 +34,7 @@ final class Calls {
   final Transport transport;
   final ScheduledExecutorService timer;
   final Backlog backlog;
-  final BeginWindow begins = new BeginWindow();
+  final BeginWindow begins = new BeginWindow(System::nanoTime);
   private final Set<CompletableFuture<?>> unfinished = ConcurrentHashMap.newKeySet();
   private final AtomicBoolean isClosed = new AtomicBoolean();
 

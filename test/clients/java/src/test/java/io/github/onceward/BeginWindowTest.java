@@ -20,6 +20,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -37,14 +38,19 @@ class BeginWindowTest {
 
   @BeforeEach
   void takeAllSlots() {
-    for (int slot = 0; slot < 1000; slot++) {
-      assertNull(window.join(LONG, false));
-    }
+    fill(window);
   }
 
   @AfterEach
   void close() {
     onceward.close();
+  }
+
+  private static BeginWindow fill(BeginWindow empty) {
+    for (int slot = 0; slot < 1000; slot++) {
+      assertNull(empty.join(LONG, false));
+    }
+    return empty;
   }
 
   private Thread startWaitingCall() {
@@ -61,24 +67,35 @@ class BeginWindowTest {
   }
 
   @Test
-  void theNewestGoFirstForAShareOfTheFailedCallsTimeout() {
-    List<Waiter> calls =
-        Stream.of(LONG, Duration.ZERO, LONG, LONG).map(time -> window.join(time, false)).toList();
-    window.leave();
-    window.leave();
-    // That share of no time has already passed.
+  void afterAWaitHasExpiredTheNewestGoFirstForAFifthOfItsTimeout() {
+    AtomicLong now = new AtomicLong();
+    BeginWindow full = fill(new BeginWindow(now::get));
+    Waiter oldest = full.join(Duration.ofNanos(500), false);
+    List<Waiter> calls = Stream.generate(() -> full.join(LONG, false)).limit(4).toList();
+    for (long nanos : List.of(400, 499, 500)) {
+      now.set(nanos);
+      full.leave();
+    }
+    assertEquals(false, oldest.ended().getNow(null));
     assertEquals(
-        Arrays.asList(true, false, true, null),
+        Arrays.asList(true, null, true, true),
         calls.stream().map(waiter -> waiter.ended().getNow(null)).toList());
   }
 
   @Test
-  void theOldestOfTooManyWaitingCallsFailsAndTheNewestGoFirst() {
-    List<Waiter> calls = Stream.generate(() -> window.join(LONG, false)).limit(50_001).toList();
-    assertEquals(false, calls.get(0).ended().getNow(null));
-    window.leave();
-    assertEquals(true, calls.get(50_000).ended().getNow(null));
-    assertFalse(calls.get(1).ended().isDone());
+  void theOldestOfTooManyWaitingCallsFailsAndTheNewestGoFirstUntilItsTimeout() {
+    AtomicLong now = new AtomicLong();
+    BeginWindow full = fill(new BeginWindow(now::get));
+    Waiter oldest = full.join(Duration.ofNanos(500), false);
+    List<Waiter> calls = Stream.generate(() -> full.join(LONG, false)).limit(50_000).toList();
+    assertEquals(false, oldest.ended().getNow(null));
+    now.set(499);
+    full.leave();
+    assertEquals(true, calls.get(49_999).ended().getNow(null));
+    assertFalse(calls.get(0).ended().isDone());
+    now.set(500);
+    full.leave();
+    assertEquals(true, calls.get(0).ended().getNow(null));
   }
 
   @Test
