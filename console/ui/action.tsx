@@ -82,7 +82,7 @@ export function ActionButton({ action, primary = false, reads = false, children 
 
 export function ActionHost(): VNode | null {
   const action = useStore(current);
-  return action ? <ActionDialog action={action} /> : null;
+  return action ? <ActionDialog key={action} action={action} /> : null;
 }
 
 type Phase =
@@ -98,7 +98,14 @@ function ActionDialog({ action }: { readonly action: Action }): VNode {
     dialog.current?.showModal();
     return () => stop.current.abort();
   }, []);
-  const close = () => dialog.current?.close();
+  // The `close` event comes with the next frame, when the operator may already have opened another action.
+  const close = () => {
+    if (current.get() !== action) return;
+    dialog.current?.close();
+    current.set(undefined);
+    // The button that opened the dialog may be gone.
+    if (!document.activeElement?.closest("main")) document.querySelector("main")?.focus();
+  };
   const start = async (run: Run, context: Pick<RunContext, "values" | "audit">) => {
     setPhase({ is: "running" });
     stop.current = new AbortController();
@@ -114,17 +121,12 @@ function ActionDialog({ action }: { readonly action: Action }): VNode {
     refreshAll();
   };
   const onCancel = (event: Event) => {
-    if (phase.is !== "running") return;
     event.preventDefault();
-    stop.current.abort();
-  };
-  const onClose = () => {
-    current.set(undefined);
-    // The button that opened the dialog may be gone.
-    if (!document.activeElement?.closest("main")) document.querySelector("main")?.focus();
+    if (phase.is === "running") stop.current.abort();
+    else close();
   };
   return (
-    <dialog ref={dialog} aria-labelledby="action-title" onCancel={onCancel} onClose={onClose}>
+    <dialog ref={dialog} aria-labelledby="action-title" onCancel={onCancel} onClose={close}>
       <h2 id="action-title">{action.title}</h2>
       <Facts of={action.subject} />
       <div hidden={phase.is !== "asking"}>

@@ -205,6 +205,27 @@ describe("the console", () => {
     await user.sees("The effect has not completed.");
   });
 
+  it.for([
+    ["Cancel", 'button("Cancel").click()'],
+    ["Escape", "dialog.requestClose()"],
+  ] as const)("keeps an action that is opened just after %s has closed another", async ([key, close]) => {
+    await addRecord(key);
+    const user = await visit(recordUrl(key));
+    await user.press("Mark failed…");
+    await user.dialog.waitFor();
+    // The browser delivers `close` with its next frame, which is after the second click.
+    await user.page.evaluate(`(async () => {
+      const dialog = document.querySelector("dialog");
+      const button = (name) => [...document.querySelectorAll("button")].find((one) => one.textContent === name);
+      const closed = new Promise((resolve) => dialog.addEventListener("close", resolve));
+      ${close};
+      button("Forget…").click();
+      await closed;
+    })()`);
+    await user.confirm("Forget", "a test order");
+    await user.close("forgotten");
+  });
+
   it("says what to do next when it is empty, the store is down or the sidecar is gone", async () => {
     const redis = await RedisServer.start();
     const empty = await startLab({ ONCEWARD_STORE: redis.url() }, { inbox: false });
