@@ -10,6 +10,7 @@ import { isDeepStrictEqual } from "node:util";
 import { saveBackup } from "../test/contract/backup.ts";
 import { type Build, buildIn } from "../test/contract/builds.ts";
 import { PLACES, type PlaceName } from "../test/contract/places.ts";
+import { storePortal } from "../test/contract/portal.ts";
 import { promises } from "../test/contract/promises.ts";
 import { addressOf, describeShop, storeShop } from "../test/contract/shop.ts";
 import { FROM_US, storeAll } from "../test/contract/stored.ts";
@@ -44,6 +45,7 @@ async function writeStore(build: Build, name: PlaceName, folder: string) {
     const writing = await place.serve(build, FROM_US);
     await storeShop(writing);
     await storeSupport(writing);
+    await storePortal(writing);
     const stored = await storeAll(writing);
     await writing.stop();
     await place.compact?.(build, stored.nowUs, addressOf("compact"));

@@ -36,7 +36,7 @@ export function eventOf(source: string, id: string) {
   return { stream, sequence, body: JSON.stringify({ id, stream, sequence, padding }) };
 }
 
-function settingsFile(port: number): object {
+function settingsFile(port: number, more: object): object {
   const retries = { max_attempts: 2, backoff_base: "1h", backoff_cap: "1h" };
   const order = { order: "next", stream: "json:/stream", sequence: "json:/sequence" };
   return {
@@ -51,6 +51,7 @@ function settingsFile(port: number): object {
       billing: { url: `http://127.0.0.1:${port}/${TOPIC}`, secrets: "env:BILLING", ...retries },
       [REFUNDS.target]: { url: `http://127.0.0.1:${port}/${REFUNDS.source}`, secrets: "env:BILLING" },
     },
+    ...more,
   };
 }
 
@@ -63,6 +64,8 @@ interface Received {
 
 export interface Shop {
   readonly call: Onceward["call"];
+  /** The URL of the sidecar's HTTP proxy. */
+  readonly proxy: string;
   /** Sends an event to a source, and fails unless it is acknowledged. */
   send(source: string, id: string): Promise<void>;
   /** Starts delivering. The targets reject the events with these ids. */
@@ -86,8 +89,15 @@ async function modulesOf({ from }: Serving) {
   };
 }
 
-/** Runs `work` with a sidecar that has the shop's settings and the store's clock, so that no recording expires. */
-export async function withShop<Result>(serving: Serving, work: (shop: Shop) => Promise<Result>): Promise<Result> {
+/**
+ * Runs `work` with a sidecar that has the store's clock, so that no recording expires. It has the shop's settings,
+ * except for those that `settings` replaces.
+ */
+export async function withShop<Result>(
+  serving: Serving,
+  work: (shop: Shop) => Promise<Result>,
+  settings: object = {},
+): Promise<Result> {
   const build = await modulesOf(serving);
   await using closing = new AsyncDisposableStack();
   const realClock = { ...build.systemClock };
@@ -116,11 +126,11 @@ export async function withShop<Result>(serving: Serving, work: (shop: Shop) => P
     STRIPE: SENDER_SECRETS.stripe,
     BILLING: SENDER_SECRETS.standard,
   };
-  writeFileSync(environment.ONCEWARD_CONFIG, JSON.stringify(settingsFile(port)));
-  const { settings } = await build.readSettings(environment);
+  writeFileSync(environment.ONCEWARD_CONFIG, JSON.stringify(settingsFile(port, settings)));
+  const { settings: read } = await build.readSettings(environment);
   const [{ store }, logger, stopping] = [serving, build.silentLogger, new AbortController()];
-  const leases = await build.openLeases(settings, { store, logger });
-  const deps = build.compose(settings, { store, leases, logger, stopping: stopping.signal });
+  const leases = await build.openLeases(read, { store, logger });
+  const deps = build.compose(read, { store, leases, logger, stopping: stopping.signal });
   const [server, guard] = [await build.startGrpcServer(deps, "127.0.0.1:0"), await build.startGuardServer(deps)];
   const running: Pick<typeof guard, "stop">[] = [server, guard];
   const client = build.openOnceward({ address: server.address, timeoutMs: 60 * SECOND });
@@ -134,6 +144,7 @@ export async function withShop<Result>(serving: Serving, work: (shop: Shop) => P
 
   return await work({
     call: client.call,
+    proxy: `http://${guard.address}`,
     received,
     async send(source, id) {
       const event = eventOf(source, id);

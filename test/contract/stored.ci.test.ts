@@ -6,6 +6,8 @@ import { hasTool } from "../support/tools.ts";
 import { restoreBackup } from "./backup.ts";
 import { buildIn } from "./builds.ts";
 import { PLACES, type Place, type PlaceName } from "./places.ts";
+import { portalCases } from "./portal.cases.ts";
+import { storePortal } from "./portal.ts";
 import { RELEASES } from "./releases.ts";
 import { shopCases } from "./shop.cases.ts";
 import { describeShop, storeShop } from "./shop.ts";
@@ -34,11 +36,13 @@ for (const release of RELEASES) {
   // The releases before format 2 also had no Cluster, inbox, audit log or backup.
   const isEarly = format === 1;
   const hasSupport = !version.startsWith("0.1.");
+  const hasPortal = hasSupport && !version.startsWith("0.2.");
   const byStore = isEarly ? {} : JSON.parse(readFileSync(join(folder, "by-store.json"), "utf8"));
   const recordedOn = (isEarly ? ["embedded", "redis"] : Object.keys(byStore)) as PlaceName[];
   const moreCases: typeof shopCases = (on, writtenBy) => {
     if (!isEarly) shopCases(on, writtenBy);
     if (hasSupport) supportCases(on);
+    if (hasPortal) portalCases(on);
   };
 
   describe.each(recordedOn.filter((name) => name !== "postgres" || hasTool("postgres")))("the %s store", (name) => {
@@ -64,6 +68,7 @@ for (const release of RELEASES) {
         const writing = await place.serve(today, FROM_US, format);
         if (!isEarly) await storeShop(writing);
         if (hasSupport) await storeSupport(writing);
+        if (hasPortal) await storePortal(writing);
         const written = { ...(await storeAll(writing)), ...(isEarly ? {} : { shop: await describeShop(writing) }) };
         await writing.stop();
         return { ...written, serving: await place.serve(await buildIn(tree?.path ?? ""), written.nowUs) };
