@@ -17,25 +17,16 @@ export interface UpstreamFailure {
   readonly error: NodeJS.ErrnoException;
 }
 
-/** Errors that mean that no connection was established. */
-const NEVER_SENT: ReadonlySet<string> = new Set([
-  "ECONNREFUSED",
-  "ENOENT",
-  "EACCES",
-  "ENOTFOUND",
-  "EAI_AGAIN",
-  "EHOSTUNREACH",
-  "ENETUNREACH",
-  "EADDRNOTAVAIL",
-]);
-
-/** System calls that run before anything is sent. A connect timeout is recognized this way. */
+/**
+ * System calls that run before anything is sent. An error's code proves nothing, because an established connection can
+ * also fail with `EHOSTUNREACH` or `ECONNREFUSED`.
+ */
 const BEFORE_SENDING: ReadonlySet<string | undefined> = new Set(["connect", "getaddrinfo"]);
 
 /** False if the request certainly was not sent. If several addresses were tried, that must hold for each. */
 export function wasSent(error: NodeJS.ErrnoException): boolean {
   const tries: readonly NodeJS.ErrnoException[] = error instanceof AggregateError ? error.errors : [error];
-  return !tries.every(({ code = "", syscall }) => NEVER_SENT.has(code) || BEFORE_SENDING.has(syscall));
+  return !tries.every(({ syscall }) => BEFORE_SENDING.has(syscall));
 }
 
 /**
