@@ -7,7 +7,7 @@ import { partsOf } from "./result.ts";
 import { type CallRpc, type RpcRequest, type RpcResponse, splitOptions } from "./rpc.ts";
 
 export interface GroupOptions extends CallOptions {
-  /** Default: `default`. */
+  /** Default: the client's namespace. */
   readonly namespace?: string | undefined;
   /** Only records in one of these states. Default: all four. */
   readonly states?: readonly ("inProgress" | "unknown" | "retryable" | "deadLettered")[] | undefined;

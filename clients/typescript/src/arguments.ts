@@ -2,7 +2,7 @@
 
 /** Identifies a record. Every part counts: the same key with another operation or stream is a different record. */
 export interface Address {
-  /** The team, service or tenant that the key belongs to. Default: `default`. */
+  /** The team, service or tenant that the key belongs to. Default: the client's namespace. */
   readonly namespace?: string | undefined;
   /** The kind of effect, such as `charge`. Default: none. */
   readonly operation?: string | undefined;

@@ -202,15 +202,17 @@ export function encodeRelease(
   messages.writeReleaseRequest(writer, { address: addressOf(checks, address), fencingToken });
 }
 
+export function checkNamespace(checks: Checks, field: string, value: unknown): string | undefined {
+  const namespace = checks.text(field, value, 0, 63);
+  if (namespace && !NAMESPACE.test(namespace)) checks.refuse(field, `must match ${NAMESPACE.source}`);
+  return namespace;
+}
+
 function addressOf(checks: Checks, address: Address): messages.RecordAddress | null {
   if (!checks.members("address", address, ADDRESS_MEMBERS)) return null;
   const { namespace, operation, stream, key } = address;
-  const space = checks.text("address.namespace", namespace, 0, 63);
-  if (space !== undefined && space !== "" && !NAMESPACE.test(space)) {
-    checks.refuse("address.namespace", `must match ${NAMESPACE.source}`);
-  }
   return {
-    namespace: space,
+    namespace: checkNamespace(checks, "address.namespace", namespace),
     operation: checks.text("address.operation", operation, 0, 128),
     stream: checks.text("address.stream", stream, 0, 256),
     key: checks.text("address.key", key, 1, 512),

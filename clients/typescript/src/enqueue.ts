@@ -7,7 +7,7 @@ import { droppedPath, stringify } from "./once-json.ts";
 import { type CallRpc, splitOptions } from "./rpc.ts";
 
 export interface EnqueueOptions extends CallOptions {
-  /** The topic's namespace. Defaults to `default`. */
+  /** The topic's namespace. Default: the client's namespace. */
   readonly namespace?: string | undefined;
   /** The `Content-Type` that targets receive. The default depends on the body. */
   readonly contentType?: string | undefined;

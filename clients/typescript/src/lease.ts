@@ -5,7 +5,7 @@ import type { CallRpc, RpcResponse } from "./rpc.ts";
 
 /** What a lease protects, such as a job, an account or a file. */
 export interface Resource {
-  /** Default: `default`. */
+  /** Default: the client's namespace. */
   readonly namespace?: string | undefined;
   readonly resource: string;
 }

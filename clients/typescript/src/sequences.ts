@@ -5,7 +5,7 @@ import { type CallRpc, type RpcRequest, type RpcResponse, splitOptions } from ".
 
 /** Identifies a stream, as in the address of an ordered effect. */
 export interface StreamName {
-  /** Default: `default`. */
+  /** Default: the client's namespace. */
   readonly namespace?: string | undefined;
   readonly stream: string;
 }

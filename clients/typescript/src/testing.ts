@@ -17,10 +17,10 @@ export { SCHEMA } from "./sql/effect-row.ts";
 const resets = shared("testingResets", () => ({ count: 0 }));
 
 /**
- * Opens a client with its own empty records, in memory. The options are ignored. Ordering, leases, sequences, `enqueue`
- * and administration need a sidecar, and are rejected.
+ * Opens a client with its own empty records, in memory. Only the option `namespace` applies. Ordering, leases,
+ * sequences, `enqueue` and administration need a sidecar, and are rejected.
  */
-export function openOnceward(_options?: OpenOptions): Onceward {
+export function openOnceward(options?: OpenOptions): Onceward {
   let current = { records: new Map() as Records, resets: resets.count };
   const records = () => {
     if (current.resets !== resets.count) current = { records: new Map(), resets: resets.count };
@@ -29,6 +29,7 @@ export function openOnceward(_options?: OpenOptions): Onceward {
   const client = clientOver(
     memoryCalls(records),
     (rpc) => Promise.reject(needsSidecar(rpc)),
+    options?.namespace,
     () => {},
   );
   return Object.assign(client, { health: async () => "serving" as const });
