@@ -12,6 +12,8 @@ const sessionTimeout = Number(SESSION_MS);
 const consumer = new Consumer({ ...kafka, groupId: TOPIC, sessionTimeout, heartbeatInterval: sessionTimeout / 4 });
 const producer = new Producer({ ...kafka, acks: -1 });
 const database = new pg.Pool({ connectionString: DATABASE_URL });
+database.on("error", console.error); // Without a listener, a PostgreSQL restart ends the process.
+const stopping = new AbortController();
 let traceparent: string | undefined; // Of the current message: they are processed one at a time.
 const onceward = openOnceward({ traceparent: () => traceparent });
 
@@ -40,9 +42,10 @@ async function keyOf({ topic, partition, offset, timestamp }: Message, headers: 
 async function handle(message: Message, key: string): Promise<string | undefined> {
   if (!isValid(key)) return "BAD_MESSAGE: the key must have 1 to 512 bytes";
   const effect = (attempt: OnceAttempt) => apply(message, attempt);
-  const call = { ...options, fingerprint: message.value ?? "" };
+  const call = { ...options, fingerprint: message.value ?? "", signal: stopping.signal };
   const { action, outcome, error } = await onceward.handle(operation, key, effect, call);
   // Never continue after "later": the next commit would cover this message too.
+  if (action === "later" && stopping.signal.aborted) process.exit();
   if (action === "later" || outcome === "refused") throw error;
   return action === "dead" || outcome === "failed" ? `${outcome.toUpperCase()}: ${error}`.slice(0, 1000) : undefined;
 }
@@ -77,6 +80,7 @@ const warn = (error: unknown) => console.warn(`could not commit: ${error}`);
 const from = { mode: "committed", fallbackMode: "earliest" } as const;
 const stream = await consumer.consume({ topics: [TOPIC], autocommit: false, ...from });
 let isBusy = false;
+process.on("SIGTERM", () => (isBusy ? stopping.abort() : process.exit())); // Finishes the running effect first.
 
 // When idle, commit the position: the marker that ends a producer's transaction would leave a lag of 1.
 setInterval(async () => {
@@ -100,5 +104,6 @@ for await (const message of stream) {
   if (reason !== undefined) await deadLetter(message, headers, key, reason);
   await checkTopic(true);
   await Promise.resolve(message.commit()).catch(warn);
+  if (stopping.signal.aborted) process.exit();
   isBusy = false;
 }

@@ -12,6 +12,8 @@ const operation = `/${QUEUE}`;
 const current = new AsyncLocalStorage<Message | null>();
 const onceward = openOnceward({ traceparent: () => current.getStore()?.properties.headers?.traceparent?.toString() });
 const database = new pg.Pool({ connectionString: DATABASE_URL, max: 16 }); // This limits the running effects.
+database.on("error", console.error); // Without a listener, a PostgreSQL restart ends the process.
+const stopping = new AbortController();
 const channel = await (await amqp.connect(AMQP_URL)).createChannel();
 // A memory alarm blocks a connection that publishes, and would block its acknowledgements too.
 const publisher = await (await amqp.connect(AMQP_URL)).createConfirmChannel();
@@ -78,8 +80,9 @@ async function receive(message: Message | null): Promise<void> {
     return channel.ack(message);
   }
   const effect = (attempt: OnceAttempt) => apply(message, attempt);
-  const call = { ...options, fingerprint: message.content };
+  const call = { ...options, fingerprint: message.content, signal: stopping.signal };
   const { action, outcome, error } = await onceward.handle(operation, key, effect, call);
+  if (action === "later" && stopping.signal.aborted) return;
   if (outcome === "refused") return stop(error); // An option is wrong; the message is not.
   const reason = `${outcome.replace(/[A-Z]/g, "_$&").toUpperCase()}: ${error}`;
   // Never requeue: that counts towards the delivery limit. A copy starts again at zero.
@@ -99,4 +102,14 @@ await publisher.checkQueue(DEAD_LETTERS);
 publisher.on("return", ({ fields }) => stop(`the queue ${fields.routingKey} does not exist`));
 for (const each of [channel, publisher]) each.on("close", () => stop("a channel was closed"));
 await channel.prefetch(1000); // Messages that wait for a retry count towards this, and must not block the others.
-await channel.consume(QUEUE, (message) => void current.run(message, receive, message).catch(stop));
+const running = new Set<Promise<void>>();
+await channel.consume(QUEUE, (message) => {
+  const received = current.run(message, receive, message).catch(stop);
+  running.add(received);
+  void received.then(() => running.delete(received));
+});
+process.on("SIGTERM", async () => {
+  stopping.abort(); // Ends the retries, but not a running effect.
+  await Promise.all(running);
+  process.exit();
+});
