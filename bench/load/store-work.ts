@@ -40,6 +40,7 @@ export function beginCommand(digest: Uint8Array, retention: Retention = RETENTIO
     retentionMs: durationMs(0),
     lapsePolicy: "take_over",
     maxAttempts: 0,
+    retryWindowMs: durationMs(0),
     ordering: undefined,
     traceparent: "",
     retention,

@@ -17,6 +17,7 @@ export interface BeginOptions extends AddressOptions {
   readonly wait?: DurationMs;
   readonly retention?: DurationMs;
   readonly maxAttempts?: number;
+  readonly retryWindow?: DurationMs;
   readonly sequence?: string;
   readonly mode: keyof typeof MODES;
   readonly epoch?: string;
@@ -88,6 +89,11 @@ export function withBegin(command: Command, { leaseMsMin = LEASE_MS_MIN } = {}):
       "dead-letter the record after this many attempts",
       parseWith(integer({ min: 0, max: ATTEMPTS_MAX })),
     )
+    .option(
+      "--retry-window <duration>",
+      "dead-letter the record instead of retrying once it is older than this",
+      parseWith(duration({ min: 0, max: RETENTION_MS_MAX })),
+    )
     .addOption(
       new Option("--payload <text>", "request payload, used to detect reuse of the key").conflicts([
         "payloadFile",
@@ -112,6 +118,7 @@ export async function beginRequest(
     waitMs: options.wait ?? 0,
     retentionMs: options.retention ?? 0,
     maxAttempts: options.maxAttempts ?? 0,
+    retryWindowMs: options.retryWindow ?? 0,
     ordering: orderingOf(options),
   };
 }

@@ -49,6 +49,12 @@ export const POLICIES = {
     "24h",
     "Maximum total lease duration of an attempt, including renewals.",
   ),
+  lapse_policy: setting(
+    oneOf(["take_over", "hold"]),
+    "take_over",
+    "What follows a crash if Begin sets no `lapse_policy`, as a generated stub may not: `take_over` runs the effect " +
+      "again, and `hold` returns UNRESOLVED. `hold` also disables `fail_open` for these Begins.",
+  ),
   retention: setting(
     duration({ min: RETENTION_MS_MIN, max: RETENTION_MS_MAX }),
     "24h",

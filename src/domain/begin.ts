@@ -44,6 +44,8 @@ export interface BeginCommand {
   readonly lapsePolicy: LapsePolicy;
   /** Maximum number of attempts before the record is dead-lettered; 0 for no limit. */
   readonly maxAttempts: number;
+  /** How long after the record's creation a further attempt may start, ms; 0 for no limit. */
+  readonly retryWindowMs: DurationMs;
   readonly traceparent: string;
   /**
    * The sequence number and ordering rules of this Begin, which require an address with a stream. If undefined, the
@@ -98,7 +100,7 @@ export function decideBegin(
     case "dead_lettered":
       return duplicate({ kind: "unresolved", record, now });
     case "retryable":
-      if (outOfAttempts(record, command)) return deadLetter(record, begin);
+      if (outOfAttempts(record, command) || outOfTime(record, begin)) return deadLetter(record, begin);
       if (now < record.retryAt) return duplicate({ kind: "backing_off", record, now });
       return startIfInOrder(record, begin);
     default:
@@ -131,14 +133,19 @@ function beginAfterLapse(record: RunningRecord, begin: BeginInput): Decision<Beg
   if (record.lapsePolicy === "hold" || begin.command.lapsePolicy === "hold") {
     return duplicate({ kind: "unresolved", record, now: begin.now });
   }
-  return startIfInOrder(record, begin);
+  return outOfTime(record, begin) ? deadLetter(record, begin) : startIfInOrder(record, begin);
 }
 
 function outOfAttempts(record: UnfinishedRecord, command: BeginCommand): boolean {
   return command.maxAttempts > 0 && record.attempts >= command.maxAttempts;
 }
 
-/** Ends a record that has used all its attempts, and commits or frees its sequence number. */
+/** `attempts` is 0 if every attempt was released or an operator has allowed a retry, so one attempt may then start. */
+function outOfTime(record: UnfinishedRecord, { command: { retryWindowMs }, now }: BeginInput): boolean {
+  return retryWindowMs > 0 && record.attempts > 0 && now - record.createdAt > retryWindowMs;
+}
+
+/** Ends a record that has run out of attempts or time, and commits or frees its sequence number. */
 function deadLetter(
   record: RunningRecord | RetryableRecord,
   { command, context, now }: BeginInput,

@@ -51,21 +51,20 @@ export function hashedFingerprint({ algorithm, digest }: Fingerprint): Fingerpri
 
 /**
  * All fingerprints that a payload may be stored under. The first one, made with the newest secret, is the one to store.
- * Those made with older secrets follow. The plain digest comes last, so that records that were written before any
- * secret was configured still match.
+ * Those made with older secrets follow, and then the plain digest, so that records that were written before any secret
+ * was configured still match. The same digests follow under the other kind's algorithms, because a stub sends as `json`
+ * what a client library sends as a canonical `payload`.
  */
 export function fingerprintsOf(input: FingerprintInput, secrets: readonly FingerprintSecret[]): Fingerprint[] {
   if (input.kind === "digest") return [{ algorithm: input.algorithm, digest: input.digest }];
-  const plain = input.kind === "json" ? "jcs-sha256" : "sha256";
-  const keyed = input.kind === "json" ? "jcs-hmac-sha256" : "hmac-sha256";
   const bytes = input.kind === "json" ? input.canonical : input.payload;
-  return [
-    ...secrets.map(({ id, secret }) => ({
-      algorithm: `${keyed}:${id}`,
-      digest: createHmac("sha256", secret).update(bytes).digest(),
-    })),
-    { algorithm: plain, digest: sha256(bytes) },
-  ];
+  const digests = secrets.map(({ id, secret }) => ({
+    algorithm: `hmac-sha256:${id}`,
+    digest: createHmac("sha256", secret).update(bytes).digest(),
+  }));
+  const ofPayload: Fingerprint[] = [...digests, { algorithm: "sha256", digest: sha256(bytes) }];
+  const ofJson = ofPayload.map(({ algorithm, digest }) => ({ algorithm: `jcs-${algorithm}`, digest }));
+  return input.kind === "json" ? ofJson.concat(ofPayload) : ofPayload.concat(ofJson);
 }
 
 /**

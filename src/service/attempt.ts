@@ -97,6 +97,7 @@ export async function beginAttempt(deps: ServiceDeps, wanted: AttemptRequest, ca
     waitMs: "0",
     retentionMs: "0",
     maxAttempts: queued?.maxAttempts ?? 0,
+    retryWindowMs: "0",
   };
   const begin = { request, caller, oldAddress, isQueued: queued !== undefined, progress: { mayBeStored: false } };
   // The Begin is rejected for overload before it reaches the store, so there is nothing to retry or release.

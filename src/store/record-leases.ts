@@ -233,6 +233,7 @@ function toBeginCommand({ leaseId, owner, ttlMs }: AcquireCommand): BeginCommand
     retentionMs: durationMs(0),
     lapsePolicy: "take_over",
     maxAttempts: 0,
+    retryWindowMs: durationMs(0),
     traceparent: "",
     ordering: undefined,
     retention: RETENTION,

@@ -71,6 +71,7 @@ const BEGIN: Readonly<Record<string, readonly Way[]>> = {
     ...given(["with a lapsed lease"], begin({ lapsePolicy: "hold" })),
     ...given(["with a lapsed lease"], begin(), { lapsePolicy: "hold" }),
   ],
+  "begin-out-of-time": given(["with a lapsed lease"], begin({ retryWindowMs: 1 })),
   "begin-lapsed": given(["with a lapsed lease"], begin()),
   "begin-backing-off": given(["backing off"], begin()),
   "begin-again": given(["released", "resolved to be retried"], begin(FIRST_REQUEST), FIRST_REQUEST),

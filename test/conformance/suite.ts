@@ -27,7 +27,9 @@ import { orderingRowCases } from "./ordering-rows.cases.ts";
 import { raceCases } from "./race.cases.ts";
 import { resolveCases } from "./resolve.cases.ts";
 import { retentionCases } from "./retention.cases.ts";
+import { retryWindowCases } from "./retry-window.cases.ts";
 import { sequenceCases } from "./sequence.cases.ts";
+import { stubCases } from "./stub.cases.ts";
 import { tombstoneCases } from "./tombstone.cases.ts";
 import { watchCases } from "./watch.cases.ts";
 
@@ -53,6 +55,8 @@ export function conformance(name: string, open: OpenHarness): void {
     orderingRowCases(on);
     beginCases(on);
     lapseCases(on);
+    retryWindowCases(on);
+    stubCases(on);
     endLeaseCases(on);
     completeCases(on);
     lackingCases(on);

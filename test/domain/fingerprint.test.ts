@@ -45,23 +45,38 @@ describe("the fingerprints of a payload", () => {
   it("are its plain SHA-256 without secrets", () => {
     // This is the vector "abc" of FIPS 180-2.
     const digest = Buffer.from("ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad", "hex");
-    expect(fingerprintsOf(payload("abc"), [])).toEqual([{ algorithm: "sha256", digest }]);
+    expect(fingerprintsOf(payload("abc"), [])).toEqual([
+      { algorithm: "sha256", digest },
+      { algorithm: "jcs-sha256", digest },
+    ]);
   });
 
   it("are the SHA-256 of the canonical form for JSON", () => {
     const [canonical] = fingerprintsOf(payload('{"a":1,"b":2}'), []);
-    expect(fingerprintsOf(json('{ "b": 2, "a": 1 }'), [])).toEqual([{ ...canonical, algorithm: "jcs-sha256" }]);
+    expect(fingerprintsOf(json('{ "b": 2, "a": 1 }'), [])).toEqual([
+      { ...canonical, algorithm: "jcs-sha256" },
+      canonical,
+    ]);
   });
 
-  it("are HMACs under every secret, the first first, and the plain one at last", () => {
+  it("are HMACs under every secret, newest first, then the plain digest, then the same as the other kind", () => {
     const given = fingerprintsOf(payload("what do ya want for nothing?"), [now, old]);
-    expect(given.map(({ algorithm }) => algorithm)).toEqual(["hmac-sha256:now", "hmac-sha256:old", "sha256"]);
+    expect(given.map(({ algorithm }) => algorithm)).toEqual([
+      "hmac-sha256:now",
+      "hmac-sha256:old",
+      "sha256",
+      "jcs-hmac-sha256:now",
+      "jcs-hmac-sha256:old",
+      "jcs-sha256",
+    ]);
     // This is test case 2 of RFC 4231.
     const digest = Buffer.from("5bdcc146bf60754e6a042426089575c75a003f089d2739839dec58b964ec3843", "hex");
     expect(given[0]?.digest).toEqual(digest);
     expect(fingerprintsOf(json("{}"), [now]).map(({ algorithm }) => algorithm)).toEqual([
       "jcs-hmac-sha256:now",
       "jcs-sha256",
+      "hmac-sha256:now",
+      "sha256",
     ]);
   });
 

@@ -31,7 +31,7 @@ export const HIGHEST_TOKEN = 2n ** 64n - 1n;
 const INLINE_BYTES_MAX = 256 * 1024;
 
 type RetentionParts = Partial<Record<Exclude<keyof Retention, "compact">, number>> & Pick<Retention, "compact">;
-type Durations = "leaseMs" | "leaseTotalMs" | "retentionMs" | "retryAfterMs" | "retention";
+type Durations = "leaseMs" | "leaseTotalMs" | "retentionMs" | "retryAfterMs" | "retryWindowMs" | "retention";
 type Plain<Command> = Partial<Omit<Command, Durations | "token">> & {
   readonly [name in Extract<keyof Command, Exclude<Durations, "retention">>]?: number;
 } & { readonly [name in Extract<keyof Command, "retention">]?: RetentionParts };
@@ -70,6 +70,7 @@ export function beginCommand(parts: BeginParts = {}): BeginCommand {
     ...parts,
     leaseMs: durationMs(parts.leaseMs ?? LEASE),
     retentionMs: durationMs(parts.retentionMs ?? 0),
+    retryWindowMs: durationMs(parts.retryWindowMs ?? 0),
     retention: retention(parts.retention),
   };
 }

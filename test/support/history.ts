@@ -147,6 +147,7 @@ const begin = fc.record({
     retentionMs: retentionOrDefault,
     lapsePolicy: fc.constantFrom("take_over" as const, "take_over" as const, "take_over" as const, "hold" as const),
     maxAttempts: fc.constantFrom(0, 0, 0, 1, 2, 3),
+    retryWindowMs: lengthOrDefault,
     ordering: fc.option(placed, { nil: undefined, freq: 2 }),
     traceparent: fc.constantFrom("", `00-${"ab".repeat(16)}-${"cd".repeat(8)}-01`),
     retention,

@@ -128,6 +128,7 @@ function beginRequest(reader: ProtobufReader, into?: BeginRequest__Output | null
     lapsePolicy: "LAPSE_POLICY_UNSPECIFIED",
     maxAttempts: 0,
     ordering: null,
+    retryWindowMs: "0",
   };
   let outer = 0;
   for (;;) {
@@ -169,6 +170,9 @@ function beginRequest(reader: ProtobufReader, into?: BeginRequest__Output | null
         outer = reader.enter();
         message.ordering = ordering(reader, message.ordering);
         reader.leave(outer, "ordering");
+        break;
+      case 11:
+        message.retryWindowMs = reader.uint64();
         break;
       default:
         reader.skip();

@@ -218,6 +218,7 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":8,"name":"lapsePolicy","type":["LAPSE_POLICY_UNSPECIFIED","TAKE_OVER","HOLD"]},
     {"number":9,"name":"maxAttempts","type":"uint32"},
     {"number":10,"name":"ordering","type":"onceward.v1.Ordering"},
+    {"number":11,"name":"retryWindowMs","type":"uint64"},
   ],
   "onceward.v1.BeginResponse": [
     {"number":1,"name":"outcome","type":["OUTCOME_UNSPECIFIED","STARTED","REPLAY","IN_PROGRESS","MISMATCH","UNRESOLVED","BACKING_OFF","STALE","GAP","CONFLICT"]},

@@ -6,6 +6,7 @@ import { callUntilAnswered } from "../call-until-answered.ts";
 import { isRefusal } from "../failure.ts";
 import type { CallSidecar } from "../sidecar.ts";
 import { releaseAttempt } from "./attempt.ts";
+import { pastRetryWindow } from "./retry-window.ts";
 
 /** How long to try to find an attempt whose Begin got no response, ms. */
 const FIND_ATTEMPT_MS = 2000;
@@ -66,7 +67,12 @@ export async function beginForCommand(begin: BeginCall): Promise<Begun> {
     for (;;) {
       const response = await callUntilAnswered((tryMs) => send(waitMs, tryMs), { forMs: timeoutMs + waitMs, signal });
       const { outcome, retryAfterMs } = response;
-      if (response.ownAttempt && request === begin.request && (await releaseIfOwn(begin, response))) {
+      const deadLettering = pastRetryWindow(request, response);
+      if (deadLettering !== undefined) {
+        // If the Release fails, the attempt lapses. The command must not run either way.
+        await releaseIfOwn(begin, response);
+        request = { ...request, ...deadLettering };
+      } else if (response.ownAttempt && request === begin.request && (await releaseIfOwn(begin, response))) {
         // An earlier try started an attempt, and its lease lapsed during an outage. The command has not run, so that
         // attempt was released and a new one can begin.
         request = { ...request, attemptId: uniqueId() };

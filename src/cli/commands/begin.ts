@@ -2,6 +2,7 @@ import { Command } from "commander";
 import type { Messages, RpcRequest } from "../../../clients/typescript/src/index.ts";
 import { systemClock } from "../../base/clock.ts";
 import { uniqueId } from "../../base/random.ts";
+import { pastRetryWindow } from "../attempt/retry-window.ts";
 import { BEGIN_OUTCOME_TEXTS, type BeginOptions, beginRequest, withBegin } from "../begin-options.ts";
 import { withExitCode } from "../exit.ts";
 import { formatDuration } from "../format.ts";
@@ -9,7 +10,7 @@ import { addressOf, type ConnectionOptions, withAddress, withConnection, withExa
 import { exitHelp, explainOutcome, headline } from "../outcome-text.ts";
 import { formatFields, type OutputField, printAnswer } from "../output.ts";
 import { addressFields, checkpointFields, recordFields } from "../record.ts";
-import { withClient } from "../sidecar.ts";
+import { type CallSidecar, withClient } from "../sidecar.ts";
 
 interface Options extends ConnectionOptions, BeginOptions {
   readonly attemptId?: string;
@@ -23,7 +24,7 @@ export function beginCommand(): Command {
   const command = withBegin(withAddress(new Command("begin")))
     .description("Starts an attempt if the effect may run now. You own the attempt until its lease expires.")
     .option("--attempt-id <id>", "attempt id; reuse it to resume the same attempt (default: a new id)")
-    .option("--hold", "if the lease lapses, leave it to an operator instead of running it again");
+    .option("--hold", "if the lease lapses, leave it to an operator (default: the namespace's lapse_policy)");
   withConnection(command).addHelpText("after", exitHelp(BEGIN_OUTCOME_TEXTS));
   return withExample(
     command,
@@ -34,15 +35,14 @@ export function beginCommand(): Command {
 
 async function begin(key: string, options: Options) {
   const attemptId = options.attemptId ?? uniqueId();
-  const lapsePolicy = options.hold ? "HOLD" : "TAKE_OVER";
   const request: RpcRequest<"IdempotencyService/Begin"> = {
     ...(await beginRequest(key, options)),
     attemptId,
-    lapsePolicy,
+    ...(options.hold && { lapsePolicy: "HOLD" }),
   };
   const response = await withClient(
     options,
-    (call) => call("IdempotencyService/Begin", request),
+    (call) => beginWithinWindow(call, request),
     // Repeated with another id, a call that did start would only find itself in the way.
     { waitMs: options.wait, repeatWith: options.attemptId === undefined ? `--attempt-id ${attemptId}` : undefined },
   );
@@ -53,6 +53,17 @@ async function begin(key: string, options: Options) {
     () => `${headline(response.outcome, text)}\n${formatFields(fieldsOf(response, addressOf(key, options)))}`,
   );
   return text.exit;
+}
+
+async function beginWithinWindow(
+  call: CallSidecar,
+  request: RpcRequest<"IdempotencyService/Begin">,
+): Promise<Messages["BeginResponse"]> {
+  const response = await call("IdempotencyService/Begin", request);
+  const deadLettering = pastRetryWindow(request, response);
+  if (deadLettering === undefined) return response;
+  await call("IdempotencyService/Release", { address: request.address, fencingToken: response.attempt?.fencingToken });
+  return await beginWithinWindow(call, { ...request, ...deadLettering });
 }
 
 function fieldsOf(response: Messages["BeginResponse"], address: Messages["RecordAddress"]): OutputField[] {

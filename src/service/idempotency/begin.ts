@@ -31,6 +31,7 @@ const ATTEMPT_ID: Bounds = { min: 0, max: ATTEMPT_ID_BYTES_MAX };
 const OWNER: Bounds = { min: 0, max: OWNER_BYTES_MAX };
 const LEASE: Bounds = { min: LEASE_MS_MIN, max: LEASE_MS_MAX };
 const RETENTION: Bounds = { min: RETENTION_MS_MIN, max: RETENTION_MS_MAX };
+const RETRY_WINDOW: Bounds = { min: 0, max: RETENTION_MS_MAX };
 const LAPSE_POLICY = { TAKE_OVER: "take_over", HOLD: "hold" } as const;
 
 type BeginStore = Pick<ServiceDeps["store"], "begin">;
@@ -123,11 +124,12 @@ export function prepareBegin(
   const leaseMs = fields.duration("lease_ms", request.leaseMs, LEASE);
   const waitMs = fields.duration("wait_ms", request.waitMs, { min: 0, max: waitMax });
   const retentionMs = fields.duration("retention_ms", request.retentionMs, RETENTION);
-  const lapsePolicy = fields.choice("lapse_policy", request.lapsePolicy, LAPSE_POLICY, "take_over");
+  const retryWindowMs = fields.duration("retry_window_ms", request.retryWindowMs, RETRY_WINDOW);
+  const policy = policies(deps, at);
+  const lapsePolicy = fields.choice("lapse_policy", request.lapsePolicy, LAPSE_POLICY, policy.lapse_policy);
   const ordering = readOrdering(fields, request.ordering, request.address?.stream);
   fields.check();
   deps.indexer.noteOperation(at);
-  const policy = policies(deps, at);
   const command: BeginCommand = {
     fingerprints: fingerprint === undefined ? [] : fingerprintsOf(fingerprint, deps.settings.fingerprint_secrets),
     attemptId: attemptId === "" ? uniqueId() : attemptId,
@@ -136,6 +138,7 @@ export function prepareBegin(
     retentionMs,
     lapsePolicy,
     maxAttempts: request.maxAttempts,
+    retryWindowMs,
     traceparent,
     ordering,
     retention: retentionOf(policy),

@@ -65,7 +65,7 @@ describe("the fingerprint of a second Begin", () => {
     ["for an empty payload after a non-empty payload", payload("A"), payload("")],
     ["for JSON with another value", { json: '{"a":1}' }, { json: '{"a":"1"}' }],
     ["for JSON with a list in another order", { json: "[1,2]" }, { json: "[2,1]" }],
-    ["for the same text sent first as JSON and then as a payload", { json: "{}" }, payload("{}")],
+    ["for a payload that is not the JSON's canonical form", { json: "{ }" }, payload("{ }")],
     ["for the same digest with another algorithm", digest("sha512", "x"), digest("blake3", "x")],
     ["for another digest", digest("sha512", "x"), digest("sha512", "y")],
   ])("does not match %s", async (_what, created, given) => {

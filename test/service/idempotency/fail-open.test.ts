@@ -42,6 +42,17 @@ async function downService(fault: OncewardError = unavailable()) {
 }
 
 describe("a Begin in a namespace that fails open", () => {
+  it("runs unguarded under the lapse policy hold only if it sets TAKE_OVER", async () => {
+    const { deps: down } = await downService();
+    const deps = serviceOver(down.store, { namespaces: { [OPEN]: { fail_open: true, lapse_policy: "hold" } } });
+    const at = address({ namespace: OPEN });
+    await expect(begin(deps, beginCall({ address: at }), caller())).rejects.toMatchObject({
+      code: "STORE_UNAVAILABLE",
+    });
+    const repeatable = await begin(deps, beginCall({ address: at, lapsePolicy: "TAKE_OVER" }), caller());
+    expect(repeatable.attempt).toMatchObject({ unguarded: true });
+  });
+
   it("runs unguarded while the store gives no answer, and that is counted and logged", async () => {
     const { deps, logged } = await downService();
     const at = address({ namespace: OPEN });

@@ -199,6 +199,7 @@ export interface Messages {
     readonly lapsePolicy: "LAPSE_POLICY_UNSPECIFIED" | "TAKE_OVER" | "HOLD";
     readonly maxAttempts: number;
     readonly ordering: Messages["Ordering"] | undefined;
+    readonly retryWindowMs: Uint64;
   };
   BeginResponse: {
     readonly outcome: "OUTCOME_UNSPECIFIED" | "STARTED" | "REPLAY" | "IN_PROGRESS" | "MISMATCH" | "UNRESOLVED" | "BACKING_OFF" | "STALE" | "GAP" | "CONFLICT";
@@ -1165,7 +1166,7 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   BeginBatchItem: [[1,"response","BeginResponse","optional","answer"], [2,"error","Status","optional","answer"]],
   BeginBatchRequest: [[1,"items","BeginRequest","repeated"]],
   BeginBatchResponse: [[1,"items","BeginBatchItem","repeated"]],
-  BeginRequest: [[1,"address","RecordAddress"], [2,"fingerprint","Fingerprint"], [3,"attemptId","string"], [4,"owner","string"], [5,"leaseMs","uint64"], [6,"waitMs","uint64"], [7,"retentionMs","uint64"], [8,"lapsePolicy",["LAPSE_POLICY_UNSPECIFIED","TAKE_OVER","HOLD"]], [9,"maxAttempts","uint32"], [10,"ordering","Ordering"]],
+  BeginRequest: [[1,"address","RecordAddress"], [2,"fingerprint","Fingerprint"], [3,"attemptId","string"], [4,"owner","string"], [5,"leaseMs","uint64"], [6,"waitMs","uint64"], [7,"retentionMs","uint64"], [8,"lapsePolicy",["LAPSE_POLICY_UNSPECIFIED","TAKE_OVER","HOLD"]], [9,"maxAttempts","uint32"], [10,"ordering","Ordering"], [11,"retryWindowMs","uint64"]],
   BeginResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","STARTED","REPLAY","IN_PROGRESS","MISMATCH","UNRESOLVED","BACKING_OFF","STALE","GAP","CONFLICT"]], [2,"attempt","Attempt"], [3,"record","Record"], [4,"retryAfterMs","uint64"], [5,"expectedSequence","uint64"], [6,"streamEpoch","uint64"], [7,"ownAttempt","bool"]],
   BlockedStream: [[1,"stream","string"], [2,"cause",["CAUSE_UNSPECIFIED","GAP","FAILED"]], [3,"blockedAt","instant"], [4,"position","SequenceServiceGetResponse"], [5,"nextSequence","uint64"], [6,"sequence","uint64"], [7,"operation","string"], [8,"key","string"]],
   CallerInfo: [[3,"namespaces","string","repeated"], [1,"name","string"], [2,"role","string"]],

@@ -36,6 +36,7 @@ export interface BeginRequest {
   lapsePolicy?: "LAPSE_POLICY_UNSPECIFIED" | "TAKE_OVER" | "HOLD" | number | undefined;
   maxAttempts?: number | undefined;
   ordering?: Ordering | null | undefined;
+  retryWindowMs?: number | undefined;
 }
 
 export interface Result {
@@ -138,6 +139,7 @@ function beginRequest(out: ProtobufWriter, message: BeginRequest): void {
     ordering(out, message.ordering);
     out.close(start);
   }
+  out.integer(11, message.retryWindowMs);
 }
 
 function result(out: ProtobufWriter, message: Result): void {

@@ -26,7 +26,7 @@ const (
 type BeginRequest_LapsePolicy int32
 
 const (
-	// The default, `TAKE_OVER`.
+	// The namespace's `lapse_policy` setting, which is `TAKE_OVER` by default.
 	BeginRequest_LAPSE_POLICY_UNSPECIFIED BeginRequest_LapsePolicy = 0
 	// The next Begin starts with `takeover` set, so the effect may run twice. Use it for effects that are idempotent,
 	// or that write a row for the address in their own transaction.
@@ -96,9 +96,9 @@ const (
 	// and checkpoint. Not returned if all attempts were released: see Release.
 	BeginResponse_MISMATCH BeginResponse_Outcome = 4
 	// An operator must decide whether the effect happened. `record` has the state `UNKNOWN` (the lease lapsed under
-	// `HOLD`) or `DEAD_LETTERED` (`max_attempts` was reached). A caller that can query the target may resolve it by
-	// calling Complete with `record.fencing_token`: `SUCCEEDED` with the result, or `RETRYABLE` if the effect did not
-	// happen and no longer can. `RETRYABLE` does not change a dead-lettered record.
+	// `HOLD`) or `DEAD_LETTERED` (`max_attempts` or `retry_window_ms` was reached). A caller that can query the target
+	// may resolve it by calling Complete with `record.fencing_token`: `SUCCEEDED` with the result, or `RETRYABLE` if the
+	// effect did not happen and no longer can. `RETRYABLE` does not change a dead-lettered record.
 	BeginResponse_UNRESOLVED BeginResponse_Outcome = 5
 	// The last attempt ended as `RETRYABLE`, and its backoff has not expired. `retry_after_ms` is set.
 	BeginResponse_BACKING_OFF BeginResponse_Outcome = 6
@@ -531,7 +531,12 @@ type BeginRequest struct {
 	MaxAttempts uint32 `protobuf:"varint,9,opt,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty"`
 	// The effect's position in its stream. Requires `address.stream`. Not set = the record's stored ordering, or
 	// unordered if it has none.
-	Ordering      *Ordering `protobuf:"bytes,10,opt,name=ordering,proto3" json:"ordering,omitempty"`
+	Ordering *Ordering `protobuf:"bytes,10,opt,name=ordering,proto3" json:"ordering,omitempty"`
+	// How long after the record's creation a further attempt may start, in milliseconds, as checked by this Begin. An
+	// older record becomes `DEAD_LETTERED` instead, unless `HOLD` already holds it. Set it below the lifetime of whatever
+	// makes a retry safe, such as a provider's idempotency key. 0..7776000000 (90 d); 0 = unlimited. Released attempts do
+	// not count, and an operator's `RETRY` allows one more attempt. Sidecars before 0.4.0 ignore it.
+	RetryWindowMs uint64 `protobuf:"varint,11,opt,name=retry_window_ms,json=retryWindowMs,proto3" json:"retry_window_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -634,6 +639,13 @@ func (x *BeginRequest) GetOrdering() *Ordering {
 		return x.Ordering
 	}
 	return nil
+}
+
+func (x *BeginRequest) GetRetryWindowMs() uint64 {
+	if x != nil {
+		return x.RetryWindowMs
+	}
+	return 0
 }
 
 // Whether the caller may run the effect.
@@ -2241,7 +2253,7 @@ var File_onceward_v1_idempotency_proto protoreflect.FileDescriptor
 
 const file_onceward_v1_idempotency_proto_rawDesc = "" +
 	"\n" +
-	"\x1donceward/v1/idempotency.proto\x12\vonceward.v1\x1a\x17google/rpc/status.proto\x1a\x17onceward/v1/types.proto\"\xf2\x03\n" +
+	"\x1donceward/v1/idempotency.proto\x12\vonceward.v1\x1a\x17google/rpc/status.proto\x1a\x17onceward/v1/types.proto\"\x9a\x04\n" +
 	"\fBeginRequest\x124\n" +
 	"\aaddress\x18\x01 \x01(\v2\x1a.onceward.v1.RecordAddressR\aaddress\x12:\n" +
 	"\vfingerprint\x18\x02 \x01(\v2\x18.onceward.v1.FingerprintR\vfingerprint\x12\x1d\n" +
@@ -2254,7 +2266,8 @@ const file_onceward_v1_idempotency_proto_rawDesc = "" +
 	"\flapse_policy\x18\b \x01(\x0e2%.onceward.v1.BeginRequest.LapsePolicyR\vlapsePolicy\x12!\n" +
 	"\fmax_attempts\x18\t \x01(\rR\vmaxAttempts\x121\n" +
 	"\bordering\x18\n" +
-	" \x01(\v2\x15.onceward.v1.OrderingR\bordering\"D\n" +
+	" \x01(\v2\x15.onceward.v1.OrderingR\bordering\x12&\n" +
+	"\x0fretry_window_ms\x18\v \x01(\x04R\rretryWindowMs\"D\n" +
 	"\vLapsePolicy\x12\x1c\n" +
 	"\x18LAPSE_POLICY_UNSPECIFIED\x10\x00\x12\r\n" +
 	"\tTAKE_OVER\x10\x01\x12\b\n" +

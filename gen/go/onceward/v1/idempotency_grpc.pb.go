@@ -42,6 +42,9 @@ const (
 // effect itself is applied exactly once. In a database, write a row for the address in the effect's transaction, as
 // docs/guarantees.md shows.
 //
+// Set `lapse_policy` in every Begin. Without it, the default is `TAKE_OVER`: if a caller crashes after its effect, the
+// next caller runs that effect again. With `HOLD`, the next caller gets `UNRESOLVED` instead.
+//
 // Expected cases are outcomes in an OK response. An error status means invalid input or a failure. It has
 // google.rpc.Status details (`grpc-status-details-bin`), with `ErrorInfo.domain` = `onceward` and a reason that
 // docs/reference/errors.md explains:
@@ -239,6 +242,9 @@ type IdempotencyService_SessionClient = grpc.BidiStreamingClient[SessionRequest,
 // completion is what all later callers get, for as long as it is retained. Only the target can guarantee that the
 // effect itself is applied exactly once. In a database, write a row for the address in the effect's transaction, as
 // docs/guarantees.md shows.
+//
+// Set `lapse_policy` in every Begin. Without it, the default is `TAKE_OVER`: if a caller crashes after its effect, the
+// next caller runs that effect again. With `HOLD`, the next caller gets `UNRESOLVED` instead.
 //
 // Expected cases are outcomes in an OK response. An error status means invalid input or a failure. It has
 // google.rpc.Status details (`grpc-status-details-bin`), with `ErrorInfo.domain` = `onceward` and a reason that

@@ -37,7 +37,9 @@ const (
 	// Starts if the pair (`sequence`, `tiebreak`) is above the last committed pair; otherwise `STALE`. For timestamps.
 	Ordering_LAST_WRITE_WINS Ordering_Mode = 3
 	// Compare-and-set on a version: starts if `sequence` equals `last`, and its commit increments `last`. Otherwise the
-	// outcome is `CONFLICT`, with the current version in `expected_sequence`.
+	// outcome is `CONFLICT`, with the current version in `expected_sequence`. Read the version from the stream, with
+	// SequenceService.Get, never from the target. If the target has a version column, use a conditional write there
+	// and no ordering.
 	Ordering_EXACT Ordering_Mode = 4
 )
 
@@ -211,7 +213,8 @@ const (
 	// The last attempt ended without an effect, by `RETRYABLE` or Release, or an operator resolved the record with
 	// `RETRY`. Another attempt may start.
 	Record_RETRYABLE Record_State = 5
-	// `max_attempts` was reached without a result. Waits for an operator: see AdminService.Resolve.
+	// `max_attempts` or `retry_window_ms` was reached without a result, so the effect may have happened. Waits for an
+	// operator: see AdminService.Resolve.
 	Record_DEAD_LETTERED Record_State = 6
 )
 
@@ -398,8 +401,9 @@ func (x *RecordAddress) GetKey() string {
 // request's result.
 //
 // Nothing is checked if this message is absent or empty, or if the record was created without a fingerprint. A record
-// keeps the fingerprint of the Begin that created it, or of the first Begin after all its attempts were released. The
-// algorithm is compared too, so use one kind of fingerprint per operation.
+// keeps the fingerprint of the Begin that created it, or of the first Begin after all its attempts were released. A
+// `json` matches a `payload` that is its canonical form, which is what the client libraries send. A `digest` matches
+// only under the same algorithm.
 type Fingerprint struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The source of the digest. An empty value counts as set: an empty `payload` is checked.

@@ -40,13 +40,14 @@ export const NO_INSTANT = epochMs(0);
 export function writeBegin(
   out: Pick<RespWriter, "bytes" | "bytesOf">,
   first: RunningRecord,
-  { retention, maxAttempts, fingerprints }: BeginCommand,
+  { retention, maxAttempts, retryWindowMs, fingerprints }: BeginCommand,
   { notifyWhenEnded, isRepeat }: StoreCallOptions,
 ): number {
   const packed = packInPlace(first, "");
   const { buffer: room } = packed;
   const end = room.writeUInt32BE(maxAttempts, room.writeUIntBE(retention.unfinished, COMMAND_OFFSET, 6));
   room[end] = (notifyWhenEnded === true ? NOTIFY : 0) + (isRepeat === true ? 0 : COUNT);
+  room.writeUIntBE(retryWindowMs, end + 1, 6);
   out.bytesOf(room, packed.end);
   for (let n = 1; n < fingerprints.length; n++) out.bytes(packFingerprint(fingerprints[n]));
   return Math.max(1, fingerprints.length);

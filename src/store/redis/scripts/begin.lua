@@ -1,9 +1,10 @@
 --[[
 begin: starts an attempt, or returns why the caller may not run its effect now.
 ARGV[1]  the packed record that a first attempt leaves, without its token and instants. In their place, from offset 8
-         on, is the command, packed as >I6I4B: the retention of an unfinished record, ms; most attempts, 0 = unlimited;
-         the sum of 1 = wake watchers when the attempt found running ends, 2 = count a Begin that starts nothing. The
-         arguments after it, none or more, are fingerprint sections of the same payload under older secrets
+         on, is the command, packed as >I6I4BI6: the retention of an unfinished record, ms; most attempts, 0 = unlimited;
+         the sum of 1 = wake watchers when the attempt found running ends, 2 = count a Begin that starts nothing; the
+         retry window, ms, 0 = unlimited. The arguments after it, none or more, are other fingerprint sections that the
+         same payload may be stored under
 Returns  the instant and the token of a first attempt, packed as >I6I8: the caller has the rest of its record
          | {"started", now_ms, takeover, resumed, record}
          | {"replay" | "in_progress" | "backing_off" | "unresolved" | "mismatch", now_ms, record, body}; without a
@@ -18,7 +19,7 @@ Writes   record, index, stream and the shard's last token on a start; record, in
 if damaged then return { 'damaged' } end
 -- @include lib/next-token.lua
 local first, takeover, never_executed, ordering, record = ARGV[1], 0, false, '', nil
-local unfinished, attempts_max, options = unpack('>I6I4B', first, $TOKEN_OFFSET + 1)
+local unfinished, attempts_max, options, retry_window = unpack('>I6I4BI6', first, $TOKEN_OFFSET + 1)
 local count_duplicate = options >= 2
 if stream_key then
   -- The ordering of this Begin, else the record's.
@@ -55,6 +56,7 @@ if present then
   never_executed = state == RETRYABLE and ended_by == BY_RELEASED and attempts == 0 and band(flags, MAYBE_EXECUTED) == 0
   if never_executed and not fits then n_checkpoint, at_result = 0, at_checkpoint end
   local spent = attempts_max > 0 and attempts >= attempts_max
+  local too_old = retry_window > 0 and attempts > 0 and now - created_at > retry_window
   local kind, dead = nil, false
 
   if not fits and not never_executed then
@@ -78,10 +80,12 @@ if present then
     -- @include lib/notify-when-ended.lua
   elseif spent then
     kind, dead = 'unresolved', true
+  elseif state == RUNNING and band(bor(flags, new_flags), HOLD) ~= 0 then
+    kind = 'unresolved'
+  elseif too_old then
+    kind, dead = 'unresolved', true
   elseif state == RETRYABLE then
     if now < deadline then kind = 'backing_off' end
-  elseif band(bor(flags, new_flags), HOLD) ~= 0 then
-    kind = 'unresolved'
   else
     takeover = 1
   end

@@ -30,6 +30,7 @@ function trialArguments(): readonly Argument[] {
     traceparent: "",
     lapsePolicy: "hold",
     maxAttempts: 0,
+    retryWindowMs: durationMs(0),
     ordering: undefined,
   };
   const complete: CompleteCommand = {

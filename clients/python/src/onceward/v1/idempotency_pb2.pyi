@@ -33,7 +33,7 @@ class BeginRequest(google.protobuf.message.Message):
     class _LapsePolicyEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[BeginRequest._LapsePolicy.ValueType], builtins.type):  # noqa: F821
         DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
         LAPSE_POLICY_UNSPECIFIED: BeginRequest._LapsePolicy.ValueType  # 0
-        """The default, `TAKE_OVER`."""
+        """The namespace's `lapse_policy` setting, which is `TAKE_OVER` by default."""
         TAKE_OVER: BeginRequest._LapsePolicy.ValueType  # 1
         """The next Begin starts with `takeover` set, so the effect may run twice. Use it for effects that are idempotent,
         or that write a row for the address in their own transaction.
@@ -47,7 +47,7 @@ class BeginRequest(google.protobuf.message.Message):
         """What happens if an attempt's lease lapses without a completion."""
 
     LAPSE_POLICY_UNSPECIFIED: BeginRequest.LapsePolicy.ValueType  # 0
-    """The default, `TAKE_OVER`."""
+    """The namespace's `lapse_policy` setting, which is `TAKE_OVER` by default."""
     TAKE_OVER: BeginRequest.LapsePolicy.ValueType  # 1
     """The next Begin starts with `takeover` set, so the effect may run twice. Use it for effects that are idempotent,
     or that write a row for the address in their own transaction.
@@ -67,6 +67,7 @@ class BeginRequest(google.protobuf.message.Message):
     LAPSE_POLICY_FIELD_NUMBER: builtins.int
     MAX_ATTEMPTS_FIELD_NUMBER: builtins.int
     ORDERING_FIELD_NUMBER: builtins.int
+    RETRY_WINDOW_MS_FIELD_NUMBER: builtins.int
     @property
     def address(self) -> onceward.v1.types_pb2.RecordAddress:
         """The effect's address. Required."""
@@ -117,6 +118,12 @@ class BeginRequest(google.protobuf.message.Message):
         """The effect's position in its stream. Requires `address.stream`. Not set = the record's stored ordering, or
         unordered if it has none.
         """
+    retry_window_ms: builtins.int
+    """How long after the record's creation a further attempt may start, in milliseconds, as checked by this Begin. An
+    older record becomes `DEAD_LETTERED` instead, unless `HOLD` already holds it. Set it below the lifetime of whatever
+    makes a retry safe, such as a provider's idempotency key. 0..7776000000 (90 d); 0 = unlimited. Released attempts do
+    not count, and an operator's `RETRY` allows one more attempt. Sidecars before 0.4.0 ignore it.
+    """
     def __init__(
         self,
         *,
@@ -130,9 +137,10 @@ class BeginRequest(google.protobuf.message.Message):
         lapse_policy: global___BeginRequest.LapsePolicy.ValueType = ...,
         max_attempts: builtins.int = ...,
         ordering: onceward.v1.types_pb2.Ordering | None = ...,
+        retry_window_ms: builtins.int = ...,
     ) -> None: ...
     def HasField(self, field_name: typing_extensions.Literal["address", b"address", "fingerprint", b"fingerprint", "ordering", b"ordering"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing_extensions.Literal["address", b"address", "attempt_id", b"attempt_id", "fingerprint", b"fingerprint", "lapse_policy", b"lapse_policy", "lease_ms", b"lease_ms", "max_attempts", b"max_attempts", "ordering", b"ordering", "owner", b"owner", "retention_ms", b"retention_ms", "wait_ms", b"wait_ms"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["address", b"address", "attempt_id", b"attempt_id", "fingerprint", b"fingerprint", "lapse_policy", b"lapse_policy", "lease_ms", b"lease_ms", "max_attempts", b"max_attempts", "ordering", b"ordering", "owner", b"owner", "retention_ms", b"retention_ms", "retry_window_ms", b"retry_window_ms", "wait_ms", b"wait_ms"]) -> None: ...
 
 global___BeginRequest = BeginRequest
 
@@ -167,9 +175,9 @@ class BeginResponse(google.protobuf.message.Message):
         """
         UNRESOLVED: BeginResponse._Outcome.ValueType  # 5
         """An operator must decide whether the effect happened. `record` has the state `UNKNOWN` (the lease lapsed under
-        `HOLD`) or `DEAD_LETTERED` (`max_attempts` was reached). A caller that can query the target may resolve it by
-        calling Complete with `record.fencing_token`: `SUCCEEDED` with the result, or `RETRYABLE` if the effect did not
-        happen and no longer can. `RETRYABLE` does not change a dead-lettered record.
+        `HOLD`) or `DEAD_LETTERED` (`max_attempts` or `retry_window_ms` was reached). A caller that can query the target
+        may resolve it by calling Complete with `record.fencing_token`: `SUCCEEDED` with the result, or `RETRYABLE` if the
+        effect did not happen and no longer can. `RETRYABLE` does not change a dead-lettered record.
         """
         BACKING_OFF: BeginResponse._Outcome.ValueType  # 6
         """The last attempt ended as `RETRYABLE`, and its backoff has not expired. `retry_after_ms` is set."""
@@ -206,9 +214,9 @@ class BeginResponse(google.protobuf.message.Message):
     """
     UNRESOLVED: BeginResponse.Outcome.ValueType  # 5
     """An operator must decide whether the effect happened. `record` has the state `UNKNOWN` (the lease lapsed under
-    `HOLD`) or `DEAD_LETTERED` (`max_attempts` was reached). A caller that can query the target may resolve it by
-    calling Complete with `record.fencing_token`: `SUCCEEDED` with the result, or `RETRYABLE` if the effect did not
-    happen and no longer can. `RETRYABLE` does not change a dead-lettered record.
+    `HOLD`) or `DEAD_LETTERED` (`max_attempts` or `retry_window_ms` was reached). A caller that can query the target
+    may resolve it by calling Complete with `record.fencing_token`: `SUCCEEDED` with the result, or `RETRYABLE` if the
+    effect did not happen and no longer can. `RETRYABLE` does not change a dead-lettered record.
     """
     BACKING_OFF: BeginResponse.Outcome.ValueType  # 6
     """The last attempt ended as `RETRYABLE`, and its backoff has not expired. `retry_after_ms` is set."""

@@ -73,8 +73,9 @@ class Fingerprint(google.protobuf.message.Message):
     request's result.
 
     Nothing is checked if this message is absent or empty, or if the record was created without a fingerprint. A record
-    keeps the fingerprint of the Begin that created it, or of the first Begin after all its attempts were released. The
-    algorithm is compared too, so use one kind of fingerprint per operation.
+    keeps the fingerprint of the Begin that created it, or of the first Begin after all its attempts were released. A
+    `json` matches a `payload` that is its canonical form, which is what the client libraries send. A `digest` matches
+    only under the same algorithm.
     """
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
@@ -150,7 +151,9 @@ class Ordering(google.protobuf.message.Message):
         """Starts if the pair (`sequence`, `tiebreak`) is above the last committed pair; otherwise `STALE`. For timestamps."""
         EXACT: Ordering._Mode.ValueType  # 4
         """Compare-and-set on a version: starts if `sequence` equals `last`, and its commit increments `last`. Otherwise the
-        outcome is `CONFLICT`, with the current version in `expected_sequence`.
+        outcome is `CONFLICT`, with the current version in `expected_sequence`. Read the version from the stream, with
+        SequenceService.Get, never from the target. If the target has a version column, use a conditional write there
+        and no ordering.
         """
 
     class Mode(_Mode, metaclass=_ModeEnumTypeWrapper):
@@ -169,7 +172,9 @@ class Ordering(google.protobuf.message.Message):
     """Starts if the pair (`sequence`, `tiebreak`) is above the last committed pair; otherwise `STALE`. For timestamps."""
     EXACT: Ordering.Mode.ValueType  # 4
     """Compare-and-set on a version: starts if `sequence` equals `last`, and its commit increments `last`. Otherwise the
-    outcome is `CONFLICT`, with the current version in `expected_sequence`.
+    outcome is `CONFLICT`, with the current version in `expected_sequence`. Read the version from the stream, with
+    SequenceService.Get, never from the target. If the target has a version column, use a conditional write there
+    and no ordering.
     """
 
     class _UnknownStream:
@@ -466,7 +471,9 @@ class Record(google.protobuf.message.Message):
         `RETRY`. Another attempt may start.
         """
         DEAD_LETTERED: Record._State.ValueType  # 6
-        """`max_attempts` was reached without a result. Waits for an operator: see AdminService.Resolve."""
+        """`max_attempts` or `retry_window_ms` was reached without a result, so the effect may have happened. Waits for an
+        operator: see AdminService.Resolve.
+        """
 
     class State(_State, metaclass=_StateEnumTypeWrapper):
         """What is known about the effect."""
@@ -486,7 +493,9 @@ class Record(google.protobuf.message.Message):
     `RETRY`. Another attempt may start.
     """
     DEAD_LETTERED: Record.State.ValueType  # 6
-    """`max_attempts` was reached without a result. Waits for an operator: see AdminService.Resolve."""
+    """`max_attempts` or `retry_window_ms` was reached without a result, so the effect may have happened. Waits for an
+    operator: see AdminService.Resolve.
+    """
 
     ADDRESS_FIELD_NUMBER: builtins.int
     STATE_FIELD_NUMBER: builtins.int
