@@ -323,6 +323,7 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":10,"name":"run","type":"string"},
     {"number":11,"name":"subscription","type":"string"},
     {"number":12,"name":"deliveredAt","type":"google.protobuf.Timestamp"},
+    {"number":13,"name":"type","type":"string"},
   ],
   "onceward.v1.DeliveryAttempt": [
     {"number":1,"name":"number","type":"uint32"},
@@ -545,6 +546,7 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":8,"name":"startedAfterMs","type":"uint64"},
     {"number":9,"name":"startedBeforeMs","type":"uint64"},
     {"number":10,"name":"excludeInbox","type":"bool"},
+    {"number":11,"name":"matchCauses","type":"bool"},
   ],
   "onceward.v1.GroupRecordsResponse": [
     {"number":1,"name":"groups","type":"onceward.v1.RecordGroup","is":"repeated"},
@@ -742,6 +744,7 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":10,"name":"startedAfterMs","type":"uint64"},
     {"number":11,"name":"startedBeforeMs","type":"uint64"},
     {"number":12,"name":"excludeInbox","type":"bool"},
+    {"number":13,"name":"matchCauses","type":"bool"},
   ],
   "onceward.v1.ListRecordsResponse": [
     {"number":1,"name":"records","type":"onceward.v1.Record","is":"repeated"},
@@ -896,6 +899,7 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":6,"name":"firstAt","type":"google.protobuf.Timestamp"},
     {"number":7,"name":"lastAt","type":"google.protobuf.Timestamp"},
     {"number":8,"name":"examples","type":"onceward.v1.RecordAddress","is":"repeated"},
+    {"number":9,"name":"held","type":"bool"},
   ],
   "onceward.v1.RedriveRequest": [
     {"number":1,"name":"namespace","type":"string"},
@@ -1148,6 +1152,7 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":1,"name":"state","type":["STATE_UNSPECIFIED","IN_PROGRESS","UNKNOWN","SUCCEEDED","FAILED","RETRYABLE","DEAD_LETTERED"]},
     {"number":2,"name":"count","type":"uint64"},
     {"number":3,"name":"oldestAgeMs","type":"uint64"},
+    {"number":4,"name":"held","type":"uint64","oneof":"_held"},
   ],
   "onceward.v1.UpgradeRequest": [
     {"number":1,"name":"check","type":"bool"},

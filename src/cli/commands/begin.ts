@@ -61,7 +61,8 @@ async function beginWithinWindow(
 ): Promise<Messages["BeginResponse"]> {
   const response = await call("IdempotencyService/Begin", request);
   const deadLettering = pastRetryWindow(request, response);
-  if (deadLettering === undefined) return response;
+  // With --attempt-id, a resumed attempt may already be running its effect.
+  if (deadLettering === undefined || response.attempt?.resumed) return response;
   await call("IdempotencyService/Release", { address: request.address, fencingToken: response.attempt?.fencingToken });
   return await beginWithinWindow(call, { ...request, ...deadLettering });
 }

@@ -306,6 +306,7 @@ export interface Messages {
     readonly run: string;
     readonly subscription: string;
     readonly deliveredAt: Instant | undefined;
+    readonly type: string;
     readonly sequence?: Uint64;
     readonly _sequence?: "sequence";
   };
@@ -538,6 +539,7 @@ export interface Messages {
     readonly startedAfterMs: Uint64;
     readonly startedBeforeMs: Uint64;
     readonly excludeInbox: boolean;
+    readonly matchCauses: boolean;
     readonly operation?: string;
     readonly _operation?: "operation";
   };
@@ -723,6 +725,7 @@ export interface Messages {
     readonly startedAfterMs: Uint64;
     readonly startedBeforeMs: Uint64;
     readonly excludeInbox: boolean;
+    readonly matchCauses: boolean;
     readonly operation?: string;
     readonly _operation?: "operation";
   };
@@ -882,6 +885,7 @@ export interface Messages {
     readonly count: Uint64;
     readonly firstAt: Instant | undefined;
     readonly lastAt: Instant | undefined;
+    readonly held: boolean;
   };
   RedriveRequest: {
     readonly namespace: string;
@@ -1123,6 +1127,8 @@ export interface Messages {
     readonly state: "STATE_UNSPECIFIED" | "IN_PROGRESS" | "UNKNOWN" | "SUCCEEDED" | "FAILED" | "RETRYABLE" | "DEAD_LETTERED";
     readonly count: Uint64;
     readonly oldestAgeMs: Uint64;
+    readonly held?: Uint64;
+    readonly _held?: "held";
   };
   UpgradeRequest: {
     readonly check: boolean;
@@ -1181,7 +1187,7 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   CompleteRequest: [[1,"address","RecordAddress"], [2,"fencingToken","uint64"], [3,"kind",["KIND_UNSPECIFIED","SUCCEEDED","FAILED","RETRYABLE"]], [4,"result","Result"], [5,"error","string"], [6,"retryAfterMs","uint64"], [7,"retentionMs","uint64"], [8,"tombstoneRetentionMs","uint64"]],
   CompleteResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","STORED","ALREADY_STORED","FENCED","SUPERSEDED","NOT_FOUND"]], [2,"late","bool"], [3,"restored","bool"], [4,"resultDiffers","bool"], [5,"resultOmitted","bool"], [6,"retryAfterMs","uint64"], [7,"record","Record"]],
   Defaults: [[1,"leaseMs","uint64"], [2,"waitMs","uint64"], [3,"retentionMs","uint64"], [4,"tombstoneRetentionMs","uint64"], [5,"unfinishedRetentionMs","uint64"], [6,"maxAttempts","uint32"], [7,"backoffBaseMs","uint64"], [8,"backoffCapMs","uint64"], [9,"leaseTtlMs","uint64"]],
-  Delivery: [[1,"key","string"], [2,"stream","string"], [4,"address","RecordAddress"], [5,"attempts","uint32"], [6,"lastError","string"], [7,"state",["STATE_UNSPECIFIED","WAITING","PARKED","DEAD","DELIVERED"]], [8,"eventId","string"], [9,"acceptedAt","instant"], [10,"run","string"], [11,"subscription","string"], [12,"deliveredAt","instant"], [3,"sequence","uint64","optional","_sequence"]],
+  Delivery: [[1,"key","string"], [2,"stream","string"], [4,"address","RecordAddress"], [5,"attempts","uint32"], [6,"lastError","string"], [7,"state",["STATE_UNSPECIFIED","WAITING","PARKED","DEAD","DELIVERED"]], [8,"eventId","string"], [9,"acceptedAt","instant"], [10,"run","string"], [11,"subscription","string"], [12,"deliveredAt","instant"], [13,"type","string"], [3,"sequence","uint64","optional","_sequence"]],
   DeliveryAttempt: [[1,"number","uint32"], [2,"outcome",["OUTCOME_UNSPECIFIED","SENDING","DELIVERED","FAILED","UNKNOWN","NOT_SENT"]], [3,"startedAt","instant"], [5,"status","uint32"], [6,"response","string"], [7,"error","string"], [4,"durationMs","uint32","optional","_durationMs"]],
   DiscardRequest: [[1,"namespace","string"], [2,"source","string"], [3,"target","string"], [4,"stream","string"], [5,"key","string"], [6,"fromMs","uint64"], [7,"toMs","uint64"], [8,"pageSize","uint32"], [9,"pageToken","string"], [10,"reason","string"], [11,"actor","string"], [12,"dryRun","bool"], [13,"state",["STATE_UNSPECIFIED","WAITING","PARKED","DEAD","DELIVERED"]]],
   DiscardResponse: [[1,"count","uint32"], [2,"nextPageToken","string"], [3,"skipped","uint32"]],
@@ -1214,7 +1220,7 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   GetServerInfoResponse: [[7,"warnings","Warning","repeated"], [8,"gapWindows","GapWindow","repeated"], [1,"version","string"], [2,"storeKind","string"], [3,"topology","Topology"], [4,"limits","Limits"], [5,"defaults","Defaults"], [6,"durability","string"], [9,"leases","LeaseInfo"], [10,"caller","CallerInfo"], [11,"storeFormat","uint32"], [12,"storeFormatMax","uint32"]],
   GetStatsRequest: [],
   GetStatsResponse: [[1,"namespaces","NamespaceStats","repeated"], [5,"retriedOperations","RetriedOperation","repeated"], [6,"retriedRecords","RetriedRecord","repeated"], [2,"uptimeMs","uint64"], [3,"inFlight","uint32"], [4,"waiters","uint32"]],
-  GroupRecordsRequest: [[2,"states",["STATE_UNSPECIFIED","IN_PROGRESS","UNKNOWN","SUCCEEDED","FAILED","RETRYABLE","DEAD_LETTERED"],"repeated"], [1,"namespace","string"], [3,"olderThanMs","uint64"], [5,"errorContains","string"], [6,"pageToken","string"], [7,"keyContains","string"], [8,"startedAfterMs","uint64"], [9,"startedBeforeMs","uint64"], [10,"excludeInbox","bool"], [4,"operation","string","optional","_operation"]],
+  GroupRecordsRequest: [[2,"states",["STATE_UNSPECIFIED","IN_PROGRESS","UNKNOWN","SUCCEEDED","FAILED","RETRYABLE","DEAD_LETTERED"],"repeated"], [1,"namespace","string"], [3,"olderThanMs","uint64"], [5,"errorContains","string"], [6,"pageToken","string"], [7,"keyContains","string"], [8,"startedAfterMs","uint64"], [9,"startedBeforeMs","uint64"], [10,"excludeInbox","bool"], [11,"matchCauses","bool"], [4,"operation","string","optional","_operation"]],
   GroupRecordsResponse: [[1,"groups","RecordGroup","repeated"], [2,"nextPageToken","string"], [3,"supportsSearch","bool"]],
   InboxQueue: [[1,"source","string"], [2,"target","string"], [3,"waiting","uint64"], [4,"parked","uint64"], [5,"dead","uint64"], [6,"configured","bool"], [7,"breakerOpen","bool"], [8,"paused","bool"], [10,"lastError","string"], [9,"lagMs","uint64","optional","_lagMs"]],
   InboxSource: [[1,"source","string"], [2,"backlogBytes","uint64"], [3,"backlogBytesMax","uint64"], [4,"backlogEntries","uint64"], [5,"backlogEntriesMax","uint64"], [6,"keptBytes","uint64"], [7,"oldestKeptAt","instant"], [8,"shortage","string"]],
@@ -1238,7 +1244,7 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   ListNamespacesResponse: [[1,"namespaces","NamespaceSummary","repeated"]],
   ListQueuesRequest: [[1,"namespace","string"]],
   ListQueuesResponse: [[1,"queues","InboxQueue","repeated"], [2,"sources","InboxSource","repeated"]],
-  ListRecordsRequest: [[2,"states",["STATE_UNSPECIFIED","IN_PROGRESS","UNKNOWN","SUCCEEDED","FAILED","RETRYABLE","DEAD_LETTERED"],"repeated"], [1,"namespace","string"], [3,"olderThanMs","uint64"], [4,"pageSize","uint32"], [5,"pageToken","string"], [7,"errorContains","string"], [8,"group","string"], [9,"keyContains","string"], [10,"startedAfterMs","uint64"], [11,"startedBeforeMs","uint64"], [12,"excludeInbox","bool"], [6,"operation","string","optional","_operation"]],
+  ListRecordsRequest: [[2,"states",["STATE_UNSPECIFIED","IN_PROGRESS","UNKNOWN","SUCCEEDED","FAILED","RETRYABLE","DEAD_LETTERED"],"repeated"], [1,"namespace","string"], [3,"olderThanMs","uint64"], [4,"pageSize","uint32"], [5,"pageToken","string"], [7,"errorContains","string"], [8,"group","string"], [9,"keyContains","string"], [10,"startedAfterMs","uint64"], [11,"startedBeforeMs","uint64"], [12,"excludeInbox","bool"], [13,"matchCauses","bool"], [6,"operation","string","optional","_operation"]],
   ListRecordsResponse: [[1,"records","Record","repeated"], [2,"nextPageToken","string"], [3,"supportsFilters","bool"], [4,"supportsSearch","bool"]],
   ListRequest: [[1,"namespace","string"], [2,"pageSize","uint32"], [3,"pageToken","string"]],
   ListResponse: [[1,"leases","Lease","repeated"], [2,"nextPageToken","string"]],
@@ -1260,7 +1266,7 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   ReadResultResponse: [[1,"record","Record"]],
   Record: [[17,"history","EndedAttempt","repeated"], [1,"address","RecordAddress"], [2,"state",["STATE_UNSPECIFIED","IN_PROGRESS","UNKNOWN","SUCCEEDED","FAILED","RETRYABLE","DEAD_LETTERED"]], [3,"attempts","uint32"], [4,"result","Result"], [5,"createdAt","instant"], [6,"updatedAt","instant"], [7,"finishedAt","instant"], [8,"expiresAt","instant"], [9,"owner","string"], [10,"checkpoint","Checkpoint"], [11,"lastError","string"], [12,"duplicates","uint64"], [13,"traceparent","string"], [14,"resultOmitted","bool"], [15,"leaseUntil","instant"], [16,"fencingToken","uint64"], [18,"attemptTraceparent","string"], [19,"startedAt","instant"]],
   RecordAddress: [[1,"namespace","string"], [2,"operation","string"], [3,"stream","string"], [4,"key","string"]],
-  RecordGroup: [[5,"states","UnfinishedCount","repeated"], [8,"examples","RecordAddress","repeated"], [1,"id","string"], [2,"operation","string"], [3,"errorPattern","string"], [4,"count","uint64"], [6,"firstAt","instant"], [7,"lastAt","instant"]],
+  RecordGroup: [[5,"states","UnfinishedCount","repeated"], [8,"examples","RecordAddress","repeated"], [1,"id","string"], [2,"operation","string"], [3,"errorPattern","string"], [4,"count","uint64"], [6,"firstAt","instant"], [7,"lastAt","instant"], [9,"held","bool"]],
   RedriveRequest: [[1,"namespace","string"], [2,"source","string"], [3,"target","string"], [4,"stream","string"], [5,"key","string"], [6,"fromMs","uint64"], [7,"toMs","uint64"], [8,"pageSize","uint32"], [9,"pageToken","string"], [10,"reason","string"], [11,"actor","string"], [12,"dryRun","bool"], [13,"state",["STATE_UNSPECIFIED","WAITING","PARKED","DEAD","DELIVERED"]], [14,"eventId","string"]],
   RedriveResponse: [[1,"count","uint32"], [2,"nextPageToken","string"]],
   ReleaseRequest: [[1,"address","RecordAddress"], [2,"fencingToken","uint64"]],
@@ -1295,7 +1301,7 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   StreamGap: [[2,"missing","SequenceRange","repeated"], [3,"dead","uint64","repeated"], [1,"stream","string"], [4,"recordStream","string"], [5,"last","uint64","optional","_last"]],
   TargetRecord: [[3,"lastAttempts","DeliveryAttempt","repeated"], [1,"target","string"], [2,"record","Record"], [4,"retryAt","instant"], [5,"filtered","bool"]],
   Topology: [[1,"shards","Shard","repeated"], [2,"slots","uint32"]],
-  UnfinishedCount: [[1,"state",["STATE_UNSPECIFIED","IN_PROGRESS","UNKNOWN","SUCCEEDED","FAILED","RETRYABLE","DEAD_LETTERED"]], [2,"count","uint64"], [3,"oldestAgeMs","uint64"]],
+  UnfinishedCount: [[1,"state",["STATE_UNSPECIFIED","IN_PROGRESS","UNKNOWN","SUCCEEDED","FAILED","RETRYABLE","DEAD_LETTERED"]], [2,"count","uint64"], [3,"oldestAgeMs","uint64"], [4,"held","uint64","optional","_held"]],
   UpgradeRequest: [[1,"check","bool"], [2,"force","bool"], [3,"actor","string"]],
   UpgradeResponse: [[4,"oldSidecars","OldSidecar","repeated"], [1,"outcome",["OUTCOME_UNSPECIFIED","UPGRADED","CURRENT","READY","BLOCKED"]], [2,"storeFormat","uint32"], [3,"storeFormatMax","uint32"]],
   WaitingShard: [[1,"name","string"], [2,"reason","string"]],

@@ -614,7 +614,10 @@ type ListRecordsRequest struct {
 	StartedBeforeMs uint64 `protobuf:"varint,11,opt,name=started_before_ms,json=startedBeforeMs,proto3" json:"started_before_ms,omitempty"`
 	// Leaves out the records of inbox deliveries: those with the operation of a queue that InboxService.ListQueues
 	// returns, or of a replay to it. Resolving or forgetting one drops or resends its event.
-	ExcludeInbox  bool `protobuf:"varint,12,opt,name=exclude_inbox,json=excludeInbox,proto3" json:"exclude_inbox,omitempty"`
+	ExcludeInbox bool `protobuf:"varint,12,opt,name=exclude_inbox,json=excludeInbox,proto3" json:"exclude_inbox,omitempty"`
+	// `error_contains` also searches causes: what the HTTP guard or a middleware saved about the failure of a record's
+	// latest attempt. It always does if `states` has `UNKNOWN`.
+	MatchCauses   bool `protobuf:"varint,13,opt,name=match_causes,json=matchCauses,proto3" json:"match_causes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -733,10 +736,18 @@ func (x *ListRecordsRequest) GetExcludeInbox() bool {
 	return false
 }
 
+func (x *ListRecordsRequest) GetMatchCauses() bool {
+	if x != nil {
+		return x.MatchCauses
+	}
+	return false
+}
+
 // One page of unfinished records.
 type ListRecordsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The records. `fencing_token` is 0 for a role below `operator`, and checkpoint data is empty for `observer`.
+	// The records. `fencing_token` is 0 for a role below `operator`, and checkpoint data is empty for `observer`. An
+	// unknown or dead-lettered record has `last_error` or a cause only if its latest attempt reported it.
 	Records []*Record `protobuf:"bytes,1,rep,name=records,proto3" json:"records,omitempty"`
 	// Requests the next page. Opaque. Empty = this is the last page.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
@@ -830,7 +841,9 @@ type GroupRecordsRequest struct {
 	// As in `ListRecordsRequest`.
 	StartedBeforeMs uint64 `protobuf:"varint,9,opt,name=started_before_ms,json=startedBeforeMs,proto3" json:"started_before_ms,omitempty"`
 	// As in `ListRecordsRequest`.
-	ExcludeInbox  bool `protobuf:"varint,10,opt,name=exclude_inbox,json=excludeInbox,proto3" json:"exclude_inbox,omitempty"`
+	ExcludeInbox bool `protobuf:"varint,10,opt,name=exclude_inbox,json=excludeInbox,proto3" json:"exclude_inbox,omitempty"`
+	// As in `ListRecordsRequest`.
+	MatchCauses   bool `protobuf:"varint,11,opt,name=match_causes,json=matchCauses,proto3" json:"match_causes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -935,6 +948,13 @@ func (x *GroupRecordsRequest) GetExcludeInbox() bool {
 	return false
 }
 
+func (x *GroupRecordsRequest) GetMatchCauses() bool {
+	if x != nil {
+		return x.MatchCauses
+	}
+	return false
+}
+
 // The groups in one part of the index.
 type GroupRecordsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1002,12 +1022,13 @@ func (x *GroupRecordsResponse) GetSupportsSearch() bool {
 // Unfinished records with the same operation and a similar last error.
 type RecordGroup struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Identifies the operation and the error pattern; the same on every sidecar. Pass it as `ListRecordsRequest.group`.
+	// Identifies the operation, the error pattern and `held`; the same on every sidecar. Pass it as
+	// `ListRecordsRequest.group`.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// The operation.
 	Operation string `protobuf:"bytes,2,opt,name=operation,proto3" json:"operation,omitempty"`
-	// The first line of the last error, with `*` in place of each id and each number except an HTTP status. Empty = no
-	// error was reported, as after a crash.
+	// The first line of the latest attempt's error or cause, with `*` in place of each id and each number except an HTTP
+	// status. Empty = none was reported, as after a crash.
 	ErrorPattern string `protobuf:"bytes,3,opt,name=error_pattern,json=errorPattern,proto3" json:"error_pattern,omitempty"`
 	// Number of records.
 	Count uint64 `protobuf:"varint,4,opt,name=count,proto3" json:"count,omitempty"`
@@ -1018,7 +1039,9 @@ type RecordGroup struct {
 	// The latest `Record.updated_at`.
 	LastAt *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=last_at,json=lastAt,proto3" json:"last_at,omitempty"`
 	// Up to three of the records.
-	Examples      []*RecordAddress `protobuf:"bytes,8,rep,name=examples,proto3" json:"examples,omitempty"`
+	Examples []*RecordAddress `protobuf:"bytes,8,rep,name=examples,proto3" json:"examples,omitempty"`
+	// The records lapsed under `HOLD`, and wait for an operator. Such records never share a group with others.
+	Held          bool `protobuf:"varint,9,opt,name=held,proto3" json:"held,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1107,6 +1130,13 @@ func (x *RecordGroup) GetExamples() []*RecordAddress {
 		return x.Examples
 	}
 	return nil
+}
+
+func (x *RecordGroup) GetHeld() bool {
+	if x != nil {
+		return x.Held
+	}
+	return false
 }
 
 // The key to look for.
@@ -1225,7 +1255,7 @@ func (x *FindRecordsRequest) GetExact() bool {
 type FindRecordsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The records, without checkpoint data. Of a result only the content type and size are set: use ReadResult for the
-	// rest. Fencing tokens are 0 for a role below `operator`.
+	// rest. Fencing tokens are 0 for a role below `operator`. `last_error` and causes are as in `ListRecordsResponse`.
 	Records []*Record `protobuf:"bytes,1,rep,name=records,proto3" json:"records,omitempty"`
 	// The operations that were tried.
 	OperationsTried []string `protobuf:"bytes,2,rep,name=operations_tried,json=operationsTried,proto3" json:"operations_tried,omitempty"`
@@ -5244,7 +5274,10 @@ type UnfinishedCount struct {
 	// The number of records.
 	Count uint64 `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"`
 	// The age of the oldest record at the time of the count, from its first Begin, in milliseconds. 0 in a `RecordGroup`.
-	OldestAgeMs   uint64 `protobuf:"varint,3,opt,name=oldest_age_ms,json=oldestAgeMs,proto3" json:"oldest_age_ms,omitempty"`
+	OldestAgeMs uint64 `protobuf:"varint,3,opt,name=oldest_age_ms,json=oldestAgeMs,proto3" json:"oldest_age_ms,omitempty"`
+	// For `UNKNOWN`: how many of them lapsed under `HOLD`, and so wait for an operator. A retry may take over the others.
+	// Not set for other states, in a `RecordGroup`, or by a sidecar before 0.4.0.
+	Held          *uint64 `protobuf:"varint,4,opt,name=held,proto3,oneof" json:"held,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5296,6 +5329,13 @@ func (x *UnfinishedCount) GetCount() uint64 {
 func (x *UnfinishedCount) GetOldestAgeMs() uint64 {
 	if x != nil {
 		return x.OldestAgeMs
+	}
+	return 0
+}
+
+func (x *UnfinishedCount) GetHeld() uint64 {
+	if x != nil && x.Held != nil {
+		return *x.Held
 	}
 	return 0
 }
@@ -6072,7 +6112,7 @@ var File_onceward_v1_admin_proto protoreflect.FileDescriptor
 
 const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\n" +
-	"\x17onceward/v1/admin.proto\x12\vonceward.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x17google/rpc/status.proto\x1a\x17onceward/v1/types.proto\"\xd1\x03\n" +
+	"\x17onceward/v1/admin.proto\x12\vonceward.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x17google/rpc/status.proto\x1a\x17onceward/v1/types.proto\"\xf4\x03\n" +
 	"\x12ListRecordsRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x121\n" +
 	"\x06states\x18\x02 \x03(\x0e2\x19.onceward.v1.Record.StateR\x06states\x12\"\n" +
@@ -6087,14 +6127,15 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\x10started_after_ms\x18\n" +
 	" \x01(\x04R\x0estartedAfterMs\x12*\n" +
 	"\x11started_before_ms\x18\v \x01(\x04R\x0fstartedBeforeMs\x12#\n" +
-	"\rexclude_inbox\x18\f \x01(\bR\fexcludeInboxB\f\n" +
+	"\rexclude_inbox\x18\f \x01(\bR\fexcludeInbox\x12!\n" +
+	"\fmatch_causes\x18\r \x01(\bR\vmatchCausesB\f\n" +
 	"\n" +
 	"_operation\"\xc0\x01\n" +
 	"\x13ListRecordsResponse\x12-\n" +
 	"\arecords\x18\x01 \x03(\v2\x13.onceward.v1.RecordR\arecords\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12)\n" +
 	"\x10supports_filters\x18\x03 \x01(\bR\x0fsupportsFilters\x12'\n" +
-	"\x0fsupports_search\x18\x04 \x01(\bR\x0esupportsSearch\"\x9f\x03\n" +
+	"\x0fsupports_search\x18\x04 \x01(\bR\x0esupportsSearch\"\xc2\x03\n" +
 	"\x13GroupRecordsRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x121\n" +
 	"\x06states\x18\x02 \x03(\x0e2\x19.onceward.v1.Record.StateR\x06states\x12\"\n" +
@@ -6107,13 +6148,14 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\x10started_after_ms\x18\b \x01(\x04R\x0estartedAfterMs\x12*\n" +
 	"\x11started_before_ms\x18\t \x01(\x04R\x0fstartedBeforeMs\x12#\n" +
 	"\rexclude_inbox\x18\n" +
-	" \x01(\bR\fexcludeInboxB\f\n" +
+	" \x01(\bR\fexcludeInbox\x12!\n" +
+	"\fmatch_causes\x18\v \x01(\bR\vmatchCausesB\f\n" +
 	"\n" +
 	"_operation\"\x99\x01\n" +
 	"\x14GroupRecordsResponse\x120\n" +
 	"\x06groups\x18\x01 \x03(\v2\x18.onceward.v1.RecordGroupR\x06groups\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12'\n" +
-	"\x0fsupports_search\x18\x03 \x01(\bR\x0esupportsSearch\"\xd0\x02\n" +
+	"\x0fsupports_search\x18\x03 \x01(\bR\x0esupportsSearch\"\xe4\x02\n" +
 	"\vRecordGroup\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1c\n" +
 	"\toperation\x18\x02 \x01(\tR\toperation\x12#\n" +
@@ -6122,7 +6164,8 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\x06states\x18\x05 \x03(\v2\x1c.onceward.v1.UnfinishedCountR\x06states\x125\n" +
 	"\bfirst_at\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\afirstAt\x123\n" +
 	"\alast_at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\x06lastAt\x126\n" +
-	"\bexamples\x18\b \x03(\v2\x1a.onceward.v1.RecordAddressR\bexamples\"\xde\x02\n" +
+	"\bexamples\x18\b \x03(\v2\x1a.onceward.v1.RecordAddressR\bexamples\x12\x12\n" +
+	"\x04held\x18\t \x01(\bR\x04held\"\xde\x02\n" +
 	"\x12FindRecordsRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12!\n" +
@@ -6525,11 +6568,13 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\fOutcomeCount\x12\x10\n" +
 	"\x03rpc\x18\x01 \x01(\tR\x03rpc\x12\x18\n" +
 	"\aoutcome\x18\x02 \x01(\tR\aoutcome\x12\x14\n" +
-	"\x05count\x18\x03 \x01(\x04R\x05count\"|\n" +
+	"\x05count\x18\x03 \x01(\x04R\x05count\"\x9e\x01\n" +
 	"\x0fUnfinishedCount\x12/\n" +
 	"\x05state\x18\x01 \x01(\x0e2\x19.onceward.v1.Record.StateR\x05state\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x04R\x05count\x12\"\n" +
-	"\roldest_age_ms\x18\x03 \x01(\x04R\voldestAgeMs\"R\n" +
+	"\roldest_age_ms\x18\x03 \x01(\x04R\voldestAgeMs\x12\x17\n" +
+	"\x04held\x18\x04 \x01(\x04H\x00R\x04held\x88\x01\x01B\a\n" +
+	"\x05_held\"R\n" +
 	"\x0eUpgradeRequest\x12\x14\n" +
 	"\x05check\x18\x01 \x01(\bR\x05check\x12\x14\n" +
 	"\x05force\x18\x02 \x01(\bR\x05force\x12\x14\n" +
@@ -6877,6 +6922,7 @@ func file_onceward_v1_admin_proto_init() {
 		(*RunChangeResult_Error)(nil),
 	}
 	file_onceward_v1_admin_proto_msgTypes[43].OneofWrappers = []any{}
+	file_onceward_v1_admin_proto_msgTypes[54].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -729,7 +729,9 @@ type Delivery struct {
 	// none.
 	Subscription string `protobuf:"bytes,11,opt,name=subscription,proto3" json:"subscription,omitempty"`
 	// When the target's 2xx was recorded. Set only in the state `DELIVERED`.
-	DeliveredAt   *timestamppb.Timestamp `protobuf:"bytes,12,opt,name=delivered_at,json=deliveredAt,proto3" json:"delivered_at,omitempty"`
+	DeliveredAt *timestamppb.Timestamp `protobuf:"bytes,12,opt,name=delivered_at,json=deliveredAt,proto3" json:"delivered_at,omitempty"`
+	// The event's type, truncated to 256 bytes. Empty = it has none, or it was not read when the event was accepted.
+	Type          string `protobuf:"bytes,13,opt,name=type,proto3" json:"type,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -846,6 +848,13 @@ func (x *Delivery) GetDeliveredAt() *timestamppb.Timestamp {
 		return x.DeliveredAt
 	}
 	return nil
+}
+
+func (x *Delivery) GetType() string {
+	if x != nil {
+		return x.Type
+	}
+	return ""
 }
 
 // Which deliveries to list. Fields 1 to 9 are the selection; the other requests have the same ones.
@@ -2911,7 +2920,7 @@ const file_onceward_v1_inbox_proto_rawDesc = "" +
 	"\n" +
 	"last_error\x18\n" +
 	" \x01(\tR\tlastErrorB\t\n" +
-	"\a_lag_ms\"\xa5\x04\n" +
+	"\a_lag_ms\"\xb9\x04\n" +
 	"\bDelivery\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n" +
 	"\x06stream\x18\x02 \x01(\tR\x06stream\x12\x1f\n" +
@@ -2927,7 +2936,8 @@ const file_onceward_v1_inbox_proto_rawDesc = "" +
 	"\x03run\x18\n" +
 	" \x01(\tR\x03run\x12\"\n" +
 	"\fsubscription\x18\v \x01(\tR\fsubscription\x12=\n" +
-	"\fdelivered_at\x18\f \x01(\v2\x1a.google.protobuf.TimestampR\vdeliveredAt\"P\n" +
+	"\fdelivered_at\x18\f \x01(\v2\x1a.google.protobuf.TimestampR\vdeliveredAt\x12\x12\n" +
+	"\x04type\x18\r \x01(\tR\x04type\"P\n" +
 	"\x05State\x12\x15\n" +
 	"\x11STATE_UNSPECIFIED\x10\x00\x12\v\n" +
 	"\aWAITING\x10\x01\x12\n" +

@@ -39,6 +39,7 @@ class ListRecordsRequest(google.protobuf.message.Message):
     STARTED_AFTER_MS_FIELD_NUMBER: builtins.int
     STARTED_BEFORE_MS_FIELD_NUMBER: builtins.int
     EXCLUDE_INBOX_FIELD_NUMBER: builtins.int
+    MATCH_CAUSES_FIELD_NUMBER: builtins.int
     namespace: builtins.str
     """The namespace, as in `RecordAddress.namespace`. Empty = `default`."""
     @property
@@ -72,6 +73,10 @@ class ListRecordsRequest(google.protobuf.message.Message):
     """Leaves out the records of inbox deliveries: those with the operation of a queue that InboxService.ListQueues
     returns, or of a replay to it. Resolving or forgetting one drops or resends its event.
     """
+    match_causes: builtins.bool
+    """`error_contains` also searches causes: what the HTTP guard or a middleware saved about the failure of a record's
+    latest attempt. It always does if `states` has `UNKNOWN`.
+    """
     def __init__(
         self,
         *,
@@ -87,9 +92,10 @@ class ListRecordsRequest(google.protobuf.message.Message):
         started_after_ms: builtins.int = ...,
         started_before_ms: builtins.int = ...,
         exclude_inbox: builtins.bool = ...,
+        match_causes: builtins.bool = ...,
     ) -> None: ...
     def HasField(self, field_name: typing_extensions.Literal["_operation", b"_operation", "operation", b"operation"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing_extensions.Literal["_operation", b"_operation", "error_contains", b"error_contains", "exclude_inbox", b"exclude_inbox", "group", b"group", "key_contains", b"key_contains", "namespace", b"namespace", "older_than_ms", b"older_than_ms", "operation", b"operation", "page_size", b"page_size", "page_token", b"page_token", "started_after_ms", b"started_after_ms", "started_before_ms", b"started_before_ms", "states", b"states"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["_operation", b"_operation", "error_contains", b"error_contains", "exclude_inbox", b"exclude_inbox", "group", b"group", "key_contains", b"key_contains", "match_causes", b"match_causes", "namespace", b"namespace", "older_than_ms", b"older_than_ms", "operation", b"operation", "page_size", b"page_size", "page_token", b"page_token", "started_after_ms", b"started_after_ms", "started_before_ms", b"started_before_ms", "states", b"states"]) -> None: ...
     def WhichOneof(self, oneof_group: typing_extensions.Literal["_operation", b"_operation"]) -> typing_extensions.Literal["operation"] | None: ...
 
 global___ListRecordsRequest = ListRecordsRequest
@@ -106,7 +112,9 @@ class ListRecordsResponse(google.protobuf.message.Message):
     SUPPORTS_SEARCH_FIELD_NUMBER: builtins.int
     @property
     def records(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[onceward.v1.types_pb2.Record]:
-        """The records. `fencing_token` is 0 for a role below `operator`, and checkpoint data is empty for `observer`."""
+        """The records. `fencing_token` is 0 for a role below `operator`, and checkpoint data is empty for `observer`. An
+        unknown or dead-lettered record has `last_error` or a cause only if its latest attempt reported it.
+        """
     next_page_token: builtins.str
     """Requests the next page. Opaque. Empty = this is the last page."""
     supports_filters: builtins.bool
@@ -144,6 +152,7 @@ class GroupRecordsRequest(google.protobuf.message.Message):
     STARTED_AFTER_MS_FIELD_NUMBER: builtins.int
     STARTED_BEFORE_MS_FIELD_NUMBER: builtins.int
     EXCLUDE_INBOX_FIELD_NUMBER: builtins.int
+    MATCH_CAUSES_FIELD_NUMBER: builtins.int
     namespace: builtins.str
     """The namespace, as in `RecordAddress.namespace`. Empty = `default`."""
     @property
@@ -165,6 +174,8 @@ class GroupRecordsRequest(google.protobuf.message.Message):
     """As in `ListRecordsRequest`."""
     exclude_inbox: builtins.bool
     """As in `ListRecordsRequest`."""
+    match_causes: builtins.bool
+    """As in `ListRecordsRequest`."""
     def __init__(
         self,
         *,
@@ -178,9 +189,10 @@ class GroupRecordsRequest(google.protobuf.message.Message):
         started_after_ms: builtins.int = ...,
         started_before_ms: builtins.int = ...,
         exclude_inbox: builtins.bool = ...,
+        match_causes: builtins.bool = ...,
     ) -> None: ...
     def HasField(self, field_name: typing_extensions.Literal["_operation", b"_operation", "operation", b"operation"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing_extensions.Literal["_operation", b"_operation", "error_contains", b"error_contains", "exclude_inbox", b"exclude_inbox", "key_contains", b"key_contains", "namespace", b"namespace", "older_than_ms", b"older_than_ms", "operation", b"operation", "page_token", b"page_token", "started_after_ms", b"started_after_ms", "started_before_ms", b"started_before_ms", "states", b"states"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["_operation", b"_operation", "error_contains", b"error_contains", "exclude_inbox", b"exclude_inbox", "key_contains", b"key_contains", "match_causes", b"match_causes", "namespace", b"namespace", "older_than_ms", b"older_than_ms", "operation", b"operation", "page_token", b"page_token", "started_after_ms", b"started_after_ms", "started_before_ms", b"started_before_ms", "states", b"states"]) -> None: ...
     def WhichOneof(self, oneof_group: typing_extensions.Literal["_operation", b"_operation"]) -> typing_extensions.Literal["operation"] | None: ...
 
 global___GroupRecordsRequest = GroupRecordsRequest
@@ -226,13 +238,16 @@ class RecordGroup(google.protobuf.message.Message):
     FIRST_AT_FIELD_NUMBER: builtins.int
     LAST_AT_FIELD_NUMBER: builtins.int
     EXAMPLES_FIELD_NUMBER: builtins.int
+    HELD_FIELD_NUMBER: builtins.int
     id: builtins.str
-    """Identifies the operation and the error pattern; the same on every sidecar. Pass it as `ListRecordsRequest.group`."""
+    """Identifies the operation, the error pattern and `held`; the same on every sidecar. Pass it as
+    `ListRecordsRequest.group`.
+    """
     operation: builtins.str
     """The operation."""
     error_pattern: builtins.str
-    """The first line of the last error, with `*` in place of each id and each number except an HTTP status. Empty = no
-    error was reported, as after a crash.
+    """The first line of the latest attempt's error or cause, with `*` in place of each id and each number except an HTTP
+    status. Empty = none was reported, as after a crash.
     """
     count: builtins.int
     """Number of records."""
@@ -248,6 +263,8 @@ class RecordGroup(google.protobuf.message.Message):
     @property
     def examples(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[onceward.v1.types_pb2.RecordAddress]:
         """Up to three of the records."""
+    held: builtins.bool
+    """The records lapsed under `HOLD`, and wait for an operator. Such records never share a group with others."""
     def __init__(
         self,
         *,
@@ -259,9 +276,10 @@ class RecordGroup(google.protobuf.message.Message):
         first_at: google.protobuf.timestamp_pb2.Timestamp | None = ...,
         last_at: google.protobuf.timestamp_pb2.Timestamp | None = ...,
         examples: collections.abc.Iterable[onceward.v1.types_pb2.RecordAddress] | None = ...,
+        held: builtins.bool = ...,
     ) -> None: ...
     def HasField(self, field_name: typing_extensions.Literal["first_at", b"first_at", "last_at", b"last_at"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing_extensions.Literal["count", b"count", "error_pattern", b"error_pattern", "examples", b"examples", "first_at", b"first_at", "id", b"id", "last_at", b"last_at", "operation", b"operation", "states", b"states"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["count", b"count", "error_pattern", b"error_pattern", "examples", b"examples", "first_at", b"first_at", "held", b"held", "id", b"id", "last_at", b"last_at", "operation", b"operation", "states", b"states"]) -> None: ...
 
 global___RecordGroup = RecordGroup
 
@@ -351,7 +369,7 @@ class FindRecordsResponse(google.protobuf.message.Message):
     @property
     def records(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[onceward.v1.types_pb2.Record]:
         """The records, without checkpoint data. Of a result only the content type and size are set: use ReadResult for the
-        rest. Fencing tokens are 0 for a role below `operator`.
+        rest. Fencing tokens are 0 for a role below `operator`. `last_error` and causes are as in `ListRecordsResponse`.
         """
     @property
     def operations_tried(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
@@ -2376,20 +2394,28 @@ class UnfinishedCount(google.protobuf.message.Message):
     STATE_FIELD_NUMBER: builtins.int
     COUNT_FIELD_NUMBER: builtins.int
     OLDEST_AGE_MS_FIELD_NUMBER: builtins.int
+    HELD_FIELD_NUMBER: builtins.int
     state: onceward.v1.types_pb2.Record.State.ValueType
     """The state."""
     count: builtins.int
     """The number of records."""
     oldest_age_ms: builtins.int
     """The age of the oldest record at the time of the count, from its first Begin, in milliseconds. 0 in a `RecordGroup`."""
+    held: builtins.int
+    """For `UNKNOWN`: how many of them lapsed under `HOLD`, and so wait for an operator. A retry may take over the others.
+    Not set for other states, in a `RecordGroup`, or by a sidecar before 0.4.0.
+    """
     def __init__(
         self,
         *,
         state: onceward.v1.types_pb2.Record.State.ValueType = ...,
         count: builtins.int = ...,
         oldest_age_ms: builtins.int = ...,
+        held: builtins.int | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing_extensions.Literal["count", b"count", "oldest_age_ms", b"oldest_age_ms", "state", b"state"]) -> None: ...
+    def HasField(self, field_name: typing_extensions.Literal["_held", b"_held", "held", b"held"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing_extensions.Literal["_held", b"_held", "count", b"count", "held", b"held", "oldest_age_ms", b"oldest_age_ms", "state", b"state"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing_extensions.Literal["_held", b"_held"]) -> typing_extensions.Literal["held"] | None: ...
 
 global___UnfinishedCount = UnfinishedCount
 

@@ -176,8 +176,8 @@ class BeginResponse(google.protobuf.message.Message):
         UNRESOLVED: BeginResponse._Outcome.ValueType  # 5
         """An operator must decide whether the effect happened. `record` has the state `UNKNOWN` (the lease lapsed under
         `HOLD`) or `DEAD_LETTERED` (`max_attempts` or `retry_window_ms` was reached). A caller that can query the target
-        may resolve it by calling Complete with `record.fencing_token`: `SUCCEEDED` with the result, or `RETRYABLE` if the
-        effect did not happen and no longer can. `RETRYABLE` does not change a dead-lettered record.
+        may resolve it by calling Complete with `record.fencing_token`: `SUCCEEDED` with the result, or `RETRYABLE` if
+        the effect did not happen and no longer can. `RETRYABLE` does not change a dead-lettered record.
         """
         BACKING_OFF: BeginResponse._Outcome.ValueType  # 6
         """The last attempt ended as `RETRYABLE`, and its backoff has not expired. `retry_after_ms` is set."""
@@ -215,8 +215,8 @@ class BeginResponse(google.protobuf.message.Message):
     UNRESOLVED: BeginResponse.Outcome.ValueType  # 5
     """An operator must decide whether the effect happened. `record` has the state `UNKNOWN` (the lease lapsed under
     `HOLD`) or `DEAD_LETTERED` (`max_attempts` or `retry_window_ms` was reached). A caller that can query the target
-    may resolve it by calling Complete with `record.fencing_token`: `SUCCEEDED` with the result, or `RETRYABLE` if the
-    effect did not happen and no longer can. `RETRYABLE` does not change a dead-lettered record.
+    may resolve it by calling Complete with `record.fencing_token`: `SUCCEEDED` with the result, or `RETRYABLE` if
+    the effect did not happen and no longer can. `RETRYABLE` does not change a dead-lettered record.
     """
     BACKING_OFF: BeginResponse.Outcome.ValueType  # 6
     """The last attempt ended as `RETRYABLE`, and its backoff has not expired. `retry_after_ms` is set."""

@@ -318,6 +318,7 @@ class Delivery(google.protobuf.message.Message):
     RUN_FIELD_NUMBER: builtins.int
     SUBSCRIPTION_FIELD_NUMBER: builtins.int
     DELIVERED_AT_FIELD_NUMBER: builtins.int
+    TYPE_FIELD_NUMBER: builtins.int
     key: builtins.str
     """The event's key: the sender's event id, or `EnqueueRequest.key`."""
     stream: builtins.str
@@ -347,6 +348,8 @@ class Delivery(google.protobuf.message.Message):
     @property
     def delivered_at(self) -> google.protobuf.timestamp_pb2.Timestamp:
         """When the target's 2xx was recorded. Set only in the state `DELIVERED`."""
+    type: builtins.str
+    """The event's type, truncated to 256 bytes. Empty = it has none, or it was not read when the event was accepted."""
     def __init__(
         self,
         *,
@@ -362,9 +365,10 @@ class Delivery(google.protobuf.message.Message):
         run: builtins.str = ...,
         subscription: builtins.str = ...,
         delivered_at: google.protobuf.timestamp_pb2.Timestamp | None = ...,
+        type: builtins.str = ...,
     ) -> None: ...
     def HasField(self, field_name: typing_extensions.Literal["_sequence", b"_sequence", "accepted_at", b"accepted_at", "address", b"address", "delivered_at", b"delivered_at", "sequence", b"sequence"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing_extensions.Literal["_sequence", b"_sequence", "accepted_at", b"accepted_at", "address", b"address", "attempts", b"attempts", "delivered_at", b"delivered_at", "event_id", b"event_id", "key", b"key", "last_error", b"last_error", "run", b"run", "sequence", b"sequence", "state", b"state", "stream", b"stream", "subscription", b"subscription"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["_sequence", b"_sequence", "accepted_at", b"accepted_at", "address", b"address", "attempts", b"attempts", "delivered_at", b"delivered_at", "event_id", b"event_id", "key", b"key", "last_error", b"last_error", "run", b"run", "sequence", b"sequence", "state", b"state", "stream", b"stream", "subscription", b"subscription", "type", b"type"]) -> None: ...
     def WhichOneof(self, oneof_group: typing_extensions.Literal["_sequence", b"_sequence"]) -> typing_extensions.Literal["sequence"] | None: ...
 
 global___Delivery = Delivery
