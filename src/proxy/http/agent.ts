@@ -1,5 +1,7 @@
 /** Pools of outgoing connections, on which a server may respond before it has read the whole request. */
+import dns from "node:dns";
 import type { Agent } from "node:http";
+import type { LookupFunction } from "node:net";
 import type { Duplex } from "node:stream";
 
 /**
@@ -8,7 +10,26 @@ import type { Duplex } from "node:stream";
  */
 const IDLE_MS_MAX = 1000;
 
-export const AGENT_OPTIONS = { keepAlive: true, maxFreeSockets: 1024, timeout: IDLE_MS_MAX } as const;
+/** The callbacks that wait for each running lookup. */
+const lookups = new Map<string, Parameters<LookupFunction>[2][]>();
+
+/**
+ * Runs one lookup per name at a time, and caches nothing. Node has two threads for all lookups and cannot cancel one,
+ * so the connections to a name whose server is silent would otherwise delay every other name.
+ */
+const lookup: LookupFunction = (name, options, done) => {
+  const key = JSON.stringify([name, options]);
+  const running = lookups.get(key);
+  if (running !== undefined) return void running.push(done);
+  const waiting = [done];
+  dns.lookup(name, options, (...result) => {
+    lookups.delete(key);
+    for (const callback of waiting) callback(...result);
+  });
+  lookups.set(key, waiting);
+};
+
+export const AGENT_OPTIONS = { keepAlive: true, maxFreeSockets: 1024, timeout: IDLE_MS_MAX, lookup } as const;
 
 /** The errors of a write to a connection that the server has closed. */
 const CLOSED: ReadonlySet<string | undefined> = new Set(["EPIPE", "ECONNRESET"]);

@@ -1,9 +1,10 @@
 /** Network faults, injected into the sockets and name lookups of a sidecar in this process. */
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
-import type { Socket } from "node:net";
-import { describe, expect, it, type TestContext } from "vitest";
+import dns from "node:dns";
+import type { LookupFunction, Socket } from "node:net";
+import { describe, expect, it, type TestContext, vi } from "vitest";
 import { reservePort } from "../../support/ports.ts";
-import { event, type Lab, openLab, QUICK } from "../inbox/lab.ts";
+import { event, eventually, type Lab, openLab, openReceiver, QUICK } from "../inbox/lab.ts";
 
 const PAYMENT = { headers: { authorization: "Bearer alice", "idempotency-key": "order-17" }, body: Buffer.from("{}") };
 
@@ -55,5 +56,39 @@ describe("an upstream that cannot be connected to", () => {
     for (const _ of ["first", "retry"]) {
       expect((await lab.post(PAYMENT, "/charges")).text).toContain("service-unreachable");
     }
+  });
+});
+
+describe("a name whose lookup gets no response", () => {
+  it("takes one lookup for all requests, whose failure each reports as not sent", async (context) => {
+    const silent: Parameters<LookupFunction>[2][] = [];
+    const lookup: LookupFunction = (name, _, done) => {
+      if (name === "silent.invalid") silent.push(done);
+      else setImmediate(done, null, [{ address: "127.0.0.1", family: 4 }]);
+    };
+    const spy = vi.spyOn(dns, "lookup").mockImplementation(lookup as typeof dns.lookup);
+    context.onTestFinished(() => spy.mockRestore());
+    const receiver = await openReceiver(context);
+    const lab = await openLab(context, undefined, {
+      env: { ONCEWARD_HTTP_UPSTREAM: "silent.invalid:3000" },
+      webhook: { targets: ["upstream", "healthy"] },
+      targets: {
+        upstream: { ...QUICK, timeout: "50ms" },
+        healthy: { url: receiver.url.replace("127.0.0.1", "healthy.invalid"), sign: "none" },
+      },
+    });
+    await lab.accept(event("a"), event("b"), event("c"));
+    await eventually(() => expect(lab.metrics().deliveries.unreachable).toBeGreaterThan(5));
+    await eventually(() => expect(receiver.received).toHaveLength(3));
+    expect(silent).toHaveLength(1);
+
+    const guarded = lab.post(PAYMENT, "/charges");
+    const error = Object.assign(new Error("getaddrinfo EAI_AGAIN"), { code: "EAI_AGAIN", syscall: "getaddrinfo" });
+    const failing = setInterval(() => silent.pop()?.(error, []), 20);
+    context.onTestFinished(() => clearInterval(failing));
+    expect((await guarded).text).toMatch(/service-unreachable.*EAI_AGAIN/);
+    // The failure is not cached.
+    spy.mockClear();
+    await eventually(() => expect(spy).toHaveBeenCalled());
   });
 });
