@@ -22,6 +22,11 @@ import { SENDERS, type Sender, senderHeaders } from "./webhook-senders.ts";
 const KIB = 1024;
 const HOUR = 3_600_000;
 const NAME_RULE = "up to 63 lowercase letters, digits and . _ -";
+/**
+ * A server with few workers queues requests, and runs them even after the sidecar has timed out and retried. So the
+ * upstream gets as long as on a synchronous path.
+ */
+const UPSTREAM_DEFAULTS = { timeout: "10m" };
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -68,7 +73,7 @@ export function targetFields() {
       "",
       "Event types to send, such as `[invoice.paid, charge.*]`; all by default.",
     ),
-    timeout: setting(time(HOUR), "30s", "Time limit for one request."),
+    timeout: setting(time(HOUR), "30s", "Time limit for one request; `10m` by default for `upstream`."),
     concurrency: setting(integer({ min: 1, max: 1000 }), "16", "Concurrent requests per sidecar."),
     rate: setting(plainInputSchema(parseRate), "", "Limit for all sidecars together, such as `20/s` or `100/m`."),
     max_attempts: setting(integer({ min: 0, max: 1e6 }), "60", "Attempts before a dead letter; 0 for no limit."),
@@ -81,7 +86,11 @@ export function targetFields() {
         "A 5xx, 408, 410, 429, missing response or failed connection counts.",
     ),
     breaker_pause: setting(time(HOUR), "1s", "First pause between probes while the breaker is open. It doubles."),
-    breaker_pause_max: setting(time(HOUR), "30s", "Longest pause between probes."),
+    breaker_pause_max: setting(
+      time(HOUR),
+      "30s",
+      "Longest pause between probes, and longest wait for a probe's response before the next.",
+    ),
     unknown_streams: setting(
       oneOf(["wait", "adopt"]),
       "wait",
@@ -203,7 +212,8 @@ function readTarget(
   const label = `targets.${name}`;
   const before = problems.length;
   if (!NAMESPACE_PATTERN.test(name)) problems.push(`${label}: the name must be ${NAME_RULE}`);
-  const fields = readFields(targetFields(), readMapping(content ?? {}, label, problems), { label, problems });
+  const given = { ...(name === UPSTREAM && UPSTREAM_DEFAULTS), ...readMapping(content ?? {}, label, problems) };
+  const fields = readFields(targetFields(), given, { label, problems });
   if (problems.length > before) return undefined;
   const read = <T>(field: string, reader: () => T): T[] => {
     try {

@@ -35,7 +35,7 @@ describe("the inbox's settings", () => {
       ...{ backlog_bytes: 256 * 2 ** 20, backlog_entries: 100_000, keep: 7 * 86_400_000, keep_bytes: 64 * 2 ** 20 },
     });
     expect(settings.targets.get("upstream")).toMatchObject({
-      ...{ url: "", sign: "sender", timeout: 30_000, concurrency: 16, rate: 0, max_attempts: 60 },
+      ...{ url: "", sign: "sender", timeout: 600_000, concurrency: 16, rate: 0, max_attempts: 60 },
       ...{ backoff_base: 5000, backoff_cap: 3_600_000, unknown_streams: "wait" },
       ...{ breaker_failures: 5, breaker_pause: 1000, breaker_pause_max: 30_000 },
     });
@@ -46,7 +46,7 @@ describe("the inbox's settings", () => {
     const { settings } = load(topic({ remember: "2h", inbox: { backlog_bytes: "2GiB" } }, { rate: "30/m" }));
     const inbox = { keep: 7_200_000, backlog_bytes: 2 ** 31 };
     expect(settings.topics).toMatchObject([{ namespace: "default", order: "arrival", inbox }]);
-    expect(settings.targets.get("audit")).toMatchObject({ sign: "standard", rate: 0.5 });
+    expect(settings.targets.get("audit")).toMatchObject({ sign: "standard", rate: 0.5, timeout: 30_000 });
   });
 
   it("are shown by onceward config without secrets or the path of a URL", () => {

@@ -13,6 +13,9 @@ import { type UpstreamRequest, upstreamTarget } from "../http/upstream.ts";
 import { wasAccepted } from "../webhooks/deliver.ts";
 import { responseText } from "./response-text.ts";
 
+/** Time limit for the lookup, the connection and the TLS handshake, ms. */
+const CONNECT_MS_MAX = 30_000;
+const TIMEOUT_ADVICE = "the request may still run. Raise the target's timeout, or lower its concurrency";
 /** How long and how much of a response body is read. If it ends within both limits, its connection is reused. */
 const BODY_MS_MAX = 250;
 const BODY_BYTES_MAX = 64 * 1024;
@@ -84,10 +87,17 @@ export class Endpoint {
         result ??= { kind: isConnected ? kind : "unreachable", reason };
         outgoing.destroy();
       };
-      let cancelTimeout = runAfter(this.#timeoutMs, () => end(`timed out after ${showDuration(this.#timeoutMs)}`));
+      const timeOutAfter = (ms: number) =>
+        runAfter(ms, () => end(`timed out after ${showDuration(ms)}${isConnected ? `; ${TIMEOUT_ADVICE}` : ""}`));
+      let cancelTimeout = timeOutAfter(this.#timeoutMs);
+      const cancelConnectTimeout = timeOutAfter(CONNECT_MS_MAX);
+      const onConnected = () => {
+        isConnected = true;
+        cancelConnectTimeout();
+      };
       outgoing.on("socket", (socket) => {
-        isConnected = outgoing.reusedSocket;
-        if (!isConnected) socket.once(this.#connectEvent, () => (isConnected = true));
+        if (outgoing.reusedSocket) onConnected();
+        else socket.once(this.#connectEvent, onConnected);
       });
       outgoing.on("response", (incoming: IncomingMessage) => {
         const status = incoming.statusCode ?? 0;
@@ -114,6 +124,7 @@ export class Endpoint {
       outgoing.on("error", (error) => end(causeOf(error)));
       outgoing.on("close", () => {
         cancelTimeout();
+        cancelConnectTimeout();
         const ended = result ?? { kind: "no_response", reason: "the connection was closed" };
         if (ended.kind !== "status" || response === undefined || chunks.length === 0) resolve(ended);
         else resolve(responseText(Buffer.concat(chunks), response.headers).then((text) => ({ ...ended, body: text })));

@@ -44,7 +44,7 @@ onBothStores("a failed delivery", (store) => {
     await lab.settled();
     expect(lab.upstream.attempts()).toEqual(["a@1", "a@2", "a@3", "a@4", "a@5", "a@6"]);
     expect(new Set(lab.upstream.received.map(({ url }) => url))).toEqual(new Set([PATH]));
-    const lastError = "no response from the target: timed out after 3s";
+    const lastError = expect.stringMatching(/^no response from the target: timed out after 3s; /);
     expect(await lab.deps.store.get(lab.address("a"))).toMatchObject({ record: { state: "succeeded", lastError } });
     expect(lab.metrics().deliveries).toMatchObject({ failed: 5, delivered: 1 });
   });
