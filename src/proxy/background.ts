@@ -3,8 +3,10 @@ import { runAfter } from "../base/wait.ts";
 import type { Environment } from "../config/load.ts";
 import type { ServiceDeps } from "../service/context.ts";
 import type { SourceSettings } from "../service/inbox/hub.ts";
+import { readPropagation } from "../telemetry/otlp/propagation.ts";
+import { Variables } from "../telemetry/otlp/variables.ts";
 import { type ThrottledWarn, throttledWarnings } from "../telemetry/throttled-warnings.ts";
-import type { Dispatcher } from "./inbox/dispatcher.ts";
+import type { Dispatcher, DispatcherOptions } from "./inbox/dispatcher.ts";
 import type { GuardServer } from "./listener.ts";
 import { watchSettingsFile } from "./reload.ts";
 
@@ -23,7 +25,7 @@ export async function startBackground(
   backlogs: readonly string[] = [],
 ): Promise<Pick<GuardServer, "stop">> {
   const { settings, logger } = deps;
-  const dispatch = new LazyDispatcher(deps, backlogs);
+  const dispatch = new LazyDispatcher(deps, { backlogs, propagates: readPropagation(new Variables(environment)) });
   await dispatch.start();
   const stopWatching = watchSettingsFile({ environment, settings, logger }, (reloaded) => {
     deps.inbox.replace(reloaded);
@@ -41,15 +43,15 @@ export async function startBackground(
 /** Loads the dispatcher only when a source has targets, or there may still be stored events. */
 class LazyDispatcher {
   readonly #deps: ServiceDeps;
-  readonly #backlogs: readonly string[];
+  readonly #options: DispatcherOptions;
   readonly #warn: ThrottledWarn;
   #dispatcher: Dispatcher | undefined;
   /** Updates run one after another, so that the last one wins. */
   #updating: Promise<void> = Promise.resolve();
   #cancelRetry = () => {};
 
-  constructor(deps: ServiceDeps, backlogs: readonly string[]) {
-    this.#backlogs = backlogs;
+  constructor(deps: ServiceDeps, options: DispatcherOptions) {
+    this.#options = options;
     this.#deps = deps;
     this.#warn = throttledWarnings(deps.logger);
   }
@@ -94,9 +96,9 @@ class LazyDispatcher {
   }
 
   async #configure(sources: readonly SourceSettings[]): Promise<void> {
-    if (this.#dispatcher === undefined && sources.length + this.#backlogs.length > 0) {
+    if (this.#dispatcher === undefined && sources.length + this.#options.backlogs.length > 0) {
       const { Dispatcher } = await import("./inbox/dispatcher.ts");
-      this.#dispatcher = new Dispatcher(this.#deps, await this.#deps.store.inbox.open(), this.#backlogs);
+      this.#dispatcher = new Dispatcher(this.#deps, await this.#deps.store.inbox.open(), this.#options);
       this.#deps.inbox.dispatcher = this.#dispatcher;
     }
     this.#dispatcher?.configure(sources);

@@ -7,12 +7,21 @@ export interface BreakerSettings {
   readonly breaker_pause_max: number;
 }
 
+/** A request that is sent while the breaker is open. */
+export interface Probe {
+  /** True if the event has no failure to spare. Such probes are sent one at a time, with a full pause after each. */
+  readonly risksEvent: boolean;
+}
+
 /** What one request showed about the target's health. */
 interface Observation {
   /** Undefined if no event was sent. Each such failure counts, because no event can have caused it. */
   readonly eventId: string | undefined;
-  readonly isHealthy: boolean;
-  readonly isProbe: boolean;
+  /** Undefined if the delivery says nothing about it. */
+  readonly isHealthy: boolean | undefined;
+  /** True if the failure may be about this event alone, so that the next new event could succeed. */
+  readonly mayBlameEvent?: boolean | undefined;
+  readonly probe?: Probe | undefined;
 }
 
 export class Breaker {
@@ -20,6 +29,7 @@ export class Breaker {
   readonly #failing = new Set<string | number>();
   #pauseMs = 0;
   #probeAt: number | undefined;
+  #latestProbe: Probe | undefined;
 
   get isOpen(): boolean {
     return this.#probeAt !== undefined;
@@ -30,24 +40,35 @@ export class Breaker {
     return this.#probeAt;
   }
 
-  observe({ eventId, isHealthy, isProbe }: Observation, settings: BreakerSettings, now: number): void {
+  /** The next probe waits for this one, but a handler that hangs must not stop the queue. */
+  startProbe(probe: Probe, settings: BreakerSettings, now: number): void {
+    if (!this.isOpen) return;
+    this.#latestProbe = probe;
+    this.#probeAt = probe.risksEvent ? Number.POSITIVE_INFINITY : now + settings.breaker_pause_max;
+  }
+
+  observe({ eventId, isHealthy, mayBlameEvent, probe }: Observation, settings: BreakerSettings, now: number): void {
     if (isHealthy || settings.breaker_failures === 0) this.close();
     else if (!this.isOpen) {
+      if (isHealthy === undefined) return;
       this.#failing.add(eventId ?? this.#failing.size);
       if (this.#failing.size >= settings.breaker_failures) this.#pause(settings.breaker_pause, now);
-    } else if (isProbe) {
-      // Requests that were already in flight when the breaker opened do not lengthen the pause.
-      this.#pause(Math.min(2 * this.#pauseMs, settings.breaker_pause_max), now);
+    } else if (probe !== undefined && probe === this.#latestProbe) {
+      // Older requests that are still in flight do not lengthen the pause.
+      if (isHealthy === undefined || (mayBlameEvent && !probe.risksEvent)) this.#probeAt = now;
+      else this.#pause(Math.min(2 * this.#pauseMs, settings.breaker_pause_max), now);
     }
   }
 
   close(): void {
     if (this.#failing.size > 0) this.#failing.clear();
     this.#probeAt = undefined;
+    this.#latestProbe = undefined;
   }
 
+  /** The pause does not postpone the time that {@link startProbe} has set. */
   #pause(ms: number, now: number): void {
     this.#pauseMs = ms;
-    this.#probeAt = now + ms;
+    this.#probeAt = Math.min(now + ms, this.#probeAt ?? Number.POSITIVE_INFINITY);
   }
 }

@@ -33,6 +33,8 @@ export interface DeliveryOutcome {
   readonly result?: DeliveryResult;
   /** Undefined if the delivery says nothing about the target's health. */
   readonly isHealthy?: boolean | undefined;
+  /** True if the event's first attempt got 500, which a handler also returns for one event that it cannot process. */
+  readonly mayBlameEvent?: boolean;
   /** Why the delivery failed. */
   readonly reason?: string;
 }
@@ -154,7 +156,8 @@ export class Delivery {
   async #attempt(attempt: GuardedAttempt, number: number): Promise<DeliveryOutcome> {
     const own = [TOKEN_HEADER, attempt.token ?? "", ATTEMPT_HEADER, String(number)];
     if (this.#run !== "") own.push(REPLAY_HEADER, this.#run);
-    if (this.#span !== undefined) own.push("traceparent", this.#span.traceparent);
+    const traceparent = this.#span?.traceparent ?? this.#head.details.traceparent;
+    if (traceparent && this.#context.propagates) own.push("traceparent", traceparent);
     this.#span?.set({ "onceward.attempt": number });
     attempt.signal.onabort = () => this.abort("the lease was lost");
     let request: Awaited<ReturnType<typeof buildRequest>>;
@@ -199,7 +202,7 @@ export class Delivery {
     this.#span?.set({ "http.response.status_code": status });
     if (!wasAccepted(response)) {
       const failed = await this.#fail(attempt, statusError(status, body), retryAfter);
-      return { ...failed, isHealthy: isHealthyStatus(status) };
+      return { ...failed, isHealthy: isHealthyStatus(status), mayBlameEvent: status === 500 && !isRepeat };
     }
     const { digest } = this.#head;
     const stored = { digest: typeFingerprint(digest) ? "" : digest, rememberMs: source.remember };
@@ -216,10 +219,14 @@ export class Delivery {
     return { next, result: "failed", reason: withoutResponse(error) };
   }
 
-  /** A delivery starts a trace of its own, because it can happen days after the event was accepted. */
+  /**
+   * A delivery starts a trace of its own, because it can happen days after the event was accepted. It is sampled like
+   * the request that brought the event.
+   */
   #startSpan(): Span | undefined {
     const { tracing } = this.#context.deps;
-    if (!tracing.samples("")) return undefined;
+    const accepted = this.#head.details.traceparent ?? "";
+    if (!tracing.samples(accepted)) return undefined;
     const { namespace, source, target } = this.#route.queue;
     const attributes = {
       "onceward.namespace": namespace,
@@ -227,7 +234,7 @@ export class Delivery {
       "onceward.inbox.target": target,
     };
     const span = tracing.start({ name: SPANS.deliver, kind: "client", traceparent: "", tracestate: "", attributes });
-    span?.link(this.#head.details.traceparent ?? "", { "onceward.link.type": "accept" });
+    span?.link(accepted, { "onceward.link.type": "accept" });
     return span;
   }
 

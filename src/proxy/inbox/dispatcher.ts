@@ -24,6 +24,11 @@ interface Target {
   readonly worker: TargetWorker;
 }
 
+export interface DispatcherOptions extends Pick<DispatchContext, "propagates"> {
+  /** Namespaces to report on, even if no source is configured in them. */
+  readonly backlogs: readonly string[];
+}
+
 export class Dispatcher {
   readonly #context: DispatchContext;
   /** A target that was removed from the settings stays, without queues, so that its deliveries can end. */
@@ -31,10 +36,9 @@ export class Dispatcher {
   readonly #watch: QueueWatch;
   #upkeep = { stop: new AbortController(), ended: Promise.resolve<unknown>(undefined) };
 
-  /** @param backlogs namespaces to report on, even if no source is configured in them */
-  constructor(deps: ServiceDeps, inbox: InboxStore, backlogs: readonly string[] = []) {
+  constructor(deps: ServiceDeps, inbox: InboxStore, { backlogs, propagates }: DispatcherOptions) {
     const { logger } = deps;
-    this.#context = { deps, inbox, secrets: new SecretFiles(logger), warn: throttledWarnings(logger) };
+    this.#context = { deps, inbox, propagates, secrets: new SecretFiles(logger), warn: throttledWarnings(logger) };
     this.#watch = new QueueWatch(deps, backlogs);
   }
 

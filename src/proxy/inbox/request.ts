@@ -19,6 +19,8 @@ import { findKey, type Signer, senderSigner, standardSigner } from "./signing.ts
 export interface DispatchContext {
   readonly deps: ServiceDeps;
   readonly inbox: InboxStore;
+  /** Whether deliveries get a `traceparent` header. */
+  readonly propagates: boolean;
   readonly secrets: SecretFiles;
   readonly warn: ThrottledWarn;
 }

@@ -2,14 +2,14 @@
 import { monotonicMs } from "../../base/clock.ts";
 import { HighChurnMap } from "../../base/high-churn-map.ts";
 import { runAfter } from "../../base/wait.ts";
-import { Breaker } from "../../domain/inbox/breaker.ts";
+import { Breaker, type Probe } from "../../domain/inbox/breaker.ts";
 import { type Entry, eventIdIn, runOf } from "../../domain/inbox/entry.ts";
 import type { QueueHealth } from "../../service/inbox/hub.ts";
 import type { Claim, EntryResult, StepOutcome } from "../../store/inbox-port.ts";
 import type { QueueMetrics } from "../../telemetry/inbox-counters.ts";
 import { Delivery, type DeliveryOutcome } from "./delivery.ts";
 import type { DispatchContext, Route } from "./request.ts";
-import { dropIfSuperseded, maySupersede } from "./superseded.ts";
+import { dropIfSuperseded, maySupersede, type Queued } from "./superseded.ts";
 
 /** How often an idle queue is polled for entries that other sidecars added, ms. */
 const POLL_MS = 250;
@@ -32,7 +32,6 @@ interface QueueState extends QueueHealth {
   /** After a store error, no step starts before this time. */
   pausedUntil: number;
   isStepping: boolean;
-  isProbing: boolean;
   /** Counts the steps that claimed anything. */
   claims: number;
   results: EntryResult[];
@@ -40,7 +39,7 @@ interface QueueState extends QueueHealth {
   readonly running: HighChurnMap<Entry, { readonly delivery: Delivery; claim: number }>;
 }
 
-const IDLE = { pausedUntil: 0, isStepping: false, isProbing: false, claims: 0, lastError: "" };
+const IDLE = { pausedUntil: 0, isStepping: false, claims: 0, lastError: "" };
 
 export class TargetWorker {
   readonly #context: DispatchContext;
@@ -158,11 +157,11 @@ export class TargetWorker {
   }
 
   /** How many more deliveries the queue may start. */
-  #free({ route, running, breaker, isProbing }: QueueState): number {
+  #free({ route, running, breaker }: QueueState): number {
     const left = route.target.concurrency - this.#reserved - (this.#running - running.size);
     const share = this.#queues.length > 1 && left > 1 ? Math.floor(left * SLOT_SHARE) : left;
     const free = Math.max(0, share - running.size);
-    return breaker.isOpen ? Math.min(free, isProbing ? 0 : 1) : free;
+    return breaker.isOpen ? Math.min(free, 1) : free;
   }
 
   async #step(state: QueueState, count: number): Promise<void> {
@@ -171,19 +170,18 @@ export class TargetWorker {
     state.results = [];
     state.isStepping = true;
     this.#reserved += count;
-    state.isProbing ||= probe;
     if (count > 0) {
       // A nudge during the step resets this, so it is not lost.
       state.dueAt = Number.POSITIVE_INFINITY;
       this.#moveToEnd(state);
     }
-    let hasStarted = false;
     try {
       const ratePerSecond = route.target.rate || undefined;
       const retriesFirst = state.claims % RETRIES_FIRST_EVERY === 0;
       const request = { results, count, probe, retriesFirst, ratePerSecond };
       const outcome = await this.#context.inbox.step(route.queue, request);
       if (outcome.claims.length > 0) state.claims++;
+      let hasStarted = false;
       for (const claim of outcome.claims) hasStarted = this.#start(state, claim, probe) || hasStarted;
       if (hasStarted) this.#moveToEnd(state);
       if (count > 0) state.dueAt = Math.min(state.dueAt, nextDueAt(outcome, count));
@@ -193,7 +191,6 @@ export class TargetWorker {
       state.pausedUntil = monotonicMs() + POLL_MS;
       this.#context.warn("step", { ...route.queue, err: error }, "cannot read the inbox; deliveries are paused");
     }
-    if (probe && !hasStarted) state.isProbing = false;
     state.isStepping = false;
     this.#reserved -= count;
     this.#pumpSoon();
@@ -218,18 +215,19 @@ export class TargetWorker {
       const started = { delivery: new Delivery(this.#context, route, entry, head), claim };
       state.running.set(entry, started);
       this.#running++;
+      const probe = isProbe ? { risksEvent: hasNoFailureToSpare({ route, entry, head }) } : undefined;
+      if (probe !== undefined) state.breaker.startProbe(probe, route.target, monotonicMs());
       void started.delivery.run().then(async (outcome) => {
         const isRetried = typeof outcome.next === "number" && outcome.result !== "unreachable";
         const isDropped =
           isRetried && maySupersede(entry, head) && (await dropIfSuperseded(this.#context, { route, entry, head }));
         state.running.delete(entry);
         this.#running--;
-        if (isProbe) state.isProbing = false;
         if (outcome.result !== undefined) metrics.deliveries[outcome.result]++;
         if (outcome.result === "delivered" && runOf(entry) === "") {
           metrics.delay.observe(Math.max(0, clock.now() - head.acceptedAt));
         }
-        this.#observe(state, entry, outcome, isProbe);
+        this.#observe(state, entry, outcome, probe);
         state.results.push(
           resultOf(entry, isDropped ? { next: "done" } : outcome, { first: claim, latest: started.claim }),
         );
@@ -241,21 +239,26 @@ export class TargetWorker {
     return false;
   }
 
-  #observe(state: QueueState, entry: Entry, { result, isHealthy, reason }: DeliveryOutcome, isProbe: boolean): void {
+  #observe(state: QueueState, entry: Entry, outcome: DeliveryOutcome, probe: Probe | undefined): void {
+    const { result, isHealthy, mayBlameEvent, reason } = outcome;
     const { deps, warn } = this.#context;
     const { breaker, route } = state;
     const { queue, target } = route;
     if (reason !== undefined || result === "delivered") state.lastError = reason ?? "";
     if (reason !== undefined) warn(`${queue.target} ${queue.source}`, { ...queue, cause: reason }, "a delivery failed");
-    if (isHealthy === undefined) return;
     const wasOpen = breaker.isOpen;
     const eventId = result === "unreachable" ? undefined : eventIdIn(entry);
-    breaker.observe({ eventId, isHealthy, isProbe }, target, monotonicMs());
+    breaker.observe({ eventId, isHealthy, mayBlameEvent, probe }, target, monotonicMs());
     if (breaker.isOpen === wasOpen) return;
     state.metrics.isBreakerOpen = !wasOpen;
     if (wasOpen) deps.logger.info({ ...queue }, "the circuit breaker closed");
     else deps.logger.warn({ ...queue, cause: reason }, "the circuit breaker opened; sending only probes");
   }
+}
+
+/** Whether faster probes would drain the backlog in an outage: one failure drops the event, or leaves it one attempt. */
+function hasNoFailureToSpare({ route: { target }, entry, head }: Queued): boolean {
+  return (target.max_attempts > 0 && target.max_attempts <= 2) || maySupersede(entry, head);
 }
 
 function isBusy({ isStepping, running, results }: QueueState): boolean {

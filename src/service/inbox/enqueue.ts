@@ -15,6 +15,7 @@ import type { SourceSettings } from "./hub.ts";
 
 /** Keeps the error for an unknown topic short. */
 const NAMED_TOPICS_MAX = 20;
+const OUTCOMES = { accepted: "ACCEPTED", duplicate: "DUPLICATE", mismatch: "MISMATCH" } as const;
 
 /** Stores an event for every target of a topic. */
 export async function enqueue(
@@ -50,8 +51,9 @@ export async function enqueue(
     acceptEvent(deps, topic, event),
   ]);
   if (outcome.kind === "full") throw inboxFull(outcome, topic);
-  if (outcome.kind === "mismatch") return { outcome: "MISMATCH", eventId };
-  return { outcome: outcome.kind === "duplicate" || isKnown ? "DUPLICATE" : "ACCEPTED", eventId };
+  const reported = outcome.kind === "accepted" && isKnown ? "duplicate" : outcome.kind;
+  deps.tracing.answered({ namespace }, { outcome: reported, attributes: { "onceward.inbox.source": topic.source } });
+  return { outcome: OUTCOMES[reported], eventId };
 }
 
 export function inboxFull(full: Full, source: SourceSettings): OncewardError {

@@ -34,11 +34,18 @@ describe("the delay after a failed attempt", () => {
 
 describe("the circuit breaker", () => {
   const settings = { breaker_failures: 3, breaker_pause: 1000, breaker_pause_max: 5000 };
+  const startProbe = (breaker: Breaker, now: number, risksEvent = false) => {
+    const probe = { risksEvent };
+    breaker.startProbe(probe, settings, now);
+    return probe;
+  };
   const fail = (breaker: Breaker, eventIds: string, isProbe = false) => {
-    for (const eventId of eventIds) breaker.observe({ eventId, isHealthy: false, isProbe }, settings, 0);
+    for (const eventId of eventIds) {
+      breaker.observe({ eventId, isHealthy: false, probe: isProbe ? startProbe(breaker, 0) : undefined }, settings, 0);
+    }
     return breaker.probeAt;
   };
-  const succeed = (breaker: Breaker) => breaker.observe({ eventId: "z", isHealthy: true, isProbe: false }, settings, 0);
+  const succeed = (breaker: Breaker) => breaker.observe({ eventId: "z", isHealthy: true }, settings, 0);
 
   it("blames the target for 5xx, 408, 410 and 429 only", () => {
     const statuses = [200, 301, 400, 404, 408, 410, 422, 429, 500, 503];
@@ -58,5 +65,30 @@ describe("the circuit breaker", () => {
     expect([..."abcd"].map((id) => fail(breaker, id, true))).toEqual([2000, 4000, 5000, 5000]);
     succeed(breaker);
     expect([breaker.isOpen, fail(breaker, "abc")]).toEqual([false, 1000]);
+  });
+
+  it.each([
+    ["a first attempt's 500", { mayBlameEvent: true }, false, 1100, 1100],
+    ["that 500 for an event at risk", { mayBlameEvent: true }, true, 1100, 3100],
+    ["any other failure", {}, false, 1100, 3100],
+    ["a slow failure", {}, false, 5900, 6000],
+    ["a slow failure for an event at risk", {}, true, 5900, 7900],
+    ["a delivery that sent nothing", { isHealthy: undefined }, true, 1100, 1100],
+  ])("schedules the probe after %s", (_, observed, risksEvent, endedAt, expected) => {
+    const breaker = new Breaker();
+    fail(breaker, "abc");
+    const probe = startProbe(breaker, 1000, risksEvent);
+    expect(breaker.probeAt).toBe(risksEvent ? Number.POSITIVE_INFINITY : 6000);
+    breaker.observe({ eventId: "d", isHealthy: false, probe, ...observed }, settings, endedAt);
+    expect([breaker.isOpen, breaker.probeAt]).toEqual([true, expected]);
+  });
+
+  it("ignores the failure of a probe that a newer one has replaced", () => {
+    const breaker = new Breaker();
+    fail(breaker, "abc");
+    const probe = startProbe(breaker, 1000);
+    startProbe(breaker, 6000);
+    breaker.observe({ eventId: "d", isHealthy: false, mayBlameEvent: true, probe }, settings, 6100);
+    expect(breaker.probeAt).toBe(11_000);
   });
 });
