@@ -4,6 +4,7 @@ import { readKeyFile } from "./jwks.ts";
 import type { Settings } from "./settings.ts";
 import { STORE_TRAITS } from "./store-setting.ts";
 import type { Hint } from "./suggest-setting.ts";
+import { WITHOUT_EVENT_ID } from "./webhook-custom.ts";
 
 export interface ConfigWarning extends Hint {
   /** `config --check` fails. `serve` starts anyway, because the cause can be fixed without a restart. */
@@ -29,7 +30,7 @@ export function proxyWarnings(settings: Settings, isNamespaceSet: boolean): read
       warn(
         `webhooks[${index}].events`,
         "is not set, so order: newer drops late events of every type, including comments and payments. List only " +
-          "the types whose payload carries the complete state, such as events: [issues]",
+          "the types whose payload carries the complete state, such as events: [orders/updated]",
       );
     }
     const keepsSignature = targets.some((name) => settings.targets.get(name)?.sign === "sender");
@@ -38,6 +39,13 @@ export function proxyWarnings(settings: Settings, isNamespaceSet: boolean): read
         `webhooks[${index}].secrets`,
         "has a public key, so the inbox cannot re-sign these webhooks, and a target that checks the timestamp " +
           "rejects late deliveries. Give the target sign: standard and a secret of its own",
+      );
+    }
+    if (sender.id.kind === "body" && sender.type.kind === "header") {
+      warn(
+        `webhooks[${index}].id`,
+        `is body, which does not cover the type in ${sender.type.names[0]}, so an event with the same body and ` +
+          `another type gets 422. ${WITHOUT_EVENT_ID}`,
       );
     }
     const { layout } = sender;

@@ -6,6 +6,11 @@ import { oneOf } from "./values.ts";
 import { parseHeaderField, parsePayloadField } from "./webhook-fields.ts";
 import type { EventField, EventIdSource, Sender, TokenLayout } from "./webhook-senders.ts";
 
+/** The advice that errors and warnings give for a sender without an event id. */
+export const WITHOUT_EVENT_ID =
+  "Without an event id, set id: body only if each event has a timestamp or counter that its retries keep. " +
+  "Otherwise set id: none, and make the handler idempotent";
+
 export function hmacFields() {
   return {
     signature: setting(inputSchema(parseHeaderField), "", "`header:NAME` with the signature. Required."),
@@ -38,7 +43,8 @@ function eventFields() {
     id: setting(
       inputSchema(parseIdSource),
       "",
-      "The event id: `header:NAME`, `json:/POINTER`, `body` (identical bodies are duplicates) or `none`. Required.",
+      "The event id: `header:NAME`, `json:/POINTER`, `body` (only if each event has its own timestamp or counter) " +
+        "or `none`. Required.",
     ),
     type: setting(inputSchema(parseEventField), "json:/type", "The event type: `header:NAME` or `json:/POINTER`."),
     ack: setting(
@@ -117,7 +123,7 @@ function parseIdSource(text: string): EventIdSource {
   const kind = text.toLowerCase();
   if (kind === "body" || kind === "none") return { kind };
   if (/^(header|json):/.test(kind)) return parseEventField(text);
-  throw new Error("must be header:NAME, json:/POINTER, body (deduplicate by content) or none (only verify)");
+  throw new Error(`must be header:NAME, json:/POINTER, body or none. ${WITHOUT_EVENT_ID}`);
 }
 
 function parseEventField(text: string): EventField {

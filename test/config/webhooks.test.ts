@@ -137,6 +137,8 @@ it.each([
   [github(...ORDERED, "events: [issues]"), []],
   [github(...ORDERED, "order: next"), []],
   [hmac({ timestamp: "header:x-time" }), ["webhooks[0].timestamp"]],
+  [hmac({ id: "body", type: "header:x-topic" }), ["webhooks[0].id"]],
+  [hmac({ id: "body" }), []],
 ])("%j causes warnings about %j", (text, names) => {
   const file = join(folder.path, "warnings.yaml");
   writeFileSync(file, text);

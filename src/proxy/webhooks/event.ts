@@ -16,8 +16,8 @@ export interface WebhookEvent extends RecordAddresses {
   /** Undefined if the event has none, or if it is in a body that was not parsed. */
   readonly type: string | undefined;
   /**
-   * A digest of the type, which detects a custom id that different events share. Empty if the event has no type, or if
-   * its id is not custom.
+   * A digest of the type or of its absence, which detects a custom id that different events share. Empty if the id
+   * cannot be shared by two types.
    */
   readonly typeDigest: string;
   /**
@@ -42,6 +42,11 @@ type ReadEvent =
 /** True if the user's settings choose the id's field. By mistake, that field may identify an object, not an event. */
 export function hasCustomId({ isCustom = false, id }: Sender): boolean {
   return isCustom && "names" in id;
+}
+
+/** True if events of two types may get one id. A hash of the body covers a type in the body, but not one in a header. */
+function mayReuseId(sender: Sender): boolean {
+  return hasCustomId(sender) || (sender.id.kind === "body" && sender.type.kind === "header");
 }
 
 /**
@@ -89,7 +94,7 @@ export function readEvent(
   return {
     kind: "event",
     type,
-    typeDigest: type !== undefined && hasCustomId(sender) ? typeDigest(type) : "",
+    typeDigest: mayReuseId(sender) ? typeDigest(type ?? "") : "",
     address,
     oldAddress: oldAddressOf(webhook, address, isPlain ? stream : ""),
     subscription: name === undefined ? undefined : { name, key: shortened(`${id} ${name}`, KEY_BYTES_MAX) },

@@ -1,5 +1,6 @@
 /** The errors for rejected webhooks. People read them in the sender's delivery log. */
 import { formatJsonPointer } from "../../base/json-pointer.ts";
+import { WITHOUT_EVENT_ID } from "../../config/webhook-custom.ts";
 import type { TokenLayout } from "../../config/webhook-senders.ts";
 import type { WebhookSettings } from "../../config/webhooks.ts";
 import type { Problem } from "../http/problem.ts";
@@ -46,7 +47,7 @@ function detailOf(rejection: WebhookRejection, { tolerance, sequence = [], sende
       if (sender.isCustom) {
         return (
           `An event of another type was already received with this id, so ${showSource(sender.id)} does not ` +
-          "identify the event. Set id to a field that does, or set id: body."
+          `identify the event. Set id to a field that does. ${WITHOUT_EVENT_ID}.`
         );
       }
       return "A different payload was already received with this id. The sender must give each event a unique id.";

@@ -1,5 +1,6 @@
 /** Reports settings that do not match the sender's requests, and so turn deduplication or ordering off. */
 import { formatJsonPointer } from "../../base/json-pointer.ts";
+import { WITHOUT_EVENT_ID } from "../../config/webhook-custom.ts";
 import type { EventIdSource } from "../../config/webhook-senders.ts";
 import type { WebhookSettings } from "../../config/webhooks.ts";
 import type { ServiceDeps } from "../../service/context.ts";
@@ -56,15 +57,15 @@ export function reportUntypedDuplicate(
 ): void {
   if (event.type !== undefined || !hasCustomId(sender) || sender.id.kind !== "json") return;
   const message =
-    `dropped a duplicate that has no event type at ${showSource(sender.type)}. If different events share ` +
-    `${showSource(sender.id)}, they are lost: set id: body. Otherwise set type`;
+    `dropped a duplicate that has no event type at ${showSource(sender.type)}. Set type. If different events share ` +
+    `${showSource(sender.id)}, they are lost, so change id too. ${WITHOUT_EVENT_ID}`;
   warn(`${path} duplicate`, { webhook: path, id: event.address.key }, message);
 }
 
 /** Warns that the token was overwritten in a stored body, which changes data that the inbox's target may need. */
 export function reportMaskedBody({ warn }: Reporter, { path }: WebhookSettings): void {
   const message =
-    "a webhook's body contains its token, which was overwritten with asterisks. If the target needs that value, " +
-    "use another token, or a path without targets";
+    "a webhook's body contains its token, which was overwritten with asterisks. If the target checks that value, " +
+    "it rejects the event. Use a token that is not in the body, such as one in the URL (token: query:NAME)";
   warn(`${path} token`, { webhook: path }, message);
 }

@@ -8,7 +8,7 @@ import type { EventDetails, NewEvent } from "../../domain/inbox/event.ts";
 import { needsQueueing, TYPE_BYTES_MAX } from "../../domain/inbox/filter.ts";
 import { ownAddress, streamDetails } from "../../domain/inbox/records.ts";
 import { typeFingerprint } from "../../domain/inbox/type-digest.ts";
-import type { AddOutcome, Full } from "../../store/inbox-port.ts";
+import type { AddOptions, AddOutcome, Full } from "../../store/inbox-port.ts";
 import type { ServiceDeps } from "../context.ts";
 import { deliveryRecord } from "./delivery-record.ts";
 import type { SourceSettings } from "./hub.ts";
@@ -42,11 +42,7 @@ export async function acceptEvent(
     const withoutEntries = wanted.length === 0;
     const { targets, limits, order } = source;
     const options = { targets: withoutEntries ? targets : wanted, limits, order, withoutEntries };
-    const type = typeFingerprint(event.digest);
-    const outcome: AddOutcome =
-      type !== undefined && (await wasDeliveredAsOtherType(deps, source, event, type))
-        ? { kind: "mismatch" }
-        : await (await deps.store.inbox.open()).add(source, event, options);
+    const outcome = await addUnlessReused(deps, source, event, options);
     events[outcome.kind]++;
     for (const name of outcome.kind === "accepted" ? targets : []) {
       if (!wanted.includes(name)) counters.queue(name).deliveries.filtered++;
@@ -57,6 +53,23 @@ export async function acceptEvent(
     events.unavailable++;
     throw error;
   }
+}
+
+/** An id that comes again with another event type is a mismatch, not a duplicate. */
+async function addUnlessReused(
+  deps: Deps,
+  source: SourceSettings,
+  event: NewEvent,
+  options: AddOptions,
+): Promise<AddOutcome> {
+  const digest = typeFingerprint(event.digest);
+  if (digest !== undefined && (await wasDeliveredAsOtherType(deps, source, event, digest))) return { kind: "mismatch" };
+  const inbox = await deps.store.inbox.open();
+  const outcome = await inbox.add(source, event, options);
+  if (outcome.kind !== "duplicate" || !event.details.type) return outcome;
+  // Built-in senders have no type digest, and neither have events that 0.3.0 stored under `id: body`.
+  const stored = (await inbox.head(source, event.eventId))?.details.type;
+  return stored && stored !== event.details.type ? { kind: "mismatch" } : outcome;
 }
 
 /** The inbox compares only with the events that it still keeps. Records are remembered for longer. */

@@ -9,7 +9,7 @@ import type { Caller } from "../../../src/service/caller.ts";
 import { openEmbeddedStore } from "../../../src/store/embedded/open.ts";
 import { deliverAll, openWebhookLab, sendNow, type WebhookLab } from "../../support/webhook-lab.ts";
 import { HMAC_SENDER, type Sent, sendAs } from "../../support/webhook-senders.ts";
-import { eventually, type Lab, onBothStores, openLab, openReceiver, PATH } from "../inbox/lab.ts";
+import { event, eventually, type Lab, onBothStores, openLab, openReceiver, PATH } from "../inbox/lab.ts";
 
 const HMAC = { scheme: "hmac", ...HMAC_SENDER };
 const BY_OBJECT = { ...HMAC, id: "json:/data/id" };
@@ -135,6 +135,33 @@ onBothStores("an id that comes again with another event type", (store) => {
     await expectRejected(lab);
     await lab.settled();
     expect(audit.received).toHaveLength(1);
+  });
+
+  const topic = (name: string | undefined): Sent => {
+    const { headers, body } = sendNow("hmac", { id: 7 });
+    return { headers: { ...headers, "x-id": "7", ...(name && { "x-topic": name }) }, body };
+  };
+
+  describe.for([{ targets: undefined }, { targets: ["upstream"] }])("with %j", (path) => {
+    it.for([
+      ["body", "created", "deleted"],
+      ["body", undefined, "deleted"],
+      ["header:x-id", "created", undefined],
+    ])("is rejected and logged under id: %s, with the types %s and %s", async ([id, first, second], context) => {
+      const lab = await openLab(context, store(), { webhook: { ...HMAC, ...path, id, type: "header:x-topic" } });
+      await lab.accept(topic(first), topic(first));
+      await lab.settled();
+      expect(await lab.post(topic(second))).toMatchObject({ status: 422, text: expect.stringContaining("id: none") });
+      expect(lab.logged).toContainEqual(expect.objectContaining({ msg: "rejected a webhook", result: "id_reused" }));
+      expect(lab.upstream.received).toHaveLength(1);
+    });
+  });
+
+  it("is rejected for a built-in sender while the inbox has the first event", async (context) => {
+    const lab = await openLab(context, store());
+    const typed = (type: string) => event("a", {}, { "x-github-event": type });
+    await lab.accept(typed("create"), typed("create"));
+    expect((await lab.post(typed("delete"))).status).toBe(422);
   });
 
   it("does not block the queue if its record appeared after it was stored", async (context) => {
