@@ -12,6 +12,7 @@ x-guard: &guard
     ONCEWARD_HTTP_UPSTREAM: shop:3000
     # Each service that shares this Redis needs its own namespace.
     ONCEWARD_HTTP_NAMESPACE: shop
+  # This also stops the guards before the shop, so that no request is cut off. Keep that order when you restart the shop.
   depends_on: [redis, shop]
 
 services:

@@ -21,7 +21,9 @@ export function problemOf({ outcome, retryAfterMs }: BeginResponse): Problem {
     case "MISMATCH":
       return {
         name: "key_reused",
-        detail: "This idempotency key was already used for a different request. Use a new key.",
+        detail:
+          "This idempotency key was already used for a different request. A retry must be identical to the first " +
+          "request. Use a new key only for a new operation, because it executes again.",
       };
     case "UNRESOLVED": {
       const detail =
