@@ -256,7 +256,7 @@ export class TargetWorker {
   }
 }
 
-/** Whether faster probes would drain the backlog in an outage: one failure drops the event, or leaves it one attempt. */
+/** Whether one failure drops the event or leaves it one attempt. Faster probes would then drain a backlog. */
 function hasNoFailureToSpare({ route: { target }, entry, head }: Queued): boolean {
   return (target.max_attempts > 0 && target.max_attempts <= 2) || maySupersede(entry, head);
 }

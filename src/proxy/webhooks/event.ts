@@ -44,7 +44,7 @@ export function hasCustomId({ isCustom = false, id }: Sender): boolean {
   return isCustom && "names" in id;
 }
 
-/** True if events of two types may get one id. A hash of the body covers a type in the body, but not one in a header. */
+/** True if events of two types may get one id. A hash of the body does not cover a type in a header. */
 function mayReuseId(sender: Sender): boolean {
   return hasCustomId(sender) || (sender.id.kind === "body" && sender.type.kind === "header");
 }
