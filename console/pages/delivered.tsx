@@ -54,6 +54,7 @@ export function DeliveredPage({ params }: { readonly params: Params }): VNode {
         return isOperator ? <a href={href("event", { source, id: row.eventId })}>{text}</a> : text;
       },
     ],
+    ["Type", "wide", ({ type }) => <Text of={type} short />],
     ["Stream", "wide", (row) => <Text of={row.sequence ? `#${row.sequence} in ${row.stream}` : row.stream} short />],
     ["Attempts", "number", ({ attempts }) => attempts],
     ["Accepted", "fit", ({ acceptedAt }) => <Time at={acceptedAt} ago />],

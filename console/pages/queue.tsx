@@ -54,6 +54,7 @@ function deliveryColumns(source: string, isOperator: boolean): readonly Column<M
         </>
       ),
     ],
+    ["Type", "wide", ({ type }) => <Text of={type} short />],
     ["State", "fit", ({ state }) => <State of={state} />],
     ["Last error", "wide", ({ lastError }) => <Text of={lastError} short />],
     ["Attempts", "number", ({ attempts }) => attempts],

@@ -42,6 +42,20 @@ describe("onceward inbox", { timeout: 180_000 }, () => {
     expect(listed.stdout).toMatch(/^e1 +orders +a +DELIVERED +2 /m);
   });
 
+  it("lists the types of dead letters and of delivered events", async () => {
+    const lab = await openLab();
+    const { inbox } = commandsOf(lab);
+    lab.respond = () => 500;
+    const body = JSON.stringify({ type: "charge.refunded" });
+    await inbox("enqueue", "orders", "e1", "--body", body, "--content-type", "application/json");
+    await lab.settle({ dead: 1 });
+    expect((await inbox("list")).stdout).toMatch(/ TYPE +LAST ERROR\ne1 .* charge\.refunded +the target returned 500/);
+    lab.respond = () => 200;
+    await inbox("redrive", "orders", "--reason", "fixed");
+    await lab.settle();
+    expect((await inbox("list", "--state", "delivered")).stdout).toContain("charge.refunded");
+  });
+
   it("pauses and resumes a target, shows its last error, and ends a delivery's backoff with redrive", async () => {
     const lab = await openLab({ target: { backoff_base: "1d", backoff_cap: "1d" } });
     const { inbox } = commandsOf(lab);

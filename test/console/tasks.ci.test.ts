@@ -328,6 +328,7 @@ describe.each([
     await user.open("Inbox");
     await user.sees("Breaker open", user.row("orders to analytics"));
     await user.follow("orders to crm");
+    await user.sees("order.refunded", user.row("evt-4"));
     await user.follow("evt-4");
     await user.sees("422", user.row("crm"));
     const attempts = user.page.getByRole("table", { name: "Attempts at crm" });

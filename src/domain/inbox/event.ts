@@ -15,7 +15,7 @@ export interface EventDetails {
   /** The event's key: `<id> <subscription>` if it has a subscription. */
   readonly key: string;
   readonly subscription?: string | undefined;
-  /** Undefined if the event has none, or if no filter needed it when the event was accepted. */
+  /** Undefined if the event has none, or if it was not read when the event was accepted. */
   readonly type?: string | undefined;
   /** The stream's value as the sender gave it, without the source. */
   readonly stream?: string | undefined;

@@ -5,6 +5,8 @@ import type { StoredRecord } from "../record.ts";
 export const FILTERED_METADATA = "filtered";
 /** Longer event types are stored truncated, bytes. */
 export const TYPE_BYTES_MAX = 256;
+/** A larger body is not parsed only to show its type to operators, bytes. */
+export const SHOWN_TYPE_BODY_BYTES_MAX = 64 * 1024;
 
 interface Filtering {
   /** Event types, or prefixes that end with `*`. Undefined for all. */

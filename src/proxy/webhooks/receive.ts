@@ -5,6 +5,7 @@ import { KEY_BYTES_MAX } from "../../base/limits.ts";
 import { uniqueId } from "../../base/random.ts";
 import { truncateUtf8 } from "../../base/text.ts";
 import { type WebhookSettings, webhookBodyMax } from "../../config/webhooks.ts";
+import { SHOWN_TYPE_BODY_BYTES_MAX } from "../../domain/inbox/filter.ts";
 import type { BeginResult, GuardedAttempt } from "../../service/attempt.ts";
 import type { ServiceDeps } from "../../service/context.ts";
 import { describeFull, FULL_RETRY_MS } from "../../service/inbox/accept.ts";
@@ -222,9 +223,10 @@ function parse(
 ): ParsedBody | Problem {
   const { sender, path } = webhook;
   const isNeeded = needsPayload(webhook, delivery, { httpBodyMax: deps.settings.http.body_max, isFiltered });
-  if (!isNeeded && !(hasCustomId(sender) && sender.type.kind === "json")) return NOT_PARSED;
+  const isTypeShown = webhook.targets.length > 0 && delivery.body.length <= SHOWN_TYPE_BODY_BYTES_MAX;
+  if (!isNeeded && !((isTypeShown || hasCustomId(sender)) && sender.type.kind === "json")) return NOT_PARSED;
   const parsed = parseBody(sender, delivery, webhookBodyMax(deps.settings.http, webhook));
-  // Here the body was parsed only for the event type, which helps to detect a reused id. An error is ignored.
+  // Here the body was parsed only for the event type, to show it or to detect a reused id. An error is ignored.
   if (!isNeeded) return "payload" in parsed ? parsed : NOT_PARSED;
   // Slack sends slash commands as forms, so a body that is not JSON is expected there.
   const isCommand = sender.sendsCommands && isUrlencoded(delivery.headers);

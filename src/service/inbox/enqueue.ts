@@ -4,7 +4,7 @@ import { invalidArgument, OncewardError } from "../../base/errors.ts";
 import { CONTENT_TYPE_BYTES_MAX, KEY_BYTES_MAX, NAMESPACE_BYTES_MAX, STREAM_BYTES_MAX } from "../../base/limits.ts";
 import { sha256 } from "../../base/sha256.ts";
 import type { EventDetails } from "../../domain/inbox/event.ts";
-import { topicEventType, wantsType } from "../../domain/inbox/filter.ts";
+import { SHOWN_TYPE_BODY_BYTES_MAX, topicEventType, wantsType } from "../../domain/inbox/filter.ts";
 import { ownAddress, streamDetails } from "../../domain/inbox/records.ts";
 import type { Full } from "../../store/inbox-port.ts";
 import type { Caller } from "../caller.ts";
@@ -38,7 +38,8 @@ export async function enqueue(
 
   const { body } = request;
   const headers = ["Content-Type", contentType || "application/octet-stream"];
-  const type = deps.inbox.isFiltered(topic) ? topicEventType(body) : undefined;
+  const isTypeShown = contentType.includes("json") && body.length <= SHOWN_TYPE_BODY_BYTES_MAX;
+  const type = isTypeShown || deps.inbox.isFiltered(topic) ? topicEventType(body) : undefined;
   const event = {
     details: { key, stream, type, traceparent: traceparent || undefined },
     sequence,

@@ -55,7 +55,7 @@ async function listDelivered(
       const { attempts, finishedAt } = outcome.record;
       const lastError = truncateUtf8(lastErrorOf(outcome.record), ERROR_BYTES_MAX);
       const delivered = { state: "DELIVERED", deliveredAt: timestamp(finishedAt) } as const;
-      return [{ ...eventFields(head), ...delivered, address, attempts, lastError }];
+      return [{ ...eventFields(head), ...delivered, type: head.details.type ?? "", address, attempts, lastError }];
     }),
   );
   return { deliveries: found.flat(), nextPageToken: next };
@@ -83,5 +83,6 @@ async function deliveryMessage(deps: ServiceDeps, queue: InboxQueue, item: Liste
   const [attempts, lastError] =
     outcome.kind === "found" ? [outcome.record.attempts, lastErrorOf(outcome.record)] : [0, ""];
   const error = outcome.kind === "corrupt" ? "the record is corrupt: forget it, or discard the delivery" : lastError;
-  return { ...common, ...eventFields(head), address, attempts, lastError: truncateUtf8(error, ERROR_BYTES_MAX) };
+  const fields = { ...eventFields(head), type: head.details.type ?? "" };
+  return { ...common, ...fields, address, attempts, lastError: truncateUtf8(error, ERROR_BYTES_MAX) };
 }

@@ -197,3 +197,10 @@ it("rejects a reused id after the first event's result has expired", async (cont
   laterMs = 20 * DAY_MS;
   expect((await lab.post(order("order_refunded"))).status).toBe(422);
 });
+
+it.for(["stripe", "standard"] as const)("stores the type of a queued %s event", async (scheme, context) => {
+  const lab = await openLab(context, undefined, { webhook: { scheme }, isPaused: true });
+  await lab.accept(sendNow(scheme, { id: "e1", type: "charge.refunded" }, "e1"));
+  const { items } = await (await lab.inbox()).list(lab.queue(), "line", { cursor: "", limit: 1 });
+  expect(items[0]?.head?.details.type).toBe("charge.refunded");
+});

@@ -31,7 +31,7 @@ interface ListOptions extends SelectionOptions {
 
 type Row = QueueName & Messages["Delivery"];
 
-const HEAD = ["KEY", "SOURCE", "TARGET", "STREAM", "SEQUENCE", "STATE", "ATTEMPTS", "ACCEPTED", "LAST ERROR"];
+const HEAD = ["KEY", "SOURCE", "TARGET", "STREAM", "SEQUENCE", "STATE", "ATTEMPTS", "ACCEPTED", "TYPE", "LAST ERROR"];
 /** Columns of an error in the table. `show` and `--json` print all of it. */
 const ERROR_COLUMNS_MAX = 60;
 const STATES = { waiting: "WAITING", parked: "PARKED", dead: "DEAD", delivered: "DELIVERED" } as const;
@@ -103,6 +103,7 @@ function cellsOf(row: Row): string[] {
     paint(TONES[row.state] ?? "doubtful", String(row.state)),
     String(row.attempts),
     row.acceptedAt === undefined ? "" : relative(timestampToMs(row.acceptedAt), systemClock.now()),
+    printable(row.type),
     printable(cutToWidth(row.lastError, ERROR_COLUMNS_MAX)),
   ];
 }
