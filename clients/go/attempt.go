@@ -39,6 +39,8 @@ type Attempt struct {
 	hasAsk       bool
 	transactions transactions
 	ambiguous    atomic.Bool
+	// abandoned is set by SaveCause.
+	abandoned atomic.Bool
 	// fingerprints has the current fingerprint first, then any that earlier releases computed. It may be empty.
 	fingerprints [][]byte
 	// mismatch is set once an effect's row turns out to belong to a different request.
@@ -219,7 +221,10 @@ const (
 
 // SaveCause records for operators why the outcome is unknown. A middleware calls it before it abandons the attempt. It
 // is best effort, and saves nothing if the effect has a checkpoint. The cause must not contain a secret.
+//
+// If the effect then fails, its lease ends even without [Repeatable], so that retries get [Unresolved] immediately.
 func (a *Attempt) SaveCause(ctx context.Context, cause string) {
+	a.abandoned.Store(true)
 	a.mu.Lock()
 	hasCheckpoint := a.step > 0
 	a.mu.Unlock()
@@ -275,7 +280,7 @@ const endedLeaseMs = 100
 // AmbiguousFromHere, because a request to a provider may still be in flight. If the call fails, the lease expires as
 // usual.
 func (a *Attempt) endLease(ctx context.Context, renewed <-chan struct{}) {
-	if !a.repeatable || a.hasAsk || a.ambiguous.Load() || a.Unguarded {
+	if !a.repeatable && !a.abandoned.Load() || a.hasAsk || a.ambiguous.Load() || a.Unguarded {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTimeout)

@@ -21,8 +21,8 @@ const (
 // newAttemptID makes the nonce of one try. It comes from chance alone: two callers with one id would share an attempt.
 func newAttemptID() string { return rand.Text() }
 
-// begin asks whether the effect may run, without waiting first, since that is cheap and mostly the end of it.
-func (c *Client) begin(ctx context.Context, s *settings) (*oncewardv1.BeginResponse, error) {
+// beginAndWait calls Begin without a wait first, which is cheaper and usually enough.
+func (c *Client) beginAndWait(ctx context.Context, s *settings) (*oncewardv1.BeginResponse, error) {
 	response, err := c.beginOnce(ctx, s.begin)
 	if response.GetOwnAttempt() {
 		// An earlier try of this Begin started an attempt, whose lease lapsed during an outage.

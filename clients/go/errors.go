@@ -34,7 +34,7 @@ const (
 	Stale Outcome = "STALE"
 	// Gap means that an earlier sequence number of the stream must run first.
 	Gap Outcome = "GAP"
-	// Conflict means that the sequence number or version belongs to another key.
+	// Conflict means that the sequence number belongs to another key, or that an EXACT version is not the stream's.
 	Conflict Outcome = "CONFLICT"
 	// Refused means that the call is invalid. The error names the fix.
 	Refused Outcome = "REFUSED"
@@ -81,6 +81,9 @@ func (e *NotRun) Error() string {
 	if e.Outcome == ResultGone || e.Outcome == Unresolved {
 		return "onceward: the effect was not run again: " + e.reason()
 	}
+	if e.Outcome == Stale || e.Outcome == Conflict { // The sidecar does not report the key's record.
+		return "onceward: the effect was not run by this call, but an earlier attempt may have run it: " + e.reason()
+	}
 	return "onceward: the effect was not run: " + e.reason()
 }
 
@@ -123,7 +126,7 @@ var explanations = map[Outcome]string{
 	ResultGone: "it already succeeded, but its result is unavailable",
 	Stale:      "the stream is already past this sequence number",
 	Gap:        "an earlier sequence number of the stream is missing",
-	Conflict:   "the sequence number belongs to another key",
+	Conflict:   "it conflicts with its stream",
 	Refused:    "the call is invalid",
 	NoAnswer:   "the sidecar did not respond",
 	Denied:     "the sidecar denied access",

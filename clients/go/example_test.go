@@ -58,9 +58,9 @@ func ExampleHandle() {
 	}
 }
 
-// Started again, the workflow goes on behind the last step that ended.
+// A restart replays finished steps, so their retention must outlast a step that waits for an operator.
 func ExampleStep() {
-	flow := client.Workflow("checkout", order.ID)
+	flow := client.Workflow("checkout", order.ID, onceward.Retention(90*24*time.Hour))
 	payment, err := onceward.Step(ctx, flow, "pay", charge)
 	log.Print(payment, err)
 }

@@ -2,6 +2,7 @@ package onceward
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -61,6 +62,12 @@ func (c *Client) run(
 	if err != nil {
 		return nil, &NotRun{Outcome: Refused, Err: err}
 	}
+	isRepeatable := settings.begin.LapsePolicy == oncewardv1.BeginRequest_TAKE_OVER
+	if isRepeatable && settings.ask != nil && settings.begin.RetryWindowMs == 0 {
+		c.warnings.Warn(operation, "with Repeatable, a retry after a crash runs the effect again without calling Ask: "+
+			"remove Repeatable unless the target deduplicates; only if it does, keep Repeatable and set RetryWindow "+
+			"below the time that it remembers a key")
+	}
 	ctx = settings.traced(ctx)
 	response, err := c.begin(ctx, settings)
 	// The record may have the fingerprint that an earlier release computed.
@@ -76,7 +83,7 @@ func (c *Client) run(
 		return nil, err
 	}
 	if response.Outcome != oncewardv1.BeginResponse_STARTED || response.Attempt == nil {
-		return replay(response)
+		return replay(settings.begin, response)
 	}
 	attempt := newAttempt(c, settings, response.Attempt)
 	if ctx.Err() != nil {
@@ -87,7 +94,7 @@ func (c *Client) run(
 }
 
 // replay returns the record of an effect that has succeeded, or a NotRun for any other outcome.
-func replay(response *oncewardv1.BeginResponse) (*oncewardv1.Record, error) {
+func replay(begin *oncewardv1.BeginRequest, response *oncewardv1.BeginResponse) (*oncewardv1.Record, error) {
 	notRun := &NotRun{Outcome: Unknown, RetryAfter: time.Duration(response.RetryAfterMs) * time.Millisecond}
 	switch response.Outcome {
 	case oncewardv1.BeginResponse_REPLAY:
@@ -103,5 +110,17 @@ func replay(response *oncewardv1.BeginResponse) (*oncewardv1.Record, error) {
 	if text := response.Record.GetLastError(); text != "" {
 		notRun.Err = fmt.Errorf("%s", text)
 	}
+	notRun.Err = windowError(begin, response.Record, notRun.Err)
+	if notRun.Outcome == Conflict {
+		notRun.Err = conflictError(begin.Ordering, response)
+	}
 	return nil, notRun
+}
+
+func conflictError(ordering *oncewardv1.Ordering, response *oncewardv1.BeginResponse) error {
+	if ordering.GetMode() != oncewardv1.Ordering_EXACT {
+		return errors.New("the sequence number belongs to another key")
+	}
+	return fmt.Errorf("the call has version %d, but the stream is at version %d",
+		ordering.Sequence, response.ExpectedSequence)
 }

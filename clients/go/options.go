@@ -39,6 +39,8 @@ type settings struct {
 	ask           func(context.Context, *Attempt) (Result, bool, error)
 	traceparent   func(context.Context) string
 	contentType   string
+	// hasRetention is set by the option Retention, even with 0.
+	hasRetention bool
 	// dial has the options that only Dial accepts.
 	dial access.Config
 	// faults has an error for each invalid argument.
@@ -52,8 +54,9 @@ func Namespace(name string) Option {
 	return func(s *settings) { s.begin.Address.Namespace = name }
 }
 
-// Repeatable allows the effect to run again after a crash. Use it only if [Attempt.FirstTime], [Attempt.DownstreamKey]
-// or the target prevents a duplicate. By default, a crash blocks the key until an operator or [Ask] resolves it.
+// Repeatable allows the effect to run again after a crash. Use it only if an effect row or the target prevents a
+// duplicate. If you rely on [Attempt.DownstreamKey], also set [RetryWindow]. By default, a crash blocks the key until
+// an operator or [Ask] resolves it.
 func Repeatable() Option {
 	return func(s *settings) { s.begin.LapsePolicy = oncewardv1.BeginRequest_TAKE_OVER }
 }
@@ -94,9 +97,11 @@ func LeaseTime(duration time.Duration) Option {
 	return func(s *settings) { s.begin.LeaseMs = s.milliseconds("LeaseTime", duration) }
 }
 
-// Retention sets how long the result is replayed. The default is the namespace's retention, normally 24 h.
+// Retention sets how long the result is replayed. The default is 0, which is the namespace's retention, normally 24 h.
 func Retention(duration time.Duration) Option {
-	return func(s *settings) { s.begin.RetentionMs = s.milliseconds("Retention", duration) }
+	return func(s *settings) {
+		s.begin.RetentionMs, s.hasRetention = s.millisecondsOrZero("Retention", duration), true
+	}
 }
 
 // Tombstone sets how long a second run is prevented, up to a year. The default is the namespace's value, normally 7
@@ -112,6 +117,13 @@ func Tombstone(duration time.Duration) Option {
 // resolves the record. The default is 0, which is unlimited.
 func MaxAttempts(count uint32) Option {
 	return func(s *settings) { s.begin.MaxAttempts = count }
+}
+
+// RetryWindow limits how long after the first attempt a retry may start, up to 90 days. A later retry dead-letters the
+// record, and fails with [Unresolved]. Set it below the time for which the target remembers a key. The default is 0,
+// which is unlimited.
+func RetryWindow(duration time.Duration) Option {
+	return func(s *settings) { s.begin.RetryWindowMs = s.millisecondsOrZero("RetryWindow", duration) }
 }
 
 // Detached keeps the effect running when the caller's context ends. The effect's context then ends only if the attempt
@@ -135,7 +147,8 @@ func NewerOnly(stream string, version uint64) Option {
 	return Ordered(stream, &oncewardv1.Ordering{Sequence: version, Mode: oncewardv1.Ordering_MONOTONIC})
 }
 
-// Ordered sets any ordering that the sidecar supports, for cases that [InOrder] and [NewerOnly] do not cover.
+// Ordered sets any ordering that the sidecar supports, for cases that [InOrder] and [NewerOnly] do not cover. In EXACT
+// mode, read the version from the stream with [Client.Sequences], never from the target.
 func Ordered(stream string, ordering *oncewardv1.Ordering) Option {
 	return func(s *settings) {
 		s.begin.Address.Stream = stream
@@ -156,6 +169,13 @@ func (s *settings) milliseconds(name string, duration time.Duration) uint64 {
 		return 0
 	}
 	return uint64(duration.Milliseconds())
+}
+
+func (s *settings) millisecondsOrZero(name string, duration time.Duration) uint64 {
+	if duration == 0 {
+		return 0
+	}
+	return s.milliseconds(name, duration)
 }
 
 // owner shows operators which host holds an attempt.

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Workflow is one instance of a workflow. Each of its steps runs once.
+// Workflow is one instance of a workflow. Each of its steps runs once, for as long as its record is retained.
 type Workflow struct {
 	client         *Client
 	name, instance string
@@ -15,6 +15,7 @@ type Workflow struct {
 }
 
 // Workflow returns one instance of a workflow, such as the checkout of an order. The options apply to all its steps.
+// Set a [Retention] that outlasts a held step: the workflow can resume only while its earlier results are stored.
 func (c *Client) Workflow(name, instance string, options ...Option) Workflow {
 	if strings.Contains(name, "/") {
 		options = append(options, func(s *settings) {
@@ -31,5 +32,15 @@ func Step[T any](
 	effect func(ctx context.Context, attempt *Attempt) (T, error), options ...Option,
 ) (T, error) {
 	operation := flow.name + "/" + step
-	return Once(ctx, flow.client, operation, flow.instance, effect, slices.Concat(flow.options, options)...)
+	options = slices.Concat(flow.options, options, []Option{flow.checkRetention})
+	return Once(ctx, flow.client, operation, flow.instance, effect, options...)
+}
+
+// checkRetention is the last option of a step, so it sees those of the client, the workflow and the step.
+func (w Workflow) checkRetention(s *settings) {
+	if !s.hasRetention {
+		w.client.warnings.Warn(w.name, "the workflow sets no Retention: by default it cannot resume after 24 hours, "+
+			"and runs finished steps again after 7 days; set Retention to outlast a held step, such as 90 days, "+
+			"or to 0 for the namespace's value")
+	}
 }

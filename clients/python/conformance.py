@@ -16,6 +16,7 @@ from typing import Any
 import conformance_servers
 
 import onceward
+from onceward.v1.types_pb2 import Ordering
 
 Told = dict[str, Any]
 
@@ -46,6 +47,11 @@ def options_of(call: Told) -> onceward.Options:
         options["fingerprint"] = call["fingerprint"]
     if "repeatable" in call:
         options["repeatable"] = call["repeatable"]
+    if "retry_window_ms" in call:
+        options["retry_window"] = call["retry_window_ms"] / 1000
+    if "exact_version" in call:
+        options["stream"] = "versions"
+        options["ordering"] = Ordering(mode=Ordering.EXACT, sequence=call["exact_version"])
     if "wait_ms" in call:
         options["wait"] = call["wait_ms"] / 1000
     if "stream" in call:
@@ -59,7 +65,8 @@ def options_of(call: Told) -> onceward.Options:
 def told_of(error: Exception) -> Told:
     """An error as the scenarios have it."""
     if isinstance(error, onceward.NotRun):
-        return {"error": "not_run", "outcome": error.outcome, "retry_after_ms": round(error.retry_after * 1000)}
+        retry_after_ms = round(error.retry_after * 1000)
+        return {"error": "not_run", "outcome": error.outcome, "retry_after_ms": retry_after_ms, "message": str(error)}
     if isinstance(error, onceward.NotStored):
         return {"error": "not_stored", "outcome": error.outcome}
     if isinstance(error, onceward.LeaseLost):

@@ -74,6 +74,24 @@ for (const release of RELEASES) {
       }
     });
 
+    it.each(LANGUAGES)("%s enforces the retry window, although the sidecar may ignore it", async (language) => {
+      const at = { operation: "charge", key: `late-${language}` };
+      const call = async (retry_window_ms: number, effect: object) => {
+        const calls = JSON.stringify([{ once: { ...at, repeatable: true, retry_window_ms, effect } }]);
+        return JSON.parse(await ask(drivers.get(language)!, address, calls))[0];
+      };
+      const timeout = { takes_ms: 20, fails: "the provider timed out" };
+      for (const _ of [1, 2]) expect(await call(3_600_000, timeout)).toMatchObject({ error: "effect", effect_runs: 1 });
+      expect(await call(10, { returns: "a second charge" })).toMatchObject({
+        outcome: "UNRESOLVED",
+        message: expect.stringMatching(/the retry window of (10 ?ms|0.01 s) has passed/),
+        effect_runs: 0,
+      });
+      const client = openOnceward({ address });
+      closing.push(client.close);
+      expect(await client.get(at)).toMatchObject({ record: { state: "deadLettered", attempts: 2 } });
+    });
+
     it.skipIf(!HAS_GO)("Go holds a lease for longer than it lasts without renewals", async () => {
       const lease = { resource: "report", ttl_ms: 1000, wait_ms: 0, effect: { takes_ms: 1500, returns: "receipt" } };
       const told = JSON.parse(await ask(drivers.get("Go")!, address, JSON.stringify([{ lease }, { lease }])));

@@ -112,6 +112,7 @@
       sidecar:
         - { expect: { begin: {} }, answer: *started }
         - { expect: { checkpoint: {} }, answer: &saved { outcome: SAVED, lease_ms: 30000 } }
+        - &ended { expect: { end_lease: { lease_ms: 100 } }, answer: { outcome: RENEWED } } # Retries get the final 409 immediately.
       result: { status: 503, handler_runs: 1 }
     - call: { http: { key: store, ambiguous: store, handler: { status: 503 } } }
       sidecar:
@@ -125,7 +126,7 @@
         - { expect: { complete: { kind: RETRYABLE, retry_after_ms: 1 } }, answer: { outcome: STORED } }
       result: { status: 503, handler_runs: 1 }
     - call: { http: { key: hold-error, handler: { fails: a mistake } } }
-      sidecar: [{ expect: { begin: {} }, answer: *started }, { expect: { checkpoint: {} }, answer: *saved }]
+      sidecar: [{ expect: { begin: {} }, answer: *started }, { expect: { checkpoint: {} }, answer: *saved }, *ended]
       result: { handler_runs: 1 }
     - call: { http: { key: store-error, ambiguous: store, handler: { fails: a mistake } } }
       sidecar:
@@ -146,6 +147,7 @@
         - { expect: { begin: { address: { operation: POST, key: "2bd806c97f0e00af1a1fc3328fa763a9:status" } } }, answer: *started }
         - expect: { checkpoint: { fencing_token: 7, name: "onceward:cause POST /charges: status 503", data: "", step: 0 } }
           answer: *saved
+        - *ended
       result: { status: 503, handler_runs: 1 }
     - call: { http: { key: exception, path: /charges?token=secret, handler: { fails: the card is 4242 } } }
       sidecar:
@@ -155,6 +157,7 @@
               name: !pattern 'onceward:cause POST /charges: (status 500, |panic, )?([\w.$]*(Error|Exception)|string)'
               data: ""
           answer: *saved
+        - *ended
       result: { handler_runs: 1 }
     - call: { http: { key: second-cause, handler: { status: 502 } } }
       sidecar:
@@ -163,11 +166,13 @@
             outcome: STARTED
             attempt: { number: 2, fencing_token: 8, lease_ms: 30000, checkpoint: { name: "onceward:cause POST /charges: status 503" } }
         - { expect: { checkpoint: { name: "onceward:cause POST /charges: status 502" } }, answer: *saved }
+        - *ended
       result: { status: 502, handler_runs: 1 }
     - call: { http: { key: rejected, handler: { status: 503 } } } # The response does not depend on it.
       sidecar:
         - { expect: { begin: {} }, answer: *started }
         - { expect: { checkpoint: {} }, answer: { status: PERMISSION_DENIED } }
+        - *ended
       result: { status: 503, handler_runs: 1 }
 
 - name: the cause of a held request does not replace a checkpoint of the handler
@@ -177,6 +182,7 @@
       answer:
         outcome: STARTED
         attempt: { number: 2, fencing_token: 8, lease_ms: 30000, takeover: true, checkpoint: { name: charged, step: 1 } }
+    - *ended
   result: { status: 503, handler_runs: 1 }
 
 - name: a handler that runs while the store cannot answer is not stored

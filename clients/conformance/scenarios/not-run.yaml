@@ -62,3 +62,25 @@
   sidecar:
     - { expect: { begin: { wait_ms: 0 } }, answer: { outcome: IN_PROGRESS, retry_after_ms: 900 } }
   result: { error: not_run, outcome: IN_PROGRESS, retry_after_ms: 900, effect_runs: 0 }
+
+- name: a call that its stream rejects says that an earlier attempt may have run the effect
+  cases:
+    - call: { once: { key: stale, effect: { returns: receipt } } }
+      sidecar: [{ expect: { begin: {} }, answer: { outcome: STALE } }]
+      result: { outcome: STALE, message: !pattern ".*an earlier attempt may have run it.*", effect_runs: 0 }
+    - call: { once: { key: conflict, exact_version: 7, effect: { returns: receipt } } }
+      sidecar:
+        - { expect: { begin: { ordering: { mode: EXACT, sequence: 7 } } }, answer: { outcome: CONFLICT, expected_sequence: 2 } }
+      result:
+        outcome: CONFLICT
+        message: !pattern ".*an earlier attempt may have run it.*: the call has version 7, but the stream is at version 2"
+        effect_runs: 0
+
+- name: a wait that is longer than the sidecar allows takes several calls
+  call: { once: { key: k, wait_ms: 60000, effect: { returns: a second charge } } }
+  sidecar:
+    - { expect: { begin: { wait_ms: 0 } }, answer: &busy { outcome: IN_PROGRESS, retry_after_ms: 1 } }
+    - { expect: { begin: { wait_ms: 10000 } }, answer: *busy }
+    - expect: { begin: { wait_ms: 10000 } }
+      answer: { outcome: REPLAY, record: { state: SUCCEEDED, result: { body: '"receipt"', content_type: application/json } } }
+  result: { returns: receipt, effect_runs: 0 }

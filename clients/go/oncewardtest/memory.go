@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/timestamppb"
 )
 
 const leaseDefault = 30 * time.Second
@@ -34,6 +35,8 @@ type record struct {
 	lease       time.Duration
 	// until is when the lease lapses, or the back-off ends.
 	until time.Time
+	// deadLetteredAt is zero in any other state.
+	createdAt, deadLetteredAt time.Time
 }
 
 func newMemory() *memory {
@@ -72,7 +75,7 @@ func (m *memory) Begin(ctx context.Context, request *oncewardv1.BeginRequest) (*
 func (m *memory) decide(request *oncewardv1.BeginRequest) *oncewardv1.BeginResponse {
 	found := m.records[keyOf(request.Address)]
 	if found == nil {
-		return m.start(request, &record{fingerprint: request.Fingerprint})
+		return m.start(request, &record{fingerprint: request.Fingerprint, createdAt: time.Now()})
 	}
 	if found.fingerprint != nil && request.Fingerprint != nil && !proto.Equal(found.fingerprint, request.Fingerprint) {
 		return &oncewardv1.BeginResponse{Outcome: oncewardv1.BeginResponse_MISMATCH}
@@ -80,10 +83,7 @@ func (m *memory) decide(request *oncewardv1.BeginRequest) *oncewardv1.BeginRespo
 	left := time.Until(found.until)
 	retryAfter := uint64(max(left.Milliseconds(), 1))
 	switch found.state {
-	case oncewardv1.Record_RETRYABLE:
-		if left > 0 {
-			return &oncewardv1.BeginResponse{Outcome: oncewardv1.BeginResponse_BACKING_OFF, RetryAfterMs: retryAfter}
-		}
+	case oncewardv1.Record_RETRYABLE: // The retry window is checked before the backoff.
 	case oncewardv1.Record_IN_PROGRESS:
 		if left > 0 && found.attempt.AttemptId == request.AttemptId {
 			again := proto.Clone(found.attempt).(*oncewardv1.Attempt)
@@ -94,15 +94,32 @@ func (m *memory) decide(request *oncewardv1.BeginRequest) *oncewardv1.BeginRespo
 			return &oncewardv1.BeginResponse{Outcome: oncewardv1.BeginResponse_IN_PROGRESS, RetryAfterMs: retryAfter}
 		}
 		if hold := oncewardv1.BeginRequest_HOLD; found.policy == hold || request.LapsePolicy == hold {
-			record := found.message()
-			record.State, record.Attempts = oncewardv1.Record_UNKNOWN, found.attempt.Number
-			record.FencingToken, record.Checkpoint = found.attempt.FencingToken, found.attempt.Checkpoint
-			return &oncewardv1.BeginResponse{Outcome: oncewardv1.BeginResponse_UNRESOLVED, Record: record}
+			return found.unresolved(oncewardv1.Record_UNKNOWN)
 		}
+	case oncewardv1.Record_DEAD_LETTERED:
+		return found.unresolved(found.state)
 	default:
 		return &oncewardv1.BeginResponse{Outcome: oncewardv1.BeginResponse_REPLAY, Record: found.message()}
 	}
+	window := time.Duration(request.RetryWindowMs) * time.Millisecond
+	if window > 0 && found.attempt.Number > 0 && time.Since(found.createdAt) > window {
+		found.state, found.deadLetteredAt = oncewardv1.Record_DEAD_LETTERED, time.Now()
+		return found.unresolved(found.state)
+	}
+	if left > 0 {
+		return &oncewardv1.BeginResponse{Outcome: oncewardv1.BeginResponse_BACKING_OFF, RetryAfterMs: retryAfter}
+	}
 	return m.start(request, found)
+}
+
+func (r *record) unresolved(state oncewardv1.Record_State) *oncewardv1.BeginResponse {
+	record := r.message()
+	record.State, record.Attempts = state, r.attempt.Number
+	record.FencingToken, record.Checkpoint = r.attempt.FencingToken, r.attempt.Checkpoint
+	if state == oncewardv1.Record_DEAD_LETTERED {
+		record.CreatedAt, record.UpdatedAt = timestamppb.New(r.createdAt), timestamppb.New(r.deadLetteredAt)
+	}
+	return &oncewardv1.BeginResponse{Outcome: oncewardv1.BeginResponse_UNRESOLVED, Record: record}
 }
 
 func (m *memory) start(request *oncewardv1.BeginRequest, next *record) *oncewardv1.BeginResponse {
@@ -151,7 +168,8 @@ func (m *memory) Complete(
 		return &oncewardv1.CompleteResponse{Outcome: oncewardv1.CompleteResponse_NOT_FOUND}, nil
 	case !current:
 		return &oncewardv1.CompleteResponse{Outcome: oncewardv1.CompleteResponse_FENCED, Record: found.message()}, nil
-	case !running:
+	case !running && (found.state != oncewardv1.Record_DEAD_LETTERED ||
+		request.Kind == oncewardv1.CompleteRequest_RETRYABLE):
 		differs := !proto.Equal(found.result, request.Result)
 		return &oncewardv1.CompleteResponse{
 			Outcome: oncewardv1.CompleteResponse_ALREADY_STORED, ResultDiffers: differs,
@@ -221,6 +239,8 @@ func (m *memory) Release(_ context.Context, request *oncewardv1.ReleaseRequest) 
 		return &oncewardv1.ReleaseResponse{Outcome: oncewardv1.ReleaseResponse_FENCED}, nil
 	}
 	found.state, found.until = oncewardv1.Record_RETRYABLE, time.Time{}
+	found.attempt = proto.CloneOf(found.attempt)
+	found.attempt.Number-- // A released attempt does not count.
 	m.end()
 	return &oncewardv1.ReleaseResponse{Outcome: oncewardv1.ReleaseResponse_RELEASED}, nil
 }

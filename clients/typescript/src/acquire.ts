@@ -3,6 +3,7 @@ import type { CallOptions } from "./arguments.ts";
 import { OncewardError } from "./errors.ts";
 import { Heartbeat } from "./heartbeat.ts";
 import { Lease, type Resource } from "./lease.ts";
+import { waitInParts } from "./long-wait.ts";
 import { type CallRpc, type RpcRequest, type RpcResponse, splitOptions } from "./rpc.ts";
 
 export interface AcquireOptions extends CallOptions {
@@ -31,9 +32,17 @@ const FIRST_RENEWAL_TIMEOUT_MS = 5000;
 export async function acquire(call: CallRpc, resource: Resource, options: AcquireOptions): Promise<AcquireOutcome> {
   const { limits, fields } = splitOptions(options);
   const message = { ...resource, ...fields, attemptId: randomUUID() };
-  const sentAt = performance.now();
+  let sentAt = 0;
+  const send = (waitMs: number) => {
+    sentAt = performance.now();
+    return call("LeaseService/Acquire", { ...message, waitMs }, limits);
+  };
   try {
-    const response = await call("LeaseService/Acquire", message, limits);
+    const response = options.waitMs
+      ? await waitInParts(options.waitMs, send, (next) =>
+          next.outcome === "BUSY" ? Math.max(Number(next.retryAfterMs), 1) : 0,
+        )
+      : await send(0);
     if (response.outcome === "BUSY") return busy(response);
     if (response.outcome !== "ACQUIRED") return { kind: "unknown" };
     const lease = { ...resource, leaseId: response.leaseId, fencingToken: response.fencingToken, ttlMs: options.ttlMs };

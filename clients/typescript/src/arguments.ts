@@ -33,7 +33,7 @@ export interface Ordering {
   /**
    * Which `sequence` may run, compared with the last committed one. `strictNext`: the next. `monotonic`: any higher
    * one. `lastWriteWins`: any higher one, or an equal one with a higher `tiebreak`. `exact`: an equal one, and the
-   * commit increments it.
+   * commit increments it. In `exact`, read the version from the stream with `sequences.get`, never from the target.
    */
   readonly mode: "strictNext" | "monotonic" | "lastWriteWins" | "exact";
   /** The effect's sequence number, version or timestamp. */
@@ -83,6 +83,11 @@ export interface BeginOptions extends CallOptions {
   readonly lapsePolicy?: "takeOver" | "hold" | undefined;
   /** How many attempts may start before the record is dead-lettered. Default: 0, which is unlimited. */
   readonly maxAttempts?: number | undefined;
+  /**
+   * How long after the record's first attempt a retry may start, in ms, up to 90 days. A later retry dead-letters the
+   * record instead. Set it below the time for which the target remembers a key. Default: 0, which is unlimited.
+   */
+  readonly retryWindowMs?: number | undefined;
   /** The effect's position in its stream. Requires a stream. Default: unordered. */
   readonly ordering?: Ordering | undefined;
 }

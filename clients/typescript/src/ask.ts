@@ -67,6 +67,7 @@ export async function isSettled(
     onceAttempt(address, { token, attempt, signal, checkpoint }, scope),
     encoding,
   );
+  if (fate === undefined) throw notRun(error);
   const ending = { client, address, attempt, tombstoneRetentionMs };
   await completed(ending, { ...fate, token }).catch((error: unknown) => {
     throw notRun(error);
@@ -76,7 +77,7 @@ export async function isSettled(
   return true;
 }
 
-/** Calls `ask`, and converts its report to the options of Complete. */
+/** Calls `ask`, and converts its report to the options of Complete. Undefined if it cannot tell. */
 async function askForCompletion(ask: Ask<unknown>, attempt: OnceAttempt, encoding: Encoding) {
   try {
     const fate = await force(ask(attempt));
@@ -91,5 +92,5 @@ async function askForCompletion(ask: Ask<unknown>, attempt: OnceAttempt, encodin
   } catch (cause) {
     throw new NotRun("unresolved", { cause });
   }
-  throw new NotRun("unresolved");
+  return undefined;
 }

@@ -16,7 +16,7 @@ import { inTraceOf } from "./trace.ts";
 import { DELAY_MS_MIN, type Handled, handled, type Later, later, ofNotRun } from "./verdict.ts";
 
 type Id = string | number | bigint;
-type SharedOption = "namespace" | "repeatable" | "owner" | "leaseMs" | "retentionMs" | "timeoutMs";
+type SharedOption = "namespace" | "repeatable" | "owner" | "leaseMs" | "retentionMs" | "retryWindowMs" | "timeoutMs";
 
 /**
  * Options shared with `once` have the same meaning. If a callback throws on a message, that message is dead-lettered.

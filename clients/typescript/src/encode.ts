@@ -21,6 +21,7 @@ import { digestOf, partsOf, type ResultParts, textOf } from "./result.ts";
 const LEASE = { min: 100, max: 3_600_000 } as const;
 const WAIT = { min: 1, max: 30_000 } as const;
 const RETENTION = { min: 1000, max: 90 * 86_400_000 } as const;
+const RETRY_WINDOW = { min: 1, max: 90 * 86_400_000 } as const;
 const TOMBSTONE = { min: 1000, max: 365 * 86_400_000 } as const;
 const RETRY_AFTER = { min: 1, max: 30 * 86_400_000 } as const;
 /** gRPC takes no message over 4 MiB. */
@@ -55,6 +56,7 @@ const BEGIN_MEMBERS = new Set([
     "retentionMs",
     "lapsePolicy",
     "maxAttempts",
+    "retryWindowMs",
     "ordering",
   ],
 ]);
@@ -114,6 +116,7 @@ export function encodeBegin(
     retentionMs: checks.duration("retentionMs", retentionMs, RETENTION),
     lapsePolicy: checks.choice("lapsePolicy", lapsePolicy, LAPSE_POLICY),
     maxAttempts: checks.count("maxAttempts", maxAttempts, UINT32_MAX),
+    retryWindowMs: checks.duration("retryWindowMs", options.retryWindowMs, RETRY_WINDOW),
     ordering: ordering === undefined ? null : orderingOf(checks, ordering, address),
   });
 }

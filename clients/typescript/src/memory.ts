@@ -116,12 +116,19 @@ function decideBegin(stored: Stored | undefined, options: BeginOptions): BeginOu
     if (isOwn) return { kind: "started", attempt: { ...attempt, takeover: false, resumed: true }, record };
     return { kind: "inProgress", record, retryAfterMs: leftOf(stored), expectedSequence: 0n, streamEpoch: 0n };
   }
-  if (options.maxAttempts && stored.attempts >= options.maxAttempts) stored.state = "deadLettered";
-  if (stored.state === "deadLettered") return { kind: "unresolved", record: recordOf(stored), token: 0n };
+  if (state === "deadLettered" || (options.maxAttempts && stored.attempts >= options.maxAttempts))
+    return deadLetter(stored);
   if (state === "inProgress" && (stored.holds || options.lapsePolicy === "hold")) {
     return { kind: "unresolved", record, token: attempt.token, ...(isOwn && { ownAttempt: true }) };
   }
+  const isLate = options.retryWindowMs && stored.attempts > 0 && Date.now() - stored.createdAt > options.retryWindowMs;
+  if (isLate) return deadLetter(stored);
   return leftOf(stored) > 0 ? { kind: "backingOff", retryAfterMs: leftOf(stored) } : undefined;
+}
+
+function deadLetter(stored: Stored): BeginOutcome {
+  if (stored.state !== "deadLettered") Object.assign(stored, { state: "deadLettered", until: Date.now() });
+  return { kind: "unresolved", record: recordOf(stored), token: stored.attempt.token };
 }
 
 /** A missing fingerprint matches any other. */
@@ -248,7 +255,7 @@ function recordOf(stored: Stored): OncewardRecord {
     result: result && { ...result, body: Buffer.from(result.body) },
     resultOmitted: result?.omitted.includes("body") === true,
     createdAt,
-    updatedAt: undefined,
+    updatedAt: state === "deadLettered" ? stored.until : undefined,
     finishedAt: isFinished ? stored.until : undefined,
     expiresAt: undefined,
     leaseUntil: state === "inProgress" ? stored.until : undefined,

@@ -2,6 +2,7 @@
 
 import { OncewardError } from "./errors.ts";
 import type { BeginOutcome, CompleteOutcome } from "./outcomes.ts";
+import { headlineOf } from "./rejection.ts";
 import { isPassing } from "./retry.ts";
 import { RunError } from "./run.ts";
 import { brand } from "./shared.ts";
@@ -24,7 +25,7 @@ export type NotRunOutcome =
   | "stale"
   /** An earlier sequence number of the stream must run first. */
   | "gap"
-  /** The sequence number or version belongs to another key. */
+  /** The sequence number belongs to another key, or the version in `exact` mode is not the stream's. */
   | "conflict"
   /** The call is invalid. The error's message names the fix. */
   | "refused"
@@ -58,7 +59,7 @@ const EXPLANATIONS: Readonly<Record<NotRunOutcome | NotStoredOutcome, string>> =
   resultGone: "it already succeeded, but its result is not available",
   stale: "the stream is already past this sequence number",
   gap: "an earlier sequence number of the stream must be processed first",
-  conflict: "its sequence number belongs to another key",
+  conflict: "it conflicts with its stream",
   refused: "the call is invalid",
   denied: "the sidecar denied access",
   noAnswer: "the sidecar did not respond",
@@ -81,7 +82,7 @@ export class NotRun extends Error {
   constructor(outcome: NotRunOutcome, { cause, retryAfterMs }: NotRunDetails = {}) {
     const later = retryAfterMs ? `; try again in ${retryAfterMs} ms` : "";
     const again = outcome === "resultGone" || outcome === "unresolved" ? " again" : "";
-    super(`the effect was not run${again}: ${EXPLANATIONS[outcome]}${later}${textOf(cause)}`, causeOf(cause));
+    super(`${headlineOf(outcome)}${again}: ${EXPLANATIONS[outcome]}${later}${textOf(cause)}`, causeOf(cause));
     this.name = "NotRun";
     this.outcome = outcome;
     this.retryAfterMs = retryAfterMs || undefined;
@@ -131,16 +132,18 @@ function textOf(cause: unknown): string {
 /** Converts an error of `run` for an effect that did not run. */
 export function notRun(error: unknown): NotRun {
   if (error instanceof NotRun) return error;
-  if (error instanceof RunError && error.outcome !== undefined) return ofBegin(error.outcome as BeginOutcome);
+  if (error instanceof RunError && error.outcome !== undefined)
+    return ofBegin(error.outcome as BeginOutcome, error.cause);
   const retryAfterMs = error instanceof OncewardError ? error.retryAfterMs : undefined;
   return new NotRun(outcomeOfError(error), { cause: error, retryAfterMs });
 }
 
-function ofBegin(outcome: BeginOutcome): NotRun {
+function ofBegin(outcome: BeginOutcome, rejection: unknown): NotRun {
   const kind = outcome.kind === "replay" ? "failed" : outcome.kind;
-  const why = "record" in outcome && outcome.record?.lastError ? { cause: outcome.record.lastError } : {};
+  const reasons = [rejection, "record" in outcome && outcome.record?.lastError];
+  const cause = reasons.filter(Boolean).join(": ") || undefined;
   const retryAfterMs = "retryAfterMs" in outcome ? outcome.retryAfterMs : undefined;
-  return new NotRun(kind === "started" ? "unknown" : kind, { ...why, retryAfterMs });
+  return new NotRun(kind === "started" ? "unknown" : kind, { cause, retryAfterMs });
 }
 
 /** Converts an error of `run` for an effect that ran and returned `result`. */

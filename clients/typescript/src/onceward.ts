@@ -50,7 +50,10 @@ export interface Onceward extends IdempotencyCalls {
     effect: (attempt: OnceAttempt) => unknown,
     options?: HandleOptions,
   ): Promise<Handled>;
-  /** Returns one instance of a workflow, such as the checkout of an order. The options apply to all its steps. */
+  /**
+   * Returns one instance of a workflow, such as the checkout of an order. The options apply to all its steps. Set
+   * `retentionMs` to outlast a held step: the workflow can resume only while its earlier results are stored.
+   */
   workflow(name: string, instance: string, options?: OnceOptions): Workflow;
   /**
    * Stores an event, which the sidecar then delivers to the topic's targets. Safe to repeat with the same key. Bytes

@@ -9,7 +9,9 @@ import { Fatal, noteUnrecorded, Retryable } from "./effect-errors.ts";
 import type { IdempotencyCalls } from "./idempotency-calls.ts";
 import { isOfInnerRun, noteInnerRuns, noteThrown } from "./inner-runs.ts";
 import { force, isLazy } from "./lazy.ts";
+import { waitInParts } from "./long-wait.ts";
 import type { Attempt, BeginOutcome, CheckpointOutcome, CompleteOutcome, OncewardRecord, Result } from "./outcomes.ts";
+import { headlineOf, rejectionOf } from "./rejection.ts";
 import { abandon, release } from "./release.ts";
 import { resultOf } from "./result.ts";
 import { brand } from "./shared.ts";
@@ -129,7 +131,7 @@ async function runOnce(
     outcome = await beginAttempt(client, address, options);
   }
   if (outcome.kind === "replay") return replayed(outcome.record, outcome);
-  if (outcome.kind !== "started") throw new RunError(`the effect was not run: ${outcome.kind}`, { outcome });
+  if (outcome.kind !== "started") throw rejected(outcome, options);
   const { attempt } = outcome;
   if (signal?.aborted) {
     if (!attempt.unguarded) await release(client, address, attempt.token).catch(ignore);
@@ -177,22 +179,23 @@ interface Running extends Ending {
   readonly hooks: RunHooks | undefined;
 }
 
-/**
- * Calls Begin without a wait first, which is cheaper and usually enough. A sidecar that is shutting down or has too
- * many waiting calls ends a wait early, and returns a retry delay.
- */
+/** Calls Begin without a wait first, which is cheaper and usually enough. */
 async function beginAndWait(client: IdempotencyCalls, address: Address, { waitMs = WAIT_MS, ...options }: RunOptions) {
-  const until = performance.now() + waitMs;
-  const left = () => Math.ceil(until - performance.now());
-  let outcome = await client.begin(address, options);
+  const outcome = await client.begin(address, options);
   if (outcome.kind !== "inProgress" || waitMs === 0) return outcome;
-  outcome = await client.begin(address, { ...options, waitMs });
-  while (outcome.kind === "inProgress" && outcome.retryAfterMs > 0 && left() > 0) {
-    const pause = Math.min(left(), outcome.retryAfterMs);
-    await new Promise((resolve) => setTimeout(resolve, pause));
-    outcome = await client.begin(address, { ...options, waitMs: Math.max(1, left()) });
-  }
-  return outcome;
+  return waitInParts(
+    waitMs,
+    (part) => client.begin(address, { ...options, waitMs: part }),
+    (next) => (next.kind === "inProgress" ? next.retryAfterMs : 0),
+  );
+}
+
+function rejected(outcome: BeginOutcome, options: BeginOptions): RunError {
+  const message = `${headlineOf(outcome.kind)}: ${outcome.kind}`;
+  const cause = rejectionOf(outcome, options);
+  return cause === undefined
+    ? new RunError(message, { outcome })
+    : new RunError(`${message}: ${cause}`, { outcome, cause });
 }
 
 function replayed(record: OncewardRecord, outcome: BeginOutcome): RunResult {

@@ -8,6 +8,8 @@ const TYPES = {
   transaction: "OpenTransaction",
   connection: "OutsideTransaction",
   unguarded: "NotGuarded",
+  ask: "LateRetry",
+  retention: "LateRetry",
 } as const;
 
 /** Emits a process warning, once per operation and topic. */

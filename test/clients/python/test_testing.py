@@ -2,6 +2,7 @@
 
 import asyncio
 import threading
+import time
 
 import pytest
 
@@ -115,3 +116,28 @@ async def test_both_fixtures_share_their_records(onceward_client, onceward_async
     assert (
         onceward_client.once("charge", "1", lambda: "a") == await onceward_async_client.once("charge", "1", str) == "a"
     )
+
+
+def test_a_retry_after_the_window_is_dead_lettered_until_ask_resolves_it(onceward_client):
+    def time_out():
+        time.sleep(0.005)
+        raise TimeoutError
+
+    for _ in range(2):
+        with pytest.raises(TimeoutError):
+            onceward_client.once("charge", "1", time_out, repeatable=True, retry_window=3600)
+    late = {"repeatable": True, "retry_window": 0.001}
+    with pytest.raises(onceward.NotRun, match=r"the retry window of 0\.001 s has passed"):
+        onceward_client.once("charge", "1", time_out, ask=lambda: False, **late)
+    assert onceward_client.once("charge", "1", time_out, ask=lambda: onceward.Happened("receipt"), **late) == "receipt"
+
+
+def test_options_that_are_unsafe_for_a_late_retry_warn_once(onceward_client):
+    with pytest.warns(onceward.LateRetry) as caught:
+        for key in "ab":
+            onceward_client.once("skips-ask", key, str, repeatable=True, ask=bool)
+            onceward_client.once("has-window", key, str, repeatable=True, ask=bool, retry_window=60)
+            onceward_client.workflow("forgets", "1").step(key, str)
+            onceward_client.workflow("explicit", "1", retention=0).step(key, str)
+            onceward.testing.client(retention=60).workflow("inherits", "1").step(key, str)
+    assert [str(warning.message).split("'")[1] for warning in caught] == ["skips-ask", "forgets"]

@@ -32,5 +32,10 @@ function told(error: unknown): object {
   const inCapitals = (outcome: string) => outcome.replace(/[A-Z]/g, "_$&").toUpperCase();
   if (error instanceof NotStored) return { error: "not_stored", outcome: inCapitals(error.outcome) };
   if (!(error instanceof NotRun)) return { error: "effect", text: error instanceof Error ? error.message : error };
-  return { error: "not_run", outcome: inCapitals(error.outcome), retry_after_ms: error.retryAfterMs };
+  return {
+    error: "not_run",
+    outcome: inCapitals(error.outcome),
+    retry_after_ms: error.retryAfterMs,
+    message: error.message,
+  };
 }

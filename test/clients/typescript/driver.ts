@@ -10,6 +10,8 @@ interface AskedOnce {
   readonly key: string;
   readonly fingerprint?: unknown;
   readonly repeatable?: boolean;
+  readonly retry_window_ms?: bigint;
+  readonly exact_version?: bigint;
   readonly wait_ms?: bigint;
   readonly leaves?: boolean;
   readonly effect: AskedEffect;
@@ -40,7 +42,17 @@ async function callOnce(client: Onceward, asked: AskedOnce): Promise<object> {
     return target?.happened ? { happened: true, result: target.returns } : { happened: false };
   };
   const asking = target === undefined ? {} : { ask };
-  const options = { fingerprint, repeatable, signal: caller.signal, ...wait, ...asking };
+  const { retry_window_ms: windowMs = 0n, exact_version: sequence } = asked;
+  const order = sequence === undefined ? {} : { stream: "versions", ordering: { mode: "exact", sequence } as const };
+  const options = {
+    fingerprint,
+    repeatable,
+    retryWindowMs: Number(windowMs),
+    signal: caller.signal,
+    ...wait,
+    ...asking,
+    ...order,
+  };
   const result = await outcomeOf(client.once(operation, key, (attempt) => perform(effect, attempt, course), options));
   return { ...result, effect_runs: course.runs };
 }
@@ -58,7 +70,7 @@ async function callHandle(client: Onceward, asked: AskedMessage): Promise<object
 
 async function callWorkflow(client: Onceward, { name, key, repeatable, steps }: AskedWorkflow): Promise<object> {
   const course = { runs: 0 };
-  const flow = client.workflow(name, key, { repeatable });
+  const flow = client.workflow(name, key, { repeatable, retentionMs: 0 });
   const all = async () => {
     const returned: unknown[] = [];
     for (const step of steps) {

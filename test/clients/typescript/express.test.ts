@@ -43,6 +43,10 @@ async function openShop(express: typeof express5) {
   app.post("/too-late", express.json(), guard, charge);
   const byCents = idempotencyKey(lab.client, userOf, { fingerprint: ({ body }: Request) => body.cents });
   app.post("/chosen", express.json(), byCents, charge);
+  app.post("/in-flight", guard, (request) => {
+    attemptOf(request)?.ambiguousFromHere();
+    throw new Error("the provider timed out");
+  });
   app.post("/thrown", guard, () => {
     shop.charges++;
     throw new Error("a mistake");
@@ -159,10 +163,11 @@ describe.each([
   it("holds a request whose handler threw, and repeats what it refused", async () => {
     const thrown = await twice("/thrown");
     expect([thrown.first.status, thrown.first.body, thrown.charges]).toEqual([500, "a mistake", 1]);
-    expect(thrown.again).toMatchObject({ status: 409 });
-    expect(thrown.again.headers.get("retry-after")).toMatch(/\d/);
+    expect([thrown.again.status, thrown.again.headers.get("retry-after")]).toEqual([409, null]);
+    // After ambiguousFromHere the lease runs out first, because a request to a provider may be in flight.
+    expect((await twice("/in-flight")).again.headers.get("retry-after")).toMatch(/\d/);
     await lab.advance(300 * SECOND);
-    const later = await opened.post("/thrown", `${name}/thrown`);
+    const later = await opened.post("/in-flight", `${name}/in-flight`);
     expect([later.status, later.headers.get("retry-after")]).toEqual([409, null]);
     const refused = await twice("/refused");
     expect([refused.first.status, refused.again.status, refused.again.body]).toEqual([404, 404, "no such card"]);

@@ -78,7 +78,7 @@ describe("a lease", () => {
   it("that was waited for is known to be held", async () => {
     const resource = aResource();
     const first = await acquired(resource);
-    const second = client.leases.acquire(resource, { ttlMs: 30 * SECOND, waitMs: 20 * SECOND });
+    const second = client.leases.acquire(resource, { ttlMs: 30 * SECOND, waitMs: 60 * SECOND }); // above wait_max
     await first.release();
     const outcome = await second;
     expect(outcome.kind).toBe("acquired");

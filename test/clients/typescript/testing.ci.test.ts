@@ -73,16 +73,23 @@ const operation = fc.record({
   fingerprint: fc.constantFrom(undefined, { payload: "1" }, { payload: "1" }, { payload: "2" }),
   lapsePolicy: fc.constantFrom("hold", "takeOver", "takeOver"),
   maxAttempts: fc.constantFrom(0, 0, 0, 2),
+  retryWindowMs: fc.constantFrom(0, 0, 15_000),
   /** 0 is the newest token. */
   age: fc.constantFrom(0, 0, 0, 1),
 });
 type Operation = typeof operation extends fc.Arbitrary<infer Value> ? Value : never;
 
 async function apply(client: Onceward, address: Address, tokens: bigint[], step: Operation): Promise<object> {
-  const { name, variant, fingerprint, lapsePolicy, maxAttempts } = step;
+  const { name, variant, fingerprint, lapsePolicy, maxAttempts, retryWindowMs } = step;
   const token = tokens[step.age];
   if (name === "begin") {
-    const outcome = await client.begin(address, { attemptId: variant, fingerprint, lapsePolicy, maxAttempts });
+    const outcome = await client.begin(address, {
+      attemptId: variant,
+      fingerprint,
+      lapsePolicy,
+      maxAttempts,
+      retryWindowMs,
+    });
     if (outcome.kind !== "started") return outcome;
     const { token: started, number, takeover, resumed, maybeExecuted, checkpoint } = outcome.attempt;
     if (!resumed) tokens.unshift(started);

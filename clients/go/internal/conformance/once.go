@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/onceward/onceward/clients/go"
+	oncewardv1 "github.com/onceward/onceward/gen/go/onceward/v1"
 )
 
 type onceCall struct {
@@ -14,7 +15,9 @@ type onceCall struct {
 	Repeatable     bool
 	Leaves         bool
 	Fingerprint    json.RawMessage
-	WaitMs         *int `json:"wait_ms"`
+	WaitMs         *int    `json:"wait_ms"`
+	RetryWindowMs  int     `json:"retry_window_ms"`
+	ExactVersion   *uint64 `json:"exact_version"`
 	Effect         effect
 	Target         *target
 }
@@ -56,7 +59,7 @@ func resultOf(err error) result {
 		return result{}
 	case errors.As(err, &notRun):
 		pause := notRun.RetryAfter.Milliseconds()
-		return result{"error": "not_run", "outcome": notRun.Outcome, "retry_after_ms": pause}
+		return result{"error": "not_run", "outcome": notRun.Outcome, "retry_after_ms": pause, "message": err.Error()}
 	case errors.As(err, &notStored):
 		return result{"error": "not_stored", "outcome": notStored.Outcome}
 	default:
@@ -65,7 +68,11 @@ func resultOf(err error) result {
 }
 
 func (c *onceCall) options() []onceward.Option {
-	options := waitOf(c.WaitMs)
+	options := append(waitOf(c.WaitMs), onceward.RetryWindow(time.Duration(c.RetryWindowMs)*time.Millisecond))
+	if c.ExactVersion != nil {
+		ordering := &oncewardv1.Ordering{Mode: oncewardv1.Ordering_EXACT, Sequence: *c.ExactVersion}
+		options = append(options, onceward.Ordered("versions", ordering))
+	}
 	if c.Repeatable {
 		options = append(options, onceward.Repeatable())
 	}

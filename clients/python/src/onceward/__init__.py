@@ -14,6 +14,7 @@ from ._enqueue import Enqueued
 from ._errors import (
     EffectError,
     Fatal,
+    LateRetry,
     LeaseLost,
     NotEnqueued,
     NotRun,
@@ -47,6 +48,7 @@ __all__ = [
     "Enqueued",
     "Fatal",
     "Happened",
+    "LateRetry",
     "Lease",
     "LeaseLost",
     "NotEnqueued",

@@ -309,13 +309,20 @@ class Attempt:
 
     @property
     def _may_end_lease(self) -> bool:
-        """False with `ask` or after `ambiguous_from_here`: a request that timed out may still reach the target."""
-        may_be_in_flight = self._settings.ask is not None or self._transactions.is_ambiguous
-        return self._repeatable and not (may_be_in_flight or self.unguarded or self.lost)
+        return self._repeatable and not self._must_keep_lease
 
-    async def _end_lease(self) -> None:
-        """After an unknown outcome, lets the next attempt start immediately if that is safe. Best effort."""
-        if not self._may_end_lease:
+    @property
+    def _must_keep_lease(self) -> bool:
+        """True with `ask` or after `ambiguous_from_here`: a request that timed out may still reach the target."""
+        may_be_in_flight = self._settings.ask is not None or self._transactions.is_ambiguous
+        return may_be_in_flight or self.unguarded or self.lost
+
+    async def _end_lease(self, *, is_failed_request: bool = False) -> None:
+        """After an unknown outcome, lets the next attempt start immediately if that is safe. Best effort.
+
+        A failed request that is not repeatable is held, and its retries get the final 409 instead of "in progress".
+        """
+        if not (self._may_end_lease or (is_failed_request and not self._must_keep_lease)):
             return
         deadline = monotonic() + _END_LEASE_TIMEOUT
         while self._is_renewing and monotonic() < deadline:  # A later heartbeat would revive the lease.

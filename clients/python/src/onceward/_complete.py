@@ -45,7 +45,7 @@ async def store_error(attempt: Attempt, error: Exception) -> None:
     said = ending_of(error)
     if said is None:
         await attempt._save_cause(error)
-        await attempt._end_lease()
+        await attempt._end_lease(is_failed_request=attempt._cause_of is not None)
         return
     request = CompleteRequest(kind=CompleteRequest.RETRYABLE, error=_valid(str(said)))
     if isinstance(said, Fatal):

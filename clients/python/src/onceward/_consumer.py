@@ -99,6 +99,7 @@ class ConsumerOptions(TypedDict, total=False):
     namespace: str
     lease_time: Duration
     retention: Duration
+    retry_window: Duration
     tombstone: Duration
     """How long a redelivered message is recognized as a duplicate. Default: 30 days."""
     max_attempts: int

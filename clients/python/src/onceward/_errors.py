@@ -28,7 +28,7 @@ class Outcome(str, Enum):
     GAP = "GAP"
     """An earlier sequence number of the stream must be processed first."""
     CONFLICT = "CONFLICT"
-    """Another key holds this sequence number or version."""
+    """Another key holds this sequence number, or the version in `EXACT` mode is not the stream's."""
     REFUSED = "REFUSED"
     """The call is invalid. The error's `reason` names the fix."""
     NO_ANSWER = "NO_ANSWER"
@@ -62,7 +62,7 @@ _EXPLANATIONS = {
     Outcome.RESULT_GONE: "it already succeeded, but its result cannot be replayed",
     Outcome.STALE: "the stream is past this sequence number",
     Outcome.GAP: "an earlier sequence number of the stream must be processed first",
-    Outcome.CONFLICT: "another key holds this sequence number",
+    Outcome.CONFLICT: "it conflicts with its stream",
     Outcome.REFUSED: "the call is invalid",
     Outcome.NO_ANSWER: "the sidecar is unavailable",
     Outcome.DENIED: "the sidecar denied access",
@@ -89,6 +89,10 @@ class OpenTransaction(UserWarning):
 
 class UnguardedWrite(UserWarning):
     """A repeatable effect wrote to another database than the one that holds its row."""
+
+
+class LateRetry(UserWarning):
+    """The options of a call or a workflow let a retry run an effect twice."""
 
 
 def warn_once(subject: tuple[str, str], warning: Warning) -> None:
@@ -121,6 +125,8 @@ class NotRun(OncewardError):
         later = f"; retry in {self.retry_after:g} s" if self.retry_after > 0 else ""
         reason = f": {self.reason}" if self.reason else ""
         again = " again" if self.outcome in (Outcome.RESULT_GONE, Outcome.UNRESOLVED) else ""
+        if self.outcome in (Outcome.STALE, Outcome.CONFLICT):  # The sidecar does not report the key's record.
+            again = " by this call, but an earlier attempt may have run it"
         return f"{self._headline}{again}: {_EXPLANATIONS[self.outcome]}{later}{reason}"
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import secrets
 import sys
 from collections.abc import Awaitable, Callable
-from contextlib import nullcontext
+from contextlib import nullcontext, suppress
 from functools import cache, partial
 from importlib import import_module
 from time import monotonic
@@ -15,19 +15,24 @@ from ._attempt import CURRENT, Attempt, note_not_run
 from ._complete import complete, release, store, store_error
 from ._db.django_writes import django_writes
 from ._db.transactions import RowResultGone, row_mismatch
-from ._errors import NotRun, NotStored, Outcome, told
+from ._errors import LateRetry, NotRun, NotStored, Outcome, told, warn_once
 from ._options import Happened, Settings
 from ._pending import current_caller, store_after_commit
 from ._results.codec import Codec, codec_of, warn_of
+from ._retry_window import is_past_window, with_window
 from ._transport.sidecar import Sidecar
 from ._transport.status import CallError
 from .v1.idempotency_pb2 import BeginRequest, BeginResponse, CompleteRequest
 from .v1.types_pb2 import Attempt as Given
-from .v1.types_pb2 import Record, Result
+from .v1.types_pb2 import Ordering, Record, Result
 
 _WAIT_MAX = 10.0
 """The longest that one call waits, in seconds; what is longer are several."""
 _BUSY = "its lease outlasts the wait of this call: increase wait, or set a shorter lease_time"
+_ASK_IS_SKIPPED = (
+    "with repeatable, a retry after a crash runs the effect again without calling ask. Remove repeatable unless the "
+    "target deduplicates. Only if it does, keep repeatable and set retry_window below the time that it remembers a key."
+)
 _NO_DJANGO = nullcontext()
 _RUNS_AFTER = 0.002
 """When the next attempt may begin after one that has not happened, in seconds."""
@@ -77,6 +82,9 @@ async def run_in_slot(
 
 async def start(sidecar: Sidecar, settings: Settings, codec: Codec, args: tuple[Any, ...]) -> Attempt | Record:
     """Starts an attempt, or returns the record to replay. Raises `NotRun` otherwise."""
+    begin = settings.begin
+    if settings.ask is not None and begin.lapse_policy == BeginRequest.TAKE_OVER and not begin.retry_window_ms:
+        warn_once((begin.address.operation, "ask"), LateRetry(f"{begin.address.operation!r}: {_ASK_IS_SKIPPED}"))
     pending = sidecar.pending.get(settings.begin.address.SerializeToString()) if sidecar.pending else None
     if pending is not None and (record := await pending.duplicate(settings)) is not None:
         return record
@@ -87,11 +95,11 @@ async def start(sidecar: Sidecar, settings: Settings, codec: Codec, args: tuple[
     if response.outcome == BeginResponse.UNRESOLVED and settings.ask is not None and response.record.fencing_token:
         response = await _settle(sidecar, settings, codec, response.record, partial(settings.ask, *args))
     if response.outcome != BeginResponse.STARTED or not response.HasField("attempt"):
-        return _replayed(response, settings.wait > 0)
+        return _replayed(response, settings)
     return Attempt(sidecar, settings, response.attempt, codec)
 
 
-def _replayed(response: BeginResponse, has_waited: bool) -> Record:
+def _replayed(response: BeginResponse, settings: Settings) -> Record:
     """The record of an effect that has happened. Raises `NotRun` for any other."""
     record = response.record
     outcome = _REFUSALS.get(response.outcome, Outcome.UNKNOWN)
@@ -99,12 +107,39 @@ def _replayed(response: BeginResponse, has_waited: bool) -> Record:
         if record.state == Record.SUCCEEDED:
             return record
         outcome = Outcome.FAILED
-    reason = _BUSY if outcome is Outcome.IN_PROGRESS and has_waited else record.last_error
-    raise NotRun(outcome, response.retry_after_ms / 1000, reason)
+    raise NotRun(outcome, response.retry_after_ms / 1000, _reason_of(response, settings))
+
+
+def _reason_of(response: BeginResponse, settings: Settings) -> str:
+    if response.outcome == BeginResponse.IN_PROGRESS and settings.wait > 0:
+        return _BUSY
+    if response.outcome != BeginResponse.CONFLICT:
+        return with_window(settings.begin, response.record, response.record.last_error)
+    ordering = settings.begin.ordering
+    if ordering.mode != Ordering.EXACT:
+        return "another key holds this sequence number"
+    return f"the call has version {ordering.sequence}, but the stream is at version {response.expected_sequence}"
 
 
 async def _begin(sidecar: Sidecar, settings: Settings) -> BeginResponse:
-    """Asks whether the effect may run, without waiting first, since that is cheap and mostly the end of it."""
+    """Calls Begin, and enforces the retry window against a sidecar before 0.4.0, which ignores that field.
+
+    It releases a late attempt, and begins again with no attempts left, which dead-letters the record.
+    """
+    response = await _begin_and_wait(sidecar, settings)
+    if response.attempt.number <= 1 or not is_past_window(settings.begin, response.record):
+        return response
+    token = response.attempt.fencing_token
+    with suppress(CallError):  # It is retried in the background.
+        await sidecar.runtime.to_its_end(sidecar.release(settings.begin, token, settings.traceparent))
+    # With the same id, this Begin would resume the attempt if the Release has not arrived yet.
+    settings.begin.attempt_id = secrets.token_hex(16)
+    settings.begin.max_attempts = response.attempt.number - 1
+    return await _begin(sidecar, settings)
+
+
+async def _begin_and_wait(sidecar: Sidecar, settings: Settings) -> BeginResponse:
+    """Calls Begin without a wait first, which is cheaper and usually enough."""
     response = await _begin_once(sidecar, settings, settings.begin)
     end = monotonic() + settings.wait
     while response.outcome == BeginResponse.IN_PROGRESS and (left := end - monotonic()) > 0:
@@ -169,7 +204,8 @@ async def _settle(
         else:
             raise TypeError(f"ask must return onceward.Happened(result) or False, but returned {said!r}")
     except Exception as error:
-        raise NotRun(Outcome.UNRESOLVED, reason=str(error) or type(error).__name__) from error
+        reason = with_window(settings.begin, record, str(error) or type(error).__name__)
+        raise NotRun(Outcome.UNRESOLVED, reason=reason) from error
     finally:
         CURRENT.reset(running)
     try:

@@ -46,8 +46,9 @@ class Options(TypedDict, total=False):
     rejected, because languages format them differently: pass an amount in cents, as a string or as a Decimal.
     """
     repeatable: bool
-    """Allows the effect to run again after a crash. Set it only if `first_time`, `downstream_key` or the target
-    prevents a duplicate. Default: False, so a crash blocks the key until an operator or `ask` resolves it.
+    """Allows the effect to run again after a crash. Set it only if an effect row or the target prevents a duplicate.
+    If you rely on `downstream_key`, also set `retry_window`. Default: False, so a crash blocks the key until an
+    operator or `ask` resolves it.
     """
     ask: Callable[..., Any]
     """Called with the effect's arguments when an earlier attempt crashed or failed with an unknown outcome.
@@ -68,7 +69,7 @@ class Options(TypedDict, total=False):
     the effect.
     """
     retention: Duration
-    """How long the result is replayed. Default: the namespace's retention, normally 24 hours."""
+    """How long the result is replayed. Default: 0, which is the namespace's retention, normally 24 hours."""
     tombstone: Duration
     """How long a second run is prevented, up to a year. Default: the namespace's value, normally 7 days.
 
@@ -76,6 +77,12 @@ class Options(TypedDict, total=False):
     """
     max_attempts: int
     """How many attempts may start before an operator must resolve the record. Default: 0, which is unlimited."""
+    retry_window: Duration
+    """How long after the first attempt a retry may start, up to 90 days. Default: 0, which is unlimited.
+
+    A later retry dead-letters the record, and fails with `UNRESOLVED`. Set it below the time for which the target
+    remembers a key.
+    """
     namespace: str
     """The team, service or tenant that the keys belong to. Default: `default`."""
     stream: str
@@ -85,7 +92,10 @@ class Options(TypedDict, total=False):
     version: int
     """The effect runs only if this is higher than every version committed in `stream`. Otherwise it is `STALE`."""
     ordering: Ordering
-    """Any ordering that the sidecar supports, for cases that `place` and `version` do not cover."""
+    """Any ordering that the sidecar supports, for cases that `place` and `version` do not cover.
+
+    In `EXACT` mode, read the version from the stream with `sequences.get`, never from the target.
+    """
     detached: bool
     """Keeps the effect running if the calling task is cancelled. The cancellation takes effect after the effect ends.
 
@@ -205,14 +215,17 @@ def _set_address(settings: Settings, operation: str, key: Key, options: Mapping[
 
 def _set_durations(settings: Settings, options: Mapping[str, Any]) -> None:
     milliseconds = {}
-    for name in ("lease_time", "retention", "tombstone"):
+    for name in ("lease_time", "retention", "tombstone", "retry_window"):
         if name in options:
+            if name in ("retention", "retry_window") and seconds_of(options[name]) == 0:
+                continue
             milliseconds[name] = int(seconds_of(options[name]) * 1000)
             if milliseconds[name] < 1:
                 settings.faults.append(f"{name} is {options[name]}, but must be at least 0.001 s")
                 return
     settings.begin.lease_ms = milliseconds.get("lease_time", 0)
     settings.begin.retention_ms = milliseconds.get("retention", 0)
+    settings.begin.retry_window_ms = milliseconds.get("retry_window", 0)
     settings.tombstone_ms = milliseconds.get("tombstone", 0)
 
 

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Mapping
 from typing import TYPE_CHECKING, Any, Protocol, TypeVar
 
-from ._errors import NotRun, Outcome
+from ._errors import LateRetry, NotRun, Outcome, warn_once
 
 if TYPE_CHECKING:
     from typing_extensions import TypeVarTuple, Unpack
@@ -19,6 +19,9 @@ T = TypeVar("T")
 class _Client(Protocol):
     """The part of `Client` and `AsyncClient` that a workflow uses."""
 
+    @property
+    def _defaults(self) -> Mapping[str, Any]: ...
+
     def once(self, operation: str, key: Key, effect: Any, /, *args: Any, **options: Any) -> Any: ...
 
 
@@ -29,8 +32,20 @@ def operation_of(name: str, step: str) -> str:
     return f"{name}/{step}"
 
 
+def _step_options(client: _Client, name: str, options: dict[str, Any]) -> dict[str, Any]:
+    """Returns the options, and warns if neither they nor the client set a retention."""
+    if "retention" not in options and "retention" not in client._defaults:
+        text = (
+            f"the workflow {name!r} sets no retention. By default it cannot resume after 24 hours, and runs finished "
+            "steps again after 7 days. Set retention to outlast a held step, such as timedelta(days=90), or to 0 for "
+            "the namespace's value."
+        )
+        warn_once((name, "retention"), LateRetry(text))
+    return options
+
+
 class AsyncWorkflow:
-    """One instance of a workflow, such as the checkout of an order. Each of its steps runs once."""
+    """One instance of a workflow, such as the checkout of an order. Each step runs once within its `retention`."""
 
     def __init__(self, client: _Client, name: str, instance: Key, options: Any) -> None:
         self._client = client
@@ -49,13 +64,13 @@ class AsyncWorkflow:
 
         It calls `once` with the operation `<workflow>/<step>` and the instance as the key.
         """
-        merged: Any = {**self._options, **options}
+        merged = _step_options(self._client, self._name, {**self._options, **options})
         result: T = await self._client.once(operation_of(self._name, step), self._instance, effect, *args, **merged)
         return result
 
 
 class Workflow:
-    """One instance of a workflow, such as the checkout of an order. Each of its steps runs once."""
+    """One instance of a workflow, such as the checkout of an order. Each step runs once within its `retention`."""
 
     def __init__(self, client: _Client, name: str, instance: Key, options: Any) -> None:
         self._client = client
@@ -68,6 +83,6 @@ class Workflow:
 
         It calls `once` with the operation `<workflow>/<step>` and the instance as the key.
         """
-        merged: Any = {**self._options, **options}
+        merged = _step_options(self._client, self._name, {**self._options, **options})
         result: T = self._client.once(operation_of(self._name, step), self._instance, effect, *args, **merged)
         return result

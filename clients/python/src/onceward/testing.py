@@ -11,7 +11,7 @@ import threading
 from collections.abc import Iterator
 from copy import deepcopy
 from dataclasses import dataclass, field
-from time import monotonic
+from time import monotonic, time_ns
 from typing import TYPE_CHECKING, Any, TypeVar
 
 import grpc
@@ -100,16 +100,24 @@ class _Kept:
     lease: float = 0.0
     until: float = 0.0
     """When the lease expires or the backoff ends, in `monotonic()` time."""
+    created_at: int = field(default_factory=time_ns)
+    dead_lettered_at: int = 0
+    """Both in Unix time, ns."""
 
     def record(self) -> Record:
         omitted = not self.result.body and self.result.body_size > 0
-        return Record(
+        is_unresolved = self.state in (Record.UNKNOWN, Record.DEAD_LETTERED)
+        record = Record(
             state=self.state,
             result=self.result,
             last_error=self.error,
             result_omitted=omitted,
-            fencing_token=self.attempt.fencing_token if self.state == Record.UNKNOWN else 0,
+            fencing_token=self.attempt.fencing_token if is_unresolved else 0,
         )
+        if self.state == Record.DEAD_LETTERED:
+            record.created_at.FromNanoseconds(self.created_at)
+            record.updated_at.FromNanoseconds(self.dead_lettered_at)
+        return record
 
 
 class Memory:
@@ -154,8 +162,6 @@ class Memory:
         if checked and kept.fingerprint != request.fingerprint:
             return BeginResponse(outcome=BeginResponse.MISMATCH)
         left = kept.until - monotonic()
-        if kept.state == Record.RETRYABLE and left > 0:
-            return BeginResponse(outcome=BeginResponse.BACKING_OFF, retry_after_ms=max(int(left * 1000), 1))
         if kept.state == Record.IN_PROGRESS and left > 0:
             if kept.attempt.attempt_id != request.attempt_id:
                 return BeginResponse(outcome=BeginResponse.IN_PROGRESS, retry_after_ms=_POLL_MS)
@@ -164,8 +170,14 @@ class Memory:
             return response
         if kept.state == Record.IN_PROGRESS and (kept.hold or request.lapse_policy == BeginRequest.HOLD):
             kept.state = Record.UNKNOWN
-        if kept.state == Record.UNKNOWN:
+        age_ms = (time_ns() - kept.created_at) // 1_000_000
+        is_retry = kept.state in (Record.IN_PROGRESS, Record.RETRYABLE) and kept.attempt.number > 0
+        if is_retry and 0 < request.retry_window_ms < age_ms:
+            kept.state, kept.dead_lettered_at = Record.DEAD_LETTERED, time_ns()
+        if kept.state in (Record.UNKNOWN, Record.DEAD_LETTERED):
             return BeginResponse(outcome=BeginResponse.UNRESOLVED, record=kept.record())
+        if kept.state == Record.RETRYABLE and left > 0:
+            return BeginResponse(outcome=BeginResponse.BACKING_OFF, retry_after_ms=max(int(left * 1000), 1))
         if kept.state in (Record.SUCCEEDED, Record.FAILED):
             return BeginResponse(outcome=BeginResponse.REPLAY, record=kept.record())
         return self._start(request, kept)
@@ -197,7 +209,8 @@ class Memory:
             return CompleteResponse(outcome=CompleteResponse.NOT_FOUND)
         if kept.attempt.fencing_token != request.fencing_token:
             return CompleteResponse(outcome=CompleteResponse.FENCED)
-        if kept.state not in (Record.IN_PROGRESS, Record.UNKNOWN):
+        is_late_result = kept.state == Record.DEAD_LETTERED and request.kind != CompleteRequest.RETRYABLE
+        if kept.state not in (Record.IN_PROGRESS, Record.UNKNOWN) and not is_late_result:
             differs = kept.result != request.result
             return CompleteResponse(outcome=CompleteResponse.ALREADY_STORED, result_differs=differs)
         kept.result, kept.error = request.result, request.error
@@ -231,6 +244,7 @@ class Memory:
         if kept is None or not _is_running(kept, request.fencing_token):
             return ReleaseResponse(outcome=ReleaseResponse.FENCED)
         kept.state, kept.until = Record.RETRYABLE, 0.0
+        kept.attempt.number -= 1  # A released attempt does not count.
         if not kept.attempt.maybe_executed:
             kept.fingerprint = Fingerprint()
         return ReleaseResponse(outcome=ReleaseResponse.RELEASED)

@@ -56,6 +56,8 @@ export interface Transactions {
 export interface TransactionScope extends Encoding {
   /** True under `repeatable`, until the effect calls `ambiguousFromHere`. */
   canRetry: boolean;
+  /** The effect has called `ambiguousFromHere`. */
+  isAmbiguous?: boolean;
   /** When the effect started, by `performance.now()`. */
   startedAt: number;
   /** The bytes of the call's fingerprint. */
@@ -111,6 +113,7 @@ export function openTransactions(scope: TransactionScope, idOf: (part?: string) 
     firstTime: (tx: object, part?: string) => join(callOf(part), tx, (_row, found) => found === undefined),
     ambiguousFromHere() {
       scope.canRetry = false;
+      scope.isAmbiguous = true;
     },
   } as Transactions;
 }

@@ -39,6 +39,9 @@ public final class Attempt {
   /** The calls inside this attempt that have not succeeded but still can. */
   final Set<RecordAddress> pendingCalls = ConcurrentHashMap.newKeySet();
 
+  /** Set by {@link #saveCause}. */
+  volatile boolean isAbandoned;
+
   /** The number of the last checkpoint. */
   private final AtomicLong step;
 
@@ -155,8 +158,12 @@ public final class Attempt {
    * Records for operators why the outcome is unknown. A middleware calls it before it abandons the
    * attempt. It is best effort, and saves nothing if the effect has a checkpoint. The cause must
    * not contain a secret.
+   *
+   * <p>If the effect then fails, its lease ends even without {@link CallOptions#repeatable}, so
+   * that retries get {@link Outcome#UNRESOLVED} immediately.
    */
   public void saveCause(String cause) {
+    isAbandoned = true;
     if (step.get() > 0 || isUnguarded() || isLost()) {
       return;
     }

@@ -2,6 +2,7 @@ package io.github.onceward;
 
 import com.onceward.v1.BeginRequest;
 import com.onceward.v1.BeginResponse;
+import com.onceward.v1.Ordering;
 import com.onceward.v1.Record;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
@@ -128,7 +129,7 @@ final class Begin {
    *
    * @throws OncewardNotRunException for every other answer that starts nothing
    */
-  static Record replay(BeginResponse response) {
+  static Record replay(BeginRequest request, BeginResponse response) {
     Record record = response.getRecord();
     Outcome outcome =
         switch (response.getOutcome()) {
@@ -145,8 +146,22 @@ final class Begin {
     if (outcome == Outcome.FAILED && record.getState() == Record.State.SUCCEEDED) {
       return record;
     }
-    String reason = record.getLastError().isEmpty() ? null : record.getLastError();
+    String lastError = record.getLastError().isEmpty() ? null : record.getLastError();
+    String reason =
+        outcome == Outcome.CONFLICT
+            ? conflictOf(request.getOrdering(), response)
+            : RetryWindow.explain(request, record, lastError);
     throw new OncewardNotRunException(
         outcome, Duration.ofMillis(response.getRetryAfterMs()), reason, null);
+  }
+
+  private static String conflictOf(Ordering ordering, BeginResponse response) {
+    if (ordering.getMode() != Ordering.Mode.EXACT) {
+      return "its sequence number belongs to another key";
+    }
+    return "the call has version %s, but the stream is at version %s"
+        .formatted(
+            Long.toUnsignedString(ordering.getSequence()),
+            Long.toUnsignedString(response.getExpectedSequence()));
   }
 }

@@ -30,9 +30,9 @@ public abstract class CallOptions<S extends CallOptions<S>> {
   }
 
   /**
-   * Allows the effect to run again after a crash. Use it only if {@link Attempt#firstTime}, {@link
-   * Attempt#downstreamKey} or the target prevents a duplicate. By default, a crash blocks the key
-   * until it is resolved.
+   * Allows the effect to run again after a crash. Use it only if an effect row or the target
+   * prevents a duplicate. If you rely on {@link Attempt#downstreamKey}, also set {@link
+   * #retryWindow}. By default, a crash blocks the key until it is resolved.
    */
   public S repeatable() {
     settings.begin.setLapsePolicy(BeginRequest.LapsePolicy.TAKE_OVER);
@@ -90,9 +90,13 @@ public abstract class CallOptions<S extends CallOptions<S>> {
     return self();
   }
 
-  /** Sets how long the result is replayed. The default is the namespace's value, normally 24 h. */
+  /**
+   * Sets how long the result is replayed. The default is zero, which is the namespace's value,
+   * normally 24 h.
+   */
   public S retention(Duration duration) {
-    settings.begin.setRetentionMs(settings.milliseconds("retention", duration));
+    settings.begin.setRetentionMs(settings.millisecondsOrZero("retention", duration));
+    settings.hasRetention = true;
     return self();
   }
 
@@ -111,6 +115,16 @@ public abstract class CallOptions<S extends CallOptions<S>> {
    */
   public S maxAttempts(int count) {
     settings.begin.setMaxAttempts((int) settings.notNegative("maxAttempts", count));
+    return self();
+  }
+
+  /**
+   * Limits how long after the first attempt a retry may start, up to 90 days. A later retry
+   * dead-letters the record, and fails with {@link Outcome#UNRESOLVED}. Set it below the time for
+   * which the target remembers a key. The default is zero, which is unlimited.
+   */
+  public S retryWindow(Duration duration) {
+    settings.begin.setRetryWindowMs(settings.millisecondsOrZero("retryWindow", duration));
     return self();
   }
 
@@ -139,7 +153,10 @@ public abstract class CallOptions<S extends CallOptions<S>> {
     return ordered(stream, orderingOf("version", version, Ordering.Mode.MONOTONIC));
   }
 
-  /** Sets any ordering that {@link #inOrder} and {@link #newerOnly} do not cover. */
+  /**
+   * Sets any ordering that {@link #inOrder} and {@link #newerOnly} do not cover. In {@code EXACT}
+   * mode, read the version from the stream with {@link Sequences#get}, never from the target.
+   */
   public S ordered(String stream, Ordering ordering) {
     settings.address.setStream(settings.checked("stream", stream, Settings.STREAM_MAX));
     settings.begin.setOrdering(ordering);

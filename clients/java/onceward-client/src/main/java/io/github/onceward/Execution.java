@@ -206,12 +206,13 @@ final class Execution {
   }
 
   /**
-   * Stores nothing. The lease is ended early only if a retry is safe while a request of this
-   * attempt is still in flight.
+   * Stores nothing. The lease is ended early if a retry is safe while a request of this attempt is
+   * still in flight, or if a middleware holds the key, so that no retry runs.
    */
   private void leaveUnknown() {
     heartbeat.stop();
-    if (attempt.transactions.isSafeToRetry()
+    boolean isHeld = attempt.isAbandoned && !attempt.transactions.isAmbiguous();
+    if ((attempt.transactions.isSafeToRetry() || isHeld)
         && settings.question == null
         && !attempt.isUnguarded()
         && !attempt.isLost()) {

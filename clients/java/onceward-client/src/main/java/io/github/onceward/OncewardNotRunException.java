@@ -29,6 +29,10 @@ public final class OncewardNotRunException extends OncewardException {
   private static String messageOf(
       Outcome outcome, Throwable cause, Duration retryAfter, String reason) {
     String again = outcome == Outcome.RESULT_GONE || outcome == Outcome.UNRESOLVED ? " again" : "";
+    if (outcome == Outcome.STALE || outcome == Outcome.CONFLICT) {
+      // The sidecar does not report the key's record.
+      again = " by this call, but an earlier attempt may have run it";
+    }
     String message = "the effect was not run" + again + ": " + outcome.explanation(cause);
     if (!retryAfter.isZero()) {
       message += "; retry in " + retryAfter.toMillis() + " ms";

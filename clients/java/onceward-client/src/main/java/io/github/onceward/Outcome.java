@@ -22,8 +22,8 @@ public enum Outcome {
   STALE("its stream is past this sequence number"),
   /** An earlier sequence number of the stream must run first. */
   GAP("an earlier sequence number of its stream must run first"),
-  /** The sequence number or version belongs to another key. */
-  CONFLICT("its sequence number belongs to another key"),
+  /** The sequence number belongs to another key, or an EXACT version is not the stream's. */
+  CONFLICT("it conflicts with its stream"),
   /** The call is invalid. The exception's message names the fix. */
   REFUSED("the call is invalid"),
   /** The sidecar did not respond in time or rejected the credentials, or the call was cancelled. */

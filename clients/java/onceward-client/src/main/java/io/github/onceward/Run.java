@@ -72,6 +72,7 @@ final class Run {
 
   private <X extends Exception> Ended attempt(Effect<?, X> effect) throws X {
     BeginRequest request = settings.request();
+    warnOfLateRetries(request);
     if (Spring.isInTransaction()) {
       Ended earlier = SpringTransaction.current().beforeBegin(calls, request);
       if (earlier != null) {
@@ -86,7 +87,7 @@ final class Run {
       }
     }
     if (response.getOutcome() != BeginResponse.Outcome.STARTED || !response.hasAttempt()) {
-      return new Ended(null, Begin.replay(response));
+      return new Ended(null, Begin.replay(request, response));
     }
     Execution execution =
         new Execution(calls, settings, request, response.getAttempt(), traceparent);
@@ -94,20 +95,57 @@ final class Run {
   }
 
   private BeginResponse begin(BeginRequest request) {
-    BeginResponse response = new Begin(calls, request, traceparent).ask(settings.wait);
+    BeginResponse response = beginInWindow(request);
     if (response.getOwnAttempt()) {
       // An earlier try of this Begin started an attempt, whose lease lapsed during an outage.
       calls.release(request.getAddress(), response).join();
       BeginRequest renewed = request.toBuilder().setAttemptId(Settings.newAttemptId()).build();
-      response = new Begin(calls, renewed, traceparent).ask(settings.wait);
+      response = beginInWindow(renewed);
     }
     boolean isUnresolved = response.getOutcome() == BeginResponse.Outcome.UNRESOLVED;
     // A sidecar of an earlier version does not say which attempt it is.
     if (isUnresolved && settings.question != null && response.getRecord().getFencingToken() != 0) {
       new Settlement(calls, settings, traceparent).settle(request, response.getRecord(), type);
-      return new Begin(calls, request, traceparent).ask(settings.wait);
+      return beginInWindow(request);
     }
     return response;
+  }
+
+  /**
+   * Calls Begin, and enforces the retry window against a sidecar before 0.4.0, which ignores that
+   * field. It releases a late attempt, and begins again with no attempts left, which dead-letters
+   * the record.
+   */
+  private BeginResponse beginInWindow(BeginRequest request) {
+    BeginResponse response = new Begin(calls, request, traceparent).ask(settings.wait);
+    int number = response.getAttempt().getNumber();
+    if (number <= 1 || !RetryWindow.hasPassed(request, response.getRecord())) {
+      return response;
+    }
+    calls.release(request.getAddress(), response).join();
+    // With the same id, this Begin would resume the attempt if the Release has not arrived yet.
+    BeginRequest.Builder last = request.toBuilder().setAttemptId(Settings.newAttemptId());
+    return beginInWindow(last.setMaxAttempts(number - 1).build());
+  }
+
+  private void warnOfLateRetries(BeginRequest request) {
+    boolean isRepeatable = request.getLapsePolicy() == BeginRequest.LapsePolicy.TAKE_OVER;
+    if (isRepeatable && settings.question != null && request.getRetryWindowMs() == 0) {
+      Warnings.once(
+          request.getAddress().getOperation(),
+          "ask",
+          "with repeatable(), a retry after a crash runs the effect again without calling ask."
+              + " Remove repeatable() unless the target deduplicates. Only if it does, keep"
+              + " repeatable() and set retryWindow below the time that it remembers a key");
+    }
+    if (settings.workflow != null && !settings.hasRetention) {
+      Warnings.once(
+          settings.workflow,
+          "retention",
+          "the workflow sets no retention. By default it cannot resume after 24 hours, and runs"
+              + " finished steps again after 7 days. Set retention to outlast a held step, such as"
+              + " 90 days, or to Duration.ZERO for the namespace's value");
+    }
   }
 
   /** Reads the record without changing it. */

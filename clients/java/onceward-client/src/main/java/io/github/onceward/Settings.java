@@ -41,6 +41,12 @@ final class Settings {
   long tombstoneMs;
   boolean isDetached;
 
+  /** Whether the option retention was set, even to zero. */
+  boolean hasRetention;
+
+  /** The name of the workflow that the call is a step of, or null. */
+  String workflow;
+
   /** Null where nobody can be asked what has become of an effect. */
   Question<?> question;
 
@@ -67,6 +73,8 @@ final class Settings {
     wait = defaults.wait;
     tombstoneMs = defaults.tombstoneMs;
     isDetached = defaults.isDetached;
+    hasRetention = defaults.hasRetention;
+    workflow = defaults.workflow;
     question = defaults.question;
     traceparent = defaults.traceparent;
     previousFingerprint = defaults.previousFingerprint;
@@ -143,6 +151,10 @@ final class Settings {
       return 0;
     }
     return capped(duration).toMillis();
+  }
+
+  long millisecondsOrZero(String name, Duration duration) {
+    return duration.isZero() ? 0 : milliseconds(name, duration);
   }
 
   /** A length of time that can be counted in nanoseconds. No limit of the contract is above it. */

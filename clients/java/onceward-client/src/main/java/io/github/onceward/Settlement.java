@@ -56,8 +56,8 @@ final class Settlement {
         request.setRetryAfterMs(RUNS_AFTER.toMillis());
       }
     } catch (Exception e) {
-      throw new OncewardNotRunException(
-          Outcome.UNRESOLVED, Duration.ZERO, OncewardException.reasonOf(e), e);
+      String reason = RetryWindow.explain(asked, unresolved, OncewardException.reasonOf(e));
+      throw new OncewardNotRunException(Outcome.UNRESOLVED, Duration.ZERO, reason, e);
     }
     try {
       new Completion(calls, traceparent)

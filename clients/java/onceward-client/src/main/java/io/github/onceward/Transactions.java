@@ -77,6 +77,10 @@ final class Transactions {
     return !isAmbiguous && settings.begin.getLapsePolicy() == BeginRequest.LapsePolicy.TAKE_OVER;
   }
 
+  boolean isAmbiguous() {
+    return isAmbiguous;
+  }
+
   /** Whether the exception reports an unreadable result in a row of this attempt. */
   boolean isResultGone(Throwable thrown) {
     return thrown == resultGone;

@@ -2,7 +2,8 @@ package io.github.onceward;
 
 /**
  * One instance of a workflow. Each step runs once, so a restarted workflow resumes after its last
- * finished step. The options apply to all its steps.
+ * finished step. The options apply to all its steps. Set a {@link #retention} that outlasts a held
+ * step: the workflow can resume only while its earlier results are stored.
  */
 public final class Workflow extends CallOptions<Workflow> {
   private final Calls calls;
@@ -14,6 +15,7 @@ public final class Workflow extends CallOptions<Workflow> {
     this.calls = calls;
     this.name = name;
     this.instance = instance;
+    settings.workflow = name;
     if (name.contains("/")) {
       settings.fault("a workflow name must not contain a slash: " + name);
     }

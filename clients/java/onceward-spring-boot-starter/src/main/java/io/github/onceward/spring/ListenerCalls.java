@@ -41,9 +41,7 @@ final class ListenerCalls extends RecordCalls<ListenerCalls> {
   ListenerCalls(Onceward client, Once once) {
     super(client);
     this.once = once;
-    if (once.inTx() || once.repeatable()) {
-      repeatable();
-    }
+    OnceMethod.configure(this, once);
   }
 
   /** The suppliers evaluate the annotation's expressions, and are null where it has none. */

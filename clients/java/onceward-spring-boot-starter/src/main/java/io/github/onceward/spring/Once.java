@@ -45,6 +45,15 @@ public @interface Once {
   boolean repeatable() default false;
 
   /**
+   * How long after the first attempt a retry may start, such as {@code 23h}. See {@link
+   * io.github.onceward.CallOptions#retryWindow}. It defaults to the client's.
+   */
+  String retryWindow() default "";
+
+  /** How long the result is replayed, such as {@code 90d}. It defaults to the client's. */
+  String retention() default "";
+
+  /**
    * Where a {@code @KafkaListener} puts records that it cannot process: a topic, {@code @name} of a
    * {@link io.github.onceward.kafka.DeadLetters} bean, or {@link #STOP}. It defaults to the
    * property {@code onceward.kafka.dead-letters}.

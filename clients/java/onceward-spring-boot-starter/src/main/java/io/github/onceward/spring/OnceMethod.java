@@ -1,6 +1,7 @@
 package io.github.onceward.spring;
 
 import io.github.onceward.Attempt;
+import io.github.onceward.CallOptions;
 import io.github.onceward.Onceward;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
@@ -13,6 +14,7 @@ import java.util.function.Supplier;
 import org.aopalliance.intercept.MethodInvocation;
 import org.springframework.aop.ProxyMethodInvocation;
 import org.springframework.beans.factory.BeanFactory;
+import org.springframework.boot.convert.DurationStyle;
 import org.springframework.context.expression.MethodBasedEvaluationContext;
 import org.springframework.core.DefaultParameterNameDiscoverer;
 import org.springframework.core.GenericTypeResolver;
@@ -73,7 +75,12 @@ final class OnceMethod {
       require(
           key != null || fingerprint == null && !once.repeatable(),
           "fingerprint and repeatable need a key; for requests set onceward.filter.repeatable-paths");
+      require(
+          key != null || once.retryWindow().isEmpty() && once.retention().isEmpty(),
+          "retryWindow and retention need a key; for requests set onceward.filter.retry-window");
     }
+    requireDuration("retryWindow", once.retryWindow());
+    requireDuration("retention", once.retention());
     ReactiveAdapter adapter =
         ReactiveAdapterRegistry.getSharedInstance().getAdapter(method.getReturnType());
     boolean isLazy = isMono || adapter != null && adapter.getDescriptor().isDeferred();
@@ -152,10 +159,31 @@ final class OnceMethod {
     if (fingerprint != null) {
       guarded.fingerprint(fingerprint.getValue(arguments));
     }
-    if (once.inTx() || once.repeatable()) {
-      guarded.repeatable();
-    }
+    configure(guarded, once);
     return guarded;
+  }
+
+  /** Applies the attributes that are the same for every call. */
+  static void configure(CallOptions<?> options, Once once) {
+    if (once.inTx() || once.repeatable()) {
+      options.repeatable();
+    }
+    if (!once.retryWindow().isEmpty()) {
+      options.retryWindow(DurationStyle.detectAndParse(once.retryWindow()));
+    }
+    if (!once.retention().isEmpty()) {
+      options.retention(DurationStyle.detectAndParse(once.retention()));
+    }
+  }
+
+  private void requireDuration(String name, String text) {
+    try {
+      if (!text.isEmpty()) {
+        DurationStyle.detectAndParse(text);
+      }
+    } catch (IllegalArgumentException e) {
+      require(false, name + " must be a duration such as 23h or 90d, but is " + text);
+    }
   }
 
   /** The type of a Mono's value or of a suspend function's result; null for any other method. */

@@ -57,6 +57,7 @@ public class OncewardAutoConfiguration {
     Optional.ofNullable(properties.retention()).ifPresent(builder::retention);
     Optional.ofNullable(properties.tombstone()).ifPresent(builder::tombstone);
     Optional.ofNullable(properties.maxAttempts()).ifPresent(builder::maxAttempts);
+    Optional.ofNullable(properties.retryWindow()).ifPresent(builder::retryWindow);
     Optional.ofNullable(codec.getIfAvailable())
         .or(() -> jacksonOf(context))
         .ifPresent(builder::json);

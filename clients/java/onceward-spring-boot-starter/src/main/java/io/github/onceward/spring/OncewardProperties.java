@@ -24,6 +24,7 @@ record OncewardProperties(
     Duration retention,
     Duration tombstone,
     Integer maxAttempts,
+    Duration retryWindow,
     boolean openTelemetry,
     @DefaultValue FilterProperties filter) {
   @Override
@@ -35,5 +36,6 @@ record OncewardProperties(
       boolean required,
       @DefaultValue("hold") Ambiguous ambiguous,
       @DefaultValue List<String> repeatablePaths,
+      Duration retryWindow,
       @DefaultValue("32MB") DataSize bodyMemory) {}
 }

@@ -41,6 +41,9 @@ public class OncewardWebAutoConfiguration {
                   return options.repeatablePaths().stream()
                       .anyMatch(pattern -> matcher.match(pattern, path));
                 });
+    if (options.retryWindow() != null) {
+      filter.options(once -> once.retryWindow(options.retryWindow()));
+    }
     if (options.required()) {
       filter.required();
     }

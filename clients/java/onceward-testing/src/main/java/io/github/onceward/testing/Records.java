@@ -1,5 +1,6 @@
 package io.github.onceward.testing;
 
+import com.google.protobuf.Timestamp;
 import com.onceward.v1.Attempt;
 import com.onceward.v1.BeginRequest;
 import com.onceward.v1.BeginResponse;
@@ -38,6 +39,11 @@ final class Records {
 
     /** When the lease lapses, or the back-off ends, by {@link System#nanoTime}. */
     private long until;
+
+    /** Both in Unix time, ms. */
+    private final long createdAt = System.currentTimeMillis();
+
+    private long deadLetteredAt;
 
     private void last(long milliseconds) {
       until = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(milliseconds);
@@ -97,10 +103,7 @@ final class Records {
     long retryAfterMs = Math.max(found.leftMs(), 1);
     boolean isOver = found.leftMs() <= 0;
     return switch (found.state) {
-      case RETRYABLE ->
-          isOver
-              ? start(request, found)
-              : answer(BeginResponse.Outcome.BACKING_OFF).setRetryAfterMs(retryAfterMs).build();
+      case RETRYABLE -> retry(request, found);
       case IN_PROGRESS -> {
         if (isOver) {
           yield afterCrash(request, found);
@@ -111,6 +114,7 @@ final class Records {
         }
         yield answer(BeginResponse.Outcome.IN_PROGRESS).setRetryAfterMs(retryAfterMs).build();
       }
+      case DEAD_LETTERED -> unresolved(found, found.state);
       default -> answer(BeginResponse.Outcome.REPLAY).setRecord(found.toRecord()).build();
     };
   }
@@ -118,9 +122,38 @@ final class Records {
   private BeginResponse afterCrash(BeginRequest request, Kept found) {
     BeginRequest.LapsePolicy hold = BeginRequest.LapsePolicy.HOLD;
     if (found.begun.getLapsePolicy() != hold && request.getLapsePolicy() != hold) {
-      return start(request, found);
+      return retry(request, found);
     }
-    Record.Builder record = found.toRecord().setState(Record.State.UNKNOWN);
+    return unresolved(found, Record.State.UNKNOWN);
+  }
+
+  private BeginResponse retry(BeginRequest request, Kept found) {
+    long now = System.currentTimeMillis();
+    long windowMs = request.getRetryWindowMs();
+    if (windowMs > 0 && found.attempt.getNumber() > 0 && now - found.createdAt > windowMs) {
+      found.state = Record.State.DEAD_LETTERED;
+      found.deadLetteredAt = now;
+      return unresolved(found, found.state);
+    }
+    long leftMs = found.leftMs();
+    return leftMs <= 0
+        ? start(request, found)
+        : answer(BeginResponse.Outcome.BACKING_OFF).setRetryAfterMs(leftMs).build();
+  }
+
+  private static Timestamp timestampOf(long ms) {
+    return Timestamp.newBuilder()
+        .setSeconds(ms / 1000)
+        .setNanos((int) (ms % 1000) * 1_000_000)
+        .build();
+  }
+
+  private static BeginResponse unresolved(Kept found, Record.State state) {
+    Record.Builder record = found.toRecord().setState(state);
+    if (state == Record.State.DEAD_LETTERED) {
+      record.setCreatedAt(timestampOf(found.createdAt));
+      record.setUpdatedAt(timestampOf(found.deadLetteredAt));
+    }
     record.setAttempts(found.attempt.getNumber()).setFencingToken(found.attempt.getFencingToken());
     if (found.attempt.hasCheckpoint()) {
       record.setCheckpoint(found.attempt.getCheckpoint());
@@ -162,7 +195,10 @@ final class Records {
     if (found.attempt.getFencingToken() != request.getFencingToken()) {
       return response.setOutcome(CompleteResponse.Outcome.FENCED).build();
     }
-    if (found.state != Record.State.IN_PROGRESS) {
+    boolean isLateResult =
+        found.state == Record.State.DEAD_LETTERED
+            && request.getKind() != CompleteRequest.Kind.RETRYABLE;
+    if (found.state != Record.State.IN_PROGRESS && !isLateResult) {
       response.setResultDiffers(!found.completed.getResult().equals(request.getResult()));
       return response.setOutcome(CompleteResponse.Outcome.ALREADY_STORED).build();
     }
@@ -227,6 +263,8 @@ final class Records {
       return response.setOutcome(ReleaseResponse.Outcome.FENCED).build();
     }
     found.state = Record.State.RETRYABLE;
+    // A released attempt does not count.
+    found.attempt = found.attempt.toBuilder().setNumber(found.attempt.getNumber() - 1).build();
     found.last(0);
     notifyAll();
     return response.setOutcome(ReleaseResponse.Outcome.RELEASED).build();

@@ -4,6 +4,7 @@ import static io.github.onceward.test.ScriptedEffect.textOf;
 
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
+import com.onceward.v1.Ordering;
 import io.github.onceward.Fate;
 import io.github.onceward.Once;
 import io.github.onceward.Onceward;
@@ -38,6 +39,13 @@ final class OnceCall {
     if (call.has("repeatable")) {
       once.repeatable();
     }
+    if (call.has("retry_window_ms")) {
+      once.retryWindow(Duration.ofMillis(call.get("retry_window_ms").getAsLong()));
+    }
+    if (call.has("exact_version")) {
+      Ordering.Builder exact = Ordering.newBuilder().setMode(Ordering.Mode.EXACT);
+      once.ordered("versions", exact.setSequence(call.get("exact_version").getAsLong()).build());
+    }
     if (call.has("wait_ms")) {
       once.waitAtMost(Duration.ofMillis(call.get("wait_ms").getAsLong()));
     }
@@ -64,6 +72,7 @@ final class OnceCall {
       result.addProperty("error", "not_run");
       result.addProperty("outcome", notRun.outcome().name());
       result.addProperty("retry_after_ms", notRun.retryAfter().toMillis());
+      result.addProperty("message", notRun.getMessage());
     } else if (thrown instanceof OncewardNotStoredException notStored) {
       result.addProperty("error", "not_stored");
       result.addProperty("outcome", notStored.outcome().name());

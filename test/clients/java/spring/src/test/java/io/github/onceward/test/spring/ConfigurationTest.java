@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import io.github.onceward.Onceward;
+import io.github.onceward.OncewardNotRunException;
 import io.github.onceward.Result;
 import io.github.onceward.spring.Once;
 import io.github.onceward.spring.OncewardAutoConfiguration;
@@ -48,6 +49,31 @@ class ConfigurationTest {
                         Unreachable.class, OncewardAutoConfiguration.class))
             .getMessage();
     assertTrue(message.contains("final method"), message);
+  }
+
+  static class Late {
+    @Once(
+        operation = "charge",
+        key = "#p0",
+        repeatable = true,
+        retryWindow = "1ms",
+        retention = "90d")
+    public void charge(String key) throws InterruptedException {
+      Thread.sleep(5);
+      throw new IllegalStateException("the provider timed out");
+    }
+  }
+
+  @Test
+  void theAnnotationSetsTheRetryWindow() {
+    try (var context =
+        new AnnotationConfigApplicationContext(Late.class, OncewardAutoConfiguration.class)) {
+      Late late = context.getBean(Late.class);
+      assertThrows(IllegalStateException.class, () -> late.charge(ref));
+      String message =
+          assertThrows(OncewardNotRunException.class, () -> late.charge(ref)).getMessage();
+      assertTrue(message.contains("the retry window of 1 ms has passed"), message);
+    }
   }
 
   @ParameterizedTest

@@ -1,0 +1,30 @@
+/** Enforces `retryWindowMs` against a sidecar before 0.4.0, which ignores that field. */
+import type { Address, BeginOptions } from "./arguments.ts";
+import type { IdempotencyCalls } from "./idempotency-calls.ts";
+import type { BeginOutcome, OncewardRecord } from "./outcomes.ts";
+import { release } from "./release.ts";
+
+/** Whether the record's last change came after the window. Both timestamps are from the store's clock. */
+export function isPastWindow(record: OncewardRecord | undefined, { retryWindowMs }: BeginOptions): boolean {
+  const { createdAt, updatedAt } = record ?? {};
+  if (!retryWindowMs || createdAt === undefined || updatedAt === undefined) return false;
+  return updatedAt - createdAt > retryWindowMs;
+}
+
+/**
+ * Calls `begin`. If that starts a retry after the window, releases the attempt and begins again with no attempts left,
+ * which dead-letters the record.
+ */
+export async function beginInWindow(
+  client: IdempotencyCalls,
+  begin: IdempotencyCalls["begin"],
+  address: Address,
+  options: BeginOptions,
+): Promise<BeginOutcome> {
+  const outcome = await begin(address, options);
+  if (outcome.kind !== "started" || outcome.attempt.number <= 1 || !isPastWindow(outcome.record, options))
+    return outcome;
+  const { token, number } = outcome.attempt;
+  await release(client, address, token);
+  return beginInWindow(client, begin, address, { ...options, maxAttempts: number - 1 });
+}
