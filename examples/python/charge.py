@@ -12,7 +12,9 @@ bank.executescript("""CREATE TABLE IF NOT EXISTS accounts (id INT PRIMARY KEY, b
 order = {"namespace": "default", "operation": "charge", "stream": "", "key": "order-19"}
 parts = [part.encode() for part in order.values()]
 effect = hashlib.sha256(b"".join(len(part).to_bytes(4, "big") + part for part in parts)).hexdigest()
-begun = onceward.Begin(pb.BeginRequest(address=order, attempt_id=secrets.token_hex(16)), timeout=2)
+# TAKE_OVER is safe only because of the effect row. Without one, use HOLD.
+begun = onceward.Begin(pb.BeginRequest(address=order, attempt_id=secrets.token_hex(16), lapse_policy="TAKE_OVER"),
+                       timeout=2)
 if begun.outcome == pb.BeginResponse.STARTED:
     with bank:  # one transaction: if an earlier attempt charged and then crashed, its row already exists
         if bank.execute("INSERT INTO onceward_effects (id, result) VALUES (?, ?) ON CONFLICT (id) DO NOTHING",

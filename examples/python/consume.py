@@ -13,6 +13,7 @@ while queue:
     number, event = queue.popleft()
     address = {"operation": "apply", "stream": "order-21", "key": f"order-21/{number}"}
     begun = onceward.Begin(pb.BeginRequest(address=address, attempt_id=secrets.token_hex(16),
+                                           lapse_policy="TAKE_OVER",  # safe because of the condition below
                                            ordering={"sequence": number, "mode": "STRICT_NEXT"}), timeout=2)
     if begun.outcome == Outcome.STARTED:
         print("apply", number, event)
