@@ -100,7 +100,7 @@ export const ANNOTATIONS = {
   "native-sidecar": annotation(flag, "`false` injects a regular container, for kubelets older than 1.29."),
   position: annotation(
     oneOf(["first", "last"]),
-    "`first` or `last` among the init containers. Default: after native sidecars, before regular init containers.",
+    "`first` or `last` among the init containers. Default: after native sidecars and a mesh's setup, before others.",
   ),
   "data-volume": annotation(
     nameOf("volume of the pod"),

@@ -3,7 +3,7 @@ import { INJECT_LABEL, type PodOptions } from "./annotations.ts";
 import { hasOwnAddress } from "./credentials.ts";
 import { guardedPortOf } from "./guard.ts";
 import type { Pod } from "./pod.ts";
-import { runsBesideSidecar, sidecarPositionOf } from "./position.ts";
+import { isMeshSetup, runsBesideSidecar, sidecarPositionOf } from "./position.ts";
 import { findLostGuarantee } from "./resources.ts";
 import type { SidecarSpec } from "./sidecar.ts";
 import type { Template } from "./template.ts";
@@ -50,7 +50,7 @@ function findTooEarlyContainers(pod: Pod, options: PodOptions, { isNative }: Sid
   const position = sidecarPositionOf(pod, options, isNative);
   const names = (pod.spec.initContainers ?? [])
     .filter((one, index) => !runsBesideSidecar(one, index, position))
-    .filter((one) => !hasOwnAddress(one))
+    .filter((one) => !hasOwnAddress(one) && !isMeshSetup(one))
     .map(({ name }) => name);
   if (names.length === 0) return [];
   return [`the init containers of this pod end before onceward starts and cannot call it: ${names.join(", ")}`];

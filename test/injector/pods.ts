@@ -21,6 +21,11 @@ const PROXY = { name: "istio-proxy", image: "proxyv2", restartPolicy: "Always", 
 const HTTP = { name: "http", containerPort: 8080 };
 const MIGRATE = { name: "migrate", image: "app:1", args: ["migrate"] };
 
+/** A name that ends in `*` is a native sidecar's. */
+function initContainer(name: string): Json {
+  return { name: name.replace("*", ""), image: "init:1", ...(name.endsWith("*") && { restartPolicy: "Always" }) };
+}
+
 export function pod(spec: Json = {}, annotations?: Readonly<Record<string, string>>): Json {
   return {
     apiVersion: "v1",
@@ -51,12 +56,19 @@ export const INJECTED: readonly PodCase[] = [
     inits: ["istio-proxy*", "onceward*", "migrate"],
     containers: ["app"],
   },
-  {
-    name: "one with a mesh's set-up before its sidecar",
-    pod: pod({ initContainers: [{ name: "istio-init", image: "proxyv2" }, PROXY] }),
-    inits: ["onceward*", "istio-init", "istio-proxy*"],
+  ...[
+    ["istio-init", "istio-proxy*", "onceward*"],
+    ["istio-validation", "istio-proxy*", "enable-core-dump", "logs*", "onceward*", "migrate"],
+    ["linkerd-init", "linkerd-proxy*", "onceward*", "migrate"],
+    ["linkerd-network-validator", "linkerd-proxy*", "onceward*"],
+    ["onceward*", "istio-init", "migrate", "istio-proxy*"],
+    ["onceward*", "istio-validation", "migrate"],
+  ].map((inits) => ({
+    name: `one in a mesh, as ${inits.join(", ")}`,
+    pod: pod({ initContainers: inits.filter((name) => name !== "onceward*").map(initContainer) }),
+    inits,
     containers: ["app"],
-  },
+  })),
   {
     name: "one whose init containers all keep running",
     pod: pod({ initContainers: [PROXY, { name: "logs", image: "fluent", restartPolicy: "Always" }] }),

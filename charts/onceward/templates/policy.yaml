@@ -66,10 +66,16 @@ spec:
         variables.problem != '' ? 'this pod starts without its sidecar: ' + variables.problem :
         ([variables.qosWarning].filter(text, text != '') + variables.ignored.map(name,
           'mode policy ignores the annotation ' + name + ': use the values under sidecar, or mode webhook')).join('\n')
-    # After the init containers that keep running, before the first that ends.
+    # As in src/injector/position.ts: after a mesh's native proxy and its setup, and after the other init containers
+    # that keep running, but before the first of the user's that ends.
+    - name: withMesh
+      expression: >-
+        (variables.inits.map(c, {{ $staysRunning }} || c.name in
+          ['istio-init', 'istio-validation', 'enable-core-dump', 'linkerd-init', 'linkerd-network-validator']) + [false]).indexOf(false)
     - name: place
       expression: >-
         variables.inits.exists(c, c.name == 'onceward') ? variables.inits.map(c, c.name == 'onceward').indexOf(true) :
+        variables.inits.exists(i, c, i < variables.withMesh && c.name in ['istio-proxy', 'linkerd-proxy']) ? variables.withMesh :
         variables.inits.all(c, {{ $staysRunning }}) ? size(variables.inits) :
         variables.inits.map(c, {{ $staysRunning }}).indexOf(false)
   mutations:
