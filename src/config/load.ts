@@ -9,6 +9,7 @@ import { type HttpRoute, readHttp } from "./http-routes.ts";
 import { type ConfigWarning, proxyWarnings } from "./http-warnings.ts";
 import { readInbox } from "./inbox.ts";
 import { trimInput } from "./input-schema.ts";
+import { DEFAULT_DURABILITY } from "./redis/durability.ts";
 import { checkValue, readMapping, type Setting } from "./setting.ts";
 import { isNamespace, POLICIES, type Policies, SETTINGS, type SettingName, type Settings } from "./settings.ts";
 import { STORE_TRAITS } from "./store-setting.ts";
@@ -89,6 +90,7 @@ export function loadSettings(environment: Environment, parseYaml?: ParseYaml): L
     const remedy = `set a store, or remove the variable to use ${SETTINGS.store.default}`;
     problems.push(`${variableName("store")}: is empty: ${remedy}`);
   }
+  if (sources.durability?.source === "default") values.durability = DEFAULT_DURABILITY;
   const namespaces = readNamespaces(file.namespaces, problems);
   const http = readHttp(file.http, problems);
   const webhooks = readWebhooks(file.webhooks, environment, problems, String(values.http_namespace));

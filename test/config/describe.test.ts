@@ -28,6 +28,8 @@ describe("docs/reference/configuration.md", () => {
 
   it("tells defaults that are valid when they are written out", () => {
     const written = Object.entries(SETTINGS).map(([name, { default: fallback }]) => [variableName(name), fallback]);
-    expect(loadSettings(Object.fromEntries(written)).settings).toEqual(loadSettings({}).settings);
+    // Writing the durability out accepts its risk.
+    const expected = { ...loadSettings({}).settings, durability: { kind: "none", replicas: 0 } };
+    expect(loadSettings(Object.fromEntries(written)).settings).toEqual(expected);
   });
 });

@@ -3,9 +3,12 @@ export interface Durability {
   /** `replicas`: in the memory of replicas. `synced`: on the disks of the master and of replicas. */
   readonly kind: "none" | "replicas" | "synced";
   readonly replicas: number;
+  /** Set if nobody has chosen a value, so that the risk of `none` has not been accepted. */
+  readonly isDefault?: true;
 }
 
 const NO_DURABILITY: Durability = { kind: "none", replicas: 0 };
+export const DEFAULT_DURABILITY: Durability = { ...NO_DURABILITY, isDefault: true };
 
 export function parseDurability(text: string): Durability {
   if (text.toLowerCase() === "none") return NO_DURABILITY;

@@ -11,8 +11,6 @@ import { RedisStore } from "./store.ts";
 
 export interface RedisStoreOptions extends Omit<ShardSetDeps, "scripts" | "secrets" | "durable"> {
   /** Absent = none. */
-  readonly durability?: Durability;
-  /** Absent = none. */
   readonly files?: RedisFiles;
   /** Longest wait until all shards have been probed. */
   readonly firstVerifyTimeout: DurationMs;

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { hasRedisVersion } from "../../../scripts/support/redis-versions.ts";
 import { durationMs } from "../../../src/base/units.ts";
-import { parseDurability } from "../../../src/config/redis/durability.ts";
+import { DEFAULT_DURABILITY, parseDurability } from "../../../src/config/redis/durability.ts";
 import type { IdempotencyStore } from "../../../src/store/port.ts";
 import { LANES, type LanePlace } from "../../../src/store/redis/cluster/lanes.ts";
 import { clusterShards } from "../../support/cluster-harness.ts";
@@ -35,6 +35,11 @@ function effectIn(store: IdempotencyStore, lane: LanePlace): Subject {
   const effect = subjectOf(live(store));
   return store.shardOf(effect.at) === lane.name ? effect : effectIn(store, lane);
 }
+
+it("advises a durability if none was chosen", async () => {
+  const store = await lab.open(clusterShards(cluster.url()), { durability: DEFAULT_DURABILITY });
+  await expect.poll(() => store.status().warnings.map(({ code }) => code), SOON).toContain("UNCONFIRMED_REPLICAS");
+});
 
 it("a paused replica fails calls, including replays, only in the lanes of its own master", async () => {
   const store = await open();

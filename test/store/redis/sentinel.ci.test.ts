@@ -2,7 +2,7 @@ import { writeFileSync } from "node:fs";
 import { describe, expect, it, vi } from "vitest";
 import { durationMs } from "../../../src/base/units.ts";
 import { parseAddressMap } from "../../../src/config/redis/address-map.ts";
-import { parseDurability } from "../../../src/config/redis/durability.ts";
+import { DEFAULT_DURABILITY, parseDurability } from "../../../src/config/redis/durability.ts";
 import type { IdempotencyStore } from "../../../src/store/port.ts";
 import type { RedisStoreOptions } from "../../../src/store/redis/open.ts";
 import { SentinelMaster } from "../../../src/store/redis-client/sentinel/master.ts";
@@ -117,7 +117,7 @@ describe("a store behind Sentinel", () => {
 
   it("warns that a failover can lose writes, and disconnects from the sentinels when it closes", async () => {
     const sentinel = await lab.sentinel({ aof: "everysec" });
-    const store = await open(sentinel.url());
+    const store = await open(sentinel.url(), { durability: DEFAULT_DURABILITY });
     await serving(store);
     expect(warningCodes(store)).toEqual(["UNSAFE_FAILOVER"]);
     await store.close();

@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { systemClock } from "../../../src/base/clock.ts";
 import { epochMs } from "../../../src/base/units.ts";
+import { loadSettings } from "../../../src/config/load.ts";
 import type { IdempotencyStore } from "../../../src/store/port.ts";
 import { findingsOf, type ServerFacts, serverFacts } from "../../../src/store/redis/shards/server-info.ts";
 import { live, main, redisLab, SOON } from "../../support/redis-lab.ts";
@@ -44,6 +45,31 @@ describe("the store's inspection of the Redis configuration", () => {
     const store = await lab.open(main(await lab.server({ args })));
     expect("NO_PERSISTENCE" in warnings(store)).toBe(warned);
     expect(store.status().durability).toContain(durability);
+  });
+
+  it("advises AOF for the stock configuration, and still serves in strict mode", async () => {
+    const server = await lab.server({ args: ["--save", "3600 1 300 100 60 10000"] });
+    await lab.accept(server);
+    const store = await lab.open(main(server), { strict: true });
+    expect(warnings(store)).toEqual({ NO_AOF: expect.stringContaining("CONFIG SET appendonly yes") });
+    expect((await subjectOf(live(store)).start()).record.attempts).toBe(1);
+  });
+
+  it("advises a durability for a master with a replica, unless none was chosen, and still serves", async () => {
+    const master = await lab.server({ tcp: true, args: [...AOF_ALWAYS, "--repl-diskless-sync-delay", "0"] });
+    await lab.accept(master);
+    const open = (env = {}) =>
+      lab.open(main(master), { strict: true, durability: loadSettings(env).settings.durability });
+    expect(warnings(await open())).toEqual({});
+    await lab.server({ args: ["--replicaof", "127.0.0.1", String(master.port)] });
+    const client = lab.client(master);
+    await expect.poll(() => client.info("replication"), SOON).toContain("state=online");
+    const store = await open();
+    expect(warnings(store)).toEqual({
+      UNCONFIRMED_REPLICAS: expect.stringContaining("ONCEWARD_DURABILITY=replicas:1"),
+    });
+    expect((await subjectOf(live(store)).start()).record.attempts).toBe(1);
+    expect(warnings(await open({ ONCEWARD_DURABILITY: "none" }))).toEqual({});
   });
 
   it("warns that the server is a replica, and Begin then fails", async () => {

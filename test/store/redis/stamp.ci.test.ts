@@ -98,7 +98,7 @@ describe("a shard whose stamp or marker does not match the sidecar's table", () 
     await lab.open(on(before));
     const opening = lab.open(on(after));
     await expect(opening).rejects.toThrow(StoreOpenError);
-    const tables = `the table of ${before.join(", ")} .*this sidecar's table is ${after.join(", ")} `;
+    const tables = `the table of ${before.join(", ")} .*this sidecar's table is ${after.join(", ")} .*onceward copy`;
     await expect(lab.open(on(after))).rejects.toThrow(new RegExp(tables));
   });
 

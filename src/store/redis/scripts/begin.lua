@@ -1,10 +1,10 @@
 --[[
 begin: starts an attempt, or returns why the caller may not run its effect now.
 ARGV[1]  the packed record that a first attempt leaves, without its token and instants. In their place, from offset 8
-         on, is the command, packed as >I6I4BI6: the retention of an unfinished record, ms; most attempts, 0 = unlimited;
-         the sum of 1 = wake watchers when the attempt found running ends, 2 = count a Begin that starts nothing; the
-         retry window, ms, 0 = unlimited. The arguments after it, none or more, are other fingerprint sections that the
-         same payload may be stored under
+         on, is the command, packed as >I6I4BI6: the retention of an unfinished record, ms; most attempts, 0 =
+         unlimited; the sum of 1 = wake watchers when the attempt found running ends, 2 = count a Begin that starts
+         nothing; the retry window, ms, 0 = unlimited. The arguments after it, none or more, are other fingerprint
+         sections that the same payload may be stored under
 Returns  the instant and the token of a first attempt, packed as >I6I8: the caller has the rest of its record
          | {"started", now_ms, takeover, resumed, record}
          | {"replay" | "in_progress" | "backing_off" | "unresolved" | "mismatch", now_ms, record, body}; without a

@@ -1,5 +1,6 @@
 import type { Clock } from "../../../base/clock.ts";
 import { type EpochMs, epochMs } from "../../../base/units.ts";
+import type { Durability } from "../../../config/redis/durability.ts";
 import type { Connection } from "../../redis-client/connection.ts";
 import type { RedisEndpoint } from "../../redis-client/url.ts";
 import type { DurableMode } from "./durability/mode.ts";
@@ -26,10 +27,18 @@ const UNSAFE_FAILOVER: Finding = {
     "ONCEWARD_DURABILITY=replicas:1, or limit the loss with min-replicas-to-write",
 };
 
+const UNCONFIRMED_REPLICAS: Finding = {
+  code: "UNCONFIRMED_REPLICAS",
+  message:
+    "writes are acknowledged before a replica has them, so a failover can lose the latest records: set " +
+    "ONCEWARD_DURABILITY=replicas:1, or set it to none to accept that",
+};
+
 interface InspectDeps {
   readonly clock: Clock;
   readonly endpoint: RedisEndpoint;
   readonly durable?: DurableMode | undefined;
+  readonly durability?: Durability | undefined;
 }
 
 /** Reads a server's clock, INFO and CONFIG. */
@@ -55,19 +64,20 @@ export async function inspectNode(connection: Connection, deps: InspectDeps): Pr
   const facts = info === undefined ? undefined : serverFacts(Buffer.isBuffer(info) ? info.toString() : "", config);
   const findings = facts === undefined ? [NOT_INSPECTED] : findingsOf(facts, skewMs, receivedAt - sentAt);
   if (facts !== undefined && durable !== undefined) findings.push(...durable.findingsOf(facts));
-  findings.push(...sentinelFindings(facts, deps));
+  findings.push(...failoverFindings(facts, deps));
   return { facts, findings, now: epochMs(Math.floor(serverMs)) };
 }
 
-function sentinelFindings(
+function failoverFindings(
   facts: ServerFacts | undefined,
-  { endpoint: { discovery }, durable }: InspectDeps,
+  { endpoint: { discovery }, durable, durability }: InspectDeps,
 ): Finding[] {
-  if (discovery === undefined) return [];
-  const { problem } = discovery;
-  const isUnsafe = !durable?.waitsForReplicas && facts?.requiresReplicas === false;
+  const problem = discovery?.problem;
+  const isUnsafe = discovery !== undefined && !durable?.waitsForReplicas && facts?.requiresReplicas === false;
+  const isUnconfirmed = !isUnsafe && durability?.isDefault === true && (facts?.replicas ?? 0) > 0;
   return [
     ...(isUnsafe ? [UNSAFE_FAILOVER] : []),
+    ...(isUnconfirmed ? [UNCONFIRMED_REPLICAS] : []),
     ...(problem === undefined ? [] : [{ code: "SENTINEL_UNAVAILABLE", message: problem.message } as const]),
   ];
 }

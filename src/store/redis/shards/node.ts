@@ -4,6 +4,7 @@
  */
 import type { Clock } from "../../../base/clock.ts";
 import { runEvery } from "../../../base/wait.ts";
+import type { Durability } from "../../../config/redis/durability.ts";
 import type { Logger } from "../../../telemetry/logger.ts";
 import { Connection, type ConnectionDeps } from "../../redis-client/connection.ts";
 import type { DriverDeps } from "../../redis-client/driver.ts";
@@ -32,6 +33,7 @@ export interface NodeDeps
   readonly scripts: StoreScripts;
   readonly logger: Logger;
   readonly clock: Clock;
+  readonly durability?: Durability | undefined;
   /** Absent if ONCEWARD_DURABILITY is none. */
   readonly durable?: DurableMode | undefined;
   /** A subscriber that is shared within a cluster. If absent, the server gets its own. */

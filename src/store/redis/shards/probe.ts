@@ -190,7 +190,8 @@ export function identifyShard(
   if (marker !== undefined && markedFormat === undefined && hasSameNames(marker, table)) {
     return { kind: "foreign", what: OTHER_VERSION };
   }
-  const ours = `this sidecar's table is ${table.names.join(", ")} (stamp ${table.stamp.toString("hex")})`;
+  const fix = "restore the shard names, or move the store to empty databases with onceward copy";
+  const ours = `this sidecar's table is ${table.names.join(", ")} (stamp ${table.stamp.toString("hex")}): ${fix}`;
   const stamp = header?.subarray(0, table.stamp.length);
   // An upgrade may happen between reading the marker and the header, so their formats may differ.
   const format = stamp === undefined ? markedFormat : formatOfStamp(table, stamp);

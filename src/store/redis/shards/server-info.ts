@@ -4,6 +4,8 @@ import type { RemovalCounts } from "../../port.ts";
 type FindingCode =
   | "MAXMEMORY_POLICY"
   | "NO_PERSISTENCE"
+  | "NO_AOF"
+  | "UNCONFIRMED_REPLICAS"
   | "NOT_MASTER"
   | "OLD_VERSION"
   | "CLOCK_SKEW"
@@ -16,6 +18,8 @@ type FindingCode =
 
 /** Findings with which strict mode still serves. */
 export const ADVISORY_FINDINGS: readonly FindingCode[] = [
+  "NO_AOF",
+  "UNCONFIRMED_REPLICAS",
   "CLOCK_SKEW",
   "NOT_INSPECTED",
   "NO_SPARE_REPLICA",
@@ -175,6 +179,9 @@ export function findingsOf(facts: ServerFacts, skewMs: number, errorMs: number):
   }
   if (facts.persistence === "none") {
     find("NO_PERSISTENCE", `neither AOF nor snapshots are on: a restart loses every record; ${TURN_ON_AOF}`);
+  }
+  if (facts.persistence === "snapshots") {
+    find("NO_AOF", `AOF is off: a crash loses every record since the last snapshot; ${TURN_ON_AOF}`);
   }
   // If INFO reports no role, each probe tests whether the server accepts writes.
   if (role !== "" && role !== "master") {

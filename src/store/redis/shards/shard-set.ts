@@ -27,7 +27,7 @@ interface ShardAddress {
   readonly endpoint?: RedisEndpoint;
 }
 
-export interface ShardSetDeps extends Pick<NodeDeps, "secrets" | "durable"> {
+export interface ShardSetDeps extends Pick<NodeDeps, "secrets" | "durable" | "durability"> {
   readonly shards: readonly ShardAddress[];
   /** If absent, the addresses that servers announce are used unchanged. */
   readonly addressMap?: AddressMap;
