@@ -1,4 +1,7 @@
+import { once } from "node:events";
 import { writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from "vitest";
 import { uniqueId } from "../../src/base/random.ts";
@@ -123,6 +126,21 @@ describe("OpenTelemetry's SDK", () => {
     expect(own()?.resource).toMatchObject({ "service.name": "onceward" });
     expect(sidecar.stdout()).toContain("OTEL_EXPORTER_OTLP_HEADERS: entry 1 is not a percent-encoded header=value");
     expect(sidecar.stdout()).not.toContain("telemetry export failed");
+  });
+
+  it("logs the reason for which a collector rejects some spans", async ({ onTestFinished }) => {
+    const partialSuccess = { rejectedSpans: 1, errorMessage: "the tenant is over its quota" };
+    const collector = createServer((request, response) =>
+      request.resume().on("end", () => response.end(JSON.stringify({ partialSuccess }))),
+    ).listen(0, "127.0.0.1");
+    onTestFinished(() => collector.close().closeAllConnections());
+    await once(collector, "listening");
+    const { sidecar, client } = await start({
+      OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: `http://127.0.0.1:${(collector.address() as AddressInfo).port}/v1/traces`,
+      OTEL_EXPORTER_OTLP_PROTOCOL: "http/json",
+    });
+    await client.begin({ address: address() });
+    await expect.poll(sidecar.stdout).toContain("the tenant is over its quota");
   });
 
   it("is not started if the endpoint is not a URL, which is logged once", async () => {

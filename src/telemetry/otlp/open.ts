@@ -132,12 +132,14 @@ async function metricExporter(protocol: Protocol) {
 function sdkLogger(logger: Logger) {
   let suppressed = 0;
   let quietUntil = 0;
-  const logProblem = (message: string) => {
+  const logProblem = (...parts: readonly unknown[]) => {
     const now = monotonicMs();
     if (now < quietUntil) {
       suppressed++;
       return;
     }
+    // A collector's reason is a further string. Objects are left out, because they may hold the exporter's headers.
+    const message = parts.filter((part) => typeof part === "string").join(" ");
     logger.warn({ cause: truncateUtf8(message, MESSAGE_BYTES_MAX), heldBack: suppressed }, "telemetry export failed");
     suppressed = 0;
     quietUntil = now + PROBLEM_LOG_MS;

@@ -3,6 +3,7 @@
 import type { Environment } from "../../config/load.ts";
 import { type OtlpExporter, readOtlpExporter, type Signal, variableNames } from "./exporter.ts";
 import { readResource } from "./key-values.ts";
+import { readPropagation } from "./propagation.ts";
 import { readSampler, type Sampling } from "./sampling.ts";
 import { Variables } from "./variables.ts";
 
@@ -11,9 +12,6 @@ export type Temporality = (typeof TEMPORALITIES)[number];
 
 const LOG_LEVELS = ["none", "error", "warn", "info", "debug", "verbose", "all"] as const;
 export type SdkLogLevel = (typeof LOG_LEVELS)[number];
-
-/** Known propagators. This process forwards nothing to others, so baggage is neither lost nor used. */
-const PROPAGATORS = ["tracecontext", "baggage", "none"] as const;
 
 /** Where a signal is exported to. */
 interface Exporters {
@@ -89,7 +87,7 @@ export function readOtlpSettings(environment: Environment): OtlpSettings {
 
 function readTracesExport(variables: Variables): TracesExport | undefined {
   const exporters = readExporters(variables, "TRACES");
-  const propagators = variables.choices("OTEL_PROPAGATORS", PROPAGATORS, ["tracecontext", "baggage"]);
+  const propagated = readPropagation(variables);
   const maxQueueSize = variables.integer("OTEL_BSP_MAX_QUEUE_SIZE", 2048, 1);
   const batches = {
     maxQueueSize,
@@ -103,7 +101,7 @@ function readTracesExport(variables: Variables): TracesExport | undefined {
     attributeValueLengthLimit: variables.integer(attributeValueLengthLimit, Number.POSITIVE_INFINITY, 1),
   };
   const sampling = readSampler(variables);
-  return exporters && { ...exporters, sampling, propagated: propagators.has("tracecontext"), batches, limits };
+  return exporters && { ...exporters, sampling, propagated, batches, limits };
 }
 
 function readMetricsExport(variables: Variables): MetricsExport | undefined {
