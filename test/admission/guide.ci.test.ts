@@ -24,7 +24,7 @@ const INJECTOR = { "app.kubernetes.io/component": "injector" };
 
 const cluster = new Cluster();
 const node = new LocalNode(cluster);
-const released = treeOf({ commit: "295178a" });
+const released = treeOf({ commit: "bcd9580" });
 let redis: RedisServer;
 
 beforeAll(async () => {
@@ -263,11 +263,11 @@ describe.skipIf(released === undefined)("from the charts of the last release", (
   };
 
   it("upgrades the injector and the sidecars, and keeps the certificate and the records", async () => {
-    node.programs[`${IMAGE}:0.1.0`] = join(released?.path ?? "", "src/main.ts");
+    node.programs[`${IMAGE}:0.3.0`] = join(released?.path ?? "", "src/main.ts");
     await cluster.sh(`cp -r ${released?.path}/charts old; helm dependency build old/onceward
       helm install onceward old/onceward -n onceward --wait --set injector.replicas=1 \
         --set sidecar.image.repository=${IMAGE} --set sidecar.store.secret.name=onceward-store`);
-    expect(await sidecarOfNew("staging")).toMatchObject({ image: `${IMAGE}:0.1.0` });
+    expect(await sidecarOfNew("staging")).toMatchObject({ image: `${IMAGE}:0.3.0` });
     const certificate = () => cluster.sh("kubectl get secret onceward-injector-tls -n onceward -o jsonpath={.data}");
     const before = await certificate();
     await cluster.sh(commands("upgrade"));
@@ -278,12 +278,14 @@ describe.skipIf(released === undefined)("from the charts of the last release", (
 
   it("rolls back", async () => {
     await cluster.sh(commands("rollback"));
-    expect(await images()).toEqual(Array(2).fill(`${IMAGE}:0.1.0`));
+    expect(await images()).toEqual(Array(2).fill(`${IMAGE}:0.3.0`));
     expect(await runNightly("staging", "again")).toBe("in staging");
   });
 
   it("only warns when it upgrades one of two existing injectors", async () => {
-    await cluster.sh(`helm install ${SECOND.replace("charts/", "old/")} --set injector.replicas=1`, 3);
+    // The charts of 0.1.0 did not reject a second injector.
+    await cluster.sh(`cp -r ${treeOf({ commit: "295178a" })?.path}/charts first; helm dependency build first/onceward`);
+    await cluster.sh(`helm install ${SECOND.replace("charts/", "first/")} --set injector.replicas=1`, 3);
     const notes = await cluster.sh(`helm upgrade ${SECOND} --set injector.replicas=1`, 3);
     expect(notes).toContain("WARNING: release onceward in namespace onceward injects the same pods");
     expect(notes).toContain("WARNING: sidecar.store.url gives every Kubernetes namespace the same store");
