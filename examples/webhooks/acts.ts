@@ -15,7 +15,14 @@ import { loadPayloads, makePlan, type Plan, type PlannedEvent } from "./webhooks
 /** More workers have nothing to do where one event of an issue can run at a time. */
 const ORDER_WORKERS_MAX = 4;
 
+const APPROACHES_OF = {
+  once: ["unguarded", "look-first", "mark-first", "onceward"],
+  order: ["as-they-come", "skip-older", "in-order"],
+} as const;
+
 export interface Stage {
+  /** Left out = both acts. */
+  readonly act?: keyof typeof APPROACHES_OF | undefined;
   readonly namespace: string;
   readonly seed: number;
   readonly workers: number;
@@ -38,7 +45,7 @@ export async function playOnce(stage: Stage, count: { readonly events: number; r
   );
   const plan = makePlan({ seed, ...count }, loadPayloads());
   const runs: RunReport[] = [];
-  for (const approach of ["unguarded", "look-first", "mark-first", "onceward"] as const) {
+  for (const approach of APPROACHES_OF.once) {
     runs.push(await run(stage, approach, plan));
   }
   return { name: "once", plan, workers, runs } satisfies ActReport;
@@ -55,7 +62,7 @@ export async function playOrder(given: Stage): Promise<ActReport> {
 Sent shuffled, some twice: ${deliveries.length} deliveries to ${workers} client processes, seed ${seed}.
 The effect is a line in the log of a ticket system that mirrors the issues: read in order, the log is its state.`);
   const runs: RunReport[] = [];
-  for (const approach of ["as-they-come", "skip-older", "in-order"] as const) {
+  for (const approach of APPROACHES_OF.order) {
     const report = await run(stage, approach, plan);
     const mirror = checkMirror(
       readFileSync(report.file, "utf8"),
@@ -77,12 +84,14 @@ async function run(stage: Stage, approach: Approach, plan: Plan): Promise<RunRep
   const { namespace, workers, terminal, signal } = stage;
   const { title, does } = APPROACHES[approach];
   const isGuarded = usesOnceward({ approach });
-  terminal.print(`\n${title}: ${does}`);
+  const all: readonly Approach[] = stage.act ? APPROACHES_OF[stage.act] : Object.values(APPROACHES_OF).flat();
+  terminal.print(`\n[${all.indexOf(approach) + 1}/${all.length}] ${title}: ${does}`);
   const folder = join(stage.folder, approach);
   const marks = join(folder, "marks");
   mkdirSync(marks, { recursive: true });
   const file = join(folder, "effects.log");
   const ledger = new LedgerFile(file);
+  if (isGuarded) terminal.print("  waiting for the sidecar");
   const sidecar = isGuarded ? await stage.sidecar.open() : "";
   const onceward = isGuarded ? openOnceward({ address: sidecar }) : undefined;
   if (onceward !== undefined) {

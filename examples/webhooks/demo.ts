@@ -67,7 +67,7 @@ async function play(options: DemoOptions, signal: AbortSignal): Promise<boolean>
   process.once("exit", remove);
   let isKept = false;
   try {
-    const stage = { namespace, seed, workers, folder, sidecar, terminal, signal };
+    const stage = { act, namespace, seed, workers, folder, sidecar, terminal, signal };
     const acts: ActReport[] = [];
     if (act !== "order") acts.push(await playOnce(stage, options));
     if (act === undefined) terminal.print("\n");

@@ -1,7 +1,7 @@
 /** The processes of the demo: workers, and a sidecar of its own. Each is onceward itself, started once more. */
 import { type ChildProcess, type SpawnOptions, spawn } from "node:child_process";
 import { once } from "node:events";
-import { appendFileSync } from "node:fs";
+import { appendFileSync, existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as pause } from "node:timers/promises";
@@ -195,7 +195,11 @@ export class Sidecar {
     this.#child = child;
     const log = join(this.#folder, "sidecar.log");
     const address = await withTimeout(readyAddress(child, log), READY_MS_MAX);
-    if (address === undefined) throw new Error(`the sidecar did not start: ${log}`);
+    if (address === undefined) {
+      // The folder is about to be removed.
+      if (existsSync(log) && !this.#isClosed) process.stderr.write(readFileSync(log));
+      throw new Error("the sidecar did not start; anything that it logged is above");
+    }
     this.#address = address;
   }
 }
@@ -210,6 +214,6 @@ function readyAddress(child: ChildProcess, log: string): Promise<string | undefi
         if (line.includes("onceward is ready")) resolve(JSON.parse(line).listen);
       });
     }
-    for (const end of ["error", "exit"]) child.once(end, () => resolve(undefined));
+    for (const end of ["error", "close"]) child.once(end, () => resolve(undefined));
   });
 }

@@ -33,7 +33,8 @@ export const plain: Terminal = {
   follow(log) {
     const report = () => {
       const { settled, total, counts } = log;
-      if (log.handed > 0) plain.print(`  ${settled} of ${total} deliveries finished, ${counts.appended ?? 0} effects`);
+      const finished = `${settled} of ${total} deliveries finished, ${counts.appended ?? 0} effects`;
+      plain.print(`  ${log.handed === 0 ? "starting the client processes" : finished}`);
     };
     const timer = setInterval(report, 2000);
     return () => clearInterval(timer);

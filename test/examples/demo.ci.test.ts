@@ -103,6 +103,7 @@ describe("onceward demo", () => {
       const { code, stdout } = await demo("--events", "12", "--clients", "3");
       expect(code).toBe(0);
       expect(stdout).not.toContain("\u001b");
+      expect(stdout.match(/^\[\d\/7\]/gm)?.join("")).toBe("[1/7][2/7][3/7][4/7][5/7][6/7][7/7]");
       expect(stdout).toMatch(/^ {2}events that ran once +0 +\d+ +10 +12$/m);
       expect(stdout).toMatch(/^ {2}client killed after the effect +1 +1 +1 +1$/m);
       expect(stdout).toContain("With onceward each of the 12 events had its effect exactly once, as the file shows.");
@@ -173,6 +174,15 @@ describe("onceward demo", () => {
     },
     DEMO_TEST_MS,
   );
+
+  it("prints the log of a sidecar that does not start", async () => {
+    const fail = "if(process.argv.includes('serve')){console.error('disk-is-full');process.exit(1)}";
+    const env = { TMPDIR: folder, NODE_OPTIONS: `--import=data:text/javascript,${fail}` };
+    const { code, stderr } = await onceward(["demo", "--console"], { env });
+    expect(code).not.toBe(0);
+    expect(stderr).toMatch(/^disk-is-full\n.*the sidecar did not start/);
+    expect(readdirSync(folder)).toEqual([]);
+  });
 
   it.each([
     [["--act", "third"], "once, order"],
