@@ -63,8 +63,17 @@ export function latencyTable(paths: readonly PathSummary[]): string {
 
 /** The figures that the README quotes: those of the default store. */
 export function quotedFigures(paths: readonly PathSummary[], path: "client" | "guard"): Record<string, string> {
-  const { p50Ms = Number.NaN, perSecond = Number.NaN } = paths.find(({ name }) => name === `embedded-${path}`) ?? {};
-  return { [`${path}-ms`]: decimals(p50Ms, 1), [`${path}-rate`]: roundedRate(perSecond) };
+  return figuresOf(paths, `embedded-${path}`, path);
+}
+
+/** The README's figures for the client on the shared stores. */
+export function sharedStoreFigures(paths: readonly PathSummary[]): Record<string, string> {
+  return { ...figuresOf(paths, "postgres-client", "postgres-client"), ...figuresOf(paths, "client", "redis-client") };
+}
+
+function figuresOf(paths: readonly PathSummary[], variant: string, prefix: string): Record<string, string> {
+  const { p50Ms = Number.NaN, perSecond = Number.NaN } = paths.find(({ name }) => name === variant) ?? {};
+  return { [`${prefix}-ms`]: decimals(p50Ms, 1), [`${prefix}-rate`]: roundedRate(perSecond) };
 }
 
 /** More than two digits would only show noise. */

@@ -8,7 +8,7 @@ import { startVariants } from "../side-by-side/running-variants.ts";
 import { variantsNamed } from "../side-by-side/variants.ts";
 import { warmUpAll } from "../side-by-side/warm-up.ts";
 import type { SuiteDeps, SuiteResult } from "../suite.ts";
-import { latencyTable, PATHS, quotedFigures, summarizePaths } from "./report.ts";
+import { latencyTable, PATHS, quotedFigures, sharedStoreFigures, summarizePaths } from "./report.ts";
 
 const LOOPS = 64;
 
@@ -33,7 +33,12 @@ export async function latency(options: Options, { workspace, progress, signal }:
       `run       ${rounds} rounds of ${burstMs} ms in random order, with 1 and ${loops} callers, seed ${seed}`,
     ],
     tables: [latencyTable(paths)],
-    figures: { ...quotedFigures(paths, "client"), ...quotedFigures(paths, "guard"), hardware: hardwareOf(machine) },
+    figures: {
+      ...quotedFigures(paths, "client"),
+      ...quotedFigures(paths, "guard"),
+      ...sharedStoreFigures(paths),
+      hardware: hardwareOf(machine),
+    },
     results: resultsOf({
       suite: options.suite,
       machine,

@@ -184,8 +184,8 @@ export const SETTINGS = {
   drain: setting(
     duration({ min: 0, max: 10 * MINUTE }),
     "1500ms",
-    "How long in-flight calls may continue after SIGTERM. Guarded requests, webhooks and inbox deliveries get at " +
-      "least 8 s.",
+    "How long in-flight calls may continue after SIGTERM. Running attempts, guarded requests, webhooks and inbox " +
+      "deliveries get at least 8 s.",
   ),
   lease_nodes: setting(
     inputSchema(parseLeaseNodes, { list: true }),

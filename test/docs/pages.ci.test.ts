@@ -3,17 +3,19 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { DatabaseSync } from "node:sqlite";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { openOnceward } from "../../clients/typescript/src/index.ts";
+import { PACKAGES } from "../../examples/orders/python.ts";
 import { pythonWith } from "../../scripts/support/python.ts";
 import { sleep } from "../../src/base/wait.ts";
 import { effectIdOf } from "../../src/cli/effect-row.ts";
 import { type RunningSidecar, startProcess } from "../support/sidecar.ts";
 import { exampleOf, follow, page, ROOT, run, sqlOf, stepsOf } from "./followed.ts";
 
-const PYTHON_PACKAGES = ["grpcio-tools==1.85.1", "googleapis-common-protos==1.76.0"];
 const INSTALL_MS = 240_000;
 
 /** Each page with what people are told to try, and at least how many commands that is. */
 const PAGES = [
+  ["README.md", 3],
   ["docs/concepts.md", 3],
   ["docs/calling.md", 4],
   ["docs/ordering.md", 10],
@@ -48,11 +50,21 @@ describe("a page, followed by a stranger", () => {
 
 describe("the README's client example", () => {
   it("charges on the first run and replays on the second", { timeout: 120_000 }, async () => {
-    const script = join(directory, "readme.mts");
+    const script = join(directory, "example.mjs");
     const client = JSON.stringify(join(ROOT, "clients/typescript/src/index.ts"));
-    writeFileSync(script, exampleOf(page("README.md")).replace('"@onceward/client"', client));
+    writeFileSync(script, exampleOf(page("README.md"), "js").replace('"@onceward/client"', client));
     const charge = () => run(process.execPath, [script], { ONCEWARD_ADDRESS: sidecar.ready.listen });
     expect([await charge(), await charge()]).toEqual(["charging\n100\n", "100\n"]);
+  });
+});
+
+describe("the JSON example", () => {
+  it("stores a result that a client library replays for the same request", async () => {
+    const steps = stepsOf(page("docs/calling.md").replaceAll("order-20", "order-24")).slice(0, 2);
+    await Array.fromAsync(follow(steps, sidecar.ready));
+    const onceward = openOnceward({ address: sidecar.ready.listen });
+    const replayed = onceward.once("charge", "order-24", () => "a second charge", { fingerprint: { amount: 100 } });
+    expect(await replayed.finally(() => onceward.close())).toEqual({ cents: 100 });
   });
 });
 
@@ -104,7 +116,7 @@ describe("an example in Python", () => {
     }
   };
   beforeAll(async () => {
-    python = await pythonWith(PYTHON_PACKAGES);
+    python = await pythonWith(PACKAGES);
   }, INSTALL_MS);
 
   it("charges once, though it is killed before it can say so", async () => {

@@ -2,9 +2,9 @@ import type { Messages, RpcRequest } from "../../../clients/typescript/src/index
 import { uniqueId } from "../../base/random.ts";
 
 /**
- * A sidecar before 0.4.0 ignores the retry window and starts the attempt. If that has happened, the caller must release
- * the attempt and send the Begin with the returned fields, which dead-letters the record. The attempt must not have
- * been renewed, because its start is read from `updatedAt`.
+ * A sidecar before 0.4.0 ignores the retry window and starts the attempt. The caller must then release the attempt and
+ * send the Begin with the returned fields, which dead-letters the record. The attempt must not have been
+ * renewed, because its start is read from `updatedAt`.
  */
 export function pastRetryWindow(
   { retryWindowMs = 0 }: RpcRequest<"IdempotencyService/Begin">,
