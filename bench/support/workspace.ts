@@ -9,8 +9,8 @@ import type { Pins, Role } from "./pin.ts";
 
 /** How long a process has to become ready, ms: thirty of them start at once on two cores. */
 const READY_MS_MAX = 60_000;
-/** How long a process has to end by itself after SIGTERM, ms: a sidecar drains for 1.5 s, then may write a profile. */
-const END_MS_MAX = 6000;
+/** How long a process has to exit after SIGTERM, ms: a sidecar drains for up to 9.5 s, then may write a profile. */
+const END_MS_MAX = 14_000;
 /** How much of what a process says on stderr is kept, characters: enough for its last words. */
 const STDERR_KEPT = 4096;
 

@@ -1,6 +1,6 @@
-import { systemClock } from "../base/clock.ts";
+import { monotonicMs, systemClock } from "../base/clock.ts";
 import { WORK_MS_MAX } from "../base/limits.ts";
-import { sleep, within } from "../base/wait.ts";
+import { runAfter, sleep, within } from "../base/wait.ts";
 import type { Environment } from "../config/load.ts";
 import type { Settings } from "../config/settings.ts";
 import type { StoreKind } from "../config/store-setting.ts";
@@ -19,6 +19,7 @@ import { openTelemetry } from "../telemetry/telemetry.ts";
 import { compose, openLeases } from "./compose.ts";
 import { openOtlpFromEnvironment } from "./open-otlp.ts";
 import { metricsReader } from "./read-metrics.ts";
+import { RunningAttempts } from "./running-attempts.ts";
 import { openStore } from "./stores.ts";
 
 /** A running sidecar. */
@@ -35,10 +36,12 @@ export interface Sidecar {
   /** Whether unary Begins or guarded requests arrive faster than the CPU can serve them. */
   readonly hasBacklog: () => boolean;
   /**
-   * Announces the stop and serves for the configured time, or until `hurry` is aborted. Then it gives running calls the
-   * configured time to end, and closes everything. Safe to call twice.
+   * Announces the stop and serves for the configured time, or until `hurry` is aborted. Then it waits for its running
+   * attempts, gives running calls the configured time to end, and closes everything. Safe to call twice.
    */
   stop(hurry?: AbortSignal): Promise<void>;
+  /** Stops without an announcement, and without waiting for the attempts of clients. */
+  close(): Promise<void>;
 }
 
 interface SidecarDeps {
@@ -54,7 +57,13 @@ export async function startSidecar(settings: Settings, { logger, environment = {
     for (let close = opened.pop(); close !== undefined; close = opened.pop()) await close();
   };
   const leaving = new AbortController();
+  // The guard and the inbox stop first. The RPC servers stay open until the running attempts have ended.
+  const proxyStopping = new AbortController();
   const stopping = new AbortController();
+  const close = () => {
+    for (const stage of [leaving, proxyStopping, stopping]) stage.abort();
+    return closeAll();
+  };
   logLibraryMessages(logger);
   try {
     const accessFiles = await AccessFiles.open({ settings, logger, clock: systemClock });
@@ -67,7 +76,10 @@ export async function startSidecar(settings: Settings, { logger, environment = {
     const store = observedStore(openedStore, { durations: telemetry.transitions, tracing: telemetry.tracing });
     const leases = await openLeases(settings, { store, logger });
     opened.push(() => leases.close());
-    const deps = compose(settings, { store, leases, logger, telemetry, accessFiles, stopping: stopping.signal });
+    const attempts = new RunningAttempts(store);
+    const parts = { leases, logger, telemetry, accessFiles, stopping: stopping.signal };
+    const deps = compose(settings, { ...parts, store: attempts.trackedFor("remote") });
+    const proxyDeps = { ...deps, store: attempts.trackedFor("in-process"), stopping: proxyStopping.signal };
     for (const { code, message } of [...formatWarnings(deps), ...deps.access.warnings()])
       logger.warn({ code }, message);
     await exported?.pushMetrics(metricsReader(deps));
@@ -78,21 +90,15 @@ export async function startSidecar(settings: Settings, { logger, environment = {
     opened.push(() => deps.indexer.close());
     // The gRPC server starts first, because others may call as soon as the ops server answers.
     const server = await startGrpcServer(deps, settings.listen);
-    const callServers: Pick<RpcServer, "stop">[] = [server];
-    opened.push(() => stopServers(callServers, settings.drain));
+    const servers: Servers = { rpc: [server], proxy: [] };
+    opened.push(() => stopServers(servers, settings.drain, attempts, stopping));
     setSocketMode(settings.listen, settings.socket_mode);
     const web = await startWebServer(deps);
     if (web !== undefined) {
-      callServers.push(web);
+      servers.rpc.push(web);
       setSocketMode(settings.web_listen, settings.socket_mode);
     }
-    const guard = await startGuard(deps);
-    if (guard !== undefined) {
-      callServers.push(guard);
-      setSocketMode(settings.http_listen, settings.socket_mode);
-    }
-    const background = await startBackgroundIfNeeded(deps, environment, guard);
-    if (background !== undefined) callServers.push(background);
+    const guard = await startProxy(proxyDeps, environment, servers.proxy);
     const statuses = { status: () => store.status(), leases: () => leases.status() };
     const opsDeps = { ...statuses, metrics: metricsReader(deps), settings, stopping: leaving.signal };
     const ops = await startOpsServer(opsDeps, settings.ops_listen);
@@ -103,14 +109,13 @@ export async function startSidecar(settings: Settings, { logger, environment = {
       leaving.abort();
       server.announceStop();
       if (settings.stop_notice > 0) await sleep(settings.stop_notice, hurry);
-      stopping.abort();
+      proxyStopping.abort();
       return closeAll();
     };
     const addresses = { listen: server.address, ops: ops.address, web: web?.address, http: guard?.address };
-    return { ...addresses, store: store.status().kind, hasBacklog: () => deps.intake.hasBacklog, stop };
+    return { ...addresses, store: store.status().kind, hasBacklog: () => deps.intake.hasBacklog, stop, close };
   } catch (error) {
-    stopping.abort();
-    await closeAll();
+    await close();
     throw error;
   }
 }
@@ -118,9 +123,41 @@ export async function startSidecar(settings: Settings, { logger, environment = {
 /** Time for the servers to record and close what they have aborted, ms. */
 const ABORT_MS_MAX = 1500;
 
-/** Each server limits its own wait. This bound holds even if one of them misses a connection or a task. */
-async function stopServers(servers: readonly Pick<RpcServer, "stop">[], drainMs: number): Promise<void> {
-  await within(Promise.all(servers.map((one) => one.stop(drainMs))), Math.max(drainMs, WORK_MS_MAX) + ABORT_MS_MAX);
+/** Least time for calls after the wait for attempts, so that waiting calls can still return, ms. */
+const RESPONSE_MS = 500;
+
+type Servers = Readonly<Record<"rpc" | "proxy", Pick<RpcServer, "stop">[]>>;
+
+/** All waits share one limit. Each server limits its own wait, but the bound holds even if one misses a connection. */
+async function stopServers(
+  { rpc, proxy }: Servers,
+  drainMs: number,
+  attempts: RunningAttempts,
+  stopping: AbortController,
+): Promise<void> {
+  const limitMs = Math.max(drainMs, WORK_MS_MAX);
+  const endsAt = monotonicMs() + limitMs;
+  const stopRpc = async () => {
+    const cancelTimer = runAfter(limitMs, () => stopping.abort());
+    await attempts.ended(stopping.signal);
+    cancelTimer();
+    stopping.abort();
+    const leftMs = Math.min(drainMs, Math.max(endsAt - monotonicMs(), RESPONSE_MS));
+    await Promise.all(rpc.map((one) => one.stop(leftMs)));
+  };
+  await within(Promise.all([stopRpc(), ...proxy.map((one) => one.stop(drainMs))]), limitMs + ABORT_MS_MAX);
+}
+
+/** Starts the guard and the inbox, if they are needed. Each is added to `started` before the next step can fail. */
+async function startProxy(deps: ServiceDeps, environment: Environment, started: Servers["proxy"]) {
+  const guard = await startGuard(deps);
+  if (guard !== undefined) {
+    started.push(guard);
+    setSocketMode(deps.settings.http_listen, deps.settings.socket_mode);
+  }
+  const background = await startBackgroundIfNeeded(deps, environment, guard);
+  if (background !== undefined) started.push(background);
+  return guard;
 }
 
 /** Its code is loaded only for a proxy, a topic, or events whose source was removed from the settings. */

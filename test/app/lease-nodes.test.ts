@@ -49,7 +49,7 @@ describe("a sidecar with lease nodes", () => {
     expect(BigInt(second.fencingToken)).toBeGreaterThan(BigInt(first.fencingToken));
     expect((await client.begin({ address: { key: "order-17" } })).outcome).toBe("STARTED");
     client.close();
-    await sidecar.stop();
+    await sidecar.close();
   });
 
   it("does not start with an even number of nodes, and reports why without their passwords", async () => {

@@ -2,6 +2,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { type Client, openClient } from "../support/grpc.ts";
+import { reservePort } from "../support/ports.ts";
 import { openSession } from "../support/session.ts";
 import { freshFolder, killAll, type RunningSidecar, spawnSidecar, startProcess } from "../support/sidecar.ts";
 import { fresh } from "../support/wire.ts";
@@ -40,7 +41,7 @@ async function openCall(client: Client) {
   const same = (bytes: Buffer) => bytes;
   const path = "/onceward.v1.IdempotencyService/Begin";
   const call = client.calls.makeClientStreamRequest(path, same, same, () => {});
-  await client.begin({ address: fresh() }); // a round trip on the same connection, sent after the open call
+  await client.getStats({}); // a round trip on the same connection, sent after the open call
   return call;
 }
 
@@ -78,7 +79,7 @@ describe("a sidecar's output", () => {
     const client = clientOf(sidecar);
     const address = fresh();
     for (let count = 0; count < 20; count++) await client.forget({ address, reason: "one line each" });
-    expect((await client.begin({ address })).outcome).toBe("STARTED");
+    expect((await client.begin({ address, leaseMs: 100 })).outcome).toBe("STARTED");
     sidecar.signal("SIGTERM");
     expect(await sidecar.exited).toEqual(CLEAN_EXIT);
   });
@@ -86,10 +87,16 @@ describe("a sidecar's output", () => {
 
 describe("a sidecar that gets a stop signal", () => {
   it.each(["SIGTERM", "SIGINT"] as const)("responds to waiting calls on %s, and exits with 0", async (signal) => {
-    const sidecar = await startProcess({ ...env, ONCEWARD_DRAIN: "20s" });
-    const client = clientOf(sidecar);
+    let sidecar = await startProcess(env);
+    let client = clientOf(sidecar);
     const address = fresh();
     await client.begin({ address, leaseMs: 60_000 });
+    client.close();
+    sidecar.signal("SIGKILL");
+    await sidecar.exited;
+    // It has not started that attempt, so it does not wait for it.
+    sidecar = await startProcess({ ...env, ONCEWARD_DRAIN: "20s" });
+    client = clientOf(sidecar);
     const session = openSession(client);
     await session.call({ get: { address } });
     const waiting = [
@@ -104,6 +111,30 @@ describe("a sidecar that gets a stop signal", () => {
     expect((await session.ended).code).toBe("UNAVAILABLE");
     expect(await sidecar.exited).toEqual(CLEAN_EXIT);
     expect(sidecar.stderr()).toBe("");
+  });
+
+  it("serves its running attempts and their nested ones until they end, but closes the guard", async () => {
+    const guard = { ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM: `127.0.0.1:${await reservePort()}` };
+    const sidecar = await startProcess({ ...env, ...guard, ONCEWARD_DRAIN: "10m" });
+    const client = clientOf(sidecar);
+    const [outer, inner] = [fresh(), fresh()];
+    const start = async (address: typeof outer) => {
+      const { attempt } = await client.begin({ address, leaseMs: 600_000 });
+      return () => client.complete({ address, fencingToken: attempt?.fencingToken ?? 0, kind: "SUCCEEDED" });
+    };
+    const completeOuter = await start(outer);
+    sidecar.signal("SIGTERM");
+    await vi.waitUntil(
+      () =>
+        fetch(`http://${sidecar.ready.http}/`).then(
+          () => false,
+          () => true,
+        ),
+      LONG_WAIT,
+    );
+    expect((await (await start(inner))()).outcome).toBe("STORED");
+    expect((await completeOuter()).outcome).toBe("STORED");
+    expect(await sidecar.exited).toEqual(CLEAN_EXIT);
   });
 
   it("waits no longer than ONCEWARD_DRAIN for a call that never ends", async () => {
@@ -154,7 +185,7 @@ describe("a sidecar that gets a stop signal", () => {
     const npm = { npm_config_cache: folder.path, npm_config_update_notifier: "false" };
     const sidecar = await startProcess({ ...env, ...npm }, ["npm", "start"]);
     const client = clientOf(sidecar);
-    expect((await client.begin({ address: fresh() })).outcome).toBe("STARTED");
+    expect((await client.begin({ address: fresh(), leaseMs: 100 })).outcome).toBe("STARTED");
     sidecar.signal("SIGTERM");
     expect((await sidecar.exited).code).toBe(0);
     // The directory can be opened again, so the earlier process has ended.

@@ -91,7 +91,7 @@ describe("a sidecar whose Redis is down at the start", () => {
     for (const refusal of await errorsOfAllCalls()) expect(refusal).toMatchObject(UNAVAILABLE);
     await server.restart();
     await waitForServing(sidecar, true);
-    expect((await client.begin({ address: fresh() })).outcome).toBe("STARTED");
+    expect((await client.begin({ address: fresh(), leaseMs: 100 })).outcome).toBe("STARTED");
     sidecar.signal("SIGTERM");
     expect((await sidecar.exited).code).toBe(0);
   });

@@ -14,7 +14,7 @@ beforeEach(() => {
   folder = freshFolder();
 });
 afterEach(async () => {
-  for (const sidecar of opened.splice(0)) await sidecar.stop();
+  for (const sidecar of opened.splice(0)) await sidecar.close();
   folder.remove();
 });
 

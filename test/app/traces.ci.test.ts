@@ -201,7 +201,7 @@ describe("traces", () => {
     const given = { OTEL_EXPORTER_OTLP_ENDPOINT: receiver.httpUrl, OTEL_BSP_SCHEDULE_DELAY: "3600000" };
     const { client, sidecar } = await start(given);
     const own = trace();
-    await client.begin({ address: address() }, own);
+    await client.begin({ address: address(), leaseMs: 100 }, own);
     expect(receiver.spans.filter(({ traceId }) => traceId === own.traceId)).toEqual([]);
     sidecar.signal("SIGTERM");
     expect(await sidecar.exited).toEqual({ code: 0, signal: null });

@@ -37,7 +37,7 @@ describe("the HTTP RPC listener", () => {
     expect(sidecar.stderr()).toBe("");
   });
 
-  it("reports its address, and responds to waiting calls on SIGTERM", async () => {
+  it("reports its address, and responds to waiting calls once SIGTERM has waited its limit", async () => {
     const sidecar = await start({ ONCEWARD_WEB_LISTEN: "127.0.0.1:0", ONCEWARD_DRAIN: "1m" });
     expect([sidecar.ready.web, sidecar.stderr()]).toEqual([
       expect.stringMatching(/^127\.0\.0\.1:[1-9]\d*$/),

@@ -92,7 +92,7 @@ export async function startBeside(environment: Readonly<Record<string, string>> 
       return { ...ended, value: ended.stdout === "" ? undefined : JSON.parse(ended.stdout) };
     },
     async stop() {
-      await sidecar.stop();
+      await sidecar.close();
       rmSync(directory, { recursive: true, force: true });
     },
   };

@@ -69,7 +69,7 @@ export async function sidecarOn(store: string, env: Environment = {}, config?: o
   let stopped: Promise<unknown> | undefined;
   const stop = async () => {
     client.close();
-    stopped ??= sidecar.stop();
+    stopped ??= sidecar.close();
     await stopped;
   };
   onTestFinished(stop);

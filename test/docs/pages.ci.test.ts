@@ -33,7 +33,7 @@ beforeAll(async () => {
   sidecar = await startProcess({ ONCEWARD_STORE: store, ONCEWARD_WEB_LISTEN: "127.0.0.1:0" });
 });
 afterAll(async () => {
-  sidecar.signal("SIGTERM");
+  sidecar.signal("SIGKILL");
   await sidecar.exited;
   rmSync(directory, { recursive: true, force: true });
 });

@@ -135,7 +135,7 @@ describe.each([SIDECAR_ON_EMBEDDED, REDIS_WITH_AOF])("after $name was killed und
 });
 
 async function stopped(sidecar: RunningSidecar): Promise<void> {
-  sidecar.signal("SIGTERM");
+  sidecar.signal("SIGKILL");
   await sidecar.exited;
 }
 

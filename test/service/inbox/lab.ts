@@ -154,7 +154,7 @@ async function start(config: InboxConfig, { namespace, folder, store, service, l
   const client = openOnceward({ address: sidecar.listen, timeoutMs: POLL.timeout });
   const stop = async () => {
     client.close();
-    await sidecar.stop();
+    await sidecar.close();
   };
   return { sidecar, client, stop };
 }

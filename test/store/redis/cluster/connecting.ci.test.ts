@@ -170,7 +170,7 @@ describe("a cluster", () => {
     const listeners = { ONCEWARD_LISTEN: "127.0.0.1:0", ONCEWARD_OPS_LISTEN: "127.0.0.1:0" };
     const { settings } = loadSettings({ ...listeners, ONCEWARD_STORE: cluster.url() });
     const sidecar = await startSidecar(settings, { logger: silentLogger });
-    onTestFinished(async () => void (await sidecar.stop()));
+    onTestFinished(async () => void (await sidecar.close()));
     const shardsUp = async () => {
       const text = await (await fetch(`http://${sidecar.ops}/metrics`)).text();
       return [...text.matchAll(/^onceward_shard_up\{.*"127.0.0.1:(\d+)".*\} (\d)/gm)].map(
