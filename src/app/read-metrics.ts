@@ -123,7 +123,8 @@ function readStore({ store, leases, version }: ServiceDeps) {
 function readRecords({ census, clock, counters, retries }: ServiceDeps) {
   const taken = census.namespaces().flatMap((namespace) => {
     const latest = census.latest(namespace);
-    return latest === undefined ? [] : [{ ...latest, attributes: { "onceward.namespace": namespace } }];
+    const attributes = { "onceward.namespace": namespace };
+    return latest === undefined ? [] : [{ ...latest, blockedMs: census.blockedMs(namespace), attributes }];
   });
   const byState = (pick: (counted: StateCount | undefined) => number) =>
     taken.flatMap(({ counted, attributes }) =>
@@ -139,6 +140,8 @@ function readRecords({ census, clock, counters, retries }: ServiceDeps) {
   }
   return {
     unfinished: byState((counted) => counted?.records ?? 0),
+    held: taken.map(({ counted, attributes }) => ({ attributes, value: counted.get("held")?.records ?? 0 })),
+    oldestBlocked: taken.map(({ blockedMs, attributes }) => ({ attributes, value: blockedMs / 1000 })),
     oldestUnfinished: byState((counted) => (counted?.oldest ?? 0) / 1000),
     censusAge: taken.map(({ at: begun, attributes }) => ({
       attributes,

@@ -128,6 +128,11 @@ export function isLive(record: RunningRecord, now: EpochMs): boolean {
   return now < record.leaseUntil;
 }
 
+/** True if the lease has lapsed under `hold`, so that no attempt starts until the record is resolved. */
+export function isHeld(record: StoredRecord, now: EpochMs): boolean {
+  return record.state === "in_progress" && record.lapsePolicy === "hold" && !isLive(record, now);
+}
+
 export function isFinished(record: StoredRecord): record is FinishedRecord {
   return record.state === "succeeded" || record.state === "failed";
 }

@@ -1,24 +1,29 @@
 /** A census counts the unfinished records of a namespace by state. This file also has the filter for listing them. */
 
 import { durationMs } from "../base/units.ts";
-import { type RecordAsOf, type RecordState, recordState, type UnfinishedRecord } from "../domain/record.ts";
-import type { CensusPage, CensusQuery, IdempotencyStore, ListQuery, StateCount } from "./port.ts";
+import { isHeld, type RecordAsOf, recordState, type UnfinishedRecord } from "../domain/record.ts";
+import type { CensusPage, CensusQuery, CountedState, IdempotencyStore, ListQuery, StateCount } from "./port.ts";
 
 /** Adds up the counts of several pages or shards. */
 export class CensusTotals {
-  readonly #byState = new Map<RecordState, StateCount>();
+  readonly #byState = new Map<CountedState, StateCount>();
 
-  get byState(): ReadonlyMap<RecordState, StateCount> {
+  get byState(): ReadonlyMap<CountedState, StateCount> {
     return this.#byState;
   }
 
-  add(state: RecordState, { records, oldest }: StateCount): void {
+  add(state: CountedState, { records, oldest }: StateCount): void {
     const before = this.#byState.get(state);
     this.#byState.set(state, {
       records: records + (before?.records ?? 0),
       oldest: durationMs(Math.max(oldest, before?.oldest ?? 0)),
     });
   }
+}
+
+/** The number of records, each counted once. */
+export function recordsIn(counted: CensusPage["counted"]): number {
+  return [...counted].reduce((sum, [state, { records }]) => (state === "held" ? sum : sum + records), 0);
 }
 
 /** Counts records by listing them. Use it where listing is cheap, or to filter records with `accepts`. */
@@ -32,6 +37,7 @@ export async function censusByList(
     const state = recordState(record, now);
     const oldest = durationMs(Math.max(0, now - record.createdAt));
     if (state !== undefined) totals.add(state, { records: 1, oldest });
+    if (isHeld(record, now)) totals.add("held", { records: 1, oldest });
   }
   return { counted: totals.byState, next };
 }
@@ -39,7 +45,7 @@ export async function censusByList(
 /** Whether a record of the query's namespace belongs in the list. */
 export function matchesQuery({ record, now }: RecordAsOf<UnfinishedRecord>, query: ListQuery): boolean {
   const { states, olderThan, accepts } = query;
-  if (accepts?.(record) === false) return false;
+  if (accepts?.(record, now) === false) return false;
   const state = recordState(record, now);
   return now - record.updatedAt >= olderThan && (states.size === 0 || (state !== undefined && states.has(state)));
 }

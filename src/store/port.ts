@@ -210,7 +210,7 @@ export interface ListQuery {
   /** Minimum time since a record's last change, by the store's clock. */
   readonly olderThan: DurationMs;
   /** A further filter; absent for all records. */
-  readonly accepts?: (record: UnfinishedRecord) => boolean;
+  readonly accepts?: (record: UnfinishedRecord, now: EpochMs) => boolean;
   readonly limit: number;
   /** The `next` of the page before; empty for the first page. It is opaque to callers. */
   readonly cursor: string;
@@ -233,9 +233,12 @@ export interface StateCount {
   readonly oldest: DurationMs;
 }
 
+/** What a census counts. `held` is the part of `unknown` that waits for an operator. */
+export type CountedState = RecordState | "held";
+
 export interface CensusPage {
   /** Counts for a part of the namespace. States without records are left out. */
-  readonly counted: ReadonlyMap<RecordState, StateCount>;
+  readonly counted: ReadonlyMap<CountedState, StateCount>;
   /** The cursor of the next page, as in {@link ListPage}. */
   readonly next: string;
 }

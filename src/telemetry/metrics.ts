@@ -1,7 +1,7 @@
 /**
  * All metrics of the sidecar, each defined once. This list is the source for Prometheus, OTLP, the dashboard, the
  * alerts and `docs/reference/metrics.md`. Names and units are OpenTelemetry's. A key, owner, stream or fingerprint
- * is never an attribute. A namespace is the only attribute that callers choose, and only the first hundred are named.
+ * is never an attribute. A namespace is the only attribute that callers choose, and their number is limited.
  */
 import { ACCESS_ATTRIBUTES, ACCESS_METRICS } from "./access.ts";
 import { INBOX_ATTRIBUTES, INBOX_METRICS } from "./inbox-metrics.ts";
@@ -28,7 +28,7 @@ export interface Metric {
 
 /** All attributes of metrics, with their meaning for `docs/reference/metrics.md`. */
 export const ATTRIBUTES = {
-  "onceward.namespace": "The record's namespace; `(other)` after the first 100 namespaces.",
+  "onceward.namespace": "The record's namespace. Counters use `(other)` after the first 100 namespaces.",
   "onceward.call": "The call, such as `Begin`, whether sent alone, in a batch or on a Session.",
   "onceward.outcome": "The call's outcome, in lowercase.",
   "onceward.attempt": "Number of the attempt that started: `1` to `5`, `6-10` or `11+`.",
@@ -214,6 +214,22 @@ export const METRICS = {
     unit: "{record}",
     meaning: "Unfinished records in the whole store, as of the last background count.",
     attributes: [NAMESPACE, "onceward.state"],
+  },
+  held: {
+    name: "onceward.held_records",
+    kind: "gauge",
+    unit: "{record}",
+    meaning: "The unknown records that lapsed under `HOLD`. They wait for an operator, or for a client's `ask`.",
+    attributes: [NAMESPACE],
+  },
+  oldestBlocked: {
+    name: "onceward.blocked_streams.oldest_age",
+    kind: "gauge",
+    unit: "s",
+    meaning:
+      "How long the oldest blocked stream has waited for a missing or failed event, among up to 100; 0 if none is " +
+      "blocked. Checked about every five minutes.",
+    attributes: [NAMESPACE],
   },
   oldestUnfinished: {
     name: "onceward.unfinished_records.oldest_age",

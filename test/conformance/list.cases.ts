@@ -240,6 +240,25 @@ function census(on: () => Harness): void {
     expect((await censusOf(on().store, namespace, 100)).in_progress).toEqual({ records: 1, oldest: 0 });
   });
 
+  it("counts a record that lapsed under HOLD as held too, and no other", async () => {
+    const namespace = freshNamespace();
+    const subject = () => subjectOf(on(), { namespace });
+    const takenOver = subject();
+    await takenOver.start();
+    await subject().start();
+    await on().advance(SECOND);
+    await subject().start({ lapsePolicy: "hold" });
+    await on().advance(LEASE);
+    await subject().start({ lapsePolicy: "hold" });
+    expect((await censusOf(on().store, namespace, 2)).held).toEqual({ records: 1, oldest: LEASE });
+    await takenOver.start();
+    await on().advance(LEASE);
+    expect(await censusOf(on().store, namespace, 2)).toEqual({
+      unknown: { records: 4, oldest: 2 * LEASE + SECOND },
+      held: { records: 2, oldest: 2 * LEASE },
+    });
+  });
+
   it.each([1, 7, 50, 1000])("counts every record once in pages of %i", async (limit) => {
     const namespace = freshNamespace();
     await Promise.all(Array.from({ length: 120 }, () => subjectOf(on(), { namespace }).start()));

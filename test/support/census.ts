@@ -1,6 +1,5 @@
-import type { RecordState } from "../../src/domain/record.ts";
 import { CensusTotals } from "../../src/store/census.ts";
-import type { IdempotencyStore, StateCount } from "../../src/store/port.ts";
+import type { CountedState, IdempotencyStore, StateCount } from "../../src/store/port.ts";
 
 /** Bounds the loop: far more pages than any test has. */
 const PAGES_MAX = 2000;
@@ -14,5 +13,5 @@ export async function censusOf(store: IdempotencyStore, namespace: string, limit
     for (const [state, counted] of page.counted) count.add(state, counted);
     cursor = page.next;
   }
-  return Object.fromEntries(count.byState) as Partial<Record<RecordState, StateCount>>; // the map's own entries
+  return Object.fromEntries(count.byState) as Partial<Record<CountedState, StateCount>>; // the map's own entries
 }

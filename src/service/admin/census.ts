@@ -2,29 +2,38 @@ import type { UnfinishedCount } from "../../api/gen/onceward/v1/UnfinishedCount.
 import { type Clock, monotonicMs } from "../../base/clock.ts";
 import type { EpochMs } from "../../base/units.ts";
 import { sleep } from "../../base/wait.ts";
-import type { RecordState } from "../../domain/record.ts";
 import { CensusTotals } from "../../store/census.ts";
-import type { IdempotencyStore, StateCount } from "../../store/port.ts";
+import type { CensusPage, IdempotencyStore } from "../../store/port.ts";
 import type { Logger } from "../../telemetry/logger.ts";
+import { readBlocked } from "../indexes/blocked.ts";
+import type { Indexer } from "../indexes/indexer.ts";
 import { stateName } from "../record-message.ts";
 
 /** Records read in one step, and the rest between steps, ms: a census is background work. */
 const STEP_RECORDS = 200;
 const STEP_PAUSE_MS = 200;
 /** Least time from the start of one census to the start of the next, ms. */
-const ROUND_MS = 15_000;
+const ROUND_MS = 20_000;
 /** The same on a Redis Cluster, where a census costs at least one command for each of 64 lanes. */
-const CLUSTER_ROUND_MS = 60_000;
+const CLUSTER_ROUND_MS = 80_000;
+/** The store's list of namespaces is read in every fourth round, and the blocked streams in every sixteenth. */
+const NAMES_ROUNDS = 4;
+const BLOCKED_ROUNDS = 16;
+const BLOCKED_MAX = 100;
+/** Beyond this many namespaces, one is reported only after it has had something unfinished. */
+const REPORTED_MIN = 100;
 
 export interface Census {
-  readonly counted: ReadonlyMap<RecordState, StateCount>;
+  readonly counted: CensusPage["counted"];
   /** When it began: nothing in it is older. */
   readonly at: EpochMs;
 }
 
 export function unfinishedCounts(census: Census | undefined): UnfinishedCount[] {
-  return [...(census?.counted ?? [])].map(([state, { records: count, oldest }]) => {
-    return { state: stateName(state), count, oldestAgeMs: oldest };
+  return [...(census?.counted ?? [])].flatMap(([state, { records: count, oldest }]) => {
+    if (state === "held") return [];
+    const held = state === "unknown" && { held: census?.counted.get("held")?.records ?? 0 };
+    return [{ state: stateName(state), count, oldestAgeMs: oldest, ...held }];
   });
 }
 
@@ -32,15 +41,26 @@ interface Deps {
   readonly store: IdempotencyStore;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Namespaces to count. */
+  /** Namespaces to count first, before the others that the store has. */
   readonly namespaces: () => readonly string[];
+  readonly indexer: Pick<Indexer, "storedNamespaces" | "usedNamespaces">;
 }
 
-/** Counts unfinished records in the background, a page at a time, so that asking for the numbers costs nothing. */
+interface Tracked {
+  census: Census | undefined;
+  /** The age of the oldest blocked stream when it was checked; 0 if there was none. */
+  blockedMs: number;
+  roundsUntilBlockedCheck: number;
+  isReported: boolean;
+}
+
+/** Counts unfinished records in the background, a page at a time, so that reading the numbers costs nothing. */
 export class CensusJob {
   readonly #deps: Deps;
-  readonly #taken = new Map<string, Census>();
+  readonly #tracked = new Map<string, Tracked>();
   readonly #stop = new AbortController();
+  #stored: readonly string[] = [];
+  #roundsUntilNames = 0;
   #running: Promise<void> | undefined;
 
   constructor(deps: Deps) {
@@ -51,13 +71,17 @@ export class CensusJob {
     this.#running ??= this.#run();
   }
 
-  /** Every namespace that has been counted. */
+  /** The counted namespaces that metrics and statistics show. */
   namespaces(): string[] {
-    return [...this.#taken.keys()];
+    return [...this.#tracked].flatMap(([name, { census, isReported }]) => (census && isReported ? [name] : []));
   }
 
   latest(namespace: string): Census | undefined {
-    return this.#taken.get(namespace);
+    return this.#tracked.get(namespace)?.census;
+  }
+
+  blockedMs(namespace: string): number {
+    return this.#tracked.get(namespace)?.blockedMs ?? 0;
   }
 
   async close(): Promise<void> {
@@ -67,28 +91,79 @@ export class CensusJob {
 
   async #run(): Promise<void> {
     const { signal } = this.#stop;
+    const { store, logger } = this.#deps;
     while (!signal.aborted) {
       const began = monotonicMs();
-      for (const namespace of this.#deps.namespaces()) await this.#count(namespace);
-      const isCluster = this.#deps.store.status().shards.some(({ lanes }) => lanes !== undefined);
+      await this.#updateNamespaces();
+      for (const step of [this.#count, this.#checkBlocked]) {
+        for (const [namespace, tracked] of this.#tracked) {
+          await step.call(this, namespace, tracked).catch((error: unknown) => {
+            logger.debug({ err: error, namespace }, "counting unfinished records failed");
+          });
+        }
+      }
+      const isCluster = store.status().shards.some(({ lanes }) => lanes !== undefined);
       await sleep(Math.max(STEP_PAUSE_MS, (isCluster ? CLUSTER_ROUND_MS : ROUND_MS) - (monotonicMs() - began)), signal);
     }
   }
 
-  async #count(namespace: string): Promise<void> {
+  async #updateNamespaces(): Promise<void> {
+    const { indexer, namespaces, logger } = this.#deps;
+    try {
+      if (--this.#roundsUntilNames <= 0 && (await this.#pause())) {
+        this.#stored = await indexer.storedNamespaces();
+        this.#roundsUntilNames = NAMES_ROUNDS;
+      }
+    } catch (error) {
+      logger.debug({ err: error }, "listing the store's namespaces failed");
+    }
+    const own = new Set(namespaces());
+    const names = new Set([...own, ...indexer.usedNamespaces, ...this.#stored]);
+    for (const name of this.#tracked.keys()) if (!names.has(name)) this.#tracked.delete(name);
+    for (const name of names) {
+      const tracked = this.#tracked.get(name) ?? {
+        census: undefined,
+        blockedMs: 0,
+        roundsUntilBlockedCheck: 0,
+        isReported: this.#tracked.size < REPORTED_MIN,
+      };
+      tracked.isReported ||= own.has(name);
+      this.#tracked.set(name, tracked);
+    }
+  }
+
+  async #count(namespace: string, tracked: Tracked): Promise<void> {
     const at = this.#deps.clock.now();
     const count = new CensusTotals();
     let cursor = "";
-    try {
-      do {
-        if ((await sleep(STEP_PAUSE_MS, this.#stop.signal)) === "aborted") return;
-        const { counted, next } = await this.#deps.store.census({ namespace, limit: STEP_RECORDS, cursor });
-        for (const [state, some] of counted) count.add(state, some);
-        cursor = next;
-      } while (cursor !== "");
-      this.#taken.set(namespace, { counted: count.byState, at });
-    } catch (error) {
-      this.#deps.logger.debug({ err: error, namespace }, "counting unfinished records failed");
-    }
+    do {
+      if (!(await this.#pause())) return;
+      const { counted, next } = await this.#deps.store.census({ namespace, limit: STEP_RECORDS, cursor });
+      for (const [state, some] of counted) count.add(state, some);
+      cursor = next;
+    } while (cursor !== "");
+    tracked.census = { counted: count.byState, at };
+    tracked.isReported ||= count.byState.size > 0;
+  }
+
+  async #checkBlocked(namespace: string, tracked: Tracked): Promise<void> {
+    if (--tracked.roundsUntilBlockedCheck > 0) return;
+    const { store, clock } = this.#deps;
+    const ages: number[] = [];
+    let cursor = "";
+    do {
+      if (!(await this.#pause())) return;
+      const { streams, next } = await readBlocked(store, { namespace, limit: BLOCKED_MAX - ages.length, cursor });
+      ages.push(...streams.map(({ blockage }) => clock.now() - blockage.at));
+      cursor = next;
+    } while (cursor !== "" && ages.length < BLOCKED_MAX);
+    tracked.blockedMs = Math.max(0, ...ages);
+    tracked.roundsUntilBlockedCheck = BLOCKED_ROUNDS;
+    tracked.isReported ||= ages.length > 0;
+  }
+
+  /** Precedes every read of the store. Returns false if the job is closed. */
+  async #pause(): Promise<boolean> {
+    return (await sleep(STEP_PAUSE_MS, this.#stop.signal)) === "elapsed";
   }
 }

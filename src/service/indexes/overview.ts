@@ -3,7 +3,7 @@ import type { Clock } from "../../base/clock.ts";
 import type { EpochMs } from "../../base/units.ts";
 import { isOperationOf, type QueueName } from "../../domain/inbox/operations.ts";
 import type { UnfinishedRecord } from "../../domain/record.ts";
-import { CensusTotals, censusByList } from "../../store/census.ts";
+import { CensusTotals, censusByList, recordsIn } from "../../store/census.ts";
 import type { IdempotencyStore } from "../../store/port.ts";
 import type { Logger } from "../../telemetry/logger.ts";
 import type { Census, CensusJob } from "../admin/census.ts";
@@ -104,8 +104,8 @@ export class Overview {
 
   /** True for a large namespace that the census job keeps counting anyway. */
   #isCountedInBackground(namespace: string): boolean {
-    const counts = [...(this.#deps.census.latest(namespace)?.counted.values() ?? [])];
-    return counts.reduce((sum, { records }) => sum + records, 0) > AWAITED_RECORDS;
+    const census = this.#deps.census.latest(namespace);
+    return census !== undefined && recordsIn(census.counted) > AWAITED_RECORDS;
   }
 
   async #countBlocked(namespace: string, tracked: Tracked): Promise<number> {
@@ -143,10 +143,8 @@ export class Overview {
       const { counted, next } = await (queues.length === 0
         ? store.census(query)
         : censusByList(store, { ...query, accepts }));
-      for (const [state, count] of counted) {
-        totals.add(state, count);
-        records += count.records;
-      }
+      for (const [state, count] of counted) totals.add(state, count);
+      records += recordsIn(counted);
       tracked.costMs += CALL_COST_MS;
       if (records > AWAITED_RECORDS) onLong();
       cursor = next;

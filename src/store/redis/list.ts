@@ -1,7 +1,6 @@
 /** Lists and counts the unfinished records of a namespace, one page of the index of each shard at a time. */
 
 import { durationMs, type EpochMs, epochUs, latestOf, toEpochMs } from "../../base/units.ts";
-import type { RecordState } from "../../domain/record.ts";
 import {
   isFinished,
   isPresent,
@@ -11,7 +10,7 @@ import {
 } from "../../domain/record.ts";
 import { CensusTotals, matchesQuery } from "../census.ts";
 import { unpackRecord } from "../format/unpack-record.ts";
-import type { CensusPage, CensusQuery, ListPage, ListQuery } from "../port.ts";
+import type { CensusPage, CensusQuery, CountedState, ListPage, ListQuery } from "../port.ts";
 import { dropFromIndex, formatCursor, type IndexPage, parseCursor, readIndexPage } from "./index-page.ts";
 import { idIn } from "./scripts/keys.ts";
 import type { Shard } from "./shards/shard.ts";
@@ -78,7 +77,7 @@ function instantIn(reply: unknown): EpochMs {
 }
 
 /** States in the order of the reply of `scripts/upkeep/census.lua`. */
-const STATES = ["unknown", "in_progress", "retryable", "dead_lettered"] as const satisfies readonly RecordState[];
+const STATES: readonly CountedState[] = ["unknown", "in_progress", "retryable", "dead_lettered", "held"];
 /** Number of records and age of the oldest, ms, by state; and positions of the keys that have no unfinished record. */
 type CensusReply = readonly [records: readonly number[], oldest: readonly number[], notUnfinished: readonly number[]];
 

@@ -1,9 +1,12 @@
-import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { systemClock } from "../../../src/base/clock.ts";
+import { durationMs, epochMs } from "../../../src/base/units.ts";
 import { type Census, CensusJob } from "../../../src/service/admin/census.ts";
+import { Indexer } from "../../../src/service/indexes/indexer.ts";
 import { silentLogger } from "../../../src/telemetry/logger.ts";
-import { freshNamespace, LEASE, MINUTE } from "../../support/commands.ts";
+import { DAY, freshNamespace, LEASE, MINUTE } from "../../support/commands.ts";
 import { breakable, unavailable } from "../../support/interposed.ts";
+import { streamOf } from "../../support/ordered.ts";
 import { openReference } from "../../support/reference-store.ts";
 import { subjectOf } from "../../support/subject.ts";
 
@@ -17,8 +20,10 @@ async function taking(...namespaces: readonly string[]) {
   const harness = await openReference();
   const { store, broken } = breakable(harness.store);
   const names = [...namespaces];
-  const census = new CensusJob({ store, clock: systemClock, logger: silentLogger, namespaces: () => names });
-  return { harness, broken, census, names };
+  const parts = { store, clock: systemClock, logger: silentLogger };
+  const newIndexer = () => new Indexer({ ...parts, auditRetention: durationMs(DAY) });
+  const census = new CensusJob({ ...parts, namespaces: () => names, indexer: newIndexer() });
+  return { harness, broken, census, names, otherSidecar: newIndexer() };
 }
 
 const records = (census: Census | undefined) =>
@@ -83,6 +88,59 @@ describe("the census", () => {
     expect(census.latest(namespace)?.counted.get("in_progress")?.records).toBe(1);
     await census.close();
   });
+
+  it("counts namespaces that it has not served, and reports those beyond 100 if they have records", async () => {
+    const { harness, census, otherSidecar } = await taking();
+    for (let n = 100; n < 250; n++) otherSidecar.noteNamespace(`tenant-${n}`);
+    await otherSidecar.flush();
+    await subjectOf(harness, { namespace: "tenant-249" }).start({ lapsePolicy: "hold" });
+    await harness.advance(LEASE);
+    census.start();
+    await vi.advanceTimersByTimeAsync(MINUTE);
+    expect(records(census.latest("tenant-249"))).toEqual({ unknown: 1, held: 1 });
+    expect(census.namespaces().slice(99)).toEqual(["tenant-199", "tenant-249"]);
+    await census.close();
+  });
+
+  it("reports how long a stream has been blocked, until it moves", async () => {
+    const { harness, census, otherSidecar } = await taking();
+    const { at, commit } = streamOf(harness, "strict_next");
+    const gap = {
+      stream: at.stream,
+      cause: "gap",
+      epoch: "0",
+      next: "1",
+      sequence: "2",
+      operation: "",
+      key: "k",
+    } as const;
+    const now = vi.spyOn(systemClock, "now").mockReturnValue(epochMs(DAY));
+    onTestFinished(() => now.mockRestore());
+    otherSidecar.noteBlocked(at.namespace, gap);
+    await otherSidecar.flush();
+    now.mockReturnValue(epochMs(DAY + MINUTE));
+    census.start();
+    await vi.advanceTimersByTimeAsync(MINUTE);
+    expect(census.blockedMs(at.namespace)).toBe(MINUTE);
+    await commit(1n);
+    await vi.advanceTimersByTimeAsync(5 * MINUTE);
+    expect(census.blockedMs(at.namespace)).toBe(0);
+    await census.close();
+  });
+
+  it.each([1, 1000])(
+    "reads the store at most every 15 s for each of %i namespaces, and 5 times a second",
+    async (count) => {
+      const { harness, census } = await taking(...Array.from({ length: count }, (_, n) => `tenant-${n}`));
+      const spies = [vi.spyOn(harness.store, "census"), vi.spyOn(harness.store.indexes, "read")];
+      census.start();
+      await vi.advanceTimersByTimeAsync(640_000 - 1);
+      const reads = spies.reduce((sum, { mock }) => sum + mock.calls.length, 0);
+      expect(reads).toBeLessThanOrEqual(Math.min((count * 640) / 15, 5 * 640));
+      expect(reads).toBeGreaterThan(count);
+      await census.close();
+    },
+  );
 
   it("keeps the count before when the store fails, and goes on by itself", async () => {
     const namespace = freshNamespace();

@@ -1,22 +1,23 @@
 --[[
 census: counts unfinished records by the state that callers see, with the age of the oldest of each.
 KEYS[1]  record; those after it are others
-Returns  {records, oldest_ms, not_unfinished}: for unknown, in progress, retryable and dead-lettered, in this order, how
-         many and the greatest age; and which keys, counted from 1, hold no unfinished record
+Returns  {records, oldest_ms, not_unfinished}: for unknown, in progress, retryable, dead-lettered and held (unknown under
+         HOLD), in this order, how many and the greatest age; and which keys, counted from 1, hold no
+         unfinished record
 Writes   nothing
 ]]
 local call = redis.call
 -- @include lib/clock.lua
 local now_ms = (now_us - now_us % 1000) / 1000
-local records, oldest, not_unfinished = { 0, 0, 0, 0 }, { 0, 0, 0, 0 }, {}
+local records, oldest, not_unfinished = { 0, 0, 0, 0, 0 }, { 0, 0, 0, 0, 0 }, {}
 -- Position of each state in the reply; a running attempt whose lease has lapsed comes first. The layout and its numbers
 -- are those of store/format/record.ts.
-local RUNNING, PLACES = 1, { [1] = 2, [4] = 3, [5] = 4 }
+local RUNNING, HOLD_FLAG, HELD, PLACES = 1, 2, 5, { [1] = 2, [4] = 3, [5] = 4 }
 for which = 1, #KEYS do
   -- A key of another type must not end the count of the others.
   local head = redis.pcall('GETRANGE', KEYS[which], 0, $STARTED_OFFSET - 1)
   local readable = type(head) == 'string'
-  local version, state = string.byte(readable and head or '', 1, 2)
+  local version, state, flags = string.byte(readable and head or '', 1, 3)
   local place = PLACES[state]
   if readable and state == nil or state == 2 or state == 3 or state == 6 then
     not_unfinished[#not_unfinished + 1] = which
@@ -27,6 +28,10 @@ for which = 1, #KEYS do
       if state == RUNNING and now >= deadline then place = 1 end
       records[place] = records[place] + 1
       oldest[place] = math.max(oldest[place], now - created_at)
+      if place == 1 and flags % (2 * HOLD_FLAG) >= HOLD_FLAG then
+        records[HELD] = records[HELD] + 1
+        oldest[HELD] = math.max(oldest[HELD], now - created_at)
+      end
     end
   end
 end
