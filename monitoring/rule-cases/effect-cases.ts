@@ -1,79 +1,9 @@
-import {
-  age,
-  begins,
-  completes,
-  event,
-  PAY,
-  PROCESS,
-  pay,
-  type RuleCase,
-  records,
-  starts,
-  webhooks,
-} from "./rule-case.ts";
+import { begins, completes, PAY, PROCESS, pay, type RuleCase, starts, webhooks } from "./rule-case.ts";
 
 const WITHOUT_ID = `onceward_webhooks_without_id_total{${PROCESS},onceward_webhook_path="/hooks/pay"}`;
 
 /** When the alerts about effects fire and when they do not. */
 export const EFFECTS: readonly RuleCase[] = [
-  {
-    rule: "OncewardUnknownBurn",
-    story: "three in a hundred attempts are taken over",
-    series: { [starts]: "0+100x60", [event("takeover")]: "0+3x60", [records("unknown")]: "0x60" },
-    at: "45m",
-    fires: [{ labels: pay, summary: "More than 1% of attempts in pay end with an unknown outcome" }],
-  },
-  {
-    rule: "OncewardUnknownBurn",
-    story: "nobody takes over, and unknown records pile up",
-    series: { [starts]: "0+100x60", [event("takeover")]: "0x60", [records("unknown")]: "0+3x60" },
-    at: "45m",
-    fires: [{ labels: pay, summary: "More than 1% of attempts in pay end with an unknown outcome" }],
-  },
-  {
-    rule: "OncewardUnknownBurn",
-    story: "one in a thousand is taken over, and unknown records are resolved",
-    series: { [starts]: "0+1000x60", [event("takeover")]: "0+1x60", [records("unknown")]: "100-1x60" },
-    at: "45m",
-    fires: [],
-  },
-  {
-    rule: "OncewardUnknownRecords",
-    story: "three records stay unknown, and two sidecars count the same ones",
-    series: {
-      [records("unknown")]: "3x30",
-      [records("unknown").replace('instance="a"', 'instance="b"')]: "3x30",
-      [records("in_progress")]: "50x30",
-    },
-    at: "20m",
-    fires: [
-      {
-        labels: { ...pay, onceward_state: "unknown" },
-        summary: "3 effects of pay may or may not have happened",
-      },
-    ],
-  },
-  {
-    rule: "OncewardUnknownRecords",
-    story: "unknown records are taken over before a quarter of an hour",
-    series: { [records("unknown")]: "3x10 0x20" },
-    at: "20m",
-    fires: [],
-  },
-  {
-    rule: "OncewardOldestUnfinished",
-    story: "one has waited for a retry for more than an hour",
-    series: { [age("retryable")]: "3000+60x30", [age("unknown")]: "0x30" },
-    at: "25m",
-    fires: [{ labels: pay, summary: "An effect of pay has been unfinished for more than an hour" }],
-  },
-  {
-    rule: "OncewardOldestUnfinished",
-    story: "a long effect runs, and renews its lease",
-    series: { [age("in_progress")]: "80000+60x30", [age("retryable")]: "60x30" },
-    at: "25m",
-    fires: [],
-  },
   {
     rule: "OncewardZombieCompletions",
     story: "a zombie comes back",
@@ -108,6 +38,20 @@ export const EFFECTS: readonly RuleCase[] = [
     series: { [starts]: "5x30", [begins("replay")]: "0x10 1x20" },
     at: "25m",
     fires: [],
+  },
+  {
+    rule: "OncewardRetryStorm",
+    story: "four duplicates come in six quiet minutes",
+    series: { [starts]: "5x30", [begins("replay")]: "0x5 1 1 2 3 3 4x20" },
+    at: "13m",
+    fires: [],
+  },
+  {
+    rule: "OncewardRetryStorm",
+    story: "a client loops while little starts",
+    series: { [starts]: "0+7x30", [begins("replay")]: "0+200x30" },
+    at: "15m",
+    fires: [{ labels: pay, summary: "Clients in pay send 29 duplicates per started effect" }],
   },
   {
     rule: "OncewardRecordRetried",

@@ -1,10 +1,10 @@
-import { PROCESS, type RuleCase, webhooks } from "./rule-case.ts";
+import { heldRecords, PROCESS, type RuleCase, uptime, webhooks } from "./rule-case.ts";
 
 const answered = (answer: string) => `onceward_http_requests_total{${PROCESS},onceward_http_answer="${answer}"}`;
 const labels = { instance: "a" };
 const listening = `onceward_http_listening{${PROCESS}}`;
 const rejected = `onceward_http_rejected_connections_total{${PROCESS}}`;
-const idle = { [`onceward_uptime_seconds{${PROCESS}}`]: "0+60x90", [listening]: "1x90", [answered("passed")]: "0x90" };
+const idle = { [uptime]: "0+60x90", [listening]: "1x90", [answered("passed")]: "0x90" };
 
 /** When the alerts about the listener in front of a service fire and when they do not. */
 export const HTTP_CASES: readonly RuleCase[] = [
@@ -14,6 +14,13 @@ export const HTTP_CASES: readonly RuleCase[] = [
     series: { [answered("unavailable")]: "0+60x30", [answered("carried_out")]: "0+600x30" },
     at: "15m",
     fires: [{ labels, summary: "The HTTP proxy at a rejects more than 1% of requests with 503" }],
+  },
+  {
+    rule: "OncewardHttpUnavailable",
+    story: "the application takes two minutes to start in a rolling update",
+    series: { [answered("service_unreachable")]: "0x5 60 120x20", [answered("carried_out")]: "0x7 0+600x20" },
+    at: "11m",
+    fires: [],
   },
   {
     rule: "OncewardHttpUnavailable",
@@ -39,9 +46,16 @@ export const HTTP_CASES: readonly RuleCase[] = [
   {
     rule: "OncewardHttpOutcomeUnknown",
     story: "somebody comes back for a request that ended with 500",
-    series: { [answered("outcome_unknown")]: "0x5 1x15" },
+    series: { [answered("outcome_unknown")]: "0x5 1x15", [heldRecords]: "0x4 1x16" },
     at: "10m",
     fires: [{ labels, summary: "Clients of a get 409 because the outcome of their first request is unknown" }],
+  },
+  {
+    rule: "OncewardHttpOutcomeUnknown",
+    story: "the record has been resolved",
+    series: { [answered("outcome_unknown")]: "0x5 1x15", [heldRecords]: "0x4 1x3 0x12" },
+    at: "10m",
+    fires: [],
   },
   {
     rule: "OncewardHttpOutcomeUnknown",

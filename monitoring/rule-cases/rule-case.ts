@@ -19,6 +19,8 @@ export const completes = (outcome: string) =>
 export const starts = `onceward_starts_total{${PAY},onceward_attempt="1"}`;
 export const event = (name: string) => `onceward_notable_events_total{${PAY},onceward_event="${name}"}`;
 export const records = (state: string) => `onceward_unfinished_records{${PAY},onceward_state="${state}"}`;
+export const heldRecords = `onceward_held_records{${PAY}}`;
+export const uptime = `onceward_uptime_seconds{${PROCESS}}`;
 export const age = (state: string) =>
   `onceward_unfinished_records_oldest_age_seconds{${PAY},onceward_state="${state}"}`;
 export const webhooks = (result: string) =>

@@ -4,9 +4,14 @@ import { ACCESS_CASES } from "./access-cases.ts";
 import { EFFECTS } from "./effect-cases.ts";
 import { HTTP_CASES } from "./http-cases.ts";
 import { INBOX_CASES } from "./inbox-cases.ts";
+import { RECORD_CASES } from "./record-cases.ts";
 import { REPLICATION_CASES } from "./replication-cases.ts";
 import { RETRY_CASES } from "./retry-cases.ts";
-import { begins, bucket, error, event, PROCESS, pay, type RuleCase, shard } from "./rule-case.ts";
+import { begins, bucket, error, event, PROCESS, pay, type RuleCase, shard, uptime } from "./rule-case.ts";
+
+const RARE = "0x4 1x4 2x4 3x4 4x4 5x4";
+const up = `up{${PROCESS}}`;
+const build = `onceward_build_info{${PROCESS}}`;
 
 const STORE: readonly RuleCase[] = [
   {
@@ -15,6 +20,16 @@ const STORE: readonly RuleCase[] = [
     series: { [shard("a")]: "1x10", [shard("b")]: "1x10", [shard("b", "c")]: "1x3 0x7" },
     at: "6m",
     fires: [{ labels: { onceward_shard: "b" }, summary: "Shard b is not served by every sidecar" }],
+  },
+  {
+    rule: "OncewardShardDown",
+    story: "each new pod of a rolling update is first scraped while it connects",
+    series: {
+      ...{ [shard("a")]: "_x3 0 1x6", [uptime]: "_x3 2+60x7" },
+      ...{ [shard("a", "b")]: "_x4 0 1x5", [uptime.replace('"a"', '"b"')]: "_x4 2+60x6" },
+    },
+    at: "4m",
+    fires: [],
   },
   {
     rule: "OncewardShardDown",
@@ -125,6 +140,13 @@ const STORE: readonly RuleCase[] = [
   },
   {
     rule: "OncewardStoreSlow",
+    story: "a quiet service has a slow call every five minutes",
+    series: { [bucket("0.5")]: "0x40", [bucket("1")]: RARE, [bucket("+Inf")]: RARE },
+    at: "24m",
+    fires: [],
+  },
+  {
+    rule: "OncewardStoreSlow",
     story: "all are quick",
     series: { [bucket("0.5")]: "0+100x40", [bucket("1")]: "0+100x40", [bucket("+Inf")]: "0+100x40" },
     at: "30m",
@@ -149,6 +171,41 @@ const STORE: readonly RuleCase[] = [
 ];
 
 const REST: readonly RuleCase[] = [
+  {
+    rule: "OncewardSidecarDown",
+    story: "a sidecar has stopped",
+    series: { [up]: "1x3 0x60", [build]: "1x3 stale" },
+    at: "60m",
+    fires: [{ labels: { instance: "a" }, summary: "The sidecar a is stopped or cannot be scraped" }],
+  },
+  {
+    rule: "OncewardSidecarDown",
+    story: "a rolling update deletes the pod",
+    series: { [up]: "1x3 0 stale", [build]: "1x3 stale" },
+    at: "9m",
+    fires: [],
+  },
+  {
+    rule: "OncewardSidecarDown",
+    story: "another program's target is down",
+    series: { [up]: "1x20", [build]: "1x20", 'up{job="node",instance="a"}': "0x20" },
+    at: "15m",
+    fires: [],
+  },
+  {
+    rule: "OncewardErrors",
+    story: "the pods of a long rolling update reject calls as they stop",
+    series: { [error("SHUTTING_DOWN")]: "0+100x30", [error("INTERNAL")]: "0x30", [begins("started")]: "0+900x30" },
+    at: "15m",
+    fires: [],
+  },
+  {
+    rule: "OncewardErrors",
+    story: "the store restarts",
+    series: { [error("STORE_UNAVAILABLE")]: "0x5 100 200 300x20", [begins("started")]: "0+900x30" },
+    at: "11m",
+    fires: [],
+  },
   {
     rule: "OncewardErrors",
     story: "the store is away for one call in ten",
@@ -218,6 +275,7 @@ const REST: readonly RuleCase[] = [
 ];
 
 export const RULE_CASES: readonly RuleCase[] = [
+  ...RECORD_CASES,
   ...EFFECTS,
   ...STORE,
   ...REST,

@@ -75,11 +75,11 @@ export function hitRate(scope: Scope): string {
   return `${replays} / (sum(${rate("starts", scope)}) + ${replays})`;
 }
 
-/** Duplicates for each attempt that starts; an hour without a start counts as one start an hour. */
-export function duplicatesPerStart(scope: Scope): string {
+/** Duplicates for each attempt that starts. Fewer starts per second than `startsMin` count as that many. */
+export function duplicatesPerStart(scope: Scope, startsMin = "1 / 3600"): string {
   const by = groupedBy(scope, NAMESPACE);
   const starts = `sum ${by} (${rate("starts", scope)})`;
-  return `sum ${by} (${rate("calls", scope, DUPLICATES)}) / clamp_min(${starts}, 1 / 3600)`;
+  return `sum ${by} (${rate("calls", scope, DUPLICATES)}) / clamp_min(${starts}, ${startsMin})`;
 }
 
 /** The count is of the whole store, and every sidecar of it has one: the highest is told. */
@@ -88,13 +88,48 @@ export function unfinished(scope: Scope, states: string): string {
   return `max ${by} (${select("unfinished", scope, { "onceward.state": states })})`;
 }
 
-/** Attempts that nobody ended, for each that started: taken over, or left unknown. */
-export function unknownShare(scope: Scope): string {
+/** Keeps a count of the store's records while the sidecar that reported it restarts, and counts again. */
+export function acrossRestarts(selector: string, shift = ""): string {
+  return `last_over_time(${selector}[10m]${shift})`;
+}
+
+/** Each sidecar's count of held records. One before 0.4.0 reports only all unknown records. */
+export function heldBySidecar(scope: Scope, shift = ""): string {
+  const unknown = acrossRestarts(select("unfinished", scope, { "onceward.state": "unknown" }), shift);
+  return `${acrossRestarts(select("held", scope), shift)} or ignoring (onceward_state) ${unknown}`;
+}
+
+/** @param shift such as ` offset 30m` */
+export function held(scope: Scope, shift = ""): string {
+  return `max ${groupedBy(scope, NAMESPACE)} (${heldBySidecar(scope, shift)})`;
+}
+
+/** Records that became held, for each attempt that started. Fewer starts than `startsMin` count as that many. */
+export function heldShare(scope: Scope, startsMin: number): string {
+  const starts = `sum ${groupedBy(scope, NAMESPACE)} (${increase("starts", scope)})`;
+  // A namespace that was not counted before may have had its records for long, so it needs starts to match them.
+  const added = `${held(scope)} - ${held(scope, ` offset ${scope.range}`)} or (${held(scope)} <= ${starts})`;
+  return `(${added}) / clamp_min(${starts}, ${startsMin})`;
+}
+
+/** Attempts that were taken over or left unknown, for each that started. Fewer than `startsMin` count as that many. */
+export function unknownShare(scope: Scope, startsMin = 1): string {
   const by = groupedBy(scope, NAMESPACE);
   const takenOver = `sum ${by} (${increase("notableEvents", scope, notable("takeover"))})`;
   const unknown = select("unfinished", scope, { "onceward.state": "unknown" });
   const left = `clamp_min(max ${by} (delta(${unknown}[${scope.range}])), 0)`;
-  return `(${takenOver} + (${left} or ${takenOver} * 0)) / clamp_min(sum ${by} (${increase("starts", scope)}), 1)`;
+  const starts = `clamp_min(sum ${by} (${increase("starts", scope)}), ${startsMin})`;
+  return `(${takenOver} + (${left} or ${takenOver} * 0)) / ${starts}`;
+}
+
+/** 1 while a counter still increases, else 0. As a factor, it ends an alert's timer soon after a short burst. */
+export function isOngoing(by: string, key: MetricKey, scope: Scope, matchers: Matchers): string {
+  return `(sum ${by} (${increase(key, { ...scope, range: "2m" }, matchers)}) > bool 0)`;
+}
+
+/** Leaves out the sidecars that are still connecting. During a rolling update there may always be one. */
+export function afterStartup(key: MetricKey, scope: Scope): string {
+  return `${select(key, scope)} unless on (job, instance) ${select("uptime", scope)} < 10`;
 }
 
 /** Share of the deliveries of webhooks that are refused. A single one is no share: anybody may send it. */

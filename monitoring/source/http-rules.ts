@@ -1,5 +1,5 @@
 import type { HttpOutcome } from "../../src/telemetry/http-counters.ts";
-import { increase, rate, type Scope, SIDECAR, SIDECAR_NAME, select } from "./expressions.ts";
+import { heldBySidecar, increase, isOngoing, rate, type Scope, SIDECAR, SIDECAR_NAME, select } from "./expressions.ts";
 import type { Rule } from "./rule.ts";
 
 const QUARTER: Scope = { all: "", namespaced: "", range: "15m" };
@@ -9,14 +9,17 @@ function answers(...names: readonly HttpOutcome[]) {
   return { "onceward.http.answer": names.join("|") };
 }
 
+const REJECTED = answers("unavailable", "service_unreachable");
+
 /** Alerts about the listener in front of a service. */
 export const HTTP: readonly Rule[] = [
   {
     name: "OncewardHttpUnavailable",
     section: "the-guard-rejects-requests-or-gets-none",
     measure:
-      `sum by (${SIDECAR}) (${rate("httpRequests", FIVE, answers("unavailable", "service_unreachable"))}) / ` +
-      `clamp_min(sum by (${SIDECAR}) (${rate("httpRequests", FIVE)}), 1)`,
+      `sum by (${SIDECAR}) (${rate("httpRequests", FIVE, REJECTED)}) / ` +
+      `clamp_min(sum by (${SIDECAR}) (${rate("httpRequests", FIVE)}), 1) * ` +
+      isOngoing(`by (${SIDECAR})`, "httpRequests", FIVE, REJECTED),
     comparison: ">",
     threshold: 0.01,
     lasts: "5m",
@@ -42,7 +45,9 @@ export const HTTP: readonly Rule[] = [
   {
     name: "OncewardHttpOutcomeUnknown",
     section: "resolving-an-unknown-outcome",
-    measure: `sum by (${SIDECAR}) (${increase("httpRequests", QUARTER, answers("outcome_unknown"))})`,
+    measure:
+      `sum by (${SIDECAR}) (${increase("httpRequests", QUARTER, answers("outcome_unknown"))}) * ` +
+      `(max by (${SIDECAR}) (${heldBySidecar(QUARTER)}) > bool 0)`,
     comparison: ">",
     threshold: 0,
     lasts: "0m",
@@ -59,9 +64,9 @@ export const HTTP: readonly Rule[] = [
     comparison: ">",
     threshold: 0,
     lasts: "0m",
-    severity: "warning",
+    severity: "info",
     summary: `Responses at ${SIDECAR_NAME} were sent before they could be recorded`,
-    remedy: "Their keys are held, and a retry gets 409. Check why the store did not respond.",
+    remedy: "Check why the store did not respond. If a key stays held, OncewardUnknownRecords fires.",
   },
   {
     name: "OncewardHttpInProgress",
@@ -86,10 +91,10 @@ export const HTTP: readonly Rule[] = [
     comparison: ">",
     threshold: 3600,
     lasts: "0m",
-    severity: "warning",
+    severity: "info",
     summary: `The guard at ${SIDECAR_NAME} has received no request since it started over an hour ago`,
     remedy:
-      "Traffic may be bypassing the guard. On Kubernetes, set the Service's `targetPort` to the name of the guarded " +
-      "port, not its number. Elsewhere, point clients at ONCEWARD_HTTP_LISTEN.",
+      "The service is idle, or traffic bypasses the guard. On Kubernetes, set the Service's `targetPort` to the " +
+      "name of the guarded port, not its number. Elsewhere, point clients at ONCEWARD_HTTP_LISTEN.",
   },
 ];

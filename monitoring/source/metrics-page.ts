@@ -23,7 +23,9 @@ const VARIABLES = {
     "standard headers, timeout, compression, certificates and `INSECURE`, for both signals or one",
   OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE:
     "`cumulative` (default), or `delta` and `lowmemory` for backends that expect deltas",
-  OTEL_TRACES_SAMPLER: "standard; `parentbased_traceidratio` with `OTEL_TRACES_SAMPLER_ARG=0.01` is a good start",
+  OTEL_TRACES_SAMPLER:
+    "standard; `parentbased_always_off` for applications that trace, otherwise `parentbased_traceidratio` with " +
+    "`OTEL_TRACES_SAMPLER_ARG=0.01`. See [Traces](../traces.md)",
   OTEL_PROPAGATORS: "`tracecontext` (default) continues the client's trace and passes it upstream; `none` does neither",
   OTEL_SERVICE_NAME: "defaults to `onceward`; `OTEL_RESOURCE_ATTRIBUTES` is supported too",
   "OTEL_BSP_*": "standard, as are `OTEL_METRIC_EXPORT_*` and the limits `OTEL_SPAN_*` and `OTEL_ATTRIBUTE_*`",
@@ -65,6 +67,18 @@ ${QUESTIONS.map(questionRow).join("\n")}
 ## Metrics
 
 ${Object.values(METRICS).map(metricSection).join("\n")}
+## Counting unfinished records
+
+Each sidecar counts the unfinished records of up to 1,000 namespaces in the background, whether or not it has served
+them. In a shared store, it therefore reports other services' namespaces too. Beyond the first 100, a namespace has
+series only once it has had an unfinished record or a blocked stream. A namespace's name is stored a second after its
+first Begin, so if the sidecar is killed in that second, the namespace is counted only after its next Begin.
+
+A count starts every 20 s (80 s on a Redis Cluster), and reads at most five pages of 200 records a second. With 1,000
+namespaces of one held record each, a count takes about 210 s. It uses about 1% of a core in the sidecar, 0.3% in Redis
+or 0.7% in PostgreSQL, and \`/metrics\` has 11,000 series in 1 MB. These are the processes' CPU times in \`/proc\` over
+160 s without calls, on a 2 GHz Xeon.
+
 ## Attributes
 
 In Prometheus, dots become underscores: \`onceward.namespace\` is
@@ -119,6 +133,8 @@ ${rows(HTTP_ANSWERS)}
 * A call that waits has the events \`${EVENTS.waitStarted}\` and \`${EVENTS.waitEnded}\`.
 * A batch is one span, with a link for each duplicate, up to 100.
 * Each inbox delivery starts a trace, linked to the span that accepted the event: \`${SPANS.accept}\` or Enqueue.
+  It is sampled like that span. Without a span of its own, it forwards the event's \`traceparent\` to the target, unless
+  \`OTEL_PROPAGATORS\` is \`none\`.
 * Only server errors mark an RPC's span as failed. Client errors just set \`rpc.status_code\` and \`error.type\`.
 * \`OTEL_RESOURCE_ATTRIBUTES\` identifies the workload. The charts set \`k8s.pod.name\` and
   \`k8s.namespace.name\` in it.
@@ -148,6 +164,10 @@ POST /orders/{id}/refunds                   server span: the method and the rout
 ${rows(SPAN_ATTRIBUTES)}
 
 ## Alerts
+
+A warning or critical alert about records means that a person has something to decide. Those alerts keep a sidecar's
+last count for ten minutes, so a restart does not end them. For a sidecar before 0.4.0, every unknown record counts as
+held.
 
 Every alert keeps the \`namespace\` label, which the chart's PodMonitors set to the Kubernetes namespace. An alert
 about one sidecar also keeps \`pod\` and \`instance\`, and its summary names the pod, or the instance if there is no

@@ -5,6 +5,7 @@ import {
   calls,
   DUPLICATES,
   duplicatesPerStart,
+  held,
   hitRate,
   NAMESPACE,
   notable,
@@ -136,9 +137,12 @@ const CRASHES: readonly Panel[] = [
   },
   {
     title: "Unfinished records",
-    meaning: "By state, across the whole store. unknown: the effect may or may not have happened.",
+    meaning: "By state, in the whole store. unknown: the effect may have happened. held: it waits for an operator.",
     unit: "short",
-    queries: [query(unfinished(HERE, ".*"), `{{${NAMESPACE}}} {{onceward_state}}`)],
+    queries: [
+      query(unfinished(HERE, ".*"), `{{${NAMESPACE}}} {{onceward_state}}`),
+      query(held(HERE), `{{${NAMESPACE}}} held`),
+    ],
   },
   {
     title: "Age of the oldest unfinished record",
@@ -146,6 +150,7 @@ const CRASHES: readonly Panel[] = [
     unit: "s",
     queries: [
       query(`max by (onceward_state) (${select("oldestUnfinished", HERE)})`, "{{onceward_state}}"),
+      query(`max(${select("oldestBlocked", HERE)})`, "blocked stream"),
       query(`max(${select("censusAge", HERE)})`, "age of the count"),
     ],
   },

@@ -1,6 +1,7 @@
 import {
   calls,
   DUPLICATES,
+  held,
   hitRate,
   notable,
   quantile,
@@ -23,7 +24,8 @@ export const QUESTIONS: readonly (readonly [question: string, expression: string
   ["How many attempts crashed or outlasted their lease?", unknownShare(HERE)],
   ["How many attempts were taken over?", `sum(${rate("notableEvents", HERE, notable("takeover"))})`],
   ["How many calls were fenced?", `sum(${rate("calls", HERE, calls("Complete", "fenced", "superseded"))})`],
-  ["How many records are stuck?", unfinished(HERE, "unknown|dead_lettered")],
+  ["How many records are held?", held(HERE)],
+  ["How many records are unknown or dead-lettered?", unfinished(HERE, "unknown|dead_lettered")],
   ["How old is the oldest unfinished record?", `max by (onceward_state) (${select("oldestUnfinished", HERE)})`],
   ["What is the RPC latency?", quantile(0.99, "rpcDuration", HERE, "rpc.method")],
   ["What is the store latency?", quantile(0.99, "storeDuration", HERE, "onceward.transition")],

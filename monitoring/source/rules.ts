@@ -3,10 +3,11 @@ import { ERRORS } from "../../src/base/errors.ts";
 import { DOCS } from "../../src/proxy/http/problem.ts";
 import { ACCESS } from "./access-rules.ts";
 import {
+  afterStartup,
   calls,
   duplicatesPerStart,
-  IN_NAMESPACE,
   increase,
+  isOngoing,
   NAMESPACE,
   notable,
   quantile,
@@ -15,23 +16,26 @@ import {
   SIDECAR,
   SIDECAR_NAME,
   select,
-  unfinished,
-  unknownShare,
   WORKLOAD,
   webhooksRefusedShare,
   webhooksWithoutIdShare,
 } from "./expressions.ts";
 import { HTTP } from "./http-rules.ts";
 import { INBOX } from "./inbox-rules.ts";
+import { RECORDS } from "./record-rules.ts";
 import { REPLICATION } from "./replication-rules.ts";
 import { RETRIES } from "./retry-rules.ts";
 import type { Rule } from "./rule.ts";
 import { withRunbook } from "./runbooks.ts";
 
-/** Errors that are not the caller's mistake. OncewardInboxRejecting reports INBOX_FULL. */
-const OURS = Object.keys(ERRORS)
-  .filter((code) => !["INVALID_ARGUMENT", "UNAUTHENTICATED", "PERMISSION_DENIED", "INBOX_FULL"].includes(code))
-  .join("|");
+/** The caller's mistakes, what OncewardInboxRejecting reports, and what every rolling update causes. */
+const EXPECTED = ["INVALID_ARGUMENT", "UNAUTHENTICATED", "PERMISSION_DENIED", "INBOX_FULL", "SHUTTING_DOWN"];
+const SERVER_ERRORS = {
+  "error.type": Object.keys(ERRORS)
+    .filter((code) => !EXPECTED.includes(code))
+    .join("|"),
+};
+const WRITES = { "onceward.transition": "begin.*|complete.*|renew|checkpoint|release" };
 
 function looking(range: string): Scope {
   return { all: "", namespaced: "", range, kept: WORKLOAD };
@@ -39,46 +43,8 @@ function looking(range: string): Scope {
 
 const byNamespace = `by (${WORKLOAD}, ${NAMESPACE})`;
 
-const RESOLVE_UNKNOWN =
-  `\`onceward find KEY ${IN_NAMESPACE}\` takes a listed key or a client's Idempotency-Key, and prints the cause and ` +
-  "the commands that resolve it. Check the target system first.";
-
 const EFFECTS: readonly Rule[] = [
-  {
-    name: "OncewardUnknownBurn",
-    section: "many-records-are-unfinished",
-    measure: unknownShare(looking("30m")),
-    comparison: ">",
-    threshold: 0.01,
-    lasts: "5m",
-    severity: "critical",
-    summary: "More than 1% of attempts in {{ $labels.onceward_namespace }} end with an unknown outcome",
-    remedy: `Workers crash or outlast their leases: check for restarts and short leases. ${RESOLVE_UNKNOWN}`,
-  },
-  {
-    name: "OncewardUnknownRecords",
-    section: "resolving-an-unknown-outcome",
-    measure: unfinished(looking("5m"), "unknown"),
-    comparison: ">",
-    threshold: 0,
-    lasts: "15m",
-    severity: "warning",
-    summary: "{{ $value }} effects of {{ $labels.onceward_namespace }} may or may not have happened",
-    remedy: `There have been unknown records for 15 minutes. Under HOLD, retries change nothing. ${RESOLVE_UNKNOWN}`,
-  },
-  {
-    name: "OncewardOldestUnfinished",
-    section: "many-records-are-unfinished",
-    measure: `max ${byNamespace} (${select("oldestUnfinished", looking("5m"), {
-      "onceward.state": "unknown|retryable|dead_lettered",
-    })})`,
-    comparison: ">",
-    threshold: 3600,
-    lasts: "5m",
-    severity: "warning",
-    summary: "An effect of {{ $labels.onceward_namespace }} has been unfinished for more than an hour",
-    remedy: "The oldest are listed first. A retryable record stays unfinished until a client retries.",
-  },
+  ...RECORDS,
   {
     name: "OncewardZombieCompletions",
     section: "an-effect-may-have-run-twice",
@@ -95,7 +61,8 @@ const EFFECTS: readonly Rule[] = [
   {
     name: "OncewardRetryStorm",
     section: "callers-retry-too-much",
-    measure: duplicatesPerStart(looking("5m")),
+    // With this minimum, it takes more than one duplicate a second.
+    measure: `round(${duplicatesPerStart(looking("5m"), "0.1")})`,
     comparison: ">",
     threshold: 10,
     lasts: "5m",
@@ -157,7 +124,7 @@ const STORE: readonly Rule[] = [
   {
     name: "OncewardShardDown",
     section: "calls-fail",
-    measure: `min by (${WORKLOAD}, onceward_shard) (${select("shardUp", looking("5m"))})`,
+    measure: `min by (${WORKLOAD}, onceward_shard) (${afterStartup("shardUp", looking("5m"))})`,
     comparison: "<",
     threshold: 1,
     lasts: "1m",
@@ -168,7 +135,7 @@ const STORE: readonly Rule[] = [
   {
     name: "OncewardLeaseNodeDown",
     section: "a-lease-node-does-not-vote",
-    measure: `min by (${WORKLOAD}, onceward_node) (${select("leaseNodeUp", looking("5m"))})`,
+    measure: `min by (${WORKLOAD}, onceward_node) (${afterStartup("leaseNodeUp", looking("5m"))})`,
     comparison: "<",
     threshold: 1,
     lasts: "5m",
@@ -241,9 +208,11 @@ const STORE: readonly Rule[] = [
   {
     name: "OncewardStoreSlow",
     section: "calls-are-slow",
-    measure: quantile(0.99, "storeDuration", looking("10m"), "onceward.transition", {
-      "onceward.transition": "begin.*|complete.*|renew|checkpoint|release",
-    }),
+    // A quiet service has too few calls for a percentile, and each may have to open a connection first.
+    measure:
+      `(${quantile(0.99, "storeDuration", looking("10m"), "onceward.transition", WRITES)} and ` +
+      `sum by (${WORKLOAD}, onceward_transition) ` +
+      `(increase(${select("storeDuration", looking("10m"), { ...WRITES, le: "[+]Inf" }, "_bucket")}[10m])) > 10)`,
     comparison: ">",
     threshold: 0.5,
     lasts: "10m",
@@ -268,11 +237,28 @@ const STORE: readonly Rule[] = [
 
 const PROCESS: readonly Rule[] = [
   {
+    name: "OncewardSidecarDown",
+    section: "calls-fail",
+    // A job can have any name, so a sidecar is a target that has had these metrics. A deleted pod has no `up`.
+    measure:
+      `min by (${SIDECAR}) (up and on (job, ${SIDECAR}) ` +
+      `last_over_time(${select("buildInfo", looking("1d"))}[1d]))`,
+    comparison: "<",
+    threshold: 1,
+    lasts: "5m",
+    severity: "critical",
+    summary: `The sidecar ${SIDECAR_NAME} is stopped or cannot be scraped`,
+    remedy:
+      "Its clients start no effect, and its other alerts cannot fire. Read its log, and restart it. If it was " +
+      "removed on purpose, remove its scrape target.",
+  },
+  {
     name: "OncewardErrors",
     section: "calls-fail",
     measure:
-      `sum by (${WORKLOAD}) (${rate("errors", looking("5m"), { "error.type": OURS })}) / ` +
-      `clamp_min(sum by (${WORKLOAD}) (${rate("calls", looking("5m"))}), 1)`,
+      `sum by (${WORKLOAD}) (${rate("errors", looking("5m"), SERVER_ERRORS)}) / ` +
+      `clamp_min(sum by (${WORKLOAD}) (${rate("calls", looking("5m"))}), 1) * ` +
+      isOngoing(`by (${WORKLOAD})`, "errors", looking("5m"), SERVER_ERRORS),
     comparison: ">",
     threshold: 0.01,
     lasts: "5m",

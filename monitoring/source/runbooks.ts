@@ -13,8 +13,12 @@ const INBOX: Runbook = ["Inbox", "inbox status"];
 /** Where an operator starts with each alert: a page of the console, and a command that runs as it is printed. */
 export const RUNBOOKS: Readonly<Record<string, Runbook>> = {
   OncewardUnknownBurn: ["Records > By cause", `list --group --state unknown ${IN_NAMESPACE}`],
-  OncewardUnknownRecords: ["Records", `list --state unknown ${IN_NAMESPACE}`],
-  OncewardOldestUnfinished: ["Records", `list --older-than 1h ${IN_NAMESPACE}`],
+  OncewardUnknownRecords: ["Records > By cause", `list --group --state unknown ${IN_NAMESPACE}`],
+  OncewardOldestUnfinished: ["Records", `list --state dead-lettered ${IN_NAMESPACE}`],
+  OncewardCrashLoop: ["Records > By cause", `list --group ${IN_NAMESPACE}`],
+  OncewardRetriesUnresolved: ["Records > By cause", `list --group --state unknown ${IN_NAMESPACE}`],
+  OncewardAwaitingRetry: ["Records", `list --older-than 1h ${IN_NAMESPACE}`],
+  OncewardStreamBlocked: ["Streams", `sequence list ${IN_NAMESPACE}`],
   OncewardZombieCompletions: ["Overview", "stats"],
   OncewardRetryStorm: RETRIES,
   OncewardRecordRetried: ["Retries", "stats"],
@@ -30,6 +34,7 @@ export const RUNBOOKS: Readonly<Record<string, Runbook>> = {
   OncewardConfigurationWarning: HEALTH,
   OncewardStoreSlow: ["Overview", "info"],
   OncewardSweepBehind: HEALTH,
+  OncewardSidecarDown: HEALTH,
   OncewardErrors: HEALTH,
   OncewardWaitersSaturated: ["Retries", "stats"],
   OncewardInFlightSaturated: ["Health", "stats"],

@@ -3,32 +3,68 @@ groups:
   - name: onceward effects
     rules:
       - alert: OncewardUnknownBurn
-        expr: (sum by (namespace, onceward_namespace) (increase(onceward_notable_events_total{onceward_event=~"takeover"}[30m])) + (clamp_min(max by (namespace, onceward_namespace) (delta(onceward_unfinished_records{onceward_state=~"unknown"}[30m])), 0) or sum by (namespace, onceward_namespace) (increase(onceward_notable_events_total{onceward_event=~"takeover"}[30m])) * 0)) / clamp_min(sum by (namespace, onceward_namespace) (increase(onceward_starts_total[30m])), 1) > 0.01
+        expr: (max by (namespace, onceward_namespace) (last_over_time(onceward_held_records[10m]) or ignoring (onceward_state) last_over_time(onceward_unfinished_records{onceward_state=~"unknown"}[10m])) - max by (namespace, onceward_namespace) (last_over_time(onceward_held_records[10m] offset 30m) or ignoring (onceward_state) last_over_time(onceward_unfinished_records{onceward_state=~"unknown"}[10m] offset 30m)) or (max by (namespace, onceward_namespace) (last_over_time(onceward_held_records[10m]) or ignoring (onceward_state) last_over_time(onceward_unfinished_records{onceward_state=~"unknown"}[10m])) <= sum by (namespace, onceward_namespace) (increase(onceward_starts_total[30m])))) / clamp_min(sum by (namespace, onceward_namespace) (increase(onceward_starts_total[30m])), 400) > 0.01
         for: 5m
         labels:
           severity: critical
         annotations:
           summary: More than 1% of attempts in {{ $labels.onceward_namespace }} end with an unknown outcome
-          description: "Console: Records > By cause. Command: `onceward list --group --state unknown --namespace {{ $labels.onceward_namespace }}`. Workers crash or outlast their leases: check for restarts and short leases. `onceward find KEY --namespace {{ $labels.onceward_namespace }}` takes a listed key or a client's Idempotency-Key, and prints the cause and the commands that resolve it. Check the target system first."
+          description: "Console: Records > By cause. Command: `onceward list --group --state unknown --namespace {{ $labels.onceward_namespace }}`. Their keys are held. Check for a bad deploy, restarts and short leases. `onceward find KEY --namespace {{ $labels.onceward_namespace }}` takes a listed key or a client's Idempotency-Key, and prints the cause and the commands that resolve it. Check the target system first."
           runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#many-records-are-unfinished
       - alert: OncewardUnknownRecords
-        expr: max by (namespace, onceward_namespace, onceward_state) (onceward_unfinished_records{onceward_state=~"unknown"}) > 0
+        expr: label_replace(max by (namespace, onceward_namespace) (last_over_time(onceward_held_records[10m]) or ignoring (onceward_state) last_over_time(onceward_unfinished_records{onceward_state=~"unknown"}[10m])), "onceward_state", "unknown", "", "") > 0
         for: 15m
         labels:
           severity: warning
         annotations:
           summary: "{{ $value }} effects of {{ $labels.onceward_namespace }} may or may not have happened"
-          description: "Console: Records. Command: `onceward list --state unknown --namespace {{ $labels.onceward_namespace }}`. There have been unknown records for 15 minutes. Under HOLD, retries change nothing. `onceward find KEY --namespace {{ $labels.onceward_namespace }}` takes a listed key or a client's Idempotency-Key, and prints the cause and the commands that resolve it. Check the target system first."
+          description: "Console: Records > By cause. Command: `onceward list --group --state unknown --namespace {{ $labels.onceward_namespace }}`. There have been held records for 15 minutes, and retries cannot run them. `onceward find KEY --namespace {{ $labels.onceward_namespace }}` takes a listed key or a client's Idempotency-Key, and prints the cause and the commands that resolve it. Check the target system first."
           runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#resolving-an-unknown-outcome
       - alert: OncewardOldestUnfinished
-        expr: max by (namespace, onceward_namespace) (onceward_unfinished_records_oldest_age_seconds{onceward_state=~"unknown|retryable|dead_lettered"}) > 3600
+        expr: max by (namespace, onceward_namespace) (last_over_time(onceward_unfinished_records_oldest_age_seconds{onceward_state=~"dead_lettered"}[10m])) > 3600
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: An effect of {{ $labels.onceward_namespace }} has been unfinished for more than an hour
-          description: "Console: Records. Command: `onceward list --older-than 1h --namespace {{ $labels.onceward_namespace }}`. The oldest are listed first. A retryable record stays unfinished until a client retries."
+          summary: A dead-lettered effect of {{ $labels.onceward_namespace }} began more than an hour ago
+          description: "Console: Records. Command: `onceward list --state dead-lettered --namespace {{ $labels.onceward_namespace }}`. It ran out of attempts or time, and may have happened. Check the target system, and resolve it."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#a-record-is-dead-lettered
+      - alert: OncewardCrashLoop
+        expr: (sum by (namespace, onceward_namespace) (increase(onceward_notable_events_total{onceward_event=~"takeover"}[15m])) + (clamp_min(max by (namespace, onceward_namespace) (delta(onceward_unfinished_records{onceward_state=~"unknown"}[15m])), 0) or sum by (namespace, onceward_namespace) (increase(onceward_notable_events_total{onceward_event=~"takeover"}[15m])) * 0)) / clamp_min(sum by (namespace, onceward_namespace) (increase(onceward_starts_total[15m])), 250) > 0.01
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: Attempts in {{ $labels.onceward_namespace }} keep ending without a result
+          description: "Console: Records > By cause. Command: `onceward list --group --namespace {{ $labels.onceward_namespace }}`. Workers keep crashing, throwing or outlasting their leases. Check their logs, restarts and lease length."
           runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#many-records-are-unfinished
+      - alert: OncewardRetriesUnresolved
+        expr: (sum by (namespace, onceward_namespace) (increase(onceward_calls_total{onceward_call=~"Begin",onceward_outcome=~"unresolved"}[15m])) * (max by (namespace, onceward_namespace) (last_over_time(onceward_unfinished_records{onceward_state=~"unknown"}[10m])) > bool 0) unless on (namespace, onceward_namespace) (max_over_time(onceward_held_records[20m]) > 0 or max_over_time(onceward_unfinished_records{onceward_state=~"dead_lettered"}[20m]) > 0)) > 0
+        for: 20m
+        labels:
+          severity: warning
+        annotations:
+          summary: Retries in {{ $labels.onceward_namespace }} keep getting UNRESOLVED
+          description: "Console: Records > By cause. Command: `onceward list --group --state unknown --namespace {{ $labels.onceward_namespace }}`. They pass HOLD for a lapsed record, as after `repeatable` is removed. `onceward find KEY --namespace {{ $labels.onceward_namespace }}` takes a listed key or a client's Idempotency-Key, and prints the cause and the commands that resolve it. Check the target system first."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#resolving-an-unknown-outcome
+      - alert: OncewardAwaitingRetry
+        expr: max by (namespace, onceward_namespace) (last_over_time(onceward_unfinished_records_oldest_age_seconds{onceward_state=~"unknown|retryable"}[10m])) > 3600
+        for: 5m
+        labels:
+          severity: info
+        annotations:
+          summary: An effect of {{ $labels.onceward_namespace }} has been unfinished for more than an hour
+          description: "Console: Records. Command: `onceward list --older-than 1h --namespace {{ $labels.onceward_namespace }}`. Leave these records for their clients' retries. A provider may have charged a customer who never returns, so compare them with its export now and then."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#many-records-are-unfinished
+      - alert: OncewardStreamBlocked
+        expr: max by (namespace, onceward_namespace) (last_over_time(onceward_blocked_streams_oldest_age_seconds[10m])) > 3600
+        for: 0m
+        labels:
+          severity: warning
+        annotations:
+          summary: A stream of {{ $labels.onceward_namespace }} has been blocked for more than an hour
+          description: "Console: Streams. Command: `onceward sequence list --namespace {{ $labels.onceward_namespace }}`. Its next event is missing, unfinished or has failed. Send that event again, or skip it."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#blocked-streams
       - alert: OncewardZombieCompletions
         expr: sum by (namespace, onceward_namespace) (increase(onceward_calls_total{onceward_call=~"Complete",onceward_outcome=~"fenced|superseded"}[15m])) > 0
         for: 0m
@@ -39,7 +75,7 @@ groups:
           description: "Console: Overview. Command: `onceward stats`. These effects may have run twice, unless an effect row in the same transaction protects them. Lengthen or renew the lease. Use HOLD if a duplicate is worse than a delay. Their traces link to the first attempt."
           runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#an-effect-may-have-run-twice
       - alert: OncewardRetryStorm
-        expr: sum by (namespace, onceward_namespace) (rate(onceward_calls_total{onceward_call=~"Begin",onceward_outcome=~"replay|in_progress|mismatch|unresolved|backing_off"}[5m])) / clamp_min(sum by (namespace, onceward_namespace) (rate(onceward_starts_total[5m])), 1 / 3600) > 10
+        expr: round(sum by (namespace, onceward_namespace) (rate(onceward_calls_total{onceward_call=~"Begin",onceward_outcome=~"replay|in_progress|mismatch|unresolved|backing_off"}[5m])) / clamp_min(sum by (namespace, onceward_namespace) (rate(onceward_starts_total[5m])), 0.1)) > 10
         for: 5m
         labels:
           severity: warning
@@ -86,7 +122,7 @@ groups:
   - name: onceward store
     rules:
       - alert: OncewardShardDown
-        expr: min by (namespace, onceward_shard) (onceward_shard_up) < 1
+        expr: min by (namespace, onceward_shard) (onceward_shard_up unless on (job, instance) onceward_uptime_seconds < 10) < 1
         for: 1m
         labels:
           severity: critical
@@ -95,7 +131,7 @@ groups:
           description: "Console: Health. Command: `onceward info`. Calls for its records return UNAVAILABLE. `/readyz` and `onceward info` give the reason."
           runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#calls-fail
       - alert: OncewardLeaseNodeDown
-        expr: min by (namespace, onceward_node) (onceward_lease_node_up) < 1
+        expr: min by (namespace, onceward_node) (onceward_lease_node_up unless on (job, instance) onceward_uptime_seconds < 10) < 1
         for: 5m
         labels:
           severity: warning
@@ -149,7 +185,7 @@ groups:
           description: "Console: Health. Command: `onceward info`. `onceward info` lists the warnings and their fixes."
           runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#calls-fail
       - alert: OncewardStoreSlow
-        expr: histogram_quantile(0.99, sum by (namespace, le, onceward_transition) (rate(onceward_store_operation_duration_seconds_bucket{onceward_transition=~"begin.*|complete.*|renew|checkpoint|release"}[10m]))) > 0.5
+        expr: (histogram_quantile(0.99, sum by (namespace, le, onceward_transition) (rate(onceward_store_operation_duration_seconds_bucket{onceward_transition=~"begin.*|complete.*|renew|checkpoint|release"}[10m]))) and sum by (namespace, onceward_transition) (increase(onceward_store_operation_duration_seconds_bucket{onceward_transition=~"begin.*|complete.*|renew|checkpoint|release",le=~"[+]Inf"}[10m])) > 10) > 0.5
         for: 10m
         labels:
           severity: warning
@@ -168,8 +204,17 @@ groups:
           runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#calls-are-slow
   - name: onceward process
     rules:
+      - alert: OncewardSidecarDown
+        expr: min by (namespace, pod, instance) (up and on (job, namespace, pod, instance) last_over_time(onceward_build_info[1d])) < 1
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: The sidecar {{ or $labels.pod $labels.instance }} is stopped or cannot be scraped
+          description: "Console: Health. Command: `onceward info`. Its clients start no effect, and its other alerts cannot fire. Read its log, and restart it. If it was removed on purpose, remove its scrape target."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#calls-fail
       - alert: OncewardErrors
-        expr: sum by (namespace) (rate(onceward_errors_total{error_type=~"STORE_UNAVAILABLE|SHARD_TABLE_CHANGED|RECORD_TOO_NEW|STORE_DAMAGED|OVERLOADED|RESPONSE_TOO_LARGE|SHUTTING_DOWN|INTERNAL"}[5m])) / clamp_min(sum by (namespace) (rate(onceward_calls_total[5m])), 1) > 0.01
+        expr: sum by (namespace) (rate(onceward_errors_total{error_type=~"STORE_UNAVAILABLE|SHARD_TABLE_CHANGED|RECORD_TOO_NEW|STORE_DAMAGED|OVERLOADED|RESPONSE_TOO_LARGE|INTERNAL"}[5m])) / clamp_min(sum by (namespace) (rate(onceward_calls_total[5m])), 1) * (sum by (namespace) (increase(onceward_errors_total{error_type=~"STORE_UNAVAILABLE|SHARD_TABLE_CHANGED|RECORD_TOO_NEW|STORE_DAMAGED|OVERLOADED|RESPONSE_TOO_LARGE|INTERNAL"}[2m])) > bool 0) > 0.01
         for: 5m
         labels:
           severity: critical
@@ -236,7 +281,7 @@ groups:
   - name: onceward http
     rules:
       - alert: OncewardHttpUnavailable
-        expr: sum by (namespace, pod, instance) (rate(onceward_http_requests_total{onceward_http_answer=~"unavailable|service_unreachable"}[5m])) / clamp_min(sum by (namespace, pod, instance) (rate(onceward_http_requests_total[5m])), 1) > 0.01
+        expr: sum by (namespace, pod, instance) (rate(onceward_http_requests_total{onceward_http_answer=~"unavailable|service_unreachable"}[5m])) / clamp_min(sum by (namespace, pod, instance) (rate(onceward_http_requests_total[5m])), 1) * (sum by (namespace, pod, instance) (increase(onceward_http_requests_total{onceward_http_answer=~"unavailable|service_unreachable"}[2m])) > bool 0) > 0.01
         for: 5m
         labels:
           severity: critical
@@ -254,7 +299,7 @@ groups:
           description: "Console: Health. Command: `onceward info`. Add sidecars, or raise the limit that the sidecar's log names: ONCEWARD_HTTP_CONNECTIONS_MAX or the limit of open files."
           runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#the-guard-rejects-requests-or-gets-none
       - alert: OncewardHttpOutcomeUnknown
-        expr: sum by (namespace, pod, instance) (increase(onceward_http_requests_total{onceward_http_answer=~"outcome_unknown"}[15m])) > 0
+        expr: sum by (namespace, pod, instance) (increase(onceward_http_requests_total{onceward_http_answer=~"outcome_unknown"}[15m])) * (max by (namespace, pod, instance) (last_over_time(onceward_held_records[10m]) or ignoring (onceward_state) last_over_time(onceward_unfinished_records{onceward_state=~"unknown"}[10m])) > bool 0) > 0
         for: 0m
         labels:
           severity: warning
@@ -266,10 +311,10 @@ groups:
         expr: sum by (namespace, pod, instance) (increase(onceward_http_requests_total{onceward_http_answer=~"not_recorded"}[15m])) > 0
         for: 0m
         labels:
-          severity: warning
+          severity: info
         annotations:
           summary: Responses at {{ or $labels.pod $labels.instance }} were sent before they could be recorded
-          description: "Console: Overview. Command: `onceward namespaces`. Their keys are held, and a retry gets 409. Check why the store did not respond."
+          description: "Console: Overview. Command: `onceward namespaces`. Check why the store did not respond. If a key stays held, OncewardUnknownRecords fires."
           runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#resolving-an-unknown-outcome
       - alert: OncewardHttpInProgress
         expr: sum by (namespace, pod, instance) (rate(onceward_http_requests_total{onceward_http_answer=~"in_progress"}[15m])) / clamp_min(sum by (namespace, pod, instance) (rate(onceward_http_requests_total{onceward_http_answer=~"carried_out"}[15m])), 1) > 0.05
@@ -284,10 +329,10 @@ groups:
         expr: max by (namespace, pod, instance) (onceward_uptime_seconds and onceward_http_listening == 1 unless on (job, instance) (onceward_http_requests_total > 0 or onceward_webhooks_total > 0)) > 3600
         for: 0m
         labels:
-          severity: warning
+          severity: info
         annotations:
           summary: The guard at {{ or $labels.pod $labels.instance }} has received no request since it started over an hour ago
-          description: "Console: Overview. Command: `onceward stats`. Traffic may be bypassing the guard. On Kubernetes, set the Service's `targetPort` to the name of the guarded port, not its number. Elsewhere, point clients at ONCEWARD_HTTP_LISTEN."
+          description: "Console: Overview. Command: `onceward stats`. The service is idle, or traffic bypasses the guard. On Kubernetes, set the Service's `targetPort` to the name of the guarded port, not its number. Elsewhere, point clients at ONCEWARD_HTTP_LISTEN."
           runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#the-guard-rejects-requests-or-gets-none
   - name: onceward inbox
     rules:
@@ -334,7 +379,7 @@ groups:
           severity: warning
         annotations:
           summary: Deliveries of {{ $labels.onceward_inbox_source }} to {{ $labels.onceward_inbox_target }} are more than 15 minutes behind{{ range printf "topk(1, onceward_inbox_held{job=%q,namespace=%q,onceward_inbox_source=%q,onceward_inbox_target=%q} > 0)" $labels.job $labels.namespace $labels.onceward_inbox_source $labels.onceward_inbox_target | query }} ({{ .Labels.onceward_inbox_cause }}){{ end }}
-          description: "Console: Inbox. Command: `onceward inbox status`. If the queue has a last error, fix the target and redrive its waiting events. If it is paused, resume it. If it is not in the settings, restore its names. Otherwise raise the target's `concurrency` or `rate`."
+          description: "Console: Inbox. Command: `onceward inbox status`. If the queue has a last error, fix the target and redrive its waiting events. If it is paused, resume it. If it is not in the settings, restore its names. Otherwise raise the target's `rate`, or its `concurrency` up to what the target serves at once."
           runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#stuck-queues
       - alert: OncewardInboxBreakerOpen
         expr: max by (job, namespace, pod, instance, onceward_inbox_source, onceward_inbox_target) (onceward_inbox_breaker_open) > 0

@@ -1,0 +1,124 @@
+import { age, begins, event, heldRecords, PAY, pay, type RuleCase, records, starts } from "./rule-case.ts";
+
+const unknown = records("unknown");
+const takeovers = event("takeover");
+const unresolved = begins("unresolved");
+const blocked = `onceward_blocked_streams_oldest_age_seconds{${PAY}}`;
+const onB = (series: string) => series.replace('instance="a"', 'instance="b"');
+
+const BURN = [{ labels: pay, summary: "More than 1% of attempts in pay end with an unknown outcome" }];
+const THREE_HELD = [
+  { labels: { ...pay, onceward_state: "unknown" }, summary: "3 effects of pay may or may not have happened" },
+];
+const CRASH_LOOP = [{ labels: pay, summary: "Attempts in pay keep ending without a result" }];
+
+type Story = readonly [story: string, series: RuleCase["series"], at: string, fires?: RuleCase["fires"]];
+
+const STORIES: Readonly<Record<string, readonly Story[]>> = {
+  OncewardUnknownBurn: [
+    ["held records pile up", { [starts]: "0+100x60", [heldRecords]: "0+3x60", [unknown]: "0+3x60" }, "45m", BURN],
+    ["they pile up in a new namespace", { [starts]: "0+100x20", [heldRecords]: "0+3x20" }, "15m", BURN],
+    ["they pile up on a released sidecar", { [starts]: "0+100x60", [unknown]: "0+3x60" }, "45m", BURN],
+    [
+      "a repeatable handler throws, and only some requests are retried",
+      { [starts]: "0x35 10x25", [takeovers]: "0x35 5x25", [unknown]: "0x35 5x25", [heldRecords]: "0x60" },
+      "45m",
+    ],
+    ["a quiet service has one held record", { [starts]: "0x35 1x25", [heldRecords]: "0x35 1x25" }, "45m"],
+    ["held records are resolved", { [starts]: "0+1000x60", [heldRecords]: "100-1x60" }, "45m"],
+    [
+      "a new pod counts the records that were held before",
+      { [heldRecords]: "50x35 stale", [onB(heldRecords)]: "_x37 50x25", [onB(starts)]: "_x37 0+100x25" },
+      "50m",
+    ],
+  ],
+  OncewardUnknownRecords: [
+    [
+      "two sidecars count the same three held records",
+      { [heldRecords]: "3x30", [onB(heldRecords)]: "3x30", [unknown]: "7x30" },
+      "20m",
+      THREE_HELD,
+    ],
+    [
+      "a released sidecar has another store",
+      { [heldRecords]: "0x30", [unknown]: "7x30", [onB(unknown)]: "3x30" },
+      "20m",
+      THREE_HELD,
+    ],
+    ["the sidecar restarts", { [heldRecords]: "3x17 stale _x2 3x10" }, "22m", THREE_HELD],
+    ["a retry may take the records over", { [heldRecords]: "0x30", [unknown]: "5x30" }, "20m"],
+    ["the records are resolved", { [heldRecords]: "3x18 0x10" }, "20m"],
+  ],
+  OncewardOldestUnfinished: [
+    [
+      "a dead letter is over an hour old",
+      { [age("dead_lettered")]: "3000+60x30" },
+      "25m",
+      [{ labels: pay, summary: "A dead-lettered effect of pay began more than an hour ago" }],
+    ],
+    [
+      "other records are old",
+      { [age("retryable")]: "9000x30", [age("unknown")]: "9000x30", [age("in_progress")]: "9000x30" },
+      "25m",
+    ],
+  ],
+  OncewardCrashLoop: [
+    [
+      "three in a hundred attempts are taken over",
+      { [starts]: "0+100x60", [takeovers]: "0+3x60", [unknown]: "0x60" },
+      "45m",
+      CRASH_LOOP,
+    ],
+    [
+      "a quiet consumer crashes on one message every minute",
+      { [starts]: "0+1x60", [takeovers]: "0+1x60", [unknown]: "1x60" },
+      "45m",
+      CRASH_LOOP,
+    ],
+    ["no client retries", { [starts]: "0+100x60", [takeovers]: "0x60", [unknown]: "0+3x60" }, "45m", CRASH_LOOP],
+    [
+      "a bad deploy is rolled back after ten minutes",
+      { [starts]: "0+100x60", [takeovers]: "0+100x10 1000x50", [unknown]: "0x60" },
+      "33m",
+    ],
+    ["one in a thousand is taken over", { [starts]: "0+1000x60", [takeovers]: "0+1x60", [unknown]: "0x60" }, "45m"],
+  ],
+  OncewardRetriesUnresolved: [
+    [
+      "`repeatable` was removed",
+      { [unresolved]: "0+1x40", [unknown]: "1x40", [heldRecords]: "0x40" },
+      "30m",
+      [{ labels: pay, summary: "Retries in pay keep getting UNRESOLVED" }],
+    ],
+    ["the client gives up", { [unresolved]: "0 3x40", [unknown]: "1x40", [heldRecords]: "0x40" }, "21m"],
+    ["`ask` resolves each record", { [unresolved]: "0+1x40", [unknown]: "0x40", [heldRecords]: "0x40" }, "30m"],
+    [
+      "the retried records were held, and are resolved",
+      { [unresolved]: "0+1x30 30x10", [unknown]: "4x30 1x10", [heldRecords]: "3x30 0x10" },
+      "35m",
+    ],
+  ],
+  OncewardAwaitingRetry: [
+    [
+      "a request that got 429 is never retried",
+      { [age("retryable")]: "3000+60x30", [age("unknown")]: "0x30" },
+      "25m",
+      [{ labels: pay, summary: "An effect of pay has been unfinished for more than an hour" }],
+    ],
+    ["a long effect renews its lease", { [age("in_progress")]: "80000+60x30", [age("retryable")]: "60x30" }, "25m"],
+  ],
+  OncewardStreamBlocked: [
+    [
+      "a stream waits for a failed event",
+      { [blocked]: "3000+60x30" },
+      "15m",
+      [{ labels: pay, summary: "A stream of pay has been blocked for more than an hour" }],
+    ],
+    ["events keep arriving out of order, and each gap closes", { [blocked]: "5x90" }, "90m"],
+  ],
+};
+
+/** When the alerts about unfinished records fire and when they do not. */
+export const RECORD_CASES: readonly RuleCase[] = Object.entries(STORIES).flatMap(([rule, stories]) =>
+  stories.map(([story, series, at, fires = []]) => ({ rule, story, series, at, fires })),
+);

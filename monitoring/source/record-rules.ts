@@ -1,0 +1,118 @@
+/** Alerts about unfinished records. A warning or critical one means that a person has something to decide. */
+import {
+  acrossRestarts,
+  calls,
+  held,
+  heldShare,
+  IN_NAMESPACE,
+  increase,
+  NAMESPACE,
+  type Scope,
+  select,
+  unknownShare,
+  WORKLOAD,
+} from "./expressions.ts";
+import type { Rule } from "./rule.ts";
+
+const QUARTER: Scope = { all: "", namespaced: "", range: "15m", kept: WORKLOAD };
+const BY_NAMESPACE = `by (${WORKLOAD}, ${NAMESPACE})`;
+
+function highest(key: "unfinished" | "oldestUnfinished", states: string): string {
+  return `max ${BY_NAMESPACE} (${acrossRestarts(select(key, QUARTER, { "onceward.state": states }))})`;
+}
+
+const RESOLVE_UNKNOWN =
+  `\`onceward find KEY ${IN_NAMESPACE}\` takes a listed key or a client's Idempotency-Key, and prints the cause and ` +
+  "the commands that resolve it. Check the target system first.";
+
+/** Held records and dead letters have their own alerts, and explain the UNRESOLVED outcomes of the last minutes. */
+const WAS_HELD =
+  `max_over_time(${select("held", QUARTER)}[20m]) > 0 or ` +
+  `max_over_time(${select("unfinished", QUARTER, { "onceward.state": "dead_lettered" })}[20m]) > 0`;
+
+export const RECORDS: readonly Rule[] = [
+  {
+    name: "OncewardUnknownBurn",
+    section: "many-records-are-unfinished",
+    // With this minimum, it takes five records.
+    measure: heldShare({ ...QUARTER, range: "30m" }, 400),
+    comparison: ">",
+    threshold: 0.01,
+    lasts: "5m",
+    severity: "critical",
+    summary: "More than 1% of attempts in {{ $labels.onceward_namespace }} end with an unknown outcome",
+    remedy: `Their keys are held. Check for a bad deploy, restarts and short leases. ${RESOLVE_UNKNOWN}`,
+  },
+  {
+    name: "OncewardUnknownRecords",
+    section: "resolving-an-unknown-outcome",
+    // Routes and silences may match this label.
+    measure: `label_replace(${held(QUARTER)}, "onceward_state", "unknown", "", "")`,
+    comparison: ">",
+    threshold: 0,
+    lasts: "15m",
+    severity: "warning",
+    summary: "{{ $value }} effects of {{ $labels.onceward_namespace }} may or may not have happened",
+    remedy: `There have been held records for 15 minutes, and retries cannot run them. ${RESOLVE_UNKNOWN}`,
+  },
+  {
+    name: "OncewardOldestUnfinished",
+    section: "a-record-is-dead-lettered",
+    measure: highest("oldestUnfinished", "dead_lettered"),
+    comparison: ">",
+    threshold: 3600,
+    lasts: "5m",
+    severity: "warning",
+    summary: "A dead-lettered effect of {{ $labels.onceward_namespace }} began more than an hour ago",
+    remedy: "It ran out of attempts or time, and may have happened. Check the target system, and resolve it.",
+  },
+  {
+    name: "OncewardCrashLoop",
+    section: "many-records-are-unfinished",
+    // It takes three attempts in every 15 minutes, which is a pod in CrashLoopBackOff. One burst ends before `lasts`.
+    measure: unknownShare(QUARTER, 250),
+    comparison: ">",
+    threshold: 0.01,
+    lasts: "30m",
+    severity: "warning",
+    summary: "Attempts in {{ $labels.onceward_namespace }} keep ending without a result",
+    remedy: "Workers keep crashing, throwing or outlasting their leases. Check their logs, restarts and lease length.",
+  },
+  {
+    name: "OncewardRetriesUnresolved",
+    section: "resolving-an-unknown-outcome",
+    measure:
+      `(sum ${BY_NAMESPACE} (${increase("calls", QUARTER, calls("Begin", "unresolved"))}) * ` +
+      `(${highest("unfinished", "unknown")} > bool 0) unless on (${WORKLOAD}, ${NAMESPACE}) (${WAS_HELD}))`,
+    comparison: ">",
+    threshold: 0,
+    lasts: "20m",
+    severity: "warning",
+    summary: "Retries in {{ $labels.onceward_namespace }} keep getting UNRESOLVED",
+    remedy: `They pass HOLD for a lapsed record, as after \`repeatable\` is removed. ${RESOLVE_UNKNOWN}`,
+  },
+  {
+    name: "OncewardAwaitingRetry",
+    section: "many-records-are-unfinished",
+    measure: highest("oldestUnfinished", "unknown|retryable"),
+    comparison: ">",
+    threshold: 3600,
+    lasts: "5m",
+    severity: "info",
+    summary: "An effect of {{ $labels.onceward_namespace }} has been unfinished for more than an hour",
+    remedy:
+      "Leave these records for their clients' retries. A provider may have charged a customer who never returns, " +
+      "so compare them with its export now and then.",
+  },
+  {
+    name: "OncewardStreamBlocked",
+    section: "blocked-streams",
+    measure: `max ${BY_NAMESPACE} (${acrossRestarts(select("oldestBlocked", QUARTER))})`,
+    comparison: ">",
+    threshold: 3600,
+    lasts: "0m",
+    severity: "warning",
+    summary: "A stream of {{ $labels.onceward_namespace }} has been blocked for more than an hour",
+    remedy: "Its next event is missing, unfinished or has failed. Send that event again, or skip it.",
+  },
+];
