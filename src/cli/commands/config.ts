@@ -1,6 +1,9 @@
+import { readFile } from "node:fs/promises";
 import { Command } from "commander";
 import { systemClock } from "../../base/clock.ts";
 import { EXIT_CODE } from "../../base/exit-code.ts";
+import { readErrorReason } from "../../base/file-text.ts";
+import { showSecretPath } from "../../base/pasted-secret.ts";
 import { ConfigError, type Loaded, readSettings, variableName } from "../../config/load.ts";
 import { POLICIES, type Settings } from "../../config/settings.ts";
 import { showDuration } from "../../config/values.ts";
@@ -18,6 +21,14 @@ interface ConfigOptions {
   readonly check?: true;
 }
 
+const REDIS_FILES = [
+  "redis_ca",
+  "redis_certificate",
+  "redis_private_key",
+  "redis_password_file",
+  "redis_sentinel_password_file",
+] as const;
+
 export function configCommand(): Command {
   const command = new Command("config")
     .description("Shows the effective settings and their sources, with secrets masked. Needs no running sidecar.")
@@ -34,6 +45,7 @@ async function config(options: ConfigOptions) {
     return EXIT_CODE.config;
   }
   for (const { text } of loaded.hints) printError(printable(text));
+  for (const warning of await unreadableFiles(loaded.settings)) printError(printable(warning));
   if (options.check && loaded.hints.some(({ failsCheck }) => failsCheck)) return EXIT_CODE.config;
   const read = loaded.path === "" ? "no file was read, because ONCEWARD_CONFIG is not set" : `read ${loaded.path}`;
   if (options.check) printError(`the configuration is valid: ${printable(read)}`);
@@ -51,6 +63,24 @@ async function load(): Promise<Loaded | ConfigError> {
     if (error instanceof ConfigError) return error;
     throw error;
   }
+}
+
+/** Only warnings, because a check often runs where the secrets are not mounted. */
+async function unreadableFiles(settings: Settings): Promise<string[]> {
+  const { store, postgres_password_file: postgresPassword } = settings;
+  const { sslrootcert = "", sslcert = "", sslkey = "" } = store.kind === "postgres" ? store.url : {};
+  const files = [
+    ...REDIS_FILES.map((name) => [variableName(name), settings[name]] as const),
+    [variableName("postgres_password_file"), postgresPassword] as const,
+    ...Object.entries({ sslrootcert, sslcert, sslkey }),
+  ];
+  const warnings: string[] = [];
+  for (const [name, path] of files.filter(([, path]) => path !== "")) {
+    await readFile(path).catch((error: unknown) => {
+      warnings.push(`warning: ${name}: cannot read ${showSecretPath(path)}: ${readErrorReason(error)}`);
+    });
+  }
+  return warnings;
 }
 
 function tableOf(loaded: Loaded): string {

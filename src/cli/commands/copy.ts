@@ -3,6 +3,7 @@ import { EXIT_CODE, type ExitCode } from "../../base/exit-code.ts";
 import { trimInput } from "../../config/input-schema.ts";
 import { ConfigError, readSettings } from "../../config/load.ts";
 import { parseStore } from "../../config/store-setting.ts";
+import { suggestStore } from "../../config/suggest-store.ts";
 import { SourceStillDelivers } from "../../store/copy/merge/queues.ts";
 import { CopyError, CopyInterrupted } from "../../store/copy/port.ts";
 import { StoreOpenError } from "../../store/port.ts";
@@ -102,6 +103,12 @@ function parseSide(given: string, name: string): CopySide {
     return parseStore(text, given);
   } catch (error) {
     const problem = error instanceof Error ? error.message : String(error);
+    // A store as the target of a copy replaces the source, so the harmless reading of a bare path comes first.
+    if (suggestStore(text) === `embedded:${text}`) {
+      throw usageError(
+        printable(`${name} needs a type: write file:${text} for a backup, or embedded:${text} for a store`),
+      );
+    }
     const orFile = text.includes("://") ? "" : "; for a backup, write file:<path>";
     throw usageError(printable(`${name}${problem.startsWith("must") ? "" : ":"} ${problem}${orFile}`));
   }

@@ -39,6 +39,8 @@ function fieldsOf(response: Messages["GetServerInfoResponse"]): OutputField[] {
       return [printable(label), `${shown} ${printable(address)} ${printable(reason)}`.trimEnd()];
     }),
     ...leaseFields(leases),
+    ...quantities("default", defaults),
+    ...quantities("limit", limits),
     ...troubleFields(response),
     ...warnings.map(({ code, message, since }): OutputField => {
       return ["warning", `${paint("doubtful", printable(code))}: ${printable(message)} (since ${ago(since)})`];
@@ -48,8 +50,6 @@ function fieldsOf(response: Messages["GetServerInfoResponse"]): OutputField[] {
       const where = /^lanes? /.test(shard) ? shard : `shard ${shard}`;
       return ["gap", paint("bad", `writes to ${printable(where)} from ${from} to ${ago(noticedAt)} may be lost`)];
     }),
-    ...quantities("default", defaults),
-    ...quantities("limit", limits),
   ];
 }
 
