@@ -5,7 +5,7 @@ import { ApiError, call, fetchSettings, type Messages, secret, token } from "./l
 import { sentence } from "./lib/format.ts";
 import { refreshAll, useQuery } from "./lib/query.ts";
 import { route, setDefaultNamespace } from "./lib/route.ts";
-import { SessionContext, unfinishedIn } from "./lib/session.ts";
+import { heldIn, SessionContext, unfinishedIn } from "./lib/session.ts";
 import { useStore } from "./lib/store.ts";
 import { Logo, Shell } from "./shell.tsx";
 import { Field, Form } from "./ui/form.tsx";
@@ -70,7 +70,7 @@ function firstNamespace(
   { caller }: Messages["GetServerInfoResponse"],
 ): string {
   const urgency = (one: Messages["NamespaceSummary"]) =>
-    unfinishedIn(one, "UNKNOWN").count + unfinishedIn(one, "DEAD_LETTERED").count + one.blockedStreams;
+    heldIn(one) + unfinishedIn(one, "DEAD_LETTERED").count + one.blockedStreams;
   const [first] = namespaces.toSorted((a, b) => urgency(b) - urgency(a) || b.operations.length - a.operations.length);
   return first?.namespace ?? caller?.namespaces.find((name) => name !== "*") ?? "default";
 }

@@ -5,7 +5,7 @@ import { token } from "./lib/api.ts";
 import { formatCompact, formatCount } from "./lib/format.ts";
 import { paused, refreshAll } from "./lib/query.ts";
 import { href, navigate, type Params, route } from "./lib/route.ts";
-import { type Session, summaryOf, unfinishedIn, useSession } from "./lib/session.ts";
+import { heldIn, type Session, summaryOf, unfinishedIn, useSession } from "./lib/session.ts";
 import { useStore } from "./lib/store.ts";
 import { isDark, toggleTheme } from "./lib/theme.ts";
 import { AuditPage } from "./pages/audit.tsx";
@@ -58,12 +58,7 @@ function sectionsOf(
   const { warnings, gapWindows } = session.info;
   return [
     ["", "Overview", "overview"],
-    [
-      "records",
-      "Records",
-      "records",
-      unfinishedIn(summary, "UNKNOWN").count + unfinishedIn(summary, "DEAD_LETTERED").count,
-    ],
+    ["records", "Records", "records", heldIn(summary) + unfinishedIn(summary, "DEAD_LETTERED").count],
     ["inbox", "Inbox", "inbox"],
     ["streams", "Streams", "streams", summary?.blockedStreams ?? 0],
     ["leases", "Leases", "lock"],

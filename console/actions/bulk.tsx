@@ -11,7 +11,7 @@ import {
   type Seen,
   type Tally,
 } from "../../src/reconcile/bulk.ts";
-import { type Preview, previewOf } from "../../src/reconcile/preview.ts";
+import { type Preview, previewOf, retryableWarning } from "../../src/reconcile/preview.ts";
 import { call } from "../lib/api.ts";
 import { counted, formatCount, sentence } from "../lib/format.ts";
 import { filterOptions, filterRequest } from "../lib/record-filter.ts";
@@ -88,7 +88,11 @@ export function bulkAction(params: Params, kind: Kind, selected?: readonly Seen[
       const { targets } = preview;
       const run = (context: RunContext) =>
         runOnAll({ kind: RUN_KINDS[kind], namespace, ...context.audit, details }, targets, changeOf, context, done);
-      return { content: <PreviewText of={preview} kind={kind} />, run: targets.length > 0 ? run : undefined };
+      const skipsCauses = !selected && Boolean(params.error) && params.state !== "unknown";
+      return {
+        content: <PreviewText of={preview} kind={kind} skipsCauses={skipsCauses} />,
+        run: targets.length > 0 ? run : undefined,
+      };
     },
   };
 }
@@ -99,8 +103,16 @@ const COUNT_COLUMNS: readonly Column<Preview["counts"][number]>[] = [
   ["Records", "number", ({ count }) => formatCount(count)],
 ];
 
-function PreviewText({ of, kind }: { readonly of: Preview; readonly kind: Kind }): VNode {
-  const { targets, counts, live, unknown, deadLettered, inbox } = of;
+function PreviewText({
+  of,
+  kind,
+  skipsCauses,
+}: {
+  readonly of: Preview;
+  readonly kind: Kind;
+  readonly skipsCauses: boolean;
+}): VNode {
+  const { targets, counts, live, unknown, deadLettered, retryable, inbox } = of;
   const risk = kind === "FAILED" ? "may have happened, and will be reported to callers as failed" : "may run twice";
   return (
     <>
@@ -123,6 +135,10 @@ function PreviewText({ of, kind }: { readonly of: Preview; readonly kind: Kind }
         </div>
       )}
       {inbox === "included" && <InboxWarning kind={kind} />}
+      {retryable > 0 && <Notice tone="warn">{retryableWarning(kind)}</Notice>}
+      {skipsCauses && (
+        <Notice tone="info">To include records whose cause has this text, filter by the state Unknown.</Notice>
+      )}
       {unknown + deadLettered > 0 && (
         <Notice tone="warn">
           {unknown > 0 && <strong>{`${counted(unknown, "unknown effect")} ${risk}. `}</strong>}
@@ -137,7 +153,10 @@ export function listMatching(
   params: Params,
   watch: { readonly signal: AbortSignal; readonly onProgress: (count: number) => void },
 ): Promise<Seen[]> {
-  return listAll((pageToken) => listRecords(params, { pageSize: 1000, pageToken }, watch.signal), watch);
+  // As in the equivalent command, the error filter then matches causes only with the state unknown.
+  const page = (pageToken: string) =>
+    listRecords(params, { pageSize: 1000, pageToken }, watch.signal, { matchCauses: false });
+  return listAll(page, watch);
 }
 
 /**

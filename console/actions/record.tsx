@@ -1,5 +1,6 @@
 /** What an operator can do with one record. */
 import { eraseAllPages } from "../../src/reconcile/erase.ts";
+import { retryableWarning } from "../../src/reconcile/preview.ts";
 import { call, type Messages } from "../lib/api.ts";
 import type { Action, Outcome } from "../ui/action.tsx";
 import { State } from "../ui/badge.tsx";
@@ -37,6 +38,7 @@ const RESULT = {
   type: "textarea",
   hint:
     'What retries receive. Client libraries expect JSON, such as {"id": "ch_123"}. ' +
+    "JSON is stored as application/json. An HTTP retry gets the status 200; for another, use onceward resolve. " +
     "If it is empty, they learn that the effect succeeded but its result is gone.",
 } as const;
 
@@ -62,12 +64,22 @@ function outcomeOf(outcome: string, done: string): Outcome {
   return { tone: "warn", text: `Nothing was changed. ${REJECTED[outcome] ?? outcome} Check it again.` };
 }
 
-function mayHaveRun({ state }: Stored): string | false {
+function mayHaveRun({ state }: Stored, kind: "FAILED" | "RETRY" | "FORGET"): string | false {
   if (state === "SUCCEEDED") return "This effect has already happened. A retry will run it a second time.";
+  if (state === "RETRYABLE") return retryableWarning(kind);
+  const risk = kind === "FAILED" ? "its client may repeat it with a new key" : "it will run twice";
   return (
-    (state === "UNKNOWN" || state === "DEAD_LETTERED") &&
-    "This effect may already have happened. If it did, it will run twice."
+    (state === "UNKNOWN" || state === "DEAD_LETTERED") && `This effect may already have happened. If it did, ${risk}.`
   );
+}
+
+function contentTypeOf(body = ""): string | undefined {
+  try {
+    JSON.parse(body);
+    return "application/json";
+  } catch {
+    return undefined;
+  }
 }
 
 export function resolveAction(record: Stored, resolution: Resolution): Action {
@@ -76,7 +88,7 @@ export function resolveAction(record: Stored, resolution: Resolution): Action {
     title: TITLES[resolution],
     subject: subjectOf(record),
     effect: EFFECTS[resolution],
-    warning: resolution === "RETRY" && mayHaveRun(record),
+    warning: resolution !== "SUCCEEDED" && mayHaveRun(record, resolution),
     note: <WarningIfInbox address={record.address} kind={resolution} />,
     confirm: TITLES[resolution],
     inputs: isSuccess ? [RESULT] : [],
@@ -87,13 +99,18 @@ export function resolveAction(record: Stored, resolution: Resolution): Action {
         ...addressOptions(record),
         [resolution.toLowerCase()]: true,
         result,
+        "content-type": contentTypeOf(result),
         "result-not-kept": isSuccess && !result,
         token: record.fencingToken,
       },
     }),
     async run({ values: { result: body = "" }, audit }) {
       // A size without a body means "not kept". An empty result would be replayed as the effect's return value.
-      const result = isSuccess ? (body === "" ? { bodySize: 1 } : { body }) : undefined;
+      const result = isSuccess
+        ? body === ""
+          ? { bodySize: 1 }
+          : { body, contentType: contentTypeOf(body) }
+        : undefined;
       const { outcome } = await call("AdminService/Resolve", { ...asSeen(record), ...audit, resolution, result });
       return outcomeOf(outcome, DONE[resolution]);
     },
@@ -106,7 +123,7 @@ export function forgetAction(record: Stored): Action {
     title: "Forget this record",
     subject: subjectOf(record),
     effect: EFFECTS.FORGET,
-    warning: mayHaveRun(record),
+    warning: mayHaveRun(record, "FORGET"),
     note: <WarningIfInbox address={record.address} kind="FORGET" />,
     confirm: "Forget",
     danger: true,

@@ -2,7 +2,7 @@
 import type { Messages } from "./api.ts";
 import { counted, formatDuration, formatLocalTime, sentence } from "./format.ts";
 import { href } from "./route.ts";
-import { unfinishedIn } from "./session.ts";
+import { heldIn, unfinishedIn } from "./session.ts";
 
 export interface Finding {
   readonly tone: "bad" | "warn";
@@ -46,16 +46,19 @@ export function warningFindings(info: Messages["GetServerInfoResponse"]): Findin
   ];
 }
 
+/** As in the alerts, a record that a retry may run needs no operator. */
 export function recordFindings(summary: Messages["NamespaceSummary"]): Finding[] {
   const { namespace: ns, blockedStreams } = summary;
   const [unknown, dead] = [unfinishedIn(summary, "UNKNOWN"), unfinishedIn(summary, "DEAD_LETTERED")];
+  const held = heldIn(summary);
   const oldest = ({ oldestMs }: typeof dead) => `The oldest began ${formatDuration(oldestMs)} ago.`;
   const streams =
     blockedStreams >= 1000 ? "1,000 or more streams are" : counted(blockedStreams, "stream is", "streams are");
   const findings = [
-    unknown.count > 0 && {
-      title: `${counted(unknown.count, "effect has", "effects have")} an unknown outcome`,
-      detail: oldest(unknown),
+    held > 0 && {
+      title: `${counted(held, "effect has", "effects have")} an unknown outcome`,
+      detail:
+        held === unknown.count ? oldest(unknown) : `A retry may take over ${counted(unknown.count - held, "other")}.`,
       url: href("causes", { ns, state: "unknown" }),
     },
     dead.count > 0 && {

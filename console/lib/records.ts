@@ -12,14 +12,15 @@ export async function listRecords(
   params: Params,
   page: { readonly pageSize: number; readonly pageToken: string },
   signal: AbortSignal,
+  { matchCauses = true } = {},
 ): Promise<Messages["ListRecordsResponse"]> {
-  const request = filterRequest(params);
+  const request = { ...filterRequest(params), matchCauses };
   return searched(request, await call("AdminService/ListRecords", { ...request, ...page }, { signal }));
 }
 
 /** Shows the causes so far after each part of the index. */
 export async function loadCauses(params: Params, { signal, partial }: LoadContext<Cause[]>): Promise<Cause[]> {
-  const { group, ...request } = filterRequest(params);
+  const { group, ...request } = { ...filterRequest(params), matchCauses: true };
   const read = async (pageToken: string) =>
     searched(request, await call("AdminService/GroupRecords", { ...request, pageToken }, { signal }));
   let causes: Cause[] = [];

@@ -1,4 +1,4 @@
-/** Unfinished records, one line for each operation and error. */
+/** Unfinished records, one line for each operation and cause. */
 import type { VNode } from "preact";
 import { counted, formatCount } from "../lib/format.ts";
 import { useQuery } from "../lib/query.ts";
@@ -33,12 +33,13 @@ function columnsFor(params: Params): readonly Column<Cause>[] {
     [
       "States",
       "fit",
-      ({ states }) => (
+      ({ states, held }) => (
         <div class="badges">
           {states.map(({ state, count }) => {
             const [label, tone, icon] = lookOf(state);
             return <Badge key={state} tone={tone} icon={icon}>{`${formatCount(count)} ${label.toLowerCase()}`}</Badge>;
           })}
+          {held && <Badge tone="warn">Held</Badge>}
         </div>
       ),
     ],

@@ -2,9 +2,10 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { downstreamKeyOf } from "../../src/reconcile/downstream-key.ts";
+import { causeOf, DEAD_LETTER } from "../../src/reconcile/failure.ts";
 import { eraseAction, forgetAction, readResultAction, resolveAction } from "../actions/record.tsx";
 import { call, type Messages, readPage } from "../lib/api.ts";
-import { formatBytes, formatCount } from "../lib/format.ts";
+import { formatBytes, formatCount, formatDuration } from "../lib/format.ts";
 import { useQuery } from "../lib/query.ts";
 import { href, type Params } from "../lib/route.ts";
 import { useSession } from "../lib/session.ts";
@@ -27,7 +28,10 @@ const MEANINGS: Readonly<Record<string, readonly [answer: string, next: string]>
   SUCCEEDED: ["The effect happened.", "Retries do not run it again."],
   FAILED: ["The effect failed permanently.", "Retries get the failure and do not run it again."],
   RETRYABLE: ["The effect has not completed.", "It runs again when a caller retries."],
-  DEAD_LETTERED: ["The effect used up its attempts.", "It does not run again until you allow a retry."],
+  DEAD_LETTERED: [
+    `The effect ${DEAD_LETTER}.`,
+    "It does not run again until you allow a retry. Check with the provider first.",
+  ],
 };
 
 export function RecordPage({ params }: { readonly params: Params }): VNode {
@@ -140,6 +144,7 @@ function DownstreamKey({ address }: { readonly address: Messages["RecordAddress"
 function Details({ record }: { readonly record: Stored }): VNode {
   const { address, checkpoint, fencingToken, traceparent } = record;
   const stream = address?.stream ?? "";
+  const cause = causeOf(record);
   return (
     <Card title="Details" actions={<CopyButton text={address?.key ?? ""} label="Copy the key" />}>
       <Facts
@@ -153,15 +158,21 @@ function Details({ record }: { readonly record: Stored }): VNode {
             </a>,
           ],
           ["Attempts", record.attempts],
-          record.lastError !== "" && ["Last error", <LongText of={record.lastError} />],
+          record.state === "DEAD_LETTERED" && ["Age", formatDuration(Date.now() - Date.parse(record.createdAt ?? ""))],
+          cause !== "" && ["Cause", <LongText of={cause} />],
+          record.lastError !== "" && [
+            record.state === "UNKNOWN" ? "Earlier error" : "Last error",
+            <LongText of={record.lastError} />,
+          ],
           ["Duplicates", formatCount(record.duplicates)],
           fencingToken !== "0" && ["Fencing token", <Text of={fencingToken} code />],
-          checkpoint && [
-            "Checkpoint",
-            <>
-              <Text of={checkpoint.name} />, saved <Time at={checkpoint.savedAt} ago />
-            </>,
-          ],
+          checkpoint &&
+            cause === "" && [
+              "Checkpoint",
+              <>
+                <Text of={checkpoint.name} />, saved <Time at={checkpoint.savedAt} ago />
+              </>,
+            ],
           traceparent !== "" && ["First trace", <Trace of={traceparent} />],
           ["Created", <Time at={record.createdAt} />],
           ["Changed", <Time at={record.updatedAt} />],

@@ -2,6 +2,7 @@
 import type { ComponentChildren, VNode } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
 import { seenOf } from "../../src/reconcile/bulk.ts";
+import { causeOf, failureOf } from "../../src/reconcile/failure.ts";
 import { bulkAction } from "../actions/bulk.tsx";
 import { allPages, type Messages, readPage } from "../lib/api.ts";
 import { counted, formatCount } from "../lib/format.ts";
@@ -24,7 +25,7 @@ export const RECORD_COLUMNS: readonly Column<Messages["Record"]>[] = [
   ["Key", "main", ({ address }) => <RecordLink of={address} />],
   ["State", "fit", ({ state }) => <State of={state} />],
   ["Operation", "wide", ({ address }) => <Text of={address?.operation} short />],
-  ["Last error", "wide", ({ lastError }) => <Text of={lastError} short />],
+  ["Last error", "wide", (record) => <Text of={failureOf(record)} short />],
   ["Attempts", "number", ({ attempts }) => attempts],
   ["Changed", "fit", ({ updatedAt }) => <Time at={updatedAt} ago />],
 ];
@@ -62,7 +63,7 @@ export function RecordsFrame({
   return (
     <Page
       title="Records"
-      about="One record for each effect. Unknown and dead-lettered records wait for your decision."
+      about="One record for each effect. Held and dead-lettered records wait for your decision."
       actions={actions}
     >
       <Tabs label="Views of records" of={tabs} />
@@ -127,16 +128,17 @@ const CSV_HEADER = [
   "last_error",
   "created_at",
   "updated_at",
+  "cause",
 ];
 
 async function* csvPages(params: Params, signal: AbortSignal): AsyncGenerator<string[][]> {
   const read = (pageToken: string) => listRecords(params, { pageSize: 1000, pageToken }, signal);
   for await (const { records } of allPages(read)) {
-    yield records.map(({ address: at, state, attempts, owner, lastError, createdAt, updatedAt }) =>
-      [at?.namespace, at?.operation, at?.stream, at?.key, state, attempts, owner, lastError, createdAt, updatedAt].map(
-        (cell) => String(cell ?? ""),
-      ),
-    );
+    yield records.map((record) => {
+      const { address: at, state, attempts, owner, lastError, createdAt, updatedAt } = record;
+      const cells = [at?.namespace, at?.operation, at?.stream, at?.key, state, attempts, owner, lastError];
+      return [...cells, createdAt, updatedAt, causeOf(record)].map((cell) => String(cell ?? ""));
+    });
   }
 }
 

@@ -15,7 +15,7 @@ export function findStep(key: string): OutputField {
 }
 
 export function resolveSteps({ address, state, fencingToken }: Messages["Record"]): OutputField[] {
-  if (address === undefined || state !== "UNKNOWN") return [];
+  if (address === undefined || (state !== "UNKNOWN" && state !== "DEAD_LETTERED")) return [];
   const { namespace, operation, stream, key } = address;
   const options = Object.entries({ namespace, operation, stream, token: fencingToken === "0" ? "" : fencingToken });
   const given = options.flatMap(([name, value]) => (value === "" ? [] : [`--${name}`, value]));

@@ -3,8 +3,9 @@
 import type { Messages } from "../../clients/typescript/src/index.ts";
 import { showDuration } from "../config/values.ts";
 import { CAUSE_PREFIX } from "../domain/cause.ts";
+import { causeOf, DEAD_LETTER } from "../reconcile/failure.ts";
 import { cutToWidth } from "./columns.ts";
-import { localTime, printable, relative, timestampToMs } from "./format.ts";
+import { formatDuration, localTime, printable, relative, timestampToMs } from "./format.ts";
 import { type OutputField, paint, type Tone } from "./output.ts";
 
 /** Longest body that is shown to people, columns; programs get all of it. */
@@ -51,7 +52,9 @@ export function recordFields(record: Messages["Record"], now: number, hidden?: s
   return [
     ...addressFields(record.address),
     ["state", stateOf(record)],
+    record.state === "DEAD_LETTERED" ? ["effect", DEAD_LETTER] : undefined,
     ["attempts", String(record.attempts)],
+    record.state === "DEAD_LETTERED" ? ["age", formatDuration(now - timestampToMs(record.createdAt ?? ""))] : undefined,
     textField("owner", record.owner),
     record.fencingToken === "0" ? undefined : ["token", record.fencingToken],
     at("created", record.createdAt),
@@ -63,9 +66,9 @@ export function recordFields(record: Messages["Record"], now: number, hidden?: s
     record.duplicates === "0" ? undefined : ["duplicates", record.duplicates],
     textField("trace", record.traceparent),
     record.attemptTraceparent === record.traceparent ? undefined : textField("last trace", record.attemptTraceparent),
-    textField("last error", record.lastError),
+    textField(record.state === "UNKNOWN" ? "earlier error" : "last error", record.lastError),
     ...record.history.map(endedAttemptField),
-    ...checkpointFields(record.checkpoint, now),
+    ...checkpointFields(record.checkpoint, now, record.state === "UNKNOWN" && causeOf(record) === ""),
     ...(record.result === undefined ? [] : resultFields(record.result, record.resultOmitted, isRedacted)),
     isRedacted ? ["hidden", hidden] : undefined,
   ];
@@ -93,12 +96,17 @@ function endedAttemptField(attempt: Messages["EndedAttempt"]): OutputField {
   return [`attempt ${number}`, lines.filter(Boolean).join("\n")];
 }
 
-export function checkpointFields(checkpoint: Messages["Checkpoint"] | undefined, now: number): OutputField[] {
+export function checkpointFields(
+  checkpoint: Messages["Checkpoint"] | undefined,
+  now: number,
+  isEarlier = false,
+): OutputField[] {
   if (checkpoint === undefined) return [];
   const { name, step, savedAt, data } = checkpoint;
   const numbered = step === "0" ? "" : `, step ${step}`;
   const saved = savedAt === undefined ? "" : `, saved ${relative(timestampToMs(savedAt), now)}`;
-  if (name.startsWith(CAUSE_PREFIX)) return [["cause", printable(name.slice(CAUSE_PREFIX.length)) + saved]];
+  if (name.startsWith(CAUSE_PREFIX))
+    return [[isEarlier ? "earlier cause" : "cause", printable(name.slice(CAUSE_PREFIX.length)) + saved]];
   return [["checkpoint", printable(name) + numbered + saved], bodyField("data", data)];
 }
 

@@ -10,8 +10,9 @@ export interface Preview {
   readonly live: number;
   /** Number of targets whose effect may have happened, and so may run twice after a retry or forget. */
   readonly unknown: number;
-  /** Number of dead-lettered targets. Those whose last attempt lapsed may run twice as well. */
+  /** Numbers of the other targets. An attempt of these may have had its effect too. */
   readonly deadLettered: number;
+  readonly retryable: number;
   /** `included`: the targets are inbox deliveries. `excluded`: the namespace has an inbox, which is left alone. */
   readonly inbox: "included" | "excluded" | "none";
 }
@@ -42,6 +43,7 @@ export function previewOf(listed: readonly Seen[], { operation, queues }: Scope)
     live: records.length - targets.length,
     unknown: count("UNKNOWN"),
     deadLettered: count("DEAD_LETTERED"),
+    retryable: count("RETRYABLE"),
     inbox: operation !== undefined && isInbox(operation) ? "included" : isExcluded ? "excluded" : "none",
   };
 }
@@ -55,6 +57,19 @@ export const INBOX_EFFECTS = {
   RETRY: "An event whose record is released is sent to its target again, even if it is a dead letter.",
   FORGET: "A waiting event or dead letter whose record is forgotten is sent to its target again.",
 } as const;
+
+const NOT_TOLD = "and the next attempt is no longer told to check for it";
+const RETRYABLE_RISKS = {
+  FAILED: "but its client is told that it failed, and may repeat it with a new key",
+  RETRY: NOT_TOLD,
+  FORGET: NOT_TOLD,
+} as const;
+
+/** An attempt can commit and then throw, and a later one can still leave the record retryable. */
+export function retryableWarning(kind: Exclude<ChangeKind, "SUCCEEDED">): string {
+  const risk = `The effect of a retryable record may have happened in an earlier attempt, ${RETRYABLE_RISKS[kind]}.`;
+  return `${risk} Such a record needs no action: its client's next retry runs it.`;
+}
 
 /** A resolution, or Forget. */
 export type ChangeKind = keyof typeof INBOX_EFFECTS;

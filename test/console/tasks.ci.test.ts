@@ -113,7 +113,10 @@ describe.each([
     await user.close("The record is resolved as succeeded.");
     await user.sees("The effect happened.");
     await user.sees("seen at the bank", user.page.locator(".timeline"));
-    expect(await recordOf("order-1035")).toMatchObject({ state: "SUCCEEDED", result: { body: '{"id":"ch_9"}' } });
+    expect(await recordOf("order-1035")).toMatchObject({
+      state: "SUCCEEDED",
+      result: { body: '{"id":"ch_9"}', contentType: "application/json" },
+    });
   });
 
   it("cannot resolve a record that changed meanwhile", async () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { errorPattern, groupId } from "../../src/domain/operator/cause.ts";
+import { causePattern, errorPattern, groupId } from "../../src/domain/operator/cause.ts";
 
 describe("the pattern of an error", () => {
   it.each([
@@ -58,6 +58,29 @@ describe("the pattern of an error", () => {
   });
 
   it("gives each operation its own group", () => {
-    expect(groupId("a", "b")).not.toBe(groupId("ab", ""));
+    const id = (operation: string, pattern: string) => groupId({ operation, pattern, held: false });
+    expect(id("a", "b")).not.toBe(id("ab", ""));
   });
+});
+
+describe("the pattern of a cause", () => {
+  it.each([
+    "17",
+    "404",
+    "8e03978e-40d5-43e8-bc93-6894a57f9324",
+    "V1StGXR8_Z5jdHi6B-myT",
+    "cus_NffrFeUfNVxHib",
+    "QXZPLM",
+    "deadbeef",
+    "ann%40example.com",
+  ])("has * for the id %s in a path", (id) => {
+    expect(causePattern(`POST /v2/status/${id}/pay: status 500, TypeError`)).toBe(
+      "POST /v2/status/*/pay: status 500, TypeError",
+    );
+  });
+
+  it.each(["POST /createPaymentIntentForUser: status 503", "PUT /v1/credit-notes/: the upstream returned 502"])(
+    "keeps a route's names and the status: %s",
+    (cause) => expect(causePattern(cause)).toBe(cause),
+  );
 });

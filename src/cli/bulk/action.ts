@@ -2,7 +2,7 @@
 import { type Command, Option } from "commander";
 import { EXIT_CODE, type ExitCode } from "../../base/exit-code.ts";
 import { type Change, filterDetails, RUN_KINDS, type Seen } from "../../reconcile/bulk.ts";
-import { type Preview, previewOf } from "../../reconcile/preview.ts";
+import { type Preview, previewOf, retryableWarning } from "../../reconcile/preview.ts";
 import { printError, usageError } from "../exit.ts";
 import { printable } from "../format.ts";
 import type { ConnectionOptions } from "../options.ts";
@@ -73,13 +73,16 @@ export async function actOnMatching(command: Command, action: BulkAction): Promi
   const preview = () => previewText({ targets, ...counts }, action);
   if (options.dryRun || targets.length === 0) {
     const listed = targets.map(({ address, state }) => ({ address, state }));
+    if (targets.length === 0 && options.error !== undefined && !options.state?.includes("UNKNOWN")) {
+      printError("in a bulk action, --error matches the causes of unknown records only with --state unknown");
+    }
     printAnswer({ dryRun: options.dryRun ?? false, done: 0, ...counts, records: listed }, options, preview);
     return EXIT_CODE.done;
   }
   if (!options.yes) {
     process.stderr.write(`${preview()}\n`);
     if (!(await confirm("Continue?"))) throw usageError("nothing was changed");
-  } else if (counts.inbox === "included") printError(`warning: ${inboxWarning(action.kind)}`);
+  } else for (const warning of warningsOf(counts, action)) printError(`warning: ${warning}`);
   const run = {
     kind: RUN_KINDS[action.kind],
     namespace,
@@ -101,7 +104,13 @@ export function changedText(changed: readonly Seen[]): string[] {
   return [`Skipped ${records(changed.length)} that changed after the preview:`, recordTable(rows, "WAS", PREVIEW_ROWS)];
 }
 
-function previewText({ targets, counts, live, unknown, deadLettered, inbox }: Preview, action: BulkAction): string {
+/** These are printed with --yes too. */
+function warningsOf({ retryable, inbox }: Pick<Preview, "retryable" | "inbox">, { kind }: BulkAction): string[] {
+  return [...(retryable > 0 ? [retryableWarning(kind)] : []), ...(inbox === "included" ? [inboxWarning(kind)] : [])];
+}
+
+function previewText(preview: Preview, action: BulkAction): string {
+  const { targets, counts, live, unknown, deadLettered, inbox } = preview;
   const spared = live === 0 ? [] : [`It leaves ${records(live)} with a live attempt unchanged.`];
   if (inbox === "excluded") spared.push("Inbox deliveries are not included. To manage them, use onceward inbox.");
   if (targets.length === 0) return ["No matching records to change.", ...spared].join("\n");
@@ -124,6 +133,6 @@ function previewText({ targets, counts, live, unknown, deadLettered, inbox }: Pr
     ...spared,
     ...(unknown + deadLettered > 0 ? [risk] : []),
     ...(deadLettered > 0 ? [dead] : []),
-    ...(inbox === "included" ? [inboxWarning(action.kind)] : []),
+    ...warningsOf(preview, action),
   ].join("\n");
 }

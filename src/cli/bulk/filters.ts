@@ -34,7 +34,11 @@ export function filterOptions(): Option[] {
     new Option("--older-than <duration>", "only records unchanged for this long").argParser(
       parseWith(duration({ min: 0, max: TOMBSTONE_MS_MAX })),
     ),
-    new Option("--error <text>", "only records whose last error contains this text").argParser(nonEmpty),
+    new Option(
+      "--error <text>",
+      "only records whose latest attempt's error or cause contains this text; " +
+        "a bulk action matches causes only with --state unknown",
+    ).argParser(nonEmpty),
     new Option("--key-contains <text>", "only records whose key contains this text, ignoring case").argParser(nonEmpty),
     new Option(
       "--started-after <time>",

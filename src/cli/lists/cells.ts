@@ -6,8 +6,8 @@ import { printable, relative, timestampToMs } from "../format.ts";
 /** Most columns of a free text in a table. `--json` and `--csv` show all of it. */
 const CELL_MAX = 60;
 
-export function shortText(text: string): string {
-  return printable(cutToWidth(text, CELL_MAX));
+export function shortText(text: string, columns = CELL_MAX): string {
+  return printable(cutToWidth(text, columns));
 }
 
 export function when(instant: string | undefined): string {

@@ -1,5 +1,8 @@
-/** Reduces a record's last error to its cause, so that thousands of records become a few groups. */
+/** Reduces a record's error or cause to a pattern, so that thousands of records become a few groups. */
 import { hash } from "node:crypto";
+import type { EpochMs } from "../../base/units.ts";
+import { isHeld, type UnfinishedRecord } from "../record.ts";
+import { latestCause, latestError } from "./latest-attempt.ts";
 
 /** Characters of an error that are read. Stack traces differ further down without having another cause. */
 const READ_MAX = 1000;
@@ -73,7 +76,35 @@ function isId(word: string, before: string | undefined): boolean {
   return before === "_" && word.length >= 12 && /[a-z]/.test(word) && /.[A-Z]/.test(word);
 }
 
-/** The id of the group of records with this operation and {@link errorPattern}. */
-export function groupId(operation: string, pattern: string): string {
-  return hash("sha256", JSON.stringify([operation, pattern])).slice(0, GROUP_ID_LENGTH);
+/** Like {@link errorPattern}, for a cause such as `POST /orders/17/pay: status 500`. An id's whole segment is `*`. */
+export function causePattern(cause: string): string {
+  const [, method, path, failure] = /^(\S+) (.*?): (.*)$/.exec(cause) ?? [];
+  if (path === undefined || failure === undefined) return errorPattern(cause);
+  const route = path.replace(/[^/]+/g, (segment) => (isIdSegment(segment) ? "*" : segment));
+  return `${method} ${route}: ${errorPattern(failure)}`;
+}
+
+/** A random id without a digit has far more capitals than a name in camel case. */
+function isIdSegment(segment: string): boolean {
+  if (/^v\d{1,2}$/.test(segment)) return false;
+  const capitals = segment.replace(/[^A-Z]/g, "").length;
+  return /[\d%@]|(?:^|[_-])[a-f]{8,}$/.test(segment) || (capitals >= 3 && capitals * 5 >= segment.length);
+}
+
+/** The records that an operator can decide together. */
+export interface GroupKey {
+  readonly operation: string;
+  /** The pattern of the latest attempt's cause or error. */
+  readonly pattern: string;
+  readonly held: boolean;
+}
+
+export function groupOf(record: UnfinishedRecord, now: EpochMs): GroupKey {
+  const cause = latestCause(record, now);
+  const pattern = cause === "" ? errorPattern(latestError(record, now)) : causePattern(cause);
+  return { operation: record.address.operation, pattern, held: isHeld(record, now) };
+}
+
+export function groupId({ operation, pattern, held }: GroupKey): string {
+  return hash("sha256", JSON.stringify([operation, pattern, ...(held ? ["held"] : [])])).slice(0, GROUP_ID_LENGTH);
 }

@@ -6,6 +6,7 @@ import { KEY_BYTES_MAX, OPERATION_BYTES_MAX, STREAM_BYTES_MAX } from "../../base
 import { durationMs } from "../../base/units.ts";
 import { type RecordAddress, shortened } from "../../domain/address.ts";
 import { streamName } from "../../domain/inbox/records.ts";
+import { asLatestAttempt } from "../../domain/operator/latest-attempt.ts";
 import { HOPS_MAX, hashScope, joinScopeParts } from "../../domain/operator/scope-hash.ts";
 import type { RecordState, UnfinishedRecord } from "../../domain/record.ts";
 import type { ListQuery } from "../../store/port.ts";
@@ -105,7 +106,9 @@ async function searchUnfinished(
   let cursor = "";
   for (let pages = 0; pages < SEARCH_PAGES_MAX && records.length < SEARCH_FOUND_MAX; pages++) {
     const page = await store.list({ ...query, cursor });
-    records.push(...page.records.flatMap(({ record, now }) => recordMessage(record, now, view) ?? []));
+    records.push(
+      ...page.records.flatMap(({ record, now }) => recordMessage(asLatestAttempt(record, now), now, view) ?? []),
+    );
     cursor = page.next;
     if (cursor === "") break;
   }
@@ -168,7 +171,8 @@ async function readHops(
   const records: RecordMessage[] = [];
   for (const key of keys) {
     const found = await store.get({ ...place, key });
-    const record = found.kind === "found" ? recordMessage(found.record, found.now, view) : null;
+    const record =
+      found.kind === "found" ? recordMessage(asLatestAttempt(found.record, found.now), found.now, view) : null;
     if (record === null) break;
     records.push(record);
   }

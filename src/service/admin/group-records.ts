@@ -3,7 +3,7 @@ import type { GroupRecordsResponse } from "../../api/gen/onceward/v1/GroupRecord
 import type { RecordGroup } from "../../api/gen/onceward/v1/RecordGroup.ts";
 import { type EpochMs, latestOf } from "../../base/units.ts";
 import type { RecordAddress } from "../../domain/address.ts";
-import { errorPattern, groupId } from "../../domain/operator/cause.ts";
+import { type GroupKey, groupId, groupOf } from "../../domain/operator/cause.ts";
 import { type RecordAsOf, type RecordState, recordState, type UnfinishedRecord } from "../../domain/record.ts";
 import type { ServiceDeps } from "../context.ts";
 import { FieldChecks } from "../field-checks.ts";
@@ -17,9 +17,7 @@ const STEPS_MAX = 20;
 const GROUPS_MAX = 500;
 const EXAMPLES_MAX = 3;
 
-interface Group {
-  readonly operation: string;
-  readonly pattern: string;
+interface Group extends GroupKey {
   readonly states: Map<RecordState, number>;
   readonly examples: RecordAddress[];
   count: number;
@@ -27,7 +25,7 @@ interface Group {
   lastAt: EpochMs;
 }
 
-/** Groups one part of a namespace's unfinished records by operation and error pattern. */
+/** Groups one part of a namespace's unfinished records by operation, and by their latest attempt's cause or error. */
 export async function groupRecords(
   deps: ServiceDeps,
   request: GroupRecordsRequest__Output,
@@ -50,12 +48,10 @@ export async function groupRecords(
 
 function addTo(groups: Map<string, Group>, { record, now }: RecordAsOf<UnfinishedRecord>): void {
   const { address, createdAt: firstAt, updatedAt: lastAt } = record;
-  const { operation } = address;
-  const pattern = errorPattern(record.lastError);
-  const name = `${pattern}\n${operation}`; // a pattern has no line break
+  const key = groupOf(record, now);
+  const name = `${key.held} ${key.pattern}\n${key.operation}`; // a pattern has no line break
   const group: Group = groups.get(name) ?? {
-    operation,
-    pattern,
+    ...key,
     firstAt,
     lastAt,
     states: new Map(),
@@ -71,10 +67,11 @@ function addTo(groups: Map<string, Group>, { record, now }: RecordAsOf<Unfinishe
   if (group.examples.length < EXAMPLES_MAX) group.examples.push(address);
 }
 
-function groupMessage({ operation, pattern, count, states, firstAt, lastAt, examples }: Group): RecordGroup {
+function groupMessage({ operation, pattern, held, count, states, firstAt, lastAt, examples }: Group): RecordGroup {
   return {
-    id: groupId(operation, pattern),
+    id: groupId({ operation, pattern, held }),
     operation,
+    held,
     errorPattern: pattern,
     count,
     states: [...states].map(([state, count]) => ({ state: stateName(state), count })),

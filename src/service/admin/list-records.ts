@@ -1,6 +1,7 @@
 import type { ListRecordsRequest__Output } from "../../api/gen/onceward/v1/ListRecordsRequest.ts";
 import type { ListRecordsResponse } from "../../api/gen/onceward/v1/ListRecordsResponse.ts";
 import { MESSAGE_BYTES_MAX } from "../../base/limits.ts";
+import { asLatestAttempt } from "../../domain/operator/latest-attempt.ts";
 import type { RecordAsOf, UnfinishedRecord } from "../../domain/record.ts";
 import type { ListPage, ListQuery } from "../../store/port.ts";
 import { hasRole } from "../access/identity.ts";
@@ -34,7 +35,7 @@ export async function listRecords(
     token: hasRole(identity, "operator"),
     redacted: !hasRole(identity, "caller"),
   };
-  const records = page.records.map(({ record, now }) => recordMessage(record, now, view));
+  const records = page.records.map(({ record, now }) => recordMessage(asLatestAttempt(record, now), now, view));
   return {
     records: records.filter((record) => record !== null),
     nextPageToken: page.next,

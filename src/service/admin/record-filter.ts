@@ -1,8 +1,11 @@
 import type { ListRecordsRequest__Output } from "../../api/gen/onceward/v1/ListRecordsRequest.ts";
 import { ERROR_BYTES_MAX, KEY_BYTES_MAX, OPERATION_BYTES_MAX, TOMBSTONE_MS_MAX } from "../../base/limits.ts";
+import type { EpochMs } from "../../base/units.ts";
 import { isOperationOf } from "../../domain/inbox/operations.ts";
 import { withoutResponse } from "../../domain/inbox/response.ts";
-import { errorPattern, GROUP_ID, groupId } from "../../domain/operator/cause.ts";
+import { GROUP_ID, groupId, groupOf } from "../../domain/operator/cause.ts";
+import { latestCause, latestError } from "../../domain/operator/latest-attempt.ts";
+import type { UnfinishedRecord } from "../../domain/record.ts";
 import type { ListQuery } from "../../store/port.ts";
 import type { ServiceDeps } from "../context.ts";
 import type { FieldChecks } from "../field-checks.ts";
@@ -43,15 +46,19 @@ export async function readRecordFilter(
   };
   fields.check();
   const isExcluded = isOperationOf(request.excludeInbox ? await queueNames(deps, query.namespace) : []);
+  // A script that releases the records with some error must not start to release held ones with such a cause.
+  const matchesCauses = request.matchCauses || query.states.has("unknown");
+  const failureOf = (record: UnfinishedRecord, now: EpochMs) =>
+    (matchesCauses && latestCause(record, now)) || withoutResponse(latestError(record, now));
   return {
     ...query,
-    accepts: ({ address, lastError, createdAt }) =>
-      createdAt >= after &&
-      createdAt < before &&
-      !isExcluded(address.operation) &&
-      (part === "" || address.key.toLowerCase().includes(part)) &&
-      (operation === undefined || address.operation === operation) &&
-      (text === "" || withoutResponse(lastError).toLowerCase().includes(text)) &&
-      (group === "" || groupId(address.operation, errorPattern(lastError)) === group),
+    accepts: (record, now) =>
+      record.createdAt >= after &&
+      record.createdAt < before &&
+      !isExcluded(record.address.operation) &&
+      (part === "" || record.address.key.toLowerCase().includes(part)) &&
+      (operation === undefined || record.address.operation === operation) &&
+      (text === "" || failureOf(record, now).toLowerCase().includes(text)) &&
+      (group === "" || groupId(groupOf(record, now)) === group),
   };
 }

@@ -2,6 +2,7 @@ import { Command } from "commander";
 import type { Messages } from "../../../../clients/typescript/src/index.ts";
 import { EXIT_CODE } from "../../../base/exit-code.ts";
 import { searched } from "../../../reconcile/bulk.ts";
+import { causeOf, failureOf } from "../../../reconcile/failure.ts";
 import { FILTER_FLAGS, type FilterOptions, failOnOldSidecar, filterOptions, filtersOf } from "../../bulk/filters.ts";
 import { CommandFailed, printError, usageError, withExitCode } from "../../exit.ts";
 import { printable } from "../../format.ts";
@@ -30,7 +31,7 @@ const LAYOUT: Layout<Messages["Record"]> = {
     // Only an operator gets the token.
     TOKEN: ({ fencingToken }) => (fencingToken === "0" ? "" : fencingToken),
     OWNER: ({ owner }) => shortText(owner),
-    "LAST ERROR": ({ lastError }) => shortText(lastError),
+    "LAST ERROR": (record) => shortText(failureOf(record)),
   },
   csv: {
     namespace: ({ address }) => address?.namespace ?? "",
@@ -45,6 +46,7 @@ const LAYOUT: Layout<Messages["Record"]> = {
     owner: ({ owner }) => owner,
     last_error: ({ lastError }) => lastError,
     traceparent: ({ traceparent }) => traceparent,
+    cause: causeOf,
   },
 };
 
@@ -59,8 +61,9 @@ export function listCommand(): Command {
   );
   withConnection(withCsv(command)).addHelpText(
     "after",
-    "\nA record must match all filters. An error pattern is the first line of the last error, with * for numbers,\n" +
-      "ids and email addresses. HTTP statuses are kept. With --json, prints one object per line for each record.",
+    "\nA record must match all filters. An error pattern is the first line of the latest attempt's error or\n" +
+      "cause, with * for numbers, ids and email addresses. HTTP statuses are kept. Held records, which wait for an\n" +
+      "operator, have their own groups. With --json, prints one object per line for each record.",
   );
   return withExample(
     command,
@@ -91,7 +94,7 @@ async function explainEmpty(call: CallSidecar, options: ListOptions): Promise<vo
 }
 
 function printRecords(call: CallSidecar, options: ListOptions): Promise<number> {
-  const filters = filtersOf(options);
+  const filters = { ...filtersOf(options), matchCauses: true };
   const needsFilters = (options.operation ?? options.error ?? options.groupId) !== undefined;
   return printPages(options, LAYOUT, async (page) => {
     const response = searched(filters, await call("AdminService/ListRecords", { ...filters, ...page }));

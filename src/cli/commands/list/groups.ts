@@ -8,12 +8,15 @@ import { type Layout, printPages, type RowOptions } from "../../lists/rows.ts";
 import { openProgressLine } from "../../progress.ts";
 import type { CallSidecar } from "../../sidecar.ts";
 
+/** Wide enough for a long route and the error after it. */
+const PATTERN_COLUMNS = 120;
+
 const LAYOUT: Layout<Messages["RecordGroup"]> = {
   table: {
     GROUP: ({ id }) => id,
-    RECORDS: ({ states }) => stateCounts(states),
+    RECORDS: ({ states, held }) => stateCounts(states) + (held ? " (held)" : ""),
     OPERATION: ({ operation }) => printable(operation),
-    ERROR: ({ errorPattern }) => shortText(errorPattern) || "(none reported)",
+    ERROR: ({ errorPattern }) => shortText(errorPattern, PATTERN_COLUMNS) || "(none reported)",
     FIRST: ({ firstAt }) => when(firstAt),
     LAST: ({ lastAt }) => when(lastAt),
     EXAMPLES: ({ examples }) => shortText(examples.map(({ key }) => key).join(", ")),
@@ -27,12 +30,13 @@ const LAYOUT: Layout<Messages["RecordGroup"]> = {
     first_at: ({ firstAt }) => firstAt ?? "",
     last_at: ({ lastAt }) => lastAt ?? "",
     examples: ({ examples }) => examples.map(({ key }) => key).join("\n"),
+    held: ({ held }) => String(held),
   },
 };
 
 /** Prints the groups, the largest first, and returns their number. */
 export async function printGroups(call: CallSidecar, options: FilterOptions & RowOptions): Promise<number> {
-  const { group: _, ...filters } = filtersOf(options);
+  const { group: _, ...filters } = { ...filtersOf(options), matchCauses: true };
   const excludeInbox = options.operation === undefined;
   const progress = openProgressLine();
   let records = 0;

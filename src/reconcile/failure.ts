@@ -1,0 +1,24 @@
+/** How the CLI and the console describe what went wrong with an unfinished record. */
+import { CAUSE_PREFIX } from "../domain/cause.ts";
+
+interface Shown {
+  readonly state: string;
+  readonly lastError: string;
+  readonly startedAt?: string | undefined;
+  readonly checkpoint?: { readonly name: string; readonly savedAt?: string | undefined } | undefined;
+}
+
+/** The cause that the latest attempt of an unknown or dead-lettered record saved; otherwise empty. */
+export function causeOf({ state, checkpoint, startedAt = "" }: Shown): string {
+  if ((state !== "UNKNOWN" && state !== "DEAD_LETTERED") || !checkpoint?.name.startsWith(CAUSE_PREFIX)) return "";
+  // A sidecar before 0.4.0 also returns the cause of an earlier attempt.
+  return Date.parse(checkpoint.savedAt ?? "") < Date.parse(startedAt) ? "" : checkpoint.name.slice(CAUSE_PREFIX.length);
+}
+
+/** The latest attempt's cause or error. Only a Complete stores an error, so an unknown record's is never its own. */
+export function failureOf(record: Shown): string {
+  return causeOf(record) || (record.state === "UNKNOWN" ? "" : record.lastError);
+}
+
+/** No stored field tells which of the two limits was reached. */
+export const DEAD_LETTER = "ran out of attempts or time, and may have happened";
