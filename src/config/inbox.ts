@@ -26,7 +26,7 @@ const NAME_RULE = "up to 63 lowercase letters, digits and . _ -";
  * A server with few workers queues requests, and runs them even after the sidecar has timed out and retried. So the
  * upstream gets as long as on a synchronous path.
  */
-const UPSTREAM_DEFAULTS = { timeout: "10m" };
+const UPSTREAM_TIMEOUT = durationMs(600_000);
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -105,6 +105,8 @@ type TopicSettings = FieldValues<ReturnType<typeof topicFields>> & { readonly in
 /** `url` is empty for `upstream`. `rate` is in requests per second; 0 means no limit. */
 export interface TargetSettings extends Omit<FieldValues<ReturnType<typeof targetFields>>, "sign" | "secrets"> {
   readonly name: string;
+  /** When the breaker stops waiting for any probe: `timeout`, but without the longer default of `upstream`. */
+  readonly hangs_after: DurationMs;
   readonly sign: "standard" | "sender" | "none";
   readonly secrets: readonly WebhookSecret[];
   readonly secret_sources: readonly SecretSource[];
@@ -212,7 +214,7 @@ function readTarget(
   const label = `targets.${name}`;
   const before = problems.length;
   if (!NAMESPACE_PATTERN.test(name)) problems.push(`${label}: the name must be ${NAME_RULE}`);
-  const given = { ...(name === UPSTREAM && UPSTREAM_DEFAULTS), ...readMapping(content ?? {}, label, problems) };
+  const given = readMapping(content ?? {}, label, problems);
   const fields = readFields(targetFields(), given, { label, problems });
   if (problems.length > before) return undefined;
   const read = <T>(field: string, reader: () => T): T[] => {
@@ -226,6 +228,8 @@ function readTarget(
   const target: TargetSettings = {
     ...fields,
     name,
+    timeout: name === UPSTREAM && !Object.hasOwn(given, "timeout") ? UPSTREAM_TIMEOUT : fields.timeout,
+    hangs_after: fields.timeout,
     sign: fields.sign ?? (name === UPSTREAM ? "sender" : "standard"),
     secrets: fields.secrets.flatMap((source) => read("secrets", () => readSigningSecret(source, environment))),
     secret_sources: fields.secrets,

@@ -42,6 +42,15 @@ describe("the inbox's settings", () => {
     expect(hints).toEqual([]);
   });
 
+  it.each([
+    [{}, { timeout: 600_000, hangs_after: 30_000 }],
+    [{ timeout: "5s" }, { timeout: 5000, hangs_after: 5000 }],
+    [{ timeout: "10m" }, { timeout: 600_000, hangs_after: 600_000 }],
+  ])("do not make the breaker wait for the upstream's long default timeout: %j", (upstream, expected) => {
+    const { settings } = load(hook({ targets: ["upstream"] }, { upstream }));
+    expect(settings.targets.get("upstream")).toMatchObject(expected);
+  });
+
   it("accept a topic without a listener, and cap keep by remember", () => {
     const { settings } = load(topic({ remember: "2h", inbox: { backlog_bytes: "2GiB" } }, { rate: "30/m" }));
     const inbox = { keep: 7_200_000, backlog_bytes: 2 ** 31 };

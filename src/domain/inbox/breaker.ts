@@ -5,11 +5,13 @@ export interface BreakerSettings {
   readonly breaker_failures: number;
   readonly breaker_pause: number;
   readonly breaker_pause_max: number;
+  /** How long a probe that risks its event is awaited before the pause begins. */
+  readonly hangs_after: number;
 }
 
 /** A request that is sent while the breaker is open. */
 export interface Probe {
-  /** True if the event has no failure to spare. Such probes are sent one at a time, with a full pause after each. */
+  /** True if the event has no failure to spare. A full pause follows when such a probe fails or hangs. */
   readonly risksEvent: boolean;
 }
 
@@ -44,7 +46,7 @@ export class Breaker {
   startProbe(probe: Probe, settings: BreakerSettings, now: number): void {
     if (!this.isOpen) return;
     this.#latestProbe = probe;
-    this.#probeAt = probe.risksEvent ? Number.POSITIVE_INFINITY : now + settings.breaker_pause_max;
+    this.#probeAt = now + (probe.risksEvent ? settings.hangs_after : 0) + settings.breaker_pause_max;
   }
 
   observe({ eventId, isHealthy, mayBlameEvent, probe }: Observation, settings: BreakerSettings, now: number): void {

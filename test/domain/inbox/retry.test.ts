@@ -33,7 +33,7 @@ describe("the delay after a failed attempt", () => {
 });
 
 describe("the circuit breaker", () => {
-  const settings = { breaker_failures: 3, breaker_pause: 1000, breaker_pause_max: 5000 };
+  const settings = { breaker_failures: 3, breaker_pause: 1000, breaker_pause_max: 5000, hangs_after: 20_000 };
   const startProbe = (breaker: Breaker, now: number, risksEvent = false) => {
     const probe = { risksEvent };
     breaker.startProbe(probe, settings, now);
@@ -73,12 +73,13 @@ describe("the circuit breaker", () => {
     ["any other failure", {}, false, 1100, 3100],
     ["a slow failure", {}, false, 5900, 6000],
     ["a slow failure for an event at risk", {}, true, 5900, 7900],
+    ["a hanging request for an event at risk", {}, true, 25_000, 26_000],
     ["a delivery that sent nothing", { isHealthy: undefined }, true, 1100, 1100],
   ])("schedules the probe after %s", (_, observed, risksEvent, endedAt, expected) => {
     const breaker = new Breaker();
     fail(breaker, "abc");
     const probe = startProbe(breaker, 1000, risksEvent);
-    expect(breaker.probeAt).toBe(risksEvent ? Number.POSITIVE_INFINITY : 6000);
+    expect(breaker.probeAt).toBe(risksEvent ? 26_000 : 6000);
     breaker.observe({ eventId: "d", isHealthy: false, probe, ...observed }, settings, endedAt);
     expect([breaker.isOpen, breaker.probeAt]).toEqual([true, expected]);
   });
