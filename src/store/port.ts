@@ -224,7 +224,10 @@ export interface ListPage {
   readonly next: string;
 }
 
-export type CensusQuery = Pick<ListQuery, "namespace" | "limit" | "cursor">;
+export interface CensusQuery extends Pick<ListQuery, "namespace" | "limit" | "cursor"> {
+  /** Records that were created more recently than this need not be visited. */
+  readonly mayOmitYoungerThan?: DurationMs;
+}
 
 /** The number of records in one state. */
 export interface StateCount {

@@ -12,6 +12,7 @@ import { FIRST_SLOT, type IndexName, NAMESPACE_INDEX, shareOf } from "../../stor
 import type { IdempotencyStore } from "../../store/port.ts";
 import type { Logger } from "../../telemetry/logger.ts";
 import { pruneBlocked } from "./blocked.ts";
+import { pruneLeases } from "./expired-leases.ts";
 
 const NAMESPACES_MAX = 1000;
 export const OPERATIONS_MAX = 256;
@@ -50,7 +51,7 @@ export class Indexer {
   #cancelTimer: (() => void) | undefined;
   #stopRefresh: (() => void) | undefined;
   #flushed: Promise<void> = Promise.resolve();
-  #isClosed = false;
+  readonly #closing = new AbortController();
 
   constructor(deps: IndexerDeps) {
     this.#deps = deps;
@@ -118,7 +119,7 @@ export class Indexer {
     return this.#flushed;
   }
 
-  /** Removes expired audit rows, and the rows of streams that have moved. */
+  /** Removes expired audit rows and lease entries, and the rows of streams that have moved. */
   async sweep(): Promise<void> {
     const { store, clock, auditRetention } = this.#deps;
     const before = auditTime((clock.now() - auditRetention) * 1000);
@@ -127,11 +128,12 @@ export class Indexer {
       if (namespace === WHOLE_STORE) continue;
       for (const log of [runRowsOf(namespace), readRowsOf(namespace)]) await this.#removeRows(`audit:${log}`, before);
       await pruneBlocked(store, namespace);
+      await pruneLeases(store, namespace, this.#closing.signal);
     }
   }
 
   async close(): Promise<void> {
-    this.#isClosed = true;
+    this.#closing.abort();
     this.#stopRefresh?.();
     await within(this.flush(), CLOSE_MS);
   }
@@ -177,7 +179,7 @@ export class Indexer {
 
   #schedule(subject: string, write: () => Promise<unknown>, delayMs = DELAY_MS): void {
     this.#pending.set(subject, write);
-    if (!this.#isClosed) this.#cancelTimer ??= runAfter(delayMs, () => void this.flush());
+    if (!this.#closing.signal.aborted) this.#cancelTimer ??= runAfter(delayMs, () => void this.flush());
   }
 
   async #writePending(): Promise<void> {

@@ -49,7 +49,12 @@ export async function readIndexPage(
   if (keys.length === limit) {
     return { shard, keys, next: { shard: from.shard, score: Number(flat.at(-1)), key: keys.at(-1) ?? "" } };
   }
-  return { shard, keys, next: from.shard + 1 < shards.all.length ? startOf(from.shard + 1) : undefined };
+  return { shard, keys, next: afterShard(shards, from.shard) };
+}
+
+/** The start of the next shard; undefined after the last. */
+export function afterShard(shards: ShardSet, shard: number): IndexPosition | undefined {
+  return shard + 1 < shards.all.length ? startOf(shard + 1) : undefined;
 }
 
 /**

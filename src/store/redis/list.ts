@@ -11,7 +11,7 @@ import {
 import { CensusTotals, matchesQuery } from "../census.ts";
 import { unpackRecord } from "../format/unpack-record.ts";
 import type { CensusPage, CensusQuery, CountedState, ListPage, ListQuery } from "../port.ts";
-import { dropFromIndex, formatCursor, type IndexPage, parseCursor, readIndexPage } from "./index-page.ts";
+import { afterShard, dropFromIndex, formatCursor, type IndexPage, parseCursor, readIndexPage } from "./index-page.ts";
 import { idIn } from "./scripts/keys.ts";
 import type { Shard } from "./shards/shard.ts";
 import type { ShardSet } from "./shards/shard-set.ts";
@@ -81,7 +81,8 @@ const STATES: readonly CountedState[] = ["unknown", "in_progress", "retryable", 
 /** Number of records and age of the oldest, ms, by state; and positions of the keys that have no unfinished record. */
 type CensusReply = readonly [records: readonly number[], oldest: readonly number[], notUnfinished: readonly number[]];
 
-export async function readCensus(shards: ShardSet, { namespace, limit, cursor }: CensusQuery): Promise<CensusPage> {
+export async function readCensus(shards: ShardSet, query: CensusQuery): Promise<CensusPage> {
+  const { namespace, limit, cursor, mayOmitYoungerThan = 0 } = query;
   const { shard, keys, next } = await readIndexPage(shards, namespace, parseCursor(cursor, shards), limit);
   const totals = new CensusTotals();
   if (keys.length > 0) {
@@ -95,5 +96,8 @@ export async function readCensus(shards: ShardSet, { namespace, limit, cursor }:
       if (key !== undefined) dropFromIndex(shard, key, namespace);
     }
   }
-  return { counted: totals.byState, next: formatCursor(next) };
+  // A shard's index is ordered by age, so all the records behind a young one are younger.
+  const hasYoung = [...totals.byState.values()].some(({ oldest }) => oldest < mayOmitYoungerThan);
+  const skipsRest = hasYoung && next !== undefined && next.key !== "";
+  return { counted: totals.byState, next: formatCursor(skipsRest ? afterShard(shards, next.shard) : next) };
 }
