@@ -1,5 +1,6 @@
 /** Services and their sidecars are not updated at once: today's clients beside every released sidecar. */
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { ask, type Driver } from "../../clients/conformance/src/play.ts";
 import { openOnceward } from "../../clients/typescript/src/index.ts";
@@ -10,6 +11,7 @@ import { execute, GO_MS_MAX, HAS_GO } from "./go/go.ts";
 import { build, HAS_JAVA, startDriver } from "./java/java.ts";
 import { startDriver as startPythonDriver } from "./python/python.ts";
 import { drive } from "./typescript/driver.ts";
+import { started } from "./typescript/lab.ts";
 import { openRelay } from "./typescript/relay.ts";
 
 const folder = freshFolder();
@@ -90,6 +92,23 @@ for (const release of RELEASES) {
       const client = openOnceward({ address });
       closing.push(client.close);
       expect(await client.get(at)).toMatchObject({ record: { state: "deadLettered", attempts: 2 } });
+    });
+
+    it("TypeScript dead-letters a resumed attempt only if it started after the window", async () => {
+      const client = openOnceward({ address });
+      closing.push(client.close);
+      const resume = async (key: string, isLate: boolean) => {
+        const first = await started(client, { key });
+        await client.complete({ key }, { kind: "retryable", token: first.token, retryAfterMs: 1 });
+        await sleep(5);
+        const begun = await client.begin({ key }, { attemptId: "own", leaseMs: 60_000 });
+        const { record, attempt } = begun as Extract<typeof begun, { kind: "started" }>;
+        const age = record!.updatedAt! - record!.createdAt!;
+        await sleep(20);
+        await client.renew({ key }, { token: attempt.token });
+        return (await client.begin({ key }, { attemptId: "own", retryWindowMs: isLate ? age - 1 : age + 5 })).kind;
+      };
+      expect([await resume("renewed", false), await resume("late", true)]).toEqual(["started", "unresolved"]);
     });
 
     it.skipIf(!HAS_GO)("Go holds a lease for longer than it lasts without renewals", async () => {

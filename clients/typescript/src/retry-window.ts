@@ -1,7 +1,7 @@
 /** Enforces `retryWindowMs` against a sidecar before 0.4.0, which ignores that field. */
 import type { Address, BeginOptions } from "./arguments.ts";
 import type { IdempotencyCalls } from "./idempotency-calls.ts";
-import type { BeginOutcome, OncewardRecord } from "./outcomes.ts";
+import type { Attempt, BeginOutcome, OncewardRecord } from "./outcomes.ts";
 import { release } from "./release.ts";
 
 /** Whether the record's last change came after the window. Both timestamps are from the store's clock. */
@@ -9,6 +9,15 @@ export function isPastWindow(record: OncewardRecord | undefined, { retryWindowMs
   const { createdAt, updatedAt } = record ?? {};
   if (!retryWindowMs || createdAt === undefined || updatedAt === undefined) return false;
   return updatedAt - createdAt > retryWindowMs;
+}
+
+/** Whether the attempt is a retry that started after the window. */
+function isLate({ number, resumed, token }: Attempt, record: OncewardRecord | undefined, options: BeginOptions) {
+  if (number <= 1 || record?.createdAt === undefined || !isPastWindow(record, options)) return false;
+  // A caller can resume an attempt that it is running, and renewals move `updatedAt`. The token is the store's time in
+  // µs when the attempt started, or later.
+  const startedBy = Number(token / 1000n);
+  return !resumed || startedBy < record.createdAt || isPastWindow({ ...record, updatedAt: startedBy }, options);
 }
 
 /**
@@ -22,8 +31,7 @@ export async function beginInWindow(
   options: BeginOptions,
 ): Promise<BeginOutcome> {
   const outcome = await begin(address, options);
-  if (outcome.kind !== "started" || outcome.attempt.number <= 1 || !isPastWindow(outcome.record, options))
-    return outcome;
+  if (outcome.kind !== "started" || !isLate(outcome.attempt, outcome.record, options)) return outcome;
   const { token, number } = outcome.attempt;
   await release(client, address, token);
   return beginInWindow(client, begin, address, { ...options, maxAttempts: number - 1 });

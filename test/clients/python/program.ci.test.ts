@@ -53,6 +53,7 @@ describe("everything in Python", () => {
   const PLACES = [
     "bench/clients/python/offer.py",
     "clients/python",
+    "examples/orders",
     "examples/python/payments.py",
     "examples/queues/sqs.py",
     "examples/redrive",
@@ -69,7 +70,7 @@ describe("everything in Python", () => {
 
   it("has its types in order for mypy", { timeout: PYTHON_MS_MAX }, async () => {
     const args = ["--config-file=clients/python/pyproject.toml", "--cache-dir=/dev/null"];
-    await execute({ env: { MYPYPATH: CLIENT.PYTHONPATH } }, python, "-m", "mypy", ...args, ...PLACES.slice(0, 4));
+    await execute({ env: { MYPYPATH: CLIENT.PYTHONPATH } }, python, "-m", "mypy", ...args, ...PLACES.slice(0, 5));
   });
 
   it("has its types in order for pyright", { timeout: PYTHON_MS_MAX }, async () => {

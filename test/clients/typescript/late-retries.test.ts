@@ -31,7 +31,8 @@ it("dead-letters a retry after the window in memory, and lets ask resolve it", a
 
 it("warns once that repeatable skips ask, if no window is set", async () => {
   const client = openOnceward();
-  for (const key of ["a", "b"]) await client.once("skips-ask", key, () => 1, { repeatable: true, ask: () => undefined });
+  for (const key of ["a", "b"])
+    await client.once("skips-ask", key, () => 1, { repeatable: true, ask: () => undefined });
   expect(warnings).toEqual([expect.stringMatching(/"skips-ask".*Remove repeatable unless.*retryWindowMs/)]);
 });
 
