@@ -9,7 +9,7 @@ groups:
           severity: critical
         annotations:
           summary: More than 1% of attempts in {{ $labels.onceward_namespace }} end with an unknown outcome
-          description: "Console: Records > By cause. Command: `onceward list --group --state unknown --namespace {{ $labels.onceward_namespace }}`. Their keys are held. Check for a bad deploy, restarts and short leases. `onceward find KEY --namespace {{ $labels.onceward_namespace }}` takes a listed key or a client's Idempotency-Key, and prints the cause and the commands that resolve it. Check the target system first."
+          description: "Console: Records > By cause. Command: `onceward list --group --state unknown --namespace {{ $labels.onceward_namespace }}`. Their keys are held. Check for a bad deploy, restarts and short leases. `onceward list --state unknown --namespace {{ $labels.onceward_namespace }}` lists the keys. `onceward find KEY --namespace {{ $labels.onceward_namespace }}` takes a listed key or a client's Idempotency-Key, and prints the cause and the commands that resolve it. Check the target system first."
           runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#many-records-are-unfinished
       - alert: OncewardUnknownRecords
         expr: label_replace(max by (namespace, onceward_namespace) (last_over_time(onceward_held_records[10m]) or ignoring (onceward_state) last_over_time(onceward_unfinished_records{onceward_state=~"unknown"}[10m])), "onceward_state", "unknown", "", "") > 0
@@ -18,7 +18,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $value }} effects of {{ $labels.onceward_namespace }} may or may not have happened"
-          description: "Console: Records > By cause. Command: `onceward list --group --state unknown --namespace {{ $labels.onceward_namespace }}`. There have been held records for 15 minutes, and retries cannot run them. `onceward find KEY --namespace {{ $labels.onceward_namespace }}` takes a listed key or a client's Idempotency-Key, and prints the cause and the commands that resolve it. Check the target system first."
+          description: "Console: Records > By cause. Command: `onceward list --group --state unknown --namespace {{ $labels.onceward_namespace }}`. There have been held records for 15 minutes, and retries cannot run them. `onceward list --state unknown --namespace {{ $labels.onceward_namespace }}` lists the keys. `onceward find KEY --namespace {{ $labels.onceward_namespace }}` takes a listed key or a client's Idempotency-Key, and prints the cause and the commands that resolve it. Check the target system first."
           runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#resolving-an-unknown-outcome
       - alert: OncewardOldestUnfinished
         expr: max by (namespace, onceward_namespace) (last_over_time(onceward_unfinished_records_oldest_age_seconds{onceward_state=~"dead_lettered"}[10m])) > 3600
@@ -45,7 +45,7 @@ groups:
           severity: warning
         annotations:
           summary: Retries in {{ $labels.onceward_namespace }} keep getting UNRESOLVED
-          description: "Console: Records > By cause. Command: `onceward list --group --state unknown --namespace {{ $labels.onceward_namespace }}`. They pass HOLD for a lapsed record, as after `repeatable` is removed. `onceward find KEY --namespace {{ $labels.onceward_namespace }}` takes a listed key or a client's Idempotency-Key, and prints the cause and the commands that resolve it. Check the target system first."
+          description: "Console: Records > By cause. Command: `onceward list --group --state unknown --namespace {{ $labels.onceward_namespace }}`. They pass HOLD for a lapsed record, as after `repeatable` is removed. `onceward list --state unknown --namespace {{ $labels.onceward_namespace }}` lists the keys. `onceward find KEY --namespace {{ $labels.onceward_namespace }}` takes a listed key or a client's Idempotency-Key, and prints the cause and the commands that resolve it. Check the target system first."
           runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#resolving-an-unknown-outcome
       - alert: OncewardAwaitingRetry
         expr: max by (namespace, onceward_namespace) (last_over_time(onceward_unfinished_records_oldest_age_seconds{onceward_state=~"unknown|retryable"}[10m])) > 3600

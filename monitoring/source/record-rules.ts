@@ -22,6 +22,7 @@ function highest(key: "unfinished" | "oldestUnfinished", states: string): string
 }
 
 const RESOLVE_UNKNOWN =
+  `\`onceward list --state unknown ${IN_NAMESPACE}\` lists the keys. ` +
   `\`onceward find KEY ${IN_NAMESPACE}\` takes a listed key or a client's Idempotency-Key, and prints the cause and ` +
   "the commands that resolve it. Check the target system first.";
 

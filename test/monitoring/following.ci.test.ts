@@ -78,7 +78,7 @@ it("leads from the unknown-outcome alert and an Idempotency-Key to the cause and
     const { alerts } = (await prometheus.get("/api/v1/alerts")) as Alerts; // pending ones are rendered too
     return alerts.find((one) => one.labels.alertname === "OncewardUnknownRecords")?.annotations.description;
   }, POLL);
-  expect(await run(alert, "list")).toMatchObject({ code: 0, stdout: expect.stringContaining(`:${key} `) });
+  expect(await run(alert, "list --state")).toMatchObject({ code: 0, stdout: expect.stringContaining(`:${key} `) });
   const { stdout } = await run(alert.replace("find KEY", `find ${key}`), "find");
   expect(labels(stdout).cause).toMatch(/^POST \/charges: status 500, ProviderTimeout, saved/);
   expect(stdout).not.toMatch(/secret|4242 timed/);
@@ -93,7 +93,7 @@ it("leads from the unknown-outcome alert and an Idempotency-Key to the cause and
   writeFileSync(join(folder, "result.json"), '{"id":17}');
   expect(await run(stdout, "resolve --succeeded")).toMatchObject({ code: 0 });
   expect([await (await post(url, key)).json(), runs]).toEqual([{ id: 17 }, 1]);
-  expect((await run(alert, "list")).stdout).toBe("");
+  expect((await run(alert, "list --state")).stdout).toBe("");
   const address = { namespace: "payments", operation: "POST", stream: "", key: labels(stdout).key ?? "" };
   const finished = await type("get", address.key, "-n", "payments", "-o", "POST");
   expect(labels(finished.stdout)).toMatchObject({ state: "SUCCEEDED", "downstream key": downstreamKeyOf(address) });

@@ -1,8 +1,8 @@
 --[[
 census: counts unfinished records by the state that callers see, with the age of the oldest of each.
 KEYS[1]  record; those after it are others
-Returns  {records, oldest_ms, not_unfinished}: for unknown, in progress, retryable, dead-lettered and held (unknown under
-         HOLD), in this order, how many and the greatest age; and which keys, counted from 1, hold no
+Returns  {records, oldest_ms, not_unfinished}: for unknown, in progress, retryable, dead-lettered and held
+         (unknown under HOLD), in this order, how many and the greatest age; and which keys, counted from 1, hold no
          unfinished record
 Writes   nothing
 ]]
