@@ -38,7 +38,7 @@ describe("the HTTP RPC listener", () => {
   });
 
   it("reports its address, and responds to waiting calls once SIGTERM has waited its limit", async () => {
-    const sidecar = await start({ ONCEWARD_WEB_LISTEN: "127.0.0.1:0", ONCEWARD_DRAIN: "1m" });
+    const sidecar = await start({ ONCEWARD_WEB_LISTEN: "127.0.0.1:0" });
     expect([sidecar.ready.web, sidecar.stderr()]).toEqual([
       expect.stringMatching(/^127\.0\.0\.1:[1-9]\d*$/),
       "LOADED\n",
@@ -50,7 +50,7 @@ describe("the HTTP RPC listener", () => {
         body: JSON.stringify(message),
       });
     const address = fresh();
-    expect(await (await begin({ address })).json()).toMatchObject({ outcome: "STARTED" });
+    expect(await (await begin({ address, leaseMs: 600_000 })).json()).toMatchObject({ outcome: "STARTED" });
     const waiting = begin({ address, waitMs: 30_000 });
     const metrics = async () => (await fetch(`http://${sidecar.ready.ops}/metrics`)).text();
     await vi.waitUntil(async () => /^onceward_waiting_calls 1$/m.test(await metrics()), LONG_WAIT);
