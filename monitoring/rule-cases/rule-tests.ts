@@ -1,13 +1,24 @@
-import { stringify } from "yaml";
+import { parse, stringify } from "yaml";
 import { IN_NAMESPACE, NAMESPACE } from "../source/expressions.ts";
 import { annotationsOf, RULES, YAML } from "../source/rules.ts";
 import type { RuleCase } from "./rule-case.ts";
 import { RULE_CASES } from "./rule-cases.ts";
 
-/** The input of `promtool test rules`, for the rules in that file. */
-export function ruleTests(rulesPath: string): string {
-  const cases = [...RULE_CASES, ...RULE_CASES.flatMap(inTwoNamespaces)];
-  return stringify({ rule_files: [rulesPath], evaluation_interval: "1m", tests: cases.map(test) }, YAML);
+/**
+ * Files for `promtool test rules *.test.yaml`, by name. Each rule has its own, because promtool would otherwise
+ * evaluate every rule for every case.
+ */
+export function ruleTests(rulesYaml: string): Map<string, string> {
+  const { groups }: { groups: { rules: { alert: string }[] }[] } = parse(rulesYaml);
+  const cases = Map.groupBy([...RULE_CASES, ...RULE_CASES.flatMap(inTwoNamespaces)], ({ rule }) => rule);
+  const files = new Map<string, string>();
+  for (const [name, own] of cases) {
+    const rules = groups.flatMap((group) => group.rules).filter(({ alert }) => alert === name);
+    const tests = { rule_files: [`${name}.yaml`], evaluation_interval: "1m", tests: own.map(test) };
+    files.set(`${name}.yaml`, stringify({ groups: [{ name, rules }] }, YAML));
+    files.set(`${name}.test.yaml`, stringify(tests, YAML));
+  }
+  return files;
 }
 
 /**

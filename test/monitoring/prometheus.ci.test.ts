@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
@@ -154,8 +154,11 @@ describe("the alerts", () => {
   it("fire and keep silent as their unit tests say", { timeout: 270_000 }, async () => {
     const folder = freshFolder();
     onTestFinished(folder.remove);
-    writeFileSync(join(folder.path, "cases.yaml"), ruleTests(join(MONITORING, "prometheus-rules.yaml")));
-    expect(await promtool(["test", "rules", "cases.yaml"], "", folder.path)).toMatchObject({ ok: true });
+    const files = ruleTests(readFileSync(join(MONITORING, "prometheus-rules.yaml"), "utf8"));
+    for (const [name, text] of files) writeFileSync(join(folder.path, name), text);
+    const tests = [...files.keys()].filter((name) => name.endsWith(".test.yaml"));
+    const { ok, says } = await promtool(["test", "rules", ...tests], "", folder.path);
+    expect(ok, says).toBe(true);
   });
 });
 
