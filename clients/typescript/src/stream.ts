@@ -107,7 +107,8 @@ class Session implements InterceptingListener {
 
   end(): void {
     this.ended = true;
-    this.#call.cancelWithStatus(status.CANCELLED, "the session was cancelled");
+    // Deferred for the same reason as a cancellation in unary.ts.
+    setImmediate(() => this.#call.cancelWithStatus(status.CANCELLED, "the session was cancelled"));
   }
 
   /** One after the other: until it is connected, grpc-js keeps the last message only. */

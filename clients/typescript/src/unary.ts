@@ -24,7 +24,8 @@ export function send(channel: CallChannel, { message, ...start }: Message, done:
   call.sendMessageWithContext({}, message);
   call.halfClose();
   call.startRead();
-  return { cancel: () => cancel(status.CANCELLED, "the call was cancelled") };
+  // A cancellation while Node reports the reset of another HTTP/2 stream can free a stream twice and end the process.
+  return { cancel: () => void setImmediate(cancel, status.CANCELLED, "the call was cancelled") };
 }
 
 /** Takes the one message that answers a unary call, and lets go of it: grpc-js keeps its listeners for a while. */
