@@ -27,6 +27,9 @@ type Client struct {
 
 // New returns a client that uses an existing connection. The caller configures TLS and tokens on the connection, and
 // closes it. The options are defaults that each call can override.
+//
+// If the sidecar is on another host, give the connection [grpc.WithKeepaliveParams]. [Dial] uses a Time of 20 s and a
+// Timeout of 5 s. Without keepalive, calls fail for about 16 minutes after that host has vanished.
 func New(conn grpc.ClientConnInterface, defaults ...Option) *Client {
 	return &Client{
 		calls:     newTransport(oncewardv1.NewIdempotencyServiceClient(conn)),

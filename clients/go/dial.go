@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/codes"
 	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/status"
 )
 
@@ -25,6 +26,9 @@ var reconnect = grpc.ConnectParams{
 	Backoff:           backoff.Config{BaseDelay: dialPause, Multiplier: 1.6, Jitter: 0.2, MaxDelay: pauseMax},
 	MinConnectTimeout: 20 * time.Second,
 }
+
+// pings detect a host that has vanished without closing the connection. TCP alone takes 16 minutes.
+var pings = keepalive.ClientParameters{Time: 20 * time.Second, Timeout: 5 * time.Second}
 
 var errDialOption = errors.New("onceward: Address, Token, TokenFile, CA, Certificate and Plaintext are options of " +
 	"Dial: they cannot be passed to New or to a call")
@@ -58,8 +62,10 @@ func Dial(ctx context.Context, defaults ...Option) (*Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("onceward: %w", err)
 	}
-	// The sidecar is next to the service, so HTTP_PROXY does not apply.
-	options := append(credentials.DialOptions(), grpc.WithNoProxy(), grpc.WithConnectParams(reconnect))
+	// The sidecar is next to the service, so HTTP_PROXY does not apply. A service config would be looked up in a DNS TXT
+	// record, which some name servers never answer.
+	options := append(credentials.DialOptions(), grpc.WithNoProxy(), grpc.WithDisableServiceConfig(),
+		grpc.WithConnectParams(reconnect), grpc.WithKeepaliveParams(pings))
 	conn, err := grpc.NewClient(credentials.Target, options...)
 	if err != nil {
 		return nil, fmt.Errorf("onceward: ONCEWARD_ADDRESS must be host:port, https://host:port or unix:/path, got %q: %w",

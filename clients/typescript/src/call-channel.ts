@@ -18,7 +18,14 @@ const OPTIONS = {
   "grpc.max_reconnect_backoff_ms": 500,
   "grpc.keepalive_time_ms": 20_000,
   "grpc.keepalive_timeout_ms": 5000,
+  // By default, a name that has moved to another sidecar is followed only after 30 s.
+  "grpc.dns_min_time_between_resolutions_ms": 500,
+  // Otherwise channels to one address share a connection, including one that hangs while it connects.
+  "grpc.use_local_subchannel_pool": 1,
 } as const;
+
+/** grpc-js has no connect timeout, and TCP tries a host that has vanished for two minutes, ms. */
+const CONNECT_MS_MAX = 20_000;
 
 export interface CallStart {
   /** `/package.Service/Method`. */
@@ -39,6 +46,8 @@ export class CallChannel {
   #channel: Channel;
   #openedWith: ChannelCredentials;
   #isClosed = false;
+  /** When the channel was first seen trying to connect, by `performance.now`; undefined while it is ready or idle. */
+  #connectingSince: number | undefined;
 
   constructor(address: string, credentials: Credentials, options: ChannelOptions = {}) {
     this.#credentials = credentials;
@@ -48,13 +57,13 @@ export class CallChannel {
   }
 
   get isReady(): boolean {
-    return this.#channel.getConnectivityState(false) === connectivityState.READY;
+    return this.#observeState() === connectivityState.READY;
   }
 
   /** Starts a call. */
   start({ path, deadline, traceparent }: CallStart, listener: InterceptingListener): ReturnType<Channel["createCall"]> {
     const presented = this.#credentials.current();
-    if (presented.channel !== this.#openedWith && !this.#isClosed) this.#reopen(presented.channel);
+    if ((presented.channel !== this.#openedWith || this.#isStuck()) && !this.#isClosed) this.#reopen(presented.channel);
     const call = this.#channel.createCall(path, deadline, undefined, null, undefined);
     const metadata = new Metadata();
     if (presented.authorization !== undefined) metadata.set("authorization", presented.authorization);
@@ -68,8 +77,21 @@ export class CallChannel {
     this.#channel.close();
   }
 
-  /** A new certificate needs a new connection. Calls in flight finish on the old one. */
+  #observeState(): connectivityState {
+    const state = this.#channel.getConnectivityState(false);
+    if (state === connectivityState.READY || state === connectivityState.IDLE) this.#connectingSince = undefined;
+    else this.#connectingSince ??= performance.now();
+    return state;
+  }
+
+  #isStuck(): boolean {
+    this.#observeState();
+    return this.#connectingSince !== undefined && performance.now() - this.#connectingSince > CONNECT_MS_MAX;
+  }
+
+  /** Calls in flight finish on the old connection. Those that still wait for one fail unsent, and are retried. */
   #reopen(credentials: ChannelCredentials): void {
+    this.#connectingSince = undefined;
     this.#channel.close();
     this.#openedWith = credentials;
     this.#channel = this.#open(credentials);

@@ -1,3 +1,4 @@
+import { wasNeverSent } from "../../../clients/typescript/src/errors.ts";
 import { type Messages, OncewardError, type RpcRequest } from "../../../clients/typescript/src/index.ts";
 import { monotonicMs } from "../../base/clock.ts";
 import { uniqueId } from "../../base/random.ts";
@@ -10,8 +11,6 @@ import { pastRetryWindow } from "./retry-window.ts";
 
 /** How long to try to find an attempt whose Begin got no response, ms. */
 const FIND_ATTEMPT_MS = 2000;
-/** The messages of grpc-js for a call that was never sent. */
-const NOT_SENT = /No connection established|Name resolution failed/;
 
 interface BeginCall {
   readonly call: CallSidecar;
@@ -57,7 +56,7 @@ export async function beginForCommand(begin: BeginCall): Promise<Begun> {
       mayHaveStarted = true;
       return response;
     } catch (error) {
-      mayHaveStarted ||= !(error instanceof OncewardError) || (error.outcomeUnknown && !NOT_SENT.test(error.message));
+      mayHaveStarted ||= !(error instanceof OncewardError) || (error.outcomeUnknown && !wasNeverSent(error));
       throw error;
     }
   };

@@ -22,6 +22,12 @@ _OPTIONS: list[tuple[str, Any]] = [
     ("grpc.use_local_subchannel_pool", 1),  # Two clients do not share a connection that one of them closes.
     ("grpc.initial_reconnect_backoff_ms", 100),
     ("grpc.max_reconnect_backoff_ms", 500),
+    # Pings detect a host that has vanished without closing the connection. TCP alone takes 16 minutes.
+    ("grpc.keepalive_time_ms", 20_000),
+    ("grpc.keepalive_timeout_ms", 5000),
+    ("grpc.http2.ping_timeout_ms", 5000),  # Recent releases of grpcio use this one, which defaults to a minute.
+    ("grpc.http2.max_pings_without_data", 0),
+    ("grpc.dns_min_time_between_resolutions_ms", 500),  # By default, a name that has moved is followed after 30 s.
 ]
 
 STOP_WAIT_SECONDS = 2.0

@@ -19,6 +19,7 @@ import java.util.function.Function;
 final class AuthenticatedChannel extends Channel {
   private static final long RELOAD_NANOS = TimeUnit.SECONDS.toNanos(1);
   private static final long RECONNECT_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
+  private static final long CONNECT_NANOS = TimeUnit.SECONDS.toNanos(20);
 
   /** The cause of an UNAUTHENTICATED status if the call's credentials were replaced since. */
   static final class RotatedException extends Exception {
@@ -41,6 +42,10 @@ final class AuthenticatedChannel extends Channel {
   private volatile State state;
   private volatile long loadedAt = System.nanoTime();
   private volatile long reconnectedAt = System.nanoTime();
+
+  /** When the channel was first seen trying to connect. Null while it is ready or idle. */
+  private volatile Long connectingSince;
+
   private boolean isClosed;
 
   /** Uses the application's channel. */
@@ -137,13 +142,28 @@ final class AuthenticatedChannel extends Channel {
     return state.channel().authority();
   }
 
-  /** The backoff of grpc-java grows from 1 s to 2 minutes, and cannot be configured. */
+  /**
+   * The backoff of grpc-java grows from 1 s to 2 minutes, and cannot be configured. It also waits
+   * without a limit for the handshake of a relay that has accepted the connection.
+   */
   private void reconnectIfFailed() {
-    if (connect != null
-        && state.channel() instanceof ManagedChannel own
-        && own.getState(false) == ConnectivityState.TRANSIENT_FAILURE
-        && System.nanoTime() - reconnectedAt >= RECONNECT_NANOS) {
-      reconnectedAt = System.nanoTime();
+    if (connect == null || !(state.channel() instanceof ManagedChannel own)) {
+      return;
+    }
+    ConnectivityState connectivity = own.getState(false);
+    long now = System.nanoTime();
+    Long since = connectingSince;
+    if (connectivity == ConnectivityState.READY || connectivity == ConnectivityState.IDLE) {
+      connectingSince = null;
+    } else if (since == null) {
+      connectingSince = now;
+    } else if (now - since >= CONNECT_NANOS) {
+      connectingSince = null;
+      own.enterIdle(); // Waiting calls move to a new connection.
+    }
+    if (connectivity == ConnectivityState.TRANSIENT_FAILURE
+        && now - reconnectedAt >= RECONNECT_NANOS) {
+      reconnectedAt = now;
       own.resetConnectBackoff();
     }
   }

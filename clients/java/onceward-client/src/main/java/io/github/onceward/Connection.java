@@ -94,6 +94,8 @@ final class Connection {
       // No callback blocks, so responses are handled on the network thread without a handoff.
       ManagedChannelBuilder<?> builder =
           Grpc.newChannelBuilder(target, security).proxyDetector(proxied -> null).directExecutor();
+      // Pings detect a host that has vanished. TCP alone takes 16 minutes.
+      builder.keepAliveTime(20, TimeUnit.SECONDS).keepAliveTimeout(5, TimeUnit.SECONDS);
       if (target.startsWith("unix:")) {
         builder.overrideAuthority("localhost"); // gRPC would send the path, which HTTP/2 forbids.
       }
