@@ -7,7 +7,8 @@ export const POSTGRES_SETTINGS = {
   postgres_timeout: setting(
     duration({ min: 100, max: 60_000 }),
     "2s",
-    "PostgreSQL timeout for connecting and for each statement. A call that exceeds it fails with UNAVAILABLE.",
+    "PostgreSQL timeout for connecting, including the DNS lookup, and for each statement. A call that exceeds it " +
+      "fails with UNAVAILABLE.",
   ),
   postgres_password_file: setting(
     path,

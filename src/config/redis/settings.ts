@@ -20,7 +20,11 @@ export const REDIS_SETTINGS = {
     "1s",
     "Redis command timeout. A call that exceeds it fails with UNAVAILABLE.",
   ),
-  redis_connect_timeout: setting(duration({ min: 10, max: MINUTE }), "1s", "Redis connection timeout."),
+  redis_connect_timeout: setting(
+    duration({ min: 10, max: MINUTE }),
+    "1s",
+    "Redis connection timeout, including the DNS lookup.",
+  ),
   redis_address_map: setting(
     inputSchema(parseAddressMap, { list: true }),
     "",

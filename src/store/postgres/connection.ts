@@ -25,6 +25,8 @@ export type Channel = Pick<Connection, "query" | "transaction">;
 
 /** How long a new connection waits for the old one to end, so that both do not count against a limit, ms. */
 const END_MS = 100;
+/** How long the server waits for this host to acknowledge a packet during a transaction, ms. */
+const VANISHED_MS = 10_000;
 
 export class Connection {
   readonly #login: Login;
@@ -66,11 +68,15 @@ export class Connection {
    */
   transaction<Result, Row = never>(work: Work<Result, Row>, first = ""): Promise<Result> {
     const { timeoutMs } = this.#login;
+    // The idle timeout does not run while the server waits for the rest of a statement. The TCP settings then end the
+    // transaction of a host that has vanished, which would otherwise keep its locks for two hours.
     // Outdated statistics must not make the planner scan or sort a queue.
     const begin = `BEGIN ISOLATION LEVEL READ COMMITTED;
       SELECT set_config('idle_in_transaction_session_timeout', '${timeoutMs}', true),
         set_config('lock_timeout', '${Math.ceil(timeoutMs / 2)}', true), set_config('jit', 'off', true),
-        set_config('enable_seqscan', 'off', true), set_config('enable_sort', 'off', true);`;
+        set_config('enable_seqscan', 'off', true), set_config('enable_sort', 'off', true),
+        set_config('tcp_keepalives_idle', '5', true), set_config('tcp_keepalives_interval', '1', true),
+        set_config('tcp_user_timeout', '${VANISHED_MS}', true);`;
     return this.#inTurn(async (client) => {
       const query: Query = (text, values) => this.#send(client, text, values);
       let committed: Promise<unknown> | undefined;

@@ -186,6 +186,13 @@ export function timedOut(ms: number): Error {
   );
 }
 
+export function connectTimedOut(ms: number): Error {
+  return new NoResponse(
+    `no connection within ${ms} ms (${TIMEOUT}), including the DNS lookup: check the name servers, the network and ` +
+      "the server's load",
+  );
+}
+
 export function storeClosed(): OncewardError {
   return new OncewardError("STORE_UNAVAILABLE", "the store is closed", { shard: SHARD });
 }

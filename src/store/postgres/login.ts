@@ -8,7 +8,7 @@ import { showSecretPath } from "../../base/pasted-secret.ts";
 import { runAfter } from "../../base/wait.ts";
 import type { PostgresHost, PostgresUrl } from "../../config/postgres/url.ts";
 import { BYTEA, parseBytea } from "./bytea.ts";
-import { CODE, codeOf, isOutage, LoginRejected, OnReplica, Rejection, timedOut } from "./errors.ts";
+import { CODE, codeOf, connectTimedOut, isOutage, LoginRejected, OnReplica, Rejection } from "./errors.ts";
 import { NoTls, openSocket, requireChannelBinding } from "./socket.ts";
 
 export interface Login {
@@ -109,7 +109,7 @@ async function connectTo(host: PostgresHost, login: Login, secrets: Secrets): Pr
     try {
       return await logIn(await openSocket(host, options, signal), login, secrets);
     } catch (thrown) {
-      const error = signal.aborted && codeOf(thrown) === "ABORT_ERR" ? timedOut(login.timeoutMs) : thrown;
+      const error = signal.aborted && codeOf(thrown) === "ABORT_ERR" ? connectTimedOut(login.timeoutMs) : thrown;
       if (options !== undefined && isCertificateFailure(error, login.url)) throw error;
       if (!(error instanceof NoTls && tries.length > 1)) failures.push(error);
       if (signal.aborted || (error instanceof Error && "syscall" in error && error.syscall !== "read")) break;

@@ -100,6 +100,8 @@ const CONNECTING: Readonly<Record<string, Sentence>> = {
     `write redis${suffixOf(endpoint)} instead of rediss${suffixOf(endpoint)} in ${setting}`,
 };
 
+const INCLUDES_DNS = "ONCEWARD_REDIS_CONNECT_TIMEOUT includes the DNS lookup, so check the name servers too";
+
 /** Codes for a certificate whose issuer is not trusted. */
 const UNTRUSTED = /^(SELF_SIGNED_CERT|DEPTH_ZERO_SELF_SIGNED_CERT|UNABLE_TO_(VERIFY|GET_ISSUER))/;
 const UNREACHABLE = /^(ECONNREFUSED|ETIMEDOUT|E(HOST|NET)UNREACH|ENOTFOUND|EAI_\w+)$/;
@@ -221,14 +223,15 @@ function connectingFailed(code: string, server: ServerRef): string {
   }
   if (code === "ETIMEDOUT" && options.tls !== undefined) {
     const fix = `check that it is running; without TLS, use redis${suffixOf(server.endpoint)}`;
-    return `${address} does not respond over TLS (${code}): ${fix}`;
+    return `${address} does not respond over TLS (${code}): ${fix}; ${INCLUDES_DNS}`;
   }
   if (options.tls !== undefined && code !== "" && !(code in constants.errno)) {
     return `TLS with ${address} failed (${code}): check its certificate, its protocols and ONCEWARD_REDIS_CA`;
   }
   if (HUNG_UP.includes(code)) return hungUp(` (${code})`, server);
   if (code === "") return `${address} does not respond: check that it is running and not blocked by a firewall`;
-  return `${address} cannot be reached (${code}): check that it is running and not blocked by a firewall`;
+  const unreachable = `${address} cannot be reached (${code}): check that it is running and not blocked by a firewall`;
+  return code === "ETIMEDOUT" ? `${unreachable}; ${INCLUDES_DNS}` : unreachable;
 }
 
 function hungUp(how: string, { endpoint, setting }: ServerRef): string {
