@@ -37,6 +37,9 @@ jobs:
         with:
           go-version: "1.26"
           cache: false
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
       - run: .ci/run
       - run: npm run test:long
         if: github.event_name == 'schedule'
