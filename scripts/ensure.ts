@@ -40,6 +40,10 @@ const TOOLS: Readonly<Record<string, Tool>> = {
     ensure: () => system.installUnless(system.hasPhp, "php-cli", "php-pgsql", "php-codesniffer"),
     needs: "PHP 8.1 or later with pdo_pgsql, and phpcs",
   },
+  network: {
+    ensure: () => system.installUnless(system.hasNetworkTools, "iproute2", "nftables"),
+    needs: "iproute2 and nftables",
+  },
   luacheck: { ensure: () => system.installUnless(() => hasTool("luacheck"), "lua-check"), needs: "luacheck" },
   kafka: { ensure: () => fetchJars(KAFKA), needs: "a JDK and Maven" },
   elasticmq: { ensure: () => fetchJars(ELASTICMQ), needs: "a JDK and Maven" },

@@ -96,7 +96,7 @@ const PARTS: Readonly<Record<string, readonly Step[]>> = {
 const LANGUAGES_AND_SERVERS = [REDIS, ...SERVERS, GO];
 const EVERYTHING = [
   ...LANGUAGES_AND_SERVERS,
-  ...["php", "luacheck", "chromium", "compose", "prometheus", "alertmanager"].map(ensure),
+  ...["php", "network", "luacheck", "chromium", "compose", "prometheus", "alertmanager"].map(ensure),
   ...Object.values(PARTS).flat(),
 ];
 

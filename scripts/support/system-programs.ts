@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { cpSync, existsSync, globSync, mkdirSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { findTool, hasTool } from "../../test/support/tools.ts";
-import { BIN, canInstall, download, install, linkTool, onPath, pathFolders } from "./apt.ts";
+import { BIN, canInstall, download, install, isProgram, linkTool, onPath, pathFolders } from "./apt.ts";
 import { ROOT } from "./run.ts";
 import { type DebianProgram, Failed, tool, unpack } from "./unpack.ts";
 
@@ -117,6 +117,10 @@ export async function ensureAlertmanager(): Promise<void> {
 export function hasJava(): boolean {
   const major = Number(/^javac (\d+)/.exec(outputOf("javac", "-version").stdout ?? "")?.[1] ?? 0);
   return major >= 17 && onPath("mvn") !== undefined;
+}
+
+export function hasNetworkTools(): boolean {
+  return ["ip", "nft"].every((name) => onPath(name) !== undefined || isProgram(join("/usr/sbin", name)));
 }
 
 export function hasPhp(): boolean {

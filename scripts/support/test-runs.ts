@@ -11,6 +11,8 @@ const ALLOWED_SKIPS = [
   { file: "test/store/redis/cluster/routing.", title: /migrated atomically under load$/ },
   // Needs a mount namespace, which an unprivileged container does not allow.
   { file: "test/app/disk.", title: /^a sidecar on a disk of its own/ },
+  // Needs network namespaces, for the same reason.
+  { file: "test/network/", title: /^in network namespaces/ },
 ];
 
 const SLOWEST_SHOWN = 10;

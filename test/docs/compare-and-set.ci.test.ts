@@ -58,11 +58,11 @@ describe.each([
 
   describe("a target with a version column", () => {
     const row = async () => (await pool.query("SELECT count, version FROM stock")).rows[0];
-    const reserve = (key: string, count: number, version: number, client: Pick<Onceward, "once"> = onceward) =>
+    const reserve = (key: string, count: number, version: number, client: object = onceward) =>
       recipe("version-column", "reserve", { onceward: client, pool, Fatal })(key, "lamp", count, version);
     /** The effect fails after its transaction has committed. */
-    const failing: Pick<Onceward, "once"> = {
-      once: (operation, key, effect, options) =>
+    const failing = {
+      once: (operation: string, key: string, effect: (attempt: unknown) => unknown, options: object) =>
         onceward.once(
           operation,
           key,

@@ -19,6 +19,7 @@ import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { Client } from "pg";
 import { sleep } from "../../src/base/wait.ts";
+import type { Host } from "../network/network.ts";
 import { toolPath } from "./database.ts";
 import { SERVER_USER, toolEnvironment } from "./tools.ts";
 
@@ -59,6 +60,8 @@ export interface PostgresServerParts {
   readonly settings?: readonly string[];
   /** Also listens on this port of the loopback interface. */
   readonly port?: number;
+  /** Runs in this host's network namespace, and also listens on its address. */
+  readonly host?: Host;
 }
 
 /** It listens on a Unix socket, so that no other process can take its address while it is stopped. */
@@ -68,6 +71,7 @@ export class PostgresServer {
   readonly port: number;
   readonly #isOnLoopback: boolean;
   readonly #onExit = () => void this.#child?.kill("SIGQUIT");
+  #host: Host | undefined;
   #child: ChildProcess | undefined;
   #databases = 0;
 
@@ -77,8 +81,9 @@ export class PostgresServer {
     process.once("exit", this.#onExit);
   }
 
-  static async start({ settings = [], port }: PostgresServerParts = {}): Promise<PostgresServer> {
+  static async start({ settings = [], port, host }: PostgresServerParts = {}): Promise<PostgresServer> {
     const server = new PostgresServer(port);
+    server.#host = host;
     // Copying is much faster than initdb.
     template ??= (async () => {
       const first = new PostgresServer(undefined);
@@ -91,7 +96,7 @@ export class PostgresServer {
       `local all ${ADMIN} trust`,
       `local replication ${ADMIN} trust`,
       "local all all scram-sha-256",
-      "host all all 127.0.0.1/32 scram-sha-256",
+      `host all all ${host === undefined ? "127.0.0.1/32" : "samenet"} scram-sha-256`,
     );
     server.configure("shared_buffers = 32MB", ...settings);
     await server.resume();
@@ -183,10 +188,15 @@ export class PostgresServer {
   }
 
   async resume(): Promise<void> {
-    const listen = ["-k", this.folder, "-p", String(this.port), "-h", this.#isOnLoopback ? "127.0.0.1" : ""];
+    const address = this.#host?.address ?? (this.#isOnLoopback ? "127.0.0.1" : "");
+    const listen = ["-k", this.folder, "-p", String(this.port), "-h", address];
+    const serve = [join(programFolder(), "postgres"), "-D", this.data, ...listen] as const;
+    // Entering a namespace needs root, so nsenter changes the user afterwards.
+    const user = [`--setuid=${SERVER_USER?.uid}`, `--setgid=${SERVER_USER?.gid}`];
+    const [program, ...args] = this.#host?.command(...user, ...serve) ?? serve;
     const log = openSync(join(this.folder, "log"), "a");
-    const child = spawn(join(programFolder(), "postgres"), ["-D", this.data, ...listen], {
-      ...this.#options(),
+    const child = spawn(program, args, {
+      ...(this.#host === undefined ? this.#options() : { env: toolEnvironment() }),
       stdio: ["ignore", log, log],
     });
     closeSync(log);

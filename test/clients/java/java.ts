@@ -70,15 +70,20 @@ export function runtimes(): readonly string[] {
 /** All virtual threads share one of the system: one that holds on to it while it waits would stop them all. */
 const ONE_CARRIER = ["parallelism", "maxPoolSize"].map((name) => `-Djdk.virtualThreadScheduler.${name}=1`);
 
+/** The command line of a program of the tests. */
+export function javaCommand(program: string): [string, ...string[]] {
+  const path = ["classes", "lib/*"].map((name) => join(TARGET, name)).join(":");
+  return ["java", ...QUICK_JVM, ...ONE_CARRIER, "-cp", path, `io.github.onceward.test.${program}`];
+}
+
 /** Starts a program of the tests. */
 export function startJava(
   { java = "java", env = {} }: { readonly java?: string; readonly env?: Readonly<Record<string, string>> },
   program: string,
   ...args: readonly string[]
 ) {
-  const path = ["classes", "lib/*"].map((name) => join(TARGET, name)).join(":");
-  const options = [...QUICK_JVM, ...ONE_CARRIER, "-cp", path];
-  return spawn(java, [...options, `io.github.onceward.test.${program}`, ...args], {
+  const [, ...options] = javaCommand(program);
+  return spawn(java, [...options, ...args], {
     env: { ...process.env, ...env },
     stdio: ["pipe", "pipe", "inherit"],
   });

@@ -1,0 +1,149 @@
+/** The sidecar, with its defaults, while another host vanishes or a name server is silent. */
+import { once } from "node:events";
+import { writeFileSync } from "node:fs";
+import { createServer, request } from "node:http";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { afterAll, describe, it, type TestContext } from "vitest";
+import { openOnceward } from "../../clients/typescript/src/index.ts";
+import { PASSWORD, PostgresServer, ROLE } from "../support/postgres-server.ts";
+import { MAIN } from "../support/program.ts";
+import { killAll, spawnSidecar, startProcess } from "../support/sidecar.ts";
+import { SENDER_SECRETS } from "../support/webhook-senders.ts";
+import { HAS_NAMESPACES, type Host, NEEDS_NAMESPACES, Network } from "./network.ts";
+
+const WITHIN_A_MINUTE = { timeout: 60_000, interval: 250 };
+
+afterAll(killAll);
+
+async function openLab({ onTestFinished }: TestContext) {
+  const network = await Network.start();
+  onTestFinished(() => network.stop());
+  const pathOf = (host: Host, name: string) => join(network.folder.path, `${host.pid}-${name}`);
+  const serve = (host: Host) => host.command(process.execPath, MAIN, "serve");
+  return {
+    network,
+    serve,
+    pathOf,
+    /** Unix sockets are reachable from every namespace. */
+    async startSidecar(host: Host, env: Record<string, string>, file: object) {
+      writeFileSync(pathOf(host, "settings.yaml"), JSON.stringify(file));
+      const address = `unix:${pathOf(host, "grpc.sock")}`;
+      const all = {
+        ONCEWARD_STORE: `embedded:${pathOf(host, "store")}`,
+        ONCEWARD_LISTEN: address,
+        ONCEWARD_CONFIG: pathOf(host, "settings.yaml"),
+        SECRET: SENDER_SECRETS.standard,
+        ...env,
+      };
+      const sidecar = await startProcess(all, serve(host));
+      const client = openOnceward({ address });
+      onTestFinished(() => {
+        client.close();
+        sidecar.signal("SIGKILL");
+      });
+      return client;
+    },
+    /** An application on port 8080, which adds the start of each request's body to `ledger`. */
+    async startApplication(host: Host, ledger: string[]) {
+      const application = createServer(async (incoming, response) => {
+        ledger.push((await text(incoming)).slice(0, 20).trim());
+        response.end();
+      });
+      const server = (await host.listen(8080)).on("connection", (socket) => application.emit("connection", socket));
+      onTestFinished(() => void server.close());
+    },
+  };
+}
+
+const targetAt = (host: string) => ({ url: `http://${host}:8080/`, secrets: "env:SECRET" });
+
+describe.runIf(HAS_NAMESPACES).concurrent(NEEDS_NAMESPACES, { timeout: 240_000 }, () => {
+  it("the guard holds a payment whose upstream vanished before it acknowledged the request", async (context) => {
+    const { expect } = context;
+    const { network, startSidecar, startApplication, pathOf } = await openLab(context);
+    const [guard, first, second] = [await network.addHost(), await network.addHost(), await network.addHost()];
+    const ledger: string[] = [];
+    for (const host of [first, second]) await startApplication(host, ledger);
+    network.names.addresses.set("shop.test", first.address);
+    guard.sh("echo 5 > /proc/sys/net/ipv4/tcp_retries2"); // TCP gives up after 13 s instead of 16 minutes
+    const socketPath = pathOf(guard, "http.sock");
+    const env = { ONCEWARD_HTTP_LISTEN: `unix:${socketPath}`, ONCEWARD_HTTP_UPSTREAM: "shop.test:8080" };
+    await startSidecar(guard, env, { http_scope: "shared" });
+    const pay = async (key: string) => {
+      const sent = request({ socketPath, method: "POST", headers: { "idempotency-key": key }, agent: false }).end(key);
+      return (await once(sent, "response"))[0].resume().statusCode;
+    };
+
+    first.drop("tcp flags & syn == 0");
+    const lost = pay("first");
+    await expect.poll(() => ledger, WITHIN_A_MINUTE).toEqual(["first"]);
+    network.unplug(first);
+    guard.sh("ip neigh flush all"); // as when the entry expires: the connection then fails with EHOSTUNREACH
+    network.names.addresses.set("shop.test", second.address);
+
+    expect(await pay("second")).toBe(200);
+    expect(await lost).toBe(502);
+    expect(await pay("first")).toBe(409);
+    expect(ledger).toEqual(["first", "second"]);
+  });
+
+  it("a target whose name server is silent delays no other target", async (context) => {
+    const { expect } = context;
+    const { network, startSidecar, startApplication } = await openLab(context);
+    const [inbox, target] = [await network.addHost(), await network.addHost()];
+    const ledger: string[] = [];
+    await startApplication(target, ledger);
+    network.names.addresses.set("healthy.test", target.address);
+    const topics = ["silent", "healthy"].map((name) => ({ name, targets: [name] }));
+    const targets = { silent: targetAt("silent.test"), healthy: targetAt("healthy.test") };
+    const client = await startSidecar(inbox, {}, { topics, targets });
+
+    for (const key of ["a", "b", "c", "d"]) await client.enqueue("silent", key, key);
+    await expect.poll(() => network.names.asked, WITHIN_A_MINUTE).toContain("silent.test");
+    await client.enqueue("healthy", "order-1", "order-1");
+    await expect.poll(() => ledger, WITHIN_A_MINUTE).toEqual(["order-1"]);
+  });
+
+  it.for([
+    ["redis://silent.test", "ONCEWARD_REDIS_CONNECT_TIMEOUT"],
+    ["postgres://onceward@silent.test/onceward", "ONCEWARD_POSTGRES_TIMEOUT"],
+  ] as const)("the error for %s says that the timeout includes DNS", async ([store, setting], context) => {
+    const { network, serve } = await openLab(context);
+    const sidecar = spawnSidecar({ ONCEWARD_STORE: store }, serve(await network.addHost()));
+    context.onTestFinished(() => sidecar.signal("SIGKILL"));
+    await context.expect.poll(sidecar.stdout, WITHIN_A_MINUTE).toMatch(new RegExp(`${setting}.*DNS`));
+  });
+
+  it("a PostgreSQL topic resumes after a sidecar has vanished in the middle of a statement", async (context) => {
+    const { expect } = context;
+    const { network, startSidecar, startApplication } = await openLab(context);
+    const [database, first, second] = [await network.addHost(), await network.addHost(), await network.addHost()];
+    const postgres = await PostgresServer.start({ settings: ["fsync = off"], host: database });
+    context.onTestFinished(() => postgres.remove());
+    const ledger: string[] = [];
+    await startApplication(database, ledger);
+    const env = {
+      ONCEWARD_STORE: `postgres://${ROLE}:${PASSWORD}@${database.address}/${await postgres.newDatabase()}`,
+    };
+    const file = { topics: [{ name: "orders", targets: ["shop"] }], targets: { shop: targetAt(database.address) } };
+    const vanishing = await startSidecar(first, env, file);
+    const surviving = await startSidecar(second, env, file);
+    const enqueue = (key: string) => surviving.enqueue("orders", key, key).then(() => "stored", String);
+    await expect.poll(() => enqueue("before"), WITHIN_A_MINUTE).toBe("stored");
+    const waiting = async () => (await surviving.call("InboxService/ListQueues", {})).queues[0]?.waiting;
+    await expect.poll(waiting, WITHIN_A_MINUTE).toBe("0");
+
+    first.drop("tcp dport 5432 meta length gt 1400 quota over 30000 bytes");
+    const cut = vanishing.enqueue("orders", "cut", "cut".padEnd(60_000)).catch(() => {});
+    const stuck = `SELECT FROM pg_stat_activity WHERE client_addr = '${first.address}' AND state = 'active'
+      AND wait_event = 'ClientRead' AND backend_xid IS NOT NULL AND now() - state_change > '300 ms'`;
+    await expect.poll(() => postgres.sql(stuck), WITHIN_A_MINUTE).toHaveLength(1);
+    network.unplug(first);
+
+    await expect.poll(() => enqueue("after"), WITHIN_A_MINUTE).toBe("stored");
+    await expect.poll(waiting, WITHIN_A_MINUTE).toBe("0");
+    await cut;
+    expect(ledger).toEqual(["before", "after"]);
+  });
+});
