@@ -122,6 +122,19 @@ export function describeRabbitmqRecipe(rabbitmq: () => Rabbitmq): void {
       expect(await queue.deadLetterHeaders()).toMatchObject([expected]);
     });
 
+    it("outlasts the loss of its idle database connections, and exits cleanly at SIGTERM", async () => {
+      const queue = await rabbitmq().createQueue();
+      const consumer = await start(queue.env);
+      for (const [done, name] of ["before", "after"].entries()) {
+        await queue.send(orders(1, name));
+        await eventually(async () => expect(await lab().rows()).toHaveLength(done + 1));
+        const terminate = "SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE usename = $1";
+        await lab().sql.query(terminate, [consumer.user]);
+      }
+      consumer.signal("SIGTERM");
+      expect(await consumer.exited).toEqual({ code: 0, signal: null });
+    });
+
     it("acknowledges messages while a memory alarm blocks a dead letter", async () => {
       const [queue, { evaluate }] = [await rabbitmq().createQueue(), rabbitmq()];
       const setLimit = async (share: number, alarms: string) => {
