@@ -24,6 +24,10 @@ export interface Message {
 
 type Send = (caller: "TypeScript" | "Python", message: Message) => Promise<void>;
 
+/** Stops a running caller, which would otherwise retry for a minute. */
+const exiting = new AbortController();
+process.once("exit", () => exiting.abort());
+
 async function story(send: Send, operator: Onceward, ledger: DatabaseSync): Promise<void> {
   const ofOrder = { key: "order-17", stream: "order-17", mode: "STRICT_NEXT" } as const;
   const order = { ...ofOrder, operation: "order", sequence: 1, body: { item: "lamp", count: 2 } };
@@ -81,7 +85,8 @@ async function main(folder: string): Promise<void> {
       LEDGER: join(folder, "ledger.db"),
       TRACEPARENT: `00-${traceId}-${spanId}-01`,
     };
-    const options = { cwd: join(import.meta.dirname, "../.."), env: { PATH: process.env.PATH, ...env } };
+    const cwd = join(import.meta.dirname, "../..");
+    const options = { cwd, env: { PATH: process.env.PATH, ...env }, signal: exiting.signal };
     const args = [join(import.meta.dirname, file), JSON.stringify(message)];
     const { stdout } = await promisify(execFile)(program, args, options).catch((error) => {
       if (error.signal !== "SIGKILL") throw error;
@@ -103,7 +108,8 @@ async function main(folder: string): Promise<void> {
 
 const folder = mkdtempSync(join(tmpdir(), "onceward-orders-"));
 process.once("exit", () => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }));
-for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.once(signal, () => process.exit(1));
+// npm forwards Ctrl-C, so it arrives twice. Without a listener, the second would abort the cleanup.
+for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => process.exit(1));
 try {
   await main(folder);
   await Promise.all([stopSystem(), provider.shutdown()]);

@@ -31,7 +31,8 @@ const EVENT_MS_MAX = 300;
 export async function runDemo(options: DemoOptions): Promise<boolean> {
   const stop = new AbortController();
   const callOff = (signal: NodeJS.Signals) => stop.abort(signal);
-  for (const signal of SIGNALS) process.once(signal, callOff);
+  // npm forwards Ctrl-C, so it arrives twice. Without a listener, the second would abort the cleanup.
+  for (const signal of SIGNALS) process.on(signal, callOff);
   const longest = DEMO_MS_MAX + options.events * EVENT_MS_MAX;
   const timer = setTimeout(() => stop.abort("late"), longest);
   const forget = () => {

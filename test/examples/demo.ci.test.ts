@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setImmediate } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { FAULT_NAMES } from "../../examples/webhooks/faults.ts";
 import { type Beside, type Ended, onceward, startBeside } from "../cli/process.ts";
@@ -121,8 +122,9 @@ describe("onceward demo", () => {
       expect(String(line)).toContain("200 real GitHub webhooks");
       await expect.poll(() => readdirSync(folder).length).toBe(1);
       child.stdout.resume();
-      child.kill("SIGINT");
-      const [code, signal] = await once(child, "exit");
+      const exited = once(child, "exit");
+      while (child.kill("SIGINT")) await setImmediate(); // under npm, Ctrl-C arrives more than once
+      const [code, signal] = await exited;
       expect({ code, signal }).toEqual({ code: null, signal: "SIGINT" });
       expect(readdirSync(folder)).toEqual([]);
     },

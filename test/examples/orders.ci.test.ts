@@ -1,6 +1,8 @@
-import { execFile } from "node:child_process";
-import { readdirSync } from "node:fs";
+import { execFile, spawn } from "node:child_process";
+import { once } from "node:events";
+import { readdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { setImmediate } from "node:timers/promises";
 import { promisify } from "node:util";
 import { expect, it } from "vitest";
 import { PACKAGES } from "../../examples/orders/python.ts";
@@ -31,5 +33,22 @@ it("the example of the whole system writes each effect once, and cleans up", { t
   expect(stdout.match(/^Trace /gm)).toHaveLength(1);
   expect(stdout).toMatch(/^ {4}TypeScript order order-17 +sidecar-1: Acquire.* Begin.* Complete/m);
   expect(stdout).toMatch(/^ {4}Python +stock order-17 +sidecar-2: Acquire.* Begin.* Complete/m);
+  expect(readdirSync(folder.path)).toEqual([]);
+});
+
+it("the example cleans up although Ctrl-C arrives more than once, as under npm", async (context) => {
+  const [programs, folder] = [freshFolder(), freshFolder()];
+  context.onTestFinished(programs.remove);
+  context.onTestFinished(folder.remove);
+  writeFileSync(join(programs.path, "python3"), "#!/bin/sh\n", { mode: 0o755 });
+  writeFileSync(join(programs.path, "redis-server"), "#!/bin/sh\necho >&2\nexec sleep 60\n", { mode: 0o755 });
+  const env = { PATH: `${programs.path}:${process.env.PATH}`, TMPDIR: folder.path };
+  const example = spawn(process.execPath, ["--no-warnings", join(ROOT, "examples/orders/run.ts")], { env });
+  await once(example.stderr, "data");
+  expect(readdirSync(folder.path)).toHaveLength(1);
+
+  const closed = once(example, "close");
+  while (example.kill("SIGINT")) await setImmediate();
+  await closed;
   expect(readdirSync(folder.path)).toEqual([]);
 });
