@@ -98,6 +98,40 @@ async def test_an_error_after_the_inner_once_has_succeeded_is_stored(serve, clie
     assert [await post(), await post()] == [402, 402]
 
 
+@pytest.mark.parametrize("change", [{"fingerprint": "another"}, {"returns": int}])
+@pytest.mark.parametrize("statuses", [{}, {onceward.NotRun: 422}])
+async def test_a_request_whose_own_inner_result_is_unavailable_can_still_finish(serve, client, change, statuses):
+    charges, deploys = [], [{}, change, {}]
+
+    def charge():
+        charges.append(1)
+        return "receipt"
+
+    def view():
+        options = {"fingerprint": "order", "returns": str, **deploys.pop(0)}
+        receipt = client.once("inner", onceward.attempt().downstream_key, charge, **options)
+        if len(deploys) == 2:
+            raise ConnectionError
+        return receipt
+
+    post = serve(view, {ConnectionError: 503, **statuses}, **LONG_LEASE)
+    assert await post() == 503
+    assert await post() in ((422,) if statuses else (409, 500))
+    assert (await post(), len(charges)) == (200, 1)
+
+
+async def test_the_mismatch_of_an_inner_once_with_another_key_is_stored(serve, client, key):
+    runs = []
+
+    def view():
+        runs.append(1)
+        return client.once("inner", key, str, fingerprint="another")
+
+    client.once("inner", key, str, fingerprint="order")
+    post = serve(view, {onceward.NotRun: 422}, **LONG_LEASE)
+    assert (await post(), await post(), len(runs)) == (422, 422, 1)
+
+
 def test_a_grpc_status_for_a_held_lease_is_not_stored(client, key):
     def pay(request, context):
         try:

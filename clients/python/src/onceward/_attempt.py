@@ -69,7 +69,8 @@ def note_not_run(subject: object, error: NotRun | None) -> None:
     """Tracks whether an inner call of the running effect was rejected temporarily. `subject` identifies that call."""
     if (outer := CURRENT.get()) is None:
         return
-    if error is None or error.outcome in FINAL_OUTCOMES or error.outcome in (Outcome.REFUSED, Outcome.CONFLICT):
+    final = (*FINAL_OUTCOMES, Outcome.REFUSED, Outcome.CONFLICT)
+    if error is None or (error.outcome in final and not error._leaves_outer_unfinished):
         outer._blocked_on.discard(subject)
     else:
         outer._blocked_on.add(subject)

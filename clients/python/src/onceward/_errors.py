@@ -112,6 +112,8 @@ class NotRun(OncewardError):
     """This call did not run the effect, and has no result to replay. An earlier call may have run it."""
 
     _headline = "the effect was not run"
+    _leaves_outer_unfinished = False
+    """An earlier attempt of the enclosing effect made this call, and this attempt cannot get its result."""
 
     def __init__(self, outcome: Outcome, retry_after: float = 0.0, reason: str = "") -> None:
         super().__init__(outcome, retry_after, reason)

@@ -55,13 +55,16 @@ async def run_once(sidecar: Sidecar, settings: Settings, effect: Callable[..., A
     codec = codec_of(effect, settings.returns)
     try:
         started = await start(sidecar, settings, codec, args)
+        replayed = None if isinstance(started, Attempt) or settings.is_message else codec.decode(started)
     except NotRun as error:
+        if error.outcome in (Outcome.MISMATCH, Outcome.RESULT_GONE) and (outer := CURRENT.get()) is not None:
+            error._leaves_outer_unfinished = settings.begin.address.key == outer.downstream_key
         note_not_run(settings.begin.address.SerializeToString(), error)
         raise
     if (outer := CURRENT.get()) is not None and outer._blocked_on:
         note_not_run(settings.begin.address.SerializeToString(), None)
     if not isinstance(started, Attempt):
-        return None if settings.is_message else codec.decode(started)
+        return replayed
     work = run_attempt(started, effect, args)
     return await (sidecar.runtime.to_its_end(work) if settings.detached else work)
 

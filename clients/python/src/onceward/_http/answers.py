@@ -189,7 +189,7 @@ def refusal(error: NotRun, *, is_inner: bool = False) -> Answer:
     detail = "The first request with this key has no response that can be replayed."
     if error.outcome in (Outcome.IN_PROGRESS, Outcome.BACKING_OFF):
         detail, retry = "The first request with this key is still in progress. Retry later.", max(retry, 1)
-    elif error.outcome == Outcome.UNRESOLVED:
+    elif error.outcome == Outcome.UNRESOLVED or error._leaves_outer_unfinished:
         detail = "The outcome of the first request with this key is unknown. Contact the service's operator."
         retry = 0
     elif error.outcome == Outcome.RESULT_GONE:
