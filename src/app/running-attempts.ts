@@ -27,7 +27,7 @@ export class RunningAttempts {
   #size = 0;
   /** Store calls that may be starting an attempt now. */
   #pendingBegins = 0;
-  #hasEnded = false;
+  #rejectsBegin = false;
 
   /** @param store as `observedStore` returns it: a plain object, whose methods can be copied */
   constructor(store: IdempotencyStore) {
@@ -54,14 +54,14 @@ export class RunningAttempts {
     return {
       ...store,
       begin: (at, command, options) => {
-        if (this.#hasEnded && client === "remote") return Promise.reject(STOPPING);
+        if (this.#rejectsBegin && client === "remote") return Promise.reject(STOPPING);
         const pending = store.begin(at, command, options);
         this.#pendingBegins++;
         pending.then(begun, settled);
         return pending;
       },
       beginMany: (calls) => {
-        if (this.#hasEnded && client === "remote") return Promise.reject(STOPPING);
+        if (this.#rejectsBegin && client === "remote") return Promise.reject(STOPPING);
         const pending = store.beginMany(calls);
         this.#pendingBegins++;
         pending.then(begunMany, settled);
@@ -87,18 +87,24 @@ export class RunningAttempts {
   /**
    * Resolves when every attempt has ended or lapsed, or at `deadline`. The store decides that, because a lease may have
    * been renewed or released, and an attempt may have ended through another sidecar.
+   * @param nearDeadline from then on Begin is rejected, or steady traffic would leave attempts running at the deadline.
+   * That waits for the attempts that are running now, because they may need a nested Begin.
    */
-  async ended(deadline: AbortSignal): Promise<void> {
+  async ended(deadline: AbortSignal, nearDeadline = deadline): Promise<void> {
     const expired = new Promise<boolean>((resolve) => deadline.addEventListener("abort", () => resolve(true)));
+    const isAnyRunning = (attempts: Attempt[]) => Promise.race([this.#isAnyRunning(attempts, deadline), expired]);
+    const earlier = new Set(this.#oldestFirst());
     while (!deadline.aborted && this.#size + this.#pendingBegins > 0) {
-      const isBusy = this.#size === 0 || (await Promise.race([this.#isAnyRunning(deadline), expired]));
+      if (nearDeadline.aborted && !this.#rejectsBegin) {
+        this.#rejectsBegin = !(await isAnyRunning(this.#oldestFirst().filter((attempt) => earlier.has(attempt))));
+      }
+      const isBusy = this.#size === 0 || (await isAnyRunning(this.#oldestFirst()));
       if (isBusy) await sleep(POLL_MS, deadline);
     }
-    this.#hasEnded = true;
+    this.#rejectsBegin = true;
   }
 
-  async #isAnyRunning(deadline: AbortSignal): Promise<boolean> {
-    const attempts = this.#oldestFirst();
+  async #isAnyRunning(attempts: Attempt[], deadline: AbortSignal): Promise<boolean> {
     while (attempts.length > 0 && !deadline.aborted) {
       const step = attempts.splice(-STEP_RECORDS).map((attempt) => this.#isRunning(attempt));
       if ((await Promise.all(step)).includes(true)) return true;

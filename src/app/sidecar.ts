@@ -126,6 +126,9 @@ const ABORT_MS_MAX = 1500;
 /** Least time for calls after the wait for attempts, so that waiting calls can still return, ms. */
 const RESPONSE_MS = 500;
 
+/** The end of the wait for attempts, in which new attempts are rejected so that the last ones can finish, ms. */
+const LAST_ATTEMPTS_MS = 2000;
+
 type Servers = Readonly<Record<"rpc" | "proxy", Pick<RpcServer, "stop">[]>>;
 
 /** All waits share one limit. Each server limits its own wait, but the bound holds even if one misses a connection. */
@@ -139,8 +142,11 @@ async function stopServers(
   const endsAt = monotonicMs() + limitMs;
   const stopRpc = async () => {
     const cancelTimer = runAfter(limitMs, () => stopping.abort());
-    await attempts.ended(stopping.signal);
+    const nearLimit = new AbortController();
+    const cancelNearTimer = runAfter(limitMs - LAST_ATTEMPTS_MS, () => nearLimit.abort());
+    await attempts.ended(stopping.signal, nearLimit.signal);
     cancelTimer();
+    cancelNearTimer();
     stopping.abort();
     const leftMs = Math.min(drainMs, Math.max(endsAt - monotonicMs(), RESPONSE_MS));
     await Promise.all(rpc.map((one) => one.stop(leftMs)));

@@ -100,3 +100,20 @@ it("forgets the oldest attempts if many never end", async () => {
   expect(await stop()()).toBe(true);
   expect(get).toHaveBeenCalledTimes(ATTEMPTS_MAX / 2 + 1);
 });
+
+it("rejects Begins near the deadline, unless an attempt from before the shutdown may need one", async () => {
+  const { attempts, deadline, subject } = await open();
+  const [outer, late] = [subject(), subject()];
+  const { token } = (await outer.start()).record;
+  let hasEnded = false;
+  void attempts.ended(deadline.signal, AbortSignal.abort()).then(() => (hasEnded = true));
+  await vi.advanceTimersByTimeAsync(SECOND);
+  const lateToken = (await late.start()).record.token;
+  await outer.finish(token);
+  await vi.advanceTimersByTimeAsync(SECOND);
+  await expect(subject().begin()).rejects.toMatchObject({ code: "SHUTTING_DOWN" });
+  expect(hasEnded).toBe(false);
+  await late.finish(lateToken);
+  await vi.advanceTimersByTimeAsync(SECOND);
+  expect(hasEnded).toBe(true);
+});
