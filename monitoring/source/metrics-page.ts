@@ -72,7 +72,8 @@ ${Object.values(METRICS).map(metricSection).join("\n")}
 Each sidecar counts the unfinished records of up to 1,000 namespaces in the background, whether or not it has served
 them. In a shared store, it therefore reports other services' namespaces too. Beyond the first 100, a namespace has
 series only once it has had an unfinished record or a blocked stream. A namespace's name is stored a second after its
-first Begin, so if the sidecar is killed in that second, the namespace is counted only after its next Begin.
+first Begin, or later if hundreds are new. A shutdown waits up to 8 s for the names, and logs any that are left. If the
+name was not stored, the namespace is counted only after its next Begin.
 
 A count starts every 20 s (80 s on a Redis Cluster), and reads at most five pages of 200 records a second. With 1,000
 namespaces of one held record each, a count takes about 210 s. It uses about 1% of a core in the sidecar, 0.3% in Redis

@@ -28,9 +28,15 @@ const REFRESH_MS = 10 * 60_000;
 const REFRESHES_PER_SWEEP = 6;
 /** A full index of blocked streams is pruned at most this often, ms. */
 const PRUNE_MS = 60_000;
+/** A shutdown waits this long for the writes, ms. It waits again while namespaces are being stored, up to 4 times. */
 const CLOSE_MS = 2000;
-/** Writes in flight, and rows removed at a time. */
+const CLOSE_WAITS_MAX = 4;
+/** Writes in flight. On PostgreSQL each is a transaction, and calls wait behind it for a connection. */
+const WRITES_MAX = 10;
+/** Rows removed at a time. */
 const STEP = 100;
+
+type Write = () => Promise<unknown>;
 
 interface IndexerDeps {
   readonly store: IdempotencyStore;
@@ -44,7 +50,9 @@ export class Indexer {
   /** The operations that were noted since the last refresh, by namespace. */
   readonly #seen = new Map<string, Set<string>>();
   /** Writes that are due, by what they are about. */
-  readonly #pending = new Map<string, () => Promise<unknown>>();
+  readonly #pending = new Map<string, Write>();
+  /** Namespaces that are due. They are written first, because after a restart the census counts only stored ones. */
+  readonly #pendingNamespaces = new Set<string>();
   readonly #prunedAt = new Map<string, number>();
   #lastNamespace: string | undefined;
   #lastOperation: string | undefined;
@@ -74,7 +82,8 @@ export class Indexer {
     const operations = this.noteNamespace(namespace);
     if (operations === undefined || operations.has(operation) || operations.size >= OPERATIONS_MAX) return;
     operations.add(operation);
-    this.#addName(`operations:${namespace}`, operation, OPERATIONS_MAX);
+    const name = `operations:${namespace}` as const;
+    this.#schedule(name + JSON.stringify(operation), () => this.#addName(name, operation, OPERATIONS_MAX));
   }
 
   /** Returns the namespace's noted operations; undefined if there are too many namespaces. */
@@ -83,7 +92,8 @@ export class Indexer {
     if (known !== undefined || this.#seen.size >= NAMESPACES_MAX) return known;
     const operations = new Set<string>();
     this.#seen.set(namespace, operations);
-    this.#addName(NAMESPACE_INDEX, namespace, NAMESPACES_MAX);
+    this.#pendingNamespaces.add(namespace);
+    this.#flushAfter(DELAY_MS);
     return operations;
   }
 
@@ -135,7 +145,18 @@ export class Indexer {
   async close(): Promise<void> {
     this.#closing.abort();
     this.#stopRefresh?.();
-    await within(this.flush(), CLOSE_MS);
+    const flushed = this.flush();
+    const left = this.#pendingNamespaces;
+    for (let waits = 0; waits < CLOSE_WAITS_MAX; waits++) {
+      const before = left.size;
+      await within(flushed, CLOSE_MS);
+      if (left.size === 0 || left.size === before) break;
+    }
+    if (left.size === 0) return;
+    this.#deps.logger.warn(
+      { count: left.size, namespaces: [...left].slice(0, 10) },
+      "stopped before these namespaces were stored: alerts may miss a new one's records until its next Begin",
+    );
   }
 
   async #removeRows(name: IndexName, before: string): Promise<void> {
@@ -150,12 +171,10 @@ export class Indexer {
   }
 
   /** A name is stored in JSON, so that no row is a prefix of another. */
-  #addName(name: IndexName, text: string, rowsMax: number): void {
+  #addName(name: IndexName, text: string, rowsMax: number): Promise<boolean> {
     const { indexes } = this.#deps.store;
     const row = JSON.stringify(text);
-    this.#schedule(name + row, () =>
-      indexes.add(name, indexes.partOf(FIRST_SLOT), { row, rowsMax, replaces: row, same: row }),
-    );
+    return indexes.add(name, indexes.partOf(FIRST_SLOT), { row, rowsMax, replaces: row, same: row });
   }
 
   async #readNames(name: IndexName, limit: number): Promise<string[]> {
@@ -177,24 +196,41 @@ export class Indexer {
     await add();
   }
 
-  #schedule(subject: string, write: () => Promise<unknown>, delayMs = DELAY_MS): void {
+  #schedule(subject: string, write: Write): void {
     this.#pending.set(subject, write);
+    this.#flushAfter(DELAY_MS);
+  }
+
+  #flushAfter(delayMs: number): void {
     if (!this.#closing.signal.aborted) this.#cancelTimer ??= runAfter(delayMs, () => void this.flush());
   }
 
   async #writePending(): Promise<void> {
     const due = [...this.#pending];
-    for (let start = 0; start < due.length; start += STEP) {
-      const step = due.slice(start, start + STEP).map(async ([subject, write]) => {
-        try {
-          await write();
-          this.#pending.delete(subject);
-        } catch (error) {
-          this.#logFailure(error);
-          this.#schedule(subject, write, RETRY_MS);
-        }
+    const failed = new Set<string>();
+    do {
+      // One at a time, because writes to one index wait for the same lock.
+      for (const namespace of this.#pendingNamespaces) {
+        if (failed.has(namespace)) continue;
+        const isWritten = await this.#tryWrite(() => this.#addName(NAMESPACE_INDEX, namespace, NAMESPACES_MAX));
+        if (isWritten) this.#pendingNamespaces.delete(namespace);
+        else failed.add(namespace);
+      }
+      const step = due.splice(0, WRITES_MAX).map(async ([subject, write]) => {
+        if (await this.#tryWrite(write)) this.#pending.delete(subject);
       });
       await Promise.all(step);
+    } while (due.length > 0);
+  }
+
+  async #tryWrite(write: Write): Promise<boolean> {
+    try {
+      await write();
+      return true;
+    } catch (error) {
+      this.#logFailure(error);
+      this.#flushAfter(RETRY_MS);
+      return false;
     }
   }
 

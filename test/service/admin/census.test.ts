@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { systemClock } from "../../../src/base/clock.ts";
 import { durationMs, epochMs } from "../../../src/base/units.ts";
+import { sleep } from "../../../src/base/wait.ts";
 import { type Census, CensusJob } from "../../../src/service/admin/census.ts";
 import { Indexer } from "../../../src/service/indexes/indexer.ts";
 import { silentLogger } from "../../../src/telemetry/logger.ts";
@@ -164,5 +165,35 @@ describe("the census", () => {
     await Promise.all([census.close(), census.close()]);
     const never = await taking(freshNamespace());
     await never.census.close();
+  });
+});
+
+describe("the names of new namespaces", () => {
+  /** Notes 1,000 namespaces, and closes the indexer. The store's writes take turns, as on PostgreSQL. */
+  async function stopAfterBurst(writeMs: number) {
+    const harness = await openReference();
+    const { store } = harness;
+    const add = store.indexes.add.bind(store.indexes);
+    let turn: Promise<unknown> = Promise.resolve();
+    vi.spyOn(store.indexes, "add").mockImplementation((...args) => {
+      const added = turn.then(() => sleep(writeMs)).then(() => add(...args));
+      turn = added;
+      return added;
+    });
+    const warn = vi.spyOn(silentLogger, "warn");
+    onTestFinished(() => warn.mockRestore());
+    const indexer = new Indexer({ store, clock: systemClock, logger: silentLogger, auditRetention: durationMs(DAY) });
+    for (let n = 0; n < 1000; n++) indexer.noteOperation(subjectOf(harness, { namespace: `tenant-${n}` }).at);
+    const stored = indexer.close().then(() => indexer.storedNamespaces());
+    await vi.advanceTimersByTimeAsync(8000);
+    return { stored: (await stored).length, warnings: warn.mock.calls };
+  }
+
+  it("are all stored before a shutdown ends", async () => {
+    expect(await stopAfterBurst(5)).toEqual({ stored: 1000, warnings: [] });
+  });
+
+  it("delay a shutdown for at most 8 s, which then logs the rest", async () => {
+    expect(await stopAfterBurst(300)).toMatchObject({ stored: 26, warnings: [[{ count: 974 }, expect.any(String)]] });
   });
 });
