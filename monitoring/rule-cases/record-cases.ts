@@ -90,6 +90,22 @@ const STORIES: Readonly<Record<string, readonly Story[]>> = {
       "30m",
       [{ labels: pay, summary: "Retries in pay keep getting UNRESOLVED" }],
     ],
+    [
+      "a provider retries once an hour",
+      { [unresolved]: "0x5 1x59 2x59 3x10", [unknown]: "1x135", [heldRecords]: "0x135" },
+      "120m",
+      [{ labels: pay, summary: "Retries in pay keep getting UNRESOLVED" }],
+    ],
+    [
+      "a client retried for ten minutes, long ago",
+      { [unresolved]: "0+1x10 10x120", [unknown]: "1x130", [heldRecords]: "0x130" },
+      "112m",
+    ],
+    [
+      "hourly retries met a held record, which is resolved",
+      { [unresolved]: "0x5 1x59 2x70", [unknown]: "2x70 1x65", [heldRecords]: "1x70 0x65" },
+      "120m",
+    ],
     ["the client gives up", { [unresolved]: "0 3x40", [unknown]: "1x40", [heldRecords]: "0x40" }, "21m"],
     ["`ask` resolves each record", { [unresolved]: "0+1x40", [unknown]: "0x40", [heldRecords]: "0x40" }, "30m"],
     [

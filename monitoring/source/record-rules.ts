@@ -5,7 +5,6 @@ import {
   held,
   heldShare,
   IN_NAMESPACE,
-  increase,
   NAMESPACE,
   type Scope,
   select,
@@ -26,10 +25,21 @@ const RESOLVE_UNKNOWN =
   `\`onceward find KEY ${IN_NAMESPACE}\` takes a listed key or a client's Idempotency-Key, and prints the cause and ` +
   "the commands that resolve it. Check the target system first.";
 
-/** Held records and dead letters have their own alerts, and explain the UNRESOLVED outcomes of the last minutes. */
-const WAS_HELD =
-  `max_over_time(${select("held", QUARTER)}[20m]) > 0 or ` +
-  `max_over_time(${select("unfinished", QUARTER, { "onceward.state": "dead_lettered" })}[20m]) > 0`;
+/** Held records and dead letters have their own alerts, and explain the UNRESOLVED outcomes of the same period. */
+function unlessHeld(expression: string, range: string): string {
+  const deadLettered = select("unfinished", QUARTER, { "onceward.state": "dead_lettered" });
+  const wasHeld = [select("held", QUARTER), deadLettered].map((one) => `max_over_time(${one}[${range}]) > 0`);
+  return `(${expression} unless on (${WORKLOAD}, ${NAMESPACE}) (${wasHeld.join(" or ")}))`;
+}
+
+function unresolved(range: string, shift = ""): string {
+  return `sum ${BY_NAMESPACE} (increase(${select("calls", QUARTER, calls("Begin", "unresolved"))}[${range}]${shift}))`;
+}
+
+/** Providers and schedulers retry hours apart, so two retries that are far enough apart count too. */
+const RETRIES_UNRESOLVED =
+  `${unlessHeld(`${unresolved("90m")} > 0 and ${unresolved("6h", " offset 90m")} > 0`, "8h")} or ` +
+  unlessHeld(unresolved("15m"), "20m");
 
 export const RECORDS: readonly Rule[] = [
   {
@@ -82,9 +92,7 @@ export const RECORDS: readonly Rule[] = [
   {
     name: "OncewardRetriesUnresolved",
     section: "resolving-an-unknown-outcome",
-    measure:
-      `(sum ${BY_NAMESPACE} (${increase("calls", QUARTER, calls("Begin", "unresolved"))}) * ` +
-      `(${highest("unfinished", "unknown")} > bool 0) unless on (${WORKLOAD}, ${NAMESPACE}) (${WAS_HELD}))`,
+    measure: `(${RETRIES_UNRESOLVED}) * (${highest("unfinished", "unknown")} > bool 0)`,
     comparison: ">",
     threshold: 0,
     lasts: "20m",
