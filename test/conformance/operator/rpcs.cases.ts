@@ -151,7 +151,7 @@ function records(on: On): void {
       operations: ["charge", "refund"],
       blockedStreams: 1,
       unfinished: expect.arrayContaining([
-        { state: "UNKNOWN", count: "1", oldestAgeMs: `${LEASE}` },
+        expect.objectContaining({ state: "UNKNOWN", count: "1", oldestAgeMs: `${LEASE}`, held: "0" }),
         { state: "RETRYABLE", count: "2", oldestAgeMs: `${LEASE}` },
       ]),
     });
