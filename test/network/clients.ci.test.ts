@@ -132,4 +132,14 @@ describe.runIf(HAS_NAMESPACES)(NEEDS_NAMESPACES, { timeout: 4 * MINUTE }, () => 
       expect(await callers.get(language)?.charge(`rollout.test:${PORT}`, `rollout/${language}`)).toBe("ok");
     }
   });
+
+  it.runIf(LANGUAGES.includes("Java")).concurrent("Java follows a name when its 30 s cache expires", async () => {
+    const [first, second] = [await startSidecar("cached.test"), await startSidecar()];
+    await untilServed("Java", "cached.test", "before");
+    network.names.addresses.set("cached.test", second.host.address);
+    await first.stop();
+    const stoppedAt = performance.now();
+    // A restart of the channel after 20 s would keep the old address until the next restart, after 40 s.
+    expect((await untilServed("Java", "cached.test", "after")) - stoppedAt).toBeLessThan(40_000);
+  });
 });

@@ -21,6 +21,9 @@ final class AuthenticatedChannel extends Channel {
   private static final long RECONNECT_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
   private static final long CONNECT_NANOS = TimeUnit.SECONDS.toNanos(20);
 
+  /** A little longer than the JVM and grpc-java each cache the addresses of a name. */
+  private static final long CACHED_NAME_NANOS = TimeUnit.SECONDS.toNanos(35);
+
   /** The cause of an UNAUTHENTICATED status if the call's credentials were replaced since. */
   static final class RotatedException extends Exception {
     private static final long serialVersionUID = 1;
@@ -45,6 +48,9 @@ final class AuthenticatedChannel extends Channel {
 
   /** When the channel was first seen trying to connect. Null while it is ready or idle. */
   private volatile Long connectingSince;
+
+  /** Whether a connection attempt was replaced since the channel was last ready. */
+  private volatile boolean hasRestarted;
 
   private boolean isClosed;
 
@@ -153,12 +159,19 @@ final class AuthenticatedChannel extends Channel {
     ConnectivityState connectivity = own.getState(false);
     long now = System.nanoTime();
     Long since = connectingSince;
+    // A restart copies the JVM's cached addresses into a new 30 s cache. Failing connections may
+    // mean that those are outdated, so the first restart waits until they have expired.
+    boolean mayHaveMoved = connectivity == ConnectivityState.TRANSIENT_FAILURE && !hasRestarted;
+    if (hasRestarted && connectivity == ConnectivityState.READY) {
+      hasRestarted = false;
+    }
     if (connectivity == ConnectivityState.READY || connectivity == ConnectivityState.IDLE) {
       connectingSince = null;
     } else if (since == null) {
       connectingSince = now;
-    } else if (now - since >= CONNECT_NANOS) {
+    } else if (now - since >= (mayHaveMoved ? CACHED_NAME_NANOS : CONNECT_NANOS)) {
       connectingSince = null;
+      hasRestarted = true;
       own.enterIdle(); // Waiting calls move to a new connection.
     }
     if (connectivity == ConnectivityState.TRANSIENT_FAILURE
