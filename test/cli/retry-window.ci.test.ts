@@ -30,7 +30,7 @@ describe.each([
     expect(await run("job", "1ms")).toMatchObject({
       code: 1,
       stdout: "",
-      stderr: expect.stringContaining("UNRESOLVED"),
+      stderr: expect.stringMatching(/UNRESOLVED.*the retry window of 1 ?ms has passed/),
     });
     expect(await recordOf("job")).toMatchObject({ state: "DEAD_LETTERED", attempts: 2 });
   });

@@ -7,7 +7,7 @@ import { callUntilAnswered } from "../call-until-answered.ts";
 import { isRefusal } from "../failure.ts";
 import type { CallSidecar } from "../sidecar.ts";
 import { releaseAttempt } from "./attempt.ts";
-import { pastRetryWindow } from "./retry-window.ts";
+import { deadLetterFields } from "./retry-window.ts";
 
 /** How long to try to find an attempt whose Begin got no response, ms. */
 const FIND_ATTEMPT_MS = 2000;
@@ -66,7 +66,7 @@ export async function beginForCommand(begin: BeginCall): Promise<Begun> {
     for (;;) {
       const response = await callUntilAnswered((tryMs) => send(waitMs, tryMs), { forMs: timeoutMs + waitMs, signal });
       const { outcome, retryAfterMs } = response;
-      const deadLettering = pastRetryWindow(request, response);
+      const deadLettering = deadLetterFields(request, response);
       if (deadLettering !== undefined) {
         // If the Release fails, the attempt lapses. The command must not run either way.
         await releaseIfOwn(begin, response);

@@ -2,7 +2,7 @@ import { Command } from "commander";
 import type { Messages, RpcRequest } from "../../../clients/typescript/src/index.ts";
 import { systemClock } from "../../base/clock.ts";
 import { uniqueId } from "../../base/random.ts";
-import { pastRetryWindow } from "../attempt/retry-window.ts";
+import { deadLetterFields } from "../attempt/retry-window.ts";
 import { BEGIN_OUTCOME_TEXTS, type BeginOptions, beginRequest, withBegin } from "../begin-options.ts";
 import { withExitCode } from "../exit.ts";
 import { formatDuration } from "../format.ts";
@@ -60,7 +60,7 @@ async function beginWithinWindow(
   request: RpcRequest<"IdempotencyService/Begin">,
 ): Promise<Messages["BeginResponse"]> {
   const response = await call("IdempotencyService/Begin", request);
-  const deadLettering = pastRetryWindow(request, response);
+  const deadLettering = deadLetterFields(request, response);
   // With --attempt-id, a resumed attempt may already be running its effect.
   if (deadLettering === undefined || response.attempt?.resumed) return response;
   await call("IdempotencyService/Release", { address: request.address, fencingToken: response.attempt?.fencingToken });

@@ -8,6 +8,7 @@ import { LEFT_BEHIND } from "../attempt/attempt.ts";
 import { beginForCommand } from "../attempt/begin.ts";
 import type { ConclusionOptions } from "../attempt/conclude.ts";
 import { replay } from "../attempt/replay.ts";
+import { isPastWindow } from "../attempt/retry-window.ts";
 import { runAttempt } from "../attempt/run.ts";
 import { type BeginOptions, beginRequest, WHY_NOT, withBegin } from "../begin-options.ts";
 import { CommandFailed, printError, usageError } from "../exit.ts";
@@ -132,13 +133,15 @@ function notBegun(failure: CommandFailed, mayBeLeft: boolean, by: NodeJS.Signals
   return endAs(by);
 }
 
-function notRun(response: Messages["BeginResponse"], { json }: RunOptions): number {
-  const { outcome, retryAfterMs } = response;
+function notRun(response: Messages["BeginResponse"], { json, retryWindow }: RunOptions): number {
+  const { outcome, retryAfterMs, record } = response;
   const reasons: Readonly<Record<string, string>> = WHY_NOT;
   const why = reasons[outcome] ?? "this version does not recognize the outcome";
   const again = retryAfterMs === "0" ? "" : `, retry in ${formatDuration(Number(retryAfterMs))}`;
+  const isLate = record?.state === "DEAD_LETTERED" && isPastWindow(record, retryWindow);
+  const late = isLate ? `; the retry window of ${formatDuration(retryWindow ?? 0)} has passed` : "";
   if (json) printJson(response);
-  printError(`${printable(outcome)}: ${why}${again}`);
+  printError(`${printable(outcome)}: ${why}${again}${late}`);
   return EXIT_CODE.no;
 }
 
