@@ -1,6 +1,6 @@
 /**
- * A long-lived caller in each language, with the client's defaults. For each input line `ADDRESS KEY` it starts a `once`
- * on its client for that address. It prints `ran KEY` in the effect, which takes 1.5 s, and then `ok KEY` or
+ * A long-lived caller in each language, with the client's defaults. For each input line `ADDRESS KEY` it starts a
+ * `once` on its client for that address. It prints `ran KEY` in the effect, which takes 1.5 s, and then `ok KEY` or
  * `failed KEY REASON`.
  */
 import { spawn } from "node:child_process";

@@ -28,7 +28,9 @@ export const NEEDS_NAMESPACES = "in network namespaces (skipped without root, ip
 const HOLDER = `
 process.on("disconnect", () => process.exit());
 process.on("message", ({ udp, address, port }) => {
-  const socket = udp ? require("node:dgram").createSocket("udp4").bind(port, address) : require("node:net").createServer().listen(port, address);
+  const socket = udp
+    ? require("node:dgram").createSocket("udp4").bind(port, address)
+    : require("node:net").createServer().listen(port, address);
   socket.on("listening", () => process.send("socket", socket, () => socket.close()));
 });
 process.send("ready");`;
@@ -65,9 +67,8 @@ export class Host {
 
   /** Drops the outgoing TCP packets that match an nftables expression. */
   drop(match: string): void {
-    this.sh(
-      `nft 'add table ip t; add chain ip t out { type filter hook output priority 0; }; add rule ip t out ${match} drop'`,
-    );
+    const chain = "add table ip t; add chain ip t out { type filter hook output priority 0; }";
+    this.sh(`nft '${chain}; add rule ip t out ${match} drop'`);
   }
 
   /** A TCP server on this host, whose connections the test's process accepts. Await each call before the next. */

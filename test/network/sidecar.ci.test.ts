@@ -2,6 +2,7 @@
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { createServer, request } from "node:http";
+import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { afterAll, describe, it, type TestContext } from "vitest";
@@ -44,19 +45,20 @@ async function openLab({ onTestFinished }: TestContext) {
       });
       return client;
     },
-    /** An application on port 8080, which adds the start of each request's body to `ledger`. */
-    async startApplication(host: Host, ledger: string[]) {
+    /** An application that adds the start of each request's body to `ledger`. Returns its port. */
+    async startApplication(host: Host, ledger: string[], port = 0) {
       const application = createServer(async (incoming, response) => {
         ledger.push((await text(incoming)).slice(0, 20).trim());
         response.end();
       });
-      const server = (await host.listen(8080)).on("connection", (socket) => application.emit("connection", socket));
+      const server = (await host.listen(port)).on("connection", (socket) => application.emit("connection", socket));
       onTestFinished(() => void server.close());
+      return (server.address() as AddressInfo).port;
     },
   };
 }
 
-const targetAt = (host: string) => ({ url: `http://${host}:8080/`, secrets: "env:SECRET" });
+const targetAt = (host: string, port: number) => ({ url: `http://${host}:${port}/`, secrets: "env:SECRET" });
 
 describe.runIf(HAS_NAMESPACES).concurrent(NEEDS_NAMESPACES, { timeout: 240_000 }, () => {
   it("the guard holds a payment whose upstream vanished before it acknowledged the request", async (context) => {
@@ -64,11 +66,12 @@ describe.runIf(HAS_NAMESPACES).concurrent(NEEDS_NAMESPACES, { timeout: 240_000 }
     const { network, startSidecar, startApplication, pathOf } = await openLab(context);
     const [guard, first, second] = [await network.addHost(), await network.addHost(), await network.addHost()];
     const ledger: string[] = [];
-    for (const host of [first, second]) await startApplication(host, ledger);
+    const port = await startApplication(first, ledger);
+    await startApplication(second, ledger, port);
     network.names.addresses.set("shop.test", first.address);
     guard.sh("echo 5 > /proc/sys/net/ipv4/tcp_retries2"); // TCP gives up after 13 s instead of 16 minutes
     const socketPath = pathOf(guard, "http.sock");
-    const env = { ONCEWARD_HTTP_LISTEN: `unix:${socketPath}`, ONCEWARD_HTTP_UPSTREAM: "shop.test:8080" };
+    const env = { ONCEWARD_HTTP_LISTEN: `unix:${socketPath}`, ONCEWARD_HTTP_UPSTREAM: `shop.test:${port}` };
     await startSidecar(guard, env, { http_scope: "shared" });
     const pay = async (key: string) => {
       const sent = request({ socketPath, method: "POST", headers: { "idempotency-key": key }, agent: false }).end(key);
@@ -93,10 +96,10 @@ describe.runIf(HAS_NAMESPACES).concurrent(NEEDS_NAMESPACES, { timeout: 240_000 }
     const { network, startSidecar, startApplication } = await openLab(context);
     const [inbox, target] = [await network.addHost(), await network.addHost()];
     const ledger: string[] = [];
-    await startApplication(target, ledger);
+    const port = await startApplication(target, ledger);
     network.names.addresses.set("healthy.test", target.address);
     const topics = ["silent", "healthy"].map((name) => ({ name, targets: [name] }));
-    const targets = { silent: targetAt("silent.test"), healthy: targetAt("healthy.test") };
+    const targets = { silent: targetAt("silent.test", port), healthy: targetAt("healthy.test", port) };
     const client = await startSidecar(inbox, {}, { topics, targets });
 
     for (const key of ["a", "b", "c", "d"]) await client.enqueue("silent", key, key);
@@ -122,11 +125,11 @@ describe.runIf(HAS_NAMESPACES).concurrent(NEEDS_NAMESPACES, { timeout: 240_000 }
     const postgres = await PostgresServer.start({ settings: ["fsync = off"], host: database });
     context.onTestFinished(() => postgres.remove());
     const ledger: string[] = [];
-    await startApplication(database, ledger);
+    const port = await startApplication(database, ledger);
     const env = {
       ONCEWARD_STORE: `postgres://${ROLE}:${PASSWORD}@${database.address}/${await postgres.newDatabase()}`,
     };
-    const file = { topics: [{ name: "orders", targets: ["shop"] }], targets: { shop: targetAt(database.address) } };
+    const file = { topics: [{ name: "orders", targets: ["shop"] }], targets: { shop: targetAt(database.address, port) } };
     const vanishing = await startSidecar(first, env, file);
     const surviving = await startSidecar(second, env, file);
     const enqueue = (key: string) => surviving.enqueue("orders", key, key).then(() => "stored", String);
