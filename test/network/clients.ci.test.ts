@@ -1,5 +1,5 @@
 /** The four clients, with their defaults, while their sidecar's host vanishes or is replaced. */
-import { connect, type Socket } from "node:net";
+import { type AddressInfo, connect, type Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { GO_MS_MAX } from "../clients/go/go.ts";
@@ -7,9 +7,7 @@ import { MINUTE } from "../support/commands.ts";
 import { openReference } from "../support/reference-store.ts";
 import { serveStore } from "../support/sidecar.ts";
 import { type Caller, callerCommand, LANGUAGES, startCaller } from "./callers.ts";
-import { HAS_NAMESPACES, type Host, NEEDS_NAMESPACES, Network } from "./network.ts";
-
-const PORT = 7600;
+import { HAS_NAMESPACES, NEEDS_NAMESPACES, Network } from "./network.ts";
 
 // The name server answers no TXT query, so these tests also show that no client waits for one.
 describe.runIf(HAS_NAMESPACES)(NEEDS_NAMESPACES, { timeout: 4 * MINUTE }, () => {
@@ -18,6 +16,8 @@ describe.runIf(HAS_NAMESPACES)(NEEDS_NAMESPACES, { timeout: 4 * MINUTE }, () => 
   const callers = new Map<string, Caller>();
   const closing: (() => unknown)[] = [];
   let adding: Promise<unknown> = Promise.resolve();
+  /** The system picks it on the first host. The others are new, so it is free there too. */
+  let port = 0;
 
   beforeAll(async () => {
     network = await Network.start();
@@ -35,14 +35,19 @@ describe.runIf(HAS_NAMESPACES)(NEEDS_NAMESPACES, { timeout: 4 * MINUTE }, () => 
 
   /** A host whose port leads to a sidecar in this process. All sidecars share one store. */
   async function startSidecar(name?: string) {
-    const added = adding.then(() => network.addHost());
+    const added = adding.then(async () => {
+      const host = await network.addHost();
+      const server = await host.listen(port);
+      ({ port } = server.address() as AddressInfo);
+      return { host, server };
+    });
     adding = added;
-    const host: Host = await added;
+    const { host, server } = await added;
     const path = `${network.folder.path}/${host.pid}.sock`;
     const sidecar = await serveStore(store, { listen: `unix:${path}` });
     const sockets = new Set<Socket>();
     const state = { isSilent: false };
-    const server = (await host.listen(PORT)).on("connection", (near) => {
+    server.on("connection", (near) => {
       const far = connect(path);
       for (const [from, to] of [
         [near, far],
@@ -82,7 +87,7 @@ describe.runIf(HAS_NAMESPACES)(NEEDS_NAMESPACES, { timeout: 4 * MINUTE }, () => 
     const served: string[] = [];
     const calls: Promise<string>[] = [];
     const charge = async (key: string) => {
-      const outcome = await caller.charge(`${name}:${PORT}`, key);
+      const outcome = await caller.charge(`${name}:${port}`, key);
       if (outcome === "ok") served.push(key);
       return outcome;
     };
@@ -129,7 +134,7 @@ describe.runIf(HAS_NAMESPACES)(NEEDS_NAMESPACES, { timeout: 4 * MINUTE }, () => 
     network.names.addresses.set("rollout.test", second.host.address);
     await first.stop();
     for (const language of languages) {
-      expect(await callers.get(language)?.charge(`rollout.test:${PORT}`, `rollout/${language}`)).toBe("ok");
+      expect(await callers.get(language)?.charge(`rollout.test:${port}`, `rollout/${language}`)).toBe("ok");
     }
   });
 

@@ -129,7 +129,10 @@ describe.runIf(HAS_NAMESPACES).concurrent(NEEDS_NAMESPACES, { timeout: 240_000 }
     const env = {
       ONCEWARD_STORE: `postgres://${ROLE}:${PASSWORD}@${database.address}/${await postgres.newDatabase()}`,
     };
-    const file = { topics: [{ name: "orders", targets: ["shop"] }], targets: { shop: targetAt(database.address, port) } };
+    const file = {
+      topics: [{ name: "orders", targets: ["shop"] }],
+      targets: { shop: targetAt(database.address, port) },
+    };
     const vanishing = await startSidecar(first, env, file);
     const surviving = await startSidecar(second, env, file);
     const enqueue = (key: string) => surviving.enqueue("orders", key, key).then(() => "stored", String);
