@@ -49,6 +49,10 @@ export function hashedFingerprint({ algorithm, digest }: Fingerprint): Fingerpri
   return { algorithm: HASHED_ALGORITHM, digest: hash("sha1", stored, "buffer").subarray(0, HASH_BYTES) };
 }
 
+const OF_PAYLOAD = { plain: "sha256", keyed: "hmac-sha256" };
+const OF_JSON = { plain: "jcs-sha256", keyed: "jcs-hmac-sha256" };
+const ALGORITHMS = { payload: [OF_PAYLOAD, OF_JSON], json: [OF_JSON, OF_PAYLOAD] };
+
 /**
  * All fingerprints that a payload may be stored under. The first one, made with the newest secret, is the one to store.
  * Those made with older secrets follow, and then the plain digest, so that records that were written before any secret
@@ -58,13 +62,14 @@ export function hashedFingerprint({ algorithm, digest }: Fingerprint): Fingerpri
 export function fingerprintsOf(input: FingerprintInput, secrets: readonly FingerprintSecret[]): Fingerprint[] {
   if (input.kind === "digest") return [{ algorithm: input.algorithm, digest: input.digest }];
   const bytes = input.kind === "json" ? input.canonical : input.payload;
-  const digests = secrets.map(({ id, secret }) => ({
-    algorithm: `hmac-sha256:${id}`,
-    digest: createHmac("sha256", secret).update(bytes).digest(),
-  }));
-  const ofPayload: Fingerprint[] = [...digests, { algorithm: "sha256", digest: sha256(bytes) }];
-  const ofJson = ofPayload.map(({ algorithm, digest }) => ({ algorithm: `jcs-${algorithm}`, digest }));
-  return input.kind === "json" ? ofJson.concat(ofPayload) : ofPayload.concat(ofJson);
+  const keyed = secrets.map(({ id, secret }) => ({ id, digest: createHmac("sha256", secret).update(bytes).digest() }));
+  const plain = sha256(bytes);
+  const all: Fingerprint[] = [];
+  for (const names of ALGORITHMS[input.kind]) {
+    for (const { id, digest } of keyed) all.push({ algorithm: `${names.keyed}:${id}`, digest });
+    all.push({ algorithm: names.plain, digest: plain });
+  }
+  return all;
 }
 
 /**
