@@ -90,6 +90,25 @@ describe("three sidecars", () => {
     expect([claimed.length, new Set(claimed).size]).toEqual([100, 100]);
   });
 
+  it("count a duplicate of a locked record once it is free", async () => {
+    const namespace = freshNamespace();
+    const [reader, locked] = onEach({ namespace, key: "locked" }) as [Subject, Subject];
+    const [freeReader, free] = onEach({ namespace, key: "free" }) as [Subject, Subject];
+    await Promise.all([reader.start(), freeReader.start()]);
+    await harness.admin.query("BEGIN");
+    try {
+      const id = idBytes(locationOf(locked.at).id);
+      await harness.admin.query("SELECT FROM onceward.records WHERE id = $1 FOR NO KEY UPDATE", [id]);
+      await locked.begin();
+      await free.begin();
+      await expect.poll(async () => (await freeReader.read()).duplicates, POLL).toBe(1);
+    } finally {
+      await harness.admin.query("ROLLBACK");
+    }
+    await expect.poll(async () => (await reader.read()).duplicates, POLL).toBe(1);
+    expect((await freeReader.read()).duplicates).toBe(1);
+  });
+
   it("wake a waiter when another one ends the attempt, and count its duplicates", async () => {
     const [owner, waiter] = onEach({ namespace: freshNamespace(), key: "k" }) as [Subject, Subject];
     const { record } = await owner.start({ attemptId: "owner" });
