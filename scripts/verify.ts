@@ -102,7 +102,7 @@ const EVERYTHING = [
 
 const QUICK = { name: "the tests without servers", projects: ["quick"], minutesMax: 15 };
 const USUAL = { name: "npm test", projects: ["quick", "servers", "postgres"], minutesMax: 15 };
-const CI = { name: "the *.ci.test.ts files", projects: ["ci"], minutesMax: 75 };
+const CI = { name: "the *.ci.test.ts files", projects: ["ci"], minutesMax: 60 };
 const LONG = { name: "the *.long.test.ts files", projects: ["long"], minutesMax: 60 };
 
 const NOT_IN_USUAL = [
