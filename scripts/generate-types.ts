@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { ROOT, run } from "./support/run.ts";
 
 const TYPES = "src/api/gen";
-/** The options with which src/server/grpc loads the proto files. The types are wrong under any others. */
+/** These options describe the messages that the codecs in src/api/codec read and write. */
 const LOADER_OPTIONS = ["--longs=String", "--enums=String", "--defaults", "--oneofs"];
 
 for (const name of readdirSync(join(ROOT, TYPES))) {

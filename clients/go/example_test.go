@@ -36,7 +36,7 @@ func ExampleOnce() {
 	log.Print(receipt.Order)
 }
 
-// A crash at any point is made good by the next call: the row that InTx writes says whether the account was charged.
+// The next call recovers from a crash at any point: the row that InTx writes shows whether the account was charged.
 func ExampleInTx() {
 	receipt, err := onceward.Once(ctx, client, "charge", order.ID,
 		func(ctx context.Context, attempt *onceward.Attempt) (Receipt, error) {
@@ -52,9 +52,9 @@ func ExampleHandle() {
 	apply := func(ctx context.Context, attempt *onceward.Attempt) error { return nil }
 	verdict := onceward.Handle(ctx, client, "apply", "message-1", apply, onceward.InOrder(order.ID, 1))
 	switch verdict.Action {
-	case onceward.Ack: // Done, done before, or stale. Err is set if it failed for good.
-	case onceward.Later: // Not its turn, or somebody is at it: deliver it again after the Delay.
-	case onceward.Dead: // Delivering it again does not help; Err says why.
+	case onceward.Ack: // Processed, a duplicate, or stale. Err is set if it failed permanently.
+	case onceward.Later: // Out of order, or in progress elsewhere: redeliver it after the Delay.
+	case onceward.Dead: // Redelivery does not help; Err has the reason.
 	}
 }
 

@@ -21,7 +21,7 @@ import type { SequenceStore, StoreCall, StoreCallOptions } from "./port.ts";
 /** One call on a record. */
 export interface Transition<Outcome> {
   /** Computes the outcome and the writes. It is pure, so a store may call it again after a write conflict. */
-  readonly decide: (record: StoredRecord | undefined, at: TransitionContext) => Decision<Outcome>;
+  readonly decide: (record: StoredRecord | undefined, context: TransitionContext) => Decision<Outcome>;
   /** Set by Begin, so that a store can predict when the record will expire. */
   readonly retention?: Retention;
   /**

@@ -39,7 +39,7 @@ const MIN_BACKOFF_MS = 1;
  * Does nothing and returns false if the error is not `unresolved`, or if the sidecar did not provide the attempt's
  * token. Throws `NotRun` if `ask` cannot tell, or if storing fails.
  */
-export async function isSettled(
+export async function settleByAsking(
   { client, address, options, encoding }: UnresolvedCall,
   error: RunError,
   ask: Ask<unknown>,

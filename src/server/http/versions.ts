@@ -1,4 +1,4 @@
-/** HTTP/2 without TLS beside HTTP/1.1 on one listener: a proxy that speaks it to a sidecar looks at its health so. */
+/** Serves HTTP/1.1 and cleartext HTTP/2 on one listener, because a proxy that uses HTTP/2 also checks health with it. */
 import { createServer, type Server } from "node:http";
 import { createServer as createHttp2Server } from "node:http2";
 import type { Socket } from "node:net";
@@ -32,18 +32,18 @@ export function serveBothVersions(answerTo: (request: Request) => Answer): Versi
     response.end(body);
   };
   const server = createServer(respond);
-  const second = createHttp2Server(respond);
-  second.on("session", (session) => session.setTimeout(IDLE_MS_MAX, () => session.close()));
-  second.on("sessionError", () => {});
+  const http2 = createHttp2Server(respond);
+  http2.on("session", (session) => session.setTimeout(IDLE_MS_MAX, () => session.close()));
+  http2.on("sessionError", () => {});
   const sockets = new Set<Socket>();
-  const [takeFirst] = server.listeners("connection");
+  const [acceptHttp1] = server.listeners("connection");
   server.removeAllListeners("connection");
   server.on("connection", (socket: Socket) => {
     sockets.add(socket);
     socket.on("close", () => sockets.delete(socket));
-    recognise(socket, (isSecond) => {
-      if (isSecond) second.emit("connection", socket);
-      else takeFirst?.call(server, socket);
+    recognise(socket, (isHttp2) => {
+      if (isHttp2) http2.emit("connection", socket);
+      else acceptHttp1?.call(server, socket);
     });
   });
   return {
@@ -63,18 +63,18 @@ interface Response {
 }
 
 /** Reads the first bytes of a connection, which tell the versions apart, and puts them back. */
-function recognise(socket: Socket, done: (isSecond: boolean) => void): void {
+function recognise(socket: Socket, done: (isHttp2: boolean) => void): void {
   let seen = Buffer.alloc(0);
-  const give = () => socket.destroy();
-  const look = () => {
+  const drop = () => socket.destroy();
+  const onReadable = () => {
     const piece: Buffer | null = socket.read();
     if (piece === null) return;
     seen = Buffer.concat([seen, piece]);
     const begin = seen.toString("latin1", 0, PREFACE.length);
     if (begin.length < PREFACE.length && PREFACE.startsWith(begin)) return;
-    socket.off("readable", look).off("end", give).off("error", give).off("timeout", give).setTimeout(0);
+    socket.off("readable", onReadable).off("end", drop).off("error", drop).off("timeout", drop).setTimeout(0);
     socket.unshift(seen);
     done(begin === PREFACE);
   };
-  socket.on("readable", look).on("end", give).on("error", give).on("timeout", give).setTimeout(IDLE_MS_MAX);
+  socket.on("readable", onReadable).on("end", drop).on("error", drop).on("timeout", drop).setTimeout(IDLE_MS_MAX);
 }
