@@ -1,4 +1,4 @@
-/** Serves HTTP/1.1 and cleartext HTTP/2 on one listener, because a proxy that uses HTTP/2 also checks health with it. */
+/** Serves HTTP/1.1 and cleartext HTTP/2 on one listener, because an HTTP/2 proxy also checks health over HTTP/2. */
 import { createServer, type Server } from "node:http";
 import { createServer as createHttp2Server } from "node:http2";
 import type { Socket } from "node:net";
