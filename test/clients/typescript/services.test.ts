@@ -29,9 +29,12 @@ async function acquired(resource = aResource(), ttlMs = 30 * SECOND): Promise<Le
 
 const TTL_MS = 300 * SECOND;
 
-/** Stops the timers for this test, so that a long lease can be renewed without waiting. */
+/**
+ * Stops the timers for this test, so that a long lease can be renewed without waiting. The clock moves with them: the
+ * sidecar deducts a renewal's duration, so a slow renewal right after the last one would add no validity.
+ */
 function controlRenewals(): () => void {
-  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
   onTestFinished(() => void vi.useRealTimers());
   return () => void vi.advanceTimersByTime(TTL_MS / 3);
 }
@@ -57,7 +60,7 @@ describe("a lease", () => {
     for (let renewals = 0; renewals < 2; renewals++) {
       const { validUntil } = lease;
       renewNow();
-      await expect.poll(() => lease.validUntil).toBeGreaterThan(validUntil);
+      await expect.poll(() => lease.validUntil).toBeGreaterThan(validUntil + TTL_MS / 6);
     }
     expect(lease.signal.aborted).toBe(false);
     expect(await lease.release()).toEqual({ kind: "released" });
