@@ -2,8 +2,10 @@
  * Runs the tiers of test/README.md: `npm test`, `npm run test:all` (`--all`) and `npm run test:long` (`--long`). It
  * also runs `npm run check` (`--quick`) and single parts (`--only=chart,admission`). Other arguments select test files
  * by their path. The last line is "N passed, N failed".
+ *
+ * .ci/run runs `--all` in three steps: `--tools`, `npm test` and `--rest`, whose last line also counts `npm test`.
  */
-import { globSync } from "node:fs";
+import { existsSync, globSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import manifest from "../package.json" with { type: "json" };
@@ -48,6 +50,9 @@ const PROGRAM: Step = {
   command: "node",
   args: ["scripts/build.ts", "--package", `--out=${PROGRAM_FOLDER}`],
 };
+
+/** The results of the last `npm test`, for `--rest`. */
+const USUAL_RESULTS = join(ROOT, "node_modules", ".cache", "npm-test.json");
 
 const TYPES: Step = { name: "types of the messages, generated", command: "node", args: ["scripts/generate-types.ts"] };
 
@@ -118,6 +123,8 @@ const STEP_MINUTES_MAX = 30;
 const { values: flags, positionals: filters } = parseArgs({
   options: {
     all: { type: "boolean" },
+    tools: { type: "boolean" },
+    rest: { type: "boolean" },
     long: { type: "boolean" },
     quick: { type: "boolean" },
     only: { type: "string" },
@@ -145,7 +152,6 @@ function allHold(steps: readonly Step[]): boolean {
 }
 
 function prepare(steps: readonly Step[]): boolean {
-  process.env.TESTED_PROGRAM = join(PROGRAM_FOLDER, "onceward.mjs");
   return allHold([TYPES, ...steps, RELEASED, PROGRAM]);
 }
 
@@ -165,10 +171,12 @@ function failOnSkips(): void {
 /** `npm test` changes nothing outside the checkout and its cache, and leaves out what this machine cannot run. */
 function verifyUsual(): void {
   process.env.XDG_DATA_HOME = join(CACHE, "data"); // where vitest stores a token
+  rmSync(USUAL_RESULTS, { force: true });
   const hasRedis = holds(REDIS);
   const hasPostgres = linkPostgres();
   if (!prepare([])) return;
   test({ ...USUAL, projects: ["quick", ...(hasRedis ? ["servers"] : []), ...(hasPostgres ? ["postgres"] : [])] });
+  if (hasRedis && hasPostgres && filters.length === 0) writeFileSync(USUAL_RESULTS, JSON.stringify(runs));
   const files = runs.flatMap((one) => one.files).filter(({ skipped }) => skipped.length > 0);
   const skipped = [
     ...(hasRedis ? [] : ["the tests with servers, which need redis-server 7"]),
@@ -195,15 +203,28 @@ async function testOnOldestNode(): Promise<void> {
   });
 }
 
-/** After the tools are installed, a failure stops nothing, so that one run shows all failures. */
-async function verifyAll(): Promise<void> {
-  if (!prepare(EVERYTHING)) return;
-  test(USUAL);
+/** Everything that CI runs after `npm test`. A failure stops nothing, so that one run shows all failures. */
+async function testRest(): Promise<void> {
   allHold(STATIC);
   buildJava();
   test(CI);
   await testOnOldestNode();
   failOnSkips();
+}
+
+async function verifyAll(): Promise<void> {
+  if (!prepare(EVERYTHING)) return;
+  test(USUAL);
+  await testRest();
+}
+
+async function verifyRest(): Promise<void> {
+  if (!existsSync(USUAL_RESULTS)) {
+    failures.push("--rest needs a complete npm test before it, with Redis and PostgreSQL");
+    return;
+  }
+  runs.push(...JSON.parse(readFileSync(USUAL_RESULTS, "utf8")));
+  await testRest();
 }
 
 function verifyLong(): void {
@@ -219,7 +240,10 @@ function verifyParts(names: readonly string[]): void {
   test({ ...CI, filters: names.map((name) => `test/${name}/`) });
 }
 
-if (flags.all) await verifyAll();
+process.env.TESTED_PROGRAM = join(PROGRAM_FOLDER, "onceward.mjs");
+if (flags.tools) process.exit(allHold([TYPES, ...EVERYTHING]) ? 0 : 1);
+if (flags.rest) await verifyRest();
+else if (flags.all) await verifyAll();
 else if (flags.long) verifyLong();
 else if (flags.only !== undefined) verifyParts(flags.only.split(","));
 else if (!flags.quick) verifyUsual();
@@ -227,8 +251,9 @@ else if (allHold([TYPES, ...STATIC])) test(QUICK);
 
 const files = runs.flatMap((one) => one.files);
 if (files.length === 0 && failures.length === 0) failures.push("no test was run");
-const failedFiles = files.filter(({ failed }) => failed > 0).map(({ file }) => file);
-for (const name of [...failures, ...failedFiles]) process.stdout.write(`FAILED ${name}\n`);
+// The end of a long log is often all that is kept, so it names each failed test and its error.
+const failedTests = files.flatMap(({ file, failed }) => failed.map((failure) => `${file} > ${failure}`));
+for (const name of [...failures, ...failedTests]) process.stdout.write(`FAILED ${name}\n`);
 const line = countLine([...runs, { files: [], errors: failures.length }]);
 process.stdout.write(`${line}\n`);
 process.exitCode = line.endsWith(" 0 failed") ? 0 : 1;

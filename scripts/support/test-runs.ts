@@ -46,13 +46,13 @@ export function runTests({ name, projects, filters, minutesMax, node = "node" }:
   process.stdout.write(`${output}${ok ? "ok    " : "FAILED"} ${name} (${seconds} s); the slowest files:\n`);
   process.stdout.write(`${lines.join("")}\n`);
   // A run that was killed or could not start has no failed test to count.
-  const isUnexplained = !ok && errors === 0 && files.every(({ failed }) => failed === 0);
+  const isUnexplained = !ok && errors === 0 && files.every(({ failed }) => failed.length === 0);
   return { files, errors: isUnexplained ? 1 : errors };
 }
 
 /** Each as `file > title`. A failed file is left out, because a failed hook also skips its tests. */
 export function unlistedSkips(runs: readonly RunResults[]): string[] {
-  const files = runs.flatMap((one) => one.files).filter(({ failed }) => failed === 0);
+  const files = runs.flatMap((one) => one.files).filter(({ failed }) => failed.length === 0);
   return files.flatMap(({ file, skipped }) => {
     const allowed = ALLOWED_SKIPS.filter((skip) => file.startsWith(skip.file));
     const unlisted = skipped.filter((title) => !allowed.some((skip) => skip.title.test(title)));

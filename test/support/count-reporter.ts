@@ -7,7 +7,8 @@ interface FileResult {
   /** Includes loading the file and its hooks. */
   readonly seconds: number;
   readonly passed: number;
-  readonly failed: number;
+  /** For each failed test or hook, its title and the first line of its error. */
+  readonly failed: readonly string[];
   /** The full titles of the skipped tests. */
   readonly skipped: readonly string[];
 }
@@ -22,22 +23,28 @@ export interface RunResults {
 export function countLine(runs: readonly RunResults[]): string {
   const files = runs.flatMap((run) => run.files);
   const passed = files.reduce((sum, file) => sum + file.passed, 0);
-  const failed = files.reduce((sum, file) => sum + file.failed, 0) + runs.reduce((sum, run) => sum + run.errors, 0);
+  const failed = files.flatMap((file) => file.failed).length + runs.reduce((sum, run) => sum + run.errors, 0);
   return `${passed} passed, ${failed} failed`;
 }
+
+const firstLine = (error?: { readonly message: string }) => (error?.message ?? "did not finish").split("\n", 1).join();
 
 /** A file that cannot be imported and a failed hook each count as a failure. */
 function resultOf(module: TestModule): FileResult {
   const tests = [...module.children.allTests()];
   const passed = tests.filter((test) => test.result().state === "passed").length;
   const skipped = tests.filter((test) => test.result().state === "skipped").map((test) => test.fullName);
+  const failed = tests.filter((test) => !["passed", "skipped"].includes(test.result().state));
   const errors = [module, ...module.children.allSuites()].flatMap((suite) => suite.errors());
   const { collectDuration, duration } = module.diagnostic();
   return {
     file: module.relativeModuleId,
     seconds: (collectDuration + duration) / 1000,
     passed,
-    failed: tests.length - passed - skipped.length + errors.length,
+    failed: [
+      ...failed.map((test) => `${test.fullName}: ${firstLine(test.result().errors?.[0])}`),
+      ...errors.map((error) => `an import or a hook: ${firstLine(error)}`),
+    ],
     skipped,
   };
 }
