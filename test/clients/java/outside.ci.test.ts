@@ -81,12 +81,14 @@ function writeProject(path: string, dependency: string, program: string): void {
 
 /** Maven has our own modules, and asks no registry for them. */
 const OPTIONS = ["--batch-mode", `-Dmaven.repo.local=${REPOSITORY}`];
-const EXEC = "org.codehaus.mojo:exec-maven-plugin:3.6.4:java";
+/** Without the option, the plugin waits 15 s for the client's idle daemon threads. */
+const EXEC = ["org.codehaus.mojo:exec-maven-plugin:3.6.4:java", "-Dexec.cleanupDaemonThreads=false"];
+const mavenEnv = () => ({ ...servers.env, MAVEN_OPTS: QUICK_JVM.join(" ") });
 
 /** Starts the example, and resolves to its address once it listens. */
 async function startExample(path: string): Promise<{ readonly child: ChildProcess; readonly url: string }> {
   const url = `${servers.env.TEST_DATABASES.split(" ")[0]}`;
-  const env = { ...process.env, ...servers.env, DATABASE_URL: url, PORT: "0" };
+  const env = { ...process.env, ...mavenEnv(), DATABASE_URL: url, PORT: "0" };
   const args = [...OPTIONS, "--quiet", "compile", "exec:java"];
   const child = spawn("mvn", args, { cwd: path, env, stdio: ["ignore", "pipe", "inherit"] });
   const said: string[] = [];
@@ -105,7 +107,7 @@ describe.skipIf(!HAS_JAVA)("outside of the checkout (skipped where a JDK or Mave
     const shop = join(folder, "shop");
     const run = (receipt: string) => {
       writeProject(shop, dependency, program.replace("receipt 1", receipt));
-      return execute(shop, servers.env, "mvn", ...OPTIONS, "compile", EXEC, "-Dexec.mainClass=Main");
+      return execute(shop, mavenEnv(), "mvn", ...OPTIONS, "compile", ...EXEC, "-Dexec.mainClass=Main");
     };
     for (const receipt of ["receipt 1", "receipt 2"]) {
       const printed = await run(receipt);
