@@ -228,7 +228,7 @@ async function verifyRest(): Promise<void> {
 }
 
 function verifyLong(): void {
-  if (!prepare(LANGUAGES_AND_SERVERS)) return;
+  if (!prepare([...LANGUAGES_AND_SERVERS, ensure("chromium")])) return;
   buildJava();
   test(LONG);
   failOnSkips();

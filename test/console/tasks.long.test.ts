@@ -1,0 +1,6 @@
+import { taskCases } from "./tasks.cases.ts";
+
+taskCases(
+  { store: "embedded", device: "keyboard", server: "the sidecar" },
+  { store: "Redis", device: "mouse", server: "onceward console" },
+);
