@@ -21,7 +21,6 @@ const BUDGETS = {
   "P11-compact-900": less("Redis memory per effect with compact tombstones, 900-byte results, bytes", 310, 310),
   P12: less("replay latency in process: largest store / smallest", 2, 1.3),
   "P12-served": less("replay latency through a sidecar: largest store / smallest", 2, 1.3),
-  P14: less("caller CPU per pair, worst language: client / generated stub on a Session", 1.3, 1),
   P15: more("records per second: KafkaOnce on Redis / without deduplication", 0.5, 0.7),
   "P15-batched": more("records per second: KafkaOnce.runInTx / without deduplication", 0.8, 1),
   P16: less("CPU per request: guard on Redis / plain Node proxy", 1.5, 1.3),

@@ -39,10 +39,6 @@ async function runSuite(options: Options, deps: SuiteDeps): Promise<SuiteResult>
       const { inbox } = await import("./inbox/suite.ts");
       return inbox(options, deps);
     }
-    case "cluster": {
-      const { cluster } = await import("./cluster/suite.ts");
-      return cluster(options, deps);
-    }
     case "postgres": {
       const { postgres } = await import("./postgres/suite.ts");
       return postgres(options, deps);
@@ -58,10 +54,6 @@ async function runSuite(options: Options, deps: SuiteDeps): Promise<SuiteResult>
     case "soak": {
       const { soak } = await import("./soak/suite.ts");
       return soak(options, deps);
-    }
-    case "clients": {
-      const { clients } = await import("./clients/suite.ts");
-      return clients(options, deps);
     }
   }
 }

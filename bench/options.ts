@@ -3,7 +3,7 @@ import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { LANGUAGES } from "./clients/languages.ts";
 import { BUILD_VARIANT_NAMES, SIDECAR_VARIANT_NAMES } from "./side-by-side/variants.ts";
-import { AGAINST, AGAINST_QUICK, CLIENTS, CLUSTER, FULL, GUARD, KAFKA, LATENCY, QUICK, type RunSize } from "./size.ts";
+import { AGAINST, AGAINST_QUICK, FULL, GUARD, KAFKA, LATENCY, QUICK, type RunSize } from "./size.ts";
 
 const SUITES = [
   "growth",
@@ -11,19 +11,16 @@ const SUITES = [
   "process",
   "latency",
   "guard",
-  "cluster",
   "postgres",
   "inbox",
   "kafka",
-  "clients",
   "overload",
   "soak",
 ] as const;
 /** `against` is selected by `--against` without a suite. */
 type SuiteName = (typeof SUITES)[number] | "against";
 
-/** The comparison, and the backlog on each store. */
-export const INBOX_PARTS = ["bullmq", "redis", "embedded"] as const;
+export const INBOX_STORES = ["redis", "embedded"] as const;
 
 export const POSTGRES_PARTS = ["cpu", "scale", "disk", "memory", "inbox"] as const;
 
@@ -83,15 +80,12 @@ npm run bench -- --against DIR [options]
   process         the sidecar's memory, idle and under load, and its startup time
   latency         latency and throughput of the client, gRPC and the guard on each store
   guard           the guard's added latency and CPU, beside a plain proxy and node-idempotency in the service
-  inbox           the inbox's CPU per event compared with BullMQ, and its CPU and memory with a large backlog;
-                  --only accepts parts: ${INBOX_PARTS.join(", ")}
-  cluster         a Redis Cluster of three masters beside three independent shards, and its background traffic
+  inbox           the inbox's CPU per event and its memory with a large backlog;
+                  --only accepts stores: ${INBOX_STORES.join(", ")}
   postgres        the PostgreSQL store's CPU beside INSERT … ON CONFLICT and UPDATE, and with the two largest record
                   counts; its disk use; the sidecar's memory; the inbox's latency;
                   --only accepts parts: ${POSTGRES_PARTS.join(", ")}
   kafka           the Java Kafka adapter's throughput compared with no deduplication, and its memory by backlog
-  clients         each client's CPU use, compared with a generated stub and with direct Redis calls;
-                  --only accepts languages: ${LANGUAGES.join(", ")}
   overload        twice the peak rate for 20 s, and a burst, on every store and path (14 minutes); --only accepts
                   ${[...OVERLOAD_STORES, ...OVERLOAD_PATHS].join(", ")}
   soak            whether memory, file descriptors, store size and p99 latency level off under gRPC, guard and
@@ -130,13 +124,12 @@ function minutes({ secondsMax }: RunSize): number {
 
 /** What `--only` chooses from. */
 function namesOf(suite: SuiteName): readonly string[] {
-  if (suite === "inbox") return INBOX_PARTS;
+  if (suite === "inbox") return INBOX_STORES;
   if (suite === "postgres") return POSTGRES_PARTS;
   if (suite === "growth") return GROWTH_PARTS;
   if (suite === "soak") return SOAK_STORES;
   if (suite === "overload") return [...OVERLOAD_STORES, ...OVERLOAD_PATHS];
-  if (suite === "against") return SIDECAR_VARIANT_NAMES;
-  return suite === "clients" ? LANGUAGES : [];
+  return suite === "against" ? SIDECAR_VARIANT_NAMES : [];
 }
 
 /** Returns undefined if the usage text should be shown. */
@@ -195,9 +188,7 @@ function sizeOf(suite: SuiteName, builds: boolean, quick = false): RunSize {
   if (quick) return QUICK;
   if (suite === "latency") return LATENCY;
   if (suite === "guard") return GUARD;
-  if (suite === "kafka") return KAFKA;
-  if (suite === "cluster") return CLUSTER;
-  return suite === "clients" ? CLIENTS : FULL;
+  return suite === "kafka" ? KAFKA : FULL;
 }
 
 function parse(args: readonly string[]) {

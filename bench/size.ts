@@ -36,7 +36,7 @@ export interface RunSize {
   readonly starts: number;
   /** How long a sidecar is called while its memory is watched, s. */
   readonly loadSeconds: number;
-  /** The inbox's large backlog, in events. The small one is a tenth of it, and a round of the comparison 2%. */
+  /** The inbox's large backlog, in events. The small one is a tenth of it. */
   readonly backlog: number;
 }
 
@@ -71,17 +71,11 @@ export const FULL: RunSize = {
   backlog: 100_000,
 };
 
-/** For the clients of all languages beside what they are made of. */
-export const CLIENTS: RunSize = { ...FULL, rounds: 30, sets: 3, burstMs: 300 };
-
 /** For latency and throughput, which run every round twice: with one caller and with many. */
 export const LATENCY: RunSize = { ...FULL, rounds: 7, burstMs: 500, redisRoom: 1 / 4 };
 
 /** For the guard beside other HTTP servers. Every round runs twice, as for latency. */
 export const GUARD: RunSize = { ...LATENCY, rounds: 15, sets: 3, burstMs: 400 };
-
-/** For a Redis Cluster beside independent shards. */
-export const CLUSTER: RunSize = { ...FULL, rounds: 45, sets: 3, burstMs: 300, redisRoom: 1 / 4 };
 
 /** For the Kafka adapter: a round is a tenth of the backlog, and each takes about 20 s for all variants. */
 export const KAFKA: RunSize = { ...FULL, rounds: 5, backlog: 80_000 };

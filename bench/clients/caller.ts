@@ -4,10 +4,8 @@ import type { Role } from "../support/pin.ts";
 import type { Started, Workspace } from "../support/workspace.ts";
 import type { Command, Language } from "./languages.ts";
 
-/** How a pair is made: by the client, by the generated stub on a Session, or by Redis alone. */
-export const WAYS = ["client", "stub", "redis"] as const;
-/** The Go program can also make unary calls, or send HTTP requests to the guard. */
-export type Way = (typeof WAYS)[number] | "unary" | "guard";
+/** Every program can use its client. The Go program can also make unary calls, or send HTTP requests to the guard. */
+export type Way = "client" | "unary" | "guard";
 
 /** How long a program may take to start, and how much longer than its burst an answer may take, ms. */
 const ANSWER_MS_MAX = 60_000;
@@ -20,23 +18,19 @@ export interface CallerOptions {
   readonly language: Language;
   readonly way: Way;
   readonly command: Command;
-  /** Who is called: the sidecar, or Redis. */
+  /** The sidecar's address. */
   readonly address: string;
   /** Undefined = it runs on any core. */
   readonly role?: Role | undefined;
 }
 
-/** A process that makes pairs in one way, and tells what they cost it. */
+/** A process that makes pairs in one way. */
 export class Caller {
-  readonly language: Language;
-  readonly way: Way;
   readonly #started: Started;
   readonly #lines: Interface;
   readonly #ended = new AbortController();
 
-  private constructor({ language, way }: CallerOptions, started: Started) {
-    this.language = language;
-    this.way = way;
+  private constructor(started: Started) {
     this.#started = started;
     if (started.process.stdout === null) throw new Error(`${started.name} has no stdout`);
     this.#lines = createInterface(started.process.stdout);
@@ -48,7 +42,7 @@ export class Caller {
     const args = [...command.args, way, address];
     const settings = { env: command.env, input: true, ...(role !== undefined && { role }) };
     const started = await workspace.start(`${language}, ${way}`, command.file, args, settings);
-    const caller = new Caller(options, started);
+    const caller = new Caller(started);
     await caller.#answer(ANSWER_MS_MAX);
     return caller;
   }
@@ -60,10 +54,10 @@ export class Caller {
     while (made < pairs && performance.now() < until) made += (await this.burst(callers, WARM_UP_MS)).pairs;
   }
 
-  /** Lets so many callers make pairs for a while. Resolves to how many, and what that took this process. */
-  async burst(callers: number, milliseconds: number): Promise<{ readonly pairs: number; readonly us: number }> {
-    const [pairs = 0, us = 0] = await this.request([callers, milliseconds], milliseconds);
-    return { pairs, us };
+  /** Lets so many callers make pairs for a while. Resolves to how many. */
+  async burst(callers: number, milliseconds: number): Promise<{ readonly pairs: number }> {
+    const [pairs = 0] = await this.request([callers, milliseconds], milliseconds);
+    return { pairs };
   }
 
   /** Sends a line of numbers, and returns those of the response. */

@@ -35,7 +35,7 @@ export function hasTools(language: Language): boolean {
 }
 
 /** Builds a language's program in `directory`, or where the language wants it. Python runs `script`. */
-export async function buildCaller(language: Language, directory: string, script = "main.py"): Promise<Command> {
+export async function buildCaller(language: Language, directory: string, script: string): Promise<Command> {
   const folder = join(HERE, language);
   switch (language) {
     case "go": {
@@ -50,7 +50,7 @@ export async function buildCaller(language: Language, directory: string, script 
       return { file: "java", args: ["-cp", path, "io.github.onceward.bench.Main"] };
     }
     case "python":
-      return { file: await pythonFor("redis==8.2.1"), args: [join(folder, script)], env: CLIENT };
+      return { file: await pythonFor(), args: [join(folder, script)], env: CLIENT };
     case "typescript":
       return { file: process.execPath, args: [...NODE_FLAGS, join(folder, "main.ts")] };
   }

@@ -7,9 +7,6 @@ import { setTimeout as pause } from "node:timers/promises";
 import { repeat } from "../load/loops.ts";
 
 export const SECRET = "a secret only for the benchmark";
-export const SENDERS = 32;
-/** Concurrent deliveries; the inbox's default. */
-export const CONCURRENCY = 16;
 /** The run fails if no event arrives for this long, ms. */
 const STALL_MS = 60_000;
 const LOOK_EVERY_MS = 20;
@@ -20,7 +17,7 @@ export interface Sending {
   readonly path: string;
   readonly events: number;
   readonly bytes: number;
-  readonly senders?: number;
+  readonly senders: number;
 }
 
 export class Traffic implements Disposable {
@@ -51,7 +48,7 @@ export class Traffic implements Disposable {
   }
 
   /** Resolves when every event is acknowledged. Rejects on any other response. */
-  async send({ address, path, events, bytes, senders = SENDERS }: Sending): Promise<void> {
+  async send({ address, path, events, bytes, senders }: Sending): Promise<void> {
     const agent = new Agent({ keepAlive: true });
     const body = jsonOf(bytes);
     await repeat(events, senders, async () => {

@@ -21,10 +21,6 @@ export interface RedisServer extends Server {
 export interface RedisOptions {
   /** Where its files lie, if it is to have any; an append-only file that is there is loaded. */
   readonly directory?: string;
-  /** Also listens there, on 127.0.0.1. */
-  readonly port?: number;
-  /** Further arguments of redis-server. */
-  readonly more?: readonly string[];
 }
 
 /** Installing Redis, where it is missing, may take that long. */
@@ -132,13 +128,13 @@ export function ensureRedis(): void {
 export async function startRedis(
   workspace: Workspace,
   name: string,
-  { directory, port = 0, more = [] }: RedisOptions = {},
+  { directory }: RedisOptions = {},
 ): Promise<RedisServer> {
   const socket = join(workspace.directory, `${name}.sock`);
-  const args = ["--port", String(port), "--bind", "127.0.0.1", "--unixsocket", socket, "--save", ""];
+  const args = ["--port", "0", "--unixsocket", socket, "--save", ""];
   if (directory === undefined) args.push("--appendonly", "no");
   else args.push("--dir", directory, "--appendonly", "yes", "--appendfsync", "no");
-  const started = await workspace.start(name, "redis-server", [...args, ...more], { role: "redis" });
+  const started = await workspace.start(name, "redis-server", args, { role: "redis" });
   let version = "unknown";
   const ready = (line: string) => {
     version = /version=([\d.]+)/.exec(line)?.[1] ?? version;
@@ -155,7 +151,7 @@ function addressesOf(line: string) {
 }
 
 /** The address in the first line of any other server. */
-export function listenOf(line: string): string | undefined {
+function listenOf(line: string): string | undefined {
   const { listen }: { readonly listen?: string } = JSON.parse(line);
   return listen;
 }

@@ -12,9 +12,9 @@ describe("the options of the bench", () => {
     expect(readOptions(["scale", "--records", "10,2000"])?.size.scaleRecords).toEqual([10, 2000]);
   });
 
-  it("take languages for clients, and all of them when it has to be quick", () => {
-    expect(readOptions(["clients", "--only", "go"])?.only).toEqual(["go"]);
-    expect(readOptions(["clients", "--quick"])?.only).toBeUndefined();
+  it("take languages for overload, and all of them when it has to be quick", () => {
+    expect(readOptions(["overload", "--only", "go"])?.only).toEqual(["go"]);
+    expect(readOptions(["overload", "--quick"])?.only).toBeUndefined();
   });
 
   it("leave processes unpinned and offer a rate when told to", () => {
@@ -46,7 +46,7 @@ describe("the options of the bench", () => {
     [["nothing"], "there is no suite nothing"],
     [["scale", "process"], "there is no suite scale process"],
     [["--against", "/other", "--only", "redis,nobody"], "there is no variant nobody"],
-    [["clients", "--only", "echo"], "there is no variant echo"],
+    [["overload", "--only", "echo"], "there is no variant echo"],
     [["scale", "--records", "5,5"], "--records must rise"],
     [["scale", "--records", "5,x"], "--records must be a whole number from 1 on"],
     [["soak", "--rate", "0"], "--rate must be a whole number from 1 on"],

@@ -11,7 +11,7 @@ export interface ClusterOptions extends GroupOptions {
   readonly replicas?: number;
 }
 
-export const CLUSTER_SLOTS = 16_384;
+const CLUSTER_SLOTS = 16_384;
 /** Redis 6.2 has no `cluster-port` and always uses this offset for its bus. */
 const BUS_PORT_OFFSET = 10_000;
 const KEYS_PER_MIGRATE = 1000;

@@ -5,15 +5,12 @@ go 1.26.0
 require (
 	github.com/onceward/onceward/clients/go v0.4.0
 	github.com/onceward/onceward/gen/go v0.4.0
-	github.com/redis/go-redis/v9 v9.24.1
 	golang.org/x/net v0.48.0
 	google.golang.org/grpc v1.79.3
 	google.golang.org/protobuf v1.36.11
 )
 
 require (
-	github.com/cespare/xxhash/v2 v2.3.0 // indirect
-	go.uber.org/atomic v1.12.0 // indirect
 	golang.org/x/sys v0.50.0 // indirect
 	golang.org/x/text v0.32.0 // indirect
 	google.golang.org/genproto/googleapis/rpc v0.0.0-20251202230838-ff82c1b0f217 // indirect

@@ -1,6 +1,6 @@
-// Main makes pairs of calls around effects that do nothing, in one of three ways: with the client, with the generated
-// stub on a Session, or with Redis alone. It reads how many callers there are to be and for how many milliseconds, a line
-// a burst, and prints how many pairs they made and how much processor time that took, in microseconds.
+// Main makes pairs of calls with the client, with unary calls or through the guard. For an input line
+// `callers milliseconds`, it runs that many callers in closed loops and prints how many pairs they made.
+// bench/overload/offer.ts describes the other requests.
 package main
 
 import (
@@ -13,7 +13,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 )
 
@@ -41,7 +40,7 @@ type pair func(ctx context.Context, key string) error
 func main() {
 	way, address := os.Args[1], os.Args[2]
 	open := map[string]func(address string) (pair, error){
-		"client": openClient, "stub": openStub, "redis": openRedis, "unary": openUnary, "guard": openGuard,
+		"client": openClient, "unary": openUnary, "guard": openGuard,
 	}[way]
 	run, err := open(address)
 	if err != nil {
@@ -57,9 +56,7 @@ func main() {
 			continue
 		}
 		callers, milliseconds := n[0], n[1]
-		before := processorTime()
-		pairs := burst(run, callers, time.Duration(milliseconds)*time.Millisecond)
-		fmt.Println(pairs, (processorTime() - before).Microseconds())
+		fmt.Println(burst(run, callers, time.Duration(milliseconds)*time.Millisecond))
 	}
 }
 
@@ -101,13 +98,4 @@ func burst(run pair, callers int, duration time.Duration) int64 {
 	}
 	all.Wait()
 	return started.Load() - before
-}
-
-// processorTime is what all threads of the process have used so far.
-func processorTime() time.Duration {
-	var usage syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
-		log.Fatal(err)
-	}
-	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }

@@ -8,7 +8,7 @@
     <relativePath>../../../clients/java/pom.xml</relativePath>
   </parent>
   <artifactId>onceward-bench</artifactId>
-  <name>What onceward's client costs its caller</name>
+  <name>onceward's Java caller for the overload benchmark</name>
 
   <properties>
     <module.name>io.github.onceward.bench</module.name>
@@ -20,11 +20,6 @@
     <dependency>
       <groupId>io.github.onceward</groupId>
       <artifactId>onceward-client</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>redis.clients</groupId>
-      <artifactId>jedis</artifactId>
-      <version>8.0.2</version>
     </dependency>
   </dependencies>
 

@@ -1,4 +1,4 @@
-"""Loads the asynchronous client. It takes the same requests as main.py, and those of bench/overload/offer.ts."""
+"""Loads the asynchronous client, for a line `callers milliseconds` or a request of bench/overload/offer.ts."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ async def burst(callers: int, milliseconds: int) -> str:
             made += 1
         return made
 
-    return f"{sum(await asyncio.gather(*(call() for _ in range(callers))))} 0"
+    return str(sum(await asyncio.gather(*(call() for _ in range(callers)))))
 
 
 async def offer(slow: int, high: int, high_rate: int, low: int, low_rate: int) -> str:

@@ -1,20 +1,11 @@
 /**
- * Makes pairs of calls around effects that do nothing, in one of three ways: with the client, with the generated stub
- * on a Session, or with Redis alone. It reads how many callers there are to be and for how many milliseconds, a line a
- * burst, and prints how many pairs they made and how much processor time that took, in microseconds.
+ * Makes pairs of calls with the client. For an input line `callers milliseconds`, it runs that many callers in closed
+ * loops and prints how many pairs they made. bench/overload/offer.ts describes the other request.
  */
 import { createInterface } from "node:readline";
 import { openClient } from "./client.ts";
 import { offer } from "./offer.ts";
 import type { Pair } from "./pair.ts";
-import { openRedis } from "./redis.ts";
-import { openStub } from "./stub.ts";
-
-const WAYS: Readonly<Record<string, (address: string) => Promise<Pair> | Pair>> = {
-  client: openClient,
-  stub: openStub,
-  redis: openRedis,
-};
 
 const run = Date.now().toString(36);
 let started = 0;
@@ -30,10 +21,7 @@ async function burst(pair: Pair, callers: number, milliseconds: number): Promise
   return started - before;
 }
 
-const [way = "", address = ""] = process.argv.slice(2);
-const open = WAYS[way];
-if (open === undefined) throw new Error(`there is no way ${way}`);
-const pair = await open(address);
+const pair = openClient(process.argv[3] ?? "");
 console.log("ready");
 for await (const line of createInterface(process.stdin)) {
   const numbers = line.split(" ").map(Number);
@@ -42,9 +30,6 @@ for await (const line of createInterface(process.stdin)) {
     continue;
   }
   const [callers = 1, milliseconds = 0] = numbers;
-  const before = process.cpuUsage();
-  const pairs = await burst(pair, callers, milliseconds);
-  const { user, system } = process.cpuUsage(before);
-  console.log(`${pairs} ${user + system}`);
+  console.log(await burst(pair, callers, milliseconds));
 }
 process.exit();

@@ -11,10 +11,9 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 
 /**
- * Makes pairs of calls around effects that do nothing, in one of three ways: with the client, with
- * the generated stub on a Session, or with Redis alone. It reads how many callers there are to be
- * and for how many milliseconds, a line a burst, and prints how many pairs they made and how much
- * processor time that took, in microseconds.
+ * Makes pairs of calls with the client. For an input line {@code callers milliseconds}, it runs
+ * that many callers in closed loops and prints how many pairs they made. {@link Offer} handles the
+ * other request.
  */
 public final class Main {
   private static final long PROCESS = ProcessHandle.current().pid();
@@ -23,14 +22,7 @@ public final class Main {
   private Main() {}
 
   public static void main(String[] arguments) throws Exception {
-    String address = arguments[1];
-    Pair pair =
-        switch (arguments[0]) {
-          case "client" -> ClientPair.open(address);
-          case "stub" -> StubPair.open(address);
-          case "redis" -> RedisPair.open(address);
-          default -> throw new IllegalArgumentException("there is no way " + arguments[0]);
-        };
+    Pair pair = ClientPair.open(arguments[1]);
     System.out.println("ready");
     try (Scanner lines = new Scanner(System.in)) {
       while (lines.hasNextLine()) {
@@ -39,11 +31,7 @@ public final class Main {
           System.out.println(Offer.run(pair, Main::nextKey, numbers));
           continue;
         }
-        int callers = numbers[0];
-        Duration duration = Duration.ofMillis(numbers[1]);
-        long before = processorMicros();
-        long pairs = burst(pair, callers, duration);
-        System.out.println(pairs + " " + (processorMicros() - before));
+        System.out.println(burst(pair, numbers[0], Duration.ofMillis(numbers[1])));
       }
     }
     System.exit(0);
@@ -75,9 +63,5 @@ public final class Main {
 
   private static String nextKey() {
     return PROCESS + "-" + STARTED.incrementAndGet();
-  }
-
-  private static long processorMicros() {
-    return ProcessHandle.current().info().totalCpuDuration().orElseThrow().toNanos() / 1000;
   }
 }
