@@ -16,7 +16,6 @@ import { build, type Plugin } from "esbuild";
 import { loadPayloads, PACKED_PAYLOADS } from "../examples/webhooks/webhooks.ts";
 import { billOfMaterials } from "./support/bill-of-materials.ts";
 import { COMMAND_PLUGINS, SIDECAR, SIDECAR_PLUGINS } from "./support/bundling.ts";
-import { compileEagerly, escapeRegExps } from "./support/compile-eagerly.ts";
 import { buildConsole } from "./support/console-bundle.ts";
 import { folderOf, noticesOf, type Package, readPackage, withNeeds } from "./support/packages.ts";
 import { ROOT } from "./support/run.ts";
@@ -75,10 +74,6 @@ const unbundled = inputs.filter(
 );
 if (unbundled.length > 0) {
   throw new Error(`these files load packages that an installation lacks, see bundling.ts: ${unbundled.join(", ")}`);
-}
-for (const name of globSync("*.mjs", { cwd: OUT })) {
-  const path = join(OUT, name);
-  writeFileSync(path, compileEagerly(escapeRegExps(readFileSync(path, "utf8"))));
 }
 cpSync(join(ROOT, "src/onceward.js"), join(OUT, "onceward.mjs"));
 const assets = globSync(ASSETS, { cwd: ROOT });
