@@ -17,7 +17,7 @@ import { loadPayloads, PACKED_PAYLOADS } from "../examples/webhooks/webhooks.ts"
 import { billOfMaterials } from "./support/bill-of-materials.ts";
 import { COMMAND_PLUGINS, SIDECAR, SIDECAR_PLUGINS } from "./support/bundling.ts";
 import { buildConsole } from "./support/console-bundle.ts";
-import { folderOf, noticesOf, type Package, readPackage, withNeeds } from "./support/packages.ts";
+import { folderOf, NATIVE, noticesOf, type Package, readPackage, withNeeds } from "./support/packages.ts";
 import { ROOT } from "./support/run.ts";
 
 const option = (prefix: string) => process.argv.find((arg) => arg.startsWith(prefix))?.slice(prefix.length);
@@ -25,8 +25,6 @@ const OUT = option("--out=") ?? join(ROOT, "dist");
 /** As Node names it. A builder that does not know the target passes an empty value. */
 const ARCH = option("--arch=")?.replace("amd64", "x64") || process.arch;
 
-/** Packages that are not bundled. */
-const NATIVE = ["classic-level"];
 /** Where the demo's payloads come from; no image has them. */
 const PAYLOADS = "node_modules/@octokit/webhooks-examples";
 /** What of a native package is used at run time, on the target architecture. */
@@ -83,8 +81,10 @@ mkdirSync(join(OUT, "console"));
 for (const [name, bytes] of page.files) writeFileSync(join(OUT, "console", name), bytes);
 const bundled = [...inputs, ...assets, ...page.inputs].map(folderOf).filter((folder) => folder !== undefined);
 const inside = [...new Set(bundled)].map(readPackage);
-if (isForImage) inside.push(...placeNative());
-else inside.push(packPayloads());
+if (isForImage) {
+  for (const one of inside) writeScannerManifest(one);
+  inside.push(...placeNative());
+} else inside.push(packPayloads());
 inside.sort((a, b) => a.name.localeCompare(b.name));
 writeFileSync(join(OUT, "THIRD-PARTY.txt"), noticesOf(inside));
 writeFileSync(join(OUT, "sbom.cdx.json"), billOfMaterials(inside));
@@ -107,7 +107,7 @@ async function bundle(entryPoints: Record<string, string>, plugins: readonly Plu
     format: "esm",
     target: "node24",
     legalComments: "linked",
-    external: NATIVE,
+    external: [...NATIVE],
     plugins: [...plugins],
     minify: true,
     banner: { js: HEAD },
@@ -120,6 +120,14 @@ async function bundle(entryPoints: Record<string, string>, plugins: readonly Plu
 function place(file: string): void {
   mkdirSync(dirname(join(OUT, file)), { recursive: true });
   cpSync(join(ROOT, file), join(OUT, file));
+}
+
+/** By default, image scanners find a package by its package.json, and do not read the SBOM. */
+function writeScannerManifest({ name, version: given }: Package): void {
+  const version = given.replace(/^v/, "");
+  const folder = join(OUT, "bundled", `${name}@${version}`);
+  mkdirSync(folder, { recursive: true });
+  writeFileSync(join(folder, "package.json"), `${JSON.stringify({ name, version })}\n`);
 }
 
 function placeNative(): Package[] {

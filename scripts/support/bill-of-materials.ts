@@ -38,7 +38,7 @@ export function billOfMaterials(packages: readonly Package[]): string {
   return `${JSON.stringify(bill, null, 2)}\n`;
 }
 
-/** What is bundled is a development dependency to npm; in the program it is a part like any other. */
+/** A package that only supplies data is a development dependency to npm, but its files ship too. */
 function asRequired({ properties = [], ...component }: Component): Component {
   const others = properties.filter(({ name }) => name !== "cdx:npm:package:development");
   return { ...component, scope: "required", properties: others };

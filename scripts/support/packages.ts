@@ -3,6 +3,9 @@ import { existsSync, globSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { ROOT } from "./run.ts";
 
+/** The packages that are not bundled, and that the release tarball therefore depends on. */
+export const NATIVE = ["classic-level"] as const;
+
 /** A package as it lies in `node_modules`. */
 export interface Package {
   /** From the project's folder: `node_modules/a`, or `node_modules/a/node_modules/b` where versions differ. */

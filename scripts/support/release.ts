@@ -1,10 +1,11 @@
 /** Builds the files of a release. Each function writes into the folder `out` and returns the names of its files. */
-import { cpSync, existsSync, globSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { cpSync, existsSync, globSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import manifest from "../../package.json" with { type: "json" };
 import { onPath } from "./apt.ts";
 import { fetchLayer, HELM_4 } from "./kubernetes.ts";
+import { NATIVE } from "./packages.ts";
 import { ROOT, type RunOptions, run } from "./run.ts";
 import { Failed } from "./unpack.ts";
 
@@ -47,16 +48,24 @@ function archive(out: string, name: string, entry: string): string[] {
 
 /** The package's own scripts build it. */
 function packNpm(out: string, folder: string, name: string): string[] {
-  step("npm", ["pack", join(ROOT, folder), "--pack-destination", out]);
+  step("npm", ["pack", folder, "--pack-destination", out]);
   return [`${name}-${version}.tgz`];
 }
 
-function packSidecar(out: string): string[] {
-  return packNpm(out, ".", "onceward");
+/** Repacks the package with a manifest that omits the bundled libraries, so that npm does not install them again. */
+function packSidecar(out: string): Promise<string[]> {
+  return inTemporaryFolder((folder) => {
+    step("tar", ["-xzf", ...packNpm(folder, ROOT, "onceward")], { cwd: folder });
+    const dependencies = Object.fromEntries(NATIVE.map((name) => [name, manifest.dependencies[name]]));
+    // The scripts need a checkout, and npm would run `prepare` again.
+    const released = { ...manifest, dependencies, devDependencies: undefined, scripts: undefined };
+    writeFileSync(join(folder, "package/package.json"), `${JSON.stringify(released, null, 2)}\n`);
+    return packNpm(out, join(folder, "package"), "onceward");
+  });
 }
 
 export function packTypescript(out: string): string[] {
-  return packNpm(out, "clients/typescript", "onceward-client");
+  return packNpm(out, join(ROOT, "clients/typescript"), "onceward-client");
 }
 
 /** @param env variables for pip, such as where it finds the build backend */

@@ -92,6 +92,16 @@ describe("the image", () => {
     const untold = bill.components.filter(({ name }: { name: string }) => !notices.includes(`\n${name} `));
     expect(untold).toEqual([]);
   });
+
+  it("has one package.json for each package in the SBOM, where image scanners find it", () => {
+    const manifests = added.filter((file) => /^app\/(bundled|node_modules)\/.*\/package\.json$/.test(file));
+    const found = manifests.map((file) => JSON.parse(readInImage(file))).map((one) => `${one.name}@${one.version}`);
+    const { components } = JSON.parse(readInImage("app/sbom.cdx.json"));
+    const listed = new Set(components.map((component: { "bom-ref": string }) => component["bom-ref"]));
+    expect(found.sort()).toEqual([...listed].sort());
+    const jose = added.filter((file) => file.includes("/jose"));
+    expect(jose).toEqual([`app/bundled/jose@${manifest.dependencies.jose}/package.json`]);
+  });
 });
 
 describe("the image for the other architecture", () => {

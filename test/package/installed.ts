@@ -7,16 +7,14 @@ import { fetchConsole } from "../support/console-files.ts";
 import { killAll, startProcess } from "../support/sidecar.ts";
 import { environmentOf, execute, OWN_NODE, oldestNodeFolder, PROGRAM_MS_MAX, succeed } from "./stranger.ts";
 
-const MEGABYTES_MAX = 25;
-
 /** What every installation must do. `command` is the path of `onceward` in the folder `project`. */
-export function installedCases(project: string, command: string): void {
+export function installedCases(project: string, command: string, megabytesMax = 25): void {
   const program = join(project, command);
   afterEach(() => killAll());
 
-  it(`takes ${MEGABYTES_MAX} MB at most`, async () => {
+  it(`takes ${megabytesMax} MB at most`, async () => {
     const said = await succeed({ folder: project, node: OWN_NODE }, "du", "--summarize", "--block-size=1M", ".");
-    expect(Number.parseInt(said, 10)).toBeLessThanOrEqual(MEGABYTES_MAX);
+    expect(Number.parseInt(said, 10)).toBeLessThanOrEqual(megabytesMax);
   });
 
   it.each(["24", "26"])(
@@ -66,7 +64,7 @@ export function installedCases(project: string, command: string): void {
     const bundled = [...notices].map(([, name, version]) => `pkg:npm/${name}@${version}`);
     expect(new Set(listed)).toEqual(new Set(bundled));
     for (const name of ["@grpc/grpc-js", "ioredis", "jose", "redlock", "preact", "uplot"] as const) {
-      expect(listed).toContain(`pkg:npm/${name}@${manifest.devDependencies[name]}`);
+      expect(listed).toContain(`pkg:npm/${name}@${manifest.dependencies[name]}`);
     }
   });
 }

@@ -1,4 +1,4 @@
-import { cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import manifest from "../../package.json" with { type: "json" };
@@ -43,6 +43,24 @@ describe("the package", () => {
       ["LICENSE", "README.md", "package.json", "src/onceward.js"].map((file) => `package/${file}`),
     );
     expect(files).toContain("package/dist/THIRD-PARTY.txt");
+  });
+
+  it("depends only on the native library, because the others are bundled", () => {
+    const { dependencies } = JSON.parse(readFileSync(join(project, "node_modules/onceward/package.json"), "utf8"));
+    expect(dependencies).toEqual({ "classic-level": manifest.dependencies["classic-level"] });
+  });
+
+  it("contains the checkout's production dependencies, and no other library", async () => {
+    const sbom = JSON.parse(readFileSync(join(project, "node_modules/onceward/dist/sbom.cdx.json"), "utf8"));
+    const bundled: { name: string; "bom-ref": string }[] = sbom.components;
+    const names = bundled.map(({ name }) => name);
+    expect(Object.keys(manifest.dependencies).filter((name) => !names.includes(name))).toEqual(["classic-level"]);
+    const onlyData = ["@octokit/webhooks-examples", "google-proto-files"];
+    expect(Object.keys(manifest.devDependencies).filter((name) => names.includes(name))).toEqual(onlyData);
+    const args = ["ls", "--omit=dev", "--all", "--package-lock-only", "--parseable", "--long"];
+    const listed = await succeed({ folder: checkout, node: OWN_NODE }, "npm", ...args);
+    const unlisted = bundled.filter((one) => !listed.includes(`:${one["bom-ref"]}\n`));
+    expect(unlisted.map(({ name }) => name).sort()).toEqual(onlyData);
   });
 
   it("tells an older Node which one it needs, in one line, wherever it meets it", async () => {

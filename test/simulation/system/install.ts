@@ -1,5 +1,5 @@
 /** Installs the sidecar and the four clients from this checkout into a project, and builds the workers. */
-import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, globSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "../../../scripts/support/run.ts";
 import { execute } from "../../clients/go/go.ts";
@@ -32,8 +32,8 @@ export async function install(folder: string): Promise<Installed> {
 async function installPackages(project: string): Promise<Program> {
   const npm = (...args: readonly string[]) => succeed({ folder: project, node: OWN_NODE }, "npm", ...args);
   writeFileSync(join(project, "package.json"), '{ "type": "module" }');
-  const packed = await npm("pack", "--silent", "../onceward", "../onceward/clients/typescript");
-  await npm("install", ...(packed.match(/^\S+\.tgz$/gm) ?? []).map((file) => `./${file}`));
+  await npm("--prefix", "../onceward", "run", "release", "--", "sidecar", "typescript", `--out=${project}`);
+  await npm("install", ...globSync("*.tgz", { cwd: project }).map((file) => `./${file}`));
   symlinkSync(join(ROOT, "node_modules/pg"), join(project, "node_modules/pg"));
   const source = readFileSync(join(import.meta.dirname, "worker.ts"), "utf8");
   writeFileSync(join(project, "worker.ts"), source.replace(/"[./]+clients\/typescript\/.*"/, '"@onceward/client"'));
