@@ -5,7 +5,7 @@ import type { Started, Workspace } from "../support/workspace.ts";
 import type { Command, Language } from "./languages.ts";
 
 /** Every program can use its client. The Go program can also make unary calls, or send HTTP requests to the guard. */
-export type Way = "client" | "unary" | "guard";
+type Way = "client" | "unary" | "guard";
 
 /** How long a program may take to start, and how much longer than its burst an answer may take, ms. */
 const ANSWER_MS_MAX = 60_000;
