@@ -22,9 +22,10 @@ beforeAll(async () => {
 afterAll(remove, PROGRAM_MS_MAX);
 
 describe.each([
-  ["from git", [`git+file://${checkout}`], "node_modules/.bin/onceward"],
-  ["globally", ["--global", tarball], "bin/onceward"],
-])("onceward, installed %s", (way, args, command) => {
+  // npm also installs the bundled libraries, because the checkout's manifest lists them.
+  ["from git", [`git+file://${checkout}`], "node_modules/.bin/onceward", 100],
+  ["globally", ["--global", tarball], "bin/onceward", undefined],
+])("onceward, installed %s", (way, args, command, megabytesMax) => {
   // The name has characters that a URL would escape.
   const project = join(folder, `${way}, für 100 %`);
   beforeAll(async () => {
@@ -32,5 +33,5 @@ describe.each([
     await succeed({ folder: project, node: OWN_NODE }, "npm", "install", "--prefix", ".", ...args);
   }, PROGRAM_MS_MAX);
 
-  installedCases(project, command);
+  installedCases(project, command, megabytesMax);
 });
