@@ -84,8 +84,8 @@ export interface InboxStore {
   /** Undefined if the event is not stored or its head is corrupt. */
   head(source: InboxSource, eventId: string): Promise<EventHead | undefined>;
   /**
-   * One chunk of an event's payload as it is stored; undefined if it is missing. `index` counts from 0. The caller owns
-   * the buffer and may free it. Use `inbox/payload.ts` to decode and verify it.
+   * One chunk of an event's payload as it is stored; undefined if it is missing. `index` counts from 0.
+   * Use `inbox/payload.ts` to decode and verify it.
    */
   chunk(source: InboxSource, head: EventHead, index: number): Promise<Buffer | undefined>;
   /**

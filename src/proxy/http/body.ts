@@ -1,7 +1,6 @@
 /** Buffers the bodies of guarded requests and webhooks, before the store or the upstream is called. */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { monotonicMs } from "../../base/clock.ts";
-import { freeIfUnshared } from "../../base/free-buffer.ts";
 import { runAfter, runEvery } from "../../base/wait.ts";
 import { showSize } from "../../config/values.ts";
 import type { Problem } from "./problem.ts";
@@ -126,10 +125,7 @@ export async function readGuardedBody(
       }
     }
     if (whole === undefined) pieces.push(piece);
-    else {
-      piece.copy(whole, length - piece.length);
-      freeIfUnshared(piece);
-    }
+    else piece.copy(whole, length - piece.length);
   };
   const onEnd = () => resolve(undefined);
   const onClose = () => resolve("gone");
@@ -148,14 +144,6 @@ export async function readGuardedBody(
   if (failure === undefined) return pieces.length === 1 && pieces[0] !== undefined ? pieces[0] : Buffer.concat(pieces);
   memory.free(taken);
   return failure === "gone" ? undefined : failure;
-}
-
-/**
- * Frees a large body immediately, which makes it empty. Otherwise it survives until a full garbage collection, and
- * several such bodies add up.
- */
-export function releaseBody(body: Buffer): void {
-  if (body.length > JOINED_BYTES_MAX) freeIfUnshared(body);
 }
 
 function tooLong(max: number, setting: string): Problem {

@@ -60,7 +60,6 @@ export function onlyFormValue(form: Buffer, name: string): Buffer | undefined {
   if (form.toString("latin1", 0, start) !== `${name}=` || form.includes("&")) return undefined;
   const escapeAt = (offset: number) =>
     form[offset] === PERCENT ? 16 * hexDigit(form[offset + 1]) + hexDigit(form[offset + 2]) : -1;
-  // A buffer of the exact size can be freed with `releaseBody`.
   let length = 0;
   for (let offset = start; offset < form.length; offset += escapeAt(offset) >= 0 ? 3 : 1) length++;
   const value = Buffer.allocUnsafe(length);

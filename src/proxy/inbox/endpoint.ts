@@ -4,7 +4,6 @@
  */
 import { type ClientRequest, Agent as HttpAgent, type IncomingMessage, request } from "node:http";
 import { Agent as HttpsAgent, type RequestOptions } from "node:https";
-import { freeIfUnshared } from "../../base/free-buffer.ts";
 import { runAfter } from "../../base/wait.ts";
 import type { TargetSettings } from "../../config/inbox.ts";
 import { showDuration } from "../../config/values.ts";
@@ -32,7 +31,6 @@ export type TargetResponse =
 
 /** The headers must include `Host` and `Content-Length`. */
 interface OutgoingRequest extends UpstreamRequest {
-  /** The parts of an iterable are freed once they are written. */
   readonly body: Buffer | AsyncIterable<Buffer>;
 }
 
@@ -148,7 +146,6 @@ async function writeAll(outgoing: ClientRequest, body: AsyncIterable<Buffer>): P
   for await (const part of body) {
     if (outgoing.destroyed) return;
     await new Promise((resolve) => outgoing.write(part, resolve));
-    if (!outgoing.destroyed) freeIfUnshared(part);
   }
   outgoing.end();
 }

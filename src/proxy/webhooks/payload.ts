@@ -15,8 +15,6 @@ export interface ParsedBody {
   readonly payload: Payload | undefined;
   /** True if the body is a JSON object as it is, without decompressing it or taking it from a form. */
   readonly isPlain: boolean;
-  /** A decoded copy of the body that `payload` reads from. It can be freed once the event is read. */
-  readonly decoded?: Buffer | undefined;
 }
 
 const NANOS = 1_000_000_000n;
@@ -34,7 +32,7 @@ export function parseBody({ formField }: Sender, { headers, body }: Delivery, ma
   if (body.length > PARSED_BYTES_MAX) {
     const field = isForm ? onlyFormValue(body, formField) : undefined;
     const large = RawJsonObject.of(field ?? body);
-    if (large !== undefined) return { payload: large, isPlain: field === undefined, decoded: field };
+    if (large !== undefined) return { payload: large, isPlain: field === undefined };
   }
   const plain = readPayload(body);
   if (plain !== undefined) return { payload: plain, isPlain: true };

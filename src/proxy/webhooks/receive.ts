@@ -13,7 +13,7 @@ import type { SourceSettings } from "../../service/inbox/hub.ts";
 import type { AcceptResult } from "../../telemetry/inbox-metrics.ts";
 import type { ThrottledWarn } from "../../telemetry/throttled-warnings.ts";
 import type { WebhookResult } from "../../telemetry/webhook-counters.ts";
-import { type BodyMemory, readGuardedBody, releaseBody } from "../http/body.ts";
+import { type BodyMemory, readGuardedBody } from "../http/body.ts";
 import { formValues, isUrlencoded, parseJsonBody } from "../http/content.ts";
 import { forward } from "../http/forward.ts";
 import { endToEnd, without } from "../http/headers.ts";
@@ -133,7 +133,6 @@ async function verifyAndDeliver(tools: DeliveryTools, read: ReadExchange): Promi
   const event = isReadOnly(request)
     ? ({ kind: "no_event", isExpected: webhook.sender.id.kind === "none" && source === undefined } as const)
     : readEvent(webhook, delivery, parsed, id);
-  if (parsed.decoded !== undefined) releaseBody(parsed.decoded);
   if (event.kind === "no_event" && !event.isExpected) reportMissingId(tools, webhook, isReadOnly(request));
   if (event.kind === "no_event" && deps.settings.http_upstream === "") {
     if (respondToHandshake(response, webhook, delivery, verified.key)) return "unrecorded";
@@ -180,8 +179,6 @@ async function queue(
   if ("name" in stored) return rejectBody(deps, read, stored);
   if (stored.isMasked) reportMaskedBody(tools, webhook);
   const outcome = await enqueueWebhook(deps, source, { request, stored, event, key });
-  // Free the body, except after a store error: a write that timed out may still be reading it.
-  if (outcome.kind !== "unavailable") releaseBody(body);
   return respondFromInbox(deps, read, event, outcome);
 }
 

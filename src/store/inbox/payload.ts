@@ -1,7 +1,6 @@
 /** Splits an event's payload into chunks, and reads it back. The first chunk starts with the request as JSON. */
 import { crc32 } from "node:zlib";
 import { OncewardError } from "../../base/errors.ts";
-import { freeIfUnshared } from "../../base/free-buffer.ts";
 import { epochMs } from "../../base/units.ts";
 import type { InboxSource } from "../../domain/inbox/entry.ts";
 import {
@@ -54,7 +53,6 @@ export interface Payload {
 /**
  * Reads the whole payload and verifies its checksum, holding one chunk at a time.
  * @param observe gets the request, and may return a function that gets each part of the body, for example to sign it.
- * That function must not keep the part.
  * @throws STORE_DAMAGED if a chunk is missing or corrupt. Iterating the body throws it before the last part.
  */
 export async function readPayload(
@@ -73,7 +71,6 @@ export async function readPayload(
     const chunk = await readChunk(event, index);
     checksum = crc32(chunk, checksum);
     onPart?.(chunk);
-    freeIfUnshared(chunk);
   }
   verify(event, checksum);
   return { request, body: bodyParts(event) };

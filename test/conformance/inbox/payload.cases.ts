@@ -30,14 +30,6 @@ function intactCases(setUp: SetUp): void {
     expect([Buffer.concat(observed).equals(body), (await queue.body("a")).equals(body)]).toEqual([true, true]);
   });
 
-  it("frees the memory of each chunk after the first while it verifies a large body", async () => {
-    const { queue, inbox } = setUp();
-    await queue.add("a", { body: randomBytes(3 * CHUNK_BYTES) });
-    const observed: Buffer[] = [];
-    await readPayload({ inbox, source: queue, head: await queue.head("a") }, () => (part) => observed.push(part));
-    expect(observed.map(({ length }) => length)).toEqual([CHUNK_BYTES, 0, 0]);
-  });
-
   it("can return a single chunk of a body, selected by its index", async () => {
     const { queue, inbox } = setUp();
     await queue.add("a", { body: THREE_CHUNKS });
