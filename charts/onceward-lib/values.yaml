@@ -79,9 +79,9 @@ resources:
     cpu: 25m
     memory: 128Mi
   limits:
-    # heapMiB + 2 x http.body_memory (guard and webhooks) + 32 MiB. See "Memory sizing" in README.md.
-    memory: 256Mi
-heapMiB: 160
+    # 512Mi with a heap of 320. If you set only one of the two, the other is 256Mi or 160. See "Memory sizing" in README.md.
+    memory: auto
+heapMiB: auto
 
 startupSeconds: 120
 legacyDrainSeconds: 5

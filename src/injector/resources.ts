@@ -7,7 +7,7 @@ type Resources = SidecarContainer["resources"];
 
 const KINDS = ["cpu", "memory"] as const;
 const MIB = 1024 ** 2;
-/** The heap's share of the memory limit, as in the chart's defaults: 160 of 256 MiB. */
+/** The heap's share of the memory limit, as in the chart's defaults: 320 of 512 MiB. */
 export const HEAP_SHARE = 5 / 8;
 const HEAP_FLAG = / ?--max-old-space-size=(\d+)/;
 
@@ -40,6 +40,12 @@ export function resourcesFor(defaults: Resources, options: PodOptions, pod: Pod)
     if (annotated !== undefined && amountOf(requests[kind]) > amountOf(limits[kind])) {
       requests[kind] = limits[kind] = annotated;
     }
+  }
+  // From 256 MiB on, a request was enough for the Guaranteed class under the default limit of earlier charts.
+  const request = options["memory-request"];
+  const hasDefaultLimit = options["memory-limit"] === undefined && limits.memory === "512Mi";
+  if (hasDefaultLimit && request !== undefined && amountOf(request) >= 256 * MIB) {
+    if (isGuaranteed({ resources: { requests, limits: { ...limits, memory: request } } })) limits.memory = request;
   }
   return Object.fromEntries(Object.entries({ requests, limits }).filter(([, one]) => Object.keys(one).length > 0));
 }

@@ -289,8 +289,8 @@ it("mode policy rejects an annotation on which protection depends, and warns abo
 it("resource annotations give a valid pod, in which the defaults yield", async () => {
   const resourcesWith = async (annotations: Record<string, string>) =>
     sidecarOf(await admitted("webhook", pod({}, annotations))).resources;
-  expect(await resourcesWith({ "onceward.dev/memory-request": "512Mi" })).toMatchObject({
-    limits: { memory: "512Mi" },
+  expect(await resourcesWith({ "onceward.dev/memory-request": "1Gi" })).toMatchObject({
+    limits: { memory: "1Gi" },
   });
   expect(await resourcesWith({ "onceward.dev/cpu-limit": "10m" })).toMatchObject({ requests: { cpu: "10m" } });
 });

@@ -1,8 +1,9 @@
 import { afterAll, describe, expect, it } from "vitest";
+import { limitFlags } from "../../bench/overload/memory-limit.ts";
 import { loadSettings } from "../../src/config/load.ts";
-import { heapSetting } from "../../src/injector/resources.ts";
+import { heapFlags, heapSetting } from "../../src/injector/resources.ts";
 import { readTemplate } from "../../src/injector/template.ts";
-import { Charts, HELMS, only } from "./support/helm.ts";
+import { Charts, HELMS, type Manifest, only } from "./support/helm.ts";
 
 const charts = new Charts();
 afterAll(() => charts.remove());
@@ -11,14 +12,53 @@ const MIB = 1024 * 1024;
 const SIDECAR = { image: { repository: "registry.example/onceward" }, store: { url: "redis://redis.data:6379" } };
 
 describe.each(HELMS)("resources of the HTTP proxy, by %s", (_major, helm) => {
+  const rendered: Record<string, Manifest[]> = {};
+
   function render(values: object = {}) {
-    const objects = charts.render({ helm, values: { sidecar: { ...SIDECAR, ...values } } });
+    const key = JSON.stringify(values);
+    rendered[key] ??= charts.render({ helm, values: { sidecar: { ...SIDECAR, ...values } } });
+    const objects = rendered[key];
     const { sidecar, volumes } = readTemplate(only(objects, "ConfigMap").data["sidecar.json"]).variants.tcp;
     return { ...sidecar, volumes };
   }
 
-  it("fits the heap, both body pools and the idle process into the default memory limit", () => {
-    const { env, resources } = render();
+  const limited = (memory: string | null) => ({ resources: { limits: { memory } } });
+  const guaranteed = { resources: { requests: { memory: "256Mi" }, limits: { cpu: "25m" } } };
+
+  it.each([
+    ["neither", {}, "512Mi", 320],
+    ["only the limit", limited("512Mi"), "512Mi", 160],
+    ["only the heap", { heapMiB: 100 }, "256Mi", 100],
+    ["the earlier defaults, as --reuse-values does", { ...limited("256Mi"), heapMiB: 160 }, "256Mi", 160],
+    ["the limit to null", limited(null), undefined, 160],
+    ["resources that are Guaranteed at 256Mi", guaranteed, "256Mi", 160],
+  ])("chooses the memory limit and the heap if the values set %s", (_, values, limit, heapMiB) => {
+    const { env, resources } = render(values);
+    expect(resources.limits?.memory).toBe(limit);
+    expect(env).toContainEqual({ name: "NODE_OPTIONS", value: heapFlags(heapMiB) });
+  });
+
+  it.each([
+    [{}, "512Mi", 320],
+    [limited("448Mi"), "448Mi", 160],
+  ])("chooses the shared deployment's memory separately from the sidecars': %j", (shared, limit, heapMiB) => {
+    const objects = charts.render({ helm, values: { sidecar: SIDECAR, shared: { enabled: true, ...shared } } });
+    const [{ env, resources }] = only(objects, "Deployment", "test-onceward").spec.template.spec.containers;
+    expect(resources).toEqual({ requests: { cpu: "25m", memory: "128Mi" }, limits: { memory: limit } });
+    expect(env).toContainEqual({ name: "NODE_OPTIONS", value: heapFlags(heapMiB) });
+    expect(only(objects, "ConfigMap").data["sidecar.json"]).toContain(heapFlags(320));
+  });
+
+  it.each([
+    [512, {}],
+    [256, limited("256Mi")],
+  ])("has the flags that the overload benchmark uses for %i MiB", (limitMiB, values) => {
+    const value = limitFlags(limitMiB).slice(0, 2).join(" ");
+    expect(render(values).env).toContainEqual({ name: "NODE_OPTIONS", value });
+  });
+
+  it("fits the heap, both body pools and the idle process into a memory limit of 256Mi", () => {
+    const { env, resources } = render(limited("256Mi"));
     const heapMiB = Number(/--max-old-space-size=(\d+)/.exec(JSON.stringify(env))?.[1]);
     const limitMiB = Number(resources.limits?.memory?.replace(/Mi$/, ""));
     const poolMiB = loadSettings({}).settings.http.body_memory / MIB;

@@ -185,10 +185,10 @@ describe("what a pod may say about its sidecar", () => {
   });
 
   it("is what it may use, each amount by itself", () => {
-    const amounts = { "onceward.dev/cpu-limit": "500m", "onceward.dev/memory-limit": "512Mi" };
+    const amounts = { "onceward.dev/cpu-limit": "500m", "onceward.dev/memory-limit": "256Mi" };
     expect(sidecarWith(amounts).resources).toEqual({
       requests: { cpu: "25m", memory: "128Mi" },
-      limits: { cpu: "500m", memory: "512Mi" },
+      limits: { cpu: "500m", memory: "256Mi" },
     });
     const requests = { "onceward.dev/cpu-request": "1", "onceward.dev/memory-request": "1Gi" };
     expect(sidecarWith(requests).resources).toEqual({
@@ -198,10 +198,13 @@ describe("what a pod may say about its sidecar", () => {
   });
 
   it.each([
-    [{}, 160, 16],
+    [{}, 320, 32],
+    [{ "onceward.dev/memory-limit": "256Mi" }, 160, 16],
     [{ "onceward.dev/memory-limit": "1Gi" }, 640, 32],
     [{ "onceward.dev/memory-limit": "200M" }, 119, 8],
-    [{ "onceward.dev/memory-request": "512Mi" }, 320, 32],
+    [{ "onceward.dev/memory-request": "1Gi" }, 640, 32],
+    [{ "onceward.dev/memory-request": "256Mi" }, 320, 32],
+    [{ "onceward.dev/memory-request": "256Mi", "onceward.dev/cpu-limit": "25m" }, 160, 16],
     [{ "onceward.dev/memory-limit": "1Gi", "onceward.dev/heap-mib": "200" }, 200, 16],
   ])("sets the heap: %j", (annotations, heapMiB, semiMiB) => {
     const { NODE_OPTIONS } = envOf(sidecarWith(annotations));

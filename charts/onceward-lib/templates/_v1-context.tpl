@@ -15,7 +15,9 @@ The values, as YAML. Every template below takes the root context of a chart that
 {{- /* Helm removes a default that is set to null. These values still need one. */ -}}
 {{- $store := dict "acknowledgePerPodScope" false "secret" (dict "key" "store") -}}
 {{- $defaults := dict "transport" "tcp" "image" (dict "pullPolicy" "IfNotPresent") "store" $store -}}
-{{- mergeOverwrite $defaults (.onceward | default (.Values).onceward) | toYaml -}}
+{{- $o := mergeOverwrite $defaults (.onceward | default (.Values).onceward) -}}
+{{- include "onceward.v1.resolveMemory" $o -}}
+{{- toYaml $o -}}
 {{- else -}}
 {{- fail "onceward: depend on onceward-lib with `alias: onceward`, or pass (dict \"onceward\" <values> \"Capabilities\" .Capabilities)" -}}
 {{- end -}}

@@ -18,6 +18,24 @@
 {{- if eq (int $equal) 2 -}}true{{- end -}}
 {{- end -}}
 
+{{/*
+Takes the values, and replaces `auto` in their memory limit and heap. Both are doubled only if both are `auto`: a limit
+may be sized for bodies, which a larger heap would overflow. A sidecar that is Guaranteed at 256Mi stays so.
+*/}}
+{{- define "onceward.v1.resolveMemory" -}}
+{{- $isHeapAuto := eq (toString .heapMiB) "auto" -}}
+{{- if $isHeapAuto -}}{{- $_ := set . "heapMiB" 160 -}}{{- end -}}
+{{- if eq (toString ((.resources).limits).memory) "auto" -}}
+  {{- /* The original belongs to the caller's .Values. */ -}}
+  {{- $_ := set . "resources" (deepCopy .resources) -}}
+  {{- $_ := set .resources.limits "memory" "256Mi" -}}
+  {{- if and $isHeapAuto (not (and .resources.limits.cpu (include "onceward.v1.isGuaranteed" .resources))) -}}
+    {{- $_ := set .resources.limits "memory" "512Mi" -}}
+    {{- $_ := set . "heapMiB" 320 -}}
+  {{- end -}}
+{{- end -}}
+{{- end -}}
+
 {{/* Rejects resources with which no pod is valid. Takes (list <name of the value> <resources>). */}}
 {{- define "onceward.v1.checkResources" -}}
 {{- $resources := index . 1 | default dict -}}

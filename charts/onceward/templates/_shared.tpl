@@ -10,7 +10,6 @@ Credentials that `shared` does not set are inherited, so that access control is 
 */}}
 {{- define "onceward.shared" -}}
 {{- $shared := .Values.shared -}}
-{{- $context := include "onceward.sidecar" . | fromYaml -}}
 {{- $own := dict "transport" "tcp" "apiHost" "[::]" "store" (dict "data" (dict "volume" "onceward-data")) -}}
 {{- with $shared.connectionAgeMax -}}{{- $_ := set $own "settings" (dict "connection_age_max" .) -}}{{- end -}}
 {{- with $shared.resources -}}{{- $_ := set $own "resources" . -}}{{- end -}}
@@ -19,7 +18,9 @@ Credentials that `shared` does not set are inherited, so that access control is 
 {{- with ($shared.tls).clientCaSecret -}}{{- $_ := set $tls "clientCaSecret" . -}}{{- end -}}
 {{- $_ := set $own "tls" $tls -}}
 {{- with ($shared.access).secret -}}{{- $_ := set $own "access" (dict "secret" .) -}}{{- end -}}
-{{- $o := mergeOverwrite $context.onceward $own -}}
+{{- /* The merge comes first, because the default heap depends on the limit in shared.resources. */ -}}
+{{- $merged := mergeOverwrite (omit .Values.sidecar "global" | deepCopy) $own -}}
+{{- $o := include "onceward.v1.values" (dict "onceward" $merged) | fromYaml -}}
 {{- /* Only `helm test` calls from here, and it needs no credential. */ -}}
 {{- $caSecret := ($shared.tls).caSecret | default $tls.secret | default ($o.caller).caSecret -}}
 {{- $_ := set $o "caller" (dict "caSecret" $caSecret) -}}
@@ -28,7 +29,7 @@ Credentials that `shared` does not set are inherited, so that access control is 
 {{- $generated := ternary (list (include "onceward.fullname" .)) list (not (empty $config.file)) -}}
 {{- $_ := set $o "config" (dict "configMaps" (concat $generated ($config.configMaps | default list)) "secrets" $config.secrets) -}}
 {{- end -}}
-{{- set $context "onceward" $o | toYaml -}}
+{{- dict "onceward" $o "Capabilities" .Capabilities | toYaml -}}
 {{- end -}}
 
 {{/* The address of the shared deployment inside the cluster. */}}
