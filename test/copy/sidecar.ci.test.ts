@@ -1,9 +1,10 @@
 /** Backups of, and merges into, an embedded store that is in use. */
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished } from "vitest";
 import { toBytes } from "../../clients/typescript/src/native-values.ts";
-import { backUpSidecar } from "../../src/cli/copy/sidecar.ts";
+import { backUpSidecar, withSidecarTarget } from "../../src/cli/copy/sidecar.ts";
+import { openReceiver } from "../proxy/inbox/lab.ts";
 import {
   backupFile,
   copy,
@@ -129,6 +130,22 @@ describe("a merge into a running sidecar", () => {
     // A merge leaves these indexes to the sidecar, which fills them again.
     const indexes = { blocked: expect.any(Array), hasOperation: expect.any(Boolean) };
     await shop.verify(target, { held, before: { ...before, ...indexes } });
+  });
+
+  it("reports a queue as paused only if that queue is, not another one of its source or target", async () => {
+    const sources = ["orders", "files"];
+    const target = { sign: "none", url: (await openReceiver({ onTestFinished })).url };
+    const config = {
+      topics: sources.map((name) => ({ name, targets: ["a", "b"] })),
+      targets: { a: target, b: target },
+    };
+    const sidecar = await readySidecar(embedded(), {}, config);
+    await sidecar.call("InboxService/PauseQueue", { source: "orders", target: "b" });
+    const queues = sources.flatMap((source) => ["a", "b"].map((target) => ({ namespace: "default", source, target })));
+    const paused = await withSidecarTarget({ address: sidecar.address, actor: "oncall" }, true, (merged) =>
+      Promise.all(queues.map((queue) => merged.isPaused(queue))),
+    );
+    expect(paused).toEqual([false, true, false, false]);
   });
 
   it("adds what is missing while calls go on, keeps newer records, and reports the gap window", async () => {

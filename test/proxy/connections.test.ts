@@ -1,5 +1,6 @@
 import { once } from "node:events";
 import { Server } from "node:http";
+import { type AddressInfo, connect, createServer, Socket } from "node:net";
 import { text } from "node:stream/consumers";
 import { afterEach, expect, it, onTestFinished, vi } from "vitest";
 import { metricsReader } from "../../src/app/read-metrics.ts";
@@ -40,6 +41,27 @@ it.each([
   let opened = 0;
   while (connections.openUpstream(() => socket) !== undefined) opened++;
   expect([guard.deps.http.connections, opened]).toEqual([clients, upstreams]);
+});
+
+it.each<[string, (socket: Socket, upstream: Socket) => void]>([
+  ["the upstream closes", (_, upstream) => upstream.end()],
+  ["the upstream resets", (_, upstream) => upstream.resetAndDestroy()],
+  ["the guard destroys", (socket) => socket.destroy()],
+])("has room for exactly one more upstream connection after %s one", async (_, end) => {
+  const { guard } = await guardedService({});
+  const server = createServer().listen(0, "127.0.0.1");
+  onTestFinished(() => void server.close());
+  await once(server, "listening");
+  const socket = connect((server.address() as AddressInfo).port, "127.0.0.1").on("error", () => {});
+  // Two descriptors leave room for one connection.
+  const connections = new Connections(guard.deps, 2);
+  const hasRoom = () => connections.openUpstream(() => new Socket()) !== undefined;
+  connections.openUpstream(() => socket);
+  const [[upstream]] = await Promise.all([once(server, "connection"), once(socket, "connect")]);
+  expect(hasRoom()).toBe(false);
+  end(socket, upstream);
+  await new Promise((resolve) => socket.on("close", resolve));
+  expect([hasRoom(), hasRoom()]).toEqual([true, false]);
 });
 
 it.each(["", "GET / HTTP/1.1\r\nHost: sh"])("responds with 408 to a client that sends only %j", async (sent) => {

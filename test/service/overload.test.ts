@@ -161,6 +161,19 @@ describe("the queue of Begins in front of a hanging store", () => {
   });
 });
 
+it("Begins that fail at the store make room for waiting and later Begins", async () => {
+  const queue = new BeginQueue(LIMITS, () => 0);
+  const started: string[] = [];
+  const run = (count: number, work: () => Promise<unknown>) => queue.run(count, { timeLeft: () => Infinity }, work);
+  const failing = run(1024, () => Promise.reject(new Error("the store is unavailable")));
+  void run(1, async () => started.push("waiting"));
+  expect(started).toEqual([]);
+  await expect(failing).rejects.toThrow("the store is unavailable");
+  void run(1, async () => started.push("later"));
+  await nextTurn();
+  expect(started).toEqual(["waiting", "later"]);
+});
+
 describe("the intake", () => {
   /** Holds `count` calls. `turn` lets `ms` pass, and returns what happened to calls at the end of that turn. */
   function backlog(count: number) {
