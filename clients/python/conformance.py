@@ -16,6 +16,9 @@ from typing import Any
 import conformance_servers
 
 import onceward
+from onceward._consumer import Consumer
+from onceward._queues.delivery import Delivery
+from onceward._transport.runtime import run_blocking
 from onceward.v1.types_pb2 import Ordering
 
 Told = dict[str, Any]
@@ -49,6 +52,8 @@ def options_of(call: Told) -> onceward.Options:
         options["repeatable"] = call["repeatable"]
     if "retry_window_ms" in call:
         options["retry_window"] = call["retry_window_ms"] / 1000
+    if "tombstone_ms" in call:
+        options["tombstone"] = call["tombstone_ms"] / 1000
     if "exact_version" in call:
         options["stream"] = "versions"
         options["ordering"] = Ordering(mode=Ordering.EXACT, sequence=call["exact_version"])
@@ -128,6 +133,19 @@ async def handle_aio(client: onceward.AsyncClient, call: Told) -> Told:
     return verdict_of(verdict, runs)
 
 
+async def consume(client: onceward.AsyncClient | onceward.Client, call: Told) -> Told:
+    """Processes one message as a queue adapter with the default options does."""
+    runs: list[bool] = []
+    effect = (effect_aio if isinstance(client, onceward.AsyncClient) else effect_threads)(call["effect"], runs)
+
+    async def never_retry(_: onceward.Verdict) -> bool:
+        return False
+
+    consumer: Consumer[None] = Consumer(client, lambda _: effect(), {})
+    decision = await consumer.decide(Delivery(None, b"", {}, "queue", call["key"], {}), never_retry)
+    return {"action": decision.action, "effect_runs": len(runs)}
+
+
 async def workflow_aio(client: onceward.AsyncClient, call: Told) -> Told:
     """Runs one workflow."""
     runs: list[bool] = []
@@ -188,6 +206,11 @@ def handle_threads(client: onceward.Client, call: Told) -> Told:
     return verdict_of(verdict, runs)
 
 
+def consume_threads(client: onceward.Client, call: Told) -> Told:
+    """The same as `consume`."""
+    return run_blocking(consume(client, call))
+
+
 def workflow_threads(client: onceward.Client, call: Told) -> Told:
     """Runs one workflow."""
     runs: list[bool] = []
@@ -218,6 +241,7 @@ AIO = {
     "once": once_aio,
     "ask": once_aio,
     "handle": handle_aio,
+    "consume": consume,
     "workflow": workflow_aio,
     "http": conformance_servers.http_aio,
     "grpc": conformance_servers.grpc_aio,
@@ -227,6 +251,7 @@ THREADS = {
     "once": once_threads,
     "ask": once_threads,
     "handle": handle_threads,
+    "consume": consume_threads,
     "workflow": workflow_threads,
     "http": conformance_servers.http_threads,
     "grpc": conformance_servers.grpc_threads,

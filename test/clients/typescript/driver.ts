@@ -1,5 +1,6 @@
 /** The driver by which clients/conformance plays its scenarios: reads calls, makes them all at once, prints results. */
 import { text } from "node:stream/consumers";
+import { Consumer } from "../../../clients/typescript/src/consumer.ts";
 import { type Fate, type Onceward, openOnceward } from "../../../clients/typescript/src/index.ts";
 import { type AskedEffect, outcomeOf, perform } from "./driver-effects.ts";
 import type { AskedGrpc } from "./driver-grpc.ts";
@@ -11,6 +12,7 @@ interface AskedOnce {
   readonly fingerprint?: unknown;
   readonly repeatable?: boolean;
   readonly retry_window_ms?: bigint;
+  readonly tombstone_ms?: bigint;
   readonly exact_version?: bigint;
   readonly wait_ms?: bigint;
   readonly leaves?: boolean;
@@ -48,6 +50,7 @@ async function callOnce(client: Onceward, asked: AskedOnce): Promise<object> {
     fingerprint,
     repeatable,
     retryWindowMs: Number(windowMs),
+    tombstoneRetentionMs: asked.tombstone_ms === undefined ? undefined : Number(asked.tombstone_ms),
     signal: caller.signal,
     ...wait,
     ...asking,
@@ -68,6 +71,21 @@ async function callHandle(client: Onceward, asked: AskedMessage): Promise<object
   return { action, outcome, delay_ms: delayMs, effect_runs: course.runs };
 }
 
+async function callConsume(onceward: Onceward, { key, effect }: AskedMessage): Promise<object> {
+  const course = { runs: 0 };
+  const consumer = new Consumer<string>({
+    onceward,
+    apply: (_, attempt) => perform(effect, attempt, course),
+    options: {},
+    queueName: "queue",
+    warn() {},
+  });
+  const delivery = { message: "", body: "", key, released: { key, body: "" }, origin: "", header: () => undefined };
+  const { signal } = new AbortController();
+  const { action } = await consumer.decide(delivery, { signal, stopping: signal, idle: (pausing) => pausing });
+  return { action, effect_runs: course.runs };
+}
+
 async function callWorkflow(client: Onceward, { name, key, repeatable, steps }: AskedWorkflow): Promise<object> {
   const course = { runs: 0 };
   const flow = client.workflow(name, key, { repeatable, retentionMs: 0 });
@@ -86,6 +104,7 @@ interface Call {
   readonly once?: AskedOnce;
   readonly ask?: AskedOnce;
   readonly handle?: AskedMessage;
+  readonly consume?: AskedMessage;
   readonly workflow?: AskedWorkflow;
   readonly http?: AskedHttp;
   readonly grpc?: AskedGrpc;
@@ -95,6 +114,7 @@ async function make(client: Onceward, call: Call): Promise<object> {
   const once = call.once ?? call.ask;
   if (once !== undefined) return callOnce(client, once);
   if (call.handle !== undefined) return callHandle(client, call.handle);
+  if (call.consume !== undefined) return callConsume(client, call.consume);
   if (call.workflow !== undefined) return callWorkflow(client, call.workflow);
   // Loaded only when needed, so that the driver starts faster as a process.
   if (call.http !== undefined) return (await import("./driver-http.ts")).callHttp(client, call.http);

@@ -17,6 +17,7 @@ type onceCall struct {
 	Fingerprint    json.RawMessage
 	WaitMs         *int    `json:"wait_ms"`
 	RetryWindowMs  int     `json:"retry_window_ms"`
+	TombstoneMs    int64   `json:"tombstone_ms"`
 	ExactVersion   *uint64 `json:"exact_version"`
 	Effect         effect
 	Target         *target
@@ -69,6 +70,9 @@ func resultOf(err error) result {
 
 func (c *onceCall) options() []onceward.Option {
 	options := append(waitOf(c.WaitMs), onceward.RetryWindow(time.Duration(c.RetryWindowMs)*time.Millisecond))
+	if c.TombstoneMs != 0 {
+		options = append(options, onceward.Tombstone(time.Duration(c.TombstoneMs)*time.Millisecond))
+	}
 	if c.ExactVersion != nil {
 		ordering := &oncewardv1.Ordering{Mode: oncewardv1.Ordering_EXACT, Sequence: *c.ExactVersion}
 		options = append(options, onceward.Ordered("versions", ordering))

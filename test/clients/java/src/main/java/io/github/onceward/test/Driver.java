@@ -89,6 +89,7 @@ public final class Driver {
     switch (kind) {
       case "once", "ask" -> OnceCall.make(client, members, result);
       case "handle" -> MessageCall.make(client, members, result);
+      case "consume" -> new MessageCall.Adapter(client).consume(members, result);
       case "lease" -> LeaseCall.make(client, members, result);
       case "workflow" -> WorkflowCall.make(client, members, result);
       case "http" -> HttpCall.make(client, members, result);

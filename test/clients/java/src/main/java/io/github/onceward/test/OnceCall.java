@@ -42,6 +42,9 @@ final class OnceCall {
     if (call.has("retry_window_ms")) {
       once.retryWindow(Duration.ofMillis(call.get("retry_window_ms").getAsLong()));
     }
+    if (call.has("tombstone_ms")) {
+      once.tombstone(Duration.ofMillis(call.get("tombstone_ms").getAsLong()));
+    }
     if (call.has("exact_version")) {
       Ordering.Builder exact = Ordering.newBuilder().setMode(Ordering.Mode.EXACT);
       once.ordered("versions", exact.setSequence(call.get("exact_version").getAsLong()).build());
