@@ -29,6 +29,8 @@ const OVERLOAD_MS = { full: 20_000, quick: 7000 };
 /** Half of the peak rate follows the overload for this long, which must exceed the time allowed for recovery. */
 const NORMAL_MS = 7000;
 const BURST = 10_000;
+/** From the charts' default memory limit on, the whole burst of unary calls must be served, MiB. */
+const BURST_LIMIT_MIB = 512;
 /** The burst may count as an overload, which has ended by then. */
 const PAUSE_MS = 1100;
 /** Effects that run during the overload, and must keep their short leases. */
@@ -61,10 +63,15 @@ export async function overload(options: Options, deps: SuiteDeps): Promise<Suite
   const seconds = OVERLOAD_MS[sizeOf(options)] / 1000;
   const limit = options.memoryLimitMiB === undefined ? "" : `, a simulated limit of ${options.memoryLimitMiB} MiB`;
   const method = `a burst of ${BURST}, then twice the peak for ${seconds} s, leases of ${LEASE}${limit}`;
+  const mustServeBurst = (options.memoryLimitMiB ?? 0) >= BURST_LIMIT_MIB;
+  const lostBursts = rows.filter(({ path, burstLost }) => mustServeBurst && path === "unary" && burstLost > 0);
   return {
     heading: [...machineLines(machine), `run       ${method}`],
     tables: [overloadTable(rows)],
-    failures: rows.flatMap(missedTargets),
+    failures: [
+      ...rows.flatMap(missedTargets),
+      ...lostBursts.map(({ store }) => `unary on ${store}: part of the burst was not served`),
+    ],
     results: resultsOf({ suite: options.suite, machine, budgets: [], variants: rows, run: { method } }),
   };
 }
