@@ -79,9 +79,10 @@ resources:
     cpu: 25m
     memory: 128Mi
   limits:
-    # 512Mi with a heap of 320. If you set only one of the two, the other is 256Mi or 160. See "Memory sizing" in README.md.
-    memory: auto
-heapMiB: auto
+    # If you set neither this nor heapMiB, both are doubled, to 512Mi and 320. See "Memory sizing" in README.md.
+    # The unusual spelling marks them as unset, and stays valid for an older copy of this library in an umbrella chart.
+    memory: 256.0Mi
+heapMiB: "160"
 
 startupSeconds: 120
 legacyDrainSeconds: 5

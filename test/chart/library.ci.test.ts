@@ -1,8 +1,9 @@
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import manifest from "../../package.json" with { type: "json" };
 import { ROOT } from "../../scripts/support/run.ts";
+import { treeOf } from "../contract/tree.ts";
 import { OPENSHIFT, PRIVATE } from "./support/cases.ts";
 import { Charts, HELMS, type Manifest, only, type RenderOptions } from "./support/helm.ts";
 import { whyNotContainer, whyNotRestricted } from "./support/restricted.ts";
@@ -282,6 +283,37 @@ describe("an image and a Redis that are private", () => {
       // It is the sidecar's alone.
       expect(JSON.stringify([migrate, pod.containers])).not.toContain("/etc/ca");
     }
+  });
+});
+
+const released = treeOf({ commit: "bcd9580" });
+
+describe.skipIf(released === undefined)("an umbrella chart with this library and that of 0.3.0", () => {
+  // Template names are global, and the subchart that sorts first provides them.
+  it.each([
+    ["this version", ["a", "b"], "512Mi", 320],
+    ["0.3.0", ["b", "a"], "256.0Mi", 160],
+  ])("gives a sidecar a limit and a heap that match, with the templates of %s", (_, names, memory, heapMiB) => {
+    const chart = join(charts.path, `umbrella-${heapMiB}`);
+    const writeChart = (path: string, name: string, dependencies: object[] = []) => {
+      mkdirSync(join(path, "templates"), { recursive: true });
+      writeFileSync(
+        join(path, "Chart.yaml"),
+        JSON.stringify({ apiVersion: "v2", name, version: "1.0.0", dependencies }),
+      );
+    };
+    writeChart(chart, "umbrella");
+    for (const [index, name] of names.entries()) {
+      const path = join(chart, "charts", name);
+      const library = join(index === 0 ? ROOT : (released?.path ?? ""), "charts/onceward-lib");
+      writeChart(path, name, [{ name: "onceward-lib", version: "*", alias: "onceward" }]);
+      cpSync(library, join(path, "charts/onceward-lib"), { recursive: true });
+      if (index === 0) writeFileSync(join(path, "templates/service.yaml"), SERVICE.join("---\n"));
+    }
+    const values = { a: { onceward: REDIS, replicaCount: 1 }, b: { onceward: REDIS, replicaCount: 1 } };
+    const [sidecar] = podOf(charts.render({ chart, values })).initContainers;
+    expect(sidecar.resources.limits).toEqual({ memory });
+    expect(envOf(sidecar).NODE_OPTIONS).toContain(`--max-old-space-size=${heapMiB}`);
   });
 });
 

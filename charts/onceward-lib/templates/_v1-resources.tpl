@@ -19,17 +19,18 @@
 {{- end -}}
 
 {{/*
-Takes the values, and replaces `auto` in their memory limit and heap. Both are doubled only if both are `auto`: a limit
-may be sized for bodies, which a larger heap would overflow. A sidecar that is Guaranteed at 256Mi stays so.
+Takes the values, and doubles their memory limit and heap if both are unset, which values.yaml marks by their spelling.
+A limit that is set may be sized for bodies, and a larger heap would overflow it. A sidecar that is Guaranteed at 256Mi
+stays so.
 */}}
 {{- define "onceward.v1.resolveMemory" -}}
-{{- $isHeapAuto := eq (toString .heapMiB) "auto" -}}
-{{- if $isHeapAuto -}}{{- $_ := set . "heapMiB" 160 -}}{{- end -}}
-{{- if eq (toString ((.resources).limits).memory) "auto" -}}
+{{- $isHeapUnset := kindIs "string" .heapMiB -}}
+{{- if $isHeapUnset -}}{{- $_ := set . "heapMiB" 160 -}}{{- end -}}
+{{- if eq (toString ((.resources).limits).memory) "256.0Mi" -}}
   {{- /* The original belongs to the caller's .Values. */ -}}
   {{- $_ := set . "resources" (deepCopy .resources) -}}
   {{- $_ := set .resources.limits "memory" "256Mi" -}}
-  {{- if and $isHeapAuto (not (and .resources.limits.cpu (include "onceward.v1.isGuaranteed" .resources))) -}}
+  {{- if and $isHeapUnset (not (and .resources.limits.cpu (include "onceward.v1.isGuaranteed" .resources))) -}}
     {{- $_ := set .resources.limits "memory" "512Mi" -}}
     {{- $_ := set . "heapMiB" 320 -}}
   {{- end -}}
