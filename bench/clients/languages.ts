@@ -34,8 +34,8 @@ export function hasTools(language: Language): boolean {
   return tool === undefined || spawnSync("which", [tool]).status === 0;
 }
 
-/** Builds a language's program in `directory`, or where the language wants it. Python runs `script`. */
-export async function buildCaller(language: Language, directory: string, script: string): Promise<Command> {
+/** Builds a language's program in `directory`, or where the language wants it. */
+export async function buildCaller(language: Language, directory: string): Promise<Command> {
   const folder = join(HERE, language);
   switch (language) {
     case "go": {
@@ -50,7 +50,7 @@ export async function buildCaller(language: Language, directory: string, script:
       return { file: "java", args: ["-cp", path, "io.github.onceward.bench.Main"] };
     }
     case "python":
-      return { file: await pythonFor(), args: [join(folder, script)], env: CLIENT };
+      return { file: await pythonFor(), args: [join(folder, "offer.py")], env: CLIENT };
     case "typescript":
       return { file: process.execPath, args: [...NODE_FLAGS, join(folder, "main.ts")] };
   }

@@ -52,7 +52,7 @@ export async function overload(options: Options, deps: SuiteDeps): Promise<Suite
       progress.note(`${path} is left out: the tools for ${language} are not installed`);
       continue;
     }
-    const command = await buildCaller(language, workspace.directory, "offer.py");
+    const command = await buildCaller(language, workspace.directory);
     for (const store of chosen(OVERLOAD_STORES)) {
       signal.throwIfAborted();
       progress.show(`${path} on ${store}`);
