@@ -10,16 +10,25 @@ import io.github.onceward.OncewardNotRunException;
 import io.github.onceward.Result;
 import io.github.onceward.spring.Once;
 import io.github.onceward.spring.OncewardAutoConfiguration;
+import io.github.onceward.spring.OncewardWebAutoConfiguration;
+import jakarta.servlet.Filter;
+import jakarta.servlet.http.HttpServletResponse;
 import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.UUID;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.beans.factory.BeanCreationException;
+import org.springframework.boot.test.util.TestPropertyValues;
+import org.springframework.boot.web.servlet.FilterRegistrationBean;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 import org.springframework.core.env.MapPropertySource;
+import org.springframework.mock.web.MockHttpServletRequest;
+import org.springframework.mock.web.MockHttpServletResponse;
+import org.springframework.web.context.support.AnnotationConfigWebApplicationContext;
 
 /** What the starter takes from the application, and which mistakes it reports. */
 class ConfigurationTest {
@@ -74,6 +83,35 @@ class ConfigurationTest {
           assertThrows(OncewardNotRunException.class, () -> late.charge(ref)).getMessage();
       assertTrue(message.contains("the retry window of 1 ms has passed"), message);
     }
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "onceward.retry-window=1ms, 409",
+    "onceward.filter.retry-window=1ms, 409",
+    "onceward.retry-window=1ms onceward.filter.retry-window=1h, 503"
+  })
+  void propertiesSetTheRetryWindowOfRequests(String properties, int retryStatus) throws Exception {
+    try (var context = new AnnotationConfigWebApplicationContext()) {
+      TestPropertyValues.of("onceward.filter.repeatable-paths=/**", "onceward.wait-at-most=1m")
+          .and(properties.split(" "))
+          .applyTo(context);
+      context.register(OncewardAutoConfiguration.class, OncewardWebAutoConfiguration.class);
+      context.refresh();
+      Filter filter = context.getBean(FilterRegistrationBean.class).getFilter();
+      assertEquals(503, postToFailingServlet(filter));
+      Thread.sleep(5);
+      assertEquals(retryStatus, postToFailingServlet(filter));
+    }
+  }
+
+  private int postToFailingServlet(Filter filter) throws Exception {
+    var request = new MockHttpServletRequest("POST", "/payments");
+    request.addHeader("Idempotency-Key", ref);
+    request.setRemoteUser("u1");
+    var response = new MockHttpServletResponse();
+    filter.doFilter(request, response, (in, out) -> ((HttpServletResponse) out).setStatus(503));
+    return response.getStatus();
   }
 
   @ParameterizedTest
