@@ -39,6 +39,9 @@ public final class Attempt {
   /** The calls inside this attempt that have not succeeded but still can. */
   final Set<RecordAddress> pendingCalls = ConcurrentHashMap.newKeySet();
 
+  /** Every downstream key that the effect has read. */
+  private final Set<String> downstreamKeys = ConcurrentHashMap.newKeySet();
+
   /** Set by {@link #saveCause}. */
   volatile boolean isAbandoned;
 
@@ -208,7 +211,14 @@ public final class Attempt {
    * part name.
    */
   public String downstreamKey(String... part) {
-    return downstreamKeyOf(address, part);
+    String key = downstreamKeyOf(address, part);
+    downstreamKeys.add(key);
+    return key;
+  }
+
+  /** Whether an inner call's key contains a downstream key, so that only this effect uses it. */
+  boolean owns(String key) {
+    return key.contains(downstreamKey()) || downstreamKeys.stream().anyMatch(key::contains);
   }
 
   static String downstreamKeyOf(RecordAddress address, String... part) {

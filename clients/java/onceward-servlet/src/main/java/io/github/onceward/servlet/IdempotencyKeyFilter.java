@@ -1,5 +1,6 @@
 package io.github.onceward.servlet;
 
+import io.github.onceward.Attempt;
 import io.github.onceward.Once;
 import io.github.onceward.Onceward;
 import io.github.onceward.OncewardException;
@@ -76,7 +77,7 @@ public final class IdempotencyKeyFilter implements Filter {
    */
   public static void sendProblem(OncewardNotRunException notRun, HttpServletResponse response)
       throws IOException {
-    Refusal.ofInnerCall(notRun).send(response);
+    Refusal.ofInnerCall(notRun, Attempt.current()).send(response);
   }
 
   @Override

@@ -44,7 +44,10 @@ final class ServletCall {
   private final RecordedResponse response;
   private final FilterChain chain;
   private final Ambiguous ambiguous;
-  private boolean hasRun;
+
+  /** Null until the servlet runs. */
+  private Attempt started;
+
   private Exception thrown;
 
   ServletCall(
@@ -61,7 +64,7 @@ final class ServletCall {
   }
 
   boolean hasRun() {
-    return hasRun;
+    return started != null;
   }
 
   /** Runs the action now, or when asynchronous processing completes. */
@@ -75,7 +78,7 @@ final class ServletCall {
 
   /** The effect: runs the servlet, and completes with its response. */
   CompletableFuture<Result> run(Attempt attempt) {
-    hasRun = true;
+    started = attempt;
     try {
       chain.doFilter(request, response);
     } catch (IOException | ServletException | RuntimeException e) {
@@ -162,7 +165,7 @@ final class ServletCall {
   void finish() throws IOException, ServletException, Refusal {
     if (unwrap(thrown) instanceof OncewardNotRunException notRun
         && notRun.outcome() == Outcome.MISMATCH) {
-      throw Refusal.mismatch();
+      throw Refusal.ofInnerCall(notRun, started);
     }
     if (thrown instanceof IOException e) {
       throw e;
