@@ -59,8 +59,6 @@ type Attempt struct {
 	// pending has the operation and key of each inner call that can still succeed, and the row id of each failed
 	// transaction.
 	pending map[[2]string]bool
-	// partKeys has every downstream key of a part that the effect has read.
-	partKeys map[string]bool
 	// renewed is closed when the latest heartbeat has returned. It is nil before the first.
 	renewed chan struct{}
 }
@@ -170,25 +168,7 @@ func (a *Attempt) noteInnerCall(operation, key string, err error, isPending bool
 	case InProgress, BackingOff, Gap, Unresolved, NoAnswer, Denied, RetryableError:
 		isPending = true
 	}
-	// If the effect cannot get the result of its own earlier call, it is half done. It can still finish, for example
-	// after a deploy is rolled back.
-	if notRun := (*NotRun)(nil); errors.As(err, &notRun) && (notRun.Outcome == Mismatch || notRun.Outcome == ResultGone) {
-		isPending = isPending || a.owns(key)
-	}
 	a.setPending([2]string{operation, key}, isPending)
-}
-
-// owns reports whether an inner call's key contains a downstream key, so that only this effect uses it.
-func (a *Attempt) owns(key string) bool {
-	whole := a.DownstreamKey()
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for own := range a.partKeys {
-		if strings.Contains(key, own) {
-			return true
-		}
-	}
-	return strings.Contains(key, whole)
 }
 
 func (a *Attempt) setPending(work [2]string, isPending bool) {

@@ -46,16 +46,7 @@ func (a *Attempt) DownstreamKey(part ...string) string {
 		digest.Write(binary.BigEndian.AppendUint32(nil, uint32(len(text))))
 		digest.Write([]byte(text))
 	}
-	key := hex.EncodeToString(digest.Sum(nil))
-	if len(part) > 0 {
-		a.mu.Lock()
-		defer a.mu.Unlock()
-		if a.partKeys == nil {
-			a.partKeys = map[string]bool{}
-		}
-		a.partKeys[key] = true
-	}
-	return key
+	return hex.EncodeToString(digest.Sum(nil))
 }
 
 // AmbiguousFromHere makes any later error leave the outcome unknown, even if the transaction is rolled back. Call it

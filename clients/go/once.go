@@ -44,13 +44,13 @@ func Once[T any](
 		ran = true
 		return encode(attempt, value)
 	}, options)
-	if !ran && err == nil {
-		value, err = decode[T](stored)
-	}
 	if outer := AttemptFrom(ctx); outer != nil {
 		outer.noteInnerCall(operation, key, err, isPending)
 	}
-	return value, err
+	if ran || err != nil {
+		return value, err
+	}
+	return decode[T](stored)
 }
 
 // run is Once for encoded results. It returns a record only for a replay.

@@ -6,7 +6,7 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { shared } from "./shared.ts";
 
-type Thrown = Set<unknown> & { failedRows?: Set<string>; downstreamKeys?: Set<string> };
+type Thrown = Set<unknown> & { failedRows?: Set<string> };
 
 const thrown = shared("innerErrors", () => new AsyncLocalStorage<Thrown>());
 const thrownAnywhere = shared("runErrors", () => new WeakSet<object>());
@@ -27,18 +27,6 @@ export function failedRows(): Set<string> {
 export function resetFailedRows(): void {
   const own = thrown.getStore();
   if (own !== undefined) own.failedRows = new Set();
-}
-
-/** Notes that the current effect has read a downstream key, and returns the key. */
-export function noteDownstreamKey(key: string): string {
-  const own = thrown.getStore();
-  if (own !== undefined) own.downstreamKeys = (own.downstreamKeys ?? new Set<string>()).add(key);
-  return key;
-}
-
-/** Whether an inner call's key contains a downstream key of the current effect, so that only this effect uses it. */
-export function isOwnKey(key: string): boolean {
-  return [...(thrown.getStore()?.downstreamKeys ?? [])].some((own) => key.includes(own));
 }
 
 /** Whether the caller is part of an effect. */

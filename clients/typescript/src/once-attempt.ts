@@ -3,7 +3,6 @@ import { createHash } from "node:crypto";
 import type { Address, CheckpointOptions } from "./arguments.ts";
 import { CAUSE_PREFIX } from "./cause.ts";
 import { LeaseLost } from "./heartbeat.ts";
-import { noteDownstreamKey } from "./inner-runs.ts";
 import type { Checkpoint } from "./outcomes.ts";
 import type { EffectContext } from "./run.ts";
 import { openTransactions, type TransactionScope, type Transactions } from "./sql/transactions.ts";
@@ -43,9 +42,9 @@ export function onceAttempt(address: Address, context: EffectContext, scope: Tra
     reached: attempt.checkpoint?.name.startsWith(CAUSE_PREFIX) ? undefined : attempt.checkpoint,
     signal,
     get downstreamKey() {
-      return noteDownstreamKey(keyOf(address));
+      return keyOf(address);
     },
-    downstreamKeyOf: (part) => noteDownstreamKey(keyOf(address, part)),
+    downstreamKeyOf: (part) => keyOf(address, part),
     async checkpoint(name, data) {
       if (attempt.unguarded) return;
       const { kind } = await checkpoint(name, data);

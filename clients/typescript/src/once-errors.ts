@@ -5,7 +5,7 @@ import type { BeginOutcome, CompleteOutcome } from "./outcomes.ts";
 import { headlineOf } from "./rejection.ts";
 import { isPassing } from "./retry.ts";
 import { RunError } from "./run.ts";
-import { brand, shared } from "./shared.ts";
+import { brand } from "./shared.ts";
 
 /** Why a call did not run the effect and has no result to replay. */
 export type NotRunOutcome =
@@ -99,19 +99,9 @@ export class RowMismatch extends NotRun {
 
 const FINAL: ReadonlySet<NotRunOutcome> = new Set(["mismatch", "failed", "resultGone", "stale", "conflict", "refused"]);
 
-const unfinishing = shared("unfinishingErrors", () => new WeakSet<NotRun>());
-
-/**
- * Notes the error of an inner call whose key belongs to the outer effect. If that effect cannot get the result of its
- * own earlier call, it is half done. It can still finish, for example after a deploy is rolled back.
- */
-export function noteOwnCall(error: NotRun): void {
-  if (error.outcome === "mismatch" || error.outcome === "resultGone") unfinishing.add(error);
-}
-
 /** Whether the error is a `NotRun` whose outcome can change, so that a later call may succeed. */
 export function isTemporary(error: unknown): boolean {
-  return error instanceof NotRun && (!FINAL.has(error.outcome) || unfinishing.has(error));
+  return error instanceof NotRun && !FINAL.has(error.outcome);
 }
 
 /** The effect ran, but storing its result failed or was not confirmed. */

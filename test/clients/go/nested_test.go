@@ -5,7 +5,6 @@ import (
 	"errors"
 	"math"
 	"net/http"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -101,53 +100,4 @@ func TestAnErrorForAnInnerCallThatCanStillRunIsNotStored(t *testing.T) {
 	forget(t, "order", keyOf(t))
 	equal(t, s.send(t, "/"), "200 ")
 	equal(t, callGuarded(t, client, handler), nil)
-}
-
-func TestARequestWhoseOwnInnerResultIsUnavailableCanStillFinish(t *testing.T) {
-	keys := map[string]func(*onceward.Attempt) string{
-		"whole":    func(a *onceward.Attempt) string { return a.DownstreamKey() },
-		"part":     func(a *onceward.Attempt) string { return a.DownstreamKey("charge") },
-		"prefixed": func(a *onceward.Attempt) string { return "charge:" + a.DownstreamKey() },
-		"another":  nil,
-	}
-	for name, own := range keys {
-		for _, change := range []string{"fingerprint", "type"} {
-			t.Run(name+" "+change, func(t *testing.T) {
-				client := dial(t, onceward.Repeatable())
-				var runs, charges atomic.Int32
-				s := serve(t, oncewardhttp.IdempotencyKey(client, oneUser)(http.HandlerFunc(
-					func(w http.ResponseWriter, r *http.Request) {
-						ctx, key, run := r.Context(), keyOf(t), runs.Add(1)
-						if own != nil {
-							key = own(onceward.AttemptFrom(ctx))
-						}
-						var err error
-						switch {
-						case run == 2 && change == "type":
-							_, err = onceward.Once(ctx, client, "charge", key, counting[bool](&charges), onceward.Fingerprint(1))
-						case run == 2:
-							_, err = onceward.Once(ctx, client, "charge", key, counting[int](&charges), onceward.Fingerprint(2))
-						default:
-							_, err = onceward.Once(ctx, client, "charge", key, counting[int](&charges), onceward.Fingerprint(1))
-						}
-						if err != nil {
-							w.WriteHeader(http.StatusUnprocessableEntity)
-						} else if run == 1 {
-							w.WriteHeader(http.StatusServiceUnavailable)
-						}
-					})))
-				equal(t, s.send(t, "/"), "503 ")
-				equal(t, s.send(t, "/"), "422 ")
-				equal(t, s.send(t, "/") == "200 ", own != nil) // The error for another key is stored.
-				equal(t, charges.Load(), 1)
-			})
-		}
-	}
-}
-
-func counting[T any](runs *atomic.Int32) func(context.Context, *onceward.Attempt) (T, error) {
-	return func(context.Context, *onceward.Attempt) (zero T, _ error) {
-		runs.Add(1)
-		return zero, nil
-	}
 }

@@ -98,19 +98,9 @@ async def test_an_error_after_the_inner_once_has_succeeded_is_stored(serve, clie
     assert [await post(), await post()] == [402, 402]
 
 
-OWN_KEYS = {
-    "whole": lambda attempt: attempt.downstream_key,
-    "part": lambda attempt: attempt.downstream_key_of("charge"),
-    "prefixed": lambda attempt: f"charge:{attempt.downstream_key}",
-}
-
-
-@pytest.mark.parametrize(
-    ("own", "change"),
-    [("whole", {"fingerprint": "another"}), ("part", {"returns": int}), ("prefixed", {"fingerprint": "another"})],
-)
+@pytest.mark.parametrize("change", [{"fingerprint": "another"}, {"returns": int}])
 @pytest.mark.parametrize("statuses", [{}, {onceward.NotRun: 422}])
-async def test_a_request_whose_own_inner_result_is_unavailable_can_still_finish(serve, client, change, statuses, own):
+async def test_a_request_whose_own_inner_result_is_unavailable_can_still_finish(serve, client, change, statuses):
     charges, deploys = [], [{}, change, {}]
 
     def charge():
@@ -119,7 +109,7 @@ async def test_a_request_whose_own_inner_result_is_unavailable_can_still_finish(
 
     def view():
         options = {"fingerprint": "order", "returns": str, **deploys.pop(0)}
-        receipt = client.once("inner", OWN_KEYS[own](onceward.attempt()), charge, **options)
+        receipt = client.once("inner", onceward.attempt().downstream_key, charge, **options)
         if len(deploys) == 2:
             raise ConnectionError
         return receipt

@@ -94,27 +94,6 @@ describe.each(Object.keys(FRAMEWORKS))("%s", (name) => {
     expect(await (await serve(name, first, { repeatable })).twice()).toEqual(expected);
   });
 
-  const changed = { fingerprint: "another" };
-  const unreadable = { fingerprint: "order", codec: { parse: () => JSON.parse("") } };
-  it.each<[string, (attempt: OnceAttempt) => string, object, number]>([
-    ["the downstream key", (attempt) => attempt.downstreamKey, changed, 201],
-    ["a part's key", (attempt) => attempt.downstreamKeyOf("charge"), unreadable, 201],
-    ["a prefixed key", (attempt) => `charge:${attempt.downstreamKey}`, changed, 201],
-    ["another key", () => name, changed, 422],
-  ])(
-    "stores the 422 for an unavailable inner result only if its key is not the request's: %s",
-    async (_, keyOf, deployed, last) => {
-      const charge = vi.fn(() => "receipt");
-      const inner = (attempt: OnceAttempt, options: object = { fingerprint: "order" }) =>
-        lab.client.once("charge", keyOf(attempt), charge, options);
-      const { post, handler } = await serve(name, (attempt) => inner(attempt).then(mapped(503)), { repeatable: true });
-      handler.mockImplementationOnce((attempt) => inner(attempt, deployed).catch(mapped(422)));
-      handler.mockImplementationOnce((attempt) => inner(attempt));
-      expect([(await post()).status, (await post()).status, (await post()).status]).toEqual([503, 422, last]);
-      expect(charge).toHaveBeenCalledTimes(1);
-    },
-  );
-
   it("responds with 422 to another request that finds the effect's row", async () => {
     const { post, handler } = await serve(name, undefined, {
       repeatable: true,

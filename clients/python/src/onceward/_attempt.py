@@ -158,8 +158,6 @@ class Attempt:
         self._awaitables: list[_MustAwait[Any]] = []
         self._blocked_on: set[object] = set()
         """The inner calls that were rejected temporarily. An error response may be due to them, and is not stored."""
-        self._downstream_keys: set[str] = set()
-        """Every downstream key that the effect has read."""
 
     @property
     def downstream_key(self) -> str:
@@ -168,13 +166,7 @@ class Attempt:
 
     def downstream_key_of(self, *part: str) -> str:
         """Like `downstream_key`, for one part of an effect that makes several provider calls."""
-        key = effect_id_of(self._settings, *part)
-        self._downstream_keys.add(key)
-        return key
-
-    def _owns(self, key: str) -> bool:
-        """Whether the key of an inner call contains a downstream key, so that only this effect can have used it."""
-        return any(own in key for own in (self.downstream_key, *self._downstream_keys))
+        return effect_id_of(self._settings, *part)
 
     def ambiguous_from_here(self) -> None:
         """Makes any later error leave the outcome unknown, even if the transaction is rolled back.

@@ -39,9 +39,6 @@ public final class Attempt {
   /** The calls inside this attempt that have not succeeded but still can. */
   final Set<RecordAddress> pendingCalls = ConcurrentHashMap.newKeySet();
 
-  /** Every downstream key that the effect has read. */
-  private final Set<String> downstreamKeys = ConcurrentHashMap.newKeySet();
-
   /** Set by {@link #saveCause}. */
   volatile boolean isAbandoned;
 
@@ -211,14 +208,7 @@ public final class Attempt {
    * part name.
    */
   public String downstreamKey(String... part) {
-    String key = downstreamKeyOf(address, part);
-    downstreamKeys.add(key);
-    return key;
-  }
-
-  /** Whether an inner call's key contains a downstream key, so that only this effect uses it. */
-  boolean owns(String key) {
-    return key.contains(downstreamKey()) || downstreamKeys.stream().anyMatch(key::contains);
+    return downstreamKeyOf(address, part);
   }
 
   static String downstreamKeyOf(RecordAddress address, String... part) {

@@ -50,8 +50,11 @@ public final class Once<T> extends CallOptions<Once<T>> {
       return (T) runFuture(effect, LazyResults.valueTypeOf(type));
     }
     Results.check(type, settings);
-    Run run = new Run(calls, settings, type);
-    return (T) run.valueOf(effect, record -> Results.decode(record, type, settings.json));
+    Run.Ended ended = new Run(calls, settings, type).run(effect);
+    return (T)
+        (ended.record() == null
+            ? ended.value()
+            : Results.decode(ended.record(), type, settings.json));
   }
 
   /**
@@ -68,9 +71,11 @@ public final class Once<T> extends CallOptions<Once<T>> {
       throws X {
     Results.check(valueType, settings);
     settings.returnsFuture = true;
-    Run run = new Run(calls, settings, valueType);
+    Run.Ended ended = new Run(calls, settings, valueType).run(effect);
     Object value =
-        run.valueOf(effect, record -> Results.decodeFuture(record, valueType, settings.json));
+        ended.record() == null
+            ? ended.value()
+            : Results.decodeFuture(ended.record(), valueType, settings.json);
     return LazyResults.isFuture(value)
         ? LazyResults.toCompletable(value)
         : CompletableFuture.completedFuture(value);

@@ -8,11 +8,20 @@ import com.onceward.v1.GetResponse;
 import com.onceward.v1.RecordAddress;
 import com.onceward.v1.SessionRequest;
 import java.lang.reflect.Type;
+import java.util.Set;
 import java.util.concurrent.ExecutionException;
-import java.util.function.Function;
 
 /** One call of an effect: sends Begin, and runs the effect if the sidecar starts an attempt. */
 final class Run {
+  /** The outcomes after which the same call can still run. */
+  private static final Set<Outcome> PENDING =
+      Set.of(
+          Outcome.IN_PROGRESS,
+          Outcome.BACKING_OFF,
+          Outcome.GAP,
+          Outcome.UNRESOLVED,
+          Outcome.NO_ANSWER);
+
   private final Calls calls;
   private final Settings settings;
   private final Type type;
@@ -54,38 +63,11 @@ final class Run {
     try {
       return attempt(reporting);
     } catch (OncewardNotRunException | RetryableException e) {
-      if (!(e instanceof OncewardNotRunException notRun) || isPending(outer, notRun)) {
+      if (!(e instanceof OncewardNotRunException notRun) || PENDING.contains(notRun.outcome())) {
         outer.pendingCalls.add(address);
       }
       throw e;
     }
-  }
-
-  /** Returns the value of a call, which the decoder reads if it is a replay. */
-  <X extends Exception> Object valueOf(
-      Effect<?, X> effect, Function<com.onceward.v1.Record, Object> decoder) throws X {
-    Ended ended = run(effect);
-    try {
-      return ended.record() == null ? ended.value() : decoder.apply(ended.record());
-    } catch (OncewardNotRunException e) {
-      Attempt outer = Attempt.current();
-      if (outer != null && isPending(outer, e)) {
-        outer.pendingCalls.add(settings.address.build());
-      }
-      throw e;
-    }
-  }
-
-  /**
-   * If the outer effect cannot get the result of its own earlier call, it is half done. It can
-   * still finish, for example after a deploy is rolled back.
-   */
-  private boolean isPending(Attempt outer, OncewardNotRunException notRun) {
-    return switch (notRun.outcome()) {
-      case IN_PROGRESS, BACKING_OFF, GAP, UNRESOLVED, NO_ANSWER -> true;
-      case MISMATCH, RESULT_GONE -> outer.owns(settings.address.getKey());
-      default -> false;
-    };
   }
 
   private <X extends Exception> Ended attempt(Effect<?, X> effect) throws X {

@@ -1,6 +1,5 @@
 package io.github.onceward.servlet;
 
-import io.github.onceward.Attempt;
 import io.github.onceward.Once;
 import io.github.onceward.Onceward;
 import io.github.onceward.OncewardException;
@@ -77,7 +76,7 @@ public final class IdempotencyKeyFilter implements Filter {
    */
   public static void sendProblem(OncewardNotRunException notRun, HttpServletResponse response)
       throws IOException {
-    Refusal.ofInnerCall(notRun, Attempt.current()).send(response);
+    Refusal.ofInnerCall(notRun).send(response);
   }
 
   @Override

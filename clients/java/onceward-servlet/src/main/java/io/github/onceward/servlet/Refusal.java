@@ -1,7 +1,7 @@
 package io.github.onceward.servlet;
 
-import io.github.onceward.Attempt;
 import io.github.onceward.OncewardNotRunException;
+import io.github.onceward.Outcome;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -49,7 +49,10 @@ final class Refusal extends Exception {
       case IN_PROGRESS, BACKING_OFF ->
           new Refusal(
               409, "The first request with this key is still in progress.", atLeastSoon(retry));
-      case UNRESOLVED -> unresolved();
+      case UNRESOLVED ->
+          new Refusal(
+              409,
+              "The outcome of the first request with this key is unknown. Contact the service's operator.");
       case FAILED ->
           new Refusal(
               409,
@@ -65,28 +68,14 @@ final class Refusal extends Exception {
     };
   }
 
-  /**
-   * The handler may have done other work before that call, so this never says "not executed". The
-   * attempt is null outside a guarded request.
-   */
-  static Refusal ofInnerCall(OncewardNotRunException notRun, Attempt attempt) {
-    return switch (notRun.outcome()) {
-      case NO_ANSWER ->
-          new Refusal(
-              503,
-              "The idempotency check is unavailable. Retry with the same key.",
-              atLeastSoon(notRun.retryAfter()));
-      // A 422 would make the client send a half-done request again with a new key.
-      case MISMATCH, RESULT_GONE ->
-          attempt != null && attempt.hasPendingCall() ? unresolved() : of(notRun);
-      default -> of(notRun);
-    };
-  }
-
-  private static Refusal unresolved() {
-    return new Refusal(
-        409,
-        "The outcome of the first request with this key is unknown. Contact the service's operator.");
+  /** The handler may have done other work before that call, so this never says "not executed". */
+  static Refusal ofInnerCall(OncewardNotRunException notRun) {
+    return notRun.outcome() == Outcome.NO_ANSWER
+        ? new Refusal(
+            503,
+            "The idempotency check is unavailable. Retry with the same key.",
+            atLeastSoon(notRun.retryAfter()))
+        : of(notRun);
   }
 
   static Refusal mismatch() {

@@ -44,10 +44,7 @@ final class ServletCall {
   private final RecordedResponse response;
   private final FilterChain chain;
   private final Ambiguous ambiguous;
-
-  /** Null until the servlet runs. */
-  private Attempt started;
-
+  private boolean hasRun;
   private Exception thrown;
 
   ServletCall(
@@ -64,7 +61,7 @@ final class ServletCall {
   }
 
   boolean hasRun() {
-    return started != null;
+    return hasRun;
   }
 
   /** Runs the action now, or when asynchronous processing completes. */
@@ -78,7 +75,7 @@ final class ServletCall {
 
   /** The effect: runs the servlet, and completes with its response. */
   CompletableFuture<Result> run(Attempt attempt) {
-    started = attempt;
+    hasRun = true;
     try {
       chain.doFilter(request, response);
     } catch (IOException | ServletException | RuntimeException e) {
@@ -165,7 +162,7 @@ final class ServletCall {
   void finish() throws IOException, ServletException, Refusal {
     if (unwrap(thrown) instanceof OncewardNotRunException notRun
         && notRun.outcome() == Outcome.MISMATCH) {
-      throw Refusal.ofInnerCall(notRun, started);
+      throw Refusal.mismatch();
     }
     if (thrown instanceof IOException e) {
       throw e;

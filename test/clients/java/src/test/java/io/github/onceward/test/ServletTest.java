@@ -99,18 +99,6 @@ class ServletTest {
   }
 
   @Test
-  void theMismatchOfTheRequestsOwnInnerCallIsReportedAsUnknown() throws Exception {
-    Service service =
-        (request, response) -> {
-          var charge = CLIENT.once("charge", Attempt.current().downstreamKey(), String.class);
-          charge.fingerprint("order").run(attempt -> "receipt");
-          charge.fingerprint("another").run(attempt -> "receipt");
-        };
-    String first = twice("text/plain", "", service)[0];
-    assertTrue(first.matches("409 .*is unknown.*"), first);
-  }
-
-  @Test
   void aFormIsThereAsParameters() throws Exception {
     String[] answers =
         twice(

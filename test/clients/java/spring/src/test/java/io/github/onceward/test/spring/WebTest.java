@@ -17,7 +17,6 @@ import io.github.onceward.TxWork;
 import io.grpc.ManagedChannel;
 import io.grpc.ManagedChannelBuilder;
 import jakarta.persistence.EntityManager;
-import java.lang.reflect.Type;
 import java.net.CookieManager;
 import java.net.Socket;
 import java.net.URI;
@@ -149,46 +148,6 @@ class WebTest {
         };
     assertEquals(423, run("/repeatable/run", handler));
     assertEquals(200, retry("/repeatable/run"));
-  }
-
-  @ParameterizedTest
-  @CsvSource({"whole,fingerprint", "whole,type", "part,fingerprint", "prefixed,type"})
-  void aRequestWhoseOwnInnerResultIsUnavailableCanStillFinish(String own, String change)
-      throws Exception {
-    Callable<Object> failing =
-        () -> {
-          charge(own, "");
-          return ResponseEntity.status(503).build();
-        };
-    assertEquals(503, run("/repeatable/run", failing));
-    assertEquals(409, run("/repeatable/run", () -> charge(own, change)));
-    String rejection = last.body();
-    assertEquals(200, run("/repeatable/run", () -> charge(own, "")));
-    assertTrue(rejection.contains("is unknown"), rejection);
-    assertEquals(1, rows(ref));
-  }
-
-  /** An inner call with a key of the request. A deploy may have changed its fingerprint or type. */
-  private Object charge(String own, String change) {
-    String key =
-        switch (own) {
-          case "part" -> Attempt.current().downstreamKey("charge");
-          case "prefixed" -> "charge:" + Attempt.current().downstreamKey();
-          default -> Attempt.current().downstreamKey();
-        };
-    Type type = change.equals("type") ? Integer.class : String.class;
-    return bean(Onceward.class)
-        .once("charge", key, type)
-        .fingerprint(change.equals("fingerprint") ? "another" : "order")
-        .run(attempt -> insert());
-  }
-
-  @Test
-  void theMismatchOfAnInnerCallWithAnotherKeyIsStored() throws Exception {
-    Once<String> order = bean(Onceward.class).once("order", ref, String.class);
-    order.fingerprint("order").run(attempt -> "receipt");
-    assertEquals(422, run("/repeatable/run", () -> order.fingerprint("another").run(a -> "paid")));
-    assertEquals(422, run("/repeatable/run", () -> "retried"));
   }
 
   @Test
