@@ -132,6 +132,36 @@ async def test_the_mismatch_of_an_inner_once_with_another_key_is_stored(serve, c
     assert (await post(), await post(), len(runs)) == (422, 422, 1)
 
 
+async def test_an_inner_mismatch_in_the_first_attempt_is_stored(serve, client):
+    runs = []
+
+    def view():
+        runs.append(1)
+        for line in ("one", "two"):
+            client.once("inner", onceward.attempt().downstream_key, str, fingerprint=line)
+
+    post = serve(view, {onceward.NotRun: 422}, **LONG_LEASE)
+    assert (await post(), await post(), len(runs)) == (422, 422, 1)
+
+
+async def test_fatal_ends_a_request_whose_inner_result_is_unavailable(serve, client):
+    runs = []
+
+    def view():
+        runs.append(1)
+        try:
+            client.once("inner", onceward.attempt().downstream_key, str, fingerprint=len(runs) == 2)
+        except onceward.NotRun as error:
+            raise onceward.Fatal("refunded") from error
+        raise ConnectionError
+
+    post = serve(view, {ConnectionError: 503}, **LONG_LEASE)
+    for _ in range(3):
+        with contextlib.suppress(onceward.Fatal):
+            await post()
+    assert len(runs) == 2
+
+
 def test_a_grpc_status_for_a_held_lease_is_not_stored(client, key):
     def pay(request, context):
         try:

@@ -58,7 +58,7 @@ async def run_once(sidecar: Sidecar, settings: Settings, effect: Callable[..., A
         replayed = None if isinstance(started, Attempt) or settings.is_message else codec.decode(started)
     except NotRun as error:
         if error.outcome in (Outcome.MISMATCH, Outcome.RESULT_GONE) and (outer := CURRENT.get()) is not None:
-            error._leaves_outer_unfinished = settings.begin.address.key == outer.downstream_key
+            error._leaves_outer_unfinished = outer.number > 1 and settings.begin.address.key == outer.downstream_key
         note_not_run(settings.begin.address.SerializeToString(), error)
         raise
     if (outer := CURRENT.get()) is not None and outer._blocked_on:
