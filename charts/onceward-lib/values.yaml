@@ -82,7 +82,8 @@ resources:
     # If you set neither this nor heapMiB, both are doubled, to 512Mi and 320. See "Memory sizing" in README.md.
     # The unusual spelling marks them as unset, and stays valid for an older copy of this library in an umbrella chart.
     memory: 256.0Mi
-heapMiB: "160"
+# Write your own value without quotes.
+heapMiB: "+160"
 
 startupSeconds: 120
 legacyDrainSeconds: 5

@@ -78,6 +78,8 @@ export function heapSetting(base: SidecarContainer, { limits }: Resources, optio
     const least = limit > defaultLimit ? defaultMiB : HEAP_MIB_MIN;
     heapMiB = Math.max(least, Math.floor((limit * HEAP_SHARE) / MIB));
   }
+  // The default heap needs the default limit, which a pod with pod-level resources does not get.
+  if (limits?.memory === undefined && defaultLimit === 512 * MIB && defaultMiB === 320) heapMiB ??= 160;
   if (heapMiB === undefined) return [];
   // A young generation that the user has sized keeps its size.
   const others = flags.replace(heapFlags(defaultMiB), heapFlags(heapMiB)).replace(HEAP_FLAG, "");

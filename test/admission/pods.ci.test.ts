@@ -258,11 +258,12 @@ describe.each(MODES)("mode %s", (mode) => {
     expect(await fate(restricted, pod())).toContain("violates PodSecurity");
   });
 
-  it("keeps a pod with pod-level resources valid", async () => {
+  it("keeps a pod with pod-level resources valid, and gives its sidecar the smaller heap", async () => {
     const containers = [{ ...APP, resources: { requests: { memory: "256Mi" } } }];
-    expect(
-      sidecarOf(await admitted(plain, pod({ containers, resources: { limits: { memory: "1Gi" } } }))).resources,
-    ).toEqual({});
+    const sidecar = sidecarOf(await admitted(plain, pod({ containers, resources: { limits: { memory: "256Mi" } } })));
+    expect(sidecar.resources).toEqual({});
+    const value = "--max-semi-space-size=16 --max-old-space-size=160";
+    expect(sidecar.env).toContainEqual({ name: "NODE_OPTIONS", value });
   });
 
   it("warns if a Guaranteed pod becomes Burstable", async () => {

@@ -153,6 +153,14 @@ spec:
           + [JSONPatch{op: "add", path: {{ $path }},
               value: {{ include "onceward.cel" (dict "value" $container "type" (printf "Object.spec.%s" $list)) }}}]
           + (variables.hasPodResources ? [JSONPatch{op: "add", path: {{ $path }} + "/resources", value: {}}] : [])
+          {{- /* The default heap needs the default limit, which such a pod does not get. */}}
+          {{- $defaultHeap := "--max-semi-space-size=32 --max-old-space-size=320" }}
+          {{- range $index, $variable := $container.env }}
+          {{- if and (eq (toString (($container.resources).limits).memory) "512Mi") (eq $variable.name "NODE_OPTIONS") (contains $defaultHeap ($variable.value | default "")) }}
+          + (variables.hasPodResources ? [JSONPatch{op: "replace", path: {{ $path }} + "/env/{{ $index }}/value",
+              value: {{ replace $defaultHeap "--max-semi-space-size=16 --max-old-space-size=160" $variable.value | include "onceward.celString" }}}] : [])
+          {{- end }}
+          {{- end }}
           {{- if ne $sidecar.onceward.readiness "store" }}
           + (object.metadata.?labels[?'onceward.dev/inject'].orValue('') == 'enabled' ? [] :
               [JSONPatch{op: "add", path: {{ $path }} + "/readinessProbe/httpGet/path", value: "/livez"}])
