@@ -9,6 +9,8 @@ const KINDS = ["cpu", "memory"] as const;
 const MIB = 1024 ** 2;
 /** The heap's share of the memory limit, as in the chart's defaults: 320 of 512 MiB. */
 export const HEAP_SHARE = 5 / 8;
+/** The chart spells the limit this way if the user set neither it nor the heap. Kubernetes stores it as 512Mi. */
+const UNSET_LIMIT = "512.0Mi";
 const HEAP_FLAG = / ?--max-old-space-size=(\d+)/;
 
 /** Converts a Kubernetes quantity to a number; NaN if it is absent or invalid. */
@@ -43,7 +45,7 @@ export function resourcesFor(defaults: Resources, options: PodOptions, pod: Pod)
   }
   // From 256 MiB on, a request was enough for the Guaranteed class under the default limit of earlier charts.
   const request = options["memory-request"];
-  const hasDefaultLimit = options["memory-limit"] === undefined && limits.memory === "512Mi";
+  const hasDefaultLimit = options["memory-limit"] === undefined && limits.memory === UNSET_LIMIT;
   if (hasDefaultLimit && request !== undefined && amountOf(request) >= 256 * MIB) {
     if (isGuaranteed({ resources: { requests, limits: { ...limits, memory: request } } })) limits.memory = request;
   }
@@ -79,7 +81,8 @@ export function heapSetting(base: SidecarContainer, { limits }: Resources, optio
     heapMiB = Math.max(least, Math.floor((limit * HEAP_SHARE) / MIB));
   }
   // The default heap needs the default limit, which a pod with pod-level resources does not get.
-  if (limits?.memory === undefined && defaultLimit === 512 * MIB && defaultMiB === 320) heapMiB ??= 160;
+  if (limits?.memory === undefined && base.resources.limits?.memory === UNSET_LIMIT && defaultMiB === 320)
+    heapMiB ??= 160;
   if (heapMiB === undefined) return [];
   // A young generation that the user has sized keeps its size.
   const others = flags.replace(heapFlags(defaultMiB), heapFlags(heapMiB)).replace(HEAP_FLAG, "");

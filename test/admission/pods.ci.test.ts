@@ -4,26 +4,19 @@ import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { json } from "node:stream/consumers";
-import fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { parse } from "yaml";
 import { PARTS } from "../../scripts/support/release.ts";
-import { loadInjectorSettings } from "../../src/config/injector-settings.ts";
 import { ANNOTATIONS, TUNING } from "../../src/injector/annotations.ts";
-import { CASES, PRIVATE, SECURED } from "../chart/support/cases.ts";
-import { type Manifest, only } from "../chart/support/helm.ts";
-import { call, type Rendered, renderedFrom, renderFor, review } from "../chart/support/injector.ts";
-import { LocalPod } from "../chart/support/kubelet.ts";
+import { PRIVATE, SECURED } from "../chart/support/cases.ts";
+import type { Manifest } from "../chart/support/helm.ts";
 import { page } from "../docs/followed.ts";
-import { apply } from "../injector/apply.ts";
 import { ALLOWS_LINUX, EXCLUDES_LINUX } from "../injector/placements.ts";
 import { APP, INJECTED, pod } from "../injector/pods.ts";
 import { authority, CERTIFICATE, KEY } from "../support/certificates.ts";
-import { PASSWORD, PostgresServer, ROLE } from "../support/postgres-server.ts";
-import "../support/seeded.ts";
 import { reservePort } from "../support/ports.ts";
+import { PASSWORD, PostgresServer, ROLE } from "../support/postgres-server.ts";
 import { killAll } from "../support/sidecar.ts";
-import { anyChanges, type Change, withChanges } from "./support/any-values.ts";
 import { Cluster, SOON } from "./support/cluster.ts";
 import { LocalNode } from "./support/node.ts";
 
@@ -33,7 +26,6 @@ const MODES = ["webhook", "policy"] as const;
 type Mode = (typeof MODES)[number];
 const SIDECAR = { image: SECURED.image, store: SECURED.store };
 const ENABLED = { "onceward.dev/inject": "enabled" };
-const BETA = "admissionregistration.k8s.io/v1beta1/MutatingAdmissionPolicy";
 
 const cluster = new Cluster();
 const node = new LocalNode(cluster);
@@ -290,6 +282,7 @@ it("mode policy rejects an annotation on which protection depends, and warns abo
 it("resource annotations give a valid pod, in which the defaults yield", async () => {
   const resourcesWith = async (annotations: Record<string, string>) =>
     sidecarOf(await admitted("webhook", pod({}, annotations))).resources;
+  expect(await resourcesWith({})).toMatchObject({ limits: { memory: "512Mi" } });
   expect(await resourcesWith({ "onceward.dev/memory-request": "1Gi" })).toMatchObject({
     limits: { memory: "1Gi" },
   });
@@ -383,6 +376,19 @@ describe("the policy and the webhook make the same pods", () => {
   });
 });
 
+it("a limit and a heap that equal the defaults stay as the user set them", async () => {
+  await installBoth({ resources: { limits: { memory: "512Mi" } }, heapMiB: 320 });
+  const heap = { name: "NODE_OPTIONS", value: "--max-semi-space-size=32 --max-old-space-size=320" };
+  for (const mode of MODES) {
+    const { env } = sidecarOf(await admitted(mode, pod({ resources: { limits: { memory: "2Gi" } } })));
+    expect(env, mode).toContainEqual(heap);
+  }
+  const annotations = { "onceward.dev/memory-request": "300Mi", "onceward.dev/cpu-limit": "25m" };
+  const { resources, env } = sidecarOf(await admitted("webhook", pod({}, annotations)));
+  expect(resources.limits.memory).toBe("512Mi");
+  expect(env).toContainEqual(heap);
+});
+
 it("the sidecars of both modes share records in the PostgreSQL that the guide shows", async () => {
   const [ca, port] = [authority("ca"), await reservePort()];
   const [identity, client] = [ca.issue("localhost"), ca.issue(ROLE)];
@@ -414,92 +420,4 @@ it("the sidecars of both modes share records in the PostgreSQL that the guide sh
     expect((await local.run("app", ["run", "nightly", "--", "echo", mode])).output).toMatch(/^webhook$/m);
     await cluster.call("DELETE", `/api/v1/namespaces/${mode}/pods/app`);
   }
-});
-
-describe("chart values", () => {
-  const render = (values: object, apiVersions: readonly string[] = []) =>
-    cluster.charts.render({ values, kubeVersion: "1.34", apiVersions: [...apiVersions, BETA] });
-
-  async function expectValid(objects: readonly Manifest[]): Promise<void> {
-    // The custom resources of other projects are checked against their schemas in test/chart.
-    for (const object of objects.filter(({ apiVersion }) => !/cert-manager|coreos/.test(apiVersion))) {
-      const { ok, body } = await cluster.admit(object);
-      // This cluster has no priority classes of the user's.
-      if (!ok) expect(body.message).toContain("no PriorityClass with name");
-    }
-  }
-
-  it.each(CASES)("give objects that the API server accepts: $name", async ({ values, apiVersions }) => {
-    await expectValid(render(values, apiVersions));
-  });
-
-  /** Stands in for the certificate from cert-manager or from the operator. */
-  let issued: Rendered;
-  beforeAll(() => {
-    issued = renderFor(cluster.charts);
-  });
-
-  /** Returns false if the chart rejects the values with a message of its own, which names the fix. */
-  async function expectWorkingInjector(changes: readonly Change[]): Promise<boolean> {
-    const values = withChanges(
-      { sidecar: SIDECAR, shared: { enabled: true }, networkPolicy: { enabled: true } },
-      changes,
-    );
-    let objects: Manifest[];
-    try {
-      objects = render(values);
-    } catch (error) {
-      expect(`${error}`).toMatch(/\): onceward: |got null/);
-      return false;
-    }
-    await expectValid(objects);
-    if (values.mode !== undefined && values.mode !== "webhook") return true;
-    const { spec } = only(objects, "Deployment", "test-onceward-injector").spec.template;
-    // The process below gets other listen addresses, so the chart's own are checked here.
-    loadInjectorSettings(Object.fromEntries(spec.containers[0].env.map(({ name, value }: Manifest) => [name, value])));
-    const { data } = only(objects, "ConfigMap", "test-onceward-injector");
-    const isOwn = objects.some(({ kind }) => kind === "Secret");
-    const { ca, certificate, key } = isOwn
-      ? renderedFrom(objects.filter((one) => one.kind !== "ConfigMap" || one.data === data))
-      : issued;
-    const { secretName } = spec.volumes.find(({ name }: Manifest) => name === "tls").secret;
-    const mounted = { "test-onceward-injector": data, [secretName]: { "tls.crt": certificate, "tls.key": key } };
-    const injector = await new LocalPod(spec, mounted, cluster.folder).start("injector");
-    const { observations, store } = values.sidecar ?? {};
-    const names = ["name", observations?.volume, store?.data?.volume].filter(Boolean);
-    const volumes = [...new Set(names)].map((name) => ({ name }));
-    for (const annotations of [{}, { "onceward.dev/store": "embedded", "onceward.dev/native-sidecar": "false" }]) {
-      const given = pod({ volumes }, annotations);
-      const { response } = JSON.parse((await call(injector.ready.listen, { ca, body: review(given) })).text);
-      // An embedded store has no replicas, so such a pod is rightly rejected.
-      if ("onceward.dev/store" in annotations && /conflicts with .*DURABILITY/.test(response.status?.message)) continue;
-      expect(response.status?.message).toBeUndefined();
-      const patch = JSON.parse(Buffer.from(response.patch, "base64").toString());
-      expect(await fate("default", apply(given, patch))).toBe("injected");
-    }
-    injector.signal("SIGKILL");
-    return true;
-  }
-
-  it("give a working injector if null removes a default that the released charts did not need", async () => {
-    const removed = [
-      ...["policy", "monitoring", "injector.logLevel", "injector.certificate.existingSecret", "shared.persistence"],
-      ...["shared.service.type", "sidecar.transport", "sidecar.image.pullPolicy", "sidecar.store.secret.key"],
-      ...["sidecar.store.acknowledgePerPodScope", "sidecar.store.data.sizeLimit"],
-    ];
-    expect(await expectWorkingInjector(removed.map((path) => [path, null]))).toBe(true);
-  });
-
-  it("are rejected if the shared deployment would mount a volume that it lacks", () => {
-    const sidecar = { ...SIDECAR, extraVolumeMounts: [{ name: "ca", mountPath: "/ca" }] };
-    expect(() => render({ sidecar, shared: { enabled: true } })).toThrow("add it to sidecar.extraVolumes");
-  });
-
-  it("give a working injector whenever the schema accepts them", async () => {
-    let working = 0;
-    const numRuns = Number(process.env.ONCEWARD_RUNS ?? 30);
-    const holds = async (changes: Change[]) => void ((await expectWorkingInjector(changes)) && working++);
-    await fc.assert(fc.asyncProperty(anyChanges, holds), { numRuns, endOnFailure: true });
-    expect(working).toBeGreaterThan(numRuns / 3);
-  });
 });

@@ -26,7 +26,7 @@ describe.each(HELMS)("resources of the HTTP proxy, by %s", (_major, helm) => {
   const guaranteed = { resources: { requests: { memory: "256Mi" }, limits: { cpu: "25m" } } };
 
   it.each([
-    ["neither", {}, "512Mi", 320],
+    ["neither", {}, "512.0Mi", 320],
     ["only the limit", limited("512Mi"), "512Mi", 160],
     ["only the heap", { heapMiB: 100 }, "256Mi", 100],
     ["the earlier defaults, as --reuse-values does", { ...limited("256Mi"), heapMiB: 160 }, "256Mi", 160],
@@ -84,6 +84,11 @@ describe.each(HELMS)("resources of the HTTP proxy, by %s", (_major, helm) => {
   ])("keeps the user's NODE_OPTIONS %j when a pod sets its heap", (given, value) => {
     const base = render({ extraEnv: [{ name: "NODE_OPTIONS", value: given }] });
     expect(heapSetting(base, {}, { "heap-mib": 64 })).toEqual([{ name: "NODE_OPTIONS", value }]);
+  });
+
+  it("keeps the heap in the user's NODE_OPTIONS in a pod without a limit", () => {
+    const base = render({ extraEnv: [{ name: "NODE_OPTIONS", value: "--max-old-space-size=400" }] });
+    expect(heapSetting(base, {}, {})).toEqual([]);
   });
 
   it("writes a large number in a setting without an exponent", () => {

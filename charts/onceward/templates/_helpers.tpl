@@ -4,6 +4,13 @@
 {{- dict "onceward" $values "Capabilities" .Capabilities | toYaml -}}
 {{- end -}}
 
+{{/* "true" if the sidecar has the larger default limit and heap, because the values set neither. */}}
+{{- define "onceward.hasDefaultMemory" -}}
+{{- $given := ((.Values.sidecar.resources).limits).memory | toString -}}
+{{- $used := (((include "onceward.sidecar" . | fromYaml).onceward.resources).limits).memory | toString -}}
+{{- if and (eq $given "256.0Mi") (eq $used "512Mi") -}}true{{- end -}}
+{{- end -}}
+
 {{- define "onceward.fullname" -}}
 {{- if contains "onceward" .Release.Name -}}{{ .Release.Name | trunc 50 | trimSuffix "-" }}
 {{- else -}}{{ printf "%s-onceward" (.Release.Name | trunc 41 | trimSuffix "-") }}
@@ -65,6 +72,8 @@ of the embedded store lie beside them, since a pod may choose that too.
 */}}
 {{- define "onceward.template" -}}
 {{- $given := include "onceward.sidecar" . | fromYaml -}}
+{{- /* The spelling tells the injector that the limit is a default. An older injector would reject a new field. */ -}}
+{{- if include "onceward.hasDefaultMemory" . -}}{{- $_ := set $given.onceward.resources.limits "memory" "512.0Mi" -}}{{- end -}}
 {{- $embedded := include "onceward.v1.isEmbedded" $given -}}
 {{- $elsewhere := deepCopy $given -}}
 {{- if $embedded -}}

@@ -156,7 +156,7 @@ spec:
           {{- /* The default heap needs the default limit, which such a pod does not get. */}}
           {{- $defaultHeap := "--max-semi-space-size=32 --max-old-space-size=320" }}
           {{- range $index, $variable := $container.env }}
-          {{- if and (eq (toString (($container.resources).limits).memory) "512Mi") (eq $variable.name "NODE_OPTIONS") (contains $defaultHeap ($variable.value | default "")) }}
+          {{- if and (eq $variable.name "NODE_OPTIONS") (contains $defaultHeap ($variable.value | default "")) (include "onceward.hasDefaultMemory" $) }}
           + (variables.hasPodResources ? [JSONPatch{op: "replace", path: {{ $path }} + "/env/{{ $index }}/value",
               value: {{ replace $defaultHeap "--max-semi-space-size=16 --max-old-space-size=160" $variable.value | include "onceward.celString" }}}] : [])
           {{- end }}
