@@ -4,8 +4,8 @@ import type { Role } from "../support/pin.ts";
 import type { Started, Workspace } from "../support/workspace.ts";
 import type { Command, Language } from "./languages.ts";
 
-/** Every program can use its client. The Go program can also make unary calls, or send HTTP requests to the guard. */
-type Way = "client" | "unary" | "guard";
+/** Every program can use its client. The Go program can also send unary pairs, only their Begins, or guarded requests. */
+type Way = "client" | "unary" | "begins" | "guard";
 
 /** How long a program may take to start, and how much longer than its burst an answer may take, ms. */
 const ANSWER_MS_MAX = 60_000;

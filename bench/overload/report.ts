@@ -34,6 +34,8 @@ export interface Row extends CallSummary {
   /** Calls of the burst that did not succeed, and how long the others took. */
   readonly burstLost: number;
   readonly burstMs: number;
+  /** Calls that did not succeed in a burst of only Begins; undefined on other paths than unary calls. */
+  readonly beginsLost: number | undefined;
 }
 
 export function summarize(calls: readonly OfferedCall[], peak: number, overloadMs: number): CallSummary {
@@ -66,7 +68,7 @@ export function missedTargets(row: Row): string[] {
 export function overloadTable(rows: readonly Row[]): string {
   const header = [
     ...["Store", "Path", "Peak/s", "Pace", "Share of peak", "Rejection p99, ms", "Failed", "Expired leases"],
-    ...["Unresolved", "Recovery, s", "Caller, MB", "Sidecar, MB", "Burst: lost", "Burst, s"],
+    ...["Unresolved", "Recovery, s", "Caller, MB", "Sidecar, MB", "Burst: lost", "Burst, s", "Begins: lost"],
   ];
   const cells = (row: Row) => [
     ...[row.store, row.path, whole(row.peak), decimals(row.pace, 2), decimals(row.throughput, 2)],
@@ -74,6 +76,7 @@ export function overloadTable(rows: readonly Row[]): string {
     decimals(row.recoveryMs / 1000, 1),
     ...[row.callerMb, row.sidecarMb, row.burstLost].map(whole),
     decimals(row.burstMs / 1000, 1),
+    row.beginsLost === undefined ? "" : whole(row.beginsLost),
   ];
   return table(header, rows.map(cells), 2);
 }

@@ -15,7 +15,7 @@ import { BUNDLE, buildBundle } from "../support/bundle.ts";
 import { ensureRedis, startProgram, startRedis, startSidecar, untilServed } from "../support/servers.ts";
 import { CoreSpeed } from "./core-speed.ts";
 import { limitFlags, watchAnonymousMb } from "./memory-limit.ts";
-import { offer } from "./offer.ts";
+import { type OfferedCall, offer } from "./offer.ts";
 import { missedTargets, overloadTable, type Row, summarize } from "./report.ts";
 
 type Store = (typeof OVERLOAD_STORES)[number];
@@ -29,7 +29,7 @@ const OVERLOAD_MS = { full: 20_000, quick: 7000 };
 /** Half of the peak rate follows the overload for this long, which must exceed the time allowed for recovery. */
 const NORMAL_MS = 7000;
 const BURST = 10_000;
-/** From the charts' default memory limit on, the whole burst of unary calls must be served, MiB. */
+/** From the charts' default memory limit on, the whole burst of unary Begins must be served, MiB. */
 const BURST_LIMIT_MIB = 512;
 /** The burst may count as an overload, which has ended by then. */
 const PAUSE_MS = 1100;
@@ -64,13 +64,13 @@ export async function overload(options: Options, deps: SuiteDeps): Promise<Suite
   const limit = options.memoryLimitMiB === undefined ? "" : `, a simulated limit of ${options.memoryLimitMiB} MiB`;
   const method = `a burst of ${BURST}, then twice the peak for ${seconds} s, leases of ${LEASE}${limit}`;
   const mustServeBurst = (options.memoryLimitMiB ?? 0) >= BURST_LIMIT_MIB;
-  const lostBursts = rows.filter(({ path, burstLost }) => mustServeBurst && path === "unary" && burstLost > 0);
+  const lostBursts = rows.filter(({ beginsLost = 0 }) => mustServeBurst && beginsLost > 0);
   return {
     heading: [...machineLines(machine), `run       ${method}`],
     tables: [overloadTable(rows)],
     failures: [
       ...rows.flatMap(missedTargets),
-      ...lostBursts.map(({ store }) => `unary on ${store}: part of the burst was not served`),
+      ...lostBursts.map(({ store }) => `unary on ${store}: part of the burst of Begins was not served`),
     ],
     results: resultsOf({ suite: options.suite, machine, budgets: [], variants: rows, run: { method } }),
   };
@@ -112,7 +112,7 @@ async function measure({ store, path, command }: Subject, options: Options, deps
   await caller.warmUp(CALLERS, WARM_UP_PAIRS);
   const peakMs = PEAK_MS[sizeOf(options)];
   const [{ pairs }, peakSpeed] = await core.during(caller.burst(CALLERS, peakMs));
-  const [burst, burstSpeed] = await core.during(offer(caller, 0, { count: BURST, rate: 1e9 }, { count: 0, rate: 1 }));
+  const [burst, burstSpeed] = await core.during(offerBurst(caller));
   const done = burst.filter(({ outcome }) => outcome === "done");
   const burstMs = Math.max(1, ...done.map(({ latencyMs }) => latencyMs));
   const peak = Math.round(1000 * Math.max(pairs / peakMs, (done.length / burstMs) * (peakSpeed / burstSpeed)));
@@ -129,8 +129,20 @@ async function measure({ store, path, command }: Subject, options: Options, deps
   const summary = summarize(calls, peak, overloadMs);
   const memory = { callerMb: peakResidentMb(caller.pid), sidecarMb: sidecarMb() };
   const unresolved = (await keysIn("unknown", "inProgress")).length;
-  const counts = { lapsed: lapsed.size, unresolved, burstLost: BURST - done.length };
+  // This is last, because it leaves its keys unresolved.
+  const beginsLost = path === "unary" ? await countLostBegins(command, address, deps) : undefined;
+  const counts = { lapsed: lapsed.size, unresolved, burstLost: BURST - done.length, beginsLost };
   return { store, path, peak, pace: speed / peakSpeed, ...summary, ...memory, ...counts, burstMs };
+}
+
+function offerBurst(caller: Caller): Promise<OfferedCall[]> {
+  return offer(caller, 0, { count: BURST, rate: 1e9 }, { count: 0, rate: 1 });
+}
+
+async function countLostBegins(command: Command, address: string, { workspace }: SuiteDeps): Promise<number> {
+  const caller = await Caller.start(workspace, { language: "go", way: "begins", command, address, role: "caller" });
+  const calls = await offerBurst(caller).finally(() => caller.end());
+  return calls.filter(({ outcome }) => outcome !== "done").length;
 }
 
 type SubjectDeps = SuiteDeps & { readonly cleanup: AsyncDisposableStack };

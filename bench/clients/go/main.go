@@ -40,7 +40,7 @@ type pair func(ctx context.Context, key string) error
 func main() {
 	way, address := os.Args[1], os.Args[2]
 	open := map[string]func(address string) (pair, error){
-		"client": openClient, "unary": openUnary, "guard": openGuard,
+		"client": openClient, "unary": openUnary, "begins": openBegins, "guard": openGuard,
 	}[way]
 	run, err := open(address)
 	if err != nil {

@@ -24,15 +24,10 @@ func openUnary(address string) (pair, error) {
 	}
 	stub := oncewardv1.NewIdempotencyServiceClient(conn)
 	return func(ctx context.Context, key string) error {
-		at := &oncewardv1.RecordAddress{Operation: "charge", Key: key}
-		begun, err := call(ctx, stub.Begin, &oncewardv1.BeginRequest{
-			Address: at, AttemptId: rand.Text(), LapsePolicy: oncewardv1.BeginRequest_HOLD,
-		})
-		if status.Code(err) == codes.ResourceExhausted {
-			return errRejected
-		}
-		if begun.GetOutcome() != oncewardv1.BeginResponse_STARTED {
-			return fmt.Errorf("unexpected outcome %v: %w", begun.GetOutcome(), err)
+		at := addressOf(key)
+		begun, err := begin(ctx, stub, at)
+		if err != nil {
+			return err
 		}
 		token := begun.Attempt.FencingToken
 		renewal := time.Duration(begun.Attempt.LeaseMs) * time.Millisecond / 3
@@ -51,6 +46,38 @@ func openUnary(address string) (pair, error) {
 		})
 		return err
 	}, nil
+}
+
+// openBegins sends only the Begin of each pair, so its keys stay unresolved.
+func openBegins(address string) (pair, error) {
+	conn, err := dialUnary(address)
+	if err != nil {
+		return nil, err
+	}
+	stub := oncewardv1.NewIdempotencyServiceClient(conn)
+	return func(ctx context.Context, key string) error {
+		_, err := begin(ctx, stub, addressOf(key))
+		return err
+	}, nil
+}
+
+func addressOf(key string) *oncewardv1.RecordAddress {
+	return &oncewardv1.RecordAddress{Operation: "charge", Key: key}
+}
+
+func begin(
+	ctx context.Context, stub oncewardv1.IdempotencyServiceClient, at *oncewardv1.RecordAddress,
+) (*oncewardv1.BeginResponse, error) {
+	begun, err := call(ctx, stub.Begin, &oncewardv1.BeginRequest{
+		Address: at, AttemptId: rand.Text(), LapsePolicy: oncewardv1.BeginRequest_HOLD,
+	})
+	if status.Code(err) == codes.ResourceExhausted {
+		return nil, errRejected
+	}
+	if begun.GetOutcome() != oncewardv1.BeginResponse_STARTED {
+		return nil, fmt.Errorf("unexpected outcome %v: %w", begun.GetOutcome(), err)
+	}
+	return begun, nil
 }
 
 func call[Request, Response any](
