@@ -24,7 +24,7 @@ export const INBOX_STORES = ["redis", "embedded"] as const;
 
 export const POSTGRES_PARTS = ["cpu", "scale", "disk", "memory", "inbox"] as const;
 
-export const GROWTH_PARTS = ["writes", "cpu", "tail", "load"] as const;
+export const GROWTH_PARTS = ["writes", "cpu", "tail", "load", "replays"] as const;
 
 export const OVERLOAD_STORES = ["embedded", "redis", "postgres"] as const;
 export const OVERLOAD_PATHS = [...LANGUAGES, "unary", "guard"] as const;

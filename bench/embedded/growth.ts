@@ -43,7 +43,7 @@ interface Part {
   readonly budgets: readonly Checked[];
 }
 
-const PARTS = { writes, cpu, tail, load } as const;
+const PARTS = { writes, cpu, tail, load, replays } as const;
 
 export async function growth(options: Options, deps: SuiteDeps): Promise<SuiteResult> {
   const { workspace, progress } = deps;
@@ -233,13 +233,38 @@ async function load(context: Context): Promise<Part> {
   };
 }
 
+/** Lookups of old keys make LevelDB compact: see ADR 20. */
+async function replays(context: Context): Promise<Part> {
+  const { records: large, seconds } = context.options.size.growth;
+  const records = large / 2;
+  const rate = context.options.rate ?? FILL_RATE;
+  await using without = await start(context, context.builds[0], { records, expires: false });
+  await using mixed = await start(context, context.builds[0], { records, expires: false }, records);
+  await peaksOf(context, [without, mixed]);
+  const turns = await takeTurns(
+    context,
+    [without, mixed].map((subject) => ({ subject, rate, effects: rate * seconds })),
+  );
+  const rows = ["none", "5%"].map((share, n) => ({ share, ...totalOf(turns[n] ?? []) }));
+  const cells = rows.map(({ share, diskBytes, perSecond, p50Ms, p99Ms }) => [
+    share,
+    ...[(diskBytes * perSecond) / 1e6, p50Ms, p99Ms].map((n) => decimals(n, 1)),
+  ]);
+  return {
+    method: `${seconds} s at ${whole(rate)} operations/s on ${whole(records)} records, in alternating turns of ${TURN_MS} ms`,
+    table: table(["Replays of old keys", "Disk writes, MB/s", "p50, ms", "p99, ms"], cells),
+    rows,
+    budgets: [],
+  };
+}
+
 let started = 0;
 
-async function start(context: Context, { program }: Build, store: LargeStore): Promise<Subject> {
+async function start(context: Context, { program }: Build, store: LargeStore, oldRecords = 0): Promise<Subject> {
   const { workspace, options, stores } = context;
   const name = `sidecar-${++started}-${store.records}`;
   const copy = copyOf(await filled(store, stores, context), join(workspace.directory, name));
-  return startSubject(workspace, name, { ...copy, program, profileDirectory: options.profileDirectory });
+  return startSubject(workspace, name, { ...copy, program, oldRecords, profileDirectory: options.profileDirectory });
 }
 
 /** Warms the sidecars up, and returns their effects per second with {@link PEAK_CALLERS} callers. */

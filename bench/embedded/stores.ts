@@ -6,7 +6,7 @@ import { durationMs, epochMs, epochUs } from "../../src/base/units.ts";
 import { openEmbeddedStore } from "../../src/store/embedded/open.ts";
 import { silentLogger } from "../../src/telemetry/logger.ts";
 import { repeat, Stopwatch } from "../load/loops.ts";
-import { LEASE_MS } from "../load/payloads.ts";
+import { LEASE_MS, recordAt } from "../load/payloads.ts";
 import { RETENTION, storeWork } from "../load/store-work.ts";
 import type { SuiteDeps } from "../suite.ts";
 import { whole } from "../table.ts";
@@ -61,7 +61,8 @@ async function fill({ records, expires }: LargeStore, directory: string, { progr
   // Released builds open only format 1.
   const store = await openEmbeddedStore({ directory, clock, logger: silentLogger, format: 1, sweepEveryMs: POLL_MS });
   try {
-    const work = storeWork(store, expires ? { ...RETENTION, ...short } : RETENTION);
+    let next = 0;
+    const work = storeWork(store, expires ? { ...RETENTION, ...short } : RETENTION, () => recordAt(next++));
     while (done < effects) {
       signal.throwIfAborted();
       progress.show(`filling a store: ${whole(done)} of ${whole(effects)} effects`);

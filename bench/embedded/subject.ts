@@ -34,6 +34,8 @@ interface SubjectOptions {
   readonly url: string;
   readonly flags?: readonly string[];
   readonly profileDirectory: string | undefined;
+  /** If set, one call in 20 replays any of this many records of a filled store. */
+  readonly oldRecords?: number;
 }
 
 export type Subject = Awaited<ReturnType<typeof startSubject>>;
@@ -44,7 +46,12 @@ export async function startSubject(workspace: Workspace, name: string, options: 
   const sidecar = await startSidecar(workspace, name, { ...options, store: options.url, flags });
   await untilServed(name, sidecar.ops);
   const loader = await Loader.start(workspace, `${name}-caller`);
-  await loader.prepare(name, { client: "library", address: sidecar.address, calls: "pairs" });
+  const { address } = sidecar;
+  const records = options.oldRecords ?? 0;
+  await loader.prepare(
+    name,
+    records > 0 ? { client: "library-old-keys", address, records } : { client: "library", address, calls: "pairs" },
+  );
   sidecar.process.kill("SIGSTOP");
   const whileRunning = async <T>(act: () => Promise<T>): Promise<T> => {
     sidecar.process.kill("SIGCONT");

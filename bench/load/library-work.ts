@@ -1,5 +1,6 @@
+import { randomInt } from "node:crypto";
 import { type Address, type Fingerprint, openOnceward } from "../../clients/typescript/src/index.ts";
-import { type Guard, guardWork } from "./guard.ts";
+import { type Guard, guardWork, MIX_DUPLICATE_EVERY } from "./guard.ts";
 import { expectAnswer, type Work } from "./loops.ts";
 import {
   DEADLINE_MS,
@@ -9,6 +10,7 @@ import {
   randomFingerprint,
   randomKey,
   randomResult,
+  recordAt,
 } from "./payloads.ts";
 import type { GuardCalls } from "./protocol.ts";
 
@@ -19,10 +21,27 @@ interface EffectRequest {
 
 /** Our TypeScript client, as an application uses it. */
 export function libraryWork(address: string, calls: GuardCalls): Work {
+  return guardWork(libraryGuard(address), calls);
+}
+
+/** New effects, mixed with replays of any of the first `records` numbered records. */
+export function oldKeysWork(address: string, records: number): Work {
+  const guard = libraryGuard(address);
+  let steps = 0;
+  return {
+    step(stopwatch) {
+      if (++steps % MIX_DUPLICATE_EVERY !== 0) return guard.firstCall(guard.newRequest(), stopwatch);
+      const { address: at, digest } = recordAt(randomInt(records));
+      return guard.duplicate({ at, fingerprint: { digest, algorithm: FINGERPRINT_ALGORITHM } }, stopwatch);
+    },
+  };
+}
+
+function libraryGuard(address: string): Guard<EffectRequest> {
   const onceward = openOnceward({ address, timeoutMs: DEADLINE_MS });
   const begin = ({ at, fingerprint }: EffectRequest) =>
     onceward.begin(at, { fingerprint, leaseMs: LEASE_MS, retentionMs: RETENTION_MS });
-  const guard: Guard<EffectRequest> = {
+  return {
     newRequest: () => ({
       at: { operation: "charge", key: randomKey() },
       fingerprint: { digest: randomFingerprint(), algorithm: FINGERPRINT_ALGORITHM },
@@ -41,5 +60,4 @@ export function libraryWork(address: string, calls: GuardCalls): Work {
       expectAnswer("begin of a finished record", begun.kind, "replay");
     },
   };
-  return guardWork(guard, calls);
 }

@@ -15,6 +15,10 @@ async function open(workload: Workload): Promise<Work> {
       const { libraryWork } = await import("./library-work.ts");
       return libraryWork(workload.address, workload.calls);
     }
+    case "library-old-keys": {
+      const { oldKeysWork } = await import("./library-work.ts");
+      return oldKeysWork(workload.address, workload.records);
+    }
     case "http": {
       const { httpWork } = await import("./http-work.ts");
       return httpWork(workload.address, workload.calls);

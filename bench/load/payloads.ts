@@ -1,4 +1,4 @@
-import { randomBytes, randomInt, randomUUID } from "node:crypto";
+import { hash, randomBytes, randomInt, randomUUID } from "node:crypto";
 
 /** Length of a SHA-256, which is what most callers will send. */
 const FINGERPRINT_BYTES = 32;
@@ -16,6 +16,25 @@ export const FINGERPRINT_ALGORITHM = "sha256";
 /** What idempotency keys are: random, so that no two calls touch neighbouring records. */
 export function randomKey(): string {
   return randomUUID();
+}
+
+export interface EffectRecord {
+  readonly address: ReturnType<typeof addressOf>;
+  readonly digest: Uint8Array;
+}
+
+export function randomRecord(): EffectRecord {
+  return { address: addressOf(randomKey()), digest: randomFingerprint() };
+}
+
+/** A record that looks random, but follows from its number, so that a later run can replay it. */
+export function recordAt(number: number): EffectRecord {
+  const digest = hash("sha256", `record ${number}`, "buffer");
+  return { address: addressOf(digest.toString("base64url", 0, 27)), digest };
+}
+
+function addressOf(key: string) {
+  return { namespace: "default", operation: "charge", stream: "", key };
 }
 
 export function randomFingerprint(): Buffer {

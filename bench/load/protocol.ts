@@ -12,6 +12,8 @@ export type Workload =
   | { readonly client: "grpc"; readonly address: string; readonly calls: Calls }
   /** Our TypeScript client, which sends the calls of one event-loop turn together. */
   | { readonly client: "library"; readonly address: string; readonly calls: GuardCalls }
+  /** A mix from that client, whose duplicates replay any of the numbered records that fill the store. */
+  | { readonly client: "library-old-keys"; readonly address: string; readonly records: number }
   /** POST requests with an `Idempotency-Key`. */
   | { readonly client: "http"; readonly address: string; readonly calls: GuardCalls };
 

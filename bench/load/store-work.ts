@@ -8,14 +8,7 @@ import { toStoredResult } from "../../src/domain/result.ts";
 import type { IdempotencyStore } from "../../src/store/port.ts";
 import { silentLogger } from "../../src/telemetry/logger.ts";
 import { expectAnswer, type Work } from "./loops.ts";
-import {
-  FINGERPRINT_ALGORITHM,
-  LEASE_MS,
-  RETENTION_MS,
-  randomFingerprint,
-  randomKey,
-  randomResult,
-} from "./payloads.ts";
+import { FINGERPRINT_ALGORITHM, LEASE_MS, RETENTION_MS, randomKey, randomRecord, randomResult } from "./payloads.ts";
 
 /** The default retentions of the settings, so that nothing expires during a run. */
 export const RETENTION = {
@@ -67,13 +60,11 @@ export function completeCommand(
 }
 
 /** Pairs of Begin and Complete, straight through the store port. */
-export function storeWork(store: IdempotencyStore, retention: Retention = RETENTION): Work {
+export function storeWork(store: IdempotencyStore, retention: Retention = RETENTION, next = randomRecord): Work {
   return {
     async step(stopwatch) {
-      const address = { namespace: "default", operation: "charge", stream: "", key: randomKey() };
-      const begun = await stopwatch.time("Begin", () =>
-        store.begin(address, beginCommand(randomFingerprint(), retention)),
-      );
+      const { address, digest } = next();
+      const begun = await stopwatch.time("Begin", () => store.begin(address, beginCommand(digest, retention)));
       if (begun.kind !== "started") throw new Error(`Begin of a new record: ${begun.kind}`);
       const complete = () => store.complete(address, completeCommand(begun.record.token, retention));
       const completed = await stopwatch.time("Complete", complete);

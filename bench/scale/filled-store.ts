@@ -1,7 +1,6 @@
-import { hash } from "node:crypto";
 import type { IdempotencyStore } from "../../src/store/port.ts";
 import { expectAnswer, repeat, Stopwatch, type Work } from "../load/loops.ts";
-import { randomFingerprint, randomKey } from "../load/payloads.ts";
+import { type EffectRecord, randomRecord, recordAt } from "../load/payloads.ts";
 import { beginCommand, completeCommand } from "../load/store-work.ts";
 
 /** Callers while the records are laid in: many, since nobody waits for one of them. */
@@ -57,30 +56,14 @@ export class FilledStore {
   begins(): Work {
     const idle = new Stopwatch();
     return {
-      step: (stopwatch) =>
-        finish(this.store, { address: addressOf(randomKey()), digest: randomFingerprint() }, stopwatch, idle),
+      step: (stopwatch) => finish(this.store, randomRecord(), stopwatch, idle),
     };
   }
 }
 
-interface Numbered {
-  readonly address: ReturnType<typeof addressOf>;
-  readonly digest: Uint8Array;
-}
-
-/** Looks random, as keys do. */
-export function recordAt(number: number): Numbered {
-  const digest = hash("sha256", `record ${number}`, "buffer");
-  return { address: addressOf(digest.toString("base64url", 0, 27)), digest };
-}
-
-function addressOf(key: string) {
-  return { namespace: "default", operation: "charge", stream: "", key };
-}
-
 async function finish(
   store: IdempotencyStore,
-  { address, digest }: Numbered,
+  { address, digest }: EffectRecord,
   stopwatch: Stopwatch,
   completing: Stopwatch = stopwatch,
 ): Promise<void> {

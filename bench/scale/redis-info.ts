@@ -2,8 +2,8 @@ import { setTimeout as pause } from "node:timers/promises";
 import { Redis } from "ioredis";
 import { locationOf } from "../../src/domain/address.ts";
 import { recordKey } from "../../src/store/redis/scripts/keys.ts";
+import { recordAt } from "../load/payloads.ts";
 import { spread } from "../statistics.ts";
-import { recordAt } from "./filled-store.ts";
 
 /** Records whose memory is asked for one by one. */
 const SAMPLES = 200;

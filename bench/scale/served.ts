@@ -1,10 +1,10 @@
 import { grpcReplays } from "../load/grpc-work.ts";
 import { repeat, Stopwatch } from "../load/loops.ts";
+import { recordAt } from "../load/payloads.ts";
 import { shuffled } from "../random.ts";
 import { mergedAndSorted, pairedRatios, percentile, type Spread, spread } from "../statistics.ts";
 import { startSidecar } from "../support/servers.ts";
 import type { Workspace } from "../support/workspace.ts";
-import { recordAt } from "./filled-store.ts";
 
 /** Callers at once: few, so that it is the store that is timed and no queue. */
 export const LOOPS = 4;

@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { Stopwatch } from "../../bench/load/loops.ts";
-import { FilledStore, recordAt } from "../../bench/scale/filled-store.ts";
+import { recordAt } from "../../bench/load/payloads.ts";
+import { FilledStore } from "../../bench/scale/filled-store.ts";
 import type { IdempotencyStore } from "../../src/store/port.ts";
 
 /** Knows which keys were finished, and nothing else of a store. */
