@@ -81,8 +81,7 @@ export function heapSetting(base: SidecarContainer, { limits }: Resources, optio
     heapMiB = Math.max(least, Math.floor((limit * HEAP_SHARE) / MIB));
   }
   // The default heap needs the default limit, which a pod with pod-level resources does not get.
-  if (limits?.memory === undefined && base.resources.limits?.memory === UNSET_LIMIT && defaultMiB === 320)
-    heapMiB ??= 160;
+  if (limits?.memory === undefined && base.resources.limits?.memory === UNSET_LIMIT) heapMiB ??= 160;
   if (heapMiB === undefined) return [];
   // A young generation that the user has sized keeps its size.
   const others = flags.replace(heapFlags(defaultMiB), heapFlags(heapMiB)).replace(HEAP_FLAG, "");

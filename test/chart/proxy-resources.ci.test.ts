@@ -32,6 +32,15 @@ describe.each(HELMS)("resources of the HTTP proxy, by %s", (_major, helm) => {
     ["the earlier defaults, as --reuse-values does", { ...limited("256Mi"), heapMiB: 160 }, "256Mi", 160],
     ["the limit to null", limited(null), undefined, 160],
     ["resources that are Guaranteed at 256Mi", guaranteed, "256Mi", 160],
+    [
+      "a request of 256Mi, which annotations can make Guaranteed",
+      { resources: { requests: { memory: 256 * MIB } } },
+      "256Mi",
+      160,
+    ],
+    ["no request, which Kubernetes then takes from the limit", { resources: { requests: null } }, "256Mi", 160],
+    ["a smaller request", { resources: { requests: { memory: "64Mi" } } }, "512.0Mi", 320],
+    ["another variable", { extraEnv: [{ name: "TZ", value: "UTC" }] }, "512.0Mi", 320],
   ])("chooses the memory limit and the heap if the values set %s", (_, values, limit, heapMiB) => {
     const { env, resources } = render(values);
     expect(resources.limits?.memory).toBe(limit);
@@ -86,10 +95,15 @@ describe.each(HELMS)("resources of the HTTP proxy, by %s", (_major, helm) => {
     expect(heapSetting(base, {}, { "heap-mib": 64 })).toEqual([{ name: "NODE_OPTIONS", value }]);
   });
 
-  it("keeps the heap in the user's NODE_OPTIONS in a pod without a limit", () => {
-    const base = render({ extraEnv: [{ name: "NODE_OPTIONS", value: "--max-old-space-size=400" }] });
-    expect(heapSetting(base, {}, {})).toEqual([]);
-  });
+  it.each(["--max-old-space-size=320", "$(NODE_OPTIONS) --max-old-space-size=200"])(
+    "keeps the smaller limit, and the heap of the user's NODE_OPTIONS %j",
+    (value) => {
+      const base = render({ extraEnv: [{ name: "NODE_OPTIONS", value }] });
+      expect(base.resources.limits?.memory).toBe("256Mi");
+      expect(heapSetting(base, {}, {})).toEqual([]);
+      expect(heapSetting(base, { limits: { memory: "256Mi" } }, {})).toEqual([]);
+    },
+  );
 
   it("writes a large number in a setting without an exponent", () => {
     const { env } = render({ settings: { in_flight: 1_000_000 } });

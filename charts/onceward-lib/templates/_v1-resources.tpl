@@ -20,8 +20,9 @@
 
 {{/*
 Takes the values, and doubles their memory limit and heap if both are unset, which values.yaml marks by their spelling.
-A limit that is set may be sized for bodies, and a larger heap would overflow it. A sidecar that is Guaranteed at 256Mi
-stays so.
+A limit that is set may be sized for bodies, and a larger heap would overflow it. The user's NODE_OPTIONS may set the
+heap. A request that equals the smaller limit stays equal to it, so that the pod's QoS class and reservation are kept:
+without a request, Kubernetes uses the limit.
 */}}
 {{- define "onceward.v1.resolveMemory" -}}
 {{- $isHeapUnset := kindIs "string" .heapMiB -}}
@@ -30,7 +31,9 @@ stays so.
   {{- /* The original belongs to the caller's .Values. */ -}}
   {{- $_ := set . "resources" (deepCopy .resources) -}}
   {{- $_ := set .resources.limits "memory" "256Mi" -}}
-  {{- if and $isHeapUnset (not (and .resources.limits.cpu (include "onceward.v1.isGuaranteed" .resources))) -}}
+  {{- range .extraEnv -}}{{- if eq (toString .name) "NODE_OPTIONS" -}}{{- $isHeapUnset = false -}}{{- end -}}{{- end -}}
+  {{- $request := include "onceward.v1.amount" ((.resources.requests).memory | default "256Mi") -}}
+  {{- if and $isHeapUnset (ne $request (include "onceward.v1.amount" "256Mi")) -}}
     {{- $_ := set .resources.limits "memory" "512Mi" -}}
     {{- $_ := set . "heapMiB" 320 -}}
   {{- end -}}

@@ -154,11 +154,10 @@ spec:
               value: {{ include "onceward.cel" (dict "value" $container "type" (printf "Object.spec.%s" $list)) }}}]
           + (variables.hasPodResources ? [JSONPatch{op: "add", path: {{ $path }} + "/resources", value: {}}] : [])
           {{- /* The default heap needs the default limit, which such a pod does not get. */}}
-          {{- $defaultHeap := "--max-semi-space-size=32 --max-old-space-size=320" }}
           {{- range $index, $variable := $container.env }}
-          {{- if and (eq $variable.name "NODE_OPTIONS") (contains $defaultHeap ($variable.value | default "")) (include "onceward.hasDefaultMemory" $) }}
+          {{- if and (eq $variable.name "NODE_OPTIONS") (include "onceward.hasDefaultMemory" $) }}
           + (variables.hasPodResources ? [JSONPatch{op: "replace", path: {{ $path }} + "/env/{{ $index }}/value",
-              value: {{ replace $defaultHeap "--max-semi-space-size=16 --max-old-space-size=160" $variable.value | include "onceward.celString" }}}] : [])
+              value: "--max-semi-space-size=16 --max-old-space-size=160"}] : [])
           {{- end }}
           {{- end }}
           {{- if ne $sidecar.onceward.readiness "store" }}
