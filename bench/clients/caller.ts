@@ -4,7 +4,7 @@ import type { Role } from "../support/pin.ts";
 import type { Started, Workspace } from "../support/workspace.ts";
 import type { Command, Language } from "./languages.ts";
 
-/** Every program can use its client. The Go program can also send unary pairs, only their Begins, or guarded requests. */
+/** Every program can use its client. The Go program can also send unary pairs, only Begins, or guarded requests. */
 type Way = "client" | "unary" | "begins" | "guard";
 
 /** How long a program may take to start, and how much longer than its burst an answer may take, ms. */

@@ -251,7 +251,7 @@ async function replays(context: Context): Promise<Part> {
     ...[(diskBytes * perSecond) / 1e6, p50Ms, p99Ms].map((n) => decimals(n, 1)),
   ]);
   return {
-    method: `${seconds} s at ${whole(rate)} operations/s on ${whole(records)} records, in alternating turns of ${TURN_MS} ms`,
+    method: `${seconds} s at ${whole(rate)} operations/s on ${whole(records)} records, in turns of ${TURN_MS} ms`,
     table: table(["Replays of old keys", "Disk writes, MB/s", "p50, ms", "p99, ms"], cells),
     rows,
     budgets: [],

@@ -176,7 +176,7 @@ describe("mode webhook", () => {
     await cluster.sh("helm upgrade billing charts/onceward -n billing --reuse-values -f env.json --wait");
     const { local, object } = await node.pod("billing", { "app.kubernetes.io/component": "shared" });
     expect(local.environment("onceward")).toMatchObject({
-      NODE_OPTIONS: "--max-semi-space-size=32 --max-old-space-size=320 --no-deprecation",
+      NODE_OPTIONS: "--max-semi-space-size=16 --max-old-space-size=160 --no-deprecation",
       OTEL_RESOURCE_ATTRIBUTES: `k8s.pod.name=${object.metadata.name},k8s.namespace.name=billing,team=billing`,
     });
   });
