@@ -63,6 +63,8 @@ export async function openTab(browser: Browser, url: string, options: BrowserCon
     (request) => new URL(request.url()).origin !== new URL(url).origin && problems.push(request.url()),
   );
   await page.goto(url);
+  // Before it shows a page, the console adds the namespace to its URL, which can undo a `goto` at the same moment.
+  await page.getByText("Connecting…").waitFor({ state: "detached" });
   return { page, problems };
 }
 
