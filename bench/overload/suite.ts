@@ -29,7 +29,7 @@ const OVERLOAD_MS = { full: 20_000, quick: 7000 };
 /** Half of the peak rate follows the overload for this long, which must exceed the time allowed for recovery. */
 const NORMAL_MS = 7000;
 const BURST = 10_000;
-/** From the charts' default memory limit on, the whole burst of unary Begins must be served, MiB. */
+/** From the charts' default memory limit on, both bursts of unary calls must be served whole, MiB. */
 const BURST_LIMIT_MIB = 512;
 /** The burst may count as an overload, which has ended by then. */
 const PAUSE_MS = 1100;
@@ -64,13 +64,15 @@ export async function overload(options: Options, deps: SuiteDeps): Promise<Suite
   const limit = options.memoryLimitMiB === undefined ? "" : `, a simulated limit of ${options.memoryLimitMiB} MiB`;
   const method = `a burst of ${BURST}, then twice the peak for ${seconds} s, leases of ${LEASE}${limit}`;
   const mustServeBurst = (options.memoryLimitMiB ?? 0) >= BURST_LIMIT_MIB;
-  const lostBursts = rows.filter(({ beginsLost = 0 }) => mustServeBurst && beginsLost > 0);
+  const lostBursts = rows.filter(
+    ({ path, burstLost, beginsLost = 0 }) => mustServeBurst && path === "unary" && burstLost + beginsLost > 0,
+  );
   return {
     heading: [...machineLines(machine), `run       ${method}`],
     tables: [overloadTable(rows)],
     failures: [
       ...rows.flatMap(missedTargets),
-      ...lostBursts.map(({ store }) => `unary on ${store}: part of the burst of Begins was not served`),
+      ...lostBursts.map(({ store }) => `unary on ${store}: part of a burst was not served`),
     ],
     results: resultsOf({ suite: options.suite, machine, budgets: [], variants: rows, run: { method } }),
   };
@@ -127,10 +129,10 @@ async function measure({ store, path, command }: Subject, options: Options, deps
   while (!(await Promise.race([offered, sleep(WATCH_MS)]))) for (const key of await keysIn("unknown")) lapsed.add(key);
   const [calls, speed] = await offered;
   const summary = summarize(calls, peak, overloadMs);
-  const memory = { callerMb: peakResidentMb(caller.pid), sidecarMb: sidecarMb() };
   const unresolved = (await keysIn("unknown", "inProgress")).length;
-  // This is last, because it leaves its keys unresolved.
+  // This burst is last, because it leaves its keys unresolved.
   const beginsLost = path === "unary" ? await countLostBegins(command, address, deps) : undefined;
+  const memory = { callerMb: peakResidentMb(caller.pid), sidecarMb: sidecarMb() };
   const counts = { lapsed: lapsed.size, unresolved, burstLost: BURST - done.length, beginsLost };
   return { store, path, peak, pace: speed / peakSpeed, ...summary, ...memory, ...counts, burstMs };
 }

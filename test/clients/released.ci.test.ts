@@ -112,7 +112,7 @@ for (const release of RELEASES) {
     });
 
     it.skipIf(!HAS_GO)("Go holds a lease for longer than it lasts without renewals", async () => {
-      const lease = { resource: "report", ttl_ms: 4000, wait_ms: 0, effect: { takes_ms: 5000, returns: "receipt" } };
+      const lease = { resource: "report", ttl_ms: 4000, wait_ms: 0, effect: { takes_ms: 6000, returns: "receipt" } };
       const told = JSON.parse(await ask(drivers.get("Go")!, address, JSON.stringify([{ lease }, { lease }])));
       const refused = expect.objectContaining({ error: "not_run", outcome: "IN_PROGRESS" });
       expect(told).toEqual(expect.arrayContaining([DONE, refused]));
