@@ -151,8 +151,7 @@ export function readOptions(args: readonly string[]): Options | undefined {
   if (values.save && !SAVED_SUITES.includes(suite))
     throw new UsageError(`the manual has no figures of ${suite}: use --json FILE instead of --save`);
   const memoryLimitMiB = integer("limit-mib", values["limit-mib"]);
-  if (memoryLimitMiB !== undefined && (suite !== "overload" || values.save))
-    throw new UsageError("--limit-mib is only for overload, without --save");
+  if (memoryLimitMiB !== undefined && suite !== "overload") throw new UsageError("--limit-mib is only for overload");
   if (against === "") throw new UsageError("--against needs the folder of a checkout");
   if (against !== undefined && suite !== "growth" && suite !== "against")
     throw new UsageError(`--against works alone or with growth, and not with ${suite}`);

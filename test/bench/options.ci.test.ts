@@ -56,7 +56,6 @@ describe("the options of the bench", () => {
     [["--against", "/other", "--only", "redis,proxy"], "there is no variant proxy"],
     [["latency", "--save", "--quick"], "--save keeps only full runs"],
     [["latency", "--limit-mib", "256"], "--limit-mib is only for overload"],
-    [["overload", "--limit-mib", "256", "--save"], "without --save"],
     [["soak", "--save"], "the manual has no figures of soak"],
     [["--against", "/other", "--save"], "the manual has no figures of against"],
     [["scale", "--against", "/other"], "--against works alone or with growth, and not with scale"],
