@@ -59,21 +59,21 @@ export async function build(...profiles: readonly ("spring" | "kafka")[]): Promi
   await execute(MODULES, MAVEN, "flock", LOCK, "mvn", ...options, "package");
 }
 
-/** All Java runtimes of the machine, the newest first. */
-export function runtimes(): readonly string[] {
+/** The Java runtimes of the machine from version `oldest` on, the newest first. */
+export function runtimes(oldest = 17): readonly string[] {
   const own = spawnSync("sh", ["-c", "command -v java"], { encoding: "utf8" }).stdout.trim();
   const all = new Set([own, ...globSync("/usr/lib/jvm/*/bin/java")].map((file) => realpathSync(file)));
   const major = (java: string) => Number(/ (\d+)/.exec(spawnSync(java, ["--version"]).stdout.toString())?.[1] ?? 0);
-  return [...all].filter((java) => major(java) >= 17).sort((a, b) => major(b) - major(a));
+  return [...all].filter((java) => major(java) >= oldest).sort((a, b) => major(b) - major(a));
 }
 
 /** All virtual threads share one of the system: one that holds on to it while it waits would stop them all. */
 const ONE_CARRIER = ["parallelism", "maxPoolSize"].map((name) => `-Djdk.virtualThreadScheduler.${name}=1`);
 
 /** The command line of a program of the tests. */
-export function javaCommand(program: string): [string, ...string[]] {
+export function javaCommand(program: string, javaPackage = "io.github.onceward.test"): [string, ...string[]] {
   const path = ["classes", "lib/*"].map((name) => join(TARGET, name)).join(":");
-  return ["java", ...QUICK_JVM, ...ONE_CARRIER, "-cp", path, `io.github.onceward.test.${program}`];
+  return ["java", ...QUICK_JVM, ...ONE_CARRIER, "-cp", path, `${javaPackage}.${program}`];
 }
 
 /** Starts a program of the tests. */

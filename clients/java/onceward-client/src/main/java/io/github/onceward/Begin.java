@@ -93,7 +93,7 @@ final class Begin {
     caller.check();
     CompletableFuture<BeginResponse> answer = calls.begin(caller, asked, traceparent);
     try {
-      return caller.await(answer);
+      return VirtualThreads.isCurrent() ? awaitRenewing(answer) : caller.await(answer);
     } catch (ExecutionException e) {
       Throwable error = e.getCause();
       if (Statuses.isPassing(error)) {
@@ -115,6 +115,30 @@ final class Begin {
               }));
       throw e;
     }
+  }
+
+  /**
+   * Renews a new attempt's lease from the response until this thread runs again. In an overload, a
+   * virtual thread can wait seconds for a carrier.
+   */
+  private BeginResponse awaitRenewing(CompletableFuture<BeginResponse> answer)
+      throws Caller.LeftException, ExecutionException {
+    CompletableFuture<Heartbeat> renewing = answer.thenApply(this::startHeartbeat);
+    try {
+      return caller.await(answer);
+    } finally {
+      renewing.thenAccept(Heartbeat::stop);
+    }
+  }
+
+  private Heartbeat startHeartbeat(BeginResponse response) {
+    long token = response.getAttempt().getFencingToken();
+    long leaseMs = response.getAttempt().getLeaseMs();
+    Heartbeat heartbeat = new Heartbeat(calls, request.getAddress(), token, leaseMs, () -> {});
+    if (token != 0) {
+      heartbeat.start();
+    }
+    return heartbeat;
   }
 
   /** Says that there was no answer to go by. */

@@ -7,7 +7,6 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongSupplier;
 
 /**
@@ -39,7 +38,7 @@ final class BeginWindow {
   record Waiter(long number, long until, Duration timeout, CompletableFuture<Boolean> ended) {}
 
   private final LongSupplier nanoTime;
-  private final ReentrantLock lock = new ReentrantLock();
+  private final PollingLock lock = new PollingLock();
   private final NavigableSet<Waiter> waiting =
       new TreeSet<>(Comparator.comparingLong(Waiter::number));
   private long joined;

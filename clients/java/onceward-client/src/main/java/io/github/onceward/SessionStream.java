@@ -15,7 +15,6 @@ import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.locks.ReentrantLock;
 
 /**
  * One Session. It sends Begins and Completes together where several are waiting, everything else by
@@ -23,7 +22,7 @@ import java.util.concurrent.locks.ReentrantLock;
  * a caller is told its answer.
  */
 final class SessionStream implements StreamObserver<SessionResponse> {
-  private final ReentrantLock lock = new ReentrantLock();
+  private final PollingLock lock = new PollingLock();
   private final BatchQueue begins = new BatchQueue();
   private final BatchQueue completes = new BatchQueue();
   private final Deque<PendingCall> singles = new ArrayDeque<>();

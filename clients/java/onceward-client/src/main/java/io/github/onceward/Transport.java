@@ -13,7 +13,6 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.ReentrantLock;
 
 /**
  * Sends the calls of IdempotencyService: on a stream, or by themselves where they are long or
@@ -34,7 +33,7 @@ final class Transport {
 
   private final Channel channel;
   private final ScheduledExecutorService timer;
-  private final ReentrantLock lock = new ReentrantLock();
+  private final PollingLock lock = new PollingLock();
   private final Set<Asking> unanswered = ConcurrentHashMap.newKeySet();
   private volatile SessionStream current;
   private boolean isClosed;
