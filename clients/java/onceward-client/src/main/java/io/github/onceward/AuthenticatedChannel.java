@@ -12,7 +12,6 @@ import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Function;
 
 /** Makes each call with the current token and certificates, and reloads their files. */
@@ -41,7 +40,7 @@ final class AuthenticatedChannel extends Channel {
   /** Null if the channel belongs to the application. */
   private final Function<TlsFiles, ManagedChannel> connect;
 
-  private final ReentrantLock lock = new ReentrantLock();
+  private final PollingLock lock = new PollingLock();
   private volatile State state;
   private volatile long loadedAt = System.nanoTime();
   private volatile long reconnectedAt = System.nanoTime();

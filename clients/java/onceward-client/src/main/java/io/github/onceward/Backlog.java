@@ -6,7 +6,6 @@ import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
@@ -28,7 +27,11 @@ final class Backlog {
 
   private record Entry(Supplier<CompletableFuture<?>> call, int bytes, long addedAt) {}
 
-  private final ScheduledExecutorService timer;
+  private final LockFreeTimer timer;
+
+  /** Guards the fields below. */
+  private final PollingLock lock = new PollingLock();
+
   private final Deque<Entry> waiting = new ArrayDeque<>();
 
   /** These also count the entries of a running round. */
@@ -37,7 +40,7 @@ final class Backlog {
   private long bytes;
   private boolean isRunning;
 
-  Backlog(ScheduledExecutorService timer) {
+  Backlog(LockFreeTimer timer) {
     this.timer = timer;
   }
 
@@ -47,7 +50,11 @@ final class Backlog {
   }
 
   /** The call must be safe to repeat. {@code size} is the memory that its result holds. */
-  synchronized void add(Supplier<CompletableFuture<?>> call, int size) {
+  void add(Supplier<CompletableFuture<?>> call, int size) {
+    lock.run(() -> enqueue(call, size));
+  }
+
+  private void enqueue(Supplier<CompletableFuture<?>> call, int size) {
     if (count >= ENTRIES_MAX || bytes + size > BYTES_MAX) {
       Warnings.once("too many outcomes wait for the sidecar, so some keys may stay unresolved");
       return;
@@ -70,12 +77,13 @@ final class Backlog {
             Calls.WORKERS);
   }
 
-  synchronized int size() {
-    return count;
+  int size() {
+    return lock.get(() -> count);
   }
 
   private void schedule(int size, long pauseMs) {
-    Runnable start = () -> round(size).thenAccept(this::continueAfter);
+    Runnable start =
+        () -> round(size).thenAccept(hasProgressed -> lock.run(() -> continueAfter(hasProgressed)));
     try {
       timer.schedule(() -> Calls.WORKERS.execute(start), pauseMs, TimeUnit.MILLISECONDS);
     } catch (RejectedExecutionException closed) {
@@ -83,7 +91,7 @@ final class Backlog {
     }
   }
 
-  private synchronized void continueAfter(boolean hasProgressed) {
+  private void continueAfter(boolean hasProgressed) {
     if (count == 0) {
       isRunning = false;
     } else if (hasProgressed) {
@@ -96,15 +104,15 @@ final class Backlog {
   /** Completes with whether any entry has ended. */
   private CompletableFuture<Boolean> round(int size) {
     CompletableFuture<Boolean> hasProgressed = CompletableFuture.completedFuture(false);
-    for (Entry entry : take(size)) {
+    for (Entry entry : lock.get(() -> take(size))) {
       CompletableFuture<Boolean> hasEnded =
-          entry.call().get().handle((response, error) -> settle(entry, error));
+          entry.call().get().handle((response, error) -> lock.get(() -> settle(entry, error)));
       hasProgressed = hasProgressed.thenCombine(hasEnded, Boolean::logicalOr);
     }
     return hasProgressed;
   }
 
-  private synchronized List<Entry> take(int size) {
+  private List<Entry> take(int size) {
     long now = System.nanoTime();
     waiting.removeIf(entry -> now - entry.addedAt() > AGE_MAX_NANOS && expire(entry));
     List<Entry> taken = new ArrayList<>();
@@ -119,7 +127,7 @@ final class Backlog {
     return remove(entry);
   }
 
-  private synchronized boolean settle(Entry entry, Throwable error) {
+  private boolean settle(Entry entry, Throwable error) {
     if (error != null && isTransient(error)) {
       waiting.addLast(entry);
       return false;

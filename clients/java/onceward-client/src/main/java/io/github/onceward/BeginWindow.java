@@ -69,7 +69,7 @@ final class BeginWindow {
     try {
       caller.await(waiter.ended().copy().completeOnTimeout(false, waitNanos, TimeUnit.NANOSECONDS));
     } catch (Caller.LeftException e) {
-      locked(() -> fail(waiter, 0));
+      lock.run(() -> fail(waiter, 0));
       if (waiter.ended().join()) { // It got a slot at the same moment.
         leave();
       }
@@ -77,7 +77,7 @@ final class BeginWindow {
     } catch (ExecutionException e) {
       throw new IllegalStateException(e);
     }
-    locked(() -> fail(waiter));
+    lock.run(() -> fail(waiter));
     if (waiter.ended().join()) {
       return timeout.minusNanos(Math.min(nanoTime.getAsLong() - since, waitNanos));
     }
@@ -111,7 +111,7 @@ final class BeginWindow {
   }
 
   void leave() {
-    locked(
+    lock.run(
         () -> {
           unanswered--;
           while (unanswered < UNANSWERED_MAX && !waiting.isEmpty()) {
@@ -129,22 +129,13 @@ final class BeginWindow {
 
   /** Fails the waiting calls. Later calls do not wait. */
   void close() {
-    locked(
+    lock.run(
         () -> {
           isClosed = true;
           while (!waiting.isEmpty()) {
             end(waiting.first(), false);
           }
         });
-  }
-
-  private void locked(Runnable change) {
-    lock.lock();
-    try {
-      change.run();
-    } finally {
-      lock.unlock();
-    }
   }
 
   /** Like {@link #end}, it requires the lock, and does nothing if the wait has already ended. */

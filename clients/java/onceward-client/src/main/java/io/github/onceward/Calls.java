@@ -13,7 +13,6 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -32,13 +31,13 @@ final class Calls {
       Executors.newCachedThreadPool(task -> daemon(task, "onceward-worker"));
 
   final Transport transport;
-  final ScheduledExecutorService timer;
+  final LockFreeTimer timer;
   final Backlog backlog;
   final BeginWindow begins = new BeginWindow(System::nanoTime);
   private final Set<CompletableFuture<?>> unfinished = ConcurrentHashMap.newKeySet();
   private final AtomicBoolean isClosed = new AtomicBoolean();
 
-  Calls(Transport transport, ScheduledExecutorService timer) {
+  Calls(Transport transport, LockFreeTimer timer) {
     this.transport = transport;
     this.timer = timer;
     this.backlog = new Backlog(timer);

@@ -4,8 +4,6 @@ import io.grpc.Channel;
 import java.lang.reflect.Type;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
 /** A client of one sidecar. It is thread-safe, so a process needs only one. */
@@ -27,13 +25,7 @@ public final class Onceward implements AutoCloseable {
   final Settings defaults;
 
   private Onceward(AuthenticatedChannel channel, Settings defaults) {
-    ScheduledThreadPoolExecutor timer =
-        new ScheduledThreadPoolExecutor(1, task -> Calls.daemon(task, "onceward-timer"));
-    timer.setRemoveOnCancelPolicy(true);
-    timer.setExecuteExistingDelayedTasksAfterShutdownPolicy(false);
-    // The timer's thread wakes up whenever a new task becomes the earliest one. This empty task is
-    // usually earlier, so scheduling a call's timeout or heartbeat does not wake the thread.
-    timer.scheduleWithFixedDelay(() -> {}, 1, 1, TimeUnit.SECONDS);
+    LockFreeTimer timer = new LockFreeTimer();
     this.channel = channel;
     this.calls = new Calls(new Transport(channel, timer), timer);
     this.defaults = defaults;

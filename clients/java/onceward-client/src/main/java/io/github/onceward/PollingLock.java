@@ -3,6 +3,7 @@ package io.github.onceward;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Supplier;
 
 /**
  * A reentrant lock for short sections that callers share with the network and timer threads.
@@ -32,6 +33,24 @@ final class PollingLock {
 
   void unlock() {
     lock.unlock();
+  }
+
+  void run(Runnable section) {
+    lock();
+    try {
+      section.run();
+    } finally {
+      unlock();
+    }
+  }
+
+  <T> T get(Supplier<T> section) {
+    lock();
+    try {
+      return section.get();
+    } finally {
+      unlock();
+    }
   }
 
   private void poll() {

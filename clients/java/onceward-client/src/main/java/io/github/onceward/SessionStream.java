@@ -46,54 +46,59 @@ final class SessionStream implements StreamObserver<SessionResponse> {
     SessionStream stream = new SessionStream();
     stream.lock.lock();
     try {
-      stream.add(first); // Before anything can end the stream.
+      stream.queue(first); // Before anything can end the stream.
       Context.ROOT.run(
           () ->
               stream.requests =
                   (ClientCallStreamObserver<SessionRequest>)
                       IdempotencyServiceGrpc.newStub(channel).session(stream));
+      stream.flush();
     } finally {
       stream.lock.unlock();
     }
     return stream;
   }
 
-  /** Queues a call; false where the stream takes no more. */
+  /**
+   * Queues a call and sends what it can, or returns false if the stream accepts no more calls. It
+   * locks only once, because a virtual thread that waited again could miss the response for
+   * seconds.
+   */
   boolean add(PendingCall call) {
     lock.lock();
     try {
       if (isRetired) {
         return false;
       }
-      owed++;
-      if (!PendingCall.sharesMessages(call.request)) {
-        singles.add(call);
-      } else if (call.request.hasBegin()) {
-        begins.waiting.add(call);
-      } else {
-        completes.waiting.add(call);
-      }
+      queue(call);
+      flush();
       return true;
     } finally {
       lock.unlock();
     }
   }
 
-  /** Sends what may leave now. */
-  void flush() {
-    lock.lock();
-    try {
-      while (!isEnded) {
-        List<PendingCall> calls = next();
-        if (calls.isEmpty()) {
-          return;
-        }
-        lastId++;
-        sent.put(lastId, calls);
-        requests.onNext(Batches.messageOf(calls, lastId));
+  private void queue(PendingCall call) {
+    owed++;
+    if (!PendingCall.sharesMessages(call.request)) {
+      singles.add(call);
+    } else if (call.request.hasBegin()) {
+      begins.waiting.add(call);
+    } else {
+      completes.waiting.add(call);
+    }
+  }
+
+  /** Sends what may leave now. Like {@link #queue}, it requires the lock. */
+  private void flush() {
+    while (!isEnded) {
+      List<PendingCall> calls = next();
+      if (calls.isEmpty()) {
+        return;
       }
-    } finally {
-      lock.unlock();
+      lastId++;
+      sent.put(lastId, calls);
+      requests.onNext(Batches.messageOf(calls, lastId));
     }
   }
 

@@ -10,7 +10,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 
@@ -32,13 +31,13 @@ final class Transport {
   private static final long STREAM_AGE_SECONDS = 30;
 
   private final Channel channel;
-  private final ScheduledExecutorService timer;
+  private final LockFreeTimer timer;
   private final PollingLock lock = new PollingLock();
   private final Set<Asking> unanswered = ConcurrentHashMap.newKeySet();
   private volatile SessionStream current;
   private boolean isClosed;
 
-  Transport(Channel channel, ScheduledExecutorService timer) {
+  Transport(Channel channel, LockFreeTimer timer) {
     this.channel = channel;
     this.timer = timer;
   }
@@ -141,7 +140,6 @@ final class Transport {
           Status.FAILED_PRECONDITION.withDescription("the client is closed").asRuntimeException());
     }
     Future<?> late = timer.schedule(() -> giveUp(stream, call), timeoutNanos, TimeUnit.NANOSECONDS);
-    stream.flush();
     return call.answer
         .whenComplete((response, error) -> late.cancel(false))
         .exceptionallyCompose(
