@@ -18,6 +18,8 @@ final class LockFreeTimer {
   /** The thread wakes up this often, so scheduling a later task does not have to wake it. */
   private static final long SLEEP_MAX_NANOS = TimeUnit.SECONDS.toNanos(1);
 
+  private static final long FULL_HEAP_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
   /** A longer delay could overflow when two times are compared. */
   private static final long DELAY_MAX_NANOS = Long.MAX_VALUE / 2;
 
@@ -56,15 +58,25 @@ final class LockFreeTimer {
 
   private void runTasks() {
     while (!isShutDown) {
-      Iterator<Task> earliest = tasks.iterator();
-      Task task = earliest.hasNext() ? earliest.next() : null;
-      long nanosLeft = task == null ? SLEEP_MAX_NANOS : task.nanosLeft();
-      Thread.interrupted(); // An interrupt would reach the next task, or prevent parking.
-      if (nanosLeft > 0) {
-        LockSupport.parkNanos(Math.min(nanosLeft, SLEEP_MAX_NANOS));
-      } else if (tasks.remove(task)) {
-        task.run();
+      try {
+        runNextOrSleep();
+      } catch (OutOfMemoryError e) {
+        // An application can recover from this, and then needs its timeouts and renewals again.
+        LockSupport.parkNanos(FULL_HEAP_PAUSE_NANOS);
       }
+    }
+  }
+
+  private void runNextOrSleep() {
+    Thread.interrupted(); // An interrupt would reach the next task, or prevent parking.
+    Iterator<Task> earliest = tasks.iterator();
+    Task task = earliest.hasNext() ? earliest.next() : null;
+    long nanosLeft = task == null ? SLEEP_MAX_NANOS : task.nanosLeft();
+    if (nanosLeft > 0) {
+      LockSupport.parkNanos(Math.min(nanosLeft, SLEEP_MAX_NANOS));
+    } else {
+      task.run(); // Does nothing if the task is cancelled or has run.
+      tasks.remove(task);
     }
   }
 
