@@ -91,14 +91,19 @@ final class SessionStream implements StreamObserver<SessionResponse> {
 
   /** Sends what may leave now. Like {@link #queue}, it requires the lock. */
   private void flush() {
-    while (!isEnded) {
-      List<PendingCall> calls = next();
-      if (calls.isEmpty()) {
-        return;
+    try {
+      while (!isEnded) {
+        List<PendingCall> calls = next();
+        if (calls.isEmpty()) {
+          return;
+        }
+        lastId++;
+        sent.put(lastId, calls);
+        requests.onNext(Batches.messageOf(calls, lastId));
       }
-      lastId++;
-      sent.put(lastId, calls);
-      requests.onNext(Batches.messageOf(calls, lastId));
+    } catch (RuntimeException | Error e) {
+      // The message would hold its place in the queue forever. All calls retry on a new stream.
+      cancel("a request could not be sent", e);
     }
   }
 
@@ -142,12 +147,16 @@ final class SessionStream implements StreamObserver<SessionResponse> {
   void end() {
     lock.lock();
     try {
-      isRetired = true;
-      isEnded = true;
-      requests.cancel("the client is closed", null);
+      cancel("the client is closed", null);
     } finally {
       lock.unlock();
     }
+  }
+
+  private void cancel(String reason, Throwable cause) {
+    isRetired = true;
+    isEnded = true;
+    requests.cancel(reason, cause);
   }
 
   /** False for a call that was settled before. */
@@ -162,8 +171,7 @@ final class SessionStream implements StreamObserver<SessionResponse> {
 
   private void endIfIdle() {
     if (isRetired && !isEnded && owed == 0) {
-      isEnded = true;
-      requests.cancel("the stream is idle", null);
+      cancel("the stream is idle", null);
     }
   }
 
@@ -199,10 +207,12 @@ final class SessionStream implements StreamObserver<SessionResponse> {
   /** Tells every caller that the stream has ended: what became of the calls is not known. */
   @Override
   public void onError(Throwable error) {
-    boolean isEnd = Status.fromThrowable(error).getCode() == Status.Code.CANCELLED;
-    String reason = "the stream ended before the response";
+    Status status = Status.fromThrowable(error);
+    Status ended = Status.UNAVAILABLE.withDescription("the stream ended before the response");
     Throwable told =
-        isEnd ? Status.UNAVAILABLE.withDescription(reason).asRuntimeException() : error;
+        status.getCode() == Status.Code.CANCELLED
+            ? ended.withCause(status.getCause()).asRuntimeException()
+            : error;
     List<PendingCall> open = new ArrayList<>();
     lock.lock();
     try {

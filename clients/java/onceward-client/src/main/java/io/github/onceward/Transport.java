@@ -139,7 +139,12 @@ final class Transport {
       return CompletableFuture.failedFuture(
           Status.FAILED_PRECONDITION.withDescription("the client is closed").asRuntimeException());
     }
-    Future<?> late = timer.schedule(() -> giveUp(stream, call), timeoutNanos, TimeUnit.NANOSECONDS);
+    Future<?> late;
+    try {
+      late = timer.schedule(() -> giveUp(stream, call), timeoutNanos, TimeUnit.NANOSECONDS);
+    } catch (RejectedExecutionException closed) {
+      return call.answer; // Closing the client fails the call.
+    }
     return call.answer
         .whenComplete((response, error) -> late.cancel(false))
         .exceptionallyCompose(
