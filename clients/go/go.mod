@@ -3,7 +3,7 @@ module github.com/onceward/onceward/clients/go
 go 1.24.0
 
 require (
-	github.com/onceward/onceward/gen/go v0.4.0
+	github.com/onceward/onceward/gen/go v0.5.0
 	google.golang.org/genproto/googleapis/rpc v0.0.0-20251202230838-ff82c1b0f217
 	google.golang.org/grpc v1.79.3
 	google.golang.org/protobuf v1.36.11
