@@ -82,6 +82,19 @@ it.for([1, 2] as const)("never describes a crash by an earlier error or cause, i
   ).toEqual(["DEAD_LETTERED", "DEAD_LETTERED", "DEAD_LETTERED", "UNKNOWN"].map((state) => [state, "", undefined]));
 });
 
+it("does not describe a crash by a cause that was saved in the millisecond of its takeover", async () => {
+  const { harness, call, at, begin, keys } = await open();
+  const fencingToken = (await begin({ key: "k" }, { lapsePolicy: "TAKE_OVER" })).attempt?.fencingToken;
+  await harness.advance(MINUTE);
+  const name = causeName("POST", "/pay", "connection refused");
+  await call("IdempotencyService/Checkpoint", { address: at({ key: "k" }), fencingToken, name });
+  await call("IdempotencyService/Renew", { address: at({ key: "k" }), fencingToken, endLease: true });
+  expect((await begin({ key: "k" }, { lapsePolicy: "TAKE_OVER" })).attempt?.number).toBe(2);
+  await harness.advance(LEASE + MINUTE);
+  expect(await keys({ states: ["UNKNOWN"] })).toEqual(["k"]);
+  expect(await keys({ states: ["UNKNOWN"], errorContains: "refused" })).toEqual([]);
+});
+
 it("describes a dead letter by what its last attempt reported", async () => {
   const { begin, fail, lapse, keys } = await open();
   await fail({ key: "failed" }, "connection refused");

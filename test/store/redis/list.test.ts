@@ -5,6 +5,7 @@ import { sleep } from "../../../src/base/wait.ts";
 import { locationOf, type RecordAddress } from "../../../src/domain/address.ts";
 import type { IdempotencyStore, ListQuery } from "../../../src/store/port.ts";
 import { recordKey, unfinishedKey } from "../../../src/store/redis/scripts/keys.ts";
+import { readStoreScripts } from "../../../src/store/redis/scripts/load.ts";
 import { censusOf } from "../../support/census.ts";
 import { address, beginCommand, freshNamespace } from "../../support/commands.ts";
 import { live, main, redisLab, SOON } from "../../support/redis-lab.ts";
@@ -141,6 +142,17 @@ describe("the list of a namespace's unfinished records", () => {
     }
     const kept = [damaged, wrongType, running].map((at) => recordKey(locationOf(at))).sort();
     await expect.poll(async () => (await redis.zrange(index, "0", "-1")).sort(), SOON).toEqual(kept);
+  });
+
+  it("keeps the entry of a key that starts again between the sweep's read and its removal", async () => {
+    const at = address({ namespace: freshNamespace() });
+    const [key, index] = [recordKey(locationOf(at)), unfinishedKey(at.namespace)];
+    const drop = () => redis.eval(readStoreScripts().drop.text, 2, key, index);
+    await redis.zadd(index, "1", key);
+    expect(await drop()).toBe(1);
+    await store.begin(at, beginCommand());
+    expect(await drop()).toBe(0);
+    expect(await pages(at.namespace, 10)).toEqual([[at.key]]);
   });
 
   it("rejects an invalid cursor", async () => {
