@@ -1,9 +1,10 @@
 /**
- * The offsets that Lua scripts use as `$NAME`. They count from 0, as in GETRANGE and SETRANGE. Lua's strings count
+ * The numbers that Lua scripts use as `$NAME`. Offsets count from 0, as in GETRANGE and SETRANGE. Lua's strings count
  * from 1, so there a field starts at `$NAME + 1`, and the field before it ends at `$NAME`.
  */
 import { ID_LENGTH } from "../../domain/address.ts";
-import { POSITION_LENGTH } from "../../domain/inbox/entry.ts";
+import { ARRIVAL_OFFSET, POSITION_LENGTH } from "../../domain/inbox/entry.ts";
+import { LAG_SCAN_MAX, UNTRIED_SCORE_MAX } from "../inbox-port.ts";
 import { HEAD_OFFSETS } from "./event-head.ts";
 import { RECORD_OFFSETS } from "./record.ts";
 
@@ -14,12 +15,15 @@ const OFFSETS = {
   shardToken: 16,
   // An inbox entry is a stream id, a sequence and an arrival number in hex, an event id, and the name of a replay run.
   entrySequence: ID_LENGTH,
-  entryArrival: ID_LENGTH + 16,
+  entryArrival: ARRIVAL_OFFSET,
   entryEventId: POSITION_LENGTH - ID_LENGTH,
   entryRun: POSITION_LENGTH,
 };
 
 /** `entryEventId` becomes `ENTRY_EVENT_ID_OFFSET`. */
-export const LUA_CONSTANTS: ReadonlyMap<string, number> = new Map(
-  Object.entries(OFFSETS).map(([field, offset]) => [`${field.replace(/[A-Z]/g, "_$&").toUpperCase()}_OFFSET`, offset]),
-);
+const luaName = (field: string): string => `${field.replace(/[A-Z]/g, "_$&").toUpperCase()}_OFFSET`;
+
+export const LUA_CONSTANTS: ReadonlyMap<string, number> = new Map([
+  ...Object.entries(OFFSETS).map(([field, offset]) => [luaName(field), offset] as const),
+  ...Object.entries({ UNTRIED_SCORE_MAX, LAG_SCAN_MAX }),
+]);

@@ -114,7 +114,8 @@ async function writeInbox(query: Query, sourceId: string, items: readonly InboxI
 /** Makes every sidecar mint higher tokens once it has read `meta` again. The row also dates the last write. */
 export async function storeToken(query: Query, token: number): Promise<void> {
   await query(
-    `INSERT INTO onceward.writers VALUES (0, 0, onceward.now_us(), $1, false, true)
+    `INSERT INTO onceward.writers (writer, seq, at, token, stale, closed)
+    VALUES (0, 0, onceward.now_us(), $1, false, true)
     ON CONFLICT (writer, seq) DO UPDATE SET at = excluded.at, token = greatest(writers.token, excluded.token)`,
     [token],
   );

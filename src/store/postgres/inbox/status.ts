@@ -1,6 +1,6 @@
 /** Reads the state of a namespace's sources without locking them. */
 import { epochMs, epochUs, toEpochMs } from "../../../base/units.ts";
-import { eventIdIn, NO_STREAM } from "../../../domain/inbox/entry.ts";
+import { ARRIVAL_OFFSET, eventIdIn, NO_STREAM } from "../../../domain/inbox/entry.ts";
 import { unpackHead } from "../../format/event-head.ts";
 import type { Source } from "../../inbox/source.ts";
 import { sourceStatus } from "../../inbox/status.ts";
@@ -15,14 +15,15 @@ const SOURCES = `
   FROM onceward.sources s WHERE namespace = $1`;
 
 const FROM = "SELECT target, entry, dead, score FROM onceward.entries WHERE source = $1 AND target = q.target";
-/** The candidates for `Queue.oldest`, and the first dead entry. An entry's arrival number starts at character 49. */
+/** The candidates for `Queue.oldest`, and the first dead entry. */
 const SAMPLES = `
   SELECT e.* FROM unnest($2::text[]) q (target), LATERAL (
     (${FROM} AND score > 0 ORDER BY score, entry LIMIT 1)
     UNION ALL (${FROM} AND NOT dead AND entry >= '${NO_STREAM}' ORDER BY entry LIMIT 1)
     UNION ALL (${FROM} AND dead ORDER BY entry LIMIT 1)
     UNION ALL (SELECT * FROM (${FROM} AND score >= ${UNTRIED_SCORE_MAX}
-      ORDER BY score DESC, entry DESC LIMIT ${LAG_SCAN_MAX}) r ORDER BY substr(entry, 49) LIMIT 1)) e`;
+      ORDER BY score DESC, entry DESC LIMIT ${LAG_SCAN_MAX}) r
+      ORDER BY substr(entry, ${ARRIVAL_OFFSET + 1}) LIMIT 1)) e`;
 
 export interface SourceSummary {
   readonly source: Source;

@@ -11,7 +11,7 @@ Writes   nothing
 -- @include inbox/lib/start.lua
 -- @include inbox/lib/counts.lua
 -- @include inbox/lib/head.lua
-local UNTRIED_SCORE_MAX, LAG_SCAN_MAX = '281474976710656', '1000'
+local UNTRIED_SCORE_MAX, LAG_SCAN_MAX = '$UNTRIED_SCORE_MAX', '$LAG_SCAN_MAX'
 
 -- Untried entries are scored by arrival, and unordered ones are in line by arrival. Only other retries need a scan.
 local function oldest_scheduled(line, due)

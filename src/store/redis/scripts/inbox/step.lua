@@ -12,7 +12,7 @@ Writes   entries, open entries in heads, counts, and the time of the target's ne
 -- @include inbox/lib/counts.lua
 -- @include inbox/lib/head.lua
 -- @include inbox/lib/hurry.lua
-local RATE_BURST_US, UNTRIED_SCORE_MAX = 100000, '(281474976710656'
+local RATE_BURST_US, UNTRIED_SCORE_MAX = 100000, '($UNTRIED_SCORE_MAX'
 local counts_key, events_key, kept_key = KEYS[3], KEYS[4], KEYS[5]
 local line, dead, due, parked, rate_key, pause_key = KEYS[6], KEYS[7], KEYS[8], KEYS[9], KEYS[10], KEYS[11]
 local counts
