@@ -97,9 +97,14 @@ func transact[Handle any](
 	var endErr error
 	if err = work(handle, row); err == nil {
 		endErr = tx.Commit()
-		err, ended = endErr, endErr == nil
-	} else if ended, endErr = true, tx.Rollback(); isTxDone(endErr) && ctx.Err() == nil {
-		return fmt.Errorf("%w: %w", errTxEnded, effectErrorOf(err))
+		ended = endErr == nil
+		err = endErr
+	} else {
+		ended = true
+		endErr = tx.Rollback()
+		if isTxDone(endErr) && ctx.Err() == nil {
+			return fmt.Errorf("%w: %w", errTxEnded, effectErrorOf(err))
+		}
 	}
 	if endErr != nil { // Drivers have no common error for a lost connection, but the rollback fails then.
 		a.noteTransaction(row.id, true)

@@ -119,6 +119,11 @@ func (l ledger) write(ctx context.Context, tx onceward.Tx) error {
 	return err
 }
 
+// txClient starts transactions as ent's generated client does.
+type txClient struct{ db *sql.DB }
+
+func (c txClient) Tx(ctx context.Context) (*sql.Tx, error) { return c.db.BeginTx(ctx, nil) }
+
 // eachInTx runs a test with the InTx of every library, and of database/sql on every database.
 func eachInTx(t *testing.T, test func(t *testing.T, l ledger, run inTx)) {
 	for _, database := range databases {
@@ -130,6 +135,13 @@ func eachInTx(t *testing.T, test func(t *testing.T, l ledger, run inTx)) {
 			})
 		})
 	}
+	t.Run("InTxOn", func(t *testing.T) {
+		l := postgresLedger(t)
+		test(t, l, func(ctx context.Context, a *onceward.Attempt, work txWork, part ...string) (string, error) {
+			effect := func(ctx context.Context, tx *sql.Tx) (string, error) { return "receipt", work(ctx, tx) }
+			return onceward.InTxOn(ctx, a, txClient{l.DB}, effect, part...)
+		})
+	})
 	t.Run("pgx", func(t *testing.T) {
 		l, pool := postgresLedger(t), openPool(t)
 		test(t, l, func(ctx context.Context, a *onceward.Attempt, work txWork, part ...string) (string, error) {
