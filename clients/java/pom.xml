@@ -21,7 +21,6 @@
     <module>onceward-servlet</module>
     <module>onceward-spring-boot-starter</module>
     <module>onceward-testing</module>
-    <module>../../test/clients/java</module>
   </modules>
 
   <properties>
@@ -71,6 +70,18 @@
   </dependencyManagement>
 
   <profiles>
+    <!-- The client's tests. The install command of versions before 0.5.0 sets this property and excludes this module. -->
+    <profile>
+      <id>tests</id>
+      <activation>
+        <property>
+          <name>spotless.check.skip</name>
+        </property>
+      </activation>
+      <modules>
+        <module>../../test/clients/java</module>
+      </modules>
+    </profile>
     <!-- What bench/main.ts measures. -->
     <profile>
       <id>bench</id>
@@ -134,7 +145,7 @@
       </plugins>
     </pluginManagement>
     <plugins>
-      <!-- mvn spotless:apply mends what this finds. -->
+      <!-- The tests run spotless:check. To fix the format: mvn spotless:apply -Ptests,spring,kafka -->
       <plugin>
         <groupId>com.diffplug.spotless</groupId>
         <artifactId>spotless-maven-plugin</artifactId>
@@ -146,14 +157,6 @@
             </googleJavaFormat>
           </java>
         </configuration>
-        <executions>
-          <execution>
-            <phase>verify</phase>
-            <goals>
-              <goal>check</goal>
-            </goals>
-          </execution>
-        </executions>
       </plugin>
     </plugins>
   </build>

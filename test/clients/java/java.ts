@@ -55,7 +55,7 @@ export function maven(env: Readonly<Record<string, string>>, ...args: readonly s
  */
 export async function build(...profiles: readonly ("spring" | "kafka")[]): Promise<void> {
   if (process.env.TESTED_JAVA === "built") return;
-  const options = [...QUIET, "-Dmaven.test.skip", ...profiles.map((name) => `-P${name}`)];
+  const options = [...QUIET, "-Dmaven.test.skip", "-Ptests", ...profiles.map((name) => `-P${name}`)];
   await execute(MODULES, MAVEN, "flock", LOCK, "mvn", ...options, "package");
 }
 
