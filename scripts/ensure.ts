@@ -57,7 +57,7 @@ const TOOLS: Readonly<Record<string, Tool>> = {
   },
   kubernetes: {
     ensure: ensureKubernetesTools,
-    needs: "Linux on x86-64, tar, Python 3 with venv, and the registries of npm and PyPI",
+    needs: "micromamba, and Python 3 with venv",
   },
   "kube-apiserver": { ensure: ensureControlPlane, needs: "Linux on x86-64, and micromamba" },
   proxies: {

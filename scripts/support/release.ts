@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import manifest from "../../package.json" with { type: "json" };
 import { onPath } from "./apt.ts";
-import { fetchLayer, HELM_4 } from "./kubernetes.ts";
+import { HELM_4 } from "./kubernetes.ts";
 import { NATIVE } from "./packages.ts";
 import { ROOT, type RunOptions, run } from "./run.ts";
 import { Failed } from "./unpack.ts";
@@ -103,7 +103,7 @@ function packJava(out: string): Promise<string[]> {
 /** Builds a copy of {@link JAVA_SOURCES}, and archives its POMs and jars in the layout of a Maven repository. */
 export function packJavaCopy(out: string, copy: string, env: Readonly<Record<string, string>> = {}): Promise<string[]> {
   const project = join(copy, "clients/java");
-  step("mvn", ["--batch-mode", "--quiet", "package", "--projects", "!:onceward-tests"], { cwd: project, env });
+  step("mvn", ["--batch-mode", "--quiet", "package"], { cwd: project, env });
   return inTemporaryFolder((repository) => {
     const place = (file: string, artifact: string, extension: string) =>
       cpSync(
@@ -123,7 +123,7 @@ export function packJavaCopy(out: string, copy: string, env: Readonly<Record<str
 function packCharts(out: string): Promise<string[]> {
   return inTemporaryFolder(async (folder) => {
     const helm = onPath("helm") ?? HELM_4.helm;
-    if (helm === HELM_4.helm) await fetchLayer(HELM_4);
+    if (helm === HELM_4.helm) await HELM_4.install();
     copySources(folder, "charts");
     mkdirSync(join(out, "charts"), { recursive: true });
     // With an empty configuration, Helm contacts none of the user's chart repositories.
@@ -148,5 +148,5 @@ export const PARTS: Readonly<Record<string, Part>> = {
   python: { pack: packPython, needs: "a git checkout, and Python 3.10 or later with venv" },
   go: { pack: packGo, needs: "a git checkout and Go 1.26" },
   java: { pack: packJava, needs: "a git checkout, JDK 17 or later, and Maven" },
-  charts: { pack: packCharts, needs: "a git checkout, and Helm unless this is Linux on x86-64 with Python 3" },
+  charts: { pack: packCharts, needs: "a git checkout, and Helm or micromamba" },
 };
