@@ -22,7 +22,7 @@ import type { Plant } from "./manual.ts";
 import { Operator } from "./operator.ts";
 import { Upstream } from "./upstream.ts";
 
-const RELEASED_COMMIT = "bcd9580";
+const RELEASED_COMMIT = "7fbd7c81";
 const SIDECARS = 2;
 /** The operation of the guarded payments, as in docs/reconcile.md. */
 export const OPERATION = "charge";
