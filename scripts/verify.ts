@@ -1,7 +1,7 @@
 /**
  * Runs the tiers of test/README.md: `npm test`, `npm run test:all` (`--all`) and `npm run test:long` (`--long`). It
- * also runs `npm run check` (`--quick`) and single parts (`--only=chart,admission`). Other arguments select test files
- * by their path. The last line is "N passed, N failed".
+ * also runs `npm run check` (`--quick`) and single parts (`--only=chart,admission`, `--long --only=clients`). Other
+ * arguments select test files by their path. The last line is "N passed, N failed".
  *
  * .ci/run runs `--all` in three steps: `--tools`, `npm test` and `--rest`, whose last line also counts `npm test`.
  */
@@ -14,6 +14,7 @@ import { countLine, type RunResults } from "../test/support/count-reporter.ts";
 import { CACHE } from "./support/cache.ts";
 import { ROOT, run } from "./support/run.ts";
 import { linkPostgres } from "./support/system-programs.ts";
+import { filesOf, LONG_PARTS, type LongPart } from "./support/test-parts.ts";
 import { runTests, type TestRun, unlistedSkips } from "./support/test-runs.ts";
 
 interface Step {
@@ -98,23 +99,23 @@ const PARTS: Readonly<Record<string, readonly Step[]>> = {
   image: [DOCKERFILE, IMAGE],
   proxies: [REDIS, ensure("proxies")],
 };
-const LANGUAGES_AND_SERVERS = [REDIS, ...SERVERS, GO];
+/** What the gate needs. It lints the Dockerfile, and leaves the image to the long tests. */
 const EVERYTHING = [
-  ...LANGUAGES_AND_SERVERS,
+  ...[REDIS, ...SERVERS, GO],
   ...["php", "network", "luacheck", "chromium", "compose", "prometheus", "alertmanager"].map(ensure),
-  ...Object.values(PARTS).flat(),
+  ...Object.values(PARTS).flatMap((steps) => steps.filter((step) => step !== IMAGE)),
 ];
 
 const QUICK = { name: "the tests without servers", projects: ["quick"], minutesMax: 15 };
 const USUAL = { name: "npm test", projects: ["quick", "servers", "postgres"], minutesMax: 15 };
 const CI = { name: "the *.ci.test.ts files", projects: ["ci"], minutesMax: 60 };
-const LONG = { name: "the *.long.test.ts files", projects: ["long"], minutesMax: 60 };
+const LONG_PART_MINUTES_MAX = 60;
 
 const NOT_IN_USUAL = [
   "format, lint and types (npm run check)",
   "*.ci.test.ts: real timers, crashes, Sentinel and Cluster, the Python, Go and Java clients, message brokers, the",
-  "  manual, the installed packages, the charts and the image (npm run test:all)",
-  "*.long.test.ts: repetition and measurements (npm run test:long)",
+  "  manual, the installed packages and the charts (npm run test:all)",
+  "*.long.test.ts: repetition, second versions, the image, the demo and the benchmarks (npm run test:long)",
 ];
 
 /** Longest a step may take: more than any download or build needs on a busy machine. */
@@ -160,6 +161,11 @@ function buildJava(): void {
   if (allHold([JAVA])) process.env.TESTED_JAVA = "built";
 }
 
+/** The files that the arguments select. */
+function selected(files: readonly string[]): string[] {
+  return files.filter((file) => filters.length === 0 || filters.some((filter) => file.includes(filter)));
+}
+
 function test(tier: Omit<TestRun, "filters"> & Partial<TestRun>): void {
   runs.push(runTests({ filters, ...tier }));
 }
@@ -191,13 +197,12 @@ function verifyUsual(): void {
 async function testOnOldestNode(): Promise<void> {
   // The two exceptions test other programs' HTTP clients.
   const exclude = ["**/*.long.test.ts", "test/proxy/guard/{browser,clients}.*"];
-  const files = globSync("test/proxy/{guard,http}/*.test.ts", { cwd: ROOT, exclude });
-  const selected = files.filter((file) => filters.length === 0 || filters.some((filter) => file.includes(filter)));
-  if (selected.length === 0) return;
+  const files = selected(globSync("test/proxy/{guard,http}/*.test.ts", { cwd: ROOT, exclude }));
+  if (files.length === 0) return;
   test({
     name: `the guard's tests on the oldest Node of ${manifest.engines.node}`,
     projects: ["servers", "ci"],
-    filters: selected,
+    filters: files,
     minutesMax: USUAL.minutesMax,
     node: join(await oldestNodeFolder(manifest), "node"),
   });
@@ -227,24 +232,35 @@ async function verifyRest(): Promise<void> {
   await testRest();
 }
 
-function verifyLong(): void {
-  if (!prepare([...LANGUAGES_AND_SERVERS, ensure("chromium")])) return;
-  buildJava();
-  test(LONG);
+function testLongPart(name: string, part: LongPart): void {
+  const files = selected(filesOf(part));
+  if (files.length === 0) return;
+  if (!allHold(part.tools.map((tool) => (tool === "image" ? IMAGE : ensure(tool))))) return;
+  if (part.allVersions) process.env.TEST_ALL_VERSIONS = "1";
+  if (part.tools.includes("java")) buildJava();
+  const projects = [part.allVersions ? "ci" : "long"];
+  test({ name: `the long tests' part "${name}"`, projects, filters: files, minutesMax: LONG_PART_MINUTES_MAX });
+  delete process.env.TEST_ALL_VERSIONS;
+}
+
+function verifyLong(names: readonly string[] = Object.keys(LONG_PARTS)): void {
+  if (!names.every((name) => name in LONG_PARTS)) throw new Error(`--only takes ${Object.keys(LONG_PARTS).join(", ")}`);
+  if (!prepare([GO])) return;
+  for (const [name, part] of Object.entries(LONG_PARTS)) if (names.includes(name)) testLongPart(name, part);
   failOnSkips();
 }
 
 function verifyParts(names: readonly string[]): void {
   if (!names.every((name) => name in PARTS)) throw new Error(`--only takes ${Object.keys(PARTS).join(", ")}`);
   if (!prepare(names.flatMap((name) => PARTS[name] ?? []))) return;
-  test({ ...CI, filters: names.map((name) => `test/${name}/`) });
+  test({ ...CI, name: names.join(" and "), projects: ["ci", "long"], filters: names.map((name) => `test/${name}/`) });
 }
 
 process.env.TESTED_PROGRAM = join(PROGRAM_FOLDER, "onceward.mjs");
 if (flags.tools) process.exit(allHold([TYPES, ...EVERYTHING]) ? 0 : 1);
 if (flags.rest) await verifyRest();
 else if (flags.all) await verifyAll();
-else if (flags.long) verifyLong();
+else if (flags.long) verifyLong(flags.only?.split(","));
 else if (flags.only !== undefined) verifyParts(flags.only.split(","));
 else if (!flags.quick) verifyUsual();
 else if (allHold([TYPES, ...STATIC])) test(QUICK);

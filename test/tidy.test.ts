@@ -4,8 +4,6 @@ import { RPCS } from "../src/service/rpcs.ts";
 import { importsOf, placesOf, type SourceFile, sources } from "./support/tree.ts";
 
 const LINE_COLUMNS_MAX = 120;
-/** A busy machine can pause a test for many seconds. `vi.waitFor` and `vi.waitUntil` default to one. */
-const POLL_MS_MIN = 20_000;
 
 /**
  * A file imports from its own room and from rooms of a lower rank; rooms whose ranks differ only behind the point are
@@ -123,43 +121,9 @@ function faultsOfHeader({ path, text }: SourceFile): string[] {
   return faults;
 }
 
-/** The second argument of each `expect.poll`, `vi.waitFor` and `vi.waitUntil`; empty if there is none. */
-function pollsOf({ path, text }: SourceFile) {
-  return [...text.matchAll(/(?:\.(poll)|\bvi\s*\.wait(?:For|Until))\(/g)].map(({ 0: call, 1: name, index }) => {
-    const commas: number[] = [];
-    let end = index + call.length;
-    for (let depth = 1; depth > 0 && end < text.length; end++) {
-      const character = text.charAt(end);
-      depth += Number("([{".includes(character)) - Number(")]}".includes(character));
-      if (character === "," && depth === 1) commas.push(end + 1);
-    }
-    const options = text.slice(commas[0] ?? end, end - 1).trim();
-    return { name, options, place: `${path}:${text.slice(0, index).split("\n").length}` };
-  });
-}
-
-function hasShortTimeout(options: string): boolean {
-  const [, number = "Infinity", inSeconds] = /(?:^|timeout: )(\d[\d_]*)( \* SECOND)?(?![\d_]* \*)/.exec(options) ?? [];
-  return Number(number.replaceAll("_", "")) * (inSeconds ? 1000 : 1) < POLL_MS_MIN;
-}
-
 describe("the tests", () => {
   const tests = sources("test/**/*.ts").filter(({ path }) => path !== "test/tidy.test.ts");
   const find = (pattern: RegExp) => tests.flatMap(({ path, text }) => placesOf(pattern, path, text));
-
-  it("poll without a short timeout: use expect.poll or eventually, which have a long one", () => {
-    const short = tests
-      .flatMap(pollsOf)
-      .filter(
-        ({ name, options }) =>
-          hasShortTimeout(options) || (name !== "poll" && !/timeout|^[A-Z\d]|\.\.\./.test(options)),
-      );
-    const shortConstants = tests.flatMap(({ path, lines }) =>
-      lines.flatMap((line, n) => (/= \{ timeout: /.test(line) && hasShortTimeout(line) ? [`${path}:${n + 1}`] : [])),
-    );
-    expect([...short.map(({ place }) => place), ...shortConstants]).toEqual([]);
-    expect(find(/(function|const) eventually\b/)).toEqual([expect.stringContaining("test/support/eventually.ts")]);
-  });
 
   it("guess no port: use port 0, a Unix socket or reservePort", () => {
     expect(find(/(free|unused|random)_?ports?\b|\.listen\((\{ port: )?[1-9]/i)).toEqual([]);

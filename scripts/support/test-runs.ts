@@ -1,6 +1,6 @@
 /** Runs Vitest, and reports on its results. */
 import { existsSync, mkdtempDisposableSync, readFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpus, tmpdir } from "node:os";
 import { join } from "node:path";
 import type { RunResults } from "../../test/support/count-reporter.ts";
 import { run } from "./run.ts";
@@ -30,21 +30,46 @@ export interface TestRun {
   readonly node?: string;
 }
 
+/** The CPU time of all processes since the machine started. It includes the servers that tests detach. */
+function busySeconds(): number {
+  return cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys + times.irq, 0) / 1000;
+}
+
+/** The folder below test/, or that of a client. */
+function folderOf(file: string): string {
+  return /^test\/(clients\/)?([^/]+\/)?/.exec(file)?.[0] ?? file;
+}
+
+/** One line for each group of files, with the sum of their seconds. */
+function slowestFirst(files: RunResults["files"], groupOf: (file: string) => string): string[] {
+  return [...Map.groupBy(files, ({ file }) => groupOf(file))]
+    .map(([name, group]) => ({ name, seconds: group.reduce((sum, one) => sum + one.seconds, 0) }))
+    .sort((a, b) => b.seconds - a.seconds)
+    .map(({ name, seconds }) => `${seconds.toFixed(1).padStart(7)} s  ${name}\n`);
+}
+
 export function runTests({ name, projects, filters, minutesMax, node = "node" }: TestRun): RunResults {
   using folder = mkdtempDisposableSync(join(tmpdir(), "onceward-results-"));
   const file = join(folder.path, "results.json");
   const options = [...projects.map((project) => `--project=${project}`), `--outputFile=${file}`, "--passWithNoTests"];
-  const from = performance.now();
+  const from = { ms: performance.now(), busySeconds: busySeconds() };
   const args = ["node_modules/vitest/vitest.mjs", "run", ...options, ...filters];
   const { ok, output } = run(node, args, { output: "inherit", minutesMax });
-  const seconds = Math.round((performance.now() - from) / 1000);
+  const seconds = Math.round((performance.now() - from.ms) / 1000);
+  const cpuSeconds = Math.round(busySeconds() - from.busySeconds);
   const { files, errors }: RunResults = existsSync(file)
     ? JSON.parse(readFileSync(file, "utf8"))
     : { files: [], errors: 0 };
-  const slowest = files.toSorted((a, b) => b.seconds - a.seconds).slice(0, SLOWEST_SHOWN);
-  const lines = slowest.map((one) => `${one.seconds.toFixed(1).padStart(7)} s  ${one.file}\n`);
-  process.stdout.write(`${output}${ok ? "ok    " : "FAILED"} ${name} (${seconds} s); the slowest files:\n`);
-  process.stdout.write(`${lines.join("")}\n`);
+  const times = `${seconds} s of at most ${minutesMax * 60}, and ${cpuSeconds} s of the machine's CPU time`;
+  process.stdout.write(`${output}${ok ? "ok    " : "FAILED"} ${name} (${times})\n`);
+  process.stdout.write(
+    `The seconds of each folder's files, which run concurrently:\n${slowestFirst(files, folderOf).join("")}`,
+  );
+  process.stdout.write(
+    `The slowest files:\n${slowestFirst(files, (file) => file)
+      .slice(0, SLOWEST_SHOWN)
+      .join("")}\n`,
+  );
   // A run that was killed or could not start has no failed test to count.
   const isUnexplained = !ok && errors === 0 && files.every(({ failed }) => failed.length === 0);
   return { files, errors: isUnexplained ? 1 : errors };

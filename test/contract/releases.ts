@@ -1,6 +1,7 @@
 import { globSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import type { StoreFormat } from "../../src/domain/store-format.ts";
+import { ALL_VERSIONS } from "../support/versions.ts";
 import type { Stored } from "./stored.ts";
 
 /** A release, by what it was made to store. */
@@ -25,3 +26,8 @@ export const RELEASES: readonly Release[] = globSync("stored/*", { cwd: import.m
 
 /** It has the API of all earlier releases, so the slow API comparisons need only this one. */
 export const LATEST_RELEASE = RELEASES.at(-1);
+
+/** The releases whose programs run beside today's. Tests of stored data use all {@link RELEASES}. */
+export const RUNNING_RELEASES = RELEASES.filter(
+  (release) => ALL_VERSIONS || release === LATEST_RELEASE || release.commit.startsWith("295178a"),
+);

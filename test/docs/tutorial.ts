@@ -1,4 +1,4 @@
-/** Follows docs/tutorial.md in an empty project. The tests that already have each client's packages call it. */
+/** Follows docs/tutorial.md in an empty project. Each client's tests call it. */
 import { mkdirSync, symlinkSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { expect, onTestFinished } from "vitest";

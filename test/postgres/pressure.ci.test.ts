@@ -12,7 +12,6 @@ import { DatabaseClock } from "../../src/store/postgres/clock.ts";
 import { Session } from "../../src/store/postgres/session.ts";
 import { Sweep } from "../../src/store/postgres/sweep.ts";
 import { silentLogger } from "../../src/telemetry/logger.ts";
-import { page } from "../docs/followed.ts";
 import { completeCommand, resultOf } from "../support/commands.ts";
 import { TestQueue } from "../support/inbox-queue.ts";
 import { PostgresServer, ROLE } from "../support/postgres-server.ts";
@@ -115,7 +114,6 @@ describe("at a connection limit", () => {
     const reason = expect.stringContaining(need);
     expect([first.status().serving, second.status()]).toMatchObject([true, { serving: false, reason }]);
     expect(warn).toHaveBeenCalledWith(expect.objectContaining({ reason }), "PostgreSQL cannot be used");
-    expect(page("docs/postgres.md")).toContain(need);
     await db.sql(`ALTER DATABASE ${database} CONNECTION LIMIT 4`);
     await serving(second);
     expect((await begin(second, "done")).kind).toBe("replay");

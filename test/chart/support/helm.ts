@@ -6,12 +6,12 @@ import { join } from "node:path";
 import { parseAllDocuments } from "yaml";
 import { HELM_3, HELM_4 } from "../../../scripts/support/kubernetes.ts";
 import { ROOT } from "../../../scripts/support/run.ts";
+import { ALL_VERSIONS } from "../../support/versions.ts";
 
-/** Both majors in use; a chart has to be the same under either. */
-export const HELMS = [
-  ["Helm 3", HELM_3.helm],
+export const HELMS: readonly (readonly [name: string, helm: string])[] = [
+  ...(ALL_VERSIONS ? [["Helm 3", HELM_3.helm] as const] : []),
   ["Helm 4", HELM_4.helm],
-] as const;
+];
 
 /** An object of Kubernetes as it was rendered. */
 // biome-ignore lint/suspicious/noExplicitAny: an object has the type of its kind; every test compares what it reads.

@@ -18,7 +18,7 @@ import (
 	"gorm.io/gorm"
 )
 
-// The README shows these two endpoints; outside.ci.test.ts checks that it does.
+// The README shows these two endpoints; program.ci.test.ts checks that it does.
 
 type Payment struct {
 	ID  uint

@@ -16,6 +16,19 @@ export const HAS_GO = spawnSync("go", ["version"], { timeout: 10_000 }).status =
 /** The folders of clients/go that are separate modules. */
 export const INTEGRATIONS = ["oncewardecho", "oncewardgin", "oncewardgorm", "oncewardpgx"];
 
+export const MODULES = [
+  "scripts/go-modules",
+  "bench/clients/go",
+  "clients/go",
+  "examples/go",
+  "examples/queues/kafka-go",
+  "test/clients/go",
+  ...INTEGRATIONS.map((name) => `clients/go/${name}`),
+];
+/** It has no module of its own, and is built in test/clients/go. */
+export const CONTRACT_PROGRAM = "../../contract/go-program/main.go";
+export const STATICCHECK = "honnef.co/go/tools/cmd/staticcheck@v0.8.2";
+
 interface Place {
   /** From the project's folder, or absolute. */
   readonly folder: string;

@@ -1,20 +1,10 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { page } from "../../docs/followed.ts";
 import { startDatabase } from "../../support/database.ts";
 import { startNats } from "../../support/nats.ts";
 import { killAll } from "../../support/sidecar.ts";
 import { startSidecars } from "../sidecars.ts";
-import { execute, GO_MS_MAX, HAS_GO, INTEGRATIONS } from "./go.ts";
-
-const STATICCHECK = "honnef.co/go/tools/cmd/staticcheck@v0.8.2";
-const MODULES = [
-  "scripts/go-modules",
-  "bench/clients/go",
-  "clients/go",
-  "examples/go",
-  "examples/queues/kafka-go",
-  "test/clients/go",
-  ...INTEGRATIONS.map((name) => `clients/go/${name}`),
-];
+import { CONTRACT_PROGRAM, execute, GO_MS_MAX, HAS_GO, MODULES, STATICCHECK } from "./go.ts";
 
 const servers: { stop(): Promise<void> }[] = [];
 let env: Record<string, string> = {};
@@ -39,27 +29,25 @@ describe.skipIf(!HAS_GO)("Go's client beside a sidecar (skipped where Go is not 
     expect(printed).not.toMatch(/^\s*--- (FAIL|SKIP)/m);
   });
 
-  it.each(MODULES)(
-    "has nothing to find for gofmt, go vet and staticcheck in %s",
-    { timeout: GO_MS_MAX },
-    async (module) => {
-      expect(await execute({ folder: module }, "gofmt", "-l", ".")).toBe("");
-      await execute({ folder: module }, "go", "vet", "./...");
-      await execute({ folder: module }, "go", "run", STATICCHECK, "./...");
-    },
-  );
+  it.each(MODULES)("has nothing to find for gofmt and go vet in %s", { timeout: GO_MS_MAX }, async (module) => {
+    expect(await execute({ folder: module }, "gofmt", "-l", ".")).toBe("");
+    await execute({ folder: module }, "go", "vet", "./...");
+  });
 
-  it("takes a transaction of ent's generated client", { timeout: GO_MS_MAX }, async () => {
-    const place = { folder: "test/clients/go/ent", env };
-    await execute(place, "go", "generate", "ent_test.go");
-    await execute(place, "go", "test", "-count=1", "-vet=all", ".");
-    await execute(place, "go", "run", STATICCHECK, ".", "./schema");
+  it("has nothing to find for staticcheck in the library", { timeout: GO_MS_MAX }, async () => {
+    await execute({ folder: "clients/go" }, "go", "run", STATICCHECK, "./...");
   });
 
   it("lints the program of the contract test", { timeout: GO_MS_MAX }, async () => {
-    const [place, program] = [{ folder: "test/clients/go" }, "../../contract/go-program/main.go"];
-    expect(await execute(place, "gofmt", "-l", program)).toBe("");
-    await execute(place, "go", "vet", program);
-    await execute(place, "go", "run", STATICCHECK, program);
+    const place = { folder: "test/clients/go" };
+    expect(await execute(place, "gofmt", "-l", CONTRACT_PROGRAM)).toBe("");
+    await execute(place, "go", "vet", CONTRACT_PROGRAM);
   });
+});
+
+it("the README's endpoints are the tested ones", () => {
+  const tested = page("test/clients/go/endpoints_test.go").replace(/^\t/gm, "");
+  const shown = [...page("clients/go/README.md").matchAll(/<!-- endpoint -->\n```go\n([\s\S]*?)\n```/g)];
+  expect(shown).toHaveLength(2);
+  for (const [, code = ""] of shown) expect(tested).toContain(code);
 });

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { page } from "../../docs/followed.ts";
 import { startInbox } from "./inbox.ts";
 import { build, HAS_JAVA, JAVA_MS_MAX, maven } from "./java.ts";
 import { startSecuredSidecars } from "./secured.ts";
@@ -18,7 +19,13 @@ describe.skipIf(!HAS_JAVA)("Java's client beside a sidecar (skipped where a JDK 
   it("passes its tests, and javac and the format have nothing to find", { timeout: JAVA_MS_MAX }, async () => {
     const env = Object.assign({}, ...servers.map((server) => server.env));
     const onlyTests = ["-Dmaven.main.skip", "-Dmaven.resources.skip", "-DskipTests=false"];
-    const printed = await maven(env, "test", "spotless:check", "-Pspring,kafka", ...onlyTests);
+    const printed = await maven(env, "test", "spotless:check", "-Ptests,spring,kafka", ...onlyTests);
     expect(printed).not.toContain("WARNING");
   });
+});
+
+it("the documented Spring endpoint is the one that the starter's tests run", () => {
+  const endpoint = /```java\n([\s\S]*?)```/.exec(page("clients/java/spring.md"))?.[1];
+  const tested = "test/clients/java/spring/src/test/java/io/github/onceward/test/spring/ShopController.java";
+  expect(page(tested)).toContain(endpoint);
 });

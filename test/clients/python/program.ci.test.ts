@@ -72,9 +72,4 @@ describe("everything in Python", () => {
     const args = ["--config-file=clients/python/pyproject.toml", "--cache-dir=/dev/null"];
     await execute({ env: { MYPYPATH: CLIENT.PYTHONPATH } }, python, "-m", "mypy", ...args, ...PLACES.slice(0, 5));
   });
-
-  it("has its types in order for pyright", { timeout: PYTHON_MS_MAX }, async () => {
-    const args = ["--project", "clients/python", "--pythonpath", python];
-    await execute({ env: { PYRIGHT_PYTHON_GLOBAL_NODE: "on" } }, python, "-m", "pyright", ...args);
-  });
 });

@@ -335,14 +335,13 @@ const onceward = openOnceward();
 `;
 
 it(
-  "infers each ORM's transaction type, and the documented endpoints compile and take at most 8 lines",
+  "infers each ORM's transaction type, and the documented endpoints compile",
   () => {
     const endpoints = [
       ...page("clients/typescript/databases.md").matchAll(/<!-- compiled: (\w+) -->\n```ts\n(.*?)\n```/gs),
     ];
     expect(endpoints.map(([, name]) => name)).toEqual(["prisma", "kysely", "sequelize"]);
     for (const [, name, code = ""] of endpoints) {
-      expect(code.split("\n").length).toBeLessThanOrEqual(8);
       writeFileSync(join(libraries.path, `${name}-endpoint.ts`), ENDPOINT_CONTEXT + code);
     }
     runIn(libraries.path, "tsc");

@@ -12,9 +12,23 @@
   <description>Builds the same applications and tests with each supported version of Spring Boot.</description>
 
   <modules>
-    <module>boot3</module>
     <module>boot4</module>
   </modules>
+
+  <profiles>
+    <!-- See test/support/versions.ts. -->
+    <profile>
+      <id>all-versions</id>
+      <activation>
+        <property>
+          <name>env.TEST_ALL_VERSIONS</name>
+        </property>
+      </activation>
+      <modules>
+        <module>boot3</module>
+      </modules>
+    </profile>
+  </profiles>
 
   <properties>
     <module.name>io.github.onceward.test.spring</module.name>

@@ -24,7 +24,7 @@ const INJECTOR = { "app.kubernetes.io/component": "injector" };
 
 const cluster = new Cluster();
 const node = new LocalNode(cluster);
-const released = treeOf({ commit: "bcd9580" });
+const released = treeOf({ commit: "7fbd7c81" });
 let redis: RedisServer;
 
 beforeAll(async () => {
@@ -263,11 +263,11 @@ describe.skipIf(released === undefined)("from the charts of the last release", (
   };
 
   it("upgrades the injector and the sidecars, and keeps the certificate and the records", async () => {
-    node.programs[`${IMAGE}:0.3.0`] = join(released?.path ?? "", "src/main.ts");
+    node.programs[`${IMAGE}:0.4.0`] = join(released?.path ?? "", "src/main.ts");
     await cluster.sh(`cp -r ${released?.path}/charts old; helm dependency build old/onceward
       helm install onceward old/onceward -n onceward --wait --set injector.replicas=1 \
         --set sidecar.image.repository=${IMAGE} --set sidecar.store.secret.name=onceward-store`);
-    expect(await sidecarOfNew("staging")).toMatchObject({ image: `${IMAGE}:0.3.0` });
+    expect(await sidecarOfNew("staging")).toMatchObject({ image: `${IMAGE}:0.4.0` });
     const certificate = () => cluster.sh("kubectl get secret onceward-injector-tls -n onceward -o jsonpath={.data}");
     const before = await certificate();
     await cluster.sh(commands("upgrade"));
@@ -278,7 +278,7 @@ describe.skipIf(released === undefined)("from the charts of the last release", (
 
   it("rolls back", async () => {
     await cluster.sh(commands("rollback"));
-    expect(await images()).toEqual(Array(2).fill(`${IMAGE}:0.3.0`));
+    expect(await images()).toEqual(Array(2).fill(`${IMAGE}:0.4.0`));
     expect(await runNightly("staging", "again")).toBe("in staging");
   });
 

@@ -3,35 +3,26 @@ import { copyFileSync, cpSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { CACHE, makeOnce } from "../../../scripts/support/cache.ts";
 import { packPython } from "../../../scripts/support/release.ts";
 import { ROOT } from "../../../scripts/support/run.ts";
 import { page, releaseCommand } from "../../docs/followed.ts";
-import { followTutorial } from "../../docs/tutorial.ts";
 import { type RunningDatabase, startDatabase } from "../../support/database.ts";
 import { freshFolder, killAll, startProcess } from "../../support/sidecar.ts";
 import { openSql } from "../../support/sql.ts";
-import { execute, PYTHON_MS_MAX, pythonFor, REQUIREMENTS } from "./python.ts";
+import { execute, PYTHON_MS_MAX } from "./python.ts";
+import { offlinePip } from "./wheels.ts";
 
 const { path: parent, remove } = freshFolder();
 const folder = join(parent, "shop");
 const checkout = join(parent, "onceward");
 const PYTHON = join(folder, "venv/bin/python");
 const README = page("clients/python/README.md");
-const OTHERS = ["psycopg[binary]==3.3.10", "fastapi==0.168.4", "uvicorn==0.58.0", "hatchling==1.29.0"];
 
 let env: Record<string, string> = {};
 let database: RunningDatabase;
 
-const WHEEL = ["-m", "pip", "wheel", "--quiet", "--disable-pip-version-check", "--wheel-dir"];
-
 /** A project next to a checkout. Dependencies come from cached wheels, so pip contacts no registry. */
 beforeAll(async () => {
-  const python = await pythonFor();
-  const others = join(CACHE, `python-wheels-${OTHERS.join("-").replace(/[^\w.]+/g, "-")}`);
-  await makeOnce(others, async (fresh) => {
-    await execute({}, python, ...WHEEL, fresh, ...REQUIREMENTS, ...OTHERS);
-  });
   mkdirSync(folder);
   cpSync(join(ROOT, "clients/python"), join(checkout, "clients/python"), { recursive: true });
   await execute({}, "python3", "-m", "venv", join(folder, "venv"));
@@ -39,8 +30,7 @@ beforeAll(async () => {
   const { ready } = await startProcess({ ONCEWARD_STORE: `embedded:${folder}/store` });
   env = {
     PATH: `${join(folder, "venv/bin")}:${process.env.PATH}`,
-    PIP_NO_INDEX: "1",
-    PIP_FIND_LINKS: others,
+    ...(await offlinePip()),
     ONCEWARD_GIT_URL: `file://${checkout}`,
     ONCEWARD_ADDRESS: ready.listen,
     DATABASE_URL: `host=${database.place.path} user=test dbname=postgres`,
@@ -108,17 +98,11 @@ describe("the Python client outside of the checkout", () => {
     expect(await run(first.replace("order-17", "order-19"))).toBe("charging\nreceipt of order-19\n");
   });
 
-  it("runs the tutorial with FastAPI", { timeout: PYTHON_MS_MAX }, async () => {
-    const pip = { PIP_NO_INDEX: "1", PIP_FIND_LINKS: env.PIP_FIND_LINKS ?? "" };
-    await followTutorial("fastapi", { socketFolder: database.place.path, env: pip });
-  });
-
   it("runs the payment example, which charges once and repeats a rejection", { timeout: PYTHON_MS_MAX }, async () => {
     const sql = openSql(database.place);
     copyFileSync(join(ROOT, "examples/python/payments.py"), join(folder, "payments.py"));
-    // The tutorial's test runs this command. Here the client is installed already.
+    // The client is installed already.
     const [command = "missing"] = /pip install [^\n`]+/.exec(page("examples/python/payments.py")) ?? [];
-    expect(page("docs/tutorial.md")).toContain(command);
     await install(command.replace("../onceward/clients/python", ""));
     const { child, url } = await startPayments();
     onTestFinished(() => void child.kill("SIGKILL"));

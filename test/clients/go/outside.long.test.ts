@@ -90,16 +90,6 @@ describe.skipIf(!HAS_GO)("outside of the checkout (skipped where Go is not insta
     await execute({ folder: shop, env }, "go", "mod", "download", ...modules);
   });
 
-  it("the README's endpoints are the tested ones, and take at most 12 lines", () => {
-    const tested = page("test/clients/go/endpoints_test.go").replace(/^\t/gm, "");
-    const shown = [...README.matchAll(/<!-- endpoint -->\n```go\n([\s\S]*?)\n```/g)];
-    expect(shown).toHaveLength(2);
-    for (const [, code = ""] of shown) {
-      expect(tested).toContain(code);
-      expect(code.split("\n").length).toBeLessThanOrEqual(12);
-    }
-  });
-
   it("the payment endpoint charges once, before and after it is killed", { timeout: GO_MS_MAX }, async () => {
     cpSync(join(ROOT, "examples/go"), example, { recursive: true });
     const drop = ["clients/go", "gen/go"].map((name) => `-dropreplace=github.com/onceward/onceward/${name}`);

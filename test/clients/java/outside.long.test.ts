@@ -22,6 +22,9 @@ beforeAll(async () => {
   const commands = /```sh\n([\s\S]*?)```/.exec(README)?.[1] ?? "false";
   const env = { MAVEN_OPTS: [...QUICK_JVM, `-Dmaven.repo.local=${REPOSITORY}`].join(" "), URL: await commitSources() };
   await execute(folder, env, "sh", "-ec", commands.replace("<repository URL>", '"$URL"'));
+  // The command of earlier versions, which users have in their scripts.
+  const released = "mvn -q --file onceward/clients/java validate --projects '!:onceward-tests' -Dspotless.check.skip";
+  await execute(folder, env, "sh", "-ec", released);
   await replaceByRelease(env);
   servers = await startServers();
 }, JAVA_MS_MAX);
@@ -114,12 +117,6 @@ describe.skipIf(!HAS_JAVA)("outside of the checkout (skipped where a JDK or Mave
       expect(printed).toMatch(/^receipt 1$/m);
       expect(printed).not.toMatch(/Downloading.*onceward/);
     }
-  });
-
-  it("the documented Spring endpoint is the one that the starter's tests run", () => {
-    const endpoint = /```java\n([\s\S]*?)```/.exec(page("clients/java/spring.md"))?.[1];
-    const tested = "test/clients/java/spring/src/test/java/io/github/onceward/test/spring/ShopController.java";
-    expect(page(tested)).toContain(endpoint);
   });
 
   it("the payment endpoint charges once, before and after it is killed", { timeout: JAVA_MS_MAX }, async () => {

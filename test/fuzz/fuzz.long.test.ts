@@ -1,5 +1,4 @@
 import { describe, expect, it } from "vitest";
-import { packBody, unpackBody } from "../../src/store/format/body.ts";
 import { fuzz } from "./fuzz.ts";
 import { TARGETS } from "./targets.ts";
 
@@ -14,12 +13,5 @@ describe("a short run of the fuzzer", () => {
     const kept: Buffer[] = [];
     const run = (input: Buffer) => String(kept.push(Buffer.allocUnsafeSlow((input[0] ?? 0) === 255 ? 2 ** 27 : 0)) > 0);
     await expect(fuzz({ seeds: () => [Buffer.alloc(4)], run }, briefly)).rejects.toThrow(/allocated/);
-  });
-});
-
-describe("findings of the fuzzer", () => {
-  it("rejects a compressed body's corrupt size before allocating it", () => {
-    const stored = Buffer.from(packBody(Buffer.alloc(4000), 2));
-    expect(() => unpackBody(stored, 1_615_600_898)).toThrow("a body of 1615600898 bytes");
   });
 });

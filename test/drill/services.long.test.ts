@@ -1,4 +1,4 @@
-/** Drills real services on PostgreSQL and Redis. `DRILL_RUNS=20` repeats the correct service and the lazy workers. */
+/** Drills real services on PostgreSQL and Redis. `DRILL_RUNS=20` repeats the lazy workers. */
 import { createHmac } from "node:crypto";
 import { once } from "node:events";
 import { appendFileSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
@@ -7,50 +7,14 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { DatabaseSync } from "node:sqlite";
 import { text } from "node:stream/consumers";
-import pg from "pg";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { type Beside, startBeside } from "../cli/process.ts";
-import { linesOf, page, ROOT, run } from "../docs/followed.ts";
-import { DATABASE, type RunningDatabase, startDatabase } from "../support/database.ts";
+import { beforeAll, describe, expect, it } from "vitest";
+import { ROOT } from "../docs/followed.ts";
 import { reservePort } from "../support/ports.ts";
-import { COMPILE_CACHE } from "../support/program.ts";
-import { RedisServer } from "../support/redis-server.ts";
-import { freshFolder } from "../support/sidecar.ts";
 import { SENDER_SECRETS } from "../support/webhook-senders.ts";
-import { drillJson, PATIENT } from "./run.ts";
+import { ALL, DRILL_MS_MAX, env, folder, follow, pool, redis, sidecar } from "./lab.ts";
+import { drillJson } from "./run.ts";
 
 const RUNS = Number(process.env.DRILL_RUNS ?? 1);
-const DRILL_MS_MAX = 400_000;
-const PAGE = page("docs/drill.md");
-const ALL = ["retry", "concurrent", "disconnect", "changed-body", "restart", "crash", "lost-reply"];
-
-const folder = freshFolder();
-let database: RunningDatabase;
-let redis: RedisServer;
-let sidecar: Beside;
-let pool: pg.Pool;
-let env: Record<string, string> & { PGPORT: string };
-
-beforeAll(async () => {
-  const port = await reservePort();
-  database = await startDatabase("postgres", port);
-  redis = await RedisServer.start({ tcp: true });
-  sidecar = await startBeside();
-  env = { PGHOST: "127.0.0.1", PGPORT: String(port), PGUSER: "test", PGDATABASE: DATABASE, ...COMPILE_CACHE };
-  pool = new pg.Pool({ host: "127.0.0.1", port, user: "test", database: DATABASE });
-  await pool.query(`ALTER SYSTEM SET synchronous_commit = off`);
-  await pool.query(`SELECT pg_reload_conf();
-    CREATE TABLE drill_payments (order_id TEXT NOT NULL, cents INT NOT NULL);
-    CREATE TABLE drill_keys (key TEXT PRIMARY KEY);
-    CREATE TABLE unique_payments (order_id TEXT PRIMARY KEY);
-    CREATE TABLE events (id TEXT PRIMARY KEY, order_id TEXT);
-    CREATE TABLE orders (id TEXT PRIMARY KEY, version INT, status TEXT)`);
-});
-afterAll(async () => {
-  await pool?.end();
-  await Promise.all([database?.stop(), redis?.remove(), sidecar?.stop()]);
-  folder.remove();
-});
 
 const countIn = (table: string) => `psql -XAtc "SELECT count(*) FROM ${table} WHERE order_id = '$DRILL_KEY'"`;
 
@@ -73,42 +37,7 @@ async function drillService(language: "php" | "node", pattern: string, ...more: 
   });
 }
 
-/** Runs a block of docs/drill.md with the test's own ports, and returns its output and exit status. */
-function follow(name: string, port: number, where = ROOT, options = ""): Promise<string> {
-  const addresses: Record<string, string> = { 3000: String(port), 5432: env.PGPORT, "127.0.0.1:7600": sidecar.address };
-  const block = linesOf(PAGE, name)
-    .join("\n")
-    .replace(/3000|5432|127\.0\.0\.1:7600/g, (found) => addresses[found] ?? "");
-  return run("sh", ["-c", `cd "${where}"\n${block} ${PATIENT.join(" ")} ${options}\necho "status $?"`], {
-    ...env,
-    PORT: String(port),
-  });
-}
-
-function expectPrinted(output: string, name: string): void {
-  const [, block = "no such block"] = new RegExp(`<!-- printed: ${name} -->\n\`{3}text\n([^\`]+)`).exec(PAGE) ?? [];
-  for (const line of block.trimEnd().split("\n")) expect(output).toContain(line);
-}
-
 describe.concurrent("onceward drill", { timeout: DRILL_MS_MAX }, () => {
-  it("passes the fixed example of the docs, with once and inTx", { timeout: RUNS * DRILL_MS_MAX }, async () => {
-    for (let number = 1; number <= RUNS; number++) {
-      const output = await follow("fixed", await reservePort());
-      expectPrinted(output, "fixed");
-      for (const scenario of ALL) expect(output).toMatch(new RegExp(`^${scenario} +\\d+ (once|not reached)`, "m"));
-      expect(output).not.toContain("held");
-      expect(output).toContain("status 0");
-    }
-  });
-
-  it("fails the broken example of the docs, with the key and the effect in two transactions", async () => {
-    const output = await follow("broken", await reservePort());
-    expectPrinted(output, "broken");
-    expect(output.match(/^[\w-]+: (lost|duplicated)$/gm)).toEqual(["crash: lost", "lost-reply: lost"]);
-    expect(output).toMatch(/^onceward: (starting|checking|running|waiting|crash|lost-reply)/m);
-    expect(output).toContain("status 1");
-  });
-
   it.each([
     ["keys in memory", "node", "memory", { duplicated: ["restart", "crash"], lost: [] }],
     ["SET NX before the effect", "php", "set-nx", { duplicated: [], lost: ["crash", "lost-reply"] }],
