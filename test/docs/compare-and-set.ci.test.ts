@@ -4,7 +4,7 @@ import pg from "pg";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { Fatal, type Onceward, openOnceward, SCHEMA } from "../../clients/typescript/src/index.ts";
 import type { Harness } from "../conformance/harness.ts";
-import { freshNamespace, MINUTE } from "../support/commands.ts";
+import { DAY, freshNamespace, MINUTE } from "../support/commands.ts";
 import { DATABASE, type RunningDatabase, startDatabase } from "../support/database.ts";
 import { openEmbedded } from "../support/embedded-harness.ts";
 import { openPostgres } from "../support/postgres-harness.ts";
@@ -15,7 +15,7 @@ import { page } from "./followed.ts";
 /** Evaluates the block with this name, and returns the value of `exported`. */
 function recipe(name: string, exported: string, scope: object) {
   const [, code] =
-    new RegExp(`<!-- tried: ${name} -->\\n\`\`\`js\\n([\\s\\S]*?)\`\`\`\\n`).exec(page("docs/ordering.md")) ?? [];
+    new RegExp(`<!-- recipe: ${name} -->\\n\`\`\`js\\n([\\s\\S]*?)\`\`\`\\n`).exec(page("docs/ordering.md")) ?? [];
   return compileFunction(`${code}\nreturn ${exported};`, Object.keys(scope))(...Object.values(scope));
 }
 
@@ -82,6 +82,12 @@ describe.each([
       expect(await row()).toEqual({ count: 8, version: 9 });
     });
 
+    it("rejects a key that is reused for another item", async () => {
+      await reserve("a", 1, 7);
+      const other = recipe("version-column", "reserve", { onceward, pool, Fatal })("a", "desk", 1, 0);
+      await expect(other).rejects.toMatchObject({ outcome: "mismatch" });
+    });
+
     it("fails a stale writer and an order without stock permanently, and serves the next key", async () => {
       await expect(reserve("a", 11, 7)).rejects.toThrow(Fatal);
       await reserve("b", 1, 7);
@@ -117,6 +123,7 @@ describe.each([
         onceward,
         device,
         Fatal,
+        DAY,
       });
       return configure(key, settings, version ?? (await readVersion()));
     };

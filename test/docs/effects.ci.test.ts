@@ -12,8 +12,9 @@ import { Caller } from "./callers.ts";
 import { type Charge, charge } from "./charge.ts";
 import { page, run, sqlOf, statementsOf } from "./followed.ts";
 
-const [TABLE = "", OLD_ROWS = ""] = sqlOf(page("docs/guarantees.md"));
-const [TRANSACTION = "", INSERT_OF_MYSQL = ""] = sqlOf(page("docs/reference/effect-rows.md"));
+const [TABLE = "", OLD_ROWS = "", TRANSACTION = "", INSERT_OF_MYSQL = ""] = sqlOf(
+  page("docs/reference/effect-rows.md"),
+);
 const STEPS = ["Begin", "BEGIN", "INSERT", "UPDATE", "COMMIT", "SELECT", "Complete", "end"] as const;
 const DATABASES: readonly DatabaseKind[] = ["sqlite", "postgres", "mariadb"];
 

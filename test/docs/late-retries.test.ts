@@ -1,4 +1,4 @@
-/** Follows each recipe that docs/guarantees.md calls safe, with one retry after a minute or up to 29 days. */
+/** Retries each protection of docs/reference/late-retries.md after a minute, or after up to 29 days. */
 import { once } from "node:events";
 import type { AddressInfo } from "node:net";
 import { DatabaseSync } from "node:sqlite";
@@ -17,7 +17,8 @@ const RETRIES = { "after a minute": MINUTE, "on day 2": 2 * DAY, "on day 8": 8 *
 
 /** The value of an option in the page's table, such as `retryWindowMs: 23 * 3_600_000`. */
 function documented(option: string): number {
-  const [, count, unit] = new RegExp(`\`${option}: (\\d+) \\* ([\\d_]+)\``).exec(page("docs/guarantees.md")) ?? [];
+  const [, count, unit] =
+    new RegExp(`\`${option}: (\\d+) \\* ([\\d_]+)\``).exec(page("docs/reference/late-retries.md")) ?? [];
   return Number(count) * Number(unit?.replaceAll("_", ""));
 }
 const retryWindowMs = documented("retryWindowMs");

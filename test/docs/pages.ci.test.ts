@@ -9,19 +9,18 @@ import { pythonWith } from "../../scripts/support/python.ts";
 import { sleep } from "../../src/base/wait.ts";
 import { effectIdOf } from "../../src/cli/effect-row.ts";
 import { type RunningSidecar, startProcess } from "../support/sidecar.ts";
-import { exampleOf, follow, page, ROOT, run, sqlOf, stepsOf } from "./followed.ts";
+import { exampleOf, follow, page, ROOT, run, stepsOf } from "./followed.ts";
 
 const INSTALL_MS = 240_000;
 
 /** Each page with what people are told to try, and at least how many commands that is. */
 const PAGES = [
   ["README.md", 3],
-  ["docs/concepts.md", 3],
   ["docs/calling.md", 4],
   ["docs/ordering.md", 10],
   ["docs/reference/streams.md", 2],
   ["docs/leases.md", 3],
-  ["docs/run.md", 4],
+  ["docs/run.md", 3],
   ["docs/runbook.md", 4],
 ] as const;
 
@@ -60,46 +59,11 @@ describe("the README's client example", () => {
 
 describe("the JSON example", () => {
   it("stores a result that a client library replays for the same request", async () => {
-    const steps = stepsOf(page("docs/calling.md").replaceAll("order-20", "order-24")).slice(0, 2);
+    const steps = stepsOf(page("docs/calling.md").replaceAll("payment-20", "payment-24")).slice(0, 2);
     await Array.fromAsync(follow(steps, sidecar.ready));
     const onceward = openOnceward({ address: sidecar.ready.listen });
-    const replayed = onceward.once("charge", "order-24", () => "a second charge", { fingerprint: { amount: 100 } });
+    const replayed = onceward.once("charge", "payment-24", () => "a second charge", { fingerprint: { amount: 100 } });
     expect(await replayed.finally(() => onceward.close())).toEqual({ cents: 100 });
-  });
-});
-
-describe("the fence in SQL", () => {
-  const [one, several] = sqlOf(page("docs/leases.md"));
-
-  it.each([
-    [
-      "one row",
-      one ?? "",
-      "CREATE TABLE reports (id, total, last_token); INSERT INTO reports VALUES ('r', 0, 33)",
-      { id: "r", total: 1 },
-    ],
-    [
-      "several",
-      several ?? "",
-      "CREATE TABLE fences (resource, token); INSERT INTO fences VALUES ('r', 33)",
-      { resource: "r" },
-    ],
-  ])("takes the latest holder's writes and refuses every earlier one's: %s", (_rows, sql, tables, given) => {
-    const database = new DatabaseSync(":memory:");
-    database.exec(tables);
-    const write = (token: bigint) => database.prepare(sql).run({ ...given, token }).changes;
-    expect([33n, 32n, 34n, 34n, 33n].map(write)).toEqual([1, 0, 1, 1, 0]);
-    database.close();
-  });
-
-  it("takes the events of a stream in their order, and each once", () => {
-    const [sql = ""] = sqlOf(page("docs/ordering.md"));
-    const database = new DatabaseSync(":memory:");
-    database.exec("CREATE TABLE orders (id, status, place); INSERT INTO orders VALUES ('o', 'new', 0)");
-    const apply = (place: number) => database.prepare(sql).run({ order: "o", status: `s${place}`, place }).changes;
-    expect([1, 2, 1, 2, 4, 3].map(apply)).toEqual([1, 1, 0, 0, 1, 0]);
-    expect(database.prepare("SELECT status FROM orders").get()).toMatchObject({ status: "s4" });
-    database.close();
   });
 });
 

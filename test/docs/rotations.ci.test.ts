@@ -1,4 +1,4 @@
-/** The rotations of docs/security.md when a command fails, or an operator repeats a step. */
+/** The rotations of docs/reference/rotation.md when a command fails, or an operator repeats a step. */
 import { spawnSync } from "node:child_process";
 import { X509Certificate } from "node:crypto";
 import { readFileSync, statSync, writeFileSync } from "node:fs";

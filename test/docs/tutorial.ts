@@ -54,6 +54,6 @@ export async function followTutorial(variant: "express" | "fastapi", setup: Setu
 
   const shellBlocks = blocks.flatMap(([, , file, code]) => (file ? [] : [code])).join("");
   const expected = [...shellBlocks.matchAll(/^# (.*)$/gm)].map(([, line]) => line);
-  expect(expected).toContain("2|order-2");
+  expect(expected).toContain("2|payment-2");
   expect(stdout.trimEnd().split("\n").slice(-expected.length), stdout + stderr).toEqual(expected);
 }

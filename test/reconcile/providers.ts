@@ -24,7 +24,7 @@ const stripe: Provider = {
   otherColumn: "Description",
   header: [
     ..."id,Created date (UTC),Amount,Amount Refunded,Currency".split(","),
-    ..."Captured,Description,Status,Seller Message,order_id (metadata)".split(","),
+    ..."Captured,Description,Status,Seller Message,payment_id (metadata)".split(","),
   ],
   rowsOf: ({ id, reference, outcome, refund }, pick) => {
     const paid = { none: "Paid", full: "Refunded", partial: "Partially Refunded" }[refund ?? "none"];

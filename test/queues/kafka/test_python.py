@@ -299,8 +299,8 @@ def test_the_documented_redrive_applies_each_effect_once_in_two_groups(client, t
 
     def bill(message):
         order = json.loads(message.value())["id"]
-        if is_down and order != "order-16":
-            billed.extend([order] if order == "order-17" else [])
+        if is_down and order != "payment-16":
+            billed.extend([order] if order == "payment-17" else [])
             raise TimeoutError("no response from the provider")
         billed.append(order)
 
@@ -313,7 +313,7 @@ def test_the_documented_redrive_applies_each_effect_once_in_two_groups(client, t
     def follow(script):
         return subprocess.check_output(["bash", "-ec", script], cwd=ROOT, env=env, text=True, timeout=250)
 
-    orders = [f"order-{n}" for n in range(16, 20)]
+    orders = [f"payment-{n}" for n in range(16, 20)]
     values = [json.dumps({"id": order}) for order in orders]
     topic.send(*values[:3], keyed(values[3], "event-19"))
     billing = {"group": "billing", "key": lambda message: json.loads(message.value())["id"], "lease_time": 0.5}

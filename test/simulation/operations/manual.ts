@@ -11,7 +11,7 @@ interface Source {
   readonly values?: readonly string[];
 }
 
-const [UPGRADING, SECURITY, BACKUP] = ["upgrading", "security", "backup"];
+const [UPGRADING, ROTATION, BACKUP] = ["upgrading", "reference/rotation", "backup"];
 const [CACHE, OLD_HOST, NEW_HOST] = [
   "redis://cache:6379",
   "redis://old-host:6379",
@@ -27,22 +27,22 @@ export const BLOCKS = {
   upgradeFormat: { page: UPGRADING, mark: "format" },
   addWebhookSecret: { page: "webhooks", mark: "secret", values: ["/run/secrets"] },
   removeWebhookSecret: { page: "webhooks", mark: "secret", nth: 1, values: ["/run/secrets"] },
-  addToken: { page: SECURITY, mark: "token", values: [NAMESPACE] },
-  checkNewToken: { page: SECURITY, mark: "token", nth: 1 },
-  replaceToken: { page: SECURITY, mark: "token", nth: 2 },
-  checkOldToken: { page: SECURITY, mark: "token", nth: 3 },
-  addCa: { page: SECURITY, mark: "certificates" },
-  checkClientCertificate: { page: SECURITY, mark: "certificates", nth: 1 },
-  replaceCertificates: { page: SECURITY, mark: "certificates", nth: 2 },
-  checkServerCertificate: { page: SECURITY, mark: "certificates", nth: 3 },
-  removeCa: { page: SECURITY, mark: "certificates", nth: 4 },
-  addFingerprintSecret: { page: SECURITY, mark: "fingerprint" },
-  useFingerprintSecret: { page: SECURITY, mark: "fingerprint", nth: 1 },
-  addRedisPassword: { page: SECURITY, mark: "redis password", values: [CACHE] },
-  replaceRedisPassword: { page: SECURITY, mark: "redis password", nth: 1, values: [CACHE] },
-  removeRedisPassword: { page: SECURITY, mark: "redis password", nth: 2, values: [CACHE] },
+  addToken: { page: ROTATION, mark: "token", values: [NAMESPACE] },
+  checkNewToken: { page: ROTATION, mark: "token", nth: 1 },
+  replaceToken: { page: ROTATION, mark: "token", nth: 2 },
+  checkOldToken: { page: ROTATION, mark: "token", nth: 3 },
+  addCa: { page: ROTATION, mark: "certificates" },
+  checkClientCertificate: { page: ROTATION, mark: "certificates", nth: 1 },
+  replaceCertificates: { page: ROTATION, mark: "certificates", nth: 2 },
+  checkServerCertificate: { page: ROTATION, mark: "certificates", nth: 3 },
+  removeCa: { page: ROTATION, mark: "certificates", nth: 4 },
+  addFingerprintSecret: { page: ROTATION, mark: "fingerprint" },
+  useFingerprintSecret: { page: ROTATION, mark: "fingerprint", nth: 1 },
+  addRedisPassword: { page: ROTATION, mark: "redis password", values: [CACHE] },
+  replaceRedisPassword: { page: ROTATION, mark: "redis password", nth: 1, values: [CACHE] },
+  removeRedisPassword: { page: ROTATION, mark: "redis password", nth: 2, values: [CACHE] },
   changePostgresPassword: {
-    page: SECURITY,
+    page: ROTATION,
     mark: "postgres password",
     values: ["postgres://admin@db-host:5432/onceward", "ROLE onceward"],
   },

@@ -1,17 +1,14 @@
-import { writeFileSync } from "node:fs";
-import { join } from "node:path";
-import { DatabaseSync } from "node:sqlite";
+/** Deploys the steps of docs/moving.md and rolls them back, with two versions running at the same time. */
 import { Redis } from "ioredis";
+import pg from "pg";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { openOnceward, SCHEMA } from "../../clients/typescript/src/index.ts";
+import { DATABASE, type RunningDatabase, startDatabase } from "../support/database.ts";
 import { RedisServer } from "../support/redis-server.ts";
 import { freshFolder, killAll, startProcess } from "../support/sidecar.ts";
-import { page } from "./followed.ts";
+import { evaluate, recipeOf } from "./recipes/blocks.ts";
 
-const PAGE = page("docs/moving.md");
-const TYPES = "type Order = { id: string }; type Receipt = { order: string; number: number };";
-
-type Pay = (order: { readonly id: string }) => Promise<unknown>;
+type Pay = (payment: { readonly id: string; readonly cents: number }) => Promise<unknown>;
 /** A version of the service: what it calls its check, and the steps of the page after it. */
 interface Versions {
   readonly old: Pay;
@@ -23,49 +20,39 @@ const folder = freshFolder();
 let onceward: ReturnType<typeof openOnceward>;
 let server: RedisServer;
 let redis: Redis;
+let database: RunningDatabase;
+let pool: pg.Pool;
 beforeAll(async () => {
   const { ready } = await startProcess({ ONCEWARD_STORE: `embedded:${folder.path}/store` });
   onceward = openOnceward({ address: ready.listen });
   server = await RedisServer.start();
   redis = new Redis({ path: server.socket });
+  database = await startDatabase("postgres");
+  pool = new pg.Pool({ host: database.place.path, user: "test", database: DATABASE });
 });
 afterAll(async () => {
   onceward.close();
   redis.disconnect();
+  await pool.end();
+  await database.stop();
   await server.remove();
   await killAll();
   folder.remove();
 });
 
-function codeOf(name: string): string {
-  return new RegExp(`<!-- tried: ${name} -->\\n\`\`\`ts\\n([\\s\\S]*?)\`\`\``).exec(PAGE)?.[1] ?? "";
-}
-
-/** A program of the page that exports `pay`, with what the page takes for granted. */
-async function open(name: string, code: string, given: Readonly<Record<string, unknown>>): Promise<Pay> {
-  const entrance = new URL("../../clients/typescript/src/index.ts", import.meta.url).href;
-  const file = join(folder.path, `${name.replaceAll(/\W/g, "-")}.ts`);
-  const program = `import { Retryable } from ${JSON.stringify(entrance)};
-    ${TYPES}
-    export function open({ ${Object.keys(given).join(", ")} }: any): (order: Order) => any { ${code}; return pay; }`;
-  writeFileSync(file, program);
-  return (await import(file)).open(given);
-}
-
-async function versionsOf(kind: string, old: string, given: Readonly<Record<string, unknown>>): Promise<Versions> {
-  const check = codeOf(kind);
-  return {
-    old: await open(`${kind} old`, `${check}; ${old}`, given),
-    first: await open(`${kind} first`, `${check}; ${codeOf(`${kind}, step 1`)}`, given),
-    second: await open(`${kind} second`, codeOf(`${kind}, step 2`), given),
-  };
+/** Step 2 replaces the call of the function `check` with `charge`. */
+function stepsOf(name: string, check: string, scope: object): Omit<Versions, "old"> {
+  const code = recipeOf(name);
+  const second = code.replace(`=> ${check}(`, "=> charge(");
+  expect(second).not.toBe(code);
+  return { first: evaluate(code, "pay", scope), second: evaluate(second, "pay", scope) };
 }
 
 /** What a caller does who gets no answer: asks again. */
 async function insist(pay: Pay, id: string): Promise<unknown> {
   for (;;) {
     try {
-      return await pay({ id });
+      return await pay({ id, cents: 100 });
     } catch (error) {
       if (!/Retryable|NotRun/.test((error as Error).name)) throw error;
     }
@@ -108,21 +95,32 @@ function expectOnce(charges: readonly string[], answers: readonly (readonly unkn
 }
 
 describe("moving to onceward, and back", () => {
-  it("from a table charges each order once", async () => {
-    const bank = new DatabaseSync(":memory:");
-    bank.exec(`${SCHEMA}; CREATE TABLE processed (id TEXT PRIMARY KEY, receipt TEXT);`);
-    const charges: string[] = [];
-    const charge = ({ id }: { readonly id: string }) => ({ order: id, number: charges.push(id) });
-    const versions = await versionsOf("table", "const pay = async (order: Order) => chargeWithTable(order);", {
-      ...{ bank, charge, onceward },
-    });
-    expectOnce(charges, await deploy("table", versions));
+  it("from a table charges each payment once", async () => {
+    await pool.query(`${SCHEMA}; CREATE TABLE processed (id TEXT PRIMARY KEY); CREATE TABLE charges (id TEXT)`);
+    const charge = async (tx: pg.PoolClient, { id }: { id: string }) => {
+      await tx.query("INSERT INTO charges VALUES ($1)", [id]);
+    };
+    const scope = { pool, charge, onceward };
+    const old: Pay = async (payment) => {
+      const tx = await pool.connect();
+      await tx.query("BEGIN");
+      await evaluate(recipeOf("from-table"), "chargeWithTable", scope)(tx, payment);
+      await tx.query("COMMIT");
+      tx.release();
+    };
+    const answers = await deploy("table", { old, ...stepsOf("from-table", "chargeWithTable", scope) });
+    const { rows } = await pool.query("SELECT id FROM charges");
+    expectOnce(
+      rows.map(({ id }) => id),
+      answers,
+    );
   });
 
-  it("from keys in Redis charges each order once", async () => {
+  it("from keys in Redis charges each payment once", async () => {
     const charges: string[] = [];
-    const charge = async ({ id }: { readonly id: string }) => ({ order: id, number: charges.push(id) });
-    const versions = await versionsOf("redis", "const pay = chargeWithKey;", { redis, charge, onceward });
-    expectOnce(charges, await deploy("redis", versions));
+    const charge = async ({ id }: { readonly id: string }) => ({ payment: id, number: charges.push(id) });
+    const scope = { redis, charge, onceward };
+    const old = evaluate(recipeOf("from-redis"), "chargeWithKey", scope);
+    expectOnce(charges, await deploy("redis", { old, ...stepsOf("from-redis", "chargeWithKey", scope) }));
   });
 });
