@@ -83,7 +83,7 @@ export function withBegin(command: Command, { leaseMsMin = LEASE_MS_MIN } = {}):
         .argParser(parseWith(oneOf(Object.keys(MODES)))),
     )
     .option("--epoch <number>", "generation of the stream's producer", parseUint64)
-    .option("--tiebreak <number>", "orders events with equal timestamps", parseUint64)
+    .option("--tiebreak <number>", "a counter that orders events with equal timestamps", parseUint64)
     .option(
       "--max-attempts <n>",
       "dead-letter the record after this many attempts",

@@ -29,7 +29,7 @@ Environment:
 
 Example:
   $ onceward serve &
-  $ onceward begin order-17 --operation charge`;
+  $ onceward begin payment-17 --operation charge`;
 
 /** Runs one command line and sets the status of the process. Never rejects. */
 export async function runCommandLine(given: readonly string[]): Promise<void> {

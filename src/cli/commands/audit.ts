@@ -68,7 +68,7 @@ export function auditCommand(): Command {
   );
   return withExample(
     command,
-    "onceward audit --namespace payments --subject order-17",
+    "onceward audit --namespace payments --subject payment-17",
     "onceward audit --namespace payments --since 30d --csv > audit.csv",
   ).action(withExitCode(audit));
 }

@@ -28,8 +28,8 @@ export function beginCommand(): Command {
   withConnection(command).addHelpText("after", exitHelp(BEGIN_OUTCOME_TEXTS));
   return withExample(
     command,
-    "onceward begin order-17 --operation charge --lease 1m --hold",
-    "onceward begin evt_8f --operation ship --stream order-17 --sequence 42",
+    "onceward begin payment-17 --operation charge --lease 1m --hold",
+    "onceward begin evt_8f --operation ship --stream ship/order-17 --sequence 42",
   ).action(withExitCode(begin));
 }
 

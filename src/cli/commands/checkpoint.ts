@@ -53,7 +53,7 @@ export function checkpointCommand(): Command {
   withConnection(command).addHelpText("after", exitHelp(TEXTS));
   return withExample(
     command,
-    "onceward checkpoint order-17 -o charge --token 1795356426000000 --name charged --step 1",
+    "onceward checkpoint payment-17 -o charge --token 1795356426000000 --name charged --step 1",
   ).action(withExitCode(checkpoint));
 }
 

@@ -84,7 +84,7 @@ export function completeCommand(): Command {
   withConnection(command).addHelpText("after", EXIT_HELP);
   return withExample(
     command,
-    "onceward complete order-17 -o charge --token 1795356426000000 --succeeded --result ok",
+    "onceward complete payment-17 -o charge --token 1795356426000000 --succeeded --result ok",
   ).action(withExitCode(complete));
 }
 

@@ -50,7 +50,7 @@ export function eraseCommand(): Command {
   withConnection(command).addHelpText("after", exitHelp(TEXTS));
   return withExample(
     command,
-    'onceward erase order-17 --operation charge --reason "erasure request 4711"',
+    'onceward erase payment-17 --operation charge --reason "erasure request 4711"',
     'onceward erase evt_1Nv0 --operation /webhooks/stripe --reason "erasure request 4711"',
   ).action(withExitCode(erase));
 }

@@ -56,7 +56,7 @@ export function findCommand(): Command {
   withConnection(command).addHelpText("after", HELP);
   return withExample(
     command,
-    "onceward find order-17 --namespace payments",
+    "onceward find payment-17 --namespace payments",
     "onceward find 8e03978e-40d5-43e8-bc93-6894a57f9324 --scope user-42 --all-namespaces",
   ).action(withExitCode(find));
 }

@@ -40,7 +40,7 @@ export function forgetCommand(): Command {
   );
   command.addOption(lookedAtOption("only if the record is unfinished and still has the token that list showed"));
   withAll(withConnection(command)).addHelpText("after", exitHelp(TEXTS));
-  const example = 'onceward forget order-17 --operation charge --token 1795356426000000 --reason "test order"';
+  const example = 'onceward forget payment-17 --operation charge --token 1795356426000000 --reason "test payment"';
   return withExample(command, example, "onceward forget --all -n staging --older-than 7d --dry-run").action(
     withExitCode(forget),
   );

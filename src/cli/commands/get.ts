@@ -37,7 +37,7 @@ export function getCommand(): Command {
     .option("--wait <duration>", "wait until it is finished", parseWith(duration({ min: 0, max: WAIT_MS_MAX })))
     .option("--part <name>", "show the downstream key of this part of the effect");
   withConnection(command).addHelpText("after", EXIT_HELP);
-  return withExample(command, "onceward get order-17 --operation charge --wait 10s").action(withExitCode(get));
+  return withExample(command, "onceward get payment-17 --operation charge --wait 10s").action(withExitCode(get));
 }
 
 async function get(key: string, options: GetOptions) {

@@ -31,7 +31,7 @@ export function releaseCommand(): Command {
     "Releases an attempt whose effect did not run. The attempt is not counted, and the next can start immediately.",
   );
   withConnection(command).addHelpText("after", exitHelp(TEXTS));
-  return withExample(command, "onceward release order-17 -o charge --token 1795356426000000").action(
+  return withExample(command, "onceward release payment-17 -o charge --token 1795356426000000").action(
     withExitCode(release),
   );
 }

@@ -41,7 +41,9 @@ export function renewCommand(): Command {
       parseWith(duration({ min: LEASE_MS_MIN, max: LEASE_MS_MAX })),
     );
   withConnection(command).addHelpText("after", exitHelp(TEXTS));
-  return withExample(command, "onceward renew order-17 -o charge --token 1795356426000000").action(withExitCode(renew));
+  return withExample(command, "onceward renew payment-17 -o charge --token 1795356426000000").action(
+    withExitCode(renew),
+  );
 }
 
 async function renew(key: string, options: RenewOptions) {

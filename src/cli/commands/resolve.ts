@@ -62,8 +62,8 @@ export function resolveCommand(): Command {
   withAll(withConnection(command)).addHelpText("after", exitHelp(TEXTS));
   return withExample(
     command,
-    'onceward resolve order-17 -o charge --succeeded --result \'{"receipt":"r-17"}\' --reason "seen at the bank"',
-    'onceward resolve --all -o charge --state dead-lettered --retry --reason "the provider is back"',
+    'onceward resolve payment-17 -o charge --succeeded --result \'{"receipt":"r-17"}\' --reason "seen at the bank"',
+    'onceward resolve payment-18 -o charge --retry --reason "not at the bank"',
   ).action(withExitCode(resolve));
 }
 

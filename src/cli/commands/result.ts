@@ -29,7 +29,7 @@ export function resultCommand(): Command {
     .description("Reads a record with its result, and notes that in the audit log.")
     .addOption(new Option("--raw", "print only the body: byte for byte in a file or pipe").conflicts("json"));
   withConnection(command).addHelpText("after", "\nExit status: 0 if the result is stored, 1 otherwise.");
-  return withExample(command, 'onceward result order-17 --operation charge --reason "ticket 4711" --raw').action(
+  return withExample(command, 'onceward result payment-17 --operation charge --reason "ticket 4711" --raw').action(
     withExitCode(readResult),
   );
 }

@@ -36,9 +36,12 @@ those in --retry-on, after which the next call runs the command again. If a sign
 is unknown and no result is stored: an operator checks it and runs "onceward resolve", or, with --take-over, the next
 call runs the command again.
 
-The command receives ONCEWARD_NAMESPACE, ONCEWARD_OPERATION, ONCEWARD_STREAM, ONCEWARD_KEY and ONCEWARD_FENCING_TOKEN,
-which it should pass to its target, and ONCEWARD_MAYBE_EXECUTED: true if an earlier attempt may have run, otherwise
-false. It keeps running if the reader of its output disconnects. Processes left in its process group are terminated.
+Give each job its own --operation, and a --retention that outlasts its retries: by default, the output is kept for 24
+hours and the key for 7 days. Let the command write its own files, because a later call may have no output to replay.
+
+The command receives ONCEWARD_NAMESPACE, ONCEWARD_OPERATION, ONCEWARD_STREAM, ONCEWARD_KEY, ONCEWARD_FENCING_TOKEN and
+ONCEWARD_MAYBE_EXECUTED: true if an earlier attempt may have run, otherwise false. It keeps running if the reader of
+its output disconnects. Processes left in its process group are terminated.
 With --payload-file - or --json-file -, the command also receives the payload on stdin.
 
 Exit status: the command's status, fresh or replayed; 128 plus the signal that terminated it; 126 or 127 if it cannot
@@ -61,8 +64,8 @@ export function runCommand(): Command {
   withConnection(command).addHelpText("after", HELP);
   return withExample(
     command,
-    "onceward run order-17 --operation charge -- ./charge.sh 100 EUR",
-    "onceward run report-2026-11 --retry-on 75 --wait 30s -- ./report.sh > report.csv",
+    "onceward run payment-17 --operation charge --payload 100EUR --retention 90d -- ./charge.sh 100 EUR",
+    "onceward run 2026-11-30 --operation send-invoices --retention 90d -- ./send-invoices 2026-11-30",
   ).action(async (key: string, given: readonly string[], options: RunOptions) => {
     process.exitCode = await run(key, commandOf(key, given), options);
   });

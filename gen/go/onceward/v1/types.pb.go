@@ -32,9 +32,11 @@ const (
 	// one is `GAP`, with `retry_after_ms` while an earlier event is running. A number that another key has reserved is
 	// `CONFLICT`.
 	Ordering_STRICT_NEXT Ordering_Mode = 1
-	// Starts if `sequence` is above `last`; otherwise `STALE`. For versions that may have gaps.
+	// Starts if `sequence` is above `last`; otherwise `STALE`. For versions that may have gaps. It drops late
+	// events, so use it only for events that carry a complete state, never for changes such as payments.
 	Ordering_MONOTONIC Ordering_Mode = 2
-	// Starts if the pair (`sequence`, `tiebreak`) is above the last committed pair; otherwise `STALE`. For timestamps.
+	// Starts if the pair (`sequence`, `tiebreak`) is above the last committed pair; otherwise `STALE`. For timestamps
+	// that never repeat. Like `MONOTONIC`, it is only for events that carry a complete state.
 	Ordering_LAST_WRITE_WINS Ordering_Mode = 3
 	// Compare-and-set on a version: starts if `sequence` equals `last`, and its commit increments `last`. Otherwise the
 	// outcome is `CONFLICT`, with the current version in `expected_sequence`. Read the version from the stream, with
@@ -543,9 +545,10 @@ type Ordering struct {
 	// The generation of the stream's producer; 0 if it has none. An epoch below the stream's is `STALE`, with the
 	// stream's epoch in `stream_epoch`. A higher epoch fences all lower ones and restarts the stream at `initial`. If an
 	// attempt of a lower epoch is running, the outcome is `IN_PROGRESS` until its lease ends, and that attempt's Complete
-	// returns `SUPERSEDED`.
+	// returns `SUPERSEDED`. The epoch is not part of the address, so a new epoch's events need keys of their own.
 	Epoch uint64 `protobuf:"varint,3,opt,name=epoch,proto3" json:"epoch,omitempty"`
-	// Orders equal sequence numbers in `LAST_WRITE_WINS`: the higher tiebreak is later. Ignored in other modes.
+	// Orders equal sequence numbers in `LAST_WRITE_WINS`: the higher tiebreak is later. It must be a counter from the
+	// producer: with a hash, the older event wins half of the ties. Ignored in other modes.
 	Tiebreak uint64 `protobuf:"varint,4,opt,name=tiebreak,proto3" json:"tiebreak,omitempty"`
 	// The first sequence number of a new stream or epoch, whose `last` is then `initial` - 1. Not set = 1. In `EXACT`,
 	// the first Begin therefore compares with `initial` - 1, and 0 is INVALID_ARGUMENT.

@@ -79,7 +79,7 @@ export function discardCommand(): Command {
     const words = { verb: "discard", past: "discarded", things };
     return act(source, options, { rpc: "InboxService/Discard", fields: { state }, ...words });
   };
-  return withExample(command, 'onceward inbox discard orders --key order-17 --reason "test order"').action(
+  return withExample(command, 'onceward inbox discard orders --key order-17-paid --reason "test order"').action(
     withExitCode(discard),
   );
 }

@@ -36,7 +36,7 @@ export function enqueueCommand(): Command {
     .option("-s, --stream <value>", "deliver events with this value in the topic's order", nonEmpty)
     .option("--sequence <number>", "position in the stream, for order next or newer", parseSequence);
   withConnection(withNamespace(command)).addHelpText("after", exitHelp(TEXTS));
-  return withExample(command, `onceward inbox enqueue orders order-17 --body '{"cents":100}'`).action(
+  return withExample(command, `onceward inbox enqueue orders order-17-paid --body '{"cents":100}'`).action(
     withExitCode(enqueue),
   );
 }

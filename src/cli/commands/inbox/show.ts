@@ -47,7 +47,10 @@ export function showCommand(): Command {
     .option("--reason <text>", "reason for the audit log")
     .option("--actor <name>", "operator name for the audit log", whoAmI());
   withConnection(withNamespace(command)).addHelpText("after", "\nExit status: 0 if the event is stored, 1 otherwise.");
-  const examples = ["onceward inbox show orders order-17", "onceward inbox show orders order-17 --body > event.json"];
+  const examples = [
+    "onceward inbox show orders order-17-paid",
+    "onceward inbox show orders order-17-paid --body > event.json",
+  ];
   return withExample(command, ...examples).action(withExitCode(show));
 }
 

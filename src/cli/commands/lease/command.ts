@@ -16,7 +16,7 @@ export function leaseCommand(): Command {
     .addCommand(forceReleaseCommand().summary("revoke a lease"));
   return withExample(
     command,
-    "onceward lease run --resource nightly-report --ttl 30s -- ./report.sh",
+    "onceward lease run --resource account/17 --ttl 30s -- ./rebalance.sh 17",
     "onceward lease list --namespace payments",
   );
 }

@@ -33,7 +33,7 @@ export function forceReleaseCommand(): Command {
   );
   command.addOption(lookedAtOption("only the lease with the token that list showed"));
   withConnection(command).addHelpText("after", exitHelp(TEXTS));
-  const example = 'onceward lease force-release --resource nightly-report --reason "its host is gone"';
+  const example = 'onceward lease force-release --resource account/17 --reason "its host is gone"';
   return withExample(command, example).action(withExitCode(forceRelease));
 }
 

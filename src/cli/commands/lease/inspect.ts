@@ -22,7 +22,7 @@ export function inspectCommand(): Command {
     "Shows who holds the lease on a resource. The holder can change at any time.",
   );
   withConnection(command).addHelpText("after", "\nExit status: 0 if the lease is held, 1 otherwise.");
-  return withExample(command, "onceward lease inspect --resource nightly-report").action(withExitCode(inspect));
+  return withExample(command, "onceward lease inspect --resource account/17").action(withExitCode(inspect));
 }
 
 async function inspect(options: InspectOptions) {

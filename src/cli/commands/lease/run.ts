@@ -34,7 +34,8 @@ const TTL_DEFAULT = durationMs(30_000);
 
 const HELP = `
 The command receives ONCEWARD_NAMESPACE, ONCEWARD_RESOURCE, ONCEWARD_LEASE_ID and ONCEWARD_FENCING_TOKEN. It should
-pass the token with every write, so that the resource can reject a holder whose lease has expired.
+store the token at the resource before it reads or writes, so that the resource can reject earlier holders: see
+docs/leases.md#fencing-tokens. A lease prevents overlap. To prevent a second run, use "onceward run".
 
 If the lease is lost or cannot be renewed in time, the command's process group gets SIGTERM, then SIGKILL before
 another client can acquire the lease. If onceward itself is killed with SIGKILL or suspended, the command keeps
@@ -61,7 +62,7 @@ export function leaseRunCommand(): Command {
     .option("--owner <name>", "holder name shown to operators", whoAmI())
     .passThroughOptions();
   withConnection(command).addHelpText("after", HELP);
-  const example = "onceward lease run --resource nightly-report --ttl 30s --wait 10s -- ./report.sh --all";
+  const example = "onceward lease run --resource account/17 --ttl 30s --wait 10s -- ./rebalance.sh 17";
   return withExample(command, example).action(async (given: readonly string[], options: RunOptions) => {
     process.exitCode = await run(given, options);
   });

@@ -68,9 +68,11 @@ export function reconcileCommand(): Command {
     .option("--actor <name>", "operator name for the audit log", whoAmI())
     .addOption(tombstoneOption());
   withConnection(command).addHelpText("after", HELP);
-  const example =
-    "onceward reconcile payments.csv -o charge --key-column reference --where status=paid --failed-where status=failed";
-  return withExample(command, example).action(withExitCode(run));
+  return withExample(
+    command,
+    "onceward reconcile payments.csv -o charge --key-column reference --where status=paid --failed-where status=failed",
+    "onceward reconcile refunds.csv -o refund --part refund --key-column idempotency_key --where status=succeeded",
+  ).action(withExitCode(run));
 }
 
 function condition(text: string, before: Pairs = []): Pairs {

@@ -17,8 +17,8 @@ export function sequenceCommand(): Command {
     .addCommand(resetCommand().summary("move a stream's position forward or back"));
   return withExample(
     command,
-    "onceward sequence get order-17",
-    'onceward sequence skip order-17 --expected-last 41 --to 42 --reason "event 42 was never sent"',
+    "onceward sequence get ship/order-17",
+    'onceward sequence skip ship/order-17 --expected-last 41 --to 42 --reason "event 42 was never sent"',
   );
 }
 
@@ -33,7 +33,7 @@ function resetCommand(): Command {
   );
   command.option("--epoch <number>", "producer epoch (default: the current epoch; 0 if unknown)", parseUint64);
   command.addHelpText("after", exitHelp(RESET_TEXTS));
-  const example = 'onceward sequence reset order-17 --to 41 --reason "the store was restored from a backup"';
+  const example = 'onceward sequence reset ship/order-17 --to 41 --reason "the store was restored from a backup"';
   return withExample(command, example).action(withExitCode(reset));
 }
 
@@ -55,7 +55,7 @@ function skipCommand(): Command {
     "Skips sequence numbers that will never be committed because they were never sent or failed permanently.",
   );
   command.addHelpText("after", exitHelp(SKIP_TEXTS));
-  const example = 'onceward sequence skip order-17 --expected-last 41 --to 42 --reason "event 42 was never sent"';
+  const example = 'onceward sequence skip ship/order-17 --expected-last 41 --to 42 --reason "event 42 was never sent"';
   return withExample(command, example).action(withExitCode(skip));
 }
 

@@ -13,7 +13,7 @@ import { type StreamOptions, streamFields, withStream } from "./options.ts";
 export function sequenceGetCommand(): Command {
   const command = withStream(new Command("get")).description("Shows a stream's position without changing it.");
   command.addHelpText("after", "\nExit status: 0 if the stream is known, 1 otherwise.");
-  return withExample(command, "onceward sequence get order-17 --namespace shop").action(withExitCode(get));
+  return withExample(command, "onceward sequence get ship/order-17 --namespace shop").action(withExitCode(get));
 }
 
 async function get(stream: string, options: StreamOptions) {

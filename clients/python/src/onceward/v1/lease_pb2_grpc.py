@@ -9,8 +9,9 @@ class LeaseServiceStub(object):
     """Exclusive leases on named resources, with fencing tokens.
 
     A lease alone does not make a write safe: a holder that was paused, or whose clock ran slow, can miss its expiry.
-    Pass `fencing_token` with every write, and have the resource reject a token below the highest that it has seen. A
-    resource's tokens strictly increase across all holders, even if a minority of the lease nodes restarts.
+    Store `fencing_token` at the resource before you read or write, and have the resource reject a token below the
+    highest that it has seen (docs/leases.md#fencing-tokens). A resource's tokens strictly increase across all holders,
+    even if a minority of the lease nodes restarts. A lease prevents overlap, not repetition.
 
     Depending on the configuration, leases are stored in the record store, or on an odd number of independent Redis
     masters of which a majority must agree (Redlock, with tokens that a majority accepts). AdminService.GetServerInfo
@@ -76,8 +77,9 @@ class LeaseServiceServicer(object):
     """Exclusive leases on named resources, with fencing tokens.
 
     A lease alone does not make a write safe: a holder that was paused, or whose clock ran slow, can miss its expiry.
-    Pass `fencing_token` with every write, and have the resource reject a token below the highest that it has seen. A
-    resource's tokens strictly increase across all holders, even if a minority of the lease nodes restarts.
+    Store `fencing_token` at the resource before you read or write, and have the resource reject a token below the
+    highest that it has seen (docs/leases.md#fencing-tokens). A resource's tokens strictly increase across all holders,
+    even if a minority of the lease nodes restarts. A lease prevents overlap, not repetition.
 
     Depending on the configuration, leases are stored in the record store, or on an odd number of independent Redis
     masters of which a majority must agree (Redlock, with tokens that a majority accepts). AdminService.GetServerInfo
@@ -215,8 +217,9 @@ class LeaseService(object):
     """Exclusive leases on named resources, with fencing tokens.
 
     A lease alone does not make a write safe: a holder that was paused, or whose clock ran slow, can miss its expiry.
-    Pass `fencing_token` with every write, and have the resource reject a token below the highest that it has seen. A
-    resource's tokens strictly increase across all holders, even if a minority of the lease nodes restarts.
+    Store `fencing_token` at the resource before you read or write, and have the resource reject a token below the
+    highest that it has seen (docs/leases.md#fencing-tokens). A resource's tokens strictly increase across all holders,
+    even if a minority of the lease nodes restarts. A lease prevents overlap, not repetition.
 
     Depending on the configuration, leases are stored in the record store, or on an odd number of independent Redis
     masters of which a majority must agree (Redlock, with tokens that a majority accepts). AdminService.GetServerInfo

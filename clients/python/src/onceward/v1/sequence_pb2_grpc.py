@@ -9,8 +9,8 @@ class SequenceServiceStub(object):
     """Works on a stream's position directly: compare-and-set without a record, and the calls that an operator needs to
     unblock a stream. These are the streams of `RecordAddress.stream`, so Advance and an ordered Begin share their state.
 
-    Use an ordered Begin and Complete for effects that can fail halfway. Use Advance only to drop outdated events, if
-    losing an effect after the check is acceptable or the check is the whole effect.
+    Use an ordered Begin and Complete for effects. Advance does not protect a write that follows it: a crash loses that
+    write, and a slow caller can overwrite a newer one. See docs/ordering.md#complete-states.
 
     Errors are the same as in IdempotencyService. With access control, Get and ListStreams need the role `observer`,
     Advance `caller`, and Reset and Skip `operator`.
@@ -53,8 +53,8 @@ class SequenceServiceServicer(object):
     """Works on a stream's position directly: compare-and-set without a record, and the calls that an operator needs to
     unblock a stream. These are the streams of `RecordAddress.stream`, so Advance and an ordered Begin share their state.
 
-    Use an ordered Begin and Complete for effects that can fail halfway. Use Advance only to drop outdated events, if
-    losing an effect after the check is acceptable or the check is the whole effect.
+    Use an ordered Begin and Complete for effects. Advance does not protect a write that follows it: a crash loses that
+    write, and a slow caller can overwrite a newer one. See docs/ordering.md#complete-states.
 
     Errors are the same as in IdempotencyService. With access control, Get and ListStreams need the role `observer`,
     Advance `caller`, and Reset and Skip `operator`.
@@ -138,8 +138,8 @@ class SequenceService(object):
     """Works on a stream's position directly: compare-and-set without a record, and the calls that an operator needs to
     unblock a stream. These are the streams of `RecordAddress.stream`, so Advance and an ordered Begin share their state.
 
-    Use an ordered Begin and Complete for effects that can fail halfway. Use Advance only to drop outdated events, if
-    losing an effect after the check is acceptable or the check is the whole effect.
+    Use an ordered Begin and Complete for effects. Advance does not protect a write that follows it: a crash loses that
+    write, and a slow caller can overwrite a newer one. See docs/ordering.md#complete-states.
 
     Errors are the same as in IdempotencyService. With access control, Get and ListStreams need the role `observer`,
     Advance `caller`, and Reset and Skip `operator`.

@@ -146,9 +146,13 @@ class Ordering(google.protobuf.message.Message):
         `CONFLICT`.
         """
         MONOTONIC: Ordering._Mode.ValueType  # 2
-        """Starts if `sequence` is above `last`; otherwise `STALE`. For versions that may have gaps."""
+        """Starts if `sequence` is above `last`; otherwise `STALE`. For versions that may have gaps. It drops late
+        events, so use it only for events that carry a complete state, never for changes such as payments.
+        """
         LAST_WRITE_WINS: Ordering._Mode.ValueType  # 3
-        """Starts if the pair (`sequence`, `tiebreak`) is above the last committed pair; otherwise `STALE`. For timestamps."""
+        """Starts if the pair (`sequence`, `tiebreak`) is above the last committed pair; otherwise `STALE`. For timestamps
+        that never repeat. Like `MONOTONIC`, it is only for events that carry a complete state.
+        """
         EXACT: Ordering._Mode.ValueType  # 4
         """Compare-and-set on a version: starts if `sequence` equals `last`, and its commit increments `last`. Otherwise the
         outcome is `CONFLICT`, with the current version in `expected_sequence`. Read the version from the stream, with
@@ -167,9 +171,13 @@ class Ordering(google.protobuf.message.Message):
     `CONFLICT`.
     """
     MONOTONIC: Ordering.Mode.ValueType  # 2
-    """Starts if `sequence` is above `last`; otherwise `STALE`. For versions that may have gaps."""
+    """Starts if `sequence` is above `last`; otherwise `STALE`. For versions that may have gaps. It drops late
+    events, so use it only for events that carry a complete state, never for changes such as payments.
+    """
     LAST_WRITE_WINS: Ordering.Mode.ValueType  # 3
-    """Starts if the pair (`sequence`, `tiebreak`) is above the last committed pair; otherwise `STALE`. For timestamps."""
+    """Starts if the pair (`sequence`, `tiebreak`) is above the last committed pair; otherwise `STALE`. For timestamps
+    that never repeat. Like `MONOTONIC`, it is only for events that carry a complete state.
+    """
     EXACT: Ordering.Mode.ValueType  # 4
     """Compare-and-set on a version: starts if `sequence` equals `last`, and its commit increments `last`. Otherwise the
     outcome is `CONFLICT`, with the current version in `expected_sequence`. Read the version from the stream, with
@@ -244,10 +252,12 @@ class Ordering(google.protobuf.message.Message):
     """The generation of the stream's producer; 0 if it has none. An epoch below the stream's is `STALE`, with the
     stream's epoch in `stream_epoch`. A higher epoch fences all lower ones and restarts the stream at `initial`. If an
     attempt of a lower epoch is running, the outcome is `IN_PROGRESS` until its lease ends, and that attempt's Complete
-    returns `SUPERSEDED`.
+    returns `SUPERSEDED`. The epoch is not part of the address, so a new epoch's events need keys of their own.
     """
     tiebreak: builtins.int
-    """Orders equal sequence numbers in `LAST_WRITE_WINS`: the higher tiebreak is later. Ignored in other modes."""
+    """Orders equal sequence numbers in `LAST_WRITE_WINS`: the higher tiebreak is later. It must be a counter from the
+    producer: with a hash, the older event wins half of the ties. Ignored in other modes.
+    """
     initial: builtins.int
     """The first sequence number of a new stream or epoch, whose `last` is then `initial` - 1. Not set = 1. In `EXACT`,
     the first Begin therefore compares with `initial` - 1, and 0 is INVALID_ARGUMENT.
