@@ -43,6 +43,7 @@ COPY --from=build /src/dist/ /app/
 # number, since "must not be root" can only be held against a number; 65532 is what distroless calls nonroot.
 COPY --from=build --chown=65532:0 /data/ /var/lib/
 ENV NODE_ENV=production \
+    PATH=/app/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
     ONCEWARD_STORE=embedded:/var/lib/onceward/store
 USER 65532:65532
 WORKDIR /var/lib/onceward

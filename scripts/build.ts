@@ -7,7 +7,17 @@
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  cpSync,
+  globSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -84,6 +94,7 @@ const inside = [...new Set(bundled)].map(readPackage);
 if (isForImage) {
   for (const one of inside) writeScannerManifest(one);
   inside.push(...placeNative());
+  writeCommand();
 } else inside.push(packPayloads());
 inside.sort((a, b) => a.name.localeCompare(b.name));
 writeFileSync(join(OUT, "THIRD-PARTY.txt"), noticesOf(inside));
@@ -130,6 +141,12 @@ function writeScannerManifest({ name, version: given }: Package): void {
   writeFileSync(join(folder, "package.json"), `${JSON.stringify({ name, version })}\n`);
 }
 
+/** The command on the image's PATH. It names Node's path, because the image has no `env` to find it. */
+function writeCommand(): void {
+  mkdirSync(join(OUT, "bin"));
+  writeFileSync(join(OUT, "bin/onceward"), '#!/nodejs/bin/node\nimport("../onceward.mjs");\n', { mode: 0o755 });
+}
+
 function placeNative(): Package[] {
   const native = withNeeds(NATIVE);
   const used = native.flatMap(({ folder }) =>
@@ -164,6 +181,8 @@ async function fillCompiled(): Promise<void> {
       await startOnce(["serve"], { ONCEWARD_STORE: store, ONCEWARD_OPS_LISTEN: "127.0.0.1:0" });
     }
     await startOnce(["--version"], {});
+    // Node writes the files for their owner only, and the image runs as another user.
+    for (const file of globSync("*/*", { cwd: COMPILED })) chmodSync(join(COMPILED, file), 0o644);
   } finally {
     rmSync(folder, { recursive: true });
   }

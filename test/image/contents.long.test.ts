@@ -50,6 +50,11 @@ describe("the image", () => {
     expect(all.filter(isProgram)).toEqual(["nodejs/bin/node"]);
   });
 
+  it("has compiled code that every user can read", () => {
+    const compiled = added.filter((file) => file.startsWith("app/compiled/"));
+    expect(new Set(compiled.map((file) => statSync(join(rootfs, file)).mode & 0o777))).toEqual(new Set([0o644]));
+  });
+
   it("belongs to root, except for the folder of the records", () => {
     const owners = [...globSync("**/*", { cwd: rootfs })].map((path) => [path, statSync(join(rootfs, path)).uid]);
     expect(owners.filter(([, uid]) => uid !== 0)).toEqual([["var/lib/onceward", 65_532]]);
