@@ -66,7 +66,10 @@ export async function begin(
   const store = own?.store ?? deps.store;
   if (own?.isQueued) {
     const outcome = await store.begin(prepared.at, prepared.command, { isRepeat: true });
-    if (outcome.kind === "started") return respond(deps, prepared, outcome);
+    if (outcome.kind === "started") {
+      observeBegin(deps, prepared.at, outcome);
+      deps.analytics.delivery(prepared.at, outcome);
+    }
     return responseOf(outcome, retryAfter(deps, outcome));
   }
   const progress = { sawOtherAttempt: false };

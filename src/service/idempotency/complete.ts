@@ -18,6 +18,7 @@ import { policies, retentionOf, type ServiceDeps } from "../context.ts";
 import { type Bounds, FieldChecks, resultInput } from "../field-checks.ts";
 import { expectFailure } from "../indexes/note-blocked.ts";
 import { observeComplete } from "../observe.ts";
+import { MARKED_OWNER } from "../old-address.ts";
 import { isBodyOmitted, recordMessage } from "../record-message.ts";
 import { allowsUnguarded, isUnguarded } from "../unguarded.ts";
 
@@ -131,7 +132,8 @@ function respond(
   outcome: CompleteOutcome,
 ): CompleteResponse {
   observeComplete(deps, at, outcome);
-  deps.analytics.complete(at, outcome, command, credential);
+  const isInternal = outcome.kind === "stored" && outcome.record.owner === MARKED_OWNER;
+  deps.analytics.complete(at, outcome, command, isInternal ? undefined : credential);
   if (outcome.kind === "not_found") return { outcome: "NOT_FOUND" };
   const { record, now } = outcome;
   // `superseded`: the result is stored, but the attempt had lost its reservation, so its stream did not advance.

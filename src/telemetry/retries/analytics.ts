@@ -55,10 +55,17 @@ export class RetryAnalytics {
     return [...this.#operations.values()];
   }
 
+  /** Counts an attempt of the inbox. It follows its own schedule, so it is no caller that could be abnormal. */
+  delivery(address: RecordAddress, { resumed }: Extract<BeginOutcome, { kind: "started" }>): void {
+    const operation = this.#operationOf(address);
+    operation.begins++;
+    if (!resumed) operation.starts++;
+  }
+
   /** `name` identifies the caller unless the key has a scope. */
   begin(address: RecordAddress, outcome: BeginOutcome, name: string, retryAfterMs: number): void {
     const operation = this.#operationOf(address);
-    const caller = this.#callerOf(operation, address.key, name);
+    const caller = this.detector.countsOf(operation, scopeOf(address.key) ?? name);
     operation.begins++;
     caller.begins++;
     if ("streamEpoch" in outcome) return;
@@ -84,13 +91,17 @@ export class RetryAnalytics {
     caller.addRepeat(nth, operation.namespace === OTHER ? undefined : address);
   }
 
-  complete(address: RecordAddress, outcome: CompleteOutcome, command: CompleteCommand, credential: string): void {
+  /** @param name the credential's; undefined for the sidecar itself, whose failures are those of a target */
+  complete(address: RecordAddress, outcome: CompleteOutcome, command: CompleteCommand, name: string | undefined): void {
     if (outcome.kind !== "stored") return;
     const operation = this.#operationOf(address);
-    const caller = this.#callerOf(operation, address.key, outcome.record.owner || credential);
     const hasFailed = command.kind !== "succeeded" || isHttpError(command);
-    caller.completions++;
-    if (hasFailed) caller.failures++;
+    const callerName = scopeOf(address.key) ?? (name === undefined ? undefined : outcome.record.owner || name);
+    if (callerName !== undefined) {
+      const caller = this.detector.countsOf(operation, callerName);
+      caller.completions++;
+      if (hasFailed) caller.failures++;
+    }
     if (outcome.record.attempts <= 1) return;
     if (hasFailed) operation.retriesFailed++;
     else operation.retriesSucceeded++;
@@ -107,12 +118,6 @@ export class RetryAnalytics {
     }
     caller.addFingerprint(hash >> 1);
     caller.addRequestKey(this.detector.requests.add(hash));
-  }
-
-  #callerOf(operation: OperationCounts, key: string, name: string): CallerCounts {
-    const separator = key.length > SCOPE_LENGTH ? key[SCOPE_LENGTH] : "";
-    const hasScope = (separator === ":" || separator === ".") && SCOPE.test(key);
-    return this.detector.countsOf(operation, hasScope ? key.slice(0, SCOPE_LENGTH) : name);
   }
 
   #operationOf({ namespace, operation }: RetriedOperation): OperationCounts {
@@ -136,6 +141,11 @@ export class RetryAnalytics {
     this.#waits[at + 1] = now + retryAfterMs;
     return isEarly;
   }
+}
+
+function scopeOf(key: string): string | undefined {
+  const separator = key.length > SCOPE_LENGTH ? key[SCOPE_LENGTH] : "";
+  return (separator === ":" || separator === ".") && SCOPE.test(key) ? key.slice(0, SCOPE_LENGTH) : undefined;
 }
 
 function countReplay(operation: OperationCounts, { finishedAt, resultUntil, expiresAt }: FinishedRecord, now: number) {
