@@ -13,7 +13,16 @@ interface Schema {
 }
 
 /** Settings that values of their own stand for: a second variable of that name would win or lose by chance. */
-const HAVE_VALUES = ["listen", "ops_listen", "socket_mode", "store", "ephemeral_store", "log_level", "fail_open"];
+const HAVE_VALUES = [
+  "listen",
+  "ops_listen",
+  "socket_mode",
+  "store",
+  "ephemeral_store",
+  "event_loss_acknowledged",
+  "log_level",
+  "fail_open",
+];
 
 export const LIBRARY_SCHEMA = "charts/onceward-lib/values.schema.json";
 

@@ -17,6 +17,11 @@ export function waitForSignal(): Promise<void> {
   });
 }
 
+/** Resolves at the first SIGURG, which the pod's `preStop` hook sends. Released sidecars ignore that signal. */
+export function waitForPreStop(): Promise<void> {
+  return new Promise((resolve) => process.on("SIGURG", () => resolve()));
+}
+
 /** Two signals within this time count as one, ms, see {@link waitForSignal}. */
 const SAME_SIGNAL_MS = 200;
 

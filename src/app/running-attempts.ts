@@ -89,27 +89,43 @@ export class RunningAttempts {
    * been renewed or released, and an attempt may have ended through another sidecar.
    * @param nearDeadline from then on Begin is rejected, or steady traffic would leave attempts running at the deadline.
    * That waits for the attempts that are running now, because they may need a nested Begin.
+   * @param onEarlierEnded called once if the attempts that are running now end before the wait does
    */
-  async ended(deadline: AbortSignal, nearDeadline = deadline): Promise<void> {
-    const expired = new Promise<boolean>((resolve) => deadline.addEventListener("abort", () => resolve(true)));
-    const isAnyRunning = (attempts: Attempt[]) => Promise.race([this.#isAnyRunning(attempts, deadline), expired]);
+  async ended(deadline: AbortSignal, nearDeadline = deadline, onEarlierEnded = () => {}): Promise<void> {
+    const isAnyRunning = (attempts: Attempt[]) => this.#check(attempts, deadline, "until_running");
     const earlier = new Set(this.#oldestFirst());
+    let haveEarlierEnded = false;
     while (!deadline.aborted && this.#size + this.#pendingBegins > 0) {
-      if (nearDeadline.aborted && !this.#rejectsBegin) {
-        this.#rejectsBegin = !(await isAnyRunning(this.#oldestFirst().filter((attempt) => earlier.has(attempt))));
+      if (!haveEarlierEnded) {
+        haveEarlierEnded = !(await isAnyRunning(this.#oldestFirst().filter((attempt) => earlier.has(attempt))));
+        if (haveEarlierEnded) onEarlierEnded();
       }
-      const isBusy = this.#size === 0 || (await isAnyRunning(this.#oldestFirst()));
+      if (haveEarlierEnded && nearDeadline.aborted) this.#rejectsBegin = true;
+      const isBusy = !haveEarlierEnded || this.#size === 0 || (await isAnyRunning(this.#oldestFirst()));
       if (isBusy) await sleep(POLL_MS, deadline);
     }
     this.#rejectsBegin = true;
   }
 
-  async #isAnyRunning(attempts: Attempt[], deadline: AbortSignal): Promise<boolean> {
-    while (attempts.length > 0 && !deadline.aborted) {
-      const step = attempts.splice(-STEP_RECORDS).map((attempt) => this.#isRunning(attempt));
-      if ((await Promise.all(step)).includes(true)) return true;
+  /** How many attempts are running. Those that the store has not reported on by `deadline` count as running. */
+  async count(deadline: AbortSignal): Promise<number> {
+    await this.#check(this.#oldestFirst(), deadline, "all");
+    return this.#size;
+  }
+
+  /** Reads the attempts' records, newest first. Returns true if it stopped early, at a running one or at `deadline`. */
+  async #check(attempts: Attempt[], deadline: AbortSignal, extent: "all" | "until_running"): Promise<boolean> {
+    const expired = Promise.withResolvers<undefined>();
+    const expire = () => expired.resolve(undefined);
+    deadline.addEventListener("abort", expire);
+    let hasStopped = false;
+    while (attempts.length > 0 && !hasStopped && !deadline.aborted) {
+      const step = Promise.all(attempts.splice(-STEP_RECORDS).map((attempt) => this.#isRunning(attempt)));
+      const running = await Promise.race([step, expired.promise]);
+      hasStopped = extent === "until_running" && running?.includes(true) === true;
     }
-    return false;
+    deadline.removeEventListener("abort", expire);
+    return hasStopped || deadline.aborted;
   }
 
   /** Removes the attempt if it is not running. While the store is unavailable, it counts as running. */

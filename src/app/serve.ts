@@ -2,7 +2,7 @@ import { EXIT_CODE } from "../base/exit-code.ts";
 import { type Environment, readSettings } from "../config/load.ts";
 import { openLogger } from "../telemetry/logger.ts";
 import { prettyLine } from "../telemetry/pretty-log.ts";
-import { reportStartFailure, signalledAgain, waitForSignal } from "./process.ts";
+import { reportStartFailure, signalledAgain, waitForPreStop, waitForSignal } from "./process.ts";
 import { type Sidecar, startSidecar } from "./sidecar.ts";
 import { openStdoutBuffer } from "./stdout-buffer.ts";
 import { tuneV8 } from "./v8-tuning.ts";
@@ -15,6 +15,7 @@ export async function serve(environment: Environment): Promise<number> {
   // Log lines from the start are held back until the ready line is written.
   const stdout = openStdoutBuffer();
   const stopped = waitForSignal();
+  const preStop = waitForPreStop();
   let sidecar: Sidecar;
   try {
     const { settings, hints } = await readSettings(environment);
@@ -30,6 +31,7 @@ export async function serve(environment: Environment): Promise<number> {
     stdout.begin(pretty ? prettyLine(ready) : ready);
     for (const { name, text } of hints) logger.warn({ name }, text);
     tuneV8(store, sidecar.hasBacklog);
+    void preStop.then(sidecar.leave);
     await stopped;
     logger.info("stopping");
   } catch (error) {

@@ -1,6 +1,4 @@
-import { monotonicMs, systemClock } from "../base/clock.ts";
-import { WORK_MS_MAX } from "../base/limits.ts";
-import { runAfter, sleep, within } from "../base/wait.ts";
+import { systemClock } from "../base/clock.ts";
 import type { Environment } from "../config/load.ts";
 import type { Settings } from "../config/settings.ts";
 import type { StoreKind } from "../config/store-setting.ts";
@@ -20,6 +18,7 @@ import { compose, openLeases } from "./compose.ts";
 import { openOtlpFromEnvironment } from "./open-otlp.ts";
 import { metricsReader } from "./read-metrics.ts";
 import { RunningAttempts } from "./running-attempts.ts";
+import { type Servers, Shutdown } from "./shutdown.ts";
 import { openStore } from "./stores.ts";
 
 /** A running sidecar. */
@@ -35,6 +34,8 @@ export interface Sidecar {
   readonly store: StoreKind;
   /** Whether unary Begins or guarded requests arrive faster than the CPU can serve them. */
   readonly hasBacklog: () => boolean;
+  /** Starts the Leaving phase, which lasts until `stop` is called. */
+  leave(): void;
   /**
    * Announces the stop and serves for the configured time, or until `hurry` is aborted. Then it waits for its running
    * attempts, gives running calls the configured time to end, and closes everything. Safe to call twice.
@@ -56,12 +57,9 @@ export async function startSidecar(settings: Settings, { logger, environment = {
   const closeAll = async () => {
     for (let close = opened.pop(); close !== undefined; close = opened.pop()) await close();
   };
-  const leaving = new AbortController();
-  // The guard and the inbox stop first. The RPC servers stay open until the running attempts have ended.
-  const proxyStopping = new AbortController();
-  const stopping = new AbortController();
+  const shutdown = new Shutdown(settings, logger);
   const close = () => {
-    for (const stage of [leaving, proxyStopping, stopping]) stage.abort();
+    shutdown.skipToClosing();
     return closeAll();
   };
   logLibraryMessages(logger);
@@ -77,9 +75,9 @@ export async function startSidecar(settings: Settings, { logger, environment = {
     const leases = await openLeases(settings, { store, logger });
     opened.push(() => leases.close());
     const attempts = new RunningAttempts(store);
-    const parts = { leases, logger, telemetry, accessFiles, stopping: stopping.signal };
+    const parts = { leases, logger, telemetry, accessFiles, ...shutdown.signalsFor("api") };
     const deps = compose(settings, { ...parts, store: attempts.trackedFor("remote") });
-    const proxyDeps = { ...deps, store: attempts.trackedFor("in-process"), stopping: proxyStopping.signal };
+    const proxyDeps = { ...deps, store: attempts.trackedFor("in-process"), ...shutdown.signalsFor("proxy") };
     for (const { code, message } of [...formatWarnings(deps), ...deps.access.warnings()])
       logger.warn({ code }, message);
     await exported?.pushMetrics(metricsReader(deps));
@@ -90,79 +88,41 @@ export async function startSidecar(settings: Settings, { logger, environment = {
     opened.push(() => deps.indexer.close());
     // The gRPC server starts first, because others may call as soon as the ops server answers.
     const server = await startGrpcServer(deps, settings.listen);
-    const servers: Servers = { rpc: [server], proxy: [] };
-    opened.push(() => stopServers(servers, settings.drain, attempts, stopping));
+    shutdown.unready.addEventListener("abort", () => server.announceStop());
+    const servers: Servers = { api: [server] };
+    opened.push(() => shutdown.finish(servers, attempts));
     setSocketMode(settings.listen, settings.socket_mode);
     const web = await startWebServer(deps);
     if (web !== undefined) {
-      servers.rpc.push(web);
+      servers.api.push(web);
       setSocketMode(settings.web_listen, settings.socket_mode);
     }
-    const guard = await startProxy(proxyDeps, environment, servers.proxy);
+    const guard = await startProxy(proxyDeps, environment, servers);
     const statuses = { status: () => store.status(), leases: () => leases.status() };
-    const opsDeps = { ...statuses, metrics: metricsReader(deps), settings, stopping: leaving.signal };
+    const opsDeps = { ...statuses, metrics: metricsReader(deps), settings, stopping: shutdown.unready };
     const ops = await startOpsServer(opsDeps, settings.ops_listen);
     setSocketMode(settings.ops_listen, settings.socket_mode);
     // The ops server is closed after those that take calls, so that /readyz reports the stop while calls drain.
     opened.splice(opened.length - 1, 0, () => ops.stop());
-    const stop = async (hurry?: AbortSignal) => {
-      leaving.abort();
-      server.announceStop();
-      if (settings.stop_notice > 0) await sleep(settings.stop_notice, hurry);
-      proxyStopping.abort();
-      return closeAll();
-    };
+    const stop = (hurry?: AbortSignal) => shutdown.announce(hurry).then(closeAll);
+    const controls = { hasBacklog: () => deps.intake.hasBacklog, leave: () => shutdown.leave(), stop, close };
     const addresses = { listen: server.address, ops: ops.address, web: web?.address, http: guard?.address };
-    return { ...addresses, store: store.status().kind, hasBacklog: () => deps.intake.hasBacklog, stop, close };
+    return { ...addresses, store: store.status().kind, ...controls };
   } catch (error) {
     await close();
     throw error;
   }
 }
 
-/** Time for the servers to record and close what they have aborted, ms. */
-const ABORT_MS_MAX = 1500;
-
-/** Least time for calls after the wait for attempts, so that waiting calls can still return, ms. */
-const RESPONSE_MS = 500;
-
-/** The end of the wait for attempts, in which new attempts are rejected so that the last ones can finish, ms. */
-const LAST_ATTEMPTS_MS = 2000;
-
-type Servers = Readonly<Record<"rpc" | "proxy", Pick<RpcServer, "stop">[]>>;
-
-/** All waits share one limit. Each server limits its own wait, but the bound holds even if one misses a connection. */
-async function stopServers(
-  { rpc, proxy }: Servers,
-  drainMs: number,
-  attempts: RunningAttempts,
-  stopping: AbortController,
-): Promise<void> {
-  const limitMs = Math.max(drainMs, WORK_MS_MAX);
-  const endsAt = monotonicMs() + limitMs;
-  const stopRpc = async () => {
-    const cancelTimer = runAfter(limitMs, () => stopping.abort());
-    const nearLimit = new AbortController();
-    const cancelNearTimer = runAfter(limitMs - LAST_ATTEMPTS_MS, () => nearLimit.abort());
-    await attempts.ended(stopping.signal, nearLimit.signal);
-    cancelTimer();
-    cancelNearTimer();
-    stopping.abort();
-    const leftMs = Math.min(drainMs, Math.max(endsAt - monotonicMs(), RESPONSE_MS));
-    await Promise.all(rpc.map((one) => one.stop(leftMs)));
-  };
-  await within(Promise.all([stopRpc(), ...proxy.map((one) => one.stop(drainMs))]), limitMs + ABORT_MS_MAX);
-}
-
 /** Starts the guard and the inbox, if they are needed. Each is added to `started` before the next step can fail. */
-async function startProxy(deps: ServiceDeps, environment: Environment, started: Servers["proxy"]) {
+async function startProxy(deps: ServiceDeps, environment: Environment, started: Servers) {
   const guard = await startGuard(deps);
   if (guard !== undefined) {
-    started.push(guard);
+    started.listener = guard;
     setSocketMode(deps.settings.http_listen, deps.settings.socket_mode);
   }
   const background = await startBackgroundIfNeeded(deps, environment, guard);
-  if (background !== undefined) started.push(background);
+  if (background !== undefined) started.deliveries = background;
   return guard;
 }
 

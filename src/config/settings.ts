@@ -146,6 +146,12 @@ export const SETTINGS = {
     "Declares that the embedded store is deleted with its pod or container. The sidecar then rejects settings for an " +
       "inbox, which would lose acknowledged events. The Helm charts set it for an emptyDir.",
   ),
+  event_loss_acknowledged: setting(
+    flag,
+    "false",
+    "Like `ephemeral_store`, but allows an inbox. The inbox then accepts no events after SIGTERM, because no later " +
+      "start would deliver them. The Helm charts set it for an emptyDir with `acknowledgeEventLoss`.",
+  ),
   ...POLICIES,
   result_inline: setting(
     size({ min: 0, max: RESULT_BYTES_MAX }),

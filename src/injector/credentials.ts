@@ -83,7 +83,7 @@ export function withCredentials(variant: Variant, given: PodOptions): Variant {
           volumeMounts: override(container.volumeMounts ?? [], mounts),
         };
   return {
-    sidecar: add(variant.sidecar, sidecar),
+    sidecar: add(add(variant.sidecar, sidecar), hook),
     legacySidecar: withHookAddress(add(add(variant.legacySidecar, sidecar), hook), address, value),
     volumes: override(variant.volumes, [...sidecar.volumes, ...caller.volumes]),
     appEnv: override(variant.appEnv, [{ name: ADDRESS_VARIABLE, value }, ...caller.env]),
@@ -100,7 +100,7 @@ function tlsAddress(address: string): string {
 
 function withHookAddress(container: Variant["sidecar"], from: string, to: string): Variant["sidecar"] {
   const { lifecycle } = container;
-  if (lifecycle === undefined) return container;
+  if (lifecycle?.postStart === undefined) return container;
   const command = lifecycle.postStart.exec.command.map((word) => (word === from ? to : word));
   return { ...container, lifecycle: { ...lifecycle, postStart: { exec: { command } } } };
 }

@@ -94,6 +94,20 @@ export function findWaysPastGuard(pod: Pod, options: PodOptions, sidecar: Sideca
   return [`${PREFIX}guarded-port is ${wanted}, and no container has a port of that name: ${fix}`];
 }
 
+/** Finds a guarded container that gets SIGTERM while requests still arrive. */
+export function findMissingPause(pod: Pod, options: PodOptions): string[] {
+  const port = guardedPortOf(pod, options);
+  if (port === undefined) return [];
+  const { containers } = pod.spec;
+  const declaring = containers.filter(({ ports }) => ports?.some(({ containerPort }) => containerPort === port));
+  const candidates = declaring.length > 0 ? declaring : containers;
+  if (candidates.some(({ lifecycle }) => lifecycle?.preStop)) return [];
+  return [
+    `container ${candidates[0]?.name} has no preStop hook, so a rollout can fail guarded requests and hold their ` +
+      "keys: add lifecycle.preStop with a pause of 10 s",
+  ];
+}
+
 /** Finds annotations that configure a guard, if no variable or settings file can enable one. */
 function findUnusedGuardOptions(options: PodOptions, { env, envFrom }: SidecarContainer): string[] {
   if (envFrom !== undefined || env.some(({ name }) => /^ONCEWARD_(HTTP_LISTEN|CONFIG)$/.test(name))) return [];

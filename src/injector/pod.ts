@@ -10,7 +10,8 @@ export const resources = z.looseObject({ requests: amounts.nullish(), limits: am
 
 /** A probe or a hook. Those that run a command name no port. */
 const action = z.looseObject({ port: z.unknown() }).nullish();
-const handler = z.looseObject({ httpGet: action, tcpSocket: action }).nullish();
+const sleep = z.looseObject({ seconds: z.number().nullish() }).nullish();
+const handler = z.looseObject({ httpGet: action, tcpSocket: action, sleep }).nullish();
 
 const secretKeyRef = z.looseObject({ name: z.unknown().optional(), key: z.unknown().optional() }).nullish();
 const variable = namedObject.extend({ valueFrom: z.looseObject({ secretKeyRef }).nullish() });
@@ -56,6 +57,7 @@ const pod = z.looseObject({
     imagePullSecrets: z.array(z.looseObject({ name: z.string().default("") })).nullish(),
     securityContext: z.looseObject({ fsGroup: z.number().nullish() }).nullish(),
     resources: resources.nullish(),
+    terminationGracePeriodSeconds: z.number().nullish(),
     hostNetwork: z.boolean().nullish(),
     os: z.looseObject({ name: z.string() }).nullish(),
     nodeSelector: stringMap,

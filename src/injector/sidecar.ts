@@ -3,6 +3,7 @@ import { parseStore, STORE_TRAITS } from "../config/store-setting.ts";
 import { type PodOptions, PREFIX } from "./annotations.ts";
 import { override, withCredentials } from "./credentials.ts";
 import { guardedPortOf } from "./guard.ts";
+import { hooksFor } from "./hooks.ts";
 import { asksForSidecar, type Pod } from "./pod.ts";
 import { heapSetting, resourcesFor } from "./resources.ts";
 import type { SidecarContainer, Template, Variant } from "./template.ts";
@@ -40,6 +41,7 @@ export function buildSidecar(template: Template, options: PodOptions, pod: Pod):
     ]),
     resources,
     readinessProbe: readinessFor(base, template, pod),
+    ...hooksFor(variant, pod, { isNative, isGuard: guardedPort !== undefined }),
   };
   const dataMounts = template.embedded.volumeMounts.map((mount) => ({ ...mount, name: volume ?? mount.name }));
   const mounts = mountConfig([...(base.volumeMounts ?? []), ...(isEmbedded ? dataMounts : [])], options);
@@ -105,12 +107,13 @@ function overrideSettings(options: PodOptions): Variable[] {
   return Object.entries(given).flatMap(([name, value]) => (value === undefined ? [] : [{ name, value }]));
 }
 
-/** Tells the sidecar that its embedded store is deleted with the pod, so that it rejects an inbox. */
+/** Tells the sidecar that its embedded store is deleted with the pod, and whether it may have an inbox anyway. */
 function ephemeralSetting(template: Template, options: PodOptions, volume: object | undefined): Variable[] {
-  if (options["acknowledge-event-loss"] ?? template.acknowledgedEventLoss) return [];
+  const isAcknowledged = options["acknowledge-event-loss"] ?? template.acknowledgedEventLoss;
+  const name = isAcknowledged ? "ONCEWARD_EVENT_LOSS_ACKNOWLEDGED" : "ONCEWARD_EPHEMERAL_STORE";
   const isTemporary = volume === undefined || "emptyDir" in volume || "ephemeral" in volume;
   const isInDataVolume = /^embedded:\/var\/lib\/onceward(\/|$)/.test(embeddedStoreUrl(template, options));
-  return isTemporary && isInDataVolume ? [{ name: "ONCEWARD_EPHEMERAL_STORE", value: "true" }] : [];
+  return isTemporary && isInDataVolume ? [{ name, value: "true" }] : [];
 }
 
 function guardSettings(guardPort: number, guardedPort: number): Variable[] {

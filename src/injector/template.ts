@@ -6,6 +6,7 @@ import { injectorVariable } from "../config/injector-settings.ts";
 import { resources } from "./pod.ts";
 
 const named = z.looseObject({ name: z.string() });
+const exec = z.object({ command: z.array(z.string()) });
 const sidecar = z.looseObject({
   name: z.literal("onceward"),
   image: z.string().min(1),
@@ -14,7 +15,12 @@ const sidecar = z.looseObject({
   resources,
   readinessProbe: z.looseObject({ httpGet: z.looseObject({ path: z.string() }) }),
   volumeMounts: z.array(named).optional(),
-  lifecycle: z.looseObject({ postStart: z.object({ exec: z.object({ command: z.array(z.string()) }) }) }).optional(),
+  lifecycle: z
+    .looseObject({
+      postStart: z.object({ exec }).optional(),
+      preStop: z.looseObject({ exec: exec.optional() }).optional(),
+    })
+    .optional(),
   securityContext: z.looseObject({ runAsUser: z.number().optional() }).optional(),
 });
 const variant = z.strictObject({

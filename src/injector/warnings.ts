@@ -1,7 +1,7 @@
 /** Finds possible problems of a pod that gets its sidecar. The pod's creator sees them as warnings. */
 import { INJECT_LABEL, type PodOptions } from "./annotations.ts";
 import { hasOwnAddress } from "./credentials.ts";
-import { guardedPortOf } from "./guard.ts";
+import { findMissingPause, guardedPortOf } from "./guard.ts";
 import type { Pod } from "./pod.ts";
 import { isMeshSetup, runsBesideSidecar, sidecarPositionOf } from "./position.ts";
 import { findLostGuarantee } from "./resources.ts";
@@ -27,6 +27,7 @@ export function findDoubts(
   return [
     ...found,
     ...findSharedPorts(pod, sidecar, guardedPortOf(pod, options) === undefined ? [] : [guardPort]),
+    ...findMissingPause(pod, options),
     ...findTooEarlyContainers(pod, options, sidecar),
     ...findUnwritableVolume(pod, options, sidecar),
     ...findLostGuarantee(pod, sidecar.container),

@@ -6,7 +6,7 @@ import { within } from "../base/wait.ts";
 import { variableName } from "../config/load.ts";
 import { listenWith } from "../server/listen.ts";
 import type { ServiceDeps } from "../service/context.ts";
-import { throttledWarnings } from "../telemetry/throttled-warnings.ts";
+import { type ThrottledWarn, throttledWarnings } from "../telemetry/throttled-warnings.ts";
 import { openGuard } from "./guard/guard.ts";
 import { findRoute, findRouteForErrors, isGuarded, preflightKeyHeader } from "./guard/route.ts";
 import { Connections } from "./http/connections.ts";
@@ -43,13 +43,15 @@ export interface GuardServer {
   readonly address: string;
   /** Applies reloaded settings. */
   replace(reloaded: Reloaded): void;
-  /** Takes no new connection, lets those requests that run go on for `drainMs`, then breaks them off. */
-  stop(drainMs: number): Promise<void>;
+  /** True if a path stores its events. Between `stopping` and {@link stop}, only such paths are served. */
+  hasInbox(): boolean;
+  /** Accepts no new connection. Requests that have a record may continue for `workMs`, and others for `drainMs`. */
+  stop(drainMs: number, workMs?: number): Promise<void>;
 }
 
 /** Binds and serves. Rejects when the address cannot be bound. */
 export async function startGuardServer(deps: ServiceDeps): Promise<GuardServer> {
-  const { settings, stopping, tracing } = deps;
+  const { settings, leaving, stopping, tracing } = deps;
   let { routes } = settings.http;
   const connections = new Connections(deps);
   const upstream = new Upstream(settings.http_upstream, connections);
@@ -59,9 +61,13 @@ export async function startGuardServer(deps: ServiceDeps): Promise<GuardServer> 
   const observer = openObserver(deps, upstream);
   const routeOf = (request: IncomingMessage) =>
     webhooks.pathOf(request) ?? (hasUpstream ? findRoute(routes, request)?.path : undefined);
+  const isStoringOnly = () => stopping.aborted && server.listening && webhooks.hasInbox();
   const dispatch = (request: IncomingMessage, response: ServerResponse) => {
     if (tracing.active && startServerSpan(tracing, request, routeOf)) endServerSpanWith(response);
-    if (stopping.aborted) response.shouldKeepAlive = false;
+    if (leaving.aborted) {
+      response.shouldKeepAlive = false;
+      if (isStoringOnly()) return void (hasUnknownEnd(request) || webhooks.storeOrReject(request, response));
+    }
     if (hasUnknownEnd(request) || webhooks.serve(request, response)) return;
     if (!hasUpstream) {
       const detail = "No webhook is configured for this method and path, and the sidecar has no upstream.";
@@ -77,16 +83,15 @@ export async function startGuardServer(deps: ServiceDeps): Promise<GuardServer> 
       else void forward(request, response, upstream, { editHeaders: (all) => allowKeyHeader(request, all, key) });
     }
   };
-  const warn = throttledWarnings(deps.logger);
-  function disconnect(this: ServerResponse | Socket, error: NodeJS.ErrnoException): void {
-    // An error of a system call only means that the client has gone.
-    if (error.syscall === undefined) warn("", { err: error }, "an HTTP request failed; closing its connection");
-    this.destroy();
-  }
+  const disconnect = disconnecting(throttledWarnings(deps.logger));
   const serve = (request: IncomingMessage, response: ServerResponse) =>
     contain(response.on("error", disconnect), dispatch)(request, response);
   const mayChange = (request: IncomingMessage) =>
-    hasUpstream && mayUpgrade(request) && !webhooks.handles(request) && !isGuarded(findRoute(routes, request), request);
+    hasUpstream &&
+    mayUpgrade(request) &&
+    !isStoringOnly() &&
+    !webhooks.handles(request) &&
+    !isGuarded(findRoute(routes, request), request);
   const server = createServer({ ...OPTIONS, shouldUpgradeCallback: mayChange }, serve);
   server.maxHeadersCount = 0;
   server.on("connection", (socket) => connections.admitClient(socket));
@@ -102,18 +107,26 @@ export async function startGuardServer(deps: ServiceDeps): Promise<GuardServer> 
   formatProblemsByRoute(server, (request) =>
     !hasUpstream || webhooks.handles(request) ? undefined : findRouteForErrors(routes, request),
   );
-  server.on("checkContinue", serve);
-  server.on("checkExpectation", serve);
+  server.on("checkContinue", serve).on("checkExpectation", serve);
   const address = await listenWith(server, { listen: settings.http_listen, setting: variableName("http_listen") });
   const replace = (reloaded: Reloaded) => {
     routes = reloaded.routes;
     webhooks.replace(reloaded.webhooks);
   };
-  const stop = async (drainMs: number) => {
-    await closeServer(server, { upstream, upgraded }, drainMs);
+  const stop = async (drainMs: number, workMs = Math.max(drainMs, WORK_MS_MAX)) => {
+    await closeServer(server, { upstream, upgraded }, { drainMs, workMs });
     await observer.close();
   };
-  return { address, replace, stop };
+  return { address, replace, hasInbox: webhooks.hasInbox, stop };
+}
+
+/** Returns the handler for the errors of a response or a socket. */
+function disconnecting(warn: ThrottledWarn) {
+  return function disconnect(this: ServerResponse | Socket, error: NodeJS.ErrnoException): void {
+    // An error of a system call only means that the client has gone.
+    if (error.syscall === undefined) warn("", { err: error }, "an HTTP request failed; closing its connection");
+    this.destroy();
+  };
 }
 
 interface Open {
@@ -122,14 +135,17 @@ interface Open {
   readonly upgraded: ReadonlySet<Socket>;
 }
 
-/** Requests that have a record get up to {@link WORK_MS_MAX}, and everything else `drainMs`. */
-async function closeServer(server: Server, { upstream, upgraded }: Open, drainMs: number): Promise<void> {
+async function closeServer(
+  server: Server,
+  { upstream, upgraded }: Open,
+  { drainMs, workMs }: Readonly<Record<"drainMs" | "workMs", number>>,
+): Promise<void> {
   const closed = new Promise((resolve) => server.close(resolve));
   const closeUpgraded = () => {
     for (const socket of upgraded) socket.destroy();
   };
   const done = Promise.all([upstream.settled(), within(closed, drainMs).then(closeUpgraded)]);
-  await within(done, Math.max(drainMs, WORK_MS_MAX));
+  await within(done, workMs);
   server.closeAllConnections();
   closeUpgraded();
   await closed;

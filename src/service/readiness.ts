@@ -1,3 +1,4 @@
+import { runEvery } from "../base/wait.ts";
 import type { Settings } from "../config/settings.ts";
 import type { StoreStatus } from "../store/port.ts";
 
@@ -8,4 +9,23 @@ import type { StoreStatus } from "../store/port.ts";
  */
 export function canServe(status: StoreStatus, { fail_open }: Pick<Settings, "fail_open">): boolean {
   return status.serving || (fail_open && status.wrongTable !== true && status.isUnsupported !== true);
+}
+
+/** How often the store is checked until it has served, ms. A check only reads memory. */
+const CHECK_MS = 100;
+
+/**
+ * Remembers whether the store has been able to serve, whatever outage followed. A store that has moved, or that was set
+ * up with other shards, does not come back, so it counts as never having served.
+ */
+export function watchStartup(status: () => StoreStatus): { hasServed(): boolean; stop(): void } {
+  let served = false;
+  const hasServed = () => {
+    const { serving, wrongTable } = status();
+    served = wrongTable !== true && (served || serving);
+    return served;
+  };
+  const stop = runEvery(CHECK_MS, () => hasServed() && stop());
+  hasServed();
+  return { hasServed, stop };
 }

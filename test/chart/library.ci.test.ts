@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import manifest from "../../package.json" with { type: "json" };
 import { ROOT } from "../../scripts/support/run.ts";
 import { treeOf } from "../contract/tree.ts";
+import { guardedPod, preStopOf } from "../injector/hooks.ts";
 import { OPENSHIFT, PRIVATE } from "./support/cases.ts";
 import { Charts, HELMS, type Manifest, only, type RenderOptions } from "./support/helm.ts";
 import { whyNotContainer, whyNotRestricted } from "./support/restricted.ts";
@@ -178,6 +179,18 @@ describe("a port that is guarded", () => {
   });
 });
 
+describe("the preStop hook", () => {
+  it("is the injector's with guardedPort, and absent from a native sidecar without it", () => {
+    const guarded = { ...REDIS, guardedPort: 8080 };
+    const [legacy] = podOf(render({ ...guarded, nativeSidecar: false })).containers;
+    expect(sidecarOf(guarded).lifecycle.preStop.exec.command).toEqual(preStopOf(guardedPod()));
+    expect(legacy.lifecycle.preStop.exec.command).toEqual(
+      preStopOf(guardedPod({ "onceward.dev/native-sidecar": "false" })),
+    );
+    expect(sidecarOf(REDIS).lifecycle).toBeUndefined();
+  });
+});
+
 describe("the probes", () => {
   const paths = (onceward: object) => {
     const { startupProbe, livenessProbe, readinessProbe } = sidecarOf({ ...REDIS, ...onceward });
@@ -185,7 +198,9 @@ describe("the probes", () => {
   };
 
   it("ask about the store for readiness only: a restart does not mend a Redis", () => {
-    expect(paths({})).toEqual(["/livez", "/livez", "/readyz"]);
+    expect(paths({})).toEqual(["/livez", "/livez", "/readyz?mode=startup"]);
+    expect(paths({ readiness: "store" })).toEqual(["/livez", "/livez", "/readyz"]);
+    expect(paths({ failOpen: true, readiness: "startup" })).toEqual(["/livez", "/livez", "/readyz?mode=startup"]);
   });
 
   it("keep the app in service without the store where it is answered without", () => {

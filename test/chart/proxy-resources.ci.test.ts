@@ -28,6 +28,8 @@ describe.each(HELMS)("resources of the HTTP proxy, by %s", (_major, helm) => {
   it.each([
     ["neither", {}, "512.0Mi", 320],
     ["only the limit", limited("512Mi"), "512Mi", 160],
+    ["a heap of null", { heapMiB: null }, "512.0Mi", 320],
+    ["a heap of null and a limit", { ...limited("1Gi"), heapMiB: null }, "1Gi", 160],
     ["only the heap", { heapMiB: 100 }, "256Mi", 100],
     ["the earlier defaults, as --reuse-values does", { ...limited("256Mi"), heapMiB: 160 }, "256Mi", 160],
     ["the limit to null", limited(null), undefined, 160],

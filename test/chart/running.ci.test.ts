@@ -88,6 +88,12 @@ describe("with TLS and tokens", () => {
     await vi.waitFor(async () => expect(await whoami()).toContain("second"), BOUND);
   });
 
+  it("the runbook's `kubectl exec` line reaches a native sidecar over TLS", async () => {
+    const running = local(injected({ ...EMBEDDED, tls: { secret: SECURED.tls.secret } }), secretsFor("first"));
+    await running.start();
+    expect(await running.run("onceward", ["list", "--address", "https://localhost:7600"])).toMatchObject({ code: 0 });
+  });
+
   it("`helm test` passes for the sidecar, without the application's Secrets", async () => {
     const objects = charts.render({ values: { sidecar: { ...SECURED, ...EMBEDDED } } });
     const spec = inject(objects, only(objects, "Pod"));

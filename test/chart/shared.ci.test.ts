@@ -22,6 +22,15 @@ const podOf = (objects: readonly Manifest[], kind = "Deployment") => only(object
 const envOf = ({ env }: Manifest) => Object.fromEntries(env.map((one: Manifest) => [one.name, one.value]));
 
 describe("the shared deployment", () => {
+  it.each([
+    [{}, "/readyz"],
+    [{ readiness: "startup" }, "/readyz"],
+    [{ failOpen: true }, "/livez"],
+  ])("leaves its Service without its store, unless it fails open: %j", (values, path) => {
+    const [container] = podOf(render({}, { sidecar: { ...REDIS, ...values } })).containers;
+    expect(container.readinessProbe.httpGet.path).toBe(path);
+  });
+
   it("is reached by its service, from other pods", () => {
     const objects = render({ service: { port: 7000, annotations: { a: "b" } } });
     const service = only(objects, "Service");

@@ -2,6 +2,7 @@ import { readFileSync } from "node:fs";
 import { afterAll, afterEach, describe, expect, it } from "vitest";
 import manifest from "../../package.json" with { type: "json" };
 import type { RecordAddress__Output } from "../../src/api/gen/onceward/v1/RecordAddress.ts";
+import { guardedPod, preStopOf } from "../injector/hooks.ts";
 import { fetchConsole } from "../support/console-files.ts";
 import { type Client, openClient } from "../support/grpc.ts";
 import { openSession } from "../support/session.ts";
@@ -121,6 +122,22 @@ describe("a container of the image", () => {
       volumes: { [DATA]: volume() },
     });
     expect(await fetchConsole(`http://${container.ready.web}`)).toContain("/assets/main.js");
+  });
+
+  it("runs the operator's commands by name, as `kubectl exec` does", async () => {
+    const container = await startContainer({ volumes: { [DATA]: volume() } });
+    expect(container.exec(["onceward", "check", "--address", container.ready.listen])).toBe("serving");
+    // This is how the runbook passes a token.
+    const withVariables = ["/nodejs/bin/node", "--env-file=/dev/stdin", "/app/onceward.mjs", "check"];
+    expect(container.exec(withVariables, `ONCEWARD_ADDRESS=${container.ready.listen}\n`)).toBe("serving");
+  });
+
+  it("starts to leave at its preStop hook, which reaches no other container", async () => {
+    const start = () => startContainer({ volumes: { [DATA]: volume() }, env: { K8S_POD_NAME: "shop-0" } });
+    const [own, other] = [await start(), await start()];
+    own.exec(preStopOf(guardedPod()));
+    await expect.poll(own.stdout).toContain('"msg":"leaving');
+    expect(other.stdout()).not.toContain("leaving");
   });
 
   it("is every program of onceward", async () => {

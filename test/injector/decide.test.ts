@@ -139,8 +139,8 @@ describe("a pod that only its namespace asks for", () => {
     const path = (annotations: object, by = template) =>
       sidecarOf(injected({ ...pod(), metadata: { annotations } }, by)).readinessProbe.httpGet.path;
     expect(path({})).toBe("/livez");
-    expect(path({ "onceward.dev/log-level": "warn" })).toBe("/readyz");
-    expect(path({}, { ...template, alwaysChecksStore: true })).toBe("/readyz");
+    expect(path({ "onceward.dev/log-level": "warn" })).toBe("/readyz?mode=startup");
+    expect(path({}, { ...template, alwaysChecksStore: true })).toBe("/readyz?mode=startup");
   });
 
   it("is warned if its own label is neither enabled nor disabled", () => {

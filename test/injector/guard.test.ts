@@ -29,7 +29,12 @@ function guarded(given: Json, by = template): Guarded {
 
 /** A pod with one container that declares these ports, of which one is guarded. */
 function withPorts(ports: readonly Json[], port = "http", more: Json = {}): Json {
-  return pod({ containers: [{ name: "app", image: "app:1", ports, ...more }] }, { "onceward.dev/guarded-port": port });
+  return pod(
+    {
+      containers: [{ name: "app", image: "app:1", ports, lifecycle: { preStop: { sleep: { seconds: 10 } } }, ...more }],
+    },
+    { "onceward.dev/guarded-port": port },
+  );
 }
 
 /** Finds the port that a Service leads to, as Kubernetes does: the first of that name. */

@@ -244,6 +244,7 @@ export const INJECTED: readonly PodCase[] = [
     inits: ["onceward*"],
     containers: ["app"],
     volumes: ["onceward-run"],
+    warnings: ["no preStop hook"],
   },
   {
     name: "one that declares the guard's port itself, and brings a settings file",
@@ -257,7 +258,7 @@ export const INJECTED: readonly PodCase[] = [
     inits: ["onceward*"],
     containers: ["app"],
     volumes: ["settings"],
-    warnings: ["declares port 7603"],
+    warnings: ["declares port 7603", "no preStop hook"],
   },
   {
     name: "an odd one: lists that are null or empty, members that nobody knows",

@@ -104,8 +104,8 @@ because server-side apply rejects duplicates; in its value, $(NAME) still stands
 {{- with $o.extraEnv }}
 {{ toYaml . }}
 {{- end }}
-{{- if and (include "onceward.v1.isEphemeral" .) (not $o.store.acknowledgeEventLoss) }}
-- name: ONCEWARD_EPHEMERAL_STORE
+{{- if include "onceward.v1.isEphemeral" . }}
+- name: {{ if $o.store.acknowledgeEventLoss }}ONCEWARD_EVENT_LOSS_ACKNOWLEDGED{{ else }}ONCEWARD_EPHEMERAL_STORE{{ end }}
   value: "true"
 {{- end }}
 {{- end -}}
@@ -127,13 +127,13 @@ seccompProfile:
 {{- end -}}
 
 {{/*
-Liveness never asks about Redis: a restart cannot mend it. Readiness does, unless callers are answered without the
-store (failOpen): it counts into the readiness of the pod.
+Liveness ignores the store, because a restart cannot fix it. The sidecar's readiness is also the pod's, so by default it
+needs the store only once. An older image ignores the query, and then needs the store at all times.
 */}}
 {{- define "onceward.v1.probes" -}}
 {{- $o := include "onceward.v1.values" . | fromYaml -}}
 {{- $readiness := $o.readiness -}}
-{{- if eq $readiness "auto" -}}{{- $readiness = ternary "process" "store" $o.failOpen -}}{{- end -}}
+{{- if eq $readiness "auto" -}}{{- $readiness = ternary "process" "startup" $o.failOpen -}}{{- end -}}
 startupProbe:
   httpGet:
     path: /livez
@@ -150,7 +150,7 @@ livenessProbe:
   failureThreshold: 6
 readinessProbe:
   httpGet:
-    path: {{ ternary "/readyz" "/livez" (eq $readiness "store") }}
+    path: {{ get (dict "store" "/readyz" "startup" "/readyz?mode=startup") (toString $readiness) | default "/livez" }}
     port: onceward-ops
   periodSeconds: 5
   timeoutSeconds: 3
@@ -213,10 +213,36 @@ volumeMounts:
 {{- end }}
 {{- end -}}
 
+{{/* The postStart hook and an operator's `kubectl exec` call the sidecar from its own container, so they need the CA. */}}
+{{- define "onceward.v1.baseWithCa" -}}
+{{- $o := include "onceward.v1.values" . | fromYaml -}}
+{{- range $field, $value := dict "env" "extraEnv" "volumeMounts" "extraVolumeMounts" -}}
+{{- with include "onceward.v1.files" (list $ "hook" $field) -}}
+{{- $_ := set $o $value (concat (fromYamlArray .) (get $o $value | default list)) -}}
+{{- end -}}
+{{- end -}}
+{{ include "onceward.v1.base" (dict "onceward" $o "Capabilities" .Capabilities) }}
+{{- end -}}
+
 {{/* One container: an init container that keeps running. It starts before the app and ends after it. */}}
 {{- define "onceward.v1.sidecar" -}}
-{{ include "onceward.v1.base" . }}
+{{- $o := include "onceward.v1.values" . | fromYaml -}}
+{{ include "onceward.v1.baseWithCa" . }}
 restartPolicy: Always
+{{- if $o.guardedPort }}
+lifecycle:
+  preStop:
+    exec:
+      command:
+        - {{ first $o.image.program | quote }}
+        - -e
+        - {{ include "onceward.v1.leave" . | quote }}
+{{- end }}
+{{- end -}}
+
+{{/* A script for Node that starts the sidecar's Leaving phase. src/injector/hooks.ts has the same, and explains it. */}}
+{{- define "onceward.v1.leave" -}}
+try { for (const pid of fs.readdirSync('/proc')) try { if (fs.readlinkSync('/proc/' + pid + '/ns/mnt') === fs.readlinkSync('/proc/self/ns/mnt') && fs.readFileSync('/proc/' + pid + '/environ', 'utf8').includes('K8S_POD_NAME=' + process.env.K8S_POD_NAME)) process.kill(Number(pid), 'SIGURG') } catch {} } catch {}
 {{- end -}}
 
 {{/*
@@ -225,13 +251,7 @@ has ended, which is when the sidecar is ready. At the end it outlives the app's 
 */}}
 {{- define "onceward.v1.legacySidecar" -}}
 {{- $o := include "onceward.v1.values" . | fromYaml -}}
-{{- /* The postStart hook calls the sidecar, so it needs the CA. */ -}}
-{{- range $field, $value := dict "env" "extraEnv" "volumeMounts" "extraVolumeMounts" -}}
-{{- with include "onceward.v1.files" (list $ "hook" $field) -}}
-{{- $_ := set $o $value (concat (fromYamlArray .) (get $o $value | default list)) -}}
-{{- end -}}
-{{- end -}}
-{{ include "onceward.v1.base" (dict "onceward" $o "Capabilities" .Capabilities) }}
+{{ include "onceward.v1.baseWithCa" . }}
 lifecycle:
   postStart:
     exec:
@@ -248,5 +268,7 @@ lifecycle:
       command:
         - {{ first $o.image.program | quote }}
         - -e
-        - {{ printf "setTimeout(() => {}, %d)" (mul 1000 (int $o.legacyDrainSeconds)) | quote }}
+        {{- $script := printf "setTimeout(() => {}, %d)" (mul 1000 (int $o.legacyDrainSeconds)) }}
+        {{- if $o.guardedPort }}{{ $script = printf "%s; %s" $script (include "onceward.v1.leave" .) }}{{ end }}
+        - {{ $script | quote }}
 {{- end -}}

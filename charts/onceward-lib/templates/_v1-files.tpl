@@ -64,7 +64,7 @@ env:
 
 {{/*
 List entries for mounted files; may be empty. Takes (list <context> <user> <field>). The user is "sidecar", "caller",
-or "hook" for a health check, which needs only the CA. The field is "volumes", "volumeMounts" or "env".
+or "hook" for commands in the sidecar's container, which get only the CA. The field is "volumes", "volumeMounts" or "env".
 */}}
 {{- define "onceward.v1.files" -}}
 {{- $o := include "onceward.v1.values" (index . 0) | fromYaml -}}

@@ -25,7 +25,7 @@ heap. A request that equals the smaller limit stays equal to it, so that the pod
 without a request, Kubernetes uses the limit.
 */}}
 {{- define "onceward.v1.resolveMemory" -}}
-{{- $isHeapUnset := kindIs "string" .heapMiB -}}
+{{- $isHeapUnset := or (kindIs "string" .heapMiB) (kindIs "invalid" .heapMiB) -}}
 {{- if $isHeapUnset -}}{{- $_ := set . "heapMiB" 160 -}}{{- end -}}
 {{- if eq (toString ((.resources).limits).memory) "256.0Mi" -}}
   {{- /* The original belongs to the caller's .Values. */ -}}

@@ -21,6 +21,10 @@ Credentials that `shared` does not set are inherited, so that access control is 
 {{- /* The merge comes first, because the default heap depends on the limit in shared.resources. */ -}}
 {{- $merged := mergeOverwrite (omit .Values.sidecar "global" | deepCopy) $own -}}
 {{- $o := include "onceward.v1.values" (dict "onceward" $merged) | fromYaml -}}
+{{- /* Every call here needs the store, so a replica that has lost it leaves the Service. */ -}}
+{{- if or (eq (toString $o.readiness) "startup") (and (eq (toString $o.readiness) "auto") (not $o.failOpen)) -}}
+{{- $_ := set $o "readiness" "store" -}}
+{{- end -}}
 {{- /* Only `helm test` calls from here, and it needs no credential. */ -}}
 {{- $caSecret := ($shared.tls).caSecret | default $tls.secret | default ($o.caller).caSecret -}}
 {{- $_ := set $o "caller" (dict "caSecret" $caSecret) -}}

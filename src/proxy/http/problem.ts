@@ -86,6 +86,12 @@ export interface Problem {
   readonly retry?: boolean | "unknown";
 }
 
+export const STOPPING_PROBLEM: Problem = {
+  name: "busy",
+  detail: "The sidecar is stopping, so the request was not forwarded. Retry later.",
+  retryAfterMs: 1000,
+};
+
 export const PROBLEM_TYPE = "application/problem+json";
 
 interface ErrorBody {
@@ -149,6 +155,8 @@ export function sendProblem(response: ServerResponse, problem: Problem): void {
   if (response.headersSent || response.closed) return;
   serverSpanOf(request)?.set({ "onceward.http.problem": problem.name });
   const { status, headers, text } = problemResponse(request, problem);
+  // The application may have exited for good, and a new connection can reach another pod.
+  if (problem.name === "service_unreachable") response.shouldKeepAlive = false;
   const closesConnection = !request.complete && mayHaveLongRest(request);
   response.writeHead(status, closesConnection ? [...headers, "connection", "close"] : [...headers]);
   const body = request.method === "HEAD" ? "" : text;

@@ -1,8 +1,9 @@
 /** Delivers the stored events of the configured sources: one worker per target, and the upkeep of each namespace. */
 import { isDeepStrictEqual } from "node:util";
-import { WORK_MS_MAX } from "../../base/limits.ts";
+import { UPSTREAM, WORK_MS_MAX } from "../../base/limits.ts";
 import { within } from "../../base/wait.ts";
 import type { TargetSettings } from "../../config/inbox.ts";
+import { STORE_TRAITS } from "../../config/store-setting.ts";
 import type { InboxQueue, InboxSource } from "../../domain/inbox/entry.ts";
 import type { ServiceDeps } from "../../service/context.ts";
 import { deliveredTargets, type QueueHealth, type QueueWarning, type SourceSettings } from "../../service/inbox/hub.ts";
@@ -40,6 +41,7 @@ export class Dispatcher {
     const { logger } = deps;
     this.#context = { deps, inbox, propagates, secrets: new SecretFiles(logger), warn: throttledWarnings(logger) };
     this.#watch = new QueueWatch(deps, backlogs);
+    deps.leaving.addEventListener("abort", () => this.#releaseUpstream());
   }
 
   get warnings(): readonly QueueWarning[] {
@@ -57,6 +59,7 @@ export class Dispatcher {
     );
     for (const [name, { worker }] of this.#targets)
       worker.configure(routes.filter(({ queue }) => queue.target === name));
+    this.#releaseUpstream();
     const previous = this.#upkeep;
     const stop = new AbortController();
     previous.stop.abort();
@@ -88,6 +91,13 @@ export class Dispatcher {
       worker.close();
       endpoint.close();
     }
+  }
+
+  /** A leaving pod's upstream may exit during a delivery, so other sidecars of the store get its events. */
+  #releaseUpstream(): void {
+    const { leaving, settings } = this.#context.deps;
+    if (leaving.aborted && STORE_TRAITS[settings.store.kind].isShared)
+      this.#targets.get(UPSTREAM)?.worker.configure([]);
   }
 
   /** A replaced endpoint is not closed: its requests end normally, and its idle connections time out. */

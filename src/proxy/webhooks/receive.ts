@@ -17,7 +17,7 @@ import { type BodyMemory, readGuardedBody } from "../http/body.ts";
 import { formValues, isUrlencoded, parseJsonBody } from "../http/content.ts";
 import { forward } from "../http/forward.ts";
 import { endToEnd, without } from "../http/headers.ts";
-import { type Problem, sendProblem } from "../http/problem.ts";
+import { type Problem, STOPPING_PROBLEM, sendProblem } from "../http/problem.ts";
 import type { UpstreamResponse } from "../http/send.ts";
 import { proxyCaller } from "../http/trace.ts";
 import type { Upstream } from "../http/upstream.ts";
@@ -51,6 +51,8 @@ interface Exchange {
   readonly webhook: WebhookSettings;
   /** The inbox source that stores this path's events; undefined if they are forwarded directly to the upstream. */
   readonly source: SourceSettings | undefined;
+  /** True during a shutdown, when a request that is not an event must not be forwarded. */
+  readonly isStoringOnly?: true;
 }
 
 /** An exchange whose body has been read. */
@@ -141,6 +143,10 @@ async function verifyAndDeliver(tools: DeliveryTools, read: ReadExchange): Promi
     countForInbox(deps, read, "invalid");
     sendProblem(response, { name: "webhook_no_upstream", detail });
     return "failed";
+  }
+  if (event.kind === "no_event" && read.isStoringOnly) {
+    sendProblem(response, STOPPING_PROBLEM);
+    return "unavailable";
   }
   if (event.kind === "no_event") {
     const { status } = await forward(request, response, upstream, {

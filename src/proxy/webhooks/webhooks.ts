@@ -4,7 +4,7 @@ import type { WebhookSettings } from "../../config/webhooks.ts";
 import type { ServiceDeps } from "../../service/context.ts";
 import { throttledWarnings } from "../../telemetry/throttled-warnings.ts";
 import { BodyMemory } from "../http/body.ts";
-import { sendProblem } from "../http/problem.ts";
+import { STOPPING_PROBLEM, sendProblem } from "../http/problem.ts";
 import type { Upstream } from "../http/upstream.ts";
 import { StreamWaiters } from "./order.ts";
 import { webhookFinder } from "./paths.ts";
@@ -18,6 +18,10 @@ interface Webhooks {
   pathOf(request: IncomingMessage): string | undefined;
   /** Serves a request to a webhook's path. Returns false, and does nothing, for any other request. */
   serve(request: IncomingMessage, response: ServerResponse): boolean;
+  /** True if a path has `targets`. */
+  hasInbox(): boolean;
+  /** Serves a request only if it is an event for a path with `targets`. Nothing is forwarded. */
+  storeOrReject(request: IncomingMessage, response: ServerResponse): void;
   /** Applies reloaded settings. Deliveries in flight keep the previous ones. */
   replace(webhooks: readonly WebhookSettings[]): void;
 }
@@ -56,6 +60,14 @@ export function openWebhooks(deps: ServiceDeps, upstream: Upstream): Webhooks {
         sendProblem(response, { name: "webhook_elsewhere", detail });
       }
       return true;
+    },
+    hasInbox: () => deps.inbox.sources.some(({ webhook, targets }) => webhook !== undefined && targets.length > 0),
+    storeOrReject(request, response) {
+      const match = findWebhook(request);
+      const webhook = match?.kind === "webhook" && match.webhook.targets.length > 0 ? match.webhook : undefined;
+      const source = webhook && deps.inbox.source(webhook.path);
+      if (webhook === undefined || source === undefined) return sendProblem(response, STOPPING_PROBLEM);
+      upstream.hold(handleDelivery(tools, { request, response, webhook, source, isStoringOnly: true }));
     },
     replace(webhooks) {
       findWebhook = register(webhooks);

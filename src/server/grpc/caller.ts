@@ -28,8 +28,8 @@ export function identityOf(call: ServerCall, { access, certificateOf }: GrpcDeps
   });
 }
 
-/** Builds the caller from the call's metadata, deadline and cancellation. */
-export function callerOf(call: ServerCall, deps: GrpcDeps): Caller {
+/** Builds the caller from the call's metadata, deadline and cancellation. Its waits end at `stopping`. */
+export function callerOf(call: ServerCall, deps: GrpcDeps, stopping: AbortSignal = deps.stopping): Caller {
   const [given] = call.metadata.get("traceparent");
   let signal: AbortSignal | undefined;
   return {
@@ -38,7 +38,7 @@ export function callerOf(call: ServerCall, deps: GrpcDeps): Caller {
     tracestate: () => call.metadata.get("tracestate").join(),
     timeLeft: () => Number(call.getDeadline()) - systemClock.now(),
     signal: () => {
-      signal ??= AbortSignal.any([cancellationOf(call), deps.stopping]);
+      signal ??= AbortSignal.any([cancellationOf(call), stopping]);
       return signal;
     },
   };

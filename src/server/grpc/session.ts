@@ -22,19 +22,21 @@ const OUTSTANDING_MAX = 1024;
 /**
  * Serves a Session: many calls and batches on one gRPC stream. Each response is sent as soon as it is ready. The
  * sidecar pauses reading requests while too many calls run, while the caller is not reading responses, or while the
- * stream has used up its share of the response memory. It stops reading permanently at shutdown, or when the caller's
- * credential becomes invalid.
+ * stream has used up its share of the response memory. It stops reading permanently when clients must reconnect, at
+ * shutdown, or when the caller's credential becomes invalid.
  */
 export function serveSession(deps: GrpcDeps): grpc.handleBidiStreamingCall<SessionRequest__Output, SessionResponse> {
   return (call) => {
     const path = call.getPath();
-    let caller = callerOf(call, deps);
+    // Waiting calls return at this signal. They could otherwise wait for a Complete that this stream no longer reads.
+    const ending = new AbortController();
+    let caller = callerOf(call, deps, ending.signal);
     const budget = new StreamBudget(deps.responseMemory);
     let outstanding = 0;
     let hasEnded = false;
     let isBlocked = false;
     const isFull = () => isBlocked || outstanding >= OUTSTANDING_MAX || budget.full;
-    const mustEnd = () => deps.stopping.aborted || caller.identity.rejection !== undefined;
+    const mustEnd = () => ending.signal.aborted || caller.identity.rejection !== undefined;
     const resumeOrEnd = () => {
       if (call.writableEnded) return;
       if (outstanding === 0 && hasEnded) call.end();
@@ -74,17 +76,23 @@ export function serveSession(deps: GrpcDeps): grpc.handleBidiStreamingCall<Sessi
       hasEnded = true;
       resumeOrEnd();
     });
-    deps.stopping.addEventListener("abort", stop, { once: true });
+    const end = () => {
+      ending.abort();
+      stop();
+    };
+    // A Session that opens after `reconnecting` stays, because its client has found no other sidecar.
+    for (const signal of [deps.reconnecting, deps.stopping]) signal.addEventListener("abort", end);
     const stopWatching = deps.access.files?.onChange(() => {
       if (mustEnd() || call.cancelled) return;
       caller = { ...caller, identity: identityOf(call, deps) };
       if (mustEnd()) stop();
     });
     call.on("close", () => {
-      deps.stopping.removeEventListener("abort", stop);
+      for (const signal of [deps.reconnecting, deps.stopping]) signal.removeEventListener("abort", end);
       stopWatching?.();
       budget.close();
     });
+    if (deps.stopping.aborted) ending.abort();
     if (caller.identity.rejection !== undefined) stop();
   };
 }

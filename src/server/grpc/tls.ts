@@ -15,8 +15,7 @@ const ONLY_TLS_RESPONSE = {
  * A TLS listener that passes its connections to a gRPC server. grpc-js's own TLS is not used, because it cannot accept
  * a client with an invalid certificate in order to return an error that explains the problem.
  */
-export function tlsListenerFor(server: grpc.Server, access: Access): TlsListener {
-  const injector = server.createConnectionInjector(grpc.ServerCredentials.createInsecure());
+export function tlsListenerFor(injector: grpc.ConnectionInjector, access: Access): TlsListener {
   const plaintext = createServer();
   plaintext.on("stream", (stream) => {
     stream.on("error", () => stream.destroy()).resume();

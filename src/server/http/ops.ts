@@ -1,6 +1,6 @@
 import { variableName } from "../../config/load.ts";
 import type { Settings } from "../../config/settings.ts";
-import { canServe } from "../../service/readiness.ts";
+import { canServe, watchStartup } from "../../service/readiness.ts";
 import type { LeaseStoreStatus, StoreStatus } from "../../store/port.ts";
 import type { MetricsReader } from "../../telemetry/metric-snapshot.ts";
 import { PROMETHEUS_CONTENT_TYPE, prometheusText } from "../../telemetry/prometheus.ts";
@@ -24,24 +24,29 @@ export interface OpsServer {
 
 /** Serves /livez, /readyz and /metrics: nothing else, no data, no writes. Rejects when the address cannot be bound. */
 export async function startOpsServer(deps: OpsDeps, listen: string): Promise<OpsServer> {
-  const { server, stop } = serveBothVersions((request) => answerTo(deps, request));
-  const address = await listenWith(server, { listen, setting: variableName("ops_listen") });
-  return { address, stop };
+  const startup = watchStartup(deps.status);
+  const { server, stop } = serveBothVersions((request) => answerTo(deps, request, startup.hasServed));
+  const address = await listenWith(server, { listen, setting: variableName("ops_listen") }).catch((error: unknown) => {
+    startup.stop();
+    throw error;
+  });
+  return { address, stop: () => stop().finally(startup.stop) };
 }
 
-function answerTo(deps: OpsDeps, { method, url = "/" }: Request): Answer {
+function answerTo(deps: OpsDeps, { method, url = "/" }: Request, hasServed: () => boolean): Answer {
   if (method !== "GET" && method !== "HEAD") return text(405, "only GET\n", { allow: "GET, HEAD" });
   // Not every request line is a URL: `//` is none.
-  const pathname = URL.parse(url, "http://ops")?.pathname;
+  const { pathname, searchParams } = URL.parse(url, "http://ops") ?? {};
   if (pathname === "/livez") return text(200, "ok\n");
-  if (pathname === "/readyz") return readiness(deps);
+  if (pathname === "/readyz") return readiness(deps, searchParams?.get("mode") === "startup" && hasServed());
   if (pathname === "/metrics") {
     return text(200, prometheusText(deps.metrics()), { "content-type": PROMETHEUS_CONTENT_TYPE });
   }
   return text(404, "only /livez, /readyz and /metrics\n");
 }
 
-function readiness({ status, leases, settings, stopping }: OpsDeps): Answer {
+/** @param ignoresOutage true if the pod should keep its traffic while the store is unavailable */
+function readiness({ status, leases, settings, stopping }: OpsDeps, ignoresOutage: boolean): Answer {
   const now = status();
   const { serving, reason, shards } = now;
   const down = shards.filter(({ state }) => state !== "serving").map(({ name, reason: why }) => `${name}: ${why}\n`);
@@ -49,7 +54,7 @@ function readiness({ status, leases, settings, stopping }: OpsDeps): Answer {
   if (kind === "quorum" && !leased) down.push(`leases: ${whyNot}\n`); // in the store they are as it is
   if (stopping.aborted) return text(503, "stopping\n");
   if (serving) return text(200, `ok\n${down.join("")}`);
-  if (!canServe(now, settings)) return text(503, `${reason}\n${down.join("")}`);
+  if (!canServe(now, settings)) return text(ignoresOutage ? 200 : 503, `${reason}\n${down.join("")}`);
   return text(200, `the store is unavailable: effects run unguarded\n${down.join("")}`);
 }
 

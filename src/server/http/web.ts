@@ -1,5 +1,6 @@
 /** The listener of `ONCEWARD_WEB_LISTEN`: checks the host, then serves the console or an RPC. */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
+import type { Socket } from "node:net";
 import { runAfter } from "../../base/wait.ts";
 import { variableName } from "../../config/load.ts";
 import type { Access } from "../../service/access/access.ts";
@@ -46,8 +47,14 @@ export async function startRpcServer(deps: ServiceDeps, listen: string): Promise
     if (rejection !== undefined) return send(deps, exchange, rejection);
     return serveCall(deps, exchange, head, () => identityOf(request));
   };
-  const serve = (request: IncomingMessage, response: ServerResponse) => void route({ request, response });
+  // A connection that opens after `reconnecting` stays, because its client has found no other sidecar.
+  const reconnected = new WeakSet<Socket>();
+  const serve = (request: IncomingMessage, response: ServerResponse) => {
+    if (deps.reconnecting.aborted && !reconnected.has(request.socket)) response.shouldKeepAlive = false;
+    void route({ request, response });
+  };
   const server = createServer({ keepAliveTimeout: IDLE_MS_MAX }, serve);
+  server.on("connection", (socket) => deps.reconnecting.aborted && reconnected.add(socket));
   // readBody responds to `Expect: 100-continue`.
   server.on("checkContinue", serve);
   const tls = usesTls(deps.access, listen) ? tlsListenerFor(server, deps.access) : undefined;

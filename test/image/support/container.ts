@@ -95,6 +95,8 @@ interface Container {
   kill(signal: "SIGTERM" | "SIGKILL"): void;
   /** Runs Node with that script inside, as the container's user, and returns what it prints. */
   inside(script: string): string;
+  /** Runs a command inside, and returns what it prints. */
+  exec(command: readonly string[], input?: string): string;
   /** The container's first process, by its number on this machine. */
   pid(): number;
 }
@@ -109,6 +111,11 @@ function prepare(manifest: Manifest): { readonly commandLine: readonly [string, 
     name,
     kill: (signal) => void runc("kill", name, signal),
     inside: (script) => runc("exec", name, built.config.Entrypoint[0] ?? "", "-e", script).trim(),
+    exec: (command, input = "") =>
+      execFileSync("runc", ["--root", join(folder, "state"), "exec", name, ...command], {
+        encoding: "utf8",
+        input,
+      }).trim(),
     pid: () => JSON.parse(runc("state", name)).pid,
   };
   return { commandLine: ["runc", "--root", join(folder, "state"), "run", "--bundle", bundle, name], container };

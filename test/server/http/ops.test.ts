@@ -87,6 +87,22 @@ describe("the ops listener, which serves health checks and metrics,", () => {
     expect((await ask("/readyz")).status).toBe(503);
   });
 
+  it("with mode=startup stays ready through an outage, until the store has moved or SIGTERM has come", async () => {
+    const statuses = async () => [(await ask("/readyz?mode=startup")).status, (await ask("/readyz")).status];
+    const serving = status;
+    const outage = { ...status, serving: false, reason: "no route" };
+    status = outage;
+    expect(await statuses()).toEqual([200, 503]);
+    status = { ...outage, wrongTable: true };
+    expect(await statuses()).toEqual([503, 503]);
+    status = outage;
+    expect(await statuses()).toEqual([503, 503]);
+    status = serving;
+    expect(await statuses()).toEqual([200, 200]);
+    stopping.abort();
+    expect(await statuses()).toEqual([503, 503]);
+  });
+
   it("reports live but not ready during shutdown", async () => {
     stopping.abort();
     expect(await ask("/readyz")).toMatchObject({ status: 503, text: "stopping\n" });
