@@ -1,4 +1,4 @@
-// Payments charges an account once for each order, whoever asks how often, and wherever it is killed.
+// Payments charges an account once per payment id, despite retries and crashes.
 package main
 
 import (
@@ -15,7 +15,7 @@ import (
 )
 
 type receipt struct {
-	Order   string `json:"order"`
+	Payment string `json:"payment"`
 	Balance int64  `json:"balance"`
 }
 
@@ -31,12 +31,12 @@ func main() {
 	if _, err := db.Exec(onceward.Schema); err != nil {
 		log.Fatal(err)
 	}
-	http.HandleFunc("POST /orders/{order}/charge", func(w http.ResponseWriter, r *http.Request) {
-		order := r.PathValue("order")
-		paid, err := onceward.Once(r.Context(), client, "charge", order,
+	http.HandleFunc("POST /payments/{payment}", func(w http.ResponseWriter, r *http.Request) {
+		payment := r.PathValue("payment")
+		paid, err := onceward.Once(r.Context(), client, "charge", payment,
 			func(ctx context.Context, attempt *onceward.Attempt) (receipt, error) {
 				return onceward.InTx(ctx, attempt, db, func(ctx context.Context, tx *sql.Tx) (receipt, error) {
-					paid := receipt{Order: order}
+					paid := receipt{Payment: payment}
 					row := tx.QueryRowContext(ctx, `UPDATE accounts SET balance = balance - 100 WHERE id = 1 RETURNING balance`)
 					return paid, row.Scan(&paid.Balance)
 				})

@@ -29,10 +29,11 @@ const exiting = new AbortController();
 process.once("exit", () => exiting.abort());
 
 async function story(send: Send, operator: Onceward, ledger: DatabaseSync): Promise<void> {
-  const ofOrder = { key: "order-17", stream: "order-17", mode: "STRICT_NEXT" } as const;
-  const order = { ...ofOrder, operation: "order", sequence: 1, body: { item: "lamp", count: 2 } };
-  const invoice = { ...ofOrder, operation: "invoice", sequence: 2, body: { cents: 5000 } };
-  const stock = { ...ofOrder, operation: "stock", sequence: 3, body: { item: "lamp", change: -2 } };
+  // The three events are steps of one consumer, so they share a stream.
+  const ofOrder = { stream: "order-17", mode: "STRICT_NEXT" } as const;
+  const order = { ...ofOrder, operation: "order", key: "event-1", sequence: 1, body: { item: "lamp", count: 2 } };
+  const invoice = { ...ofOrder, operation: "invoice", key: "event-2", sequence: 2, body: { cents: 5000 } };
+  const stock = { ...ofOrder, operation: "stock", key: "event-3", sequence: 3, body: { item: "lamp", change: -2 } };
 
   console.log("\nThe events arrive in reverse, and the order twice");
   await send("TypeScript", stock);

@@ -4,7 +4,7 @@
  * A payment endpoint. Create the table onceward_effects and `payments (id SERIAL, cents INT)`, then run:
  *
  *   DATABASE='pgsql:host=localhost;dbname=shop;user=shop' php -S 127.0.0.1:8080 examples/php/pay.php
- *   curl -H 'Idempotency-Key: order-17' --json '{"cents":100}' http://127.0.0.1:8080
+ *   curl -H 'Idempotency-Key: payment-17' --json '{"cents":100}' http://127.0.0.1:8080
  */
 
 declare(strict_types=1);

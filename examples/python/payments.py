@@ -1,8 +1,8 @@
-"""Charges an account once per order, even with retries and if the process is killed.
+"""Charges an account once per payment, even with retries and if the process is killed.
 
 It needs `onceward serve`, PostgreSQL at DATABASE_URL and, with the checkout at ../onceward:
 `pip install ../onceward/clients/python "psycopg[binary]" fastapi uvicorn`.
-Run `uvicorn payments:app`, then run `curl -X POST http://127.0.0.1:8000/orders/17/charge` twice.
+Run `uvicorn payments:app`, then run `curl -X POST http://127.0.0.1:8000/payments/17` twice.
 """
 
 import math
@@ -27,31 +27,31 @@ with psycopg.connect(database) as bank:
 
 @dataclass
 class Receipt:
-    """What everybody gets who asks for the charge of an order."""
+    """The response to a payment and to its retries."""
 
-    order: str
+    payment: str
     balance: int
 
 
-@client.once("charge", key=lambda order: order, repeatable=True)
-def charge(order: str) -> Receipt:
-    """Takes the price of an order from the account. A row in the same transaction says that it has happened."""
+@client.once("charge", key=lambda payment: payment, repeatable=True)
+def charge(payment: str) -> Receipt:
+    """Takes a payment from the account. A row in the same transaction says that it has happened."""
     with psycopg.connect(database) as bank:
 
         def subtract() -> Receipt:
             row = bank.execute("UPDATE accounts SET balance = balance - 100 WHERE id = 1 RETURNING balance").fetchone()
             if row is None:
                 raise onceward.Fatal("there is no such account")
-            return Receipt(order, row[0])
+            return Receipt(payment, row[0])
 
         return onceward.attempt().in_tx(bank, subtract)
 
 
-@app.post("/orders/{order}/charge")
-def pay(order: str) -> Receipt:
+@app.post("/payments/{payment}")
+def pay(payment: str) -> Receipt:
     """Responds with 402 to every request for a declined charge, and with 503 if the outcome is not known yet."""
     try:
-        return charge(order)
+        return charge(payment)
     except onceward.Fatal as error:
         raise HTTPException(402, DECLINED) from error
     except onceward.NotRun as error:

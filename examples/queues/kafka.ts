@@ -5,11 +5,12 @@ import pg from "pg";
 import { Fatal, type OnceAttempt, openOnceward } from "../../clients/typescript/src/index.ts";
 
 const { KAFKA_BROKERS = "127.0.0.1:9092", TOPIC = "orders", SESSION_MS = "45000", DATABASE_URL } = process.env;
+const { GROUP = TOPIC } = process.env;
 const options = { repeatable: true, maxAttempts: 10, retryForMs: Infinity, tombstoneRetentionMs: 30 * 86_400_000 };
-const operation = `${TOPIC}/${TOPIC}`; // The group and the topic.
+const operation = `${GROUP}/${TOPIC}`; // Groups that shared an operation would skip each other's records.
 const kafka = { clientId: "orders", bootstrapBrokers: KAFKA_BROKERS.split(",") };
 const sessionTimeout = Number(SESSION_MS);
-const consumer = new Consumer({ ...kafka, groupId: TOPIC, sessionTimeout, heartbeatInterval: sessionTimeout / 4 });
+const consumer = new Consumer({ ...kafka, groupId: GROUP, sessionTimeout, heartbeatInterval: sessionTimeout / 4 });
 const producer = new Producer({ ...kafka, acks: -1 });
 const database = new pg.Pool({ connectionString: DATABASE_URL });
 database.on("error", console.error); // Without a listener, a PostgreSQL restart ends the process.

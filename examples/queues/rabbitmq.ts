@@ -8,7 +8,9 @@ import { Fatal, type OnceAttempt, openOnceward } from "../../clients/typescript/
 
 const { AMQP_URL = "amqp://127.0.0.1", QUEUE = "orders", DEAD_LETTERS = "orders.dead", DATABASE_URL } = process.env;
 const options = { repeatable: true, maxAttempts: 10, retryForMs: 1_200_000, tombstoneRetentionMs: 30 * 86_400_000 };
-const operation = `/${QUEUE}`;
+// Queues that shared an operation would skip each other's messages. The default vhost has no name here.
+const vhost = decodeURIComponent(new URL(AMQP_URL).pathname).replace(/^\/+|\/+$/g, "");
+const operation = `${vhost}/${QUEUE}`;
 const current = new AsyncLocalStorage<Message | null>();
 const onceward = openOnceward({ traceparent: () => current.getStore()?.properties.headers?.traceparent?.toString() });
 const database = new pg.Pool({ connectionString: DATABASE_URL, max: 16 }); // This limits the running effects.

@@ -1,4 +1,4 @@
-/** Charges an account once for each order, whoever asks how often, and wherever this process is killed. */
+/** Charges an account once per payment id, despite retries and crashes. */
 import { createServer } from "node:http";
 import { DatabaseSync } from "node:sqlite";
 import { NotRun, openOnceward, SCHEMA } from "../../clients/typescript/src/index.ts";
@@ -8,23 +8,24 @@ const bank = new DatabaseSync(process.env.BANK ?? "bank.db", { timeout: 5000 });
 bank.exec(`${SCHEMA}; CREATE TABLE IF NOT EXISTS accounts (id INTEGER PRIMARY KEY, cents INTEGER NOT NULL);
   INSERT OR IGNORE INTO accounts VALUES (1, 1000)`);
 
-/** Whoever asks again gets the same receipt. */
-function charge(order: string): Promise<object> {
+/** A retry gets the same receipt. The id is the whole request, so there is no fingerprint. */
+function charge(payment: string): Promise<object> {
   const effect = () => {
     const account = bank.prepare("UPDATE accounts SET cents = cents - 100 WHERE id = 1 RETURNING cents").get();
-    return { order, left: account?.cents };
+    if (account === undefined) throw new Error("the account does not exist");
+    return { payment, left: account.cents };
   };
-  return onceward.once("charge", order, (attempt) => attempt.inTx(bank, effect), { repeatable: true });
+  return onceward.once("charge", payment, (attempt) => attempt.inTx(bank, effect), { repeatable: true });
 }
 
 const server = createServer(async (request, response) => {
-  const [, order] = /^\/orders\/(\w+)\/charge$/.exec(request.url ?? "") ?? [];
-  if (request.method !== "POST" || order === undefined) {
+  const [, payment] = /^\/payments\/(\w+)$/.exec(request.url ?? "") ?? [];
+  if (request.method !== "POST" || payment === undefined) {
     response.writeHead(404).end();
     return;
   }
   try {
-    response.end(`${JSON.stringify(await charge(order))}\n`);
+    response.end(`${JSON.stringify(await charge(payment))}\n`);
   } catch (error) {
     // Nothing is lost: whoever asks again learns what has become of the charge.
     const seconds = Math.ceil(((error instanceof NotRun && error.retryAfterMs) || 1000) / 1000);

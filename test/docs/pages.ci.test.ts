@@ -67,10 +67,46 @@ describe("the JSON example", () => {
   });
 });
 
+describe("the advice for direct calls", () => {
+  const call = async (rpc: string, request: object) => {
+    const init = { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify(request) };
+    return Object(
+      await (await fetch(`http://${sidecar.ready.web}/onceward.v1.IdempotencyService/${rpc}`, init)).json(),
+    );
+  };
+
+  it("shows every field of both responses", async () => {
+    const text = page("docs/calling.md").replaceAll("payment-20", "payment-25");
+    const shown = /tried: responses -->\n```json\n([^`]*)/.exec(text)?.[1]?.split(/^(?=\{)/m) ?? [];
+    const [started, , replay] = await Array.fromAsync(follow(stepsOf(text).slice(0, 3), sidecar.ready));
+    const stable = (json = "") => JSON.parse(json, (name, value) => (/At$|Id$|Token$/.test(name) ? "varies" : value));
+    expect(shown.map(stable)).toEqual([started, replay].map((step) => stable(step?.printed.match(/^\{.*/m)?.[0])));
+  });
+
+  it.each([
+    ["a result over 3 MiB", { body: Buffer.alloc(3 * 2 ** 20 + 1).toString("base64") }],
+    ["a number in the metadata", { metadata: { status: 201 } }],
+  ])("replays an omitted result after Complete was rejected for %s", async (key, result) => {
+    const address = { operation: "charge", key };
+    const { attempt } = await call("Begin", { address, lapsePolicy: "HOLD" });
+    const complete = { address, fencingToken: attempt.fencingToken, kind: "SUCCEEDED" };
+    expect(await call("Complete", { ...complete, result })).toMatchObject({ code: "invalid_argument" });
+    expect(await call("Complete", { ...complete, result: { bodySize: "1" } })).toMatchObject({ outcome: "STORED" });
+    expect(await call("Begin", { address })).toMatchObject({ outcome: "REPLAY", record: { resultOmitted: true } });
+  });
+
+  it("sets ownAttempt only for the caller whose Begin started the lapsed attempt", async () => {
+    const begin = (attemptId: string) =>
+      call("Begin", { address: { key: "lost" }, attemptId: attemptId.repeat(32), lapsePolicy: "HOLD", leaseMs: "100" });
+    await begin("a");
+    await expect.poll(() => begin("b")).toMatchObject({ outcome: "UNRESOLVED" });
+    expect([(await begin("a")).ownAttempt, (await begin("b")).ownAttempt]).toEqual([true, undefined]);
+  });
+});
+
 describe("an example in Python", () => {
   let python = "";
   const given = () => ({ ONCEWARD_ADDRESS: sidecar.ready.listen, DATABASE: join(directory, "python.db") });
-  const example = (name: string) => run(python, [`examples/python/${name}`], given());
   const inDatabase = <Answer>(ask: (database: DatabaseSync) => Answer): Answer => {
     const database = new DatabaseSync(join(directory, "python.db"));
     try {
@@ -100,43 +136,18 @@ describe("an example in Python", () => {
     expect(await charge("examples/python/charge.py")).toBe("REPLAY charged 100 EUR\n");
     const rows = "SELECT balance, onceward_effects.id FROM accounts, onceward_effects";
     const found = inDatabase((database) => database.prepare(rows).all());
-    const id = effectIdOf({ namespace: "default", operation: "charge", stream: "", key: "order-19" });
+    const id = effectIdOf({ namespace: "default", operation: "charge", stream: "", key: "payment-19" });
     expect(found).toMatchObject([{ balance: 900, id }]);
     short.signal("SIGTERM");
     await short.exited;
-  });
-
-  it("applies events in their order", async () => {
-    const lines = (await example("consume.py")).trim().split("\n");
-    expect(lines.filter((line) => line.startsWith("apply"))).toEqual([
-      "apply 1 placed",
-      "apply 2 paid",
-      "apply 3 shipped",
-    ]);
-    expect(lines).toContain("requeue 3 shipped");
-    expect(lines).toContain("drop 1 placed");
-    const order = inDatabase((database) => database.prepare("SELECT status, place FROM orders").get());
-    expect(order).toMatchObject({ status: "shipped", place: 3 });
-  });
-
-  it("writes under a lease, and does not write while somebody else holds it", async () => {
-    expect(await example("report.py")).toBe("WRITTEN\n");
-    expect(await example("report.py")).toBe("WRITTEN\n");
-    inDatabase((database) => {
-      expect(database.prepare("SELECT total FROM reports").get()).toMatchObject({ total: 2 });
-      database.prepare("UPDATE reports SET last_token = ?").run(2n ** 62n);
-    });
-    expect(await example("report.py")).toBe("FENCED\n");
   });
 
   it("leaves no file behind", async () => {
     const folder = join(directory, "elsewhere");
     mkdirSync(folder);
     symlinkSync(join(ROOT, "proto"), join(folder, "proto"));
-    for (const name of ["charge.py", "consume.py", "report.py"]) {
-      const args = ["-C", folder, python, join(ROOT, "examples/python", name)];
-      await run("env", args, { ONCEWARD_ADDRESS: sidecar.ready.listen });
-    }
+    const args = ["-C", folder, python, join(ROOT, "examples/python/charge.py")];
+    await run("env", args, { ONCEWARD_ADDRESS: sidecar.ready.listen });
     expect(readdirSync(folder)).toEqual(["proto"]);
   });
 });

@@ -21,20 +21,20 @@ async function startEndpoint() {
   const endpoint = spawnSidecar(env, [process.execPath, "examples/typescript/charge.ts"]);
   await expect.poll(endpoint.stdout, { timeout: 60_000 }).toMatch(/\n/);
   const { port } = JSON.parse(endpoint.stdout()).listening;
-  const ask = (order: string, signal: AbortSignal | null = null) =>
-    fetch(`http://127.0.0.1:${port}/orders/${order}/charge`, { method: "POST", signal });
-  return { ...endpoint, ask, charge: async (order: string) => (await ask(order)).json() };
+  const ask = (payment: string, signal: AbortSignal | null = null) =>
+    fetch(`http://127.0.0.1:${port}/payments/${payment}`, { method: "POST", signal });
+  return { ...endpoint, ask, charge: async (payment: string) => (await ask(payment)).json() };
 }
 
-/** Resolves once the charge of an order has happened and is not yet recorded. */
+/** Resolves once a payment has happened and is not yet recorded. */
 async function untilCharged(): Promise<void> {
   await expect.poll(() => relay.held.length, { timeout: 60_000 }).toBe(1);
   relay.fate = () => "pass";
 }
 
-it("charges an order once: after a double click, a lost answer and a crash", async () => {
+it("charges a payment once: after a double click, a lost answer and a crash", async () => {
   const first = await startEndpoint();
-  const receipt = { order: "1", left: 900 };
+  const receipt = { payment: "1", left: 900 };
   expect(await Promise.all([first.charge("1"), first.charge("1")])).toEqual([receipt, receipt]);
 
   const holding = ({ rpc }: { readonly rpc: string }) => (rpc === "CompleteBatch" ? "hold" : "pass");
@@ -45,7 +45,7 @@ it("charges an order once: after a double click, a lost answer and a crash", asy
   leaving.abort();
   expect(await left).toBe("no answer");
   relay.held.pop()?.();
-  expect(await first.charge("2")).toEqual({ order: "2", left: 800 });
+  expect(await first.charge("2")).toEqual({ payment: "2", left: 800 });
 
   relay.fate = holding;
   const lost = first.ask("3").catch(() => "no answer");
@@ -53,6 +53,6 @@ it("charges an order once: after a double click, a lost answer and a crash", asy
   first.signal("SIGKILL");
   expect(await lost).toBe("no answer");
   const second = await startEndpoint();
-  expect(await second.charge("3")).toEqual({ order: "3", left: 700 });
-  expect(await second.charge("4")).toEqual({ order: "4", left: 600 });
+  expect(await second.charge("3")).toEqual({ payment: "3", left: 700 });
+  expect(await second.charge("4")).toEqual({ payment: "4", left: 600 });
 });

@@ -22,17 +22,17 @@ it("the example of the whole system writes each effect once, and cleans up", { t
 
   const ledger = [...stdout.matchAll(/^ {2}(\w+ \S+) +(TypeScript|Python) +(\d+)$/gm)];
   expect(ledger.map(([, effect, caller]) => `${effect} by ${caller}`)).toEqual([
-    "order order-17 by TypeScript",
-    "invoice order-17 by Python",
-    "stock order-17 by Python",
+    "order event-1 by TypeScript",
+    "invoice event-2 by Python",
+    "stock event-3 by Python",
     "price sale by Python",
   ]);
   const tokens = ledger.map(([, , , token = ""]) => BigInt(token));
   expect(tokens.filter((token, n) => token <= (tokens[n - 1] ?? 0n))).toEqual([]);
 
   expect(stdout.match(/^Trace /gm)).toHaveLength(1);
-  expect(stdout).toMatch(/^ {4}TypeScript order order-17 +sidecar-1: Acquire.* Begin.* Complete/m);
-  expect(stdout).toMatch(/^ {4}Python +stock order-17 +sidecar-2: Acquire.* Begin.* Complete/m);
+  expect(stdout).toMatch(/^ {4}TypeScript order event-1 +sidecar-1: Acquire.* Begin.* Complete/m);
+  expect(stdout).toMatch(/^ {4}Python +stock event-3 +sidecar-2: Acquire.* Begin.* Complete/m);
   expect(readdirSync(folder.path)).toEqual([]);
 });
 

@@ -101,11 +101,11 @@ describe.skipIf(!HAS_GO)("outside of the checkout (skipped where Go is not insta
     const answers: string[] = [];
     for (const order of ["17", "18"]) {
       const { child, url } = await startExample(join(example, "payments"));
-      const charge = async () => (await fetch(`${url}/orders/${order}/charge`, { method: "POST" })).text();
+      const charge = async () => (await fetch(`${url}/payments/${order}`, { method: "POST" })).text();
       answers.push(...(await Promise.all([charge(), charge(), charge()])));
       child.kill("SIGKILL");
     }
-    expect(new Set(answers)).toEqual(new Set(['{"order":"17","balance":900}\n', '{"order":"18","balance":800}\n']));
+    expect(new Set(answers)).toEqual(new Set(['{"payment":"17","balance":900}\n', '{"payment":"18","balance":800}\n']));
     expect((await sql.run("SELECT balance FROM accounts;")).rows).toEqual(["800"]);
     sql.close();
   });

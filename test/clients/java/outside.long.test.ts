@@ -128,11 +128,11 @@ describe.skipIf(!HAS_JAVA)("outside of the checkout (skipped where a JDK or Mave
     const answers: string[] = [];
     for (const order of ["17", "18"]) {
       const { child, url } = await startExample(example);
-      const charge = async () => (await fetch(`${url}/orders/${order}/charge`, { method: "POST" })).text();
+      const charge = async () => (await fetch(`${url}/payments/${order}`, { method: "POST" })).text();
       answers.push(...(await Promise.all([charge(), charge(), charge()])));
       child.kill("SIGKILL");
     }
-    expect(new Set(answers)).toEqual(new Set(['{"order":"17","balance":900}', '{"order":"18","balance":800}']));
+    expect(new Set(answers)).toEqual(new Set(['{"payment":"17","balance":900}', '{"payment":"18","balance":800}']));
     expect((await sql.run("SELECT balance FROM accounts;")).rows).toEqual(["800"]);
     sql.close();
   });

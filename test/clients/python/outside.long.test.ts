@@ -107,10 +107,10 @@ describe("the Python client outside of the checkout", () => {
     const { child, url } = await startPayments();
     onTestFinished(() => void child.kill("SIGKILL"));
     const charge = async (order: string) => {
-      const response = await fetch(`${url}/orders/${order}/charge`, { method: "POST" });
+      const response = await fetch(`${url}/payments/${order}`, { method: "POST" });
       return `${response.status} ${await response.text()}`;
     };
-    const receipt = '200 {"order":"17","balance":900}';
+    const receipt = '200 {"payment":"17","balance":900}';
     expect(await Promise.all([charge("17"), charge("17")])).toEqual([receipt, receipt]);
     expect((await sql.run("SELECT balance FROM accounts;")).rows).toEqual(["900"]);
 

@@ -10,9 +10,9 @@ import java.sql.SQLException;
 import java.util.concurrent.Executors;
 import org.postgresql.ds.PGSimpleDataSource;
 
-/** Charges an account once for each order, whoever asks how often, and wherever it is killed. */
+/** Charges an account once per payment id, despite retries and crashes. */
 public class Payments {
-  record Receipt(String order, long balance) {}
+  record Receipt(String payment, long balance) {}
 
   public static void main(String[] arguments) throws Exception {
     var database = new PGSimpleDataSource();
@@ -24,11 +24,11 @@ public class Payments {
     int port = Integer.parseInt(System.getenv("PORT"));
     var server = HttpServer.create(new InetSocketAddress("127.0.0.1", port), 0);
     server.setExecutor(Executors.newCachedThreadPool());
-    server.createContext("/orders/", exchange -> {
-      var order = exchange.getRequestURI().getPath().split("/")[2];
+    server.createContext("/payments/", exchange -> {
+      var payment = exchange.getRequestURI().getPath().split("/")[2];
       try {
-        var receipt = onceward.once("charge", order, Receipt.class).repeatable()
-            .run(attempt -> attempt.inTx(database, Receipt.class, tx -> charge(tx, order)));
+        var receipt = onceward.once("charge", payment, Receipt.class).repeatable()
+            .run(attempt -> attempt.inTx(database, Receipt.class, tx -> charge(tx, payment)));
         answer(exchange, 200, new Gson().toJson(receipt));
       } catch (OncewardException e) {
         answer(exchange, 503, e.getMessage());
@@ -38,11 +38,11 @@ public class Payments {
     System.out.println("listening on " + server.getAddress());
   }
 
-  static Receipt charge(Connection tx, String order) throws SQLException {
+  static Receipt charge(Connection tx, String payment) throws SQLException {
     var sql = "UPDATE accounts SET balance = balance - 100 WHERE id = 1 RETURNING balance";
     try (var statement = tx.createStatement(); var rows = statement.executeQuery(sql)) {
       rows.next();
-      return new Receipt(order, rows.getLong("balance"));
+      return new Receipt(payment, rows.getLong("balance"));
     }
   }
 
