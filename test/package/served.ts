@@ -17,7 +17,7 @@ const message = <T>() => ({
   serialize: (value: T) => Buffer.from(JSON.stringify(value)),
   deserialize: (bytes: Buffer): T => JSON.parse(bytes.toString()),
 });
-const [asked, answered] = [message<{ orderId: string }>(), message<{ receipt: string }>()];
+const [asked, answered] = [message<{ paymentId: string }>(), message<{ receipt: string }>()];
 const Payments = {
   charge: {
     path: "/pay.v1.Payments/Charge",

@@ -3,7 +3,6 @@ import { writeFileSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { openOnceward } from "../../../clients/typescript/src/index.ts";
 import { exampleOf, page } from "../../docs/followed.ts";
-import { reservePort } from "../../support/ports.ts";
 import { freshFolder, killAll, type RunningSidecar, startProcess } from "../../support/sidecar.ts";
 
 const ENTRANCE = new URL("../../../clients/typescript/src/index.ts", import.meta.url).href;
@@ -11,10 +10,7 @@ const ENTRANCE = new URL("../../../clients/typescript/src/index.ts", import.meta
 const folder = freshFolder();
 let sidecar: RunningSidecar;
 beforeAll(async () => {
-  const targets = { audit: { url: `http://127.0.0.1:${await reservePort()}/`, sign: "none" } };
-  const file = `${folder.path}/onceward.yaml`;
-  writeFileSync(file, JSON.stringify({ topics: [{ name: "orders", targets: ["audit"] }], targets }));
-  sidecar = await startProcess({ ONCEWARD_STORE: `embedded:${folder.path}/store`, ONCEWARD_CONFIG: file });
+  sidecar = await startProcess({ ONCEWARD_STORE: `embedded:${folder.path}/store` });
 });
 afterAll(async () => {
   await killAll();
@@ -49,20 +45,20 @@ describe("the example of the client's page", () => {
   });
 
   it("comes to its end though it closes nothing", () => {
-    const change = (script: string) => script.replace("onceward.close();", "").replace("order-17", "order-16");
+    const change = (script: string) => script.replace("onceward.close();", "").replace("payment-17", "payment-16");
     expect(run(change)).toBe("charging\n100\n");
   });
 });
 
 describe("the example of each service", () => {
   it("is there", () => {
-    const names = ["database", "codec", "queue", "enqueue", "workflow", "leases", "sequences", "admin", "run", "call"];
+    const names = ["codec", "queue", "leases", "admin", "run", "call"];
     expect(others.map(({ name }) => name)).toEqual(names);
   });
 
   it.each(others)("prints what is said beside it: $name", async ({ code }) => {
     const client = openOnceward({ address: sidecar.ready.listen });
-    const address = { namespace: "payments", key: "invoice-7" };
+    const address = { namespace: "payments", key: "payment-7" };
     await client.begin(address, { lapsePolicy: "hold", leaseMs: 100 });
     await expect.poll(async () => (await client.begin(address)).kind, { timeout: 20_000 }).not.toBe("inProgress");
     client.close();

@@ -1,0 +1,7 @@
+/** Every recipe that gets the trials. To add one, mark its block with `<!-- recipe: NAME -->`, and describe it here. */
+import { ONCE } from "./once.ts";
+import { ORDERING } from "./ordering.ts";
+import { PROGRAMS } from "./programs.ts";
+import { STATEMENTS } from "./statements.ts";
+
+export const RECIPES = [...ONCE, ...ORDERING, ...STATEMENTS, ...PROGRAMS];

@@ -1,0 +1,72 @@
+/** What the trials need to know about a recipe, besides its code. */
+import type pg from "pg";
+import type { EmbeddedHarness } from "../../support/embedded-harness.ts";
+import type { Host } from "./host.ts";
+
+export const TRIALS = {
+  duplicate: "a duplicate, also at the same time",
+  second: "a different second effect on the same entity",
+  kill: "a kill after each statement, and a retry",
+  pause: "a pause past the lease",
+  late: "a retry after the default retentions",
+  empty: "an empty target",
+} as const;
+
+export type Trial = keyof typeof TRIALS;
+
+export interface Database {
+  readonly pool: pg.Pool;
+  readonly folder: string;
+}
+
+/** What a recipe's hosts share. */
+export interface World {
+  readonly database: Database;
+  readonly store: EmbeddedHarness;
+  /** Calls the provider, which remembers an idempotency key for 24 hours. */
+  send(host: Host, effect: string, request: { idempotencyKey?: string; reference?: string }): Promise<object>;
+  /** The provider's lookup. */
+  find(...references: string[]): Promise<object | undefined>;
+}
+
+/** One thing that a caller wants done, such as a refund. */
+export interface Intent {
+  readonly id: string;
+  readonly [field: string]: unknown;
+}
+
+export interface Recipe {
+  /** The name in the page's `recipe` comment. */
+  readonly name: string;
+  readonly code: string;
+  /** Returns the function that runs one try on this host. It throws `Fatal` if the recipe rejects the intent. */
+  open(code: string, host: Host, world: World): Run | Promise<Run>;
+  /** Two intents for the same entity. */
+  readonly intents: readonly [Intent, Intent];
+  /** An intent for that entity which the target declines. */
+  readonly declined?: Intent;
+  /** The rows after the first intent, and after both. */
+  readonly rows: readonly [readonly string[], readonly string[]];
+  /** Creates the recipe's tables. */
+  readonly tables?: string;
+  /** Inserts the entity's row. The empty target lacks it. */
+  readonly seed?: string;
+  /** Selects the recipe's rows, as one text column. */
+  readonly read?: string;
+  readMore?(world: World): Promise<readonly string[]>;
+  /** The parts that the operator searches the provider for. */
+  readonly parts?: readonly string[];
+  /** Whatever else the page tells an operator to do who releases a record. */
+  afterRelease?(world: World, key: string): Promise<unknown>;
+  /**
+   * When an operator may be needed: after any crash, only if the provider has not got the call, or only for a late
+   * retry. Default: never.
+   */
+  readonly holds?: "always" | "unsent" | "late";
+  /** Set if the recipe cannot tell that a key was reused for the second intent. */
+  readonly hasNoFingerprint?: true;
+  /** The trials that must fail, each with the words by which the page says so. */
+  readonly cannotPass?: Partial<Record<Trial, string>>;
+}
+
+type Run = (intent: Intent) => Promise<unknown>;

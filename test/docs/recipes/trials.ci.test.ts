@@ -1,0 +1,105 @@
+import pg from "pg";
+import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { DAY } from "../../support/commands.ts";
+import { DATABASE, type RunningDatabase, startDatabase } from "../../support/database.ts";
+import { page } from "../followed.ts";
+import { RECIPES } from "./all.ts";
+import { blockOf } from "./blocks.ts";
+import { ask, provider, workflow } from "./once.ts";
+import { state } from "./ordering.ts";
+import { type Database, type Recipe, TRIALS, type Trial } from "./recipe.ts";
+import { addingMembers, fence } from "./statements.ts";
+import { Trials } from "./trials.ts";
+
+const DAY_8 = 8 * DAY;
+const WRONG_ROWS = /^the rows /;
+
+let server: RunningDatabase;
+let database: Database;
+const warnings: string[] = [];
+beforeAll(async () => {
+  server = await startDatabase("postgres");
+  const folder = server.place.path;
+  database = { folder, pool: new pg.Pool({ host: folder, user: "test", database: DATABASE }) };
+  // No trial crashes PostgreSQL.
+  await database.pool.query("ALTER SYSTEM SET fsync = off");
+  await database.pool.query("SELECT pg_reload_conf()");
+  process.on("warning", ({ name, message }) => name === "ExperimentalWarning" || warnings.push(`${name}: ${message}`));
+});
+afterAll(async () => {
+  await database.pool.end();
+  await server.stop();
+});
+
+describe.each(RECIPES)("the recipe $name", (recipe) => {
+  let trials: Trials;
+  beforeAll(async () => {
+    trials = await Trials.open(recipe, database);
+  });
+  afterEach(() => expect(warnings.splice(0)).toEqual([]));
+
+  for (const [trial, title] of Object.entries(TRIALS) as [Trial, string][]) {
+    const words = recipe.cannotPass?.[trial];
+    if (words === undefined) it(`survives ${title}`, () => trials[trial]());
+    else
+      it(`does not survive ${title}, and its page says so`, async () => {
+        await expect(trials[trial]()).rejects.toThrow(WRONG_ROWS);
+        expect(page(blockOf(recipe.name).page).replaceAll("\n", " ")).toContain(words);
+      });
+  }
+
+  if (recipe.cannotPass?.late)
+    it("survives a retry after a finished key's default retention", () => trials.late(DAY_8));
+});
+
+/** The recipe with one piece of its code replaced. */
+function changed(recipe: Recipe, piece: string | RegExp, replacement: string): Recipe {
+  const code = recipe.code.replace(piece, () => replacement);
+  expect(code).not.toBe(recipe.code);
+  return { ...recipe, code };
+}
+
+const tokenAfterRead: Recipe = {
+  ...fence,
+  open: addingMembers((_, { pool }) => async (token, statement) => {
+    const fenced = `${statement}, last_token = ${token} WHERE last_token <= ${token}`;
+    const { rows, rowCount } = await pool.query(statement.startsWith("UPDATE") ? fenced : statement);
+    if (rowCount === 0) throw new Error("a later holder has written");
+    return rows;
+  }),
+};
+
+/** The provider's recipe with a second call, which has this part. */
+function withSecondCall(part: string): Recipe {
+  const fee = `provider.refund({ cents: 1, idempotencyKey: attempt.downstreamKeyOf("${part}") })`;
+  const recipe = changed(provider, "(attempt) => provider", `async (attempt) => (await ${fee}) && provider`);
+  return { ...recipe, rows: [["refund 1", "refund 100"], []] };
+}
+
+it("pays both calls of one effect only if each has its own part", async () => {
+  await (await Trials.open(withSecondCall("fee"), database)).kill();
+  await expect(Trials.open(withSecondCall("refund"), database)).rejects.toThrow(WRONG_ROWS);
+});
+
+const UPDATE = "`UPDATE orders SET status = $2, version = $3 WHERE id = $1 AND version < $3`";
+
+it.each<[string, Trial, () => Recipe]>([
+  ["a fence that is not written before the read", "pause", () => tokenAfterRead],
+  ["a conditional UPDATE instead of the upsert", "empty", () => changed(state, /`INSERT[^`]*`/, UPDATE)],
+  [
+    "a key that names the charge",
+    "second",
+    () => ({ ...changed(provider, /id, send, options/, "charge, send"), hasNoFingerprint: true }),
+  ],
+  ["a provider's key without a retry window", "late", () => changed(provider, "retryWindowMs: 23 * HOUR,", "")],
+  ["a workflow without a retention", "late", () => changed(workflow, ", retentionMs: 90 * DAY", "")],
+  [
+    "a repeatable call without a provider's key",
+    "kill",
+    () => changed(ask, "ask, retentionMs", "repeatable: true, retentionMs"),
+  ],
+  ['"did not happen" after an empty lookup', "pause", () => changed(ask, ": undefined;", ": { happened: false };")],
+])("the trials find %s", async (_, trial, recipe) => {
+  const trials = await Trials.open(recipe(), database);
+  await expect(trials[trial](DAY_8)).rejects.toThrow(WRONG_ROWS);
+});
