@@ -59,6 +59,7 @@ type Attempt struct {
 	// pending has the operation and key of each inner call that can still succeed, and the row id of each failed
 	// transaction.
 	pending map[[2]string]bool
+	inner   innerCalls
 	// renewed is closed when the latest heartbeat has returned. It is nil before the first.
 	renewed chan struct{}
 }
@@ -112,6 +113,8 @@ func (a *Attempt) run(ctx context.Context, effect func(context.Context, *Attempt
 	running, lose := context.WithCancelCause(running)
 	defer lose(nil)
 	a.lose = lose
+	a.inner.isRunning = true
+	defer a.forgetKeys()
 	a.startHeartbeat(context.WithoutCancel(ctx))
 	unknown := true // Stays set if the effect panics.
 	defer func() {
@@ -169,6 +172,16 @@ func (a *Attempt) noteInnerCall(operation, key string, err error, isPending bool
 		isPending = true
 	}
 	a.setPending([2]string{operation, key}, isPending)
+}
+
+// isLeftUnfinishedBy reports whether this attempt cannot get the result of an inner call that an earlier attempt may
+// have made. The effect is then half done. It is false for a nil attempt.
+func (a *Attempt) isLeftUnfinishedBy(err error) bool {
+	if a == nil || a.Number <= 1 {
+		return false
+	}
+	var notRun *NotRun
+	return errors.As(err, &notRun) && (notRun.Outcome == Mismatch || notRun.Outcome == ResultGone)
 }
 
 func (a *Attempt) setPending(work [2]string, isPending bool) {

@@ -37,9 +37,17 @@ var (
 		"do not commit or roll back inside InTx or OnceIn")
 )
 
-// DownstreamKey returns a key that is unique to this effect and equal in all its attempts. Pass it to a provider as the
-// idempotency key. If the effect makes several provider calls, give each its own part name.
+// DownstreamKey returns a key that is unique to one part of this effect, and equal in all its attempts. Pass it to a
+// provider as the idempotency key, or to an inner [Once]. Give each call its own part: calls that share a key get the
+// first result.
 func (a *Attempt) DownstreamKey(part ...string) string {
+	key := a.idOf(part)
+	a.rememberKey(key)
+	return key
+}
+
+// idOf returns the downstream key of a part, which is also the ID of its effect row.
+func (a *Attempt) idOf(part []string) string {
 	digest := sha256.New()
 	namespace := cmp.Or(a.address.Namespace, "default")
 	for _, text := range append([]string{namespace, a.address.Operation, a.address.Stream, a.address.Key}, part...) {
@@ -84,7 +92,7 @@ func (a *Attempt) insert(ctx context.Context, tx Tx, part []string) (*effectRow,
 	if a == nil {
 		return nil, errNoAttempt
 	}
-	id, digest := a.DownstreamKey(part...), ""
+	id, digest := a.idOf(part), ""
 	if len(a.fingerprints) > 0 {
 		digest = fingerprintDigest(id, a.fingerprints[0])
 	}

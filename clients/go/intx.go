@@ -53,7 +53,7 @@ func InTxWith[T, Handle any](
 	if attempt == nil {
 		return value, errNoAttempt
 	}
-	running := runningTx{pool, attempt.DownstreamKey(part...)}
+	running := runningTx{pool, attempt.idOf(part)}
 	if ctx.Value(running) != nil {
 		return value, attempt.undone(errUnnamedParts)
 	}
@@ -78,7 +78,7 @@ func transact[Handle any](
 ) error {
 	handle, tx, err := begin(ctx)
 	if err != nil {
-		a.noteTransaction(a.DownstreamKey(part...), true)
+		a.noteTransaction(a.idOf(part), true)
 		return a.undone(err)
 	}
 	ended := false

@@ -1,6 +1,7 @@
 package onceward
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -44,13 +45,14 @@ func Once[T any](
 		ran = true
 		return encode(attempt, value)
 	}, options)
-	if outer := AttemptFrom(ctx); outer != nil {
-		outer.noteInnerCall(operation, key, err, isPending)
+	if !ran && err == nil {
+		value, err = decode[T](stored)
 	}
-	if ran || err != nil {
-		return value, err
+	owner := ownerOf(key)
+	if outer := cmp.Or(AttemptFrom(ctx), owner); outer != nil {
+		outer.noteInnerCall(operation, key, err, isPending || owner.isLeftUnfinishedBy(err))
 	}
-	return decode[T](stored)
+	return value, err
 }
 
 // run is Once for encoded results. It returns a record only for a replay.
@@ -62,6 +64,24 @@ func (c *Client) run(
 	if err != nil {
 		return nil, &NotRun{Outcome: Refused, Err: err}
 	}
+	member, hasFailed := c.joinGroup(settings), true // Stays set if the effect panics.
+	defer func() {
+		if hasFailed {
+			member.failed()
+		}
+	}()
+	stored, err := c.runOrReplay(ctx, settings, member, effect)
+	if stored != nil && member.isShared() {
+		c.warnings.Warn(operation, sharedKeyWarning)
+	}
+	hasFailed = err != nil
+	return stored, err
+}
+
+func (c *Client) runOrReplay(
+	ctx context.Context, settings *settings, member *groupCall, effect func(context.Context, *Attempt) (Result, error),
+) (*oncewardv1.Record, error) {
+	operation := settings.begin.Address.Operation
 	isRepeatable := settings.begin.LapsePolicy == oncewardv1.BeginRequest_TAKE_OVER
 	if isRepeatable && settings.ask != nil && settings.begin.RetryWindowMs == 0 {
 		c.warnings.Warn(operation, "with Repeatable, a retry after a crash runs the effect again without calling Ask: "+
@@ -90,6 +110,7 @@ func (c *Client) run(
 		c.afterwards(func() { c.release(ctx, attempt.address, attempt.Token) })
 		return nil, &NotRun{Outcome: NoAnswer, Err: context.Cause(ctx)}
 	}
+	member.started()
 	return nil, attempt.run(ctx, effect)
 }
 

@@ -41,6 +41,10 @@ type settings struct {
 	contentType   string
 	// hasRetention is set by the option Retention, even with 0.
 	hasRetention bool
+	// inheritsRepeatable is set if the call is repeatable only through the client's default.
+	inheritsRepeatable bool
+	// steps is set for a step of a workflow.
+	steps *callGroup
 	// dial has the options that only Dial accepts.
 	dial access.Config
 	// faults has an error for each invalid argument.
@@ -58,7 +62,15 @@ func Namespace(name string) Option {
 // duplicate. If you rely on [Attempt.DownstreamKey], also set [RetryWindow]. By default, a crash blocks the key until
 // an operator or [Ask] resolves it.
 func Repeatable() Option {
-	return func(s *settings) { s.begin.LapsePolicy = oncewardv1.BeginRequest_TAKE_OVER }
+	return func(s *settings) {
+		s.begin.LapsePolicy, s.inheritsRepeatable = oncewardv1.BeginRequest_TAKE_OVER, false
+	}
+}
+
+// NotRepeatable overrides a client's or workflow's [Repeatable] for one call, such as an inner call to a provider that
+// accepts no idempotency key.
+func NotRepeatable() Option {
+	return func(s *settings) { s.begin.LapsePolicy, s.inheritsRepeatable = oncewardv1.BeginRequest_HOLD, false }
 }
 
 // Fingerprint identifies the request, so that reusing the key for a different request is rejected as [Mismatch]. By
@@ -195,6 +207,7 @@ func (c *Client) apply(operation, key string, options []Option) *settings {
 	for _, option := range c.defaults {
 		option(s)
 	}
+	s.inheritsRepeatable = s.begin.LapsePolicy == oncewardv1.BeginRequest_TAKE_OVER
 	if c.calls.credentials != nil {
 		s.dial = access.Config{} // Dial has used these defaults, so only a call's own dial option is an error.
 	}

@@ -12,6 +12,7 @@ type Workflow struct {
 	client         *Client
 	name, instance string
 	options        []Option
+	steps          *callGroup
 }
 
 // Workflow returns one instance of a workflow, such as the checkout of an order. The options apply to all its steps.
@@ -22,22 +23,24 @@ func (c *Client) Workflow(name, instance string, options ...Option) Workflow {
 			s.faults = append(s.faults, fmt.Errorf("onceward: the workflow name %q must not contain a slash", name))
 		})
 	}
-	return Workflow{client: c, name: name, instance: instance, options: options}
+	return Workflow{client: c, name: name, instance: instance, options: options, steps: &callGroup{}}
 }
 
 // Step runs a step of a workflow, or returns its stored result, so a restarted workflow resumes where it stopped. It
-// calls [Once] with the operation "<workflow>/<step>" and the instance as the key.
+// calls [Once] with the operation "<workflow>/<step>" and the instance as the key, so each effect needs its own step
+// name.
 func Step[T any](
 	ctx context.Context, flow Workflow, step string,
 	effect func(ctx context.Context, attempt *Attempt) (T, error), options ...Option,
 ) (T, error) {
 	operation := flow.name + "/" + step
-	options = slices.Concat(flow.options, options, []Option{flow.checkRetention})
+	options = slices.Concat(flow.options, options, []Option{flow.asStep})
 	return Once(ctx, flow.client, operation, flow.instance, effect, options...)
 }
 
-// checkRetention is the last option of a step, so it sees those of the client, the workflow and the step.
-func (w Workflow) checkRetention(s *settings) {
+// asStep is the last option of a step, so it sees those of the client, the workflow and the step.
+func (w Workflow) asStep(s *settings) {
+	s.steps = w.steps
 	if !s.hasRetention {
 		w.client.warnings.Warn(w.name, "the workflow sets no Retention: by default it cannot resume after 24 hours, "+
 			"and runs finished steps again after 7 days; set Retention to outlast a held step, such as 90 days, "+

@@ -13,6 +13,7 @@ from collections.abc import Awaitable, Callable
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
+import conformance_groups
 import conformance_servers
 
 import onceward
@@ -243,6 +244,7 @@ AIO = {
     "handle": handle_aio,
     "consume": consume,
     "workflow": workflow_aio,
+    "group": conformance_groups.group_aio,
     "http": conformance_servers.http_aio,
     "grpc": conformance_servers.grpc_aio,
 }
@@ -253,6 +255,7 @@ THREADS = {
     "handle": handle_threads,
     "consume": consume_threads,
     "workflow": workflow_threads,
+    "group": conformance_groups.group_threads,
     "http": conformance_servers.http_threads,
     "grpc": conformance_servers.grpc_threads,
 }

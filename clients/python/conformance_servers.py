@@ -12,6 +12,7 @@ from typing import Any
 
 import grpc
 import grpc.aio
+from conformance_groups import key_of
 from google.protobuf.wrappers_pb2 import StringValue
 from google.rpc import error_details_pb2, status_pb2
 
@@ -135,6 +136,9 @@ async def http_aio(client: onceward.AsyncClient, call: Told) -> Told:
 
     async def charges(scope: Any, receive: Any, send: Any) -> None:
         runs.append(True)
+        if "inner" in call["handler"]:
+            with contextlib.suppress(onceward.NotRun):
+                await client.once("inner", key_of(onceward.attempt(), call["handler"]["inner"]), asyncio.sleep, 0)
         status, headers, body = answer_of(call)
         named = [(name.encode(), value.encode()) for name, value in headers]
         await send({"type": "http.response.start", "status": status, "headers": named})
@@ -174,6 +178,9 @@ def http_threads(client: onceward.Client, call: Told) -> Told:
 
     def charges(environ: Any, start_response: Any) -> list[bytes]:
         runs.append(True)
+        if "inner" in call["handler"]:
+            with contextlib.suppress(onceward.NotRun):
+                client.once("inner", key_of(onceward.attempt(), call["handler"]["inner"]), time.sleep, 0)
         status, headers, body = answer_of(call)
         start_response(f"{status} Answer", headers)
         return [body]

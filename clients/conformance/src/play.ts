@@ -70,7 +70,7 @@ export function ask(driver: Driver, address: string, calls: string): Promise<str
 
 async function main(driver: readonly string[]): Promise<void> {
   let failed = 0;
-  const scenarios = readScenarios([...KINDS, "lease"]);
+  const scenarios = readScenarios([...KINDS, "group", "lease"]);
   for (const scenario of scenarios) {
     const faults = await play(scenario, driver);
     if (faults.length > 0) failed++;

@@ -26,8 +26,8 @@ export interface Step {
 
 /** What a client is asked to do: one of these, whose members the README lists. */
 export const KINDS = ["once", "ask", "handle", "workflow", "http", "grpc"] as const;
-/** Not every driver supports `lease` and `consume`, so a test must name them in addition. */
-type Kind = (typeof KINDS)[number] | "lease" | "consume";
+/** Not every driver or in-memory client supports `group`, `lease` and `consume`, so a test must name them in addition. */
+type Kind = (typeof KINDS)[number] | "group" | "lease" | "consume";
 type Call = { readonly [kind in Kind]?: Message };
 
 /** What a call has where a scenario says nothing else. */

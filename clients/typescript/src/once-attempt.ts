@@ -1,6 +1,7 @@
 /** The argument that `once` passes to an effect. */
 import { createHash } from "node:crypto";
 import type { Address, CheckpointOptions } from "./arguments.ts";
+import type { InnerCalls } from "./call-groups.ts";
 import { CAUSE_PREFIX } from "./cause.ts";
 import { LeaseLost } from "./heartbeat.ts";
 import type { Checkpoint } from "./outcomes.ts";
@@ -21,18 +22,29 @@ export interface OnceAttempt extends Transactions {
   readonly reached: Checkpoint | undefined;
   /** Aborts when the attempt loses its lease or the caller's signal aborts. Stop the effect if possible. */
   readonly signal: AbortSignal;
-  /**
-   * A key that is unique to this effect and equal in all its attempts. Pass it to a provider as the idempotency key.
-   */
+  /** Like `downstreamKeyOf`, without a part. It can identify only one call of the effect. */
   readonly downstreamKey: string;
-  /** Like `downstreamKey`, for one part of an effect that makes several provider calls. */
+  /**
+   * A key that is unique to one part of this effect, and equal in all its attempts. Pass it to a provider as the
+   * idempotency key, or to an inner `once`. Give each call its own part: calls that share a key get the first result.
+   */
   downstreamKeyOf(part: string): string;
   /** Saves progress, which the next attempt gets as `reached`. Rejects with `LeaseLost` if this attempt was lost. */
   checkpoint(name: string, data?: CheckpointOptions["data"]): Promise<void>;
 }
 
-export function onceAttempt(address: Address, context: EffectContext, scope: TransactionScope): OnceAttempt {
+export function onceAttempt(
+  address: Address,
+  context: EffectContext,
+  scope: TransactionScope,
+  innerCalls?: InnerCalls,
+): OnceAttempt {
   const { token, attempt, signal, checkpoint } = context;
+  const downstreamKeyOf = (part?: string) => {
+    const key = keyOf(address, part);
+    innerCalls?.add(key);
+    return key;
+  };
   return {
     ...openTransactions(scope, (part) => keyOf(address, part)),
     number: attempt.number,
@@ -42,9 +54,9 @@ export function onceAttempt(address: Address, context: EffectContext, scope: Tra
     reached: attempt.checkpoint?.name.startsWith(CAUSE_PREFIX) ? undefined : attempt.checkpoint,
     signal,
     get downstreamKey() {
-      return keyOf(address);
+      return downstreamKeyOf();
     },
-    downstreamKeyOf: (part) => keyOf(address, part),
+    downstreamKeyOf,
     async checkpoint(name, data) {
       if (attempt.unguarded) return;
       const { kind } = await checkpoint(name, data);

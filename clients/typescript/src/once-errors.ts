@@ -1,11 +1,12 @@
 /** What `once` throws besides the effect's own error. */
 
 import { OncewardError } from "./errors.ts";
+import { noteThrown } from "./inner-runs.ts";
 import type { BeginOutcome, CompleteOutcome } from "./outcomes.ts";
 import { headlineOf } from "./rejection.ts";
 import { isPassing } from "./retry.ts";
 import { RunError } from "./run.ts";
-import { brand } from "./shared.ts";
+import { brand, shared } from "./shared.ts";
 
 /** Why a call did not run the effect and has no result to replay. */
 export type NotRunOutcome =
@@ -99,9 +100,21 @@ export class RowMismatch extends NotRun {
 
 const FINAL: ReadonlySet<NotRunOutcome> = new Set(["mismatch", "failed", "resultGone", "stale", "conflict", "refused"]);
 
-/** Whether the error is a `NotRun` whose outcome can change, so that a later call may succeed. */
+const unfinished = shared("unfinishedErrors", () => new WeakSet<NotRun>());
+
+/**
+ * Notes the error of an inner call that an earlier attempt of the enclosing effect may have made. If this attempt
+ * cannot get that call's result, the enclosing effect is half done, and its error response must not be stored.
+ */
+export function noteInnerRetry(error: unknown): void {
+  if (!(error instanceof NotRun) || (error.outcome !== "mismatch" && error.outcome !== "resultGone")) return;
+  unfinished.add(error);
+  noteThrown(error);
+}
+
+/** Whether the error is a `NotRun` after which a later attempt may succeed. */
 export function isTemporary(error: unknown): boolean {
-  return error instanceof NotRun && !FINAL.has(error.outcome);
+  return error instanceof NotRun && (!FINAL.has(error.outcome) || unfinished.has(error));
 }
 
 /** The effect ran, but storing its result failed or was not confirmed. */

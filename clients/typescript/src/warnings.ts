@@ -10,6 +10,7 @@ const TYPES = {
   unguarded: "NotGuarded",
   ask: "LateRetry",
   retention: "LateRetry",
+  sharedKey: "SharedKey",
 } as const;
 
 /** Emits a process warning, once per operation and topic. */

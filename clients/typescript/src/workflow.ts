@@ -1,3 +1,4 @@
+import { CallGroup } from "./call-groups.ts";
 import type { IdempotencyCalls } from "./idempotency-calls.ts";
 import { type OnceOptions, once } from "./once.ts";
 import type { OnceAttempt } from "./once-attempt.ts";
@@ -12,7 +13,7 @@ const NO_RETENTION =
 export interface Workflow {
   /**
    * Runs a step, or resolves to its stored result, so a restarted workflow resumes where it stopped. It calls `once`
-   * with the operation `<workflow>/<step>` and the instance as the key.
+   * with the operation `<workflow>/<step>` and the instance as the key, so each effect needs its own step name.
    */
   step<T>(
     name: string,
@@ -28,6 +29,7 @@ interface WorkflowRun {
 }
 
 export function workflow(client: IdempotencyCalls, { name, instance, options }: WorkflowRun): Workflow {
+  const steps = new CallGroup();
   return {
     async step(step, effect, own) {
       if (name.includes("/")) {
@@ -36,7 +38,7 @@ export function workflow(client: IdempotencyCalls, { name, instance, options }: 
       const operation = `${name}/${step}`;
       const merged = { ...options, ...own };
       if (merged.retentionMs === undefined) warnOnce(name, "retention", NO_RETENTION);
-      return once(client, { operation, key: instance, effect, options: merged });
+      return once(client, { operation, key: instance, effect, options: merged, steps });
     },
   };
 }

@@ -13,7 +13,7 @@ describe.skipIf(!HAS_GO)("Go's client (skipped where Go is not installed)", () =
   const driver = join(folder.path, "driver");
   beforeAll(() => execute({ folder: "clients/go" }, "go", "build", "-o", driver, "./internal/conformance"), GO_MS_MAX);
 
-  it.each(readScenarios([...KINDS, "lease"]))("$name", async (scenario) => {
+  it.each(readScenarios([...KINDS, "group", "lease"], "go"))("$name", async (scenario) => {
     expect(await play(scenario, [driver])).toEqual([]);
   });
 

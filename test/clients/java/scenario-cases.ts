@@ -15,7 +15,7 @@ export function scenarioCases(select: (all: readonly string[]) => readonly strin
       return driver.stop;
     }, JAVA_MS_MAX);
 
-    it.each(readScenarios([...KINDS, "lease", "consume"]))("$name", async (scenario) => {
+    it.each(readScenarios([...KINDS, "group", "lease", "consume"], "java"))("$name", async (scenario) => {
       expect(await play(scenario, driver.drive)).toEqual([]);
     });
 

@@ -15,7 +15,7 @@ describe.each([
     return driver.stop;
   }, PYTHON_MS_MAX);
 
-  it.each(readScenarios([...KINDS, "lease", "consume"], "python"))("$name", async (scenario) => {
+  it.each(readScenarios([...KINDS, "group", "lease", "consume"], "python"))("$name", async (scenario) => {
     expect(await play(scenario, driver.drive)).toEqual([]);
   });
 

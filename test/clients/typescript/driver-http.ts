@@ -5,8 +5,9 @@ import { createServer, type IncomingMessage, request, type ServerResponse } from
 import { type AddressInfo, connect } from "node:net";
 import { buffer } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
-import { idempotencyKey } from "../../../clients/typescript/src/express.ts";
+import { attemptOf, idempotencyKey } from "../../../clients/typescript/src/express.ts";
 import type { Onceward } from "../../../clients/typescript/src/index.ts";
+import { keyOf } from "./driver-group.ts";
 
 /** What middleware and interceptor have in common. */
 export interface Settings {
@@ -29,6 +30,7 @@ export interface AskedHttp extends Settings {
     readonly body?: string;
     readonly body_base64?: string;
     readonly fails?: string;
+    readonly inner?: { readonly part?: string };
   };
 }
 
@@ -48,6 +50,11 @@ export async function callHttp(client: Onceward, asked: AskedHttp): Promise<obje
   const server = createServer((incoming, response) => {
     const handle = () => {
       runs++;
+      const { inner } = asked.handler;
+      if (inner !== undefined) {
+        const respond = () => answer(asked, response);
+        return void client.once("inner", keyOf(attemptOf(incoming)!, inner.part), () => "done").then(respond, respond);
+      }
       if (asked.wire === undefined) return answer(asked, response);
       // Unlike an iterator, these listeners hang if `end` has already been emitted.
       const digest = createHash("sha256").update(String(incoming.headers["x-note"]), "latin1");

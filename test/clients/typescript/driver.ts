@@ -3,6 +3,7 @@ import { text } from "node:stream/consumers";
 import { Consumer } from "../../../clients/typescript/src/consumer.ts";
 import { type Fate, type Onceward, openOnceward } from "../../../clients/typescript/src/index.ts";
 import { type AskedEffect, outcomeOf, perform } from "./driver-effects.ts";
+import { type AskedGroup, callGroup } from "./driver-group.ts";
 import type { AskedGrpc } from "./driver-grpc.ts";
 import type { AskedHttp } from "./driver-http.ts";
 
@@ -106,6 +107,7 @@ interface Call {
   readonly handle?: AskedMessage;
   readonly consume?: AskedMessage;
   readonly workflow?: AskedWorkflow;
+  readonly group?: AskedGroup;
   readonly http?: AskedHttp;
   readonly grpc?: AskedGrpc;
 }
@@ -116,6 +118,7 @@ async function make(client: Onceward, call: Call): Promise<object> {
   if (call.handle !== undefined) return callHandle(client, call.handle);
   if (call.consume !== undefined) return callConsume(client, call.consume);
   if (call.workflow !== undefined) return callWorkflow(client, call.workflow);
+  if (call.group !== undefined) return callGroup(client, call.group);
   // Loaded only when needed, so that the driver starts faster as a process.
   if (call.http !== undefined) return (await import("./driver-http.ts")).callHttp(client, call.http);
   if (call.grpc !== undefined) return (await import("./driver-grpc.ts")).callGrpc(client, call.grpc);

@@ -27,6 +27,7 @@ type httpCall struct {
 		Status      int
 		Headers     map[string]any // A text, or a list of them.
 		Body, Fails string
+		Inner       *member
 		BodyBase64  []byte `json:"body_base64"`
 	}
 }
@@ -40,6 +41,10 @@ func (c *httpCall) run(client *onceward.Client) result {
 			digest.Write([]byte(r.Header.Get("X-Note")))
 			_, _ = io.Copy(digest, r.Body)
 			w.Header().Set("X-Received", hex.EncodeToString(digest.Sum(nil)))
+		}
+		if inner := c.Handler.Inner; inner != nil {
+			key := inner.key(onceward.AttemptFrom(r.Context()))
+			_, _ = onceward.Once(r.Context(), client, "inner", key, (&effect{}).run)
 		}
 		if c.Handler.Fails != "" {
 			panic(c.Handler.Fails)

@@ -18,6 +18,7 @@ type call struct {
 	Ask      *onceCall
 	Handle   *messageCall
 	Workflow *workflowCall
+	Group    *groupCall
 	Lease    *leaseCall
 	HTTP     *httpCall
 	GRPC     *grpcCall
@@ -60,6 +61,8 @@ func (c call) run(client *onceward.Client) result {
 		return c.Handle.run(client)
 	case c.Workflow != nil:
 		return c.Workflow.run(client)
+	case c.Group != nil:
+		return c.Group.run(client)
 	case c.Lease != nil:
 		return c.Lease.run(client)
 	case c.HTTP != nil:

@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from time import monotonic
 from typing import TYPE_CHECKING, Any, Protocol, TypeVar, overload
 
+from ._call_groups import InnerCalls
 from ._db.drivers import TransactionMisuse, is_async
 from ._db.transactions import Transactions
 from ._errors import LeaseLost, NotRun, Outcome
@@ -65,9 +66,12 @@ def attempt() -> Attempt:
     return current
 
 
-def note_not_run(subject: object, error: NotRun | None) -> None:
-    """Tracks whether an inner call of the running effect was rejected temporarily. `subject` identifies that call."""
-    if (outer := CURRENT.get()) is None:
+def note_not_run(subject: object, error: NotRun | None, owner: Attempt | None = None) -> None:
+    """Tracks whether an inner call of the running effect was rejected temporarily. `subject` identifies that call.
+
+    `owner` is the attempt whose downstream key the call has. It stands in for the running one in another thread.
+    """
+    if (outer := CURRENT.get() or owner) is None:
         return
     final = (*FINAL_OUTCOMES, Outcome.REFUSED, Outcome.CONFLICT)
     if error is None or (error.outcome in final and not error._leaves_outer_unfinished):
@@ -158,15 +162,26 @@ class Attempt:
         self._awaitables: list[_MustAwait[Any]] = []
         self._blocked_on: set[object] = set()
         """The inner calls that were rejected temporarily. An error response may be due to them, and is not stored."""
+        self._inner_calls: InnerCalls | None = None
+        """Set while the effect runs."""
 
     @property
     def downstream_key(self) -> str:
-        """A key that is unique to this effect and equal in all its attempts. Use it as a provider's idempotency key."""
+        """Like `downstream_key_of`, without a part. It can identify only one call of the effect."""
         return self.downstream_key_of()
 
     def downstream_key_of(self, *part: str) -> str:
-        """Like `downstream_key`, for one part of an effect that makes several provider calls."""
-        return effect_id_of(self._settings, *part)
+        """A key that is unique to one part of this effect, and equal in all its attempts.
+
+        Pass it to a provider as the idempotency key, or to an inner `once`. Give each call its own part: calls that
+        share a key get the first result.
+        """
+        key = effect_id_of(self._settings, *part)
+        if (inner_calls := self._inner_calls) is not None:
+            inner_calls.add(self, key)
+            if self._ended:  # In another thread.
+                inner_calls.trim(self, 0)
+        return key
 
     def ambiguous_from_here(self) -> None:
         """Makes any later error leave the outcome unknown, even if the transaction is rolled back.
@@ -189,7 +204,7 @@ class Attempt:
         It writes a row to the table of `SCHEMA`, which commits or rolls back with the effect. If the parts of an effect
         can each have happened separately, name them: `first_time(tx, "mail")`.
         """
-        return self._run_or_wrap(tx, self._transactions.first_time(tx, self.downstream_key_of(*part)))
+        return self._run_or_wrap(tx, self._transactions.first_time(tx, effect_id_of(self._settings, *part)))
 
     @overload
     def once_in(
@@ -236,7 +251,7 @@ class Attempt:
             raise TransactionMisuse("the effect did not await in_tx, once_in or first_time on its async connection")
 
     def _id_of(self, part: str) -> str:
-        return self.downstream_key_of(part) if part else self.downstream_key
+        return effect_id_of(self._settings, part) if part else effect_id_of(self._settings)
 
     def checkpoint(self, name: str, data: bytes = b"") -> Awaitable[None]:
         """Saves progress, which the next attempt gets as `reached`.
@@ -303,8 +318,11 @@ class Attempt:
             self._renew_in(pause)
 
     def end(self) -> None:
-        """Ends the renewals."""
+        """Ends the renewals, and forgets the downstream keys."""
         self._ended = True
+        if self._inner_calls is not None:
+            self._inner_calls.trim(self, 0)
+            self._inner_calls = None
         if self._next_renewal is not None:
             self._next_renewal.cancel()
 

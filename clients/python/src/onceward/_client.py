@@ -18,7 +18,7 @@ from ._exists import exists
 from ._handle import Verdict, handle_message, pause_unless
 from ._lease import AsyncHolding, Holding, Lease
 from ._once import run_in_slot, run_once
-from ._options import Duration, Key, Options, captured, settings_of
+from ._options import BY_DEFAULT, Duration, Key, Options, captured, settings_of
 from ._sequences import AsyncSequences, Sequences
 from ._transport.aio import AioRuntime
 from ._transport.aio_connection import AioConnection
@@ -63,6 +63,8 @@ class _Configured:
         """
         tls = ca, certificate, private_key
         self._endpoint = Endpoint(address, token=token, token_file=token_file, tls=tls, plaintext=plaintext)
+        if defaults.get("repeatable"):
+            defaults["repeatable"] = BY_DEFAULT
         self._defaults = defaults
         self._lock = threading.Lock()
         self._sidecars: dict[Any, Sidecar] = {}

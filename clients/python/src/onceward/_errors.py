@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import warnings
 from datetime import timedelta
 from enum import Enum
@@ -76,7 +77,7 @@ _EXPLANATIONS = {
 }
 _WARNED_MAX = 1024
 """Bounds the memory for applications that generate operation names."""
-_warned: set[tuple[str, str]] = set()
+_warned: dict[tuple[str, str], object] = {}
 
 
 class ReplayDiffers(UserWarning):
@@ -97,11 +98,21 @@ class LateRetry(UserWarning):
 
 def warn_once(subject: tuple[str, str], warning: Warning) -> None:
     """Issues the warning once per operation and kind of problem."""
-    if subject not in _warned:
-        if len(_warned) >= _WARNED_MAX:
-            _warned.clear()
-        _warned.add(subject)
+    if _is_new(subject):
         warnings.warn(warning, stacklevel=2)
+
+
+def log_once(operation: str, text: str, *args: object) -> None:
+    """Logs the text once per operation. Unlike `warn_once`, it cannot abort an effect where warnings are errors."""
+    if _is_new((operation, text)):
+        logging.getLogger("onceward").warning("operation %r: %s", operation, text % args)
+
+
+def _is_new(subject: tuple[str, str]) -> bool:
+    if len(_warned) >= _WARNED_MAX and subject not in _warned:
+        _warned.clear()
+    mark = object()
+    return _warned.setdefault(subject, mark) is mark  # Atomic, so only one thread warns.
 
 
 class OncewardError(Exception):

@@ -12,10 +12,11 @@ from time import monotonic
 from typing import Any
 
 from ._attempt import CURRENT, Attempt, note_not_run
+from ._call_groups import OWNERS, GroupCall, InnerCalls
 from ._complete import complete, release, store, store_error
 from ._db.django_writes import django_writes
 from ._db.transactions import RowResultGone, row_mismatch
-from ._errors import LateRetry, NotRun, NotStored, Outcome, told, warn_once
+from ._errors import LateRetry, NotRun, NotStored, Outcome, log_once, told, warn_once
 from ._options import Happened, Settings
 from ._pending import current_caller, store_after_commit
 from ._results.codec import Codec, codec_of, warn_of
@@ -32,6 +33,10 @@ _BUSY = "its lease outlasts the wait of this call: increase wait, or set a short
 _ASK_IS_SKIPPED = (
     "with repeatable, a retry after a crash runs the effect again without calling ask. Remove repeatable unless the "
     "target deduplicates. Only if it does, keep repeatable and set retry_window below the time that it remembers a key."
+)
+_INHERITS_REPEATABLE = (
+    "this inner call is repeatable only through the client's default, so a retry can run its effect twice. Pass "
+    "repeatable=False to it, or repeatable=True if an effect row or its target prevents a duplicate."
 )
 _NO_DJANGO = nullcontext()
 _RUNS_AFTER = 0.002
@@ -52,21 +57,48 @@ _REFUSALS = {
 
 async def run_once(sidecar: Sidecar, settings: Settings, effect: Callable[..., Any], args: tuple[Any, ...]) -> Any:
     """Runs the effect, or returns what it returned before."""
-    codec = codec_of(effect, settings.returns)
+    address, group = settings.begin.address, settings.steps
+    owner: Attempt | None = OWNERS.get(address.key)
+    if owner is not None:
+        if settings.inherits_repeatable:
+            log_once(address.operation, _INHERITS_REPEATABLE)
+        if group is None and (inner_calls := owner._inner_calls) is not None:
+            group = inner_calls.group
+    member = None if group is None else GroupCall(group, address)
+    try:
+        started, replayed = await _start_or_replay(sidecar, settings, codec_of(effect, settings.returns), args, owner)
+        if started is None:
+            if member is not None:
+                member.replayed()
+            return replayed
+        if member is not None:
+            member.started()
+        work = run_attempt(started, effect, args)
+        return await (sidecar.runtime.to_its_end(work) if settings.detached else work)
+    except BaseException:
+        if member is not None:
+            member.failed()
+        raise
+
+
+async def _start_or_replay(
+    sidecar: Sidecar, settings: Settings, codec: Codec, args: tuple[Any, ...], owner: Attempt | None
+) -> tuple[Attempt | None, Any]:
+    """Returns the attempt to run, or else the replayed value. `owner` is the attempt whose downstream key this is."""
+    address = settings.begin.address
     try:
         started = await start(sidecar, settings, codec, args)
         replayed = None if isinstance(started, Attempt) or settings.is_message else codec.decode(started)
     except NotRun as error:
-        if error.outcome in (Outcome.MISMATCH, Outcome.RESULT_GONE) and (outer := CURRENT.get()) is not None:
-            error._leaves_outer_unfinished = outer.number > 1 and settings.begin.address.key == outer.downstream_key
-        note_not_run(settings.begin.address.SerializeToString(), error)
+        if error.outcome in (Outcome.MISMATCH, Outcome.RESULT_GONE):
+            if owner is None and (outer := CURRENT.get()) is not None and address.key == outer._id_of(""):
+                owner = outer  # The effect got the key elsewhere, or has asked for too many others since.
+            error._leaves_outer_unfinished = owner is not None and owner.number > 1
+        note_not_run(address.SerializeToString(), error, owner)
         raise
-    if (outer := CURRENT.get()) is not None and outer._blocked_on:
-        note_not_run(settings.begin.address.SerializeToString(), None)
-    if not isinstance(started, Attempt):
-        return replayed
-    work = run_attempt(started, effect, args)
-    return await (sidecar.runtime.to_its_end(work) if settings.detached else work)
+    if (outer := CURRENT.get() or owner) is not None and outer._blocked_on:
+        note_not_run(address.SerializeToString(), None, owner)
+    return started if isinstance(started, Attempt) else None, replayed
 
 
 async def run_in_slot(
@@ -227,6 +259,7 @@ async def run_attempt(attempt: Attempt, effect: Callable[..., Any], args: tuple[
         _watch_sqlalchemy()
     enclosing = CURRENT.get()
     transactions.nest_in(enclosing._transactions if enclosing else None)
+    attempt._inner_calls = InnerCalls()
     running = CURRENT.set(attempt)
     try:
         with (

@@ -12,6 +12,7 @@ from datetime import timedelta
 from typing import Any, NamedTuple, TypedDict
 from uuid import UUID
 
+from ._call_groups import CallGroup
 from ._errors import NotRun, NotStored, Outcome
 from ._results.fingerprint import fingerprints_of
 from .v1.idempotency_pb2 import BeginRequest
@@ -26,6 +27,10 @@ DEFAULT_WAIT = 10.0
 LIMITS = {"namespace": 63, "key": 512, "operation": 128, "stream": 256}
 TRACEPARENT = re.compile(r"[0-9a-f]{2}-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}")
 _OWNER = socket.gethostname()
+BY_DEFAULT: Any = object()
+"""Replaces `repeatable=True` in a client's defaults, so that it differs from a call's own after they are merged."""
+STEPS = "_steps"
+"""The private option by which a workflow passes its `CallGroup`."""
 
 
 @dataclass(frozen=True)
@@ -48,7 +53,7 @@ class Options(TypedDict, total=False):
     repeatable: bool
     """Allows the effect to run again after a crash. Set it only if an effect row or the target prevents a duplicate.
     If you rely on `downstream_key`, also set `retry_window`. Default: False, so a crash blocks the key until an
-    operator or `ask` resolves it.
+    operator or `ask` resolves it. Inner calls inherit a client's default, so pass False to those that are not safe.
     """
     ask: Callable[..., Any]
     """Called with the effect's arguments when an earlier attempt crashed or failed with an unknown outcome.
@@ -125,6 +130,10 @@ class Settings:
     """The call comes from `handle`, so its result is not needed."""
     retry_complete: Callable[[NotStored], Awaitable[bool]] | None = None
     """Called when a Complete has failed. It pauses and returns True to have it sent again."""
+    inherits_repeatable: bool = False
+    """The call is repeatable only through the client's default."""
+    steps: CallGroup | None = None
+    """Set for a step of a workflow."""
     traceparent: str = ""
     fingerprint: bytes | None = None
     """The fingerprint for the effect row. After a MISMATCH, `begin` may hold `released_fingerprint` instead."""
@@ -164,11 +173,13 @@ def captured(defaults: Mapping[str, Any], options: Mapping[str, Any]) -> dict[st
 def settings_of(operation: str, key: Key, *layers: Mapping[str, Any]) -> Settings:
     """Merges the option layers, where later ones win. Raises `NotRun` with every invalid argument."""
     options: dict[str, Any] = {name: value for layer in layers for name, value in layer.items()}
+    steps = options.pop(STEPS, None)
     if unknown := options.keys() - Options.__annotations__.keys():
         raise TypeError(f"unknown onceward option: {', '.join(sorted(unknown))}")
     # The attempt id must be random, because two callers with the same id would share an attempt.
     settings = Settings(BeginRequest(attempt_id=secrets.token_hex(16), owner=_OWNER))
     settings.begin.lapse_policy = BeginRequest.TAKE_OVER if options.get("repeatable") else BeginRequest.HOLD
+    settings.inherits_repeatable, settings.steps = options.get("repeatable") is BY_DEFAULT, steps
     settings.wait = seconds_of(options.get("wait", DEFAULT_WAIT))
     settings.detached = options.get("detached", False)
     settings.returns = options.get("returns")

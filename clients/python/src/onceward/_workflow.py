@@ -5,7 +5,9 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Mapping
 from typing import TYPE_CHECKING, Any, Protocol, TypeVar
 
+from ._call_groups import CallGroup
 from ._errors import LateRetry, NotRun, Outcome, warn_once
+from ._options import STEPS
 
 if TYPE_CHECKING:
     from typing_extensions import TypeVarTuple, Unpack
@@ -51,7 +53,7 @@ class AsyncWorkflow:
         self._client = client
         self._name = name
         self._instance = instance
-        self._options = options
+        self._options = {**options, STEPS: CallGroup()}
 
     async def step(
         self,
@@ -62,7 +64,8 @@ class AsyncWorkflow:
     ) -> T:
         """Runs a step, or returns its stored result, so a restarted workflow resumes where it stopped.
 
-        It calls `once` with the operation `<workflow>/<step>` and the instance as the key.
+        It calls `once` with the operation `<workflow>/<step>` and the instance as the key, so each effect needs its
+        own step name.
         """
         merged = _step_options(self._client, self._name, {**self._options, **options})
         result: T = await self._client.once(operation_of(self._name, step), self._instance, effect, *args, **merged)
@@ -76,12 +79,13 @@ class Workflow:
         self._client = client
         self._name = name
         self._instance = instance
-        self._options = options
+        self._options = {**options, STEPS: CallGroup()}
 
     def step(self, step: str, effect: Callable[[Unpack[Ts]], T], *args: Unpack[Ts], **options: Unpack[Options]) -> T:
         """Runs a step, or returns its stored result, so a restarted workflow resumes where it stopped.
 
-        It calls `once` with the operation `<workflow>/<step>` and the instance as the key.
+        It calls `once` with the operation `<workflow>/<step>` and the instance as the key, so each effect needs its
+        own step name.
         """
         merged = _step_options(self._client, self._name, {**self._options, **options})
         result: T = self._client.once(operation_of(self._name, step), self._instance, effect, *args, **merged)

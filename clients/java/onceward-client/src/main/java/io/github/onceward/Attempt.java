@@ -39,6 +39,8 @@ public final class Attempt {
   /** The calls inside this attempt that have not succeeded but still can. */
   final Set<RecordAddress> pendingCalls = ConcurrentHashMap.newKeySet();
 
+  final InnerCalls innerCalls = new InnerCalls(this);
+
   /** Set by {@link #saveCause}. */
   volatile boolean isAbandoned;
 
@@ -203,12 +205,14 @@ public final class Attempt {
   }
 
   /**
-   * Returns a key that is unique to this effect and equal in all its attempts. Pass it to a
-   * provider as the idempotency key. If the effect makes several provider calls, give each its own
-   * part name.
+   * Returns a key that is unique to one part of this effect, and equal in all its attempts. Pass it
+   * to a provider as the idempotency key, or to an inner {@code once}. Give each call its own part:
+   * calls that share a key get the first result.
    */
   public String downstreamKey(String... part) {
-    return downstreamKeyOf(address, part);
+    String key = downstreamKeyOf(address, part);
+    innerCalls.add(key);
+    return key;
   }
 
   static String downstreamKeyOf(RecordAddress address, String... part) {
@@ -236,7 +240,7 @@ public final class Attempt {
    *     CallOptions#repeatable} it is a {@link RetryableException}
    */
   public boolean firstTime(Connection tx, String... part) {
-    return transactions.firstTime(tx, downstreamKey(part));
+    return transactions.firstTime(tx, downstreamKeyOf(address, part));
   }
 
   /**
@@ -247,13 +251,13 @@ public final class Attempt {
    */
   public <T, X extends Exception> T onceIn(
       Connection tx, Class<T> type, TxEffect<T, X> effect, String... part) throws X {
-    return transactions.onceIn(tx, type, effect, downstreamKey(part));
+    return transactions.onceIn(tx, type, effect, downstreamKeyOf(address, part));
   }
 
   /** Like {@link #onceIn(Connection, Class, TxEffect, String...)}, for a generic result type. */
   public <T, X extends Exception> T onceIn(
       Connection tx, Type type, TxEffect<T, X> effect, String... part) throws X {
-    return transactions.onceIn(tx, type, effect, downstreamKey(part));
+    return transactions.onceIn(tx, type, effect, downstreamKeyOf(address, part));
   }
 
   /**
@@ -266,7 +270,7 @@ public final class Attempt {
           effect.run(connection);
           return null;
         };
-    transactions.onceIn(tx, Void.class, returning, downstreamKey(part));
+    transactions.onceIn(tx, Void.class, returning, downstreamKeyOf(address, part));
   }
 
   /**
@@ -280,7 +284,7 @@ public final class Attempt {
    * {@link #ambiguousFromHere}.
    */
   public <T> T inTx(DataSource database, Class<T> type, TxEffect<T, ?> effect, String... part) {
-    return transactions.inTx(database, type, effect, downstreamKey(part));
+    return transactions.inTx(database, type, effect, downstreamKeyOf(address, part));
   }
 
   /** Like {@link #inTx(DataSource, Class, TxEffect, String...)}, for an effect without a result. */
@@ -290,7 +294,7 @@ public final class Attempt {
           effect.run(connection);
           return null;
         };
-    transactions.inTx(database, Void.class, returning, downstreamKey(part));
+    transactions.inTx(database, Void.class, returning, downstreamKeyOf(address, part));
   }
 
   /**

@@ -36,6 +36,17 @@ public abstract class CallOptions<S extends CallOptions<S>> {
    */
   public S repeatable() {
     settings.begin.setLapsePolicy(BeginRequest.LapsePolicy.TAKE_OVER);
+    settings.inheritsRepeatable = false;
+    return self();
+  }
+
+  /**
+   * Overrides a client's or workflow's {@link #repeatable} for one call, such as an inner call to a
+   * provider that accepts no idempotency key.
+   */
+  public S notRepeatable() {
+    settings.begin.setLapsePolicy(BeginRequest.LapsePolicy.HOLD);
+    settings.inheritsRepeatable = false;
     return self();
   }
 

@@ -44,6 +44,7 @@ final class Execution {
     if (!attempt.isUnguarded()) {
       heartbeat.start();
     }
+    attempt.innerCalls.open();
     Object value;
     try {
       value = runEffect(effect);
@@ -102,6 +103,7 @@ final class Execution {
   }
 
   private void succeed(Object value, Type type) {
+    attempt.innerCalls.close();
     if (LazyResults.isPublisher(value)) {
       heartbeat.stop();
       Warnings.once(
@@ -174,6 +176,7 @@ final class Execution {
 
   /** Records a failure. Returns what to throw instead, or null to rethrow the exception. */
   private RuntimeException fail(Throwable thrown) {
+    attempt.innerCalls.close();
     if (attempt.transactions.mismatch() != null) {
       releaseAfterMismatch();
       return attempt.transactions.mismatch();

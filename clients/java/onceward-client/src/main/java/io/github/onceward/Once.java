@@ -50,11 +50,12 @@ public final class Once<T> extends CallOptions<Once<T>> {
       return (T) runFuture(effect, LazyResults.valueTypeOf(type));
     }
     Results.check(type, settings);
-    Run.Ended ended = new Run(calls, settings, type).run(effect);
+    Run run = new Run(calls, settings, type);
+    Run.Ended ended = run.run(effect);
     return (T)
         (ended.record() == null
             ? ended.value()
-            : Results.decode(ended.record(), type, settings.json));
+            : run.replay(() -> Results.decode(ended.record(), type, settings.json)));
   }
 
   /**
@@ -71,11 +72,12 @@ public final class Once<T> extends CallOptions<Once<T>> {
       throws X {
     Results.check(valueType, settings);
     settings.returnsFuture = true;
-    Run.Ended ended = new Run(calls, settings, valueType).run(effect);
+    Run run = new Run(calls, settings, valueType);
+    Run.Ended ended = run.run(effect);
     Object value =
         ended.record() == null
             ? ended.value()
-            : Results.decodeFuture(ended.record(), valueType, settings.json);
+            : run.replay(() -> Results.decodeFuture(ended.record(), valueType, settings.json));
     return LazyResults.isFuture(value)
         ? LazyResults.toCompletable(value)
         : CompletableFuture.completedFuture(value);

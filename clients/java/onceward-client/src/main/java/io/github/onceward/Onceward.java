@@ -1,5 +1,6 @@
 package io.github.onceward;
 
+import com.onceward.v1.BeginRequest;
 import io.grpc.Channel;
 import java.lang.reflect.Type;
 import java.nio.file.Path;
@@ -29,6 +30,8 @@ public final class Onceward implements AutoCloseable {
     this.channel = channel;
     this.calls = new Calls(new Transport(channel, timer), timer);
     this.defaults = defaults;
+    defaults.inheritsRepeatable =
+        defaults.begin.getLapsePolicy() == BeginRequest.LapsePolicy.TAKE_OVER;
   }
 
   /** Returns a builder for a client. Its options are defaults that each call can override. */

@@ -11,6 +11,7 @@ public final class OncewardNotRunException extends OncewardException {
 
   private final Outcome outcome;
   private final Duration retryAfter;
+  volatile boolean leavesOuterUnfinished;
 
   OncewardNotRunException(Outcome outcome, Duration retryAfter, String reason, Throwable cause) {
     this(messageOf(outcome, cause, retryAfter, reason), outcome, retryAfter, cause);
@@ -48,5 +49,14 @@ public final class OncewardNotRunException extends OncewardException {
   /** When to retry; zero if the delay is unknown or a retry does not help. */
   public Duration retryAfter() {
     return retryAfter;
+  }
+
+  /**
+   * Whether this is the {@link Outcome#MISMATCH} or {@link Outcome#RESULT_GONE} of an inner call
+   * that an earlier attempt of the enclosing effect may have made. That effect is then half done,
+   * so its caller must not be asked for a new key.
+   */
+  public boolean leavesOuterUnfinished() {
+    return leavesOuterUnfinished;
   }
 }

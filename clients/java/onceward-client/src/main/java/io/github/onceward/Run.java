@@ -9,7 +9,10 @@ import com.onceward.v1.RecordAddress;
 import com.onceward.v1.SessionRequest;
 import java.lang.reflect.Type;
 import java.util.Set;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Supplier;
 
 /** One call of an effect: sends Begin, and runs the effect if the sidecar starts an attempt. */
 final class Run {
@@ -27,12 +30,16 @@ final class Run {
   private final Type type;
   private final String traceparent;
 
+  /** The running attempt whose downstream key is this call's key, or null. */
+  private final Attempt owner;
+
   /** The type is that of the stored value: for a future, the type that it completes with. */
   Run(Calls calls, Settings settings, Type type) {
     this.calls = calls;
     this.settings = settings;
     this.type = type;
     this.traceparent = settings.tracedBy();
+    this.owner = InnerCalls.ownerOf(settings.address.getKey());
   }
 
   /** What a call came to: a value, or the record to read it from. */
@@ -43,7 +50,79 @@ final class Run {
    * read.
    */
   <X extends Exception> Ended run(Effect<?, X> effect) throws X {
-    Attempt outer = Attempt.current();
+    if (owner != null && settings.inheritsRepeatable) {
+      Warnings.once(
+          settings.address.getOperation(),
+          "inherited",
+          "this inner call is repeatable only through the client's default, so a retry can run its"
+              + " effect twice. Call notRepeatable() on it, or repeatable() if an effect row or its"
+              + " target prevents a duplicate");
+    }
+    CallGroup group =
+        settings.steps != null || owner == null ? settings.steps : owner.innerCalls.group();
+    return group == null
+        ? runReporting(effect)
+        : runInGroup(group.join(settings.address.build()), effect);
+  }
+
+  private <X extends Exception> Ended runInGroup(CallGroup.Member member, Effect<?, X> effect)
+      throws X {
+    AtomicBoolean hasRun = new AtomicBoolean();
+    Effect<Object, X> noting =
+        attempt -> {
+          hasRun.set(true);
+          member.started();
+          return effect.run(attempt);
+        };
+    Ended ended;
+    try {
+      ended = runReporting(noting);
+    } catch (Throwable thrown) {
+      member.failed();
+      throw thrown;
+    }
+    if (!hasRun.get()) {
+      member.replayed();
+    } else if (ended.value() instanceof CompletionStage<?> future) {
+      future.whenComplete(
+          (value, error) -> {
+            if (error != null) {
+              member.failed();
+            }
+          });
+    }
+    return ended;
+  }
+
+  /** Decodes a replay, and reports a result that is gone to the enclosing attempt. */
+  Object replay(Supplier<Object> decode) {
+    try {
+      return decode.get();
+    } catch (OncewardNotRunException e) {
+      noteMissingResult(e);
+      throw e;
+    }
+  }
+
+  /** Keeps the owner unfinished if it cannot get the result of a call that it may have made. */
+  private void noteMissingResult(OncewardNotRunException notRun) {
+    boolean isMissing =
+        notRun.outcome() == Outcome.MISMATCH || notRun.outcome() == Outcome.RESULT_GONE;
+    if (isMissing && owner != null && owner.number() > 1) {
+      notRun.leavesOuterUnfinished = true;
+      outer().pendingCalls.add(settings.address.build());
+    }
+  }
+
+  /** The enclosing attempt, or null. */
+  private Attempt outer() {
+    Attempt current = Attempt.current();
+    return current == null ? owner : current;
+  }
+
+  /** Reports to the enclosing attempt whether this call has failed but can still succeed. */
+  private <X extends Exception> Ended runReporting(Effect<?, X> effect) throws X {
+    Attempt outer = outer();
     if (outer == null) {
       return attempt(effect);
     }
@@ -65,6 +144,8 @@ final class Run {
     } catch (OncewardNotRunException | RetryableException e) {
       if (!(e instanceof OncewardNotRunException notRun) || PENDING.contains(notRun.outcome())) {
         outer.pendingCalls.add(address);
+      } else {
+        noteMissingResult(notRun);
       }
       throw e;
     }

@@ -47,6 +47,12 @@ final class Settings {
   /** The name of the workflow that the call is a step of, or null. */
   String workflow;
 
+  /** The steps of that workflow, or null. */
+  CallGroup steps;
+
+  /** Whether the call is repeatable only through the client's default. */
+  boolean inheritsRepeatable;
+
   /** Null where nobody can be asked what has become of an effect. */
   Question<?> question;
 
@@ -75,6 +81,8 @@ final class Settings {
     isDetached = defaults.isDetached;
     hasRetention = defaults.hasRetention;
     workflow = defaults.workflow;
+    steps = defaults.steps;
+    inheritsRepeatable = defaults.inheritsRepeatable;
     question = defaults.question;
     traceparent = defaults.traceparent;
     previousFingerprint = defaults.previousFingerprint;

@@ -16,6 +16,7 @@ public final class Workflow extends CallOptions<Workflow> {
     this.name = name;
     this.instance = instance;
     settings.workflow = name;
+    settings.steps = new CallGroup();
     if (name.contains("/")) {
       settings.fault("a workflow name must not contain a slash: " + name);
     }
@@ -23,7 +24,7 @@ public final class Workflow extends CallOptions<Workflow> {
 
   /**
    * Creates the call for a step. Its operation is {@code workflow/step}, and its key is the
-   * instance.
+   * instance, so each effect needs its own step name.
    */
   public <T> Once<T> step(String step, Class<T> type) {
     return new Once<>(calls, settings.of(name + "/" + step, instance), type);

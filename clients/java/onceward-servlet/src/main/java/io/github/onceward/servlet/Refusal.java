@@ -49,10 +49,7 @@ final class Refusal extends Exception {
       case IN_PROGRESS, BACKING_OFF ->
           new Refusal(
               409, "The first request with this key is still in progress.", atLeastSoon(retry));
-      case UNRESOLVED ->
-          new Refusal(
-              409,
-              "The outcome of the first request with this key is unknown. Contact the service's operator.");
+      case UNRESOLVED -> unknown();
       case FAILED ->
           new Refusal(
               409,
@@ -70,12 +67,21 @@ final class Refusal extends Exception {
 
   /** The handler may have done other work before that call, so this never says "not executed". */
   static Refusal ofInnerCall(OncewardNotRunException notRun) {
+    if (notRun.leavesOuterUnfinished()) {
+      return unknown();
+    }
     return notRun.outcome() == Outcome.NO_ANSWER
         ? new Refusal(
             503,
             "The idempotency check is unavailable. Retry with the same key.",
             atLeastSoon(notRun.retryAfter()))
         : of(notRun);
+  }
+
+  private static Refusal unknown() {
+    return new Refusal(
+        409,
+        "The outcome of the first request with this key is unknown. Contact the service's operator.");
   }
 
   static Refusal mismatch() {

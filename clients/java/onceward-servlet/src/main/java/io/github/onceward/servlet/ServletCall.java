@@ -162,7 +162,7 @@ final class ServletCall {
   void finish() throws IOException, ServletException, Refusal {
     if (unwrap(thrown) instanceof OncewardNotRunException notRun
         && notRun.outcome() == Outcome.MISMATCH) {
-      throw Refusal.mismatch();
+      throw Refusal.ofInnerCall(notRun);
     }
     if (thrown instanceof IOException e) {
       throw e;

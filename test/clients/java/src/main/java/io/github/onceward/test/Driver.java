@@ -45,6 +45,10 @@ public final class Driver {
   private static JsonArray play(Onceward.Builder builder, JsonArray calls)
       throws InterruptedException {
     JsonArray results = new JsonArray();
+    JsonObject group = calls.get(0).getAsJsonObject().getAsJsonObject("group");
+    if (group != null && group.has("client_repeatable")) {
+      builder.repeatable();
+    }
     try (Onceward client = builder.build()) {
       List<Thread> threads = new ArrayList<>();
       for (JsonElement call : calls) {
@@ -92,6 +96,7 @@ public final class Driver {
       case "consume" -> new MessageCall.Adapter(client).consume(members, result);
       case "lease" -> LeaseCall.make(client, members, result);
       case "workflow" -> WorkflowCall.make(client, members, result);
+      case "group" -> new GroupCall(client, members).make(result);
       case "http" -> HttpCall.make(client, members, result);
       case "grpc" -> GrpcCall.make(client, members, result);
       default -> throw new IllegalArgumentException("no call is a " + kind);

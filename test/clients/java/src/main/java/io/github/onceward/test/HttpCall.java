@@ -5,7 +5,9 @@ import static io.github.onceward.test.ScriptedEffect.textOf;
 import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
+import io.github.onceward.Attempt;
 import io.github.onceward.Onceward;
+import io.github.onceward.OncewardNotRunException;
 import io.github.onceward.servlet.Ambiguous;
 import io.github.onceward.servlet.IdempotencyKeyFilter;
 import jakarta.servlet.http.HttpServlet;
@@ -42,7 +44,8 @@ final class HttpCall {
     if (call.has("required") && call.get("required").getAsBoolean()) {
       filter.required();
     }
-    try (ServletServer server = new ServletServer(new Charges(call, result), filter.build())) {
+    try (ServletServer server =
+        new ServletServer(new Charges(client, call, result), filter.build())) {
       if (call.has("wire")) {
         byte[] response = sendRaw(URI.create(server.address()), call.getAsJsonArray("wire"));
         result.addProperty("response", Base64.getEncoder().encodeToString(response));
@@ -112,10 +115,12 @@ final class HttpCall {
   /** Answers as the scenario says. */
   private static final class Charges extends HttpServlet {
     private static final long serialVersionUID = 1;
+    private final transient Onceward client;
     private final transient JsonObject script;
     private final transient JsonObject result;
 
-    Charges(JsonObject call, JsonObject result) {
+    Charges(Onceward client, JsonObject call, JsonObject result) {
+      this.client = client;
       this.script = call.getAsJsonObject("handler");
       this.result = result;
     }
@@ -124,6 +129,14 @@ final class HttpCall {
     protected void service(HttpServletRequest request, HttpServletResponse response)
         throws IOException {
       result.addProperty("handler_runs", result.get("handler_runs").getAsInt() + 1);
+      if (script.has("inner")) {
+        String key = GroupCall.keyOf(Attempt.current(), script.getAsJsonObject("inner"));
+        try {
+          client.once("inner", key, String.class).run(attempt -> "done");
+        } catch (OncewardNotRunException e) {
+          // The scenario's status is the response to it.
+        }
+      }
       if (script.has("fails")) {
         throw new IllegalStateException(textOf(script, "fails"));
       }

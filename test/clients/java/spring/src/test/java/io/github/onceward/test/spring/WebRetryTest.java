@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import io.github.onceward.Attempt;
 import io.github.onceward.Once;
 import io.github.onceward.Onceward;
 import io.github.onceward.OncewardNotRunException;
@@ -12,6 +13,8 @@ import io.github.onceward.RetryableException;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.IntFunction;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -40,6 +43,25 @@ class WebRetryTest extends WebCase {
         };
     assertEquals(423, run("/repeatable/run", handler));
     assertEquals(200, retry("/repeatable/run"));
+  }
+
+  @Test
+  void aRequestWhoseInnerCallMismatchesAfterItHasPaidCanStillFinish() throws Exception {
+    AtomicInteger charges = new AtomicInteger();
+    IntFunction<Object> charge =
+        cents ->
+            bean(Onceward.class)
+                .once("inner", Attempt.current().downstreamKey("charge"), Integer.class)
+                .fingerprint(cents)
+                .run(attempt -> charges.incrementAndGet());
+    assertEquals(
+        503, run("/repeatable/run", () -> ResponseEntity.status(503).body(charge.apply(100))));
+    while (runs.get() < 2) { // A 409 can also mean that the first lease has not ended yet.
+      assertEquals(409, run("/repeatable/run", () -> charge.apply(200)));
+    }
+    assertTrue(last.body().contains("is unknown"), last.body());
+    assertEquals(200, retry("/repeatable/run", () -> charge.apply(100)));
+    assertEquals(1, charges.get());
   }
 
   @Test

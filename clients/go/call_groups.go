@@ -1,0 +1,146 @@
+package onceward
+
+import (
+	"cmp"
+	"sync"
+
+	oncewardv1 "github.com/onceward/onceward/gen/go/onceward/v1"
+)
+
+// rememberedMax is the most addresses that a group remembers, and the most downstream keys that an attempt does.
+const rememberedMax = 1000
+
+const (
+	sharedKeyWarning = "this call got the result of an earlier call in the same workflow or attempt, so its effect " +
+		"did not run: give each effect its own step name, such as ship-1 and ship-2, " +
+		"or its own part in DownstreamKey(part)"
+	inheritedWarning = "this inner call is repeatable only through the client's default, so a retry can run its " +
+		"effect twice: pass NotRepeatable() to it, or Repeatable() if an effect row or its target prevents a duplicate"
+)
+
+// callGroup is the steps of one workflow value, or the inner calls of one attempt. It notices when two of their effects
+// share an address. To the sidecar, the second is a duplicate.
+type callGroup struct {
+	mu  sync.Mutex
+	ran map[[4]string]bool
+	// failures counts the calls that have failed.
+	failures int
+}
+
+// groupCall is what one call reports to its group. The methods do nothing on nil.
+type groupCall struct {
+	group    *callGroup
+	id       [4]string
+	failures int
+}
+
+func (g *callGroup) join(address *oncewardv1.RecordAddress) *groupCall {
+	if g == nil {
+		return nil
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	id := [4]string{cmp.Or(address.Namespace, "default"), address.Operation, address.Stream, address.Key}
+	return &groupCall{group: g, id: id, failures: g.failures}
+}
+
+// started is called before the effect runs, because a concurrent duplicate can return before this call does.
+func (c *groupCall) started() {
+	if c == nil {
+		return
+	}
+	g := c.group
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.ran == nil {
+		g.ran = map[[4]string]bool{}
+	}
+	if c.failures == g.failures && len(g.ran) < rememberedMax {
+		g.ran[c.id] = true
+	}
+}
+
+// isShared reports whether another call of the group has run an effect with this address.
+func (c *groupCall) isShared() bool {
+	if c == nil {
+		return false
+	}
+	c.group.mu.Lock()
+	defer c.group.mu.Unlock()
+	return c.failures == c.group.failures && c.group.ran[c.id]
+}
+
+// failed forgets the group's calls, because the program may now run them all again, as a retry.
+func (c *groupCall) failed() {
+	if c == nil {
+		return
+	}
+	c.group.mu.Lock()
+	defer c.group.mu.Unlock()
+	c.group.ran = nil
+	c.group.failures++
+}
+
+// owners maps each downstream key to its running attempt. It also finds an inner call that has another context.
+var owners sync.Map
+
+// ownerOf returns nil unless the key is a downstream key of a running attempt.
+func ownerOf(key string) *Attempt {
+	owner, _ := owners.Load(key)
+	attempt, _ := owner.(*Attempt)
+	return attempt
+}
+
+// innerCalls tracks the calls that are keyed by an attempt's downstream keys. The attempt's mutex guards it.
+type innerCalls struct {
+	isRunning bool
+	keys      []string
+	// group is nil if another running attempt has the same keys, because their calls cannot be told apart.
+	group *callGroup
+}
+
+// rememberKey notes a downstream key that the effect has asked for.
+func (a *Attempt) rememberKey(key string) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if !a.inner.isRunning {
+		return
+	}
+	previous, wasOwned := owners.Swap(key, a)
+	switch {
+	case previous == a:
+		return
+	case wasOwned:
+		a.inner.group = nil
+	case len(a.inner.keys) == 0:
+		a.inner.group = &callGroup{}
+	}
+	if a.inner.keys = append(a.inner.keys, key); len(a.inner.keys) > rememberedMax {
+		owners.CompareAndDelete(a.inner.keys[0], a)
+		a.inner.keys = a.inner.keys[1:]
+	}
+}
+
+// forgetKeys is called when the effect has ended.
+func (a *Attempt) forgetKeys() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, key := range a.inner.keys {
+		owners.CompareAndDelete(key, a)
+	}
+	a.inner = innerCalls{}
+}
+
+// joinGroup returns nil for a call that is neither a step nor keyed by a downstream key.
+func (c *Client) joinGroup(s *settings) *groupCall {
+	group := s.steps
+	if owner := ownerOf(s.begin.Address.Key); owner != nil {
+		if s.inheritsRepeatable {
+			c.warnings.Warn(s.begin.Address.Operation, inheritedWarning)
+		}
+		owner.mu.Lock()
+		group = cmp.Or(group, owner.inner.group)
+		owner.mu.Unlock()
+	}
+	return group.join(s.begin.Address)
+}
