@@ -164,6 +164,8 @@ async def lease_aio(client: onceward.AsyncClient, call: Told) -> Told:
     try:
         async with client.lease(call["resource"], call["ttl_ms"] / 1000, **options_of(call)):
             runs.append(True)
+            if call.get("closes"):
+                await client.close()
             if call["effect"].get("waits_until_lost"):
                 await asyncio.Event().wait()
         told: Told = {"returns": end_of(call["effect"])}
@@ -229,6 +231,8 @@ def lease_threads(client: onceward.Client, call: Told) -> Told:
     try:
         with client.lease(call["resource"], call["ttl_ms"] / 1000, **options_of(call)) as lease:
             runs.append(True)
+            if call.get("closes"):
+                client.close()
             while call["effect"].get("waits_until_lost") and not lease.lost:
                 time.sleep(0.01)
         told: Told = {"returns": end_of(call["effect"])}

@@ -26,7 +26,7 @@ export interface Step {
 
 /** What a client is asked to do: one of these, whose members the README lists. */
 export const KINDS = ["once", "ask", "handle", "workflow", "http", "grpc"] as const;
-/** Not every driver or in-memory client supports `group`, `lease` and `consume`, so a test must name them in addition. */
+/** A test must name the other kinds in addition: Go has no `consume`, and `group` and `lease` are not run in memory. */
 type Kind = (typeof KINDS)[number] | "group" | "lease" | "consume";
 type Call = { readonly [kind in Kind]?: Message };
 

@@ -100,6 +100,24 @@ async function callWorkflow(client: Onceward, { name, key, repeatable, steps }: 
   return { ...(await outcomeOf(all())), effect_runs: course.runs };
 }
 
+interface AskedLease extends Pick<AskedOnce, "effect" | "wait_ms"> {
+  readonly resource: string;
+  readonly ttl_ms: bigint;
+  readonly closes?: boolean;
+}
+
+async function callLease(client: Onceward, { resource, effect, closes, ...asked }: AskedLease): Promise<object> {
+  const options = { ttlMs: Number(asked.ttl_ms), waitMs: Number(asked.wait_ms ?? 0) };
+  const outcome = await client.leases.acquire({ resource }, options);
+  if (outcome.kind === "busy")
+    return { error: "not_run", outcome: "IN_PROGRESS", retry_after_ms: outcome.retryAfterMs };
+  if (outcome.kind !== "acquired") return { error: "not_run", outcome: "UNKNOWN" };
+  await using lease = outcome.lease;
+  if (closes) client.close();
+  if (effect.waits_until_lost) await new Promise((resolve) => lease.signal.addEventListener("abort", resolve));
+  return { ...(lease.signal.aborted ? { error: "lease_lost" } : { returns: effect.returns }), effect_runs: 1 };
+}
+
 /** Has one of its members. */
 interface Call {
   readonly once?: AskedOnce;
@@ -108,6 +126,7 @@ interface Call {
   readonly consume?: AskedMessage;
   readonly workflow?: AskedWorkflow;
   readonly group?: AskedGroup;
+  readonly lease?: AskedLease;
   readonly http?: AskedHttp;
   readonly grpc?: AskedGrpc;
 }
@@ -119,6 +138,7 @@ async function make(client: Onceward, call: Call): Promise<object> {
   if (call.consume !== undefined) return callConsume(client, call.consume);
   if (call.workflow !== undefined) return callWorkflow(client, call.workflow);
   if (call.group !== undefined) return callGroup(client, call.group);
+  if (call.lease !== undefined) return callLease(client, call.lease);
   // Loaded only when needed, so that the driver starts faster as a process.
   if (call.http !== undefined) return (await import("./driver-http.ts")).callHttp(client, call.http);
   if (call.grpc !== undefined) return (await import("./driver-grpc.ts")).callGrpc(client, call.grpc);

@@ -5,7 +5,7 @@ import { openOnceward } from "../../../clients/typescript/src/index.ts";
 import { commandDriver, stallCases } from "../stalls.ts";
 import { drive } from "./driver.ts";
 
-it.each(readScenarios([...KINDS, "group", "consume"], "typescript"))("$name", async (scenario) => {
+it.each(readScenarios([...KINDS, "group", "lease", "consume"], "typescript"))("$name", async (scenario) => {
   expect(await play(scenario, (address, calls) => drive(openOnceward({ address }), calls))).toEqual([]);
 });
 

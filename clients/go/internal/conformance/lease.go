@@ -12,6 +12,7 @@ type leaseCall struct {
 	Resource string
 	TTLMs    int  `json:"ttl_ms"`
 	WaitMs   *int `json:"wait_ms"`
+	Closes   bool
 	Effect   effect
 }
 
@@ -19,6 +20,9 @@ func (c *leaseCall) run(client *onceward.Client) result {
 	returned := ""
 	ttl := time.Duration(c.TTLMs) * time.Millisecond
 	err := client.WithLease(context.Background(), c.Resource, ttl, func(ctx context.Context, _ onceward.Lease) error {
+		if c.Closes {
+			_ = client.Close()
+		}
 		var err error
 		returned, err = c.Effect.run(ctx, nil)
 		return err

@@ -28,8 +28,7 @@ class Lease:
     def __init__(self, sidecar: Sidecar, settings: Settings) -> None:
         self.token = 0
         """The fencing token. It increases with every holder: pass it with each write, and reject lower ones."""
-        self.lost = False
-        """The lease was lost, so the block should stop. An async block is cancelled; a blocking one must check."""
+        self._lost = False
         begin = settings.begin
         self._request = pb.AcquireRequest(
             namespace=begin.address.namespace,
@@ -45,6 +44,17 @@ class Lease:
         self._ended = False
         self._stop: Stop = lambda: None
         self._next_renewal: Handle | None = None
+
+    @property
+    def lost(self) -> bool:
+        """The lease was lost, so the block should stop. An async block is cancelled; a blocking one must check."""
+        if not self._ended and monotonic() >= self._valid_until:  # No renewal notices this once the client is closed.
+            self._lost = True
+        return self._lost
+
+    @lost.setter
+    def lost(self, value: bool) -> None:
+        self._lost = value
 
     async def acquire(self) -> None:
         """Acquires the lease, waiting if it is held."""
@@ -125,7 +135,7 @@ class Lease:
 
     def _lose(self) -> None:
         if not self._ended:
-            self.lost = True
+            self._lost = True
             self._stop()
 
     def _lease_fields(self) -> dict[str, Any]:
@@ -135,7 +145,7 @@ class Lease:
 
     async def release(self) -> None:
         """Releases the lease. Errors are ignored, because the lease will expire anyway."""
-        self._ended = True
+        self._lost, self._ended = self.lost, True
         if self._next_renewal is not None:
             self._next_renewal.cancel()
         try:

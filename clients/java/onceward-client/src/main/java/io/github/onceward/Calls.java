@@ -34,6 +34,10 @@ final class Calls {
   final LockFreeTimer timer;
   final Backlog backlog;
   final BeginWindow begins = new BeginWindow(System::nanoTime);
+
+  /** The leases that are neither released nor lost. */
+  final Set<Lease> held = ConcurrentHashMap.newKeySet();
+
   private final Set<CompletableFuture<?>> unfinished = ConcurrentHashMap.newKeySet();
   private final AtomicBoolean isClosed = new AtomicBoolean();
 
@@ -71,6 +75,7 @@ final class Calls {
     }
     transport.close();
     timer.shutdown();
+    held.forEach(Lease::loseAtExpiry);
     transport.giveUp();
     if (!isClosed.getAndSet(true) && backlog.size() > 0) {
       Warnings.log(

@@ -35,6 +35,8 @@ public final class Lease implements AutoCloseable {
     this.acquire = acquire;
     this.acquired = acquired;
     extend(sentAt, acquired.getValidityMs());
+    calls.held.add(this);
+    lost.thenRun(() -> calls.held.remove(this));
     renewAfter(Math.min(validityNanos, until - System.nanoTime()) / Heartbeat.SHARE);
   }
 
@@ -66,6 +68,7 @@ public final class Lease implements AutoCloseable {
       return;
     }
     isClosed = true;
+    calls.held.remove(this);
     try {
       Caller.awaitAnyway(calls.beforeClose(leases.release(acquire, acquired)));
     } catch (ExecutionException e) {
@@ -85,7 +88,21 @@ public final class Lease implements AutoCloseable {
           Math.max(Math.min(nanos, until - System.nanoTime()), 0),
           TimeUnit.NANOSECONDS);
     } catch (RejectedExecutionException closed) {
+      loseAtExpiry();
+    }
+  }
+
+  /** Takes over from the client's timer, which has ended with the client. */
+  void loseAtExpiry() {
+    if (isClosed) {
+      return;
+    }
+    long left = until - System.nanoTime();
+    if (left <= 0) {
       lost.complete(null);
+    } else {
+      CompletableFuture.delayedExecutor(left, TimeUnit.NANOSECONDS, Calls.WORKERS)
+          .execute(this::loseAtExpiry);
     }
   }
 

@@ -20,6 +20,9 @@ final class LeaseCall {
       request.waitAtMost(Duration.ofMillis(call.get("wait_ms").getAsLong()));
     }
     try (Lease lease = request.acquire()) {
+      if (call.has("closes")) {
+        client.close();
+      }
       String returned = effect.run(lease);
       if (lease.isLost()) {
         result.addProperty("error", "lease_lost");
