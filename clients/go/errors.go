@@ -38,7 +38,7 @@ const (
 	Conflict Outcome = "CONFLICT"
 	// Refused means that the call is invalid. The error names the fix.
 	Refused Outcome = "REFUSED"
-	// NoAnswer means that the sidecar did not respond in time, or that the context ended.
+	// NoAnswer means that the sidecar or its store is unavailable, or that the context ended. The error says which.
 	NoAnswer Outcome = "NO_ANSWER"
 	// Denied means that the sidecar rejected the caller's credentials, or that its role does not allow the call.
 	Denied Outcome = "DENIED"
@@ -88,7 +88,7 @@ func (e *NotRun) Error() string {
 }
 
 func (e *NotRun) reason() string {
-	text := explanations[e.Outcome]
+	text := explanationOf(e.Outcome, e.Err)
 	if e.RetryAfter > 0 {
 		text += fmt.Sprintf("; retry in %v", e.RetryAfter)
 	}
@@ -108,7 +108,7 @@ type NotStored struct {
 }
 
 func (e *NotStored) Error() string {
-	text := "onceward: the effect has run, but its result was not stored: " + explanations[e.Outcome]
+	text := "onceward: the effect has run, but its result was not stored: " + explanationOf(e.Outcome, e.Err)
 	if e.Err != nil {
 		text += ": " + e.Err.Error()
 	}
@@ -116,6 +116,14 @@ func (e *NotStored) Error() string {
 }
 
 func (e *NotStored) Unwrap() error { return e.Err }
+
+func explanationOf(outcome Outcome, cause error) string {
+	reason := detailOf[*errdetails.ErrorInfo](cause).GetReason()
+	if outcome == NoAnswer && (reason == "STORE_UNAVAILABLE" || reason == "SHARD_TABLE_CHANGED") {
+		return "the sidecar's store is unavailable"
+	}
+	return explanations[outcome]
+}
 
 var explanations = map[Outcome]string{
 	InProgress: "another attempt is running",

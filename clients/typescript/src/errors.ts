@@ -71,6 +71,15 @@ export class OncewardError extends Error {
 }
 brand(OncewardError, "OncewardError");
 
+/** Whether the sidecar responded to the call, or to its last try before a timeout, that its store cannot serve it. */
+export function isStoreOutage(error: unknown): boolean {
+  if (!(error instanceof OncewardError)) return false;
+  if (error.reason === "CLIENT_TIMEOUT") return isStoreOutage(error.cause);
+  return error.reason === "STORE_UNAVAILABLE" || error.reason === "SHARD_TABLE_CHANGED";
+}
+
+export const STORE_OUTAGE = "the sidecar's store is unavailable";
+
 function mayHaveHappened(code: Code, reason: string | undefined): boolean {
   return !NOT_EXECUTED_CODES.has(code) && !(reason !== undefined && NOT_EXECUTED_REASONS.has(reason));
 }

@@ -1,4 +1,4 @@
-import { OncewardError } from "./errors.ts";
+import { isStoreOutage, OncewardError, STORE_OUTAGE } from "./errors.ts";
 import { brand } from "./shared.ts";
 
 /** A lease is renewed after this fraction of its last reported validity. */
@@ -154,7 +154,8 @@ export class Heartbeat {
     } catch (error) {
       // The text of a deadline error adds nothing to the message.
       const isTimeout = error instanceof OncewardError && error.code === "DEADLINE_EXCEEDED";
-      this.#trouble = isTimeout || !(error instanceof Error) ? NO_RESPONSE : `${NO_RESPONSE} (${error.message})`;
+      const trouble = isStoreOutage(error) ? STORE_OUTAGE : NO_RESPONSE;
+      this.#trouble = isTimeout || !(error instanceof Error) ? trouble : `${trouble} (${error.message})`;
       this.#renewAfter(this.lengthMs * RETRY_SHARE);
     }
   }

@@ -1,6 +1,6 @@
 /** What `once` throws besides the effect's own error. */
 
-import { OncewardError } from "./errors.ts";
+import { isStoreOutage, OncewardError, STORE_OUTAGE } from "./errors.ts";
 import { noteThrown } from "./inner-runs.ts";
 import type { BeginOutcome, CompleteOutcome } from "./outcomes.ts";
 import { headlineOf } from "./rejection.ts";
@@ -32,7 +32,7 @@ export type NotRunOutcome =
   | "refused"
   /** The sidecar rejected the credential, or the role or namespace is not granted. */
   | "denied"
-  /** The sidecar did not respond in time, or the call was cancelled. */
+  /** The sidecar or its store is unavailable, or the call was cancelled. The error's message says which. */
   | "noAnswer"
   /** The sidecar returned an outcome that this client does not recognize. */
   | "unknown";
@@ -70,6 +70,10 @@ const EXPLANATIONS: Readonly<Record<NotRunOutcome | NotStoredOutcome, string>> =
   differs: "a different result was already stored",
 };
 
+function explanationOf(outcome: NotRunOutcome | NotStoredOutcome, cause: unknown): string {
+  return outcome === "noAnswer" && isStoreOutage(cause) ? STORE_OUTAGE : EXPLANATIONS[outcome];
+}
+
 interface NotRunDetails extends ErrorOptions {
   readonly retryAfterMs?: number | undefined;
 }
@@ -83,7 +87,7 @@ export class NotRun extends Error {
   constructor(outcome: NotRunOutcome, { cause, retryAfterMs }: NotRunDetails = {}) {
     const later = retryAfterMs ? `; try again in ${retryAfterMs} ms` : "";
     const again = outcome === "resultGone" || outcome === "unresolved" ? " again" : "";
-    super(`${headlineOf(outcome)}${again}: ${EXPLANATIONS[outcome]}${later}${textOf(cause)}`, causeOf(cause));
+    super(`${headlineOf(outcome)}${again}: ${explanationOf(outcome, cause)}${later}${textOf(cause)}`, causeOf(cause));
     this.name = "NotRun";
     this.outcome = outcome;
     this.retryAfterMs = retryAfterMs || undefined;
@@ -124,7 +128,7 @@ export class NotStored extends Error {
   readonly result: unknown;
 
   constructor(outcome: NotStoredOutcome, { cause, result }: ErrorOptions & { readonly result: unknown }) {
-    const why = `${EXPLANATIONS[outcome]}${textOf(cause)}`;
+    const why = `${explanationOf(outcome, cause)}${textOf(cause)}`;
     super(`the effect has run, but its result was not stored: ${why}`, causeOf(cause));
     this.name = "NotStored";
     this.outcome = outcome;

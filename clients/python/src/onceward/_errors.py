@@ -33,7 +33,7 @@ class Outcome(str, Enum):
     REFUSED = "REFUSED"
     """The call is invalid. The error's `reason` names the fix."""
     NO_ANSWER = "NO_ANSWER"
-    """The sidecar did not respond in time."""
+    """The sidecar or its store is unavailable. The error's message says which."""
     DENIED = "DENIED"
     """The sidecar rejected the caller's credentials, or its role does not allow the call."""
     INBOX_FULL = "INBOX_FULL"
@@ -75,6 +75,8 @@ _EXPLANATIONS = {
     Outcome.DONE: "it succeeded",
     Outcome.RETRYABLE: "it failed, and can be retried",
 }
+STORE_OUTAGE = "the sidecar's store is unavailable"
+"""A reason that starts with this replaces the explanation of `NO_ANSWER`."""
 _WARNED_MAX = 1024
 """Bounds the memory for applications that generate operation names."""
 _warned: dict[tuple[str, str], object] = {}
@@ -115,6 +117,12 @@ def _is_new(subject: tuple[str, str]) -> bool:
     return _warned.setdefault(subject, mark) is mark  # Atomic, so only one thread warns.
 
 
+def _explain(outcome: Outcome, reason: str, later: str = "") -> str:
+    if outcome == Outcome.NO_ANSWER and str(reason).startswith(STORE_OUTAGE):
+        return f"{STORE_OUTAGE}{later}{reason.removeprefix(STORE_OUTAGE)}"
+    return f"{_EXPLANATIONS[outcome]}{later}" + (f": {reason}" if reason else "")
+
+
 class OncewardError(Exception):
     """The base class of this package's exceptions."""
 
@@ -136,11 +144,10 @@ class NotRun(OncewardError):
 
     def __str__(self) -> str:
         later = f"; retry in {self.retry_after:g} s" if self.retry_after > 0 else ""
-        reason = f": {self.reason}" if self.reason else ""
         again = " again" if self.outcome in (Outcome.RESULT_GONE, Outcome.UNRESOLVED) else ""
         if self.outcome in (Outcome.STALE, Outcome.CONFLICT):  # The sidecar does not report the key's record.
             again = " by this call, but an earlier attempt may have run it"
-        return f"{self._headline}{again}: {_EXPLANATIONS[self.outcome]}{later}{reason}"
+        return f"{self._headline}{again}: {_explain(self.outcome, self.reason, later)}"
 
 
 class NotEnqueued(NotRun):
@@ -163,8 +170,7 @@ class NotStored(OncewardError):
         """What the effect returned."""
 
     def __str__(self) -> str:
-        reason = f": {self.reason}" if self.reason else ""
-        return f"the effect ran, but its result was not stored: {_EXPLANATIONS[self.outcome]}{reason}"
+        return f"the effect ran, but its result was not stored: {_explain(self.outcome, self.reason)}"
 
 
 class LeaseLost(OncewardError):

@@ -26,7 +26,10 @@ public enum Outcome {
   CONFLICT("it conflicts with its stream"),
   /** The call is invalid. The exception's message names the fix. */
   REFUSED("the call is invalid"),
-  /** The sidecar did not respond in time or rejected the credentials, or the call was cancelled. */
+  /**
+   * The sidecar or its store is unavailable, the credentials were rejected, or the call was
+   * cancelled. The exception's message says which.
+   */
   NO_ANSWER("the sidecar is unavailable"),
   /** This version of the client does not know the outcome. */
   UNKNOWN("the sidecar returned an unknown outcome; upgrade the client"),
@@ -45,8 +48,12 @@ public enum Outcome {
 
   /** A rejection has no constant of its own: that would break the switches of released programs. */
   String explanation(Throwable cause) {
-    return this == NO_ANSWER && cause != null && Statuses.isRejection(cause)
-        ? "access was denied"
-        : explanation;
+    if (this != NO_ANSWER || cause == null) {
+      return explanation;
+    }
+    if (Statuses.isStoreOutage(cause)) {
+      return "the sidecar's store is unavailable";
+    }
+    return Statuses.isRejection(cause) ? "access was denied" : explanation;
   }
 }

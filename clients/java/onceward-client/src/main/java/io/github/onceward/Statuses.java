@@ -44,6 +44,11 @@ final class Statuses {
         || Status.fromThrowable(error).getCode() == Status.Code.PERMISSION_DENIED;
   }
 
+  /** Whether the sidecar responded that its store cannot serve the call. */
+  static boolean isStoreOutage(Throwable error) {
+    return hasReason(error, "STORE_UNAVAILABLE") || hasReason(error, "SHARD_TABLE_CHANGED");
+  }
+
   static boolean isUnauthenticated(Throwable error) {
     return Status.fromThrowable(error).getCode() == Status.Code.UNAUTHENTICATED;
   }
