@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/onceward/onceward/clients/go/internal/access"
+	"github.com/onceward/onceward/clients/go/internal/shared"
 	oncewardv1 "github.com/onceward/onceward/gen/go/onceward/v1"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/proto"
@@ -20,7 +21,7 @@ const (
 	defaultWait = 10 * time.Second
 	// The sidecar's limits, in bytes.
 	namespaceMax = 63
-	keyMax       = 512
+	keyMax       = shared.KeyMax
 	operationMax = 128
 	streamMax    = 256
 )

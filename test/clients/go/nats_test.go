@@ -66,10 +66,11 @@ func apply(ctx context.Context, client *onceward.Client, db *sql.DB, message jet
 		return err
 	}
 	key := message.Headers().Get("Event")
-	if verdict := oncewardnats.Handle(ctx, client, "apply", key, message, write, options...); verdict.Action == onceward.Dead {
+	park := func(ctx context.Context, message jetstream.Msg, _ oncewardnats.DeadLetter) error {
 		_, err := db.ExecContext(ctx, `INSERT INTO dead (event) VALUES ($1)`, string(message.Data()))
-		must(err)
+		return err
 	}
+	oncewardnats.Handle(ctx, client, "apply", key, oncewardnats.WithDeadLetters(message, park), write, options...)
 }
 
 func must(err error) {

@@ -5,6 +5,7 @@ import os
 from uuid import uuid4
 
 import nats
+import pytest
 from nats.js.api import ConsumerConfig
 
 import onceward
@@ -56,3 +57,92 @@ async def test_messages_are_applied_once_and_in_order_however_they_are_delivered
         await asyncio.wait_for(asyncio.gather(*(consume(client, stream, apply, done) for _ in "ab")), 60)
         await connection.close()
     assert applied == [1, 2, 3, 4]
+
+
+async def test_no_message_is_lost_when_every_effect_fails_once(aclient, key, caplog):
+    parked = {}
+
+    async def apply():
+        raise ConnectionError("the database is restarting")
+
+    async def park(message, letter):
+        parked[message.data.decode()] = letter
+
+    connection = await nats.connect(os.environ["TEST_NATS"])
+    js = connection.jetstream()
+    await js.add_stream(name=key, subjects=[key])
+    for number in range(20):
+        await js.publish(key, str(number).encode())
+    subscription = await js.pull_subscribe(key, durable="worker")
+    while len(parked) < 20:
+        [message] = await subscription.fetch(1, timeout=30)
+        await onceward.nats.handle(
+            aclient, key, message.data.decode(), message, apply, dead_letters=park, lease_time=0.5
+        )
+    await connection.close()
+    for number, letter in parked.items():
+        assert letter.reason.startswith("UNRESOLVED: ")
+        assert letter.headers == {"onceward-reason": letter.reason, "onceward-operation": key, "onceward-key": number}
+    assert key not in caplog.text
+
+
+class Recorded:
+    """A message that notes what happens to it."""
+
+    def __init__(self):
+        self.events = []
+
+    async def ack(self):
+        self.events.append("ack")
+
+    async def nak(self, delay):
+        self.events.append(f"nak {delay:g}")
+
+    async def term(self):
+        self.events.append("term")
+
+    async def in_progress(self):
+        pass
+
+
+def park(message, letter):
+    message.events.append(letter.reason.partition(":")[0])
+
+
+def broken(message, letter):
+    raise ConnectionError
+
+
+@pytest.mark.parametrize(
+    ("message_id", "options", "events", "logged"),
+    [
+        ("ok", {"dead_letters": park}, ["ack"], []),
+        ("fatal", {"dead_letters": park}, ["FAILED", "ack"], []),
+        (None, {"dead_letters": park}, ["REFUSED", "term"], []),
+        ("ok", {"dead_letters": park, "repeatible": True}, ["nak 5"], ["unknown onceward option: repeatible"]),
+        ("ok", {"dead_letters": park, "retention": 10**10}, ["nak 5"], ["an option is wrong"]),
+        ("fatal", {"dead_letters": broken}, ["nak 5"], ["dead_letters failed"]),
+        ("", {}, ["term"], ["Pass dead_letters"]),
+    ],
+)
+async def test_a_message_is_stored_or_delayed_before_it_would_be_lost(
+    aclient, key, caplog, *, message_id, options, events, logged
+):
+    async def apply():
+        if message_id == "fatal":
+            raise onceward.Fatal("no such order")
+
+    for _ in range(2):
+        message = Recorded()
+        await onceward.nats.handle(aclient, key, message_id, message, apply, **options)
+        assert message.events == events
+    assert len(caplog.messages) == len(logged)
+    assert all(text in caplog.text for text in logged)
+
+
+async def test_handle_rejects_a_misspelled_option(aclient, client, key):
+    verdicts = [
+        await aclient.handle("apply", key, asyncio.sleep, 0, repeatible=True),
+        client.handle("apply", key, print, repeatible=True),
+    ]
+    assert [(verdict.action, verdict.outcome) for verdict in verdicts] == [("dead", "REFUSED")] * 2

@@ -10,6 +10,9 @@ import (
 // ReplayDiffers is the result metadata entry that names a field which cannot be replayed. Every client honours it.
 const ReplayDiffers = "replay-differs"
 
+// KeyMax is the sidecar's limit for a key, in bytes.
+const KeyMax = 512
+
 // Fingerprint is a fingerprint that earlier releases computed differently. Previous is tried after a mismatch, so that
 // a retry that spans the upgrade is still a duplicate. It is nil if nothing changed.
 type Fingerprint struct{ Current, Previous []byte }

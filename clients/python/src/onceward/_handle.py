@@ -133,6 +133,8 @@ async def handle_message(
             await run_once(sidecar(), settings, effect, args)
             return verdict_of(None)
         except Exception as error:
+            if settings is None and isinstance(error, (TypeError, ValueError)):  # Such as a misspelled option.
+                return verdict_of(NotRun(Outcome.REFUSED, reason=str(error)))
             verdict = verdict_of(error)
         finally:
             # A Complete may still be sent later, by a commit hook. Retrying it there would block the caller's commit.
@@ -142,7 +144,7 @@ async def handle_message(
             return verdict
         if isinstance(verdict.error, NotStored):  # `retry_complete` has already given up.
             return verdict
-        if settings is None:  # The arguments are invalid.
+        if settings is None:  # A function among the options has failed.
             return verdict_of(NotRun(Outcome.REFUSED, reason=str(verdict.error)))
         if verdict.outcome is Outcome.UNKNOWN and not isinstance(verdict.error, NotRun):
             if not options.get("repeatable") and settings.ask is None:

@@ -4,18 +4,30 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import inspect
 from collections.abc import AsyncIterator, Awaitable, Callable
-from typing import TYPE_CHECKING, Protocol
+from typing import TYPE_CHECKING, Protocol, TypeVar
 
 from ._client import AsyncClient
+from ._consumer import DeadLetter, reason_of
+from ._errors import NotRun, Outcome, log_once
 from ._handle import Action, Verdict
-from ._options import Key, Options
+from ._options import Key, Options, settings_of
+from ._queues.delivery import OPERATION_HEADER, REASON_HEADER, RECORD_KEY_HEADER
 
 if TYPE_CHECKING:
     from typing_extensions import TypeVarTuple, Unpack
 
     Ts = TypeVarTuple("Ts")
 
+M = TypeVar("M", bound="Message")
+
+_DELAY = 5.0
+"""The redelivery delay after a wrong option or a failed dead letter, in seconds."""
+_NO_DEAD_LETTERS = (
+    "onceward.nats.handle has no dead_letters function, so it discards a message that cannot be processed, even after "
+    "one error of an effect that is not repeatable. Pass dead_letters to keep such messages."
+)
 _KEEPALIVE_INTERVAL = 0.5
 """The interval between in-progress acknowledgements, in seconds. The consumer's ack_wait must be longer."""
 
@@ -33,9 +45,10 @@ async def handle(
     client: AsyncClient,
     operation: str,
     key: Key,
-    message: Message,
+    message: M,
     effect: Callable[[Unpack[Ts]], Awaitable[object]],
     *args: Unpack[Ts],
+    dead_letters: Callable[[M, DeadLetter], object] | None = None,
     **options: Unpack[Options],
 ) -> Verdict:
     """Runs the effect of a message once, and then acknowledges, delays or terminates the message.
@@ -43,10 +56,25 @@ async def handle(
     Use the message's id as the key, such as its Nats-Msg-Id header. The message is not redelivered while the effect
     runs, provided that the consumer's `ack_wait` is at least 2 s.
 
-    The returned verdict needs no action. Log it if it is `DEAD`, because the server never redelivers that message.
+    `dead_letters(message, letter)` must store a message that cannot be processed or has failed permanently, because the
+    server never redelivers it. It may be async. If it raises, or if an option is wrong, the message is delayed instead.
+    The returned verdict needs no action.
     """
+    if dead_letters is None:
+        log_once(operation, _NO_DEAD_LETTERS)
     async with _kept_alive(message):
         verdict = await client.handle(operation, key, effect, *args, **options)
+        is_dead = verdict.action is Action.DEAD
+        if is_dead and verdict.outcome is Outcome.REFUSED and _record_key(key):
+            log_once(operation, "an option is wrong, so messages are delayed until it is fixed: %s", verdict.error)
+            verdict = Verdict(Action.LATER, _DELAY, verdict.error)
+        elif dead_letters is not None and (is_dead or verdict.outcome is Outcome.FAILED):
+            try:
+                if inspect.isawaitable(stored := dead_letters(message, _letter_of(operation, key, verdict))):
+                    await stored
+            except Exception as error:
+                log_once(operation, "dead_letters failed, so messages are delayed until it succeeds: %r", error)
+                verdict = Verdict(Action.LATER, _DELAY, error)
     if verdict.action is Action.ACK:
         await message.ack()
     elif verdict.action is Action.LATER:
@@ -54,6 +82,21 @@ async def handle(
     else:
         await message.term()
     return verdict
+
+
+def _record_key(key: Key) -> str:
+    """The key as the sidecar gets it. Empty if it is invalid."""
+    try:
+        return settings_of("", key).begin.address.key
+    except NotRun:
+        return ""
+
+
+def _letter_of(operation: str, key: Key, verdict: Verdict) -> DeadLetter:
+    key, reason = _record_key(key), reason_of(verdict.outcome, verdict.error)
+    # A line break would end a NATS header.
+    headers = {REASON_HEADER: " ".join(reason.split()), OPERATION_HEADER: operation}
+    return DeadLetter(key, reason, headers | ({RECORD_KEY_HEADER: key} if key.isprintable() and key else {}))
 
 
 @contextlib.asynccontextmanager

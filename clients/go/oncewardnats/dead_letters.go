@@ -1,0 +1,76 @@
+package oncewardnats
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/onceward/onceward/clients/go"
+	"github.com/onceward/onceward/clients/go/internal/shared"
+)
+
+const (
+	// delay is the redelivery delay after a wrong option or a failed dead letter.
+	delay = 5 * time.Second
+	// reasonMax is the length of a reason, in bytes.
+	reasonMax = 1000
+)
+
+var warnings shared.Warnings
+
+// DeadLetter says why a message is dead-lettered.
+type DeadLetter struct {
+	// Key is the message's idempotency key. It is empty if that is invalid.
+	Key string
+	// Reason is an outcome and its explanation on one line, such as "FAILED: no such order".
+	Reason string
+	// Headers are for a copy of the message, so that an operator can find its record.
+	Headers map[string]string
+}
+
+type withDeadLetters struct {
+	Message
+	store func(context.Context, DeadLetter) error
+}
+
+// WithDeadLetters returns the message to pass to [Handle]. If the message cannot be processed or has failed
+// permanently, Handle calls store, which must keep it, because the server never redelivers it. If store fails, the
+// message is delayed instead.
+func WithDeadLetters[M Message](message M, store func(ctx context.Context, message M, letter DeadLetter) error) Message {
+	return withDeadLetters{message, func(ctx context.Context, letter DeadLetter) error {
+		return store(ctx, message, letter)
+	}}
+}
+
+// keep stores a message that will not be redelivered. It changes the verdict to Later if the message must stay.
+func keep(ctx context.Context, operation, key string, message Message, verdict onceward.Verdict) onceward.Verdict {
+	isDead := verdict.Action == onceward.Dead
+	if key == "" || len(key) > shared.KeyMax || !utf8.ValidString(key) {
+		key = ""
+	} else if isDead && verdict.Outcome() == onceward.Refused {
+		warnings.Warn(operation, "an option is wrong, so messages are delayed until it is fixed", "error", verdict.Err)
+		return onceward.Verdict{Action: onceward.Later, Delay: delay, Err: verdict.Err}
+	}
+	letters, found := message.(withDeadLetters)
+	if !found || !isDead && verdict.Outcome() != onceward.Failed {
+		return verdict
+	}
+	if err := letters.store(ctx, letterOf(operation, key, verdict)); err != nil {
+		warnings.Warn(operation, "the dead-letter function failed, so messages are delayed until it succeeds", "error", err)
+		return onceward.Verdict{Action: onceward.Later, Delay: delay, Err: errors.Join(verdict.Err, err)}
+	}
+	return verdict
+}
+
+func letterOf(operation, key string, verdict onceward.Verdict) DeadLetter {
+	// A line break would end a NATS header.
+	reason := string(verdict.Outcome()) + ": " + strings.Join(strings.Fields(verdict.Err.Error()), " ")
+	reason = strings.ToValidUTF8(reason[:min(len(reason), reasonMax)], "")
+	headers := map[string]string{"onceward-reason": reason, "onceward-operation": operation}
+	if key != "" && !strings.ContainsAny(key, "\r\n") {
+		headers["onceward-key"] = key
+	}
+	return DeadLetter{Key: key, Reason: reason, Headers: headers}
+}
