@@ -180,6 +180,7 @@ final class OnceMethod {
     try {
       if (!text.isEmpty()) {
         DurationStyle.detectAndParse(text);
+        DurationUnits.check("@Once on " + method + ": " + name, text);
       }
     } catch (IllegalArgumentException e) {
       require(false, name + " must be a duration such as 23h or 90d, but is " + text);

@@ -10,6 +10,7 @@ import java.util.Optional;
 import org.springframework.aop.Advisor;
 import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
@@ -65,6 +66,14 @@ public class OncewardAutoConfiguration {
       builder.openTelemetry();
     }
     return builder.build();
+  }
+
+  /** It runs even with lazy initialization, or with the application's own client. */
+  @Bean
+  SmartInitializingSingleton oncewardDurationCheck(Environment environment) {
+    return () ->
+        DurationUnits.checkProperties(
+            Binder.get(environment), "onceward", OncewardProperties.class);
   }
 
   /** Spring also binds variables such as ONCEWARD_TOKEN, and an empty variable counts as unset. */

@@ -14,9 +14,13 @@ import io.github.onceward.spring.OncewardWebAutoConfiguration;
 import jakarta.servlet.Filter;
 import jakarta.servlet.http.HttpServletResponse;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.logging.Level;
+import java.util.logging.Logger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -103,6 +107,35 @@ class ConfigurationTest {
       Thread.sleep(5);
       assertEquals(retryStatus, postToFailingServlet(filter));
     }
+  }
+
+  static class Unitless {
+    @Once(operation = "charge", key = "#p0", retryWindow = "82800", retention = "90d")
+    public void charge(String key) {}
+  }
+
+  @Test
+  void aDurationWithoutAUnitIsReportedOnceAtStartup() {
+    List<String> warnings = new ArrayList<>();
+    Logger logger = Logger.getLogger("io.github.onceward");
+    logger.setLevel(Level.WARNING); // The shop, which other tests start, turns all logs off.
+    logger.setFilter(logged -> !warnings.add(logged.getMessage()));
+    try (var context = new AnnotationConfigApplicationContext()) {
+      TestPropertyValues.of("onceward.tombstone=2592000", "onceward.filter.retryWindow=3600")
+          .and("onceward.retention=0", "onceward.lease-time=30s", "onceward.max-attempts=5")
+          .applyTo(context);
+      context.register(Unitless.class, OncewardAutoConfiguration.class);
+      context.refresh();
+    } finally {
+      logger.setFilter(null);
+      logger.setLevel(null);
+    }
+    assertEquals(
+        List.of(
+            "retryWindow is 82800",
+            "onceward.tombstone is 2592000",
+            "onceward.filter.retry-window is 3600"),
+        warnings.stream().map(text -> text.replaceAll(".*: | without a unit.*", "")).toList());
   }
 
   private int postToFailingServlet(Filter filter) throws Exception {
