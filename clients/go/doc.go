@@ -1,8 +1,8 @@
 // Package onceward uses a sidecar to run an effect once, however often it is requested.
 //
 //	client, err := onceward.Dial(ctx)
-//	receipt, err := onceward.Once(ctx, client, "charge", order.ID, charge)
+//	receipt, err := onceward.Once(ctx, client, "charge", payment.ID, charge, onceward.Fingerprint(payment))
 //
-// Use [Once] for requests, [Handle] for queue messages, [Step] for workflows, and [Client.WithLease] for jobs that must
-// run in one process at a time.
+// Use [Once] for requests, [Handle] for queue messages, [Step] for workflows, and [Client.WithLease] for work that must
+// not overlap. A key names one intent, such as a payment or a refund, and never just its order.
 package onceward

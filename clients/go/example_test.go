@@ -13,62 +13,67 @@ import (
 )
 
 var (
-	ctx    context.Context
-	client *onceward.Client
-	db     *sql.DB
-	order  struct {
-		ID    string
-		Cents int64
+	ctx     context.Context
+	client  *onceward.Client
+	db      *sql.DB
+	payment struct {
+		ID             string
+		Account, Cents int64
 	}
 )
 
-type Receipt struct{ Order string }
+type Receipt struct{ Payment string }
 
 func charge(ctx context.Context, attempt *onceward.Attempt) (Receipt, error) {
-	return Receipt{order.ID}, nil
+	return Receipt{payment.ID}, nil
 }
 
 func ExampleOnce() {
-	receipt, err := onceward.Once(ctx, client, "charge", order.ID, charge, onceward.Fingerprint(order))
+	receipt, err := onceward.Once(ctx, client, "charge", payment.ID, charge, onceward.Fingerprint(payment))
 	if not := (*onceward.NotRun)(nil); errors.As(err, &not) {
 		log.Print(not.Outcome, not.RetryAfter) // IN_PROGRESS 4s
 	}
-	log.Print(receipt.Order)
+	log.Print(receipt.Payment)
 }
 
-// The next call recovers from a crash at any point: the row that InTx writes shows whether the account was charged.
+// The next call recovers from a crash at any point: the row that InTx writes shows whether the account was debited.
 func ExampleInTx() {
-	receipt, err := onceward.Once(ctx, client, "charge", order.ID,
-		func(ctx context.Context, attempt *onceward.Attempt) (Receipt, error) {
-			return onceward.InTx(ctx, attempt, db, func(ctx context.Context, tx *sql.Tx) (Receipt, error) {
-				_, err := tx.ExecContext(ctx, `UPDATE accounts SET balance = balance - $1`, order.Cents)
-				return Receipt{order.ID}, err
-			})
-		}, onceward.Repeatable(), onceward.Fingerprint(order))
-	log.Print(receipt, err)
+	write := func(ctx context.Context, tx *sql.Tx) (balance int64, err error) {
+		err = tx.QueryRowContext(ctx, `UPDATE accounts SET cents = cents - $1 WHERE id = $2 RETURNING cents`,
+			payment.Cents, payment.Account).Scan(&balance)
+		if errors.Is(err, sql.ErrNoRows) {
+			err = onceward.Fatal(errors.New("no such account"))
+		}
+		return balance, err
+	}
+	effect := func(ctx context.Context, attempt *onceward.Attempt) (int64, error) {
+		return onceward.InTx(ctx, attempt, db, write)
+	}
+	log.Print(onceward.Once(ctx, client, "debit", payment.ID, effect, onceward.Fingerprint(payment), onceward.Repeatable()))
 }
 
 func ExampleHandle() {
-	apply := func(ctx context.Context, attempt *onceward.Attempt) error { return nil }
-	verdict := onceward.Handle(ctx, client, "apply", "message-1", apply, onceward.InOrder(order.ID, 1))
-	switch verdict.Action {
-	case onceward.Ack: // Processed, a duplicate, or stale. Err is set if it failed permanently.
-	case onceward.Later: // Out of order, or in progress elsewhere: redeliver it after the Delay.
-	case onceward.Dead: // Redelivery does not help; Err has the reason.
+	ship := func(ctx context.Context, attempt *onceward.Attempt) error { return nil }
+	verdict := onceward.Handle(ctx, client, "ship", "event-1", ship, onceward.RetryFor(onceward.Forever))
+	switch outcome := verdict.Outcome(); {
+	case verdict.Action == onceward.Later: // The context has ended. Stop, and do not acknowledge the message.
+	case outcome == onceward.Refused: // The key or an option is invalid. Stop, unless it is the key.
+	case verdict.Action == onceward.Dead, outcome == onceward.Failed: // Store a dead letter, and then acknowledge.
+	default: // Acknowledge the message.
 	}
 }
 
 // A restart replays finished steps, so their retention must outlast a step that waits for an operator.
 func ExampleStep() {
-	flow := client.Workflow("checkout", order.ID, onceward.Retention(90*24*time.Hour))
-	payment, err := onceward.Step(ctx, flow, "pay", charge)
-	log.Print(payment, err)
+	flow := client.Workflow("checkout", "checkout-17", onceward.Fingerprint(payment), onceward.Retention(90*24*time.Hour))
+	log.Print(onceward.Step(ctx, flow, "charge", charge))
 }
 
+// A lease prevents overlap, not repetition: the next holder runs its function too.
 func ExampleClient_WithLease() {
-	report := func(ctx context.Context, token uint64) error { return nil }
-	err := client.WithLease(ctx, "nightly-report", 30*time.Second, func(ctx context.Context, lease onceward.Lease) error {
-		return report(ctx, lease.Token) // The context ends with ErrLeaseLost as its cause.
+	update := func(ctx context.Context, token uint64) error { return nil } // Writes the token before it reads.
+	err := client.WithLease(ctx, "account/17", 30*time.Second, func(ctx context.Context, lease onceward.Lease) error {
+		return update(ctx, lease.Token) // Losing the lease ends the context, with ErrLeaseLost as its cause.
 	})
 	log.Print(err)
 }

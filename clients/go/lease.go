@@ -13,8 +13,8 @@ import (
 
 // Lease is the lease that [Client.WithLease] passes to its function.
 type Lease struct {
-	// Token is the fencing token, which increases with every holder of the resource. Pass it with each write, so that
-	// the resource can reject a lower one.
+	// Token is the fencing token, which increases with every holder of the resource. Write it to the resource before
+	// you read, and make each later write conditional on it.
 	Token uint64
 }
 

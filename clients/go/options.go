@@ -149,13 +149,13 @@ func Detached() Option {
 }
 
 // InOrder sets the effect's sequence number in a stream. Number 1 runs first, and each later number runs only after the
-// previous one.
+// previous one. Give each consumer its own streams, such as "ship/order-17".
 func InOrder(stream string, place uint64) Option {
 	return Ordered(stream, &oncewardv1.Ordering{Sequence: place, Mode: oncewardv1.Ordering_STRICT_NEXT})
 }
 
 // NewerOnly runs the effect only if its version is higher than every version committed in the stream. Any other version
-// is [Stale].
+// is [Stale] and dropped, so use it only for events that carry a complete state.
 func NewerOnly(stream string, version uint64) Option {
 	return Ordered(stream, &oncewardv1.Ordering{Sequence: version, Mode: oncewardv1.Ordering_MONOTONIC})
 }

@@ -21,8 +21,9 @@ func (c *Client) Sequences(options ...Option) Sequences {
 	return Sequences{c.sequences, c.apply("", "", options)}
 }
 
-// Advance moves a stream to a sequence number if the mode allows it. It stores no record, so use it only to drop old
-// events whose loss is acceptable. It is retried under one attempt ID, so a lost response does not become DUPLICATE.
+// Advance moves a stream to a sequence number if the mode allows it. It does not order the writes that follow it: a
+// caller that advanced earlier can still write later, so use [NewerOnly] for an effect. It is retried under one attempt
+// ID, so a lost response does not become DUPLICATE.
 func (s Sequences) Advance(
 	ctx context.Context, request *oncewardv1.AdvanceRequest,
 ) (*oncewardv1.AdvanceResponse, error) {

@@ -6,7 +6,7 @@ export interface Address {
   readonly namespace?: string | undefined;
   /** The kind of effect, such as `charge`. Default: none. */
   readonly operation?: string | undefined;
-  /** The stream of an ordered effect. Default: none. */
+  /** The stream of an ordered effect. Give each consumer its own, such as `ship/order-17`. Default: none. */
   readonly stream?: string | undefined;
   /** The idempotency key. */
   readonly key: string;
@@ -40,7 +40,7 @@ export interface Ordering {
   readonly sequence: bigint;
   /** The generation of the stream's producer. A higher epoch restarts the stream. Default: 0. */
   readonly epoch?: bigint | undefined;
-  /** Orders equal sequence numbers in `lastWriteWins`: the higher value is later. Default: 0. */
+  /** Orders equal sequence numbers in `lastWriteWins`: the higher value is later, so never use a hash. Default: 0. */
   readonly tiebreak?: bigint | undefined;
   /** The first sequence number of a new stream. Default: 1. */
   readonly initial?: bigint | undefined;

@@ -50,7 +50,7 @@ export function idempotencyKey<Request extends IncomingMessage>(
   };
 }
 
-/** The request's attempt, with `inTx` and `downstreamKey`. Undefined if the request has no key. */
+/** The request's attempt, with `inTx` and `downstreamKeyOf`. Undefined if the request has no key. */
 export function attemptOf(request: IncomingMessage): OnceAttempt | undefined {
   return attempts.get(request);
 }

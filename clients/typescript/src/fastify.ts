@@ -53,7 +53,7 @@ export function idempotencyKey(
 /** Without `skip-override`, Fastify applies a plugin's hooks only to the plugin's own routes. */
 const FOR_ALL_ROUTES = { [Symbol.for("skip-override")]: true, [Symbol.for("fastify.display-name")]: "onceward" };
 
-/** The request's attempt, with `inTx` and `downstreamKey`. Undefined if the request has no key. */
+/** The request's attempt, with `inTx` and `downstreamKeyOf`. Undefined if the request has no key. */
 export function attemptOf(request: FastifyRequest): OnceAttempt | undefined {
   return attempts.get(request.raw);
 }

@@ -27,7 +27,7 @@ export function idempotencyKey<Scoped extends Request = Request>(
     };
 }
 
-/** The request's attempt, with `inTx` and `downstreamKey`. Undefined if the request has no key. */
+/** The request's attempt, with `inTx` and `downstreamKeyOf`. Undefined if the request has no key. */
 export function attemptOf(request: Request): OnceAttempt | undefined {
   return attempts.get(request);
 }

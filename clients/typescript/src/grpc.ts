@@ -41,7 +41,7 @@ export function keyIn<Request, Response>(
   return method as unknown as GuardedMethod; // keyOf only receives requests of this definition
 }
 
-/** The call's attempt, with `inTx` and `downstreamKey`. Undefined if the call is not guarded. */
+/** The call's attempt, with `inTx` and `downstreamKeyOf`. Undefined if the call is not guarded. */
 export function attemptOf({ metadata }: { readonly metadata: Metadata }): OnceAttempt | undefined {
   return attemptAt(metadata);
 }

@@ -58,7 +58,7 @@ async function cachedBody({ req }: Context): Promise<Uint8Array> {
   return boundary === undefined ? body : Buffer.from(text.replaceAll(boundary, "--"), "latin1");
 }
 
-/** The request's attempt, with `inTx` and `downstreamKey`. Undefined if the request has no key. */
+/** The request's attempt, with `inTx` and `downstreamKeyOf`. Undefined if the request has no key. */
 export function attemptOf(context: Context): OnceAttempt | undefined {
   return attempts.get(context) ?? attempts.get(context.req.raw);
 }

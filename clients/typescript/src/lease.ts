@@ -26,7 +26,7 @@ interface LeaseOptions {
 
 /**
  * A lease that this process holds. It is renewed until it is released or lost. Holding it does not make a write safe:
- * pass `token` with every write, so that the resource can reject a holder that was paused for too long.
+ * write `token` to the resource before you read, and make each later write conditional on it.
  */
 export class Lease {
   readonly resource: Resource;

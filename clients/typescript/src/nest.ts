@@ -66,7 +66,7 @@ export function idempotencyKey<Request extends object = any>(
   };
 }
 
-/** The request's attempt, with `inTx` and `downstreamKey`. Undefined if the request has no key. */
+/** The request's attempt, with `inTx` and `downstreamKeyOf`. Undefined if the request has no key. */
 export function attemptOf(request: object): OnceAttempt | undefined {
   return attempts.get(rawOf(request));
 }

@@ -27,8 +27,9 @@ export interface Onceward extends IdempotencyCalls {
   readonly admin: Admin;
   /**
    * Runs the effect once for this operation and key, and resolves to its return value after a JSON round trip. Later
-   * calls get the same value without running the effect. A returned query builder is awaited. For an Observable, the
-   * last value is stored: wrap it in `lastValueFrom` to get the right type. A generator is rejected.
+   * calls get the same value without running the effect, so a key must name one intent, such as a payment or a refund.
+   * A returned query builder is awaited. For an Observable, the last value is stored: wrap it in `lastValueFrom` to get
+   * the right type. A generator is rejected.
    *
    * If the effect throws anything but `Retryable` or `Fatal`, its outcome is unknown. Rejects with the effect's error,
    * with `NotRun` if the effect did not run and there is no result to replay, or with `NotStored` if the effect ran but

@@ -81,7 +81,7 @@ describe.skipIf(!HAS_GO)("outside of the checkout (skipped where Go is not insta
     const shop = join(folder, "shop");
     cpSync(join(folder, archive), join(shop, archive));
     const program = /<!-- tried -->\n```go\n([\s\S]*?)```/.exec(README)?.[1] ?? "";
-    writeFileSync(join(shop, "main.go"), program.replace("order-17", "released"));
+    writeFileSync(join(shop, "main.go"), program.replace("payment-17", "released"));
     const GOPROXY = env.GOPROXY?.replace(`file://${proxy},`, "") ?? "";
     const place = { folder: shop, env: { ...env, GOPROXY } };
     await execute(place, "sh", "-ec", `go mod init example.com/shop; ${releaseCommand(archive)}`);

@@ -80,13 +80,10 @@ describe("the Python client outside of the checkout", () => {
   const first = exampleOf("tried");
 
   it("is installed from the release's wheel, and its example charges once", async () => {
-    expect([await run(first), await run(first)]).toEqual(["charging\nreceipt of order-17\n", "receipt of order-17\n"]);
-  });
-
-  it("does what the other examples of the page say", async () => {
-    const opened = first.split("\n\n").slice(0, 2).join("\n");
-    expect(await run(`${opened}\n${exampleOf("tried: database")}`)).toBe("900\n");
-    expect(await run(`${opened}\n${exampleOf("tried: others")}`)).toBe("applied\nack\nTrue\nADVANCED\n");
+    expect([await run(first), await run(first)]).toEqual([
+      "charging\nreceipt of payment-17\n",
+      "receipt of payment-17\n",
+    ]);
   });
 
   it("is installed from a git URL, with the Django migration", { timeout: PYTHON_MS_MAX }, async () => {
@@ -95,7 +92,7 @@ describe("the Python client outside of the checkout", () => {
     await execute({ env }, "pip", "uninstall", "--yes", "onceward");
     await install(README.slice(README.indexOf('pip install "git+')));
     expect(await execute({ env }, "pip", "show", "--files", "onceward")).toContain("django/migrations/0001_initial.py");
-    expect(await run(first.replace("order-17", "order-19"))).toBe("charging\nreceipt of order-19\n");
+    expect(await run(first.replace("payment-17", "payment-19"))).toBe("charging\nreceipt of payment-19\n");
   });
 
   it("runs the payment example, which charges once and repeats a rejection", { timeout: PYTHON_MS_MAX }, async () => {

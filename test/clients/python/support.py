@@ -81,10 +81,10 @@ def postgres_url(driver: str = "psycopg") -> str:
     return f"postgresql+{driver}://test@/postgres?host={os.environ['TEST_POSTGRES']}{encoding}"
 
 
-def example(name: str) -> str:
-    """A code block of frameworks.md."""
-    page = (Path(__file__).parents[3] / "clients/python/frameworks.md").read_text()
-    return page.split(f"<!-- tried: {name} -->\n```python\n")[1].split("```")[0]
+def example(name: str, page: str = "frameworks.md", marker: str = "tried") -> str:
+    """A code block of one of the client's pages."""
+    text = (Path(__file__).parents[3] / "clients/python" / page).read_text()
+    return text.split(f"<!-- {marker}: {name} -->\n```python\n")[1].split("```")[0]
 
 
 @contextlib.contextmanager

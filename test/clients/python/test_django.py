@@ -241,6 +241,16 @@ def test_the_documented_viewset(serve, rows):
     assert (first.status_code, post().json(), rows()) == (201, first.json(), 1)
 
 
+def test_the_documented_function_books_each_payment_once(key, rows):
+    names = {**globals()}
+    exec(example("django once"), names)
+    book = names["book"]
+    assert book(key, 100) == book(key, 100) != book(f"{key} second", 100)
+    with pytest.raises(onceward.NotRun, match="another request"):
+        book(key, 200)
+    assert rows() == 1
+
+
 def test_a_model_as_the_result_of_in_tx_is_a_usage_error(client, key, rows):
     serializer = PaymentSerializer(data={"ref": key})
     serializer.is_valid()

@@ -132,7 +132,7 @@ def tasks():
 
 
 def test_the_documented_task_survives_a_killed_worker_without_max_retries(tasks, key):
-    assert [tasks.charge.delay(key).get(timeout=120) for _ in range(2)] == ["receipt"] * 2
+    assert [tasks.charge.delay(key, 100).get(timeout=120) for _ in range(2)] == ["receipt"] * 2
     keys = tasks.calls.lrange(key, 0, -1)
     assert keys == [keys[0]] * 3
 

@@ -17,8 +17,8 @@ calls = redis.Redis(unix_socket_path=os.environ["TEST_REDIS"])
 client = onceward.Client(lease_time=3, wait=0)
 
 
-def unreliable(order, key):
-    count = calls.rpush(order, key)
+def unreliable(payment, cents, key):
+    count = calls.rpush(payment, key)
     if count == 1:
         os.kill(os.getpid(), signal.SIGKILL)
     if count == 2:

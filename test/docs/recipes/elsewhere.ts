@@ -6,28 +6,33 @@
 /** The block only prints, configures, or shows how a call is spelled. */
 export const NO_EFFECT = "";
 
+const GO = "test/clients/go/recipes_test.go";
+const JAVA = "test/clients/java/src/test/java/io/github/onceward/test/RecipesTest.java";
+const PYTHON = "test/clients/python/test_recipes.py";
+
 export const ELSEWHERE: Readonly<Record<string, readonly [test: string, blocks: number]>> = {
   "README.md#how-it-works": [NO_EFFECT, 1],
   "clients/go/README.md#install": [NO_EFFECT, 1],
   "clients/go/README.md#payment-endpoints": ["test/clients/go/endpoints_test.go", 2],
-  "clients/go/README.md#queues-workflows-leases-and-sequences": ["test/clients/go/queue_test.go", 1],
-  "clients/go/README.md#results-and-errors": ["test/clients/go/once_test.go", 1],
-  "clients/go/recovery.md#transactions": ["test/clients/go/intx_test.go", 1],
+  "clients/go/recovery.md#providers": [GO, 1],
+  "clients/go/recovery.md#transactions": [GO, 1],
+  "clients/go/recovery.md#workflows": [GO, 1],
   "clients/go/servers.md#http-and-grpc-servers-in-go": ["test/clients/go/http_test.go", 1],
-  "clients/java/README.md#automatic-recovery": ["test/clients/java/program.ci.test.ts", 1],
+  "clients/java/README.md#at-a-provider": [JAVA, 1],
+  "clients/java/README.md#in-your-database": [JAVA, 1],
   "clients/java/README.md#install": [NO_EFFECT, 1],
-  "clients/java/README.md#queues-workflows-leases-and-sequences": ["test/clients/java/program.ci.test.ts", 1],
+  "clients/java/README.md#queues-workflows-leases-and-sequences": [JAVA, 1],
   "clients/java/spring.md#a-payment-endpoint": ["test/clients/java/program.ci.test.ts", 1],
   "clients/java/spring.md#servlet-filter": ["test/clients/java/program.ci.test.ts", 1],
-  "clients/java/spring.md#transactions": ["test/clients/java/program.ci.test.ts", 1],
-  "clients/python/README.md#in-your-database": ["test/clients/python/test_transactions.py", 1],
+  "clients/python/README.md#at-a-provider": [PYTHON, 1],
+  "clients/python/README.md#in-your-database": [PYTHON, 1],
   "clients/python/README.md#python-client": [NO_EFFECT, 1],
-  "clients/python/README.md#queues-workflows-leases-and-sequences": ["test/clients/python/test_calls.py", 1],
+  "clients/python/README.md#queues-workflows-leases-and-sequences": [PYTHON, 1],
   "clients/python/frameworks.md#asgi-wsgi-and-grpc": ["test/clients/python/test_servers.py", 1],
   "clients/python/frameworks.md#celery": ["test/clients/python/test_workers.py", 1],
   "clients/python/frameworks.md#django": ["test/clients/python/test_django.py", 4],
   "clients/python/frameworks.md#fastapi": ["test/clients/python/test_frameworks.py", 1],
-  "clients/python/frameworks.md#flask": ["test/clients/python/test_frameworks.py", 1],
+  "clients/python/frameworks.md#flask": ["test/clients/python/test_stored_responses.py", 1],
   "clients/typescript/README.md#oncewardclient": [NO_EFFECT, 1],
   "clients/typescript/README.md#results-and-fingerprints": [NO_EFFECT, 1],
   "clients/typescript/README.md#unit-tests": [NO_EFFECT, 1],

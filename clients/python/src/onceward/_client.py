@@ -110,9 +110,9 @@ class AsyncClient(_Configured):
     ) -> Any:
         """Runs an effect once for this operation and key, and returns its result.
 
-        `await client.once("charge", order.id, charge, order)` runs `charge(order)`. As a decorator,
-        `@client.once("charge", key=lambda order: order.id)` guards every call of the function; `key` and `fingerprint`
-        are then functions of its arguments.
+        `await client.once("charge", payment.id, charge, payment, fingerprint=payment)` runs `charge(payment)`. A key
+        names one intent, such as a payment or a refund. As a decorator, `@client.once("charge", key=…)` guards every
+        call of the function; `key` and `fingerprint` are then functions of its arguments.
 
         Later calls get the same result without running the effect. If the effect raises anything but `Retryable` or
         `Fatal`, its outcome is unknown. Raises the effect's error, `NotRun` if the effect did not run and there is no
@@ -156,7 +156,7 @@ class AsyncClient(_Configured):
         return AsyncWorkflow(self, name, instance, options)
 
     def lease(self, resource: str, ttl: Duration = 30.0, **options: Unpack[Options]) -> AsyncHolding:
-        """Holds an exclusive lease while a block runs: `async with client.lease("nightly-report") as lease`.
+        """Holds an exclusive lease while a block runs: `async with client.lease("account/17") as lease`.
 
         `ttl` is how long the lease lasts without a renewal, in seconds. If the lease is lost, the block is cancelled
         and raises `LeaseLost`. Raises `NotRun` if another caller holds it for longer than `wait`, 10 s by default.
@@ -232,9 +232,9 @@ class Client(_Configured):
     ) -> Any:
         """Runs an effect once for this operation and key, and returns its result.
 
-        `client.once("charge", order.id, charge, order)` runs `charge(order)`. As a decorator, `@client.once("charge",
-        key=lambda order: order.id)` guards every call of the function; `key` and `fingerprint` are then functions of
-        its arguments.
+        `client.once("charge", payment.id, charge, payment, fingerprint=payment)` runs `charge(payment)`. A key names
+        one intent, such as a payment or a refund. As a decorator, `@client.once("charge", key=…)` guards every call of
+        the function; `key` and `fingerprint` are then functions of its arguments.
 
         Later calls get the same result without running the effect. If the effect raises anything but `Retryable` or
         `Fatal`, its outcome is unknown. Raises the effect's error, `NotRun` if the effect did not run and there is no
@@ -275,7 +275,7 @@ class Client(_Configured):
         return Workflow(self, name, instance, options)
 
     def lease(self, resource: str, ttl: Duration = 30.0, **options: Unpack[Options]) -> Holding:
-        """Holds an exclusive lease while a block runs: `with client.lease("nightly-report") as lease`.
+        """Holds an exclusive lease while a block runs: `with client.lease("account/17") as lease`.
 
         `ttl` is how long the lease lasts without a renewal, in seconds. A long block should check `lease.lost`. If the
         lease was lost, the block raises `LeaseLost` when it ends. Raises `NotRun` if another caller holds the lease for

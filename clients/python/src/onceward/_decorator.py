@@ -16,7 +16,7 @@ def decorator(run: Callable[..., Any], operation: str, options: dict[str, Any]) 
     """What `client.once` returns without an effect. `run` is how the client runs one."""
     key = options.pop("key", None)
     if not callable(key):
-        raise TypeError("key must be a function of the arguments, such as key=lambda order: order.id")
+        raise TypeError("key must be a function of the arguments, such as key=lambda payment: payment.id")
     fingerprint = options.pop("fingerprint", None)
 
     def decorate(function: Callable[..., Any]) -> Callable[..., Any]:

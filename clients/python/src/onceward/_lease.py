@@ -27,7 +27,7 @@ class Lease:
 
     def __init__(self, sidecar: Sidecar, settings: Settings) -> None:
         self.token = 0
-        """The fencing token. It increases with every holder: pass it with each write, and reject lower ones."""
+        """The fencing token. It increases with every holder. Write it before you read, and check it in each write."""
         self._lost = False
         begin = settings.begin
         self._request = pb.AcquireRequest(

@@ -52,18 +52,19 @@ class Options(TypedDict, total=False):
     """
     repeatable: bool
     """Allows the effect to run again after a crash. Set it only if an effect row or the target prevents a duplicate.
-    If you rely on `downstream_key`, also set `retry_window`. Default: False, so a crash blocks the key until an
+    If you rely on a provider's key, also set `retry_window`. Default: False, so a crash blocks the key until an
     operator or `ask` resolves it. Inner calls inherit a client's default, so pass False to those that are not safe.
     """
     ask: Callable[..., Any]
     """Called with the effect's arguments when an earlier attempt crashed or failed with an unknown outcome.
 
-    It checks with the target whether the effect happened, usually by `onceward.attempt().downstream_key`. If it returns
+    It checks with the target whether the effect happened, usually by the attempt's downstream key. If it returns
     `Happened(result)`, that result is stored and returned. If it returns False, the effect runs. If it raises, the call
     fails with `UNRESOLVED`. Default: an operator resolves the record.
 
     A request of the crashed attempt may still be in flight. Return False only if the target would reject or deduplicate
-    that request, for example by its idempotency key.
+    that request, for example by its idempotency key. Put only that request in the effect, because the rest never runs
+    after `Happened`.
     """
     wait: Duration
     """How long a duplicate waits while another caller's attempt is running. Default: 10 s, or 0 in `handle`."""
@@ -91,11 +92,17 @@ class Options(TypedDict, total=False):
     namespace: str
     """The team, service or tenant that the keys belong to. Default: `default`."""
     stream: str
-    """The stream of an ordered effect. Also pass one of `place`, `version` or `ordering`. Default: unordered."""
+    """The stream of an ordered effect. Give each consumer its own, such as `ship/order-17`. Default: unordered.
+
+    Also pass one of `place`, `version` or `ordering`.
+    """
     place: int
     """The effect's sequence number in `stream`. Number 1 runs first, and each later one only after the previous one."""
     version: int
-    """The effect runs only if this is higher than every version committed in `stream`. Otherwise it is `STALE`."""
+    """The effect runs only if this is higher than every version committed in `stream`. Otherwise it is `STALE`.
+
+    That drops events, so use it only for those that carry a complete state.
+    """
     ordering: Ordering
     """Any ordering that the sidecar supports, for cases that `place` and `version` do not cover.
 

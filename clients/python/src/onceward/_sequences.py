@@ -62,7 +62,11 @@ class AsyncSequences:
         tiebreak: int = 0,
         namespace: str = "",
     ) -> SequenceResult:
-        """Moves the stream to `sequence` if the mode allows it. Use it to drop old events whose loss is harmless."""
+        """Moves the stream to `sequence` if the mode allows it.
+
+        It does not order the writes that follow it: a caller that advanced earlier can still write later, so pass
+        `stream` and `version` to `once` for an effect.
+        """
         fields = dict(stream=stream, sequence=sequence, mode=mode, expected=expected, epoch=epoch, tiebreak=tiebreak)
         response = await self._call("Advance", pb.AdvanceRequest, namespace, attempt_id=secrets.token_hex(16), **fields)
         return SequenceResult(

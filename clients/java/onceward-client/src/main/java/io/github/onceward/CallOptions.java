@@ -150,7 +150,7 @@ public abstract class CallOptions<S extends CallOptions<S>> {
 
   /**
    * Sets the effect's sequence number in a stream. Number 1 runs first, and each later number runs
-   * only after the previous one.
+   * only after the previous one. Give each consumer its own streams, such as {@code ship/order-17}.
    */
   public S inOrder(String stream, long place) {
     return ordered(stream, orderingOf("sequence number", place, Ordering.Mode.STRICT_NEXT));
@@ -158,7 +158,8 @@ public abstract class CallOptions<S extends CallOptions<S>> {
 
   /**
    * Runs the effect only if its version is higher than every version committed in the stream. Any
-   * other version is {@link Outcome#STALE}.
+   * other version is {@link Outcome#STALE} and dropped, so use it only for events that carry a
+   * complete state.
    */
   public S newerOnly(String stream, long version) {
     return ordered(stream, orderingOf("version", version, Ordering.Mode.MONOTONIC));

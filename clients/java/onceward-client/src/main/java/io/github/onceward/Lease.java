@@ -42,7 +42,7 @@ public final class Lease implements AutoCloseable {
 
   /**
    * Returns the fencing token, an unsigned number that increases with every holder of the resource.
-   * Pass it with each write, so that the resource can reject a lower one.
+   * Write it to the resource before you read, and make each later write conditional on it.
    */
   public long token() {
     return acquired.getFencingToken();

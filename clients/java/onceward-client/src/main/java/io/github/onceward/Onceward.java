@@ -40,8 +40,9 @@ public final class Onceward implements AutoCloseable {
   }
 
   /**
-   * Creates a call whose effect runs once for this operation and key. The type is that of the
-   * effect's result, or {@link Void} if it has none.
+   * Creates a call whose effect runs once for this operation and key. A key names one intent, such
+   * as a payment or a refund. The type is that of the effect's result, or {@link Void} if it has
+   * none.
    */
   public <T> Once<T> once(String operation, String key, Class<T> type) {
     return new Once<>(calls, defaults.of(operation, key), type);
@@ -65,7 +66,7 @@ public final class Onceward implements AutoCloseable {
     return new Workflow(calls, defaults.copy(), name, instance);
   }
 
-  /** Creates a request for an exclusive lease, such as for a job that must not run concurrently. */
+  /** Creates a request for an exclusive lease. A lease prevents overlap, not repetition. */
   public LeaseRequest lease(String resource) {
     Settings settings = defaults.of("", resource);
     return new LeaseRequest(calls, new LeaseCalls(channel, settings.tracedBy()), settings);

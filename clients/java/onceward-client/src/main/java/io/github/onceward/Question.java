@@ -14,7 +14,8 @@ public interface Question<T> {
    *
    * <p>A request of the crashed attempt may still be in flight. Return {@link Fate#notHappened}
    * only if the target would reject or deduplicate that request, for example by its idempotency
-   * key.
+   * key. The effect must contain only that request, because the rest of it never runs after {@link
+   * Fate#happened}.
    */
   Fate<T> ask(Attempt attempt) throws Exception;
 }

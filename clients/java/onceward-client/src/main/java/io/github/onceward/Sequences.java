@@ -29,7 +29,11 @@ public final class Sequences {
     this.defaults = defaults;
   }
 
-  /** Moves a stream to a sequence number if the mode allows it, in one atomic step. */
+  /**
+   * Moves a stream to a sequence number if the mode allows it. It does not order the writes that
+   * follow it: a caller that advanced earlier can still write later, so use {@link
+   * CallOptions#newerOnly} for an effect.
+   */
   public AdvanceResponse advance(String stream, Ordering.Mode mode, long sequence) {
     if (sequence < 0) {
       throw OncewardNotRunException.refused("sequence must not be negative, but is " + sequence);

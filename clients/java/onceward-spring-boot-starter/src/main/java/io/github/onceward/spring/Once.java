@@ -25,13 +25,13 @@ public @interface Once {
   String operation() default "";
 
   /**
-   * A SpEL expression over the arguments, such as {@code #order.id}. With {@link #inTx} it may be
+   * A SpEL expression over the arguments, such as {@code #payment.id}. With {@link #inTx} it may be
    * omitted to use the Idempotency-Key of the current request.
    */
   String key() default "";
 
   /**
-   * A SpEL expression for the value that must not differ between retries, such as {@code #order}.
+   * A SpEL expression for the value that must not differ between retries, such as {@code #payment}.
    */
   String fingerprint() default "";
 

@@ -26,7 +26,7 @@ final class Servers {
     return List.of(System.getenv("TEST_DATABASES").split(" ")).stream().map(Servers::open).toList();
   }
 
-  private static DataSource open(String url) {
+  static DataSource open(String url) {
     DataSource database = new Database(url);
     try (Connection connection = database.getConnection();
         Statement statement = connection.createStatement()) {

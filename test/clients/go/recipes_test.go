@@ -1,0 +1,149 @@
+package client_test
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/onceward/onceward/clients/go"
+)
+
+// recovery.md shows these three functions; ../recipes.test.ts checks that it does. Each gets a duplicate, also
+// concurrently, and then a different effect on the same entity.
+
+func debit(ctx context.Context, client *onceward.Client, db *sql.DB, payment Debit) (int64, error) {
+	write := func(ctx context.Context, tx *sql.Tx) (balance int64, err error) {
+		err = tx.QueryRowContext(ctx, `UPDATE accounts SET cents = cents - $1 WHERE id = $2 RETURNING cents`,
+			payment.Cents, payment.Account).Scan(&balance)
+		if errors.Is(err, sql.ErrNoRows) {
+			err = onceward.Fatal(errors.New("no such account"))
+		}
+		return balance, err
+	}
+	effect := func(ctx context.Context, attempt *onceward.Attempt) (int64, error) {
+		return onceward.InTx(ctx, attempt, db, write)
+	}
+	return onceward.Once(ctx, client, "debit", payment.ID, effect, onceward.Fingerprint(payment), onceward.Repeatable())
+}
+
+func sendRefund(ctx context.Context, client *onceward.Client, provider Provider, refund Refund) (string, error) {
+	send := func(ctx context.Context, attempt *onceward.Attempt) (string, error) {
+		return provider.Refund(ctx, refund.Charge, refund.Cents, attempt.DownstreamKey("refund"))
+	}
+	return onceward.Once(ctx, client, "refund", refund.ID, send, onceward.Fingerprint(refund), onceward.Repeatable(),
+		onceward.RetryWindow(23*time.Hour), // The provider remembers a key for 24 hours.
+		onceward.Retention(90*24*time.Hour))
+}
+
+func checkOut(ctx context.Context, client *onceward.Client, provider Provider, checkout Checkout) error {
+	flow := client.Workflow("checkout", checkout.ID,
+		onceward.Fingerprint(checkout), onceward.Retention(90*24*time.Hour), onceward.Detached())
+	charge := func(ctx context.Context, attempt *onceward.Attempt) (string, error) {
+		return provider.Charge(ctx, checkout.Card, checkout.Cents, attempt.DownstreamKey("charge"))
+	}
+	if _, err := onceward.Step(ctx, flow, "charge", charge); err != nil {
+		return err
+	}
+	for index, parcel := range checkout.Parcels {
+		ship := func(ctx context.Context, attempt *onceward.Attempt) (string, error) {
+			return provider.Ship(ctx, parcel, attempt.DownstreamKey("ship"))
+		}
+		if _, err := onceward.Step(ctx, flow, fmt.Sprint("ship-", index), ship); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+type Debit struct {
+	ID             string
+	Account, Cents int64
+}
+
+type Refund struct {
+	ID, Charge string
+	Cents      int64
+}
+
+type Checkout struct {
+	ID, Card string
+	Cents    int64
+	Parcels  []string
+}
+
+// Provider writes a row for every request.
+type Provider struct{ *sql.DB }
+
+func (p Provider) request(ctx context.Context, kind, reference string) (string, error) {
+	_, err := p.ExecContext(ctx, `INSERT INTO requests SELECT $1, $2 FROM pg_sleep(0.05)`, kind, reference)
+	return reference, err
+}
+
+func (p Provider) Refund(ctx context.Context, _ string, _ int64, key string) (string, error) {
+	return p.request(ctx, "refund", key)
+}
+
+func (p Provider) Charge(ctx context.Context, _ string, _ int64, reference string) (string, error) {
+	return p.request(ctx, "charge", reference)
+}
+
+func (p Provider) Ship(ctx context.Context, _, reference string) (string, error) {
+	return p.request(ctx, "ship", reference)
+}
+
+// count returns the number of requests of a kind, and of their different references.
+func (p Provider) count(kind string) (counts [2]int) {
+	const query = `SELECT count(*), count(DISTINCT reference) FROM requests WHERE kind = $1`
+	must(p.QueryRow(query, kind).Scan(&counts[0], &counts[1]))
+	return counts
+}
+
+// duplicate makes the call four times concurrently, and once more afterwards.
+func duplicate(t *testing.T, call func() error) {
+	var all sync.WaitGroup
+	failures := make([]error, 4)
+	for index := range failures {
+		all.Go(func() { failures[index] = call() })
+	}
+	all.Wait()
+	equal(t, errors.Join(append(failures, call())...), nil)
+}
+
+func errorOf[T any](_ T, err error) error { return err }
+
+func TestTheDocumentedRecipesRunEachEffectOnce(t *testing.T) {
+	ctx, client, logged := t.Context(), dial(t), captureLogs(t)
+	need(open(t, "pgx", postgres(t)).Exec(`DROP SCHEMA IF EXISTS recipes CASCADE; CREATE SCHEMA recipes`))
+	db := open(t, "pgx", postgres(t)+" search_path=recipes")
+	need(db.Exec(`CREATE TABLE requests (kind TEXT, reference TEXT);
+		CREATE TABLE accounts (id INT, cents INT); INSERT INTO accounts VALUES (1, 1000), (2, 1000)`))
+	provider, parcels, id := Provider{db}, []string{"a", "b", "c"}, ""
+	for number := 1; number <= 2; number++ {
+		id = fmt.Sprint(keyOf(t), " ", number)
+		duplicate(t, func() error { return errorOf(debit(ctx, client, db, Debit{id, 1, 100})) })
+		var balances string
+		must(db.QueryRow(`SELECT string_agg(cents::text, ' ' ORDER BY id) FROM accounts`).Scan(&balances))
+		equal(t, balances, fmt.Sprint(1000-100*number, 1000))
+
+		duplicate(t, func() error { return errorOf(sendRefund(ctx, client, provider, Refund{id, "charge-1", 100})) })
+		equal(t, provider.count("refund"), [2]int{number, number})
+
+		duplicate(t, func() error { return checkOut(ctx, client, provider, Checkout{id, "card-1", 100, parcels}) })
+		equal(t, provider.count("charge"), [2]int{number, number})
+		equal(t, provider.count("ship"), [2]int{3 * number, 3 * number})
+	}
+	for _, err := range []error{
+		errorOf(debit(ctx, client, db, Debit{id, 2, 100})),
+		errorOf(sendRefund(ctx, client, provider, Refund{id, "charge-1", 200})),
+		checkOut(ctx, client, provider, Checkout{id, "card-2", 100, parcels}),
+	} {
+		equal(t, onceward.Verdict{Err: err}.Outcome(), onceward.Mismatch)
+	}
+	missing := errorOf(debit(ctx, client, db, Debit{id + " missing", 3, 100}))
+	equal(t, onceward.Verdict{Err: missing}.Outcome(), onceward.Failed)
+	equal(t, logged.count("operation="), 0)
+}

@@ -1,0 +1,175 @@
+package io.github.onceward.test;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import io.github.onceward.FatalException;
+import io.github.onceward.Onceward;
+import io.github.onceward.Outcome;
+import io.github.onceward.TxWork;
+import io.github.onceward.Workflow;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
+import javax.sql.DataSource;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/**
+ * The README shows the first three methods; test/clients/recipes.test.ts checks that it does. Each
+ * gets a duplicate, also concurrently, and then a different effect on the same entity.
+ */
+class RecipesTest extends ClientTestBase {
+  private final Onceward onceward = CLIENT;
+  private final Provider provider = new Provider();
+  private DataSource dataSource;
+
+  void debit(Payment payment) {
+    TxWork<SQLException> write =
+        tx -> {
+          try (var update =
+              tx.prepareStatement("UPDATE accounts SET cents = cents - ? WHERE id = ?")) {
+            update.setLong(1, payment.cents());
+            update.setLong(2, payment.account());
+            if (update.executeUpdate() == 0) {
+              throw new FatalException("no such account");
+            }
+          }
+        };
+    onceward
+        .once("debit", payment.id(), Void.class)
+        .fingerprint(payment)
+        .repeatable()
+        .run(
+            attempt -> {
+              attempt.inTx(dataSource, write);
+              return null;
+            });
+  }
+
+  String sendRefund(Refund refund) {
+    return onceward
+        .once("refund", refund.id(), String.class)
+        .fingerprint(refund)
+        .repeatable()
+        .retryWindow(Duration.ofHours(23)) // The provider remembers a key for 24 hours.
+        .retention(Duration.ofDays(90))
+        .run(attempt -> provider.refund(refund, attempt.downstreamKey("refund")));
+  }
+
+  void checkOut(Checkout checkout) {
+    Workflow flow = onceward.workflow("checkout", checkout.id());
+    flow.fingerprint(checkout).retention(Duration.ofDays(90));
+    flow.step("charge", String.class)
+        .run(attempt -> provider.charge(checkout, attempt.downstreamKey("charge")));
+    for (int index = 0; index < checkout.parcels().size(); index++) {
+      String parcel = checkout.parcels().get(index);
+      flow.step("ship-" + index, String.class)
+          .run(attempt -> provider.ship(parcel, attempt.downstreamKey("ship")));
+    }
+  }
+
+  record Payment(String id, long account, long cents) {}
+
+  record Refund(String id, String charge, long cents) {}
+
+  record Checkout(String id, String card, long cents, List<String> parcels) {}
+
+  /** Writes a row for every request. */
+  private final class Provider {
+    String refund(Refund refund, String key) {
+      return request("refund", key);
+    }
+
+    String charge(Checkout checkout, String reference) {
+      return request("charge", reference);
+    }
+
+    String ship(String parcel, String reference) {
+      return request("ship", reference);
+    }
+
+    private String request(String kind, String reference) {
+      sql("INSERT INTO requests SELECT '%s', '%s' FROM pg_sleep(0.05)".formatted(kind, reference));
+      return reference;
+    }
+
+    void expect(String kind, int count) {
+      String counts = "count(*) || ' ' || count(DISTINCT reference)";
+      assertEquals(
+          count + " " + count,
+          sql("SELECT %s FROM requests WHERE kind = '%s'".formatted(counts, kind)));
+    }
+  }
+
+  @BeforeEach
+  void createTables() {
+    String postgres = System.getenv("TEST_DATABASES").split(" ")[0];
+    dataSource = Servers.open(postgres);
+    sql("DROP SCHEMA IF EXISTS recipes CASCADE; CREATE SCHEMA recipes");
+    dataSource = Servers.open(postgres + "&currentSchema=recipes");
+    sql("CREATE TABLE requests (kind TEXT, reference TEXT)");
+    sql("CREATE TABLE accounts AS SELECT generate_series(1, 2) AS id, 1000 AS cents");
+  }
+
+  @AfterEach
+  void expectNoWarning() {
+    assertEquals(List.of(), warnings);
+  }
+
+  @Test
+  void theTransaction() {
+    for (int number : List.of(1, 2)) {
+      duplicate(() -> debit(new Payment(id + number, 1, 100)));
+      assertEquals(
+          1000 - 100 * number + " 1000",
+          sql("SELECT string_agg(cents::text, ' ' ORDER BY id) FROM accounts"));
+    }
+    notRun(Outcome.MISMATCH, () -> debit(new Payment(id + 1, 2, 100)));
+    assertThrows(FatalException.class, () -> debit(new Payment(id + 3, 3, 100)));
+  }
+
+  @Test
+  void theProvider() {
+    for (int number : List.of(1, 2)) {
+      duplicate(() -> sendRefund(new Refund(id + number, "charge-1", 100)));
+      provider.expect("refund", number);
+    }
+    notRun(Outcome.MISMATCH, () -> sendRefund(new Refund(id + 1, "charge-1", 200)));
+  }
+
+  @Test
+  void theWorkflow() {
+    List<String> parcels = List.of("a", "b", "c");
+    for (int number : List.of(1, 2)) {
+      duplicate(() -> checkOut(new Checkout(id + number, "card-1", 100, parcels)));
+      provider.expect("charge", number);
+      provider.expect("ship", 3 * number);
+    }
+    notRun(Outcome.MISMATCH, () -> checkOut(new Checkout(id + 1, "card-2", 100, parcels)));
+  }
+
+  /** Makes the call four times concurrently, and once more afterwards. */
+  private static void duplicate(Runnable call) {
+    Stream.generate(() -> CompletableFuture.runAsync(call, task -> new Thread(task).start()))
+        .limit(4)
+        .toList()
+        .forEach(CompletableFuture::join);
+    call.run();
+  }
+
+  /** Returns the first value of a query, or null for any other statement. */
+  private String sql(String text) {
+    try (var connection = dataSource.getConnection();
+        var statement = connection.createStatement()) {
+      return statement.execute(text) && statement.getResultSet().next()
+          ? statement.getResultSet().getString(1)
+          : null;
+    } catch (SQLException e) {
+      throw new IllegalStateException(e);
+    }
+  }
+}
