@@ -11,6 +11,9 @@ export function typeDigest(type: string): string {
   return PREFIX + sha256(type).toString("base64url", 0, 9);
 }
 
+/** The digest of an event without a type, as before the path's `type` was set. */
+export const MISSING_TYPE = typeDigest("");
+
 /** Undefined unless `digest` is a {@link typeDigest}. */
 export function typeFingerprint(digest: string): { readonly algorithm: string; readonly digest: Buffer } | undefined {
   if (!digest.startsWith(PREFIX)) return undefined;

@@ -9,7 +9,7 @@
 import type { WebhookSettings } from "../../config/webhooks.ts";
 import { subscriptionFingerprint } from "../../domain/fingerprint.ts";
 import type { RecordAddresses } from "../../domain/inbox/records.ts";
-import { typeFingerprint } from "../../domain/inbox/type-digest.ts";
+import { MISSING_TYPE, typeFingerprint } from "../../domain/inbox/type-digest.ts";
 import { type AttemptRequest, type BeginResult, beginAttempt, getRecord } from "../../service/attempt.ts";
 import type { Caller } from "../../service/caller.ts";
 import { policies, type ServiceDeps } from "../../service/context.ts";
@@ -29,12 +29,14 @@ export async function beginForSubscription(
   const { address, oldAddress, subscription } = event;
   const request = { ...options, address, fingerprint: null, lapsePolicy: "TAKE_OVER" } as const;
   if (subscription === undefined) {
-    const type = typeFingerprint(digest);
-    return beginAttempt(
-      deps,
-      { ...request, oldAddress, fingerprint: type ? { source: "digest", ...type } : null },
-      caller,
-    );
+    const beginAs = (typed: string) => {
+      const type = typeFingerprint(typed);
+      const fingerprint = type ? ({ source: "digest", ...type } as const) : null;
+      return beginAttempt(deps, { ...request, oldAddress, fingerprint }, caller);
+    };
+    const result = await beginAs(digest);
+    // The event may have failed before the operator set `type`. Its record keeps that fingerprint.
+    return isUnfinishedMismatch(result) && digest !== MISSING_TYPE ? await beginAs(MISSING_TYPE) : result;
   }
   const ownAddress = { ...address, key: subscription.key };
   const failsOpen = policies(deps, address).fail_open && address.stream === "" && options.queued === undefined;
@@ -49,4 +51,10 @@ export async function beginForSubscription(
   }
   // With `order: next`, the first subscription has used the sequence number, so an ordered Begin would be STALE.
   return beginAttempt(deps, { ...request, address: ownAddress, ...(order === "next" && { ordering: null }) }, caller);
+}
+
+function isUnfinishedMismatch(result: BeginResult): boolean {
+  if ("error" in result || result.response.outcome !== "MISMATCH") return false;
+  const state = result.response.record?.state;
+  return state !== "SUCCEEDED" && state !== "FAILED";
 }

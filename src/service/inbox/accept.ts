@@ -7,7 +7,8 @@ import { type Fingerprint, sameFingerprint } from "../../domain/fingerprint.ts";
 import type { EventDetails, NewEvent } from "../../domain/inbox/event.ts";
 import { needsQueueing, TYPE_BYTES_MAX } from "../../domain/inbox/filter.ts";
 import { ownAddress, streamDetails } from "../../domain/inbox/records.ts";
-import { typeFingerprint } from "../../domain/inbox/type-digest.ts";
+import { MISSING_TYPE, typeFingerprint } from "../../domain/inbox/type-digest.ts";
+import { isFinished } from "../../domain/record.ts";
 import type { AddOptions, AddOutcome, Full } from "../../store/inbox-port.ts";
 import type { ServiceDeps } from "../context.ts";
 import { deliveryRecord } from "./delivery-record.ts";
@@ -80,9 +81,12 @@ async function wasDeliveredAsOtherType(
   type: Fingerprint,
 ): Promise<boolean> {
   const records = targets.map((target) => deliveryRecord(deps, { namespace, source, target }, event, ""));
-  return (await Promise.all(records)).some(
-    ({ outcome }) => outcome.kind === "found" && !sameFingerprint(outcome.record.fingerprint, [type]),
-  );
+  return (await Promise.all(records)).some(({ outcome }) => {
+    if (outcome.kind !== "found") return false;
+    // An unfinished record may be from before the operator set `type`.
+    const untyped = isFinished(outcome.record) ? undefined : typeFingerprint(MISSING_TYPE);
+    return !sameFingerprint(outcome.record.fingerprint, untyped ? [type, untyped] : [type]);
+  });
 }
 
 function newEvent(settings: SourceSettings, { details: given, sequence, ...payload }: IncomingEvent): NewEvent {
