@@ -10,8 +10,9 @@ import {
   runChanges,
   type Seen,
   type Tally,
+  tombstoneFields,
 } from "../../src/reconcile/bulk.ts";
-import { type Preview, previewOf, retryableWarning } from "../../src/reconcile/preview.ts";
+import { type Preview, previewOf, retryableWarning, riskWarning } from "../../src/reconcile/preview.ts";
 import { call } from "../lib/api.ts";
 import { counted, formatCount, sentence } from "../lib/format.ts";
 import { filterOptions, filterRequest } from "../lib/record-filter.ts";
@@ -54,7 +55,7 @@ export function bulkAction(params: Params, kind: Kind, selected?: readonly Seen[
   const changeOf = (target: Seen): Change =>
     kind === "FORGET"
       ? { forget: { ...onlyIfUnchanged(target), onlyUnfinished: true } }
-      : { resolve: { ...onlyIfUnchanged(target), resolution: kind } };
+      : { resolve: { ...onlyIfUnchanged(target), resolution: kind, ...tombstoneFields() } };
   const { excludeInbox: _, ...request } = filterRequest(params);
   const details = filterDetails({ ...request, selected: selected?.length });
   const filters = {
@@ -112,8 +113,8 @@ function PreviewText({
   readonly kind: Kind;
   readonly skipsCauses: boolean;
 }): VNode {
-  const { targets, counts, live, unknown, deadLettered, retryable, inbox } = of;
-  const risk = kind === "FAILED" ? "may have happened, and will be reported to callers as failed" : "may run twice";
+  const { targets, counts, live, retryable, inbox } = of;
+  const risk = riskWarning(of, kind);
   return (
     <>
       <Notice tone="info">
@@ -139,10 +140,9 @@ function PreviewText({
       {skipsCauses && (
         <Notice tone="info">To include records whose cause has this text, filter by the state Unknown.</Notice>
       )}
-      {unknown + deadLettered > 0 && (
+      {risk !== undefined && (
         <Notice tone="warn">
-          {unknown > 0 && <strong>{`${counted(unknown, "unknown effect")} ${risk}. `}</strong>}
-          {deadLettered > 0 && `If an attempt crashed, ${counted(deadLettered, "dead-lettered effect")} ${risk}.`}
+          <strong>{risk}</strong>
         </Notice>
       )}
     </>

@@ -1,4 +1,5 @@
 /** What an operator can do with one record. */
+import { tombstoneFields } from "../../src/reconcile/bulk.ts";
 import { eraseAllPages } from "../../src/reconcile/erase.ts";
 import { retryableWarning } from "../../src/reconcile/preview.ts";
 import { call, type Messages } from "../lib/api.ts";
@@ -111,7 +112,8 @@ export function resolveAction(record: Stored, resolution: Resolution): Action {
           ? { bodySize: 1 }
           : { body, contentType: contentTypeOf(body) }
         : undefined;
-      const { outcome } = await call("AdminService/Resolve", { ...asSeen(record), ...audit, resolution, result });
+      const request = { ...asSeen(record), ...audit, resolution, result, ...tombstoneFields() };
+      const { outcome } = await call("AdminService/Resolve", request);
       return outcomeOf(outcome, DONE[resolution]);
     },
   };

@@ -132,9 +132,9 @@ export function lookedAtOption(what: string): Option {
 }
 
 /** How long an effect that has ended is known, for every command that ends one. */
-export function tombstoneOption(): Option {
+export function tombstoneOption(note = ""): Option {
   const length = parseWith(duration({ min: RETENTION_MS_MIN, max: TOMBSTONE_MS_MAX }));
-  return new Option("--tombstone-retention <duration>", "how long a second run is prevented").argParser(length);
+  return new Option("--tombstone-retention <duration>", `how long a second run is prevented${note}`).argParser(length);
 }
 
 /** Why and by whom an operator decides, for the audit log. */

@@ -114,6 +114,17 @@ export function onlyIfUnchanged({ address, fencingToken, updatedAt }: Seen) {
   return { address, fencingToken, seenUpdatedAtMs: String(Date.parse(updatedAt)) };
 }
 
+/** As long as the queue adapters and webhooks remember a key, ms. */
+const TOMBSTONE_MS_DEFAULT = 30 * 86_400_000;
+
+/**
+ * The fields that say how long a resolved key is remembered. The record does not store what its client would have set.
+ * @param tombstoneMs by default 30 days, or the namespace's if that is longer
+ */
+export function tombstoneFields(tombstoneMs?: number) {
+  return { tombstoneRetentionMs: tombstoneMs ?? TOMBSTONE_MS_DEFAULT, tombstoneAtLeast: tombstoneMs === undefined };
+}
+
 /** The `kind` of each bulk action's run. */
 export const RUN_KINDS = { RETRY: "retry_all", FAILED: "fail_all", FORGET: "forget_all" } as const;
 

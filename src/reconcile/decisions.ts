@@ -1,10 +1,8 @@
 /** Turns a comparison into one audited run. */
-import { type Change, onlyIfUnchanged, type RunDescription, type Seen } from "./bulk.ts";
+import { type Change, onlyIfUnchanged, type RunDescription, type Seen, tombstoneFields } from "./bulk.ts";
 import type { Pairs } from "./conditions.ts";
 import { periodText } from "./period.ts";
 import type { ReconcileOptions, Reconciliation } from "./reconcile.ts";
-
-const TOMBSTONE_MS_DEFAULT = 30 * 86_400_000;
 
 /** Show this before records are resolved. */
 export const SKIPPED_WORK_WARNING =
@@ -47,11 +45,7 @@ export function changeOf(
     result === ""
       ? { bodySize: "1" }
       : { body: new TextEncoder().encode(JSON.stringify(result)), contentType: "application/json" };
-  const tombstone = {
-    tombstoneRetentionMs: tombstoneMs ?? TOMBSTONE_MS_DEFAULT,
-    tombstoneAtLeast: tombstoneMs === undefined,
-  };
-  return { resolve: { ...common, result: stored, ...tombstone } };
+  return { resolve: { ...common, result: stored, ...tombstoneFields(tombstoneMs) } };
 }
 
 /** Such as `resolve 2 records as succeeded and release 1 for a retry`. */

@@ -48,6 +48,18 @@ export function previewOf(listed: readonly Seen[], { operation, queues }: Scope)
   };
 }
 
+/** Says how many effects the action puts at risk; undefined if none. A dead letter's effect may have happened too. */
+export function riskWarning(
+  { unknown, deadLettered }: Pick<Preview, "unknown" | "deadLettered">,
+  kind: Exclude<ChangeKind, "SUCCEEDED">,
+): string | undefined {
+  const count = unknown + deadLettered;
+  if (count === 0) return undefined;
+  const states = [...(unknown > 0 ? ["unknown"] : []), ...(deadLettered > 0 ? ["dead-lettered"] : [])].join(" or ");
+  const risk = kind === "FAILED" ? "may have happened, and will be reported to callers as failed" : "may run twice";
+  return `${count} ${states} ${count === 1 ? "effect" : "effects"} ${risk}.`;
+}
+
 const NOT_SENT = "is not sent to this target again, and inbox redrive cannot find it";
 
 /** What changing the record of an inbox delivery does to its event. */

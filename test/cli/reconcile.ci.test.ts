@@ -214,6 +214,33 @@ ch_6,Paid,104234,WC-77120
     expect(await stateAt(at("c", "order-1"))).toBe("UNKNOWN");
   });
 
+  it.each([
+    ["kept", [], 30],
+    ["long", [], 90],
+    ["long", ["--tombstone-retention", "2d"], 2],
+  ])("resolve remembers a key in the namespace %s with %j for %i days", async (namespace, flags, days) => {
+    const [single, bulk] = [at(namespace, `one-${days}`, "single"), at(namespace, `all-${days}`, "bulk")];
+    await crash(single, bulk);
+    const common = ["-n", namespace, "--reason", "r", ...flags];
+    await beside.onceward("resolve", single.key, "-o", "single", "--succeeded", ...common);
+    await beside.onceward("resolve", "--all", "-o", "bulk", "--failed", "--yes", ...common);
+    for (const { finishedAt = "", expiresAt = "" } of await Promise.all(
+      [single, bulk].map(async (one) => (await recordAt(one))!),
+    )) {
+      expect(Date.parse(expiresAt) - Date.parse(finishedAt)).toBe(days * DAY_MS);
+    }
+  });
+
+  it("resolve --all counts dead letters among the effects that may run twice, also with --yes", async () => {
+    const dead = [at("dead", "1"), at("dead", "2")];
+    await crash(...dead);
+    for (const address of dead) await client.call("IdempotencyService/Begin", { address, maxAttempts: 1 });
+    const all = ["resolve", "--all", "-n", "dead", "--state", "dead-lettered", "--retry", "--reason", "r"];
+    const risk = "2 dead-lettered effects may run twice.";
+    expect((await beside.onceward(...all)).stderr).toContain(risk);
+    expect(await beside.onceward(...all, "--yes")).toMatchObject({ code: 0, stderr: expect.stringContaining(risk) });
+  });
+
   it("resolve and forget --all skip running attempts; resolve also previews, needs --yes and obeys -o", async () => {
     const lapsed = Array.from({ length: 40 }, (_, n) => at("d", `order-${n}`));
     const [live, refund] = [at("d", "live"), at("d", "order-1", "refund")];

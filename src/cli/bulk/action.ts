@@ -2,7 +2,7 @@
 import { type Command, Option } from "commander";
 import { EXIT_CODE, type ExitCode } from "../../base/exit-code.ts";
 import { type Change, filterDetails, RUN_KINDS, type Seen } from "../../reconcile/bulk.ts";
-import { type Preview, previewOf, retryableWarning } from "../../reconcile/preview.ts";
+import { type Preview, previewOf, retryableWarning, riskWarning } from "../../reconcile/preview.ts";
 import { printError, usageError } from "../exit.ts";
 import { printable } from "../format.ts";
 import type { ConnectionOptions } from "../options.ts";
@@ -105,22 +105,24 @@ export function changedText(changed: readonly Seen[]): string[] {
 }
 
 /** These are printed with --yes too. */
-function warningsOf({ retryable, inbox }: Pick<Preview, "retryable" | "inbox">, { kind }: BulkAction): string[] {
-  return [...(retryable > 0 ? [retryableWarning(kind)] : []), ...(inbox === "included" ? [inboxWarning(kind)] : [])];
+function warningsOf(preview: Omit<Preview, "targets">, { kind }: BulkAction): string[] {
+  const { unknown, retryable, inbox } = preview;
+  const risk = riskWarning(preview, kind);
+  const advice =
+    kind !== "FAILED" && unknown > 0 ? " To check against the provider first, use onceward reconcile." : "";
+  return [
+    ...(risk === undefined ? [] : [risk + advice]),
+    ...(retryable > 0 ? [retryableWarning(kind)] : []),
+    ...(inbox === "included" ? [inboxWarning(kind)] : []),
+  ];
 }
 
 function previewText(preview: Preview, action: BulkAction): string {
-  const { targets, counts, live, unknown, deadLettered, inbox } = preview;
+  const { targets, counts, live, inbox } = preview;
   const spared = live === 0 ? [] : [`It leaves ${records(live)} with a live attempt unchanged.`];
   if (inbox === "excluded") spared.push("Inbox deliveries are not included. To manage them, use onceward inbox.");
   if (targets.length === 0) return ["No matching records to change.", ...spared].join("\n");
   const rows = targets.map((record) => [record, record.state] as const);
-  const effects = `${unknown} unknown ${unknown === 1 ? "effect" : "effects"}`;
-  const risk =
-    action.kind !== "FAILED"
-      ? `${effects} may run twice. To check against the provider first, use onceward reconcile.`
-      : `${effects} may have happened, and will be reported to callers as failed.`;
-  const dead = `The same holds for those of the ${records(deadLettered, "dead-lettered")} whose attempt crashed.`;
   return [
     recordTable(rows, "STATE", PREVIEW_ROWS),
     "",
@@ -131,8 +133,6 @@ function previewText(preview: Preview, action: BulkAction): string {
     "",
     `This would ${action.describe(records(targets.length))}.`,
     ...spared,
-    ...(unknown + deadLettered > 0 ? [risk] : []),
-    ...(deadLettered > 0 ? [dead] : []),
     ...warningsOf(preview, action),
   ].join("\n");
 }

@@ -1,7 +1,7 @@
 import { Command, Option } from "commander";
 import type { Messages } from "../../../clients/typescript/src/index.ts";
 import type { DurationMs } from "../../base/units.ts";
-import { onlyIfUnchanged } from "../../reconcile/bulk.ts";
+import { onlyIfUnchanged, tombstoneFields } from "../../reconcile/bulk.ts";
 import { actOnMatching, type BulkOptions, withAll } from "../bulk/action.ts";
 import { warnIfInbox } from "../bulk/inbox.ts";
 import { usageError, withExitCode } from "../exit.ts";
@@ -22,7 +22,7 @@ import {
 import { exitHelp, explainOutcome, failure, headline, type OutcomeTexts, success } from "../outcome-text.ts";
 import { formatFields, printAnswer } from "../output.ts";
 import { addressFields } from "../record.ts";
-import { withClient } from "../sidecar.ts";
+import { type CallSidecar, withClient } from "../sidecar.ts";
 
 interface ResolveOptions extends ConnectionOptions, Pick<BulkOptions, "all">, AddressOptions, ResultOptions {
   readonly succeeded?: true;
@@ -53,7 +53,8 @@ export function resolveCommand(): Command {
     retry: "the effect did not happen: the next begin starts it immediately",
   });
   withAudit(command).addOption(lookedAtOption("only if the record still has the token that list showed"));
-  withResult(command, "retry").addOption(tombstoneOption().conflicts("retry"));
+  const tombstone = tombstoneOption(" (default: 30d, or the namespace's if that is longer)");
+  withResult(command, "retry").addOption(tombstone.conflicts("retry"));
   const notKept = new Option(
     "--result-not-kept",
     "later callers learn that the result is gone, instead of an empty one",
@@ -76,7 +77,7 @@ async function resolve(key: string, options: ResolveOptions, command: Command) {
     ...(!options.retry && { result: { ...(await resultOf(options)), ...(options.resultNotKept && { bodySize: 1 }) } }),
     reason: options.reason,
     actor: options.actor,
-    tombstoneRetentionMs: options.tombstoneRetention ?? 0,
+    ...(!options.retry && tombstoneFields(options.tombstoneRetention)),
   };
   if (options.all) {
     return actOnMatching(command, {
@@ -89,7 +90,11 @@ async function resolve(key: string, options: ResolveOptions, command: Command) {
   const address = addressOf(key, options);
   const request = { ...decision, address, fencingToken: options.token ?? "0" };
   const response = await withClient(options, async (call) => {
-    const resolved = await call("AdminService/Resolve", request);
+    const wouldShorten = decision.tombstoneAtLeast && (await ignoresAtLeast(call, address.namespace));
+    const resolved = await call("AdminService/Resolve", {
+      ...request,
+      ...(wouldShorten && { tombstoneRetentionMs: 0 }),
+    });
     if (resolved.outcome === "RESOLVED") await warnIfInbox(call, options, decision.resolution);
     return resolved;
   });
@@ -97,6 +102,12 @@ async function resolve(key: string, options: ResolveOptions, command: Command) {
   const fields = [...addressFields(address), response.outcome === "NOT_FOUND" ? findStep(key) : undefined];
   printAnswer(response, options, () => `${headline(response.outcome, text)}\n${formatFields(fields)}`);
   return text.exit;
+}
+
+/** The oldest sidecars would replace a longer retention of the namespace with 30 days. Resolve reports any error. */
+async function ignoresAtLeast(call: CallSidecar, namespace: string): Promise<boolean> {
+  const page = await call("AdminService/ListRecords", { namespace, pageSize: 1 }, { timeoutMs: 1000 }).catch(() => {});
+  return page?.supportsFilters === false;
 }
 
 function resolutionOf({ succeeded, failed, retry }: ResolveOptions): "SUCCEEDED" | "FAILED" | "RETRY" {
