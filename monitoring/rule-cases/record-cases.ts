@@ -4,6 +4,8 @@ const unknown = records("unknown");
 const takeovers = event("takeover");
 const unresolved = begins("unresolved");
 const blocked = `onceward_blocked_streams_oldest_age_seconds{${PAY}}`;
+const blockedRetries = event("blocked_retry");
+const failedWebhook = `onceward_failed_webhooks_oldest_age_seconds{${PAY}}`;
 const onB = (series: string) => series.replace('instance="a"', 'instance="b"');
 
 const BURN = [{ labels: pay, summary: "More than 1% of attempts in pay end with an unknown outcome" }];
@@ -88,13 +90,13 @@ const STORIES: Readonly<Record<string, readonly Story[]>> = {
       "`repeatable` was removed",
       { [unresolved]: "0+1x40", [unknown]: "1x40", [heldRecords]: "0x40" },
       "30m",
-      [{ labels: pay, summary: "Retries in pay keep getting UNRESOLVED" }],
+      [{ labels: pay, summary: "Retries in pay got UNRESOLVED" }],
     ],
     [
       "a provider retries once an hour",
       { [unresolved]: "0x5 1x59 2x59 3x10", [unknown]: "1x135", [heldRecords]: "0x135" },
       "120m",
-      [{ labels: pay, summary: "Retries in pay keep getting UNRESOLVED" }],
+      [{ labels: pay, summary: "Retries in pay got UNRESOLVED" }],
     ],
     [
       "a client retried for ten minutes, long ago",
@@ -106,7 +108,27 @@ const STORIES: Readonly<Record<string, readonly Story[]>> = {
       { [unresolved]: "0x5 1x59 2x70", [unknown]: "2x70 1x65", [heldRecords]: "1x70 0x65" },
       "120m",
     ],
-    ["the client gives up", { [unresolved]: "0 3x40", [unknown]: "1x40", [heldRecords]: "0x40" }, "21m"],
+    [
+      "the only retry, hours ago, was no longer repeatable",
+      { [unresolved]: "0x5 1x300", [blockedRetries]: "0x6 1x299", [unknown]: "1x305", [heldRecords]: "0x305" },
+      "300m",
+      [{ labels: pay, summary: "Retries in pay got UNRESOLVED" }],
+    ],
+    [
+      "that record is resolved",
+      { [unresolved]: "0x5 1x90", [blockedRetries]: "0x6 1x89", [unknown]: "1x60 0x35", [heldRecords]: "0x95" },
+      "90m",
+    ],
+    [
+      "`ask` resolves one record while another awaits its retry",
+      { [unresolved]: "0x5 1x60", [blockedRetries]: "0x65", [unknown]: "2x5 1x60", [heldRecords]: "0x65" },
+      "60m",
+    ],
+    [
+      "a released sidecar sees a client give up",
+      { [unresolved]: "0 3x40", [unknown]: "1x40", [heldRecords]: "0x40" },
+      "21m",
+    ],
     ["`ask` resolves each record", { [unresolved]: "0+1x40", [unknown]: "0x40", [heldRecords]: "0x40" }, "30m"],
     [
       "the retried records were held, and are resolved",
@@ -122,6 +144,15 @@ const STORIES: Readonly<Record<string, readonly Story[]>> = {
       [{ labels: pay, summary: "An effect of pay has been unfinished for more than an hour" }],
     ],
     ["a long effect renews its lease", { [age("in_progress")]: "80000+60x30", [age("retryable")]: "60x30" }, "25m"],
+  ],
+  OncewardWebhookAbandoned: [
+    [
+      "the sender has given up after a 500",
+      { [failedWebhook]: "86000+60x30" },
+      "15m",
+      [{ labels: pay, summary: "A webhook of pay failed over a day ago, and is still not delivered" }],
+    ],
+    ["only a request is that old", { [failedWebhook]: "7200x30", [age("retryable")]: "90000x30" }, "15m"],
   ],
   OncewardStreamBlocked: [
     [

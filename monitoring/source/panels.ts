@@ -151,6 +151,7 @@ const CRASHES: readonly Panel[] = [
     queries: [
       query(`max by (onceward_state) (${select("oldestUnfinished", HERE)})`, "{{onceward_state}}"),
       query(`max(${select("oldestBlocked", HERE)})`, "blocked stream"),
+      query(`max(${select("oldestFailedWebhook", HERE)})`, "failed webhook"),
       query(`max(${select("censusAge", HERE)})`, "age of the count"),
     ],
   },

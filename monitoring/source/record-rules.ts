@@ -5,7 +5,9 @@ import {
   held,
   heldShare,
   IN_NAMESPACE,
+  increase,
   NAMESPACE,
+  notable,
   type Scope,
   select,
   unknownShare,
@@ -36,8 +38,12 @@ function unresolved(range: string, shift = ""): string {
   return `sum ${BY_NAMESPACE} (increase(${select("calls", QUARTER, calls("Begin", "unresolved"))}[${range}]${shift}))`;
 }
 
-/** Providers and schedulers retry hours apart, so two retries that are far enough apart count too. */
+/** The sidecar counts these only if the record was not held, and no `ask` has resolved it. So one is enough. */
+const BLOCKED_RETRIES = increase("notableEvents", { ...QUARTER, range: "6h" }, notable("blocked_retry"));
+
+/** Sidecars before 0.5.0 need two retries. Providers and schedulers retry hours apart, so those count too. */
 const RETRIES_UNRESOLVED =
+  `sum ${BY_NAMESPACE} (${BLOCKED_RETRIES}) > 0 or ` +
   `${unlessHeld(`${unresolved("90m")} > 0 and ${unresolved("6h", " offset 90m")} > 0`, "8h")} or ` +
   unlessHeld(unresolved("15m"), "20m");
 
@@ -97,7 +103,7 @@ export const RECORDS: readonly Rule[] = [
     threshold: 0,
     lasts: "20m",
     severity: "warning",
-    summary: "Retries in {{ $labels.onceward_namespace }} keep getting UNRESOLVED",
+    summary: "Retries in {{ $labels.onceward_namespace }} got UNRESOLVED",
     remedy: `They pass HOLD for a lapsed record, as after \`repeatable\` is removed. ${RESOLVE_UNKNOWN}`,
   },
   {
@@ -110,8 +116,21 @@ export const RECORDS: readonly Rule[] = [
     severity: "info",
     summary: "An effect of {{ $labels.onceward_namespace }} has been unfinished for more than an hour",
     remedy:
-      "Leave these records for their clients' retries. A provider may have charged a customer who never returns, " +
-      "so compare them with its export now and then.",
+      "Resolve held records, which OncewardUnknownRecords reports. Leave the others for their clients' retries, and " +
+      "compare them with the provider's export now and then: it may have charged a customer who never returns. If " +
+      "a record's retries fail with the MISMATCH of an inner call, that call has run with other values. Do not " +
+      "release the outer record: finish the work, and resolve it.",
+  },
+  {
+    name: "OncewardWebhookAbandoned",
+    section: "webhooks-are-rejected-or-not-recorded",
+    measure: `max ${BY_NAMESPACE} (${acrossRestarts(select("oldestFailedWebhook", QUARTER))})`,
+    comparison: ">",
+    threshold: 86_400,
+    lasts: "0m",
+    severity: "warning",
+    summary: "A webhook of {{ $labels.onceward_namespace }} failed over a day ago, and is still not delivered",
+    remedy: "Its sender may have given up. Fix the handler, and redeliver the event from the sender.",
   },
   {
     name: "OncewardStreamBlocked",

@@ -18,6 +18,7 @@ export const RUNBOOKS: Readonly<Record<string, Runbook>> = {
   OncewardCrashLoop: ["Records > By cause", `list --group ${IN_NAMESPACE}`],
   OncewardRetriesUnresolved: ["Records > By cause", `list --group --state unknown ${IN_NAMESPACE}`],
   OncewardAwaitingRetry: ["Records", `list --older-than 1h ${IN_NAMESPACE}`],
+  OncewardWebhookAbandoned: ["Records", `list --state retryable --state unknown ${IN_NAMESPACE}`],
   OncewardStreamBlocked: ["Streams", `sequence list ${IN_NAMESPACE}`],
   OncewardZombieCompletions: ["Overview", "stats"],
   OncewardRetryStorm: RETRIES,

@@ -124,7 +124,8 @@ function readRecords({ census, clock, counters, retries }: ServiceDeps) {
   const taken = census.namespaces().flatMap((namespace) => {
     const latest = census.latest(namespace);
     const attributes = { "onceward.namespace": namespace };
-    return latest === undefined ? [] : [{ ...latest, blockedMs: census.blockedMs(namespace), attributes }];
+    const ages = { blockedMs: census.blockedMs(namespace), webhookMs: census.failedWebhookMs(namespace) };
+    return latest === undefined ? [] : [{ ...latest, ...ages, attributes }];
   });
   const byState = (pick: (counted: StateCount | undefined) => number) =>
     taken.flatMap(({ counted, attributes }) =>
@@ -142,6 +143,7 @@ function readRecords({ census, clock, counters, retries }: ServiceDeps) {
     unfinished: byState((counted) => counted?.records ?? 0),
     held: taken.map(({ counted, attributes }) => ({ attributes, value: counted.get("held")?.records ?? 0 })),
     oldestBlocked: taken.map(({ blockedMs, attributes }) => ({ attributes, value: blockedMs / 1000 })),
+    oldestFailedWebhook: taken.map(({ webhookMs, attributes }) => ({ attributes, value: webhookMs / 1000 })),
     oldestUnfinished: byState((counted) => (counted?.oldest ?? 0) / 1000),
     censusAge: taken.map(({ at: begun, attributes }) => ({
       attributes,

@@ -16,6 +16,7 @@ import type { Activity } from "./admin/activity.ts";
 import type { CensusJob } from "./admin/census.ts";
 import type { CopySession } from "./admin/copy-session.ts";
 import type { Admission } from "./admission.ts";
+import type { Mistakes } from "./idempotency/mistakes.ts";
 import type { InboxHub } from "./inbox/hub.ts";
 import type { Indexer } from "./indexes/indexer.ts";
 import type { Overview } from "./indexes/overview.ts";
@@ -37,6 +38,8 @@ export interface ServiceDeps extends Telemetry {
   /** The calls that wait for another attempt to end. */
   readonly waiting: Waiters;
   readonly logger: Logger;
+  /** Reports outcomes of Begin that point to a mistake in the caller. */
+  readonly mistakes: Mistakes;
   /** Identifies and authorizes callers. */
   readonly access: Access;
   /** Writes an audit log entry when an operator reads stored content. */

@@ -25,6 +25,9 @@ export const NOTABLE = {
   late_completion: "An attempt completed after its lease had lapsed, before any takeover.",
   restored_completion: "A completion restored a record that the store had lost.",
   differing_completion: "A completion differed from the stored result. The stored result is kept.",
+  blocked_retry:
+    "A retry with `HOLD` got `UNRESOLVED` for a record that lapsed under `TAKE_OVER`, which was still unknown a " +
+    "minute later.",
 } as const;
 export type Notable = keyof typeof NOTABLE;
 const NOTABLE_NAMES = Object.keys(NOTABLE) as readonly Notable[];

@@ -231,6 +231,15 @@ export const METRICS = {
       "blocked. Checked about every five minutes.",
     attributes: [NAMESPACE],
   },
+  oldestFailedWebhook: {
+    name: "onceward.failed_webhooks.oldest_age",
+    kind: "gauge",
+    unit: "s",
+    meaning:
+      "Age of the oldest event of a synchronous webhook path that waits for its sender's retry; 0 if none does. " +
+      "Checked as often as blocked streams.",
+    attributes: [NAMESPACE],
+  },
   oldestUnfinished: {
     name: "onceward.unfinished_records.oldest_age",
     kind: "gauge",

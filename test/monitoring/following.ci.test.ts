@@ -113,12 +113,12 @@ it("leads from the guard's alert to a retry, which is not given the cause as its
 });
 
 it("stores a result that a client can replay with the example of resolve --help", SLOW, async () => {
-  const address = { operation: "charge", key: "order-17" };
+  const address = { operation: "charge", key: "payment-17" };
   const { attempt } = await client.call("IdempotencyService/Begin", { address, lapsePolicy: "HOLD" });
   await client.call("IdempotencyService/Renew", { address, fencingToken: attempt?.fencingToken, endLease: true });
-  const example = /\$ (onceward resolve order-17 .*)/.exec((await onceward(["resolve", "--help"])).stdout)?.[1] ?? "";
+  const example = /\$ (onceward resolve payment-17 .*)/.exec((await onceward(["resolve", "--help"])).stdout)?.[1] ?? "";
   expect(await paste(example, sidecar.listen)).toMatchObject({ code: 0 });
-  expect(await client.once("charge", "order-17", () => "ran again")).toEqual({ receipt: "r-17" });
+  expect(await client.once("charge", "payment-17", () => "ran again")).toEqual({ receipt: "r-17" });
 });
 
 const commands = RULES.flatMap(({ remedy }) => remedy.match(/(?<=`)onceward [^`]*/g) ?? []);

@@ -39,12 +39,12 @@ groups:
           description: "Console: Records > By cause. Command: `onceward list --group --namespace {{ $labels.onceward_namespace }}`. Workers keep crashing, throwing or outlasting their leases. Check their logs, restarts and lease length."
           runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#many-records-are-unfinished
       - alert: OncewardRetriesUnresolved
-        expr: ((sum by (namespace, onceward_namespace) (increase(onceward_calls_total{onceward_call=~"Begin",onceward_outcome=~"unresolved"}[90m])) > 0 and sum by (namespace, onceward_namespace) (increase(onceward_calls_total{onceward_call=~"Begin",onceward_outcome=~"unresolved"}[6h] offset 90m)) > 0 unless on (namespace, onceward_namespace) (max_over_time(onceward_held_records[8h]) > 0 or max_over_time(onceward_unfinished_records{onceward_state=~"dead_lettered"}[8h]) > 0)) or (sum by (namespace, onceward_namespace) (increase(onceward_calls_total{onceward_call=~"Begin",onceward_outcome=~"unresolved"}[15m])) unless on (namespace, onceward_namespace) (max_over_time(onceward_held_records[20m]) > 0 or max_over_time(onceward_unfinished_records{onceward_state=~"dead_lettered"}[20m]) > 0))) * (max by (namespace, onceward_namespace) (last_over_time(onceward_unfinished_records{onceward_state=~"unknown"}[10m])) > bool 0) > 0
+        expr: (sum by (namespace, onceward_namespace) (increase(onceward_notable_events_total{onceward_event=~"blocked_retry"}[6h])) > 0 or (sum by (namespace, onceward_namespace) (increase(onceward_calls_total{onceward_call=~"Begin",onceward_outcome=~"unresolved"}[90m])) > 0 and sum by (namespace, onceward_namespace) (increase(onceward_calls_total{onceward_call=~"Begin",onceward_outcome=~"unresolved"}[6h] offset 90m)) > 0 unless on (namespace, onceward_namespace) (max_over_time(onceward_held_records[8h]) > 0 or max_over_time(onceward_unfinished_records{onceward_state=~"dead_lettered"}[8h]) > 0)) or (sum by (namespace, onceward_namespace) (increase(onceward_calls_total{onceward_call=~"Begin",onceward_outcome=~"unresolved"}[15m])) unless on (namespace, onceward_namespace) (max_over_time(onceward_held_records[20m]) > 0 or max_over_time(onceward_unfinished_records{onceward_state=~"dead_lettered"}[20m]) > 0))) * (max by (namespace, onceward_namespace) (last_over_time(onceward_unfinished_records{onceward_state=~"unknown"}[10m])) > bool 0) > 0
         for: 20m
         labels:
           severity: warning
         annotations:
-          summary: Retries in {{ $labels.onceward_namespace }} keep getting UNRESOLVED
+          summary: Retries in {{ $labels.onceward_namespace }} got UNRESOLVED
           description: "Console: Records > By cause. Command: `onceward list --group --state unknown --namespace {{ $labels.onceward_namespace }}`. They pass HOLD for a lapsed record, as after `repeatable` is removed. `onceward list --state unknown --namespace {{ $labels.onceward_namespace }}` lists the keys. `onceward find KEY --namespace {{ $labels.onceward_namespace }}` takes a listed key or a client's Idempotency-Key, and prints the cause and the commands that resolve it. Check the target system first."
           runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#resolving-an-unknown-outcome
       - alert: OncewardAwaitingRetry
@@ -54,8 +54,17 @@ groups:
           severity: info
         annotations:
           summary: An effect of {{ $labels.onceward_namespace }} has been unfinished for more than an hour
-          description: "Console: Records. Command: `onceward list --older-than 1h --namespace {{ $labels.onceward_namespace }}`. Leave these records for their clients' retries. A provider may have charged a customer who never returns, so compare them with its export now and then."
+          description: "Console: Records. Command: `onceward list --older-than 1h --namespace {{ $labels.onceward_namespace }}`. Resolve held records, which OncewardUnknownRecords reports. Leave the others for their clients' retries, and compare them with the provider's export now and then: it may have charged a customer who never returns. If a record's retries fail with the MISMATCH of an inner call, that call has run with other values. Do not release the outer record: finish the work, and resolve it."
           runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#many-records-are-unfinished
+      - alert: OncewardWebhookAbandoned
+        expr: max by (namespace, onceward_namespace) (last_over_time(onceward_failed_webhooks_oldest_age_seconds[10m])) > 86400
+        for: 0m
+        labels:
+          severity: warning
+        annotations:
+          summary: A webhook of {{ $labels.onceward_namespace }} failed over a day ago, and is still not delivered
+          description: "Console: Records. Command: `onceward list --state retryable --state unknown --namespace {{ $labels.onceward_namespace }}`. Its sender may have given up. Fix the handler, and redeliver the event from the sender."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#webhooks-are-rejected-or-not-recorded
       - alert: OncewardStreamBlocked
         expr: max by (namespace, onceward_namespace) (last_over_time(onceward_blocked_streams_oldest_age_seconds[10m])) > 3600
         for: 0m

@@ -1,10 +1,11 @@
 import type { UnfinishedCount } from "../../api/gen/onceward/v1/UnfinishedCount.ts";
 import { type Clock, monotonicMs } from "../../base/clock.ts";
-import type { EpochMs } from "../../base/units.ts";
+import { durationMs, type EpochMs } from "../../base/units.ts";
 import { sleep } from "../../base/wait.ts";
 import { CensusTotals } from "../../store/census.ts";
 import type { CensusPage, IdempotencyStore } from "../../store/port.ts";
 import type { Logger } from "../../telemetry/logger.ts";
+import type { InboxHub } from "../inbox/hub.ts";
 import { readBlocked } from "../indexes/blocked.ts";
 import type { Indexer } from "../indexes/indexer.ts";
 import { stateName } from "../record-message.ts";
@@ -16,12 +17,13 @@ const STEP_PAUSE_MS = 200;
 const ROUND_MS = 20_000;
 /** The same on a Redis Cluster, where a census costs at least one command for each of 64 lanes. */
 const CLUSTER_ROUND_MS = 80_000;
-/** The store's list of namespaces is read in every fourth round, and the blocked streams in every sixteenth. */
+/** The store's list of namespaces is read in every fourth round, and blocked streams and webhooks in every 16th. */
 const NAMES_ROUNDS = 4;
 const BLOCKED_ROUNDS = 16;
 const BLOCKED_MAX = 100;
 /** Beyond this many namespaces, one is reported only after it has had something unfinished. */
 const REPORTED_MIN = 100;
+const AWAITING_RETRY = new Set(["retryable", "unknown"] as const);
 
 export interface Census {
   readonly counted: CensusPage["counted"];
@@ -44,12 +46,15 @@ interface Deps {
   /** Namespaces to count first, before the others that the store has. */
   readonly namespaces: () => readonly string[];
   readonly indexer: Pick<Indexer, "storedNamespaces" | "usedNamespaces">;
+  readonly inbox?: Pick<InboxHub, "sources">;
 }
 
 interface Tracked {
   census: Census | undefined;
   /** The age of the oldest blocked stream when it was checked; 0 if there was none. */
   blockedMs: number;
+  /** The same for the oldest failed event of a synchronous webhook path. */
+  failedWebhookMs: number;
   roundsUntilBlockedCheck: number;
   isReported: boolean;
 }
@@ -82,6 +87,10 @@ export class CensusJob {
 
   blockedMs(namespace: string): number {
     return this.#tracked.get(namespace)?.blockedMs ?? 0;
+  }
+
+  failedWebhookMs(namespace: string): number {
+    return this.#tracked.get(namespace)?.failedWebhookMs ?? 0;
   }
 
   async close(): Promise<void> {
@@ -124,6 +133,7 @@ export class CensusJob {
       const tracked = this.#tracked.get(name) ?? {
         census: undefined,
         blockedMs: 0,
+        failedWebhookMs: 0,
         roundsUntilBlockedCheck: 0,
         isReported: this.#tracked.size < REPORTED_MIN,
       };
@@ -158,8 +168,30 @@ export class CensusJob {
       cursor = next;
     } while (cursor !== "" && ages.length < BLOCKED_MAX);
     tracked.blockedMs = Math.max(0, ...ages);
+    await this.#checkWebhooks(namespace, tracked);
     tracked.roundsUntilBlockedCheck = BLOCKED_ROUNDS;
     tracked.isReported ||= ages.length > 0;
+  }
+
+  /** Only its sender can retry an event of a synchronous path, and nothing tells the sidecar that it has given up. */
+  async #checkWebhooks(namespace: string, tracked: Tracked): Promise<void> {
+    const sources = this.#deps.inbox?.sources ?? [];
+    const paths = sources.filter((one) => one.namespace === namespace && one.targets.length === 0);
+    const query = { namespace, states: AWAITING_RETRY, olderThan: durationMs(0), limit: STEP_RECORDS };
+    let oldestMs = 0;
+    let cursor = "";
+    let hasMore = paths.length > 0 && [...AWAITING_RETRY].some((state) => tracked.census?.counted.has(state));
+    while (hasMore) {
+      if (!(await this.#pause())) return;
+      const { records, next } = await this.#deps.store.list({ ...query, cursor });
+      for (const { record, now } of records) {
+        const isEvent = paths.some(({ source }) => source === record.address.operation);
+        if (isEvent) oldestMs = Math.max(oldestMs, now - record.createdAt);
+      }
+      cursor = next;
+      hasMore = next !== "";
+    }
+    tracked.failedWebhookMs = oldestMs;
   }
 
   /** Precedes every read of the store. Returns false if the job is closed. */

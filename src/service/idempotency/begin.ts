@@ -23,6 +23,7 @@ import { type Bounds, FieldChecks } from "../field-checks.ts";
 import { readFingerprint } from "../fingerprint-fields.ts";
 import { noteBlockingBegin } from "../indexes/note-blocked.ts";
 import { observeBegin, observeUnguarded } from "../observe.ts";
+import { MARKED_OWNER } from "../old-address.ts";
 import { readOrdering } from "../ordering-fields.ts";
 import { attemptMessage, recordMessage } from "../record-message.ts";
 import { isOwnLapsedAttempt } from "../unused-attempt.ts";
@@ -53,6 +54,8 @@ interface PreparedBegin {
   readonly waitMs: DurationMs;
   /** Names the caller in statistics: the request's `owner`, or else the name of its credential. */
   readonly callerName: string;
+  /** False if the request leaves the first sequence number of its stream to the default. */
+  readonly hasInitial: boolean;
 }
 
 /** Decides whether the caller may run the effect now. With `wait_ms`, it waits while another attempt is running. */
@@ -65,7 +68,8 @@ export async function begin(
   const prepared = prepareBegin(deps, request, caller, deps.settings.wait_max);
   const store = own?.store ?? deps.store;
   if (own?.isQueued) {
-    const outcome = await store.begin(prepared.at, prepared.command, { isRepeat: true });
+    const decided = await store.begin(prepared.at, prepared.command, { isRepeat: true });
+    const outcome = checkForMistakes(deps, prepared, decided);
     if (outcome.kind === "started") {
       observeBegin(deps, prepared.at, outcome);
       deps.analytics.delivery(prepared.at, outcome);
@@ -146,7 +150,13 @@ export function prepareBegin(
     ordering,
     retention: retentionOf(policy),
   };
-  return { at, command, waitMs, callerName: owner || identity.name };
+  return {
+    at,
+    command,
+    waitMs,
+    callerName: owner || identity.name,
+    hasInitial: request.ordering?.initial !== undefined,
+  };
 }
 
 /**
@@ -226,13 +236,25 @@ const OUTCOME = {
 } as const satisfies Record<BeginOutcome["kind"], BeginResponse["outcome"]>;
 
 /** Counts and traces the store's decision, and builds the response. */
-function respond(deps: ServiceDeps, { at, command, callerName }: PreparedBegin, outcome: BeginOutcome): BeginResponse {
+function respond(deps: ServiceDeps, prepared: PreparedBegin, decided: BeginOutcome): BeginResponse {
+  const { at, command, callerName } = prepared;
+  const outcome = checkForMistakes(deps, prepared, decided);
   const retryAfterMs = retryAfter(deps, outcome);
   observeBegin(deps, at, outcome);
   deps.analytics.begin(at, outcome, callerName, retryAfterMs);
   if (at.stream !== "") noteBlockingBegin(deps, at, command, outcome);
   const response = responseOf(outcome, retryAfterMs);
   return isOwnLapsedAttempt(outcome, command) ? { ...response, ownAttempt: true } : response;
+}
+
+/** Returns the outcome to send. */
+function checkForMistakes({ mistakes }: ServiceDeps, prepared: PreparedBegin, outcome: BeginOutcome): BeginOutcome {
+  if (outcome.kind === "unresolved") mistakes.checkUnresolved(prepared.at, outcome);
+  if (outcome.kind !== "stale") return outcome;
+  const { at, command, hasInitial } = prepared;
+  const { ordering, owner } = command;
+  const origin = owner === MARKED_OWNER ? "proxy" : "caller";
+  return ordering === undefined ? outcome : mistakes.checkStale({ at, ordering, hasInitial, origin }, outcome);
 }
 
 function responseOf(outcome: BeginOutcome, retryAfterMs: DurationMs): BeginResponse {

@@ -219,6 +219,7 @@ it("holds only uncertain payments, and pages only while someone must decide", { 
   const { ok, says } = await timeline.check(folder);
   expect(ok, says).toBe(true);
 
+  expect(sidecar.stdout()).not.toMatch(/STALE|sequence number 0|no longer repeatable/);
   expect(new Set(orders).size).toBe(orders.length);
   const acknowledged = customers.payments.filter(({ status }) => status === 201);
   expect(acknowledged.filter(({ order }) => !orders.includes(order))).toEqual([]);

@@ -3,6 +3,7 @@ import { systemClock } from "../../../src/base/clock.ts";
 import { durationMs, epochMs } from "../../../src/base/units.ts";
 import { sleep } from "../../../src/base/wait.ts";
 import { type Census, CensusJob } from "../../../src/service/admin/census.ts";
+import type { SourceSettings } from "../../../src/service/inbox/hub.ts";
 import { Indexer } from "../../../src/service/indexes/indexer.ts";
 import { silentLogger } from "../../../src/telemetry/logger.ts";
 import { DAY, freshNamespace, LEASE, MINUTE } from "../../support/commands.ts";
@@ -31,6 +32,29 @@ const records = (census: Census | undefined) =>
   Object.fromEntries([...(census?.counted ?? [])].map(([state, counted]) => [state, counted.records]));
 
 describe("the census", () => {
+  it("reports the age of the oldest failed event of a synchronous webhook path, until it is delivered", async () => {
+    const [namespace, harness] = [freshNamespace(), await openReference()];
+    const sources = [
+      { namespace, source: "/sync", targets: [] },
+      { namespace, source: "/queued", targets: ["upstream"] },
+    ] as unknown as SourceSettings[];
+    const parts = { store: harness.store, clock: systemClock, logger: silentLogger };
+    const indexer = new Indexer({ ...parts, auditRetention: durationMs(DAY) });
+    const census = new CensusJob({ ...parts, namespaces: () => [namespace], indexer, inbox: { sources } });
+    onTestFinished(() => census.close());
+    const subjects = ["charge", "/queued", "/sync"].map((operation) => subjectOf(harness, { namespace, operation }));
+    for (const subject of subjects) {
+      await subject.fail((await subject.start()).record.token);
+      await harness.advance(DAY);
+    }
+    census.start();
+    await vi.advanceTimersByTimeAsync(MINUTE);
+    expect(census.failedWebhookMs(namespace)).toBe(DAY);
+    await subjects[2]!.finish((await subjects[2]!.start()).record.token);
+    await vi.advanceTimersByTimeAsync(6 * MINUTE);
+    expect(census.failedWebhookMs(namespace)).toBe(0);
+  });
+
   it("counts the unfinished records of a namespace by what callers see of them, and nothing else", async () => {
     const [namespace, another] = [freshNamespace(), freshNamespace()];
     const { harness, census } = await taking(namespace);

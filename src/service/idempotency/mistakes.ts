@@ -1,0 +1,97 @@
+/** Reports outcomes of Begin that lose an effect, but that the caller cannot distinguish from a harmless duplicate. */
+import type { FencingToken } from "../../base/units.ts";
+import { runAfter } from "../../base/wait.ts";
+import { locationOf, type RecordAddress } from "../../domain/address.ts";
+import type { BeginOutcome } from "../../domain/begin.ts";
+import type { Ordering, OutOfOrder } from "../../domain/stream.ts";
+import type { IdempotencyStore } from "../../store/port.ts";
+import type { CallCounters } from "../../telemetry/call-counters.ts";
+import type { Logger } from "../../telemetry/logger.ts";
+import { type ThrottledWarn, throttledWarnings } from "../../telemetry/throttled-warnings.ts";
+
+/** How long a client's `ask` may take to resolve a record after UNRESOLVED, ms. */
+export const ASK_MS = 60_000;
+/** Most records that wait for that time to pass. An alert needs only one. */
+const BLOCKED_MAX = 100;
+
+const FROM_ZERO = {
+  caller:
+    "rejected sequence number 0 with CONFLICT, because streams start at 1. Pass initial: 0, or add 1 to every " +
+    "number of new streams",
+  proxy:
+    "dropped an event with sequence number 0, because order: next starts at 1. Make the sender count from 1, or use " +
+    "order: newer, or an inbox target with unknown_streams: adopt",
+};
+const PASSED = {
+  caller:
+    "a STRICT_NEXT event was STALE and did not run: another operation or key has used its sequence number. If two " +
+    "consumers share the stream, give each its own stream name",
+  proxy:
+    "dropped an event under order: next, because another event has used its sequence number or it was skipped. " +
+    "Check that stream and sequence identify one event",
+};
+
+interface Deps {
+  readonly store: Pick<IdempotencyStore, "get">;
+  readonly counters: CallCounters;
+  readonly logger: Logger;
+}
+
+interface OrderedBegin {
+  readonly at: RecordAddress;
+  readonly ordering: Ordering;
+  /** False if the ordering's `initial` is the default. */
+  readonly hasInitial: boolean;
+  /** `proxy`: a webhook or an inbox delivery. */
+  readonly origin: "caller" | "proxy";
+}
+
+export class Mistakes {
+  readonly #deps: Deps;
+  readonly #warn: ThrottledWarn;
+  readonly #blocked = new Set<string>();
+
+  constructor(deps: Deps) {
+    this.#deps = deps;
+    this.#warn = throttledWarnings(deps.logger);
+  }
+
+  /**
+   * Warns of a suspicious STALE, and returns the outcome to send. A caller that counts from 0 gets CONFLICT, which
+   * consumers dead-letter instead of acknowledging it. A webhook's sender would only retry.
+   */
+  checkStale({ at, ordering, hasInitial, origin }: OrderedBegin, stale: OutOfOrder): OutOfOrder {
+    if (stale.streamEpoch !== ordering.epoch) return stale;
+    const fields = { namespace: at.namespace, operation: at.operation };
+    if (ordering.sequence === 0n && !hasInitial && ordering.onUnknownStream !== "adopt") {
+      this.#warn(`zero ${origin}`, fields, FROM_ZERO[origin]);
+      return origin === "caller" ? { ...stale, kind: "conflict" } : stale;
+    }
+    // In the other modes, stale events are normal. In this one, a redelivery gets REPLAY.
+    if (ordering.mode === "strict_next") this.#warn(`passed ${origin}`, fields, PASSED[origin]);
+    return stale;
+  }
+
+  /**
+   * Counts a retry that passed HOLD for a record that lapsed under TAKE_OVER, unless the record is resolved soon. Such
+   * a record is not counted as held, although its client has got a final response.
+   */
+  checkUnresolved(at: RecordAddress, { record }: Extract<BeginOutcome, { kind: "unresolved" }>): void {
+    if (record.state !== "in_progress" || record.lapsePolicy !== "take_over") return;
+    const { id } = locationOf(at);
+    if (this.#blocked.size >= BLOCKED_MAX || this.#blocked.has(id)) return;
+    this.#blocked.add(id);
+    runAfter(ASK_MS, () => void this.#reportIfUnknown(at, id, record.token));
+  }
+
+  async #reportIfUnknown(at: RecordAddress, id: string, token: FencingToken): Promise<void> {
+    const found = await this.#deps.store.get(at).catch(() => undefined);
+    this.#blocked.delete(id);
+    const isUnknown = found?.kind === "found" && found.record.state === "in_progress" && found.record.token === token;
+    // While the store is unavailable, the record counts as unknown.
+    if (found !== undefined && !isUnknown) return;
+    this.#deps.counters.countNotable(at.namespace, "blocked_retry");
+    const message = "a retry got UNRESOLVED because it is no longer repeatable. Check its effect, and resolve it";
+    this.#warn("blocked", { namespace: at.namespace, operation: at.operation, record: id }, message);
+  }
+}
