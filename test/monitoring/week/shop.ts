@@ -19,7 +19,7 @@ export const TABLES = /<<'SQL'\n([\s\S]*?)\nSQL/.exec(TUTORIAL)?.[1] ?? "";
 const EXPRESS_ROUTE = `
 app.post("/orders/:id/charge", idempotent({ namespace: "payments", leaseMs: 5000 }), async (request, response) => {
   if (process.env.BUG) request.body.missing.field;
-  await pool.query(INSERT, [request.customer, request.body.order, request.body.cents]);
+  await pool.query(INSERT, [request.customer, request.body.reference, request.body.cents]);
   response.status(201).json({});
 });
 `;
@@ -29,7 +29,7 @@ async def payout(body: Payment, customer: Annotated[str, Depends(authenticate)])
     if os.environ.get("BUG"):
         raise TypeError("a bad deploy")
     async with await psycopg.AsyncConnection.connect(os.environ["DATABASE_URL"]) as db:
-        await db.execute(INSERT, (customer, body.order, body.cents))
+        await db.execute(INSERT, (customer, body.reference, body.cents))
     return {}
 
 plain = onceward.fastapi.route(client, scope=authenticate, required=True, namespace="payments", lease_time=5)
@@ -148,6 +148,6 @@ function post(port: number, path: string, order: string, signal?: AbortSignal): 
       resolve(response.resume().statusCode ?? 0);
     })
       .on("error", () => resolve(0))
-      .end(JSON.stringify({ order, cents: 100 }));
+      .end(JSON.stringify({ reference: order, cents: 100 }));
   });
 }

@@ -201,7 +201,7 @@ it("holds only uncertain payments, and pages only while someone must decide", { 
   timeline.expect(PAGES, 1, [HELD, DEAD]);
 
   await releaseOneGroup();
-  const orders = (await database.sql("SELECT order_id FROM payments", databaseName)).map(({ order_id }) => order_id);
+  const orders = (await database.sql("SELECT reference FROM payments", databaseName)).map(({ reference }) => reference);
   for (const key of await unknownAfter("", ["payments"])) {
     const resolution = orders.includes(key.split(":").at(-1)) ? "SUCCEEDED" : "RETRY";
     await client.call("AdminService/Resolve", {
