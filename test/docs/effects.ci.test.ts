@@ -12,9 +12,7 @@ import { Caller } from "./callers.ts";
 import { type Charge, charge } from "./charge.ts";
 import { page, run, sqlOf, statementsOf } from "./followed.ts";
 
-const [TABLE = "", OLD_ROWS = "", TRANSACTION = "", INSERT_OF_MYSQL = ""] = sqlOf(
-  page("docs/reference/effect-rows.md"),
-);
+const [TABLE = "", OLD_ROWS = "", TRANSACTION = ""] = sqlOf(page("docs/reference/effect-rows.md"));
 const STEPS = ["Begin", "BEGIN", "INSERT", "UPDATE", "COMMIT", "SELECT", "Complete", "end"] as const;
 const DATABASES: readonly DatabaseKind[] = ["sqlite", "postgres", "mariadb"];
 
@@ -61,7 +59,7 @@ describe.each(DATABASES)("an effect beside its row in %s", { timeout: TEST_MS_MA
   });
 
   const statements = statementsOf(TRANSACTION).map((statement) =>
-    kind === "mariadb" && statement.startsWith("INSERT") ? (statementsOf(INSERT_OF_MYSQL)[0] ?? "") : statement,
+    kind === "mariadb" ? statement.replace(/^INSERT (.*) ON CONFLICT.*/, "INSERT IGNORE $1;") : statement,
   );
   const of = (name: string, result: string, more: Partial<Charge> = {}): Charge => {
     const key = `${kind}-${name}`;

@@ -318,29 +318,24 @@ function adapterCases(database: () => Awaited<ReturnType<typeof openStacks>>): v
   });
 }
 
-/** What the endpoints of databases.md take for granted. */
+/** What the endpoint of databases.md takes for granted. */
 const ENDPOINT_CONTEXT = `
 import { openOnceward } from "@onceward/client";
 import { attemptOf, idempotencyKey } from "@onceward/client/fetch";
-import type { Generated, Kysely } from "kysely";
-import type { Model, ModelStatic, Sequelize } from "sequelize";
 import type { PrismaClient } from "../postgresql/client.ts";
 type Order = { ref: string; cents: number };
 declare const prisma: PrismaClient;
-declare const db: Kysely<{ payments: Order & { id: Generated<number> } }>;
-declare const sequelize: Sequelize;
-declare const Payment: ModelStatic<Model<Order>>;
 declare const userOf: (request: Request) => string;
 const onceward = openOnceward();
 `;
 
 it(
-  "infers each ORM's transaction type, and the documented endpoints compile",
+  "infers each ORM's transaction type, and the documented endpoint compiles",
   () => {
     const endpoints = [
       ...page("clients/typescript/databases.md").matchAll(/<!-- compiled: (\w+) -->\n```ts\n(.*?)\n```/gs),
     ];
-    expect(endpoints.map(([, name]) => name)).toEqual(["prisma", "kysely", "sequelize"]);
+    expect(endpoints.map(([, name]) => name)).toEqual(["prisma"]);
     for (const [, name, code = ""] of endpoints) {
       writeFileSync(join(libraries.path, `${name}-endpoint.ts`), ENDPOINT_CONTEXT + code);
     }
