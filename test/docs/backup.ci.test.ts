@@ -5,7 +5,7 @@ import { MAIN } from "../support/program.ts";
 import { RedisCluster } from "../support/redis-cluster.ts";
 import { page, run } from "./followed.ts";
 
-const PAGE = page("docs/backup.md");
+const PAGE = page("docs/backup.md") + page("docs/reference/moving-a-store.md");
 const RECOVERY = PAGE.slice(PAGE.indexOf("\n## Redis has lost its data"), PAGE.indexOf("\n## Move a store in use"));
 const REST = PAGE.replace(RECOVERY, "");
 /** The commands in the table of step 6, without their options. */

@@ -1,4 +1,4 @@
-/** Deploys the steps of docs/moving.md and rolls them back, with two versions running at the same time. */
+/** Deploys the steps of docs/reference/moving.md and rolls them back, with two versions running at the same time. */
 import { Redis } from "ioredis";
 import pg from "pg";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";

@@ -69,7 +69,7 @@ function canRequireKey({ route, settings }: RouteReport, all: readonly RouteRepo
     );
 }
 
-const SEND_KEYS = "Clients must send a key (by default Idempotency-Key), or set a body field: key: json:/order_id";
+const SEND_KEYS = "Clients must send a key (by default Idempotency-Key), or set a body field: key: json:/payment_id";
 const NAME_SCOPE = "Keys are scoped to a client: set a stable identity such as scope: header:x-user-id";
 
 function notesOnSettings({ settings, hasMixedSettings }: RouteReport): Note[] {

@@ -1,4 +1,4 @@
-/** The recipes of docs/once.md and docs/moving.md. */
+/** The recipes of docs/once.md and docs/reference/moving.md. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type pg from "pg";

@@ -11,7 +11,7 @@ interface Source {
   readonly values?: readonly string[];
 }
 
-const [UPGRADING, ROTATION, BACKUP] = ["upgrading", "reference/rotation", "backup"];
+const [UPGRADING, ROTATION, BACKUP, MOVING] = ["upgrading", "reference/rotation", "backup", "reference/moving-a-store"];
 const [CACHE, OLD_HOST, NEW_HOST] = [
   "redis://cache:6379",
   "redis://old-host:6379",
@@ -52,8 +52,8 @@ export const BLOCKS = {
   acceptLoss: { page: BACKUP, mark: "strict loss" },
   readGapWindow: { page: BACKUP, mark: "loss", nth: 2 },
   resumeMerged: { page: BACKUP, mark: "loss", nth: 3, values: ["--target audit", NAMESPACE] },
-  copy: { page: BACKUP, mark: "copy", values: [OLD_HOST, NEW_HOST] },
-  finishCopy: { page: BACKUP, mark: "finish", values: [OLD_HOST, NEW_HOST] },
+  copy: { page: MOVING, mark: "copy", values: [OLD_HOST, NEW_HOST] },
+  finishCopy: { page: MOVING, mark: "finish", values: [OLD_HOST, NEW_HOST] },
   findOutage: { page: "runbook", mark: "outage", values: ["--target audit"] },
   pause: { page: "runbook", mark: "outage", nth: 1, values: ["--target audit", "audit is down"] },
   resumeAndRedrive: { page: "runbook", mark: "outage", nth: 2, values: ["--target audit", "audit is fixed"] },
