@@ -3,19 +3,21 @@ import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import manifest from "../package.json" with { type: "json" };
 import { canInstall, install, onPath } from "./support/apt.ts";
-import { type Built, buildah, builtFile, IMAGE_FOLDER, type Unpacked } from "./support/image.ts";
+import {
+  BUILD_BASE,
+  type Built,
+  buildah,
+  buildImage,
+  builtFile,
+  IMAGE,
+  IMAGE_FOLDER,
+  RUNTIME_BASE,
+  type Unpacked,
+} from "./support/image.ts";
 import { ROOT, run } from "./support/run.ts";
 import { makeBuildTree, makeRuntimeTree } from "./support/stand-in.ts";
 
-/** What the tests call it. */
-const IMAGE = "localhost/onceward:test";
-const RUNTIME_BASE = "localhost/onceward-runtime-base";
-const BUILD_BASE = "localhost/onceward-build-base";
-
 const [OWN_ARCH, OTHER_ARCH] = process.arch === "arm64" ? ["arm64", "amd64"] : ["amd64", "arm64"];
-
-/** Where the source lies: for an image that is published, an address. */
-const SOURCE = "this checkout";
 
 /** `buildah` makes images and `runc` runs them, as a cluster's nodes do. */
 const TOOLS = ["buildah", "runc"];
@@ -44,15 +46,10 @@ async function buildBases(): Promise<void> {
 /** @param suffix of the names of the image and its runtime base */
 async function build(suffix: string, ...flags: readonly string[]): Promise<Unpacked> {
   const revision = run("git", ["rev-parse", "HEAD"], { output: "pipe", minutesMax: 1 }).output.trim();
-  const given = {
-    BUILD_BASE,
-    RUNTIME_BASE: RUNTIME_BASE + suffix,
-    VERSION: manifest.version,
-    REVISION: revision,
-    SOURCE,
-  };
-  const args = Object.entries(given).flatMap(([name, value]) => ["--build-arg", `${name}=${value}`]);
-  await buildah("build", "--quiet", "--pull-never", ...flags, ...args, "--tag", IMAGE + suffix, ROOT);
+  await buildImage(
+    { source: ROOT, version: manifest.version, revision, name: IMAGE + suffix, base: RUNTIME_BASE + suffix },
+    ...flags,
+  );
   const { config, architecture } = JSON.parse(await buildah("inspect", "--type", "image", IMAGE + suffix)).OCIv1;
   return { rootfs: await unpack(IMAGE + suffix), config, architecture };
 }

@@ -45,6 +45,7 @@ const TOOLS: Readonly<Record<string, Tool>> = {
     needs: "iproute2 and nftables",
   },
   luacheck: { ensure: () => system.installUnless(() => hasTool("luacheck"), "lua-check"), needs: "luacheck" },
+  shellcheck: { ensure: () => system.installUnless(() => hasTool("shellcheck"), "shellcheck"), needs: "ShellCheck" },
   kafka: { ensure: () => fetchJars(KAFKA), needs: "a JDK and Maven" },
   elasticmq: { ensure: () => fetchJars(ELASTICMQ), needs: "a JDK and Maven" },
   rabbitmq: { ensure: rabbitmqFolder, needs: "Debian 12's packages of RabbitMQ" },

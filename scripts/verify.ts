@@ -42,6 +42,8 @@ const GO: Step = { name: "Go to test with", command: "go", args: ["version"], re
 
 const DOCKERFILE: Step = { name: "lint of the Dockerfile", command: "node", args: ["scripts/lint-dockerfile.ts"] };
 
+const SHELL: Step = { name: "lint of shell scripts", command: "shellcheck", args: [".ci/run", "test/cluster/node.sh"] };
+
 const IMAGE: Step = { name: "the image, built", command: "node", args: ["scripts/build-image.ts"] };
 
 /** The tests of the package rebuild `dist/`, so the others get a build of their own. See test/support/program.ts. */
@@ -102,7 +104,7 @@ const PARTS: Readonly<Record<string, readonly Step[]>> = {
 /** What the gate needs. It lints the Dockerfile, and leaves the image to the long tests. */
 const EVERYTHING = [
   ...[REDIS, ...SERVERS, GO],
-  ...["php", "network", "luacheck", "chromium", "compose", "prometheus", "alertmanager"].map(ensure),
+  ...["php", "network", "luacheck", "shellcheck", "chromium", "compose", "prometheus", "alertmanager"].map(ensure),
   ...Object.values(PARTS).flatMap((steps) => steps.filter((step) => step !== IMAGE)),
 ];
 
@@ -210,7 +212,7 @@ async function testOnOldestNode(): Promise<void> {
 
 /** Everything that CI runs after `npm test`. A failure stops nothing, so that one run shows all failures. */
 async function testRest(): Promise<void> {
-  allHold(STATIC);
+  allHold([...STATIC, SHELL]);
   buildJava();
   test(CI);
   await testOnOldestNode();

@@ -9,6 +9,11 @@ import { ROOT } from "./run.ts";
 export const IMAGE_FOLDER = join(ROOT, "node_modules", ".cache", "image");
 const BUILT = join(IMAGE_FOLDER, "built.json");
 
+/** The names of the tested image and of its stand-in bases. */
+export const IMAGE = "localhost/onceward:test";
+export const RUNTIME_BASE = "localhost/onceward-runtime-base";
+export const BUILD_BASE = "localhost/onceward-build-base";
+
 /** What a container runtime is told by an image. */
 interface ImageConfig {
   readonly User: string;
@@ -53,4 +58,23 @@ export async function buildah(...args: readonly string[]): Promise<string> {
     env: { ...process.env, BUILDAH_ISOLATION: "chroot" },
   });
   return stdout.trim();
+}
+
+interface ImageBuild {
+  /** The folder with the Dockerfile. */
+  readonly source: string;
+  readonly version: string;
+  readonly revision: string;
+  readonly name: string;
+  /** The runtime base. */
+  readonly base: string;
+}
+
+export async function buildImage(
+  { source, version, revision, name, base }: ImageBuild,
+  ...flags: readonly string[]
+): Promise<void> {
+  const given = { BUILD_BASE, RUNTIME_BASE: base, VERSION: version, REVISION: revision, SOURCE: "this checkout" };
+  const args = Object.entries(given).flatMap(([key, value]) => ["--build-arg", `${key}=${value}`]);
+  await buildah("build", "--quiet", "--pull-never", ...flags, ...args, "--tag", name, source);
 }

@@ -15,6 +15,7 @@ const DATABASES = ["redis", "postgres", "mariadb"];
 
 export const LONG_PARTS: Readonly<Record<string, LongPart>> = {
   kubernetes: { tools: ["redis", "kubernetes", "kube-apiserver", "image"], paths: ["test/admission/", "test/image/"] },
+  cluster: { tools: ["postgres", "image"], paths: ["test/cluster/"] },
   clients: { tools: [...DATABASES, "java"], paths: ["test/clients/", "test/package/"] },
   brokers: { tools: [...DATABASES, "java", "kafka", "rabbitmq", "elasticmq"], paths: ["test/queues/"] },
   versions: {
