@@ -1,4 +1,7 @@
-/** Builds the image for the tests, on bases made of what is here, and unpacks it where the tests run it. */
+/**
+ * Builds the image for the tests, on bases made of what is here, and unpacks it where the tests run it. With `--own`,
+ * it builds only for this machine's architecture, which is enough for test/cluster.
+ */
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import manifest from "../package.json" with { type: "json" };
@@ -58,10 +61,7 @@ async function unpack(image: string): Promise<string> {
   return buildah("mount", await buildah("from", "--pull-never", image));
 }
 
-try {
-  const missing = TOOLS.filter((tool) => onPath(tool) === undefined);
-  if (missing.length > 0 && !(canInstall() && install(...missing))) throw new Error(`missing: ${missing.join(", ")}`);
-  await buildBases();
+async function buildBoth(): Promise<void> {
   // Debian 12's buildah does not set BUILDPLATFORM for a FROM line.
   const builder = ["--build-arg", `BUILDPLATFORM=linux/${OWN_ARCH}`];
   const [own, crossBuilt] = await Promise.all([
@@ -70,6 +70,13 @@ try {
   ]);
   const built: Built = { ...own, base: await unpack(RUNTIME_BASE), crossBuilt };
   writeFileSync(builtFile, JSON.stringify(built, null, 2));
+}
+
+try {
+  const missing = TOOLS.filter((tool) => onPath(tool) === undefined);
+  if (missing.length > 0 && !(canInstall() && install(...missing))) throw new Error(`missing: ${missing.join(", ")}`);
+  await buildBases();
+  await (process.argv.includes("--own") ? build("") : buildBoth());
 } catch (error) {
   process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n\n`);
   process.stderr.write("Tests of the image need root on Debian (or buildah and runc), and the npm registry.\n");

@@ -45,6 +45,7 @@ const DOCKERFILE: Step = { name: "lint of the Dockerfile", command: "node", args
 const SHELL: Step = { name: "lint of shell scripts", command: "shellcheck", args: [".ci/run", "test/cluster/node.sh"] };
 
 const IMAGE: Step = { name: "the image, built", command: "node", args: ["scripts/build-image.ts"] };
+const IMAGES: Readonly<Record<string, Step>> = { images: IMAGE, image: { ...IMAGE, args: [...IMAGE.args, "--own"] } };
 
 /** The tests of the package rebuild `dist/`, so the others get a build of their own. See test/support/program.ts. */
 const PROGRAM_FOLDER = join(ROOT, "node_modules", ".cache", "tested-program");
@@ -237,7 +238,7 @@ async function verifyRest(): Promise<void> {
 function testLongPart(name: string, part: LongPart): void {
   const files = selected(filesOf(part));
   if (files.length === 0) return;
-  if (!allHold(part.tools.map((tool) => (tool === "image" ? IMAGE : ensure(tool))))) return;
+  if (!allHold(part.tools.map((tool) => IMAGES[tool] ?? ensure(tool)))) return;
   if (part.allVersions) process.env.TEST_ALL_VERSIONS = "1";
   if (part.tools.includes("java")) buildJava();
   const projects = [part.allVersions ? "ci" : "long"];

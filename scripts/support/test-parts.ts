@@ -3,7 +3,7 @@ import { globSync } from "node:fs";
 import { ROOT } from "./run.ts";
 
 export interface LongPart {
-  /** The arguments of scripts/ensure.ts, and `image` for the built image. */
+  /** The arguments of scripts/ensure.ts, `image` for the built image, or `images` for both architectures. */
   readonly tools: readonly string[];
   /** The starts of its files' paths. A file belongs to the first part that matches. */
   readonly paths: readonly string[];
@@ -14,7 +14,7 @@ export interface LongPart {
 const DATABASES = ["redis", "postgres", "mariadb"];
 
 export const LONG_PARTS: Readonly<Record<string, LongPart>> = {
-  kubernetes: { tools: ["redis", "kubernetes", "kube-apiserver", "image"], paths: ["test/admission/", "test/image/"] },
+  kubernetes: { tools: ["redis", "kubernetes", "kube-apiserver", "images"], paths: ["test/admission/", "test/image/"] },
   cluster: { tools: ["postgres", "image"], paths: ["test/cluster/"] },
   clients: { tools: [...DATABASES, "java"], paths: ["test/clients/", "test/package/"] },
   brokers: { tools: [...DATABASES, "java", "kafka", "rabbitmq", "elasticmq"], paths: ["test/queues/"] },

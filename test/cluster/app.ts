@@ -38,7 +38,7 @@ const server = createServer(async (request, response) => {
     (error: Error) => [503, error.message] as const,
   );
   response.writeHead(status, isStopping ? { connection: "close" } : {}).end(body);
-}).listen(8080);
+}).listen(process.env.PORT);
 
 // A caller that keeps its connection must be told to leave. Behind the guard, only the sidecar can do that.
 process.on("SIGTERM", () => {

@@ -144,7 +144,7 @@ export class Services {
     const selector = { app: name };
     const template = {
       metadata: { ...metadata, labels: { ...metadata.labels, ...selector } },
-      spec: this.#podSpec(spec, ["app.mjs"], env),
+      spec: this.#podSpec(spec, ["app.mjs"], { ...env, PORT: String(spec.containers[0].ports[0].containerPort) }),
     };
     template.spec.containers[0].readinessProbe = { tcpSocket: { port: "http" }, periodSeconds: 1 };
     // Both replicas leave at the same time, which halves the time of a rollout.
