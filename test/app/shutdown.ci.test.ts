@@ -5,6 +5,7 @@ import { Agent } from "node:http";
 import { promisify } from "node:util";
 import * as grpc from "@grpc/grpc-js";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { onceward } from "../cli/process.ts";
 import { guardedPod, preStopOf } from "../injector/hooks.ts";
 import { event, openReceiver, post, prepareSidecar } from "../proxy/inbox/lab.ts";
 import type { Client } from "../support/grpc.ts";
@@ -57,6 +58,18 @@ describe("startup readiness", () => {
     expect([await first.ready(STARTUP), await second.ready(STARTUP)]).toEqual([200, 503]);
     await own.restart();
     await expect.poll(() => second.ready(STARTUP)).toBe(200);
+  });
+
+  it("waits for the target of a copy, and ends when the store has moved", async () => {
+    const [from, to] = [redis.url(5), redis.url(6)];
+    const old = await start({ ONCEWARD_STORE: from });
+    await (await beginOn(clientOf(old.listen))).complete();
+    expect(await onceward(["copy", from, to])).toMatchObject({ code: 0 });
+    const next = await start({ ONCEWARD_STORE: to });
+    const readiness = async () => [await old.ready(STARTUP), await next.ready(STARTUP)];
+    expect(await readiness()).toEqual([200, 503]);
+    expect(await onceward(["copy", from, to, "--finish"])).toMatchObject({ code: 0 });
+    await expect.poll(readiness).toEqual([503, 200]);
   });
 
   it("waits for an empty strict store to be confirmed", async () => {

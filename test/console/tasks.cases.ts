@@ -123,6 +123,8 @@ function cases({ store, device, server }: Variant): void {
       state: "SUCCEEDED",
       result: { body: '{"id":"ch_9"}', contentType: "application/json" },
     });
+    const { finishedAt = "", expiresAt = "" } = (await recordOf("order-1035")) ?? {};
+    expect(Date.parse(expiresAt) - Date.parse(finishedAt)).toBe(30 * 86_400_000);
   });
 
   it("cannot resolve a record that changed meanwhile", async () => {
