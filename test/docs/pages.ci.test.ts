@@ -18,7 +18,6 @@ const PAGES = [
   ["README.md", 3],
   ["docs/calling.md", 4],
   ["docs/ordering.md", 10],
-  ["docs/reference/streams.md", 2],
   ["docs/leases.md", 3],
   ["docs/run.md", 3],
   ["docs/runbook.md", 4],

@@ -28,7 +28,7 @@ it.for([
     ONCEWARD_HTTP_UPSTREAM: upstream.address,
     ONCEWARD_HTTP_NAMESPACE: "payments",
   });
-  const headers = { authorization: "Bearer alice", "idempotency-key": "order-17" };
+  const headers = { authorization: "Bearer alice", "idempotency-key": "payment-17" };
   const post = async () => {
     const response = await fetch(`http://${ready.http}/charges`, { method: "POST", headers });
     return [response.status, await response.text()];

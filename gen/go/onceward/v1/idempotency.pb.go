@@ -108,7 +108,7 @@ const (
 	// running.
 	BeginResponse_GAP BeginResponse_Outcome = 8
 	// Ordering: another key has reserved the sequence number (`STRICT_NEXT`), or the version differs from the stream's
-	// (`EXACT`).
+	// (`EXACT`). Also instead of `STALE` for sequence 0 without `initial` or `ADOPT`, because streams start at 1.
 	BeginResponse_CONFLICT BeginResponse_Outcome = 9
 )
 

@@ -189,7 +189,7 @@ class BeginResponse(google.protobuf.message.Message):
         """
         CONFLICT: BeginResponse._Outcome.ValueType  # 9
         """Ordering: another key has reserved the sequence number (`STRICT_NEXT`), or the version differs from the stream's
-        (`EXACT`).
+        (`EXACT`). Also instead of `STALE` for sequence 0 without `initial` or `ADOPT`, because streams start at 1.
         """
 
     class Outcome(_Outcome, metaclass=_OutcomeEnumTypeWrapper):
@@ -228,7 +228,7 @@ class BeginResponse(google.protobuf.message.Message):
     """
     CONFLICT: BeginResponse.Outcome.ValueType  # 9
     """Ordering: another key has reserved the sequence number (`STRICT_NEXT`), or the version differs from the stream's
-    (`EXACT`).
+    (`EXACT`). Also instead of `STALE` for sequence 0 without `initial` or `ADOPT`, because streams start at 1.
     """
 
     OUTCOME_FIELD_NUMBER: builtins.int
