@@ -1,8 +1,9 @@
 /** What all long-running processes share: signals and errors at the start. */
 import { writeSync } from "node:fs";
+import { isatty } from "node:tty";
 import { EXIT_CODE } from "../base/exit-code.ts";
 import { onOneLine } from "../base/text.ts";
-import { ConfigError } from "../config/load.ts";
+import { ConfigError, type Environment } from "../config/load.ts";
 import { StoreOpenError } from "../store/port.ts";
 
 const STDERR = 2;
@@ -17,9 +18,15 @@ export function waitForSignal(): Promise<void> {
   });
 }
 
-/** Resolves at the first SIGURG, which the pod's `preStop` hook sends. Released sidecars ignore that signal. */
-export function waitForPreStop(): Promise<void> {
-  return new Promise((resolve) => process.on("SIGURG", () => resolve()));
+/**
+ * Resolves at the first SIGWINCH, which the pod's `preStop` hook sends and released sidecars ignore. A terminal sends
+ * it too, so it counts only in a pod without one. SIGURG is unsuitable: Go's runtime raises it at any time, and
+ * launchers that are written in Go forward it.
+ */
+export function waitForPreStop({ K8S_POD_NAME }: Environment): Promise<void> {
+  return new Promise((resolve) => {
+    if (K8S_POD_NAME !== undefined && ![0, 1, 2].some(isatty)) process.on("SIGWINCH", () => resolve());
+  });
 }
 
 /** Two signals within this time count as one, ms, see {@link waitForSignal}. */

@@ -15,7 +15,7 @@ export async function serve(environment: Environment): Promise<number> {
   // Log lines from the start are held back until the ready line is written.
   const stdout = openStdoutBuffer();
   const stopped = waitForSignal();
-  const preStop = waitForPreStop();
+  const preStop = waitForPreStop(environment);
   let sidecar: Sidecar;
   try {
     const { settings, hints } = await readSettings(environment);

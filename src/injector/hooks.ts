@@ -3,7 +3,7 @@ import type { Pod } from "./pod.ts";
 import type { SidecarContainer, Variant } from "./template.ts";
 
 /**
- * Sends SIGURG to the processes of its own container, which starts the sidecar's Leaving phase. PID 1 may be another
+ * Sends SIGWINCH to the processes of its own container, which starts the sidecar's Leaving phase. PID 1 may be another
  * program, and with `hostPID` other pods are visible too. Processes without a handler ignore the signal, such as an
  * older sidecar. It never fails. The same script is `onceward.v1.leave` in the library chart.
  */
@@ -11,7 +11,7 @@ const LEAVE =
   "try { for (const pid of fs.readdirSync('/proc')) try { " +
   "if (fs.readlinkSync('/proc/' + pid + '/ns/mnt') === fs.readlinkSync('/proc/self/ns/mnt') && " +
   "fs.readFileSync('/proc/' + pid + '/environ', 'utf8').includes('K8S_POD_NAME=' + process.env.K8S_POD_NAME)) " +
-  "process.kill(Number(pid), 'SIGURG') } catch {} } catch {}";
+  "process.kill(Number(pid), 'SIGWINCH') } catch {} } catch {}";
 
 /** How the library chart writes the pause of a non-native sidecar. */
 const PAUSE = /^setTimeout\(\(\) => \{\}, (\d+)\)/;

@@ -8,7 +8,7 @@ const EXEC = { exec: { command: ["sleep", "3"] } };
 
 it("gives the leaving hook only to a sidecar with the guard's port", () => {
   const [node, flag, leave] = preStopOf(guardedPod());
-  expect([node, flag, leave]).toEqual(["/nodejs/bin/node", "-e", expect.stringContaining("SIGURG")]);
+  expect([node, flag, leave]).toEqual(["/nodejs/bin/node", "-e", expect.stringContaining("SIGWINCH")]);
   expect(preStopOf(guardedPod(LEGACY))).toEqual([node, flag, `setTimeout(() => {}, 5000); ${leave}`]);
   expect(inject(guardedPod(LEGACY)).sidecar.lifecycle.postStart.exec.command).toContain("wait");
   expect(preStopOf(pod())).toEqual([]);

@@ -242,7 +242,7 @@ lifecycle:
 
 {{/* A script for Node that starts the sidecar's Leaving phase. src/injector/hooks.ts has the same, and explains it. */}}
 {{- define "onceward.v1.leave" -}}
-try { for (const pid of fs.readdirSync('/proc')) try { if (fs.readlinkSync('/proc/' + pid + '/ns/mnt') === fs.readlinkSync('/proc/self/ns/mnt') && fs.readFileSync('/proc/' + pid + '/environ', 'utf8').includes('K8S_POD_NAME=' + process.env.K8S_POD_NAME)) process.kill(Number(pid), 'SIGURG') } catch {} } catch {}
+try { for (const pid of fs.readdirSync('/proc')) try { if (fs.readlinkSync('/proc/' + pid + '/ns/mnt') === fs.readlinkSync('/proc/self/ns/mnt') && fs.readFileSync('/proc/' + pid + '/environ', 'utf8').includes('K8S_POD_NAME=' + process.env.K8S_POD_NAME)) process.kill(Number(pid), 'SIGWINCH') } catch {} } catch {}
 {{- end -}}
 
 {{/*
