@@ -1,5 +1,5 @@
 /** The listener in front of a service: webhooks, guarded requests, and all others on their way through. */
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
+import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { WORK_MS_MAX } from "../base/limits.ts";
 import { within } from "../base/wait.ts";
@@ -13,6 +13,7 @@ import { Connections } from "./http/connections.ts";
 import { contain } from "./http/contain.ts";
 import { allowKeyHeader } from "./http/cors.ts";
 import { forward } from "./http/forward.ts";
+import { createDrainingServer } from "./http/leaving.ts";
 import { hasUnknownEnd, rejectMalformed } from "./http/malformed.ts";
 import { formatProblemsByRoute, sendProblem } from "./http/problem.ts";
 import { endServerSpanWith, startServerSpan } from "./http/trace.ts";
@@ -64,11 +65,9 @@ export async function startGuardServer(deps: ServiceDeps): Promise<GuardServer> 
   const isStoringOnly = () => stopping.aborted && server.listening && webhooks.hasInbox();
   const dispatch = (request: IncomingMessage, response: ServerResponse) => {
     if (tracing.active && startServerSpan(tracing, request, routeOf)) endServerSpanWith(response);
-    if (leaving.aborted) {
-      response.shouldKeepAlive = false;
-      if (isStoringOnly()) return void (hasUnknownEnd(request) || webhooks.storeOrReject(request, response));
-    }
-    if (hasUnknownEnd(request) || webhooks.serve(request, response)) return;
+    if (hasUnknownEnd(request)) return;
+    if (isStoringOnly()) return webhooks.storeOrReject(request, response);
+    if (webhooks.serve(request, response)) return;
     if (!hasUpstream) {
       const detail = "No webhook is configured for this method and path, and the sidecar has no upstream.";
       return sendProblem(response, { name: "webhook_no_upstream", detail });
@@ -92,7 +91,7 @@ export async function startGuardServer(deps: ServiceDeps): Promise<GuardServer> 
     !isStoringOnly() &&
     !webhooks.handles(request) &&
     !isGuarded(findRoute(routes, request), request);
-  const server = createServer({ ...OPTIONS, shouldUpgradeCallback: mayChange }, serve);
+  const server = createDrainingServer(leaving, { ...OPTIONS, shouldUpgradeCallback: mayChange }).on("request", serve);
   server.maxHeadersCount = 0;
   server.on("connection", (socket) => connections.admitClient(socket));
   const upgraded = new Set<Socket>();

@@ -97,6 +97,34 @@ describe("Leaving", () => {
     expect(await (await beginOn(clientOf(sidecar.ready.listen))).complete()).toBe("STORED");
   });
 
+  it.for([
+    ["SIGURG", "which a launcher written in Go may forward at any time", { K8S_POD_NAME: randomUUID() }],
+    ["SIGWINCH", "outside a pod, where a terminal sends it", {}],
+  ] as const)("does not start with %s, %s", async ([signal, , pod], context) => {
+    const { upstream, environment } = await prepareSidecar(context, redis.url(), {});
+    const sidecar = await startProcess({ ...environment, ...pod });
+    sidecar.signal(signal);
+    await post(sidecar.ready.http, event("later"));
+    await expect.poll(upstream.ids).toEqual(["later"]);
+    expect(sidecar.stdout()).not.toContain('"msg":"leaving');
+  });
+
+  it("also ends idle connections, and those of earlier requests after their response", async (context) => {
+    const { upstream, environment } = await prepareSidecar(context, undefined, {});
+    const [sidecar, idle, held] = [await start(environment), keepAlive(), Promise.withResolvers<number>()];
+    const url = `http://${sidecar.http}/`;
+    const slowAgent = keepAlive();
+    for (const agent of [idle, slowAgent]) expect(await postOn(agent, url)).toBe("200 keep-alive");
+    upstream.respond = () => held.promise;
+    const slow = postOn(slowAgent, url);
+    await expect.poll(() => upstream.received).toHaveLength(3);
+    const [socket] = Object.values(idle.freeSockets).flat();
+    sidecar.leave();
+    await expect.poll(() => socket?.destroyed, { timeout: 20_000 }).toBe(true);
+    held.resolve(200);
+    expect(await slow).toBe("200 close");
+  });
+
   it("is not needed after service-unreachable, while the upstream cannot end a connection", async (context) => {
     const { upstream, environment } = await prepareSidecar(context, undefined, {});
     upstream.respond = (_, response) => void response.writeHead(200, { connection: "close" }).end();
