@@ -12,7 +12,8 @@ import { openLedger, ROUTES, type Route, WEBHOOK_SECRET } from "./pod.ts";
 const CONNECTIONS_PER_ROUTE = 4;
 const PAUSE_MS = 200;
 const RETRY_MS = 1000;
-const REQUEST_MS_MAX = 30_000;
+/** Longer than the 30 s for which a client retries Complete during an outage, ms. */
+const REQUEST_MS_MAX = 60_000;
 /** The traffic ends even if the test has gone, ms. */
 const RUN_MS_MAX = 10 * 60_000;
 
