@@ -1,7 +1,7 @@
 /** Follows the advice that the manual gives in prose, with the recipes that it refers to. */
 import { DatabaseSync } from "node:sqlite";
-import { afterEach, beforeEach, describe, expect, it, onTestFinished } from "vitest";
-import { type Onceward, openOnceward, SCHEMA } from "../../../clients/typescript/src/index.ts";
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
+import { Fatal, type Onceward, openOnceward, SCHEMA } from "../../../clients/typescript/src/index.ts";
 import { loadSettings } from "../../../src/config/load.ts";
 import { MINUTE } from "../../support/commands.ts";
 import { startDatabase } from "../../support/database.ts";
@@ -65,6 +65,32 @@ describe("switching keys", () => {
     expect(effects()).toEqual(["payment-1", "payment-2"]);
   });
 
+  it("runs a payment that has an earlier order's number only under a new operation", async () => {
+    await write("17", "order 17", {}, "charge");
+    expect(await write("17", "payment 17, lost", { fingerprint: { cents: 5 } }, "charge")).toBe("ran");
+    await write("17", "payment 17", { fingerprint: { cents: 5 } }, "charge-payment");
+    expect(effects()).toEqual(["order 17", "payment 17"]);
+  });
+
+  it("holds a crashed attempt's key after `repeatable` is added or removed", async () => {
+    for (const repeatable of [false, true]) {
+      const key = `payment-${repeatable}`;
+      const timeOut = () => Promise.reject(new Error("timeout"));
+      await expect(onceward.once("ship", key, timeOut, { repeatable })).rejects.toThrow("timeout");
+      await wire.advance(MINUTE);
+      expect(await write(key, "again", { repeatable: !repeatable })).toBe("unresolved");
+    }
+    expect(effects()).toEqual([]);
+  });
+
+  it("needs the old `enqueue` for a payment that the old code has booked", async () => {
+    await write("payment-1", "booked", {}, "book");
+    const enqueue = vi.fn();
+    const book = evaluate(recipeOf("enqueue"), "book", { onceward: { once: onceward.once.bind(onceward), enqueue } });
+    await book({ id: "payment-1", cents: 100 });
+    expect(enqueue).not.toHaveBeenCalled();
+  });
+
   it("replays a record and a row from before the fingerprint was added", async () => {
     await write("payment-1", "first");
     expect(await write("payment-1", "second", { fingerprint: { cents: 100 } })).toBe("ran");
@@ -92,6 +118,18 @@ describe("switching keys", () => {
   });
 });
 
+it("a workflow whose shipment has failed charges again only under a new key", async () => {
+  const charge = vi.fn(() => ({}));
+  const carrier = { ship: () => Promise.reject(new Fatal("no such address")) };
+  const checkOut = evaluate(recipeOf("workflow"), "checkOut", { onceward, provider: { charge }, carrier });
+  const start = (id: string) => checkOut({ id, card: "card-1", cents: 100, parcels: ["a"] });
+  await expect(start("checkout-1")).rejects.toThrow(Fatal);
+  await expect(start("checkout-1")).rejects.toMatchObject({ outcome: "failed" });
+  expect(charge).toHaveBeenCalledTimes(1);
+  await expect(start("checkout-2")).rejects.toThrow(Fatal);
+  expect(charge).toHaveBeenCalledTimes(2);
+});
+
 describe("streams", () => {
   it("give each of two consumers every event, from number 0", async () => {
     for (const number of [0, 1]) {
@@ -105,6 +143,15 @@ describe("streams", () => {
       }
     }
     expect(effects()).toEqual(["invoice 0", "ship 0", "invoice 1", "ship 1"]);
+  });
+
+  it("continue after a dropped event 0 once they are reset to 0", async () => {
+    expect(await write("event-0", "packed", at("ship/17", 0, { initial: 1n }))).toBe("stale");
+    const next = () => write("event-1", "sent", { ...at("ship/17", 1, { initial: 0n }), waitMs: 0 });
+    expect(await next()).toBe("gap");
+    await onceward.sequences.reset({ stream: "ship/17" }, { to: 0n, reason: "applied event 0" });
+    await next();
+    expect(effects()).toEqual(["sent"]);
   });
 
   it("restart with a higher epoch and new keys, and then drop the old epoch's events", async () => {
