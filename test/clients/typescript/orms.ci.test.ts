@@ -1,10 +1,7 @@
 import { hash, randomUUID } from "node:crypto";
-import { writeFileSync } from "node:fs";
-import { join } from "node:path";
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { attemptOf, idempotencyKey } from "../../../clients/typescript/src/fetch.ts";
 import { type OnceAttempt, Retryable, type Tx } from "../../../clients/typescript/src/index.ts";
-import { page } from "../../docs/followed.ts";
 import { SECOND } from "../../support/commands.ts";
 import { DATABASE } from "../../support/database.ts";
 import { hasTool } from "../../support/tools.ts";
@@ -318,28 +315,4 @@ function adapterCases(database: () => Awaited<ReturnType<typeof openStacks>>): v
   });
 }
 
-/** What the endpoint of databases.md takes for granted. */
-const ENDPOINT_CONTEXT = `
-import { openOnceward } from "@onceward/client";
-import { attemptOf, idempotencyKey } from "@onceward/client/fetch";
-import type { PrismaClient } from "../postgresql/client.ts";
-type Order = { ref: string; cents: number };
-declare const prisma: PrismaClient;
-declare const userOf: (request: Request) => string;
-const onceward = openOnceward();
-`;
-
-it(
-  "infers each ORM's transaction type, and the documented endpoint compiles",
-  () => {
-    const endpoints = [
-      ...page("clients/typescript/databases.md").matchAll(/<!-- compiled: (\w+) -->\n```ts\n(.*?)\n```/gs),
-    ];
-    expect(endpoints.map(([, name]) => name)).toEqual(["prisma"]);
-    for (const [, name, code = ""] of endpoints) {
-      writeFileSync(join(libraries.path, `${name}-endpoint.ts`), ENDPOINT_CONTEXT + code);
-    }
-    runIn(libraries.path, "tsc");
-  },
-  LIBRARIES_MS_MAX,
-);
+it("infers each ORM's transaction type", () => void runIn(libraries.path, "tsc"), LIBRARIES_MS_MAX);

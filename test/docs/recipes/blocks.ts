@@ -55,3 +55,6 @@ export function evaluateModule(code: string, exported: string, scope: object) {
     .replace("port: 8080", 'port: 0, host: "127.0.0.1"');
   return evaluate("", `(async () => {\n${body}\nreturn ${exported};})()`, scope);
 }
+
+/** A class whose every `new` returns this instance. */
+export const constructing = (instance: object) => new Proxy(Object, { construct: () => instance });

@@ -6,6 +6,9 @@ import type { Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
+import * as nest from "@nestjs/common";
+import { NestFactory } from "@nestjs/core";
+import { transformSync } from "esbuild";
 import express from "express";
 import { fastify } from "fastify";
 import { Hono } from "hono";
@@ -15,11 +18,12 @@ import * as forFastify from "../../../clients/typescript/src/fastify.ts";
 import * as forFetch from "../../../clients/typescript/src/fetch.ts";
 import * as forHono from "../../../clients/typescript/src/hono.ts";
 import { Fatal } from "../../../clients/typescript/src/index.ts";
+import * as forNest from "../../../clients/typescript/src/nest.ts";
 import { DATABASE, toolPath } from "../../support/database.ts";
 import { COMPILE_CACHE } from "../../support/program.ts";
 import { toolEnvironment } from "../../support/tools.ts";
 import { page, withTestedProgram } from "../followed.ts";
-import { evaluateModule } from "./blocks.ts";
+import { constructing, evaluateModule } from "./blocks.ts";
 import type { Host } from "./host.ts";
 import { EXPIRES, named, PAYMENTS } from "./once.ts";
 import type { Intent, Recipe } from "./recipe.ts";
@@ -30,10 +34,18 @@ const [PAYMENTS_TABLE] = /^CREATE TABLE payments .*/m.exec(page("docs/tutorial.m
 const INSERT = "INSERT INTO payments (customer, reference, cents) VALUES ('', '', $1)";
 const USER = { id: "customer-1" };
 
+export const ENDPOINT = {
+  tables: `${PAYMENTS_TABLE}`,
+  read: "SELECT cents::text FROM payments",
+  intents: PAYMENTS,
+  rows: [["100"], ["100", "30"]],
+} as const;
+
 /** `start` gets the variables that the pages take for granted. */
 function endpoint(name: string, start: (code: string, scope: object, host: Host) => Promise<Handler>): Recipe {
   return {
     ...named(name),
+    ...ENDPOINT,
     async open(code, host) {
       const debit = async (tx: pg.PoolClient, { cents }: Intent) => ({
         rows: (await tx.query(INSERT, [cents])).rowCount,
@@ -42,15 +54,13 @@ function endpoint(name: string, start: (code: string, scope: object, host: Host)
       return async ({ id, cents }) => {
         const headers = { Authorization: "Bearer token", "Content-Type": "application/json", "Idempotency-Key": id };
         const init = { method: "POST", headers, body: JSON.stringify({ reference: "order-17", cents }) };
-        const response = await handle(new Request(`http://127.0.0.1${/"(\/\w+)"/.exec(code)?.[1] ?? "/"}`, init));
+        const response = await handle(
+          new Request(`http://127.0.0.1${/"(\/\w+)"/.exec(code)?.[1] ?? "/charges"}`, init),
+        );
         const body = await response.text();
         if (response.status !== 201) throw new (response.status === 422 ? Fatal : Error)(`${response.status} ${body}`);
       };
     },
-    tables: `${PAYMENTS_TABLE}`,
-    read: "SELECT cents::text FROM payments",
-    intents: PAYMENTS,
-    rows: [["100"], ["100", "30"]],
   };
 }
 
@@ -64,7 +74,7 @@ async function forwardTo(server: Server, host: Host): Promise<Handler> {
 const tutorial = endpoint("tutorial", async (code, _, host) => {
   const scope = {
     ...{ ...forExpress, express, openOnceward: () => host.onceward },
-    pg: { Pool: new Proxy(Object, { construct: () => host.pool }) },
+    pg: { Pool: constructing(host.pool) },
     process: { env: { API_TOKEN: "token" }, on() {} },
     console: { error() {} },
   };
@@ -79,6 +89,18 @@ const inExpress = endpoint("express", async (code, scope, host) => {
 const inFastify = endpoint("fastify", async (code, scope, host) => {
   const authenticate = async (request: object) => void Object.assign(request, { user: USER });
   return forwardTo(await evaluateModule(code, "app.server", { ...scope, ...forFastify, fastify, authenticate }), host);
+});
+
+/** Node does not run decorators. */
+const DECORATORS = { loader: "ts", tsconfigRaw: { compilerOptions: { experimentalDecorators: true } } } as const;
+
+const inNest = endpoint("nest", async (code, scope, host) => {
+  const { Body, Controller, Post, Req, UseInterceptors } = nest;
+  const names = { ...scope, ...forNest, Body, Controller, Post, Req, UseInterceptors };
+  const Charges = await evaluateModule(transformSync(code, DECORATORS).code, "Charges", names);
+  const app = await NestFactory.create({ module: class {}, controllers: [Charges] }, { logger: false });
+  app.useGlobalGuards({ canActivate: (context) => Reflect.set(context.switchToHttp().getRequest(), "user", USER) });
+  return forwardTo(await app.listen(0, "127.0.0.1"), host);
 });
 
 const inHono = endpoint("hono", (code, scope) => {
@@ -116,4 +138,4 @@ const nightlyJob: Recipe = {
   cannotPass: EXPIRES,
 };
 
-export const PROGRAMS = [tutorial, inExpress, inFastify, inHono, inFetch, nightlyJob];
+export const PROGRAMS = [tutorial, inExpress, inFastify, inNest, inHono, inFetch, nightlyJob];

@@ -36,7 +36,7 @@ export interface Intent {
 }
 
 export interface Recipe {
-  /** The name in the page's `recipe` comment. */
+  /** The name in the page's `recipe` comment, or the path of a file in examples/. */
   readonly name: string;
   readonly code: string;
   /** Returns the function that runs one try on this host. It throws `Fatal` if the recipe rejects the intent. */
@@ -65,8 +65,10 @@ export interface Recipe {
   readonly holds?: "always" | "unsent" | "late";
   /** Set if the recipe cannot tell that a key was reused for the second intent. */
   readonly hasNoFingerprint?: true;
+  /** Limits the trials. Default: all. */
+  readonly only?: readonly Trial[];
   /** The trials that must fail, each with the words by which the page says so. */
   readonly cannotPass?: Partial<Record<Trial, string>>;
 }
 
-type Run = (intent: Intent) => Promise<unknown>;
+export type Run = (intent: Intent) => Promise<unknown>;

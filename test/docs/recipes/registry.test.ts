@@ -33,7 +33,8 @@ function unmarked(blocks: readonly Block[]): Record<string, number> {
 
 it("runs the trials on every marked recipe", () => {
   const marked = BLOCKS.flatMap(({ recipe }) => recipe ?? []);
-  expect(RECIPES.map(({ name }) => name).toSorted()).toEqual(marked.toSorted());
+  const names = RECIPES.map(({ name }) => name).filter((name) => !name.startsWith("examples/"));
+  expect(names.toSorted()).toEqual(marked.toSorted());
 });
 
 it("marks every block that writes as a recipe, or names its test in elsewhere.ts", () => {

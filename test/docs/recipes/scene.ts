@@ -40,6 +40,7 @@ export class Scene implements World {
     const host = await Host.start(this.store, this.database.folder);
     this.#hosts.push(host);
     const run = await this.recipe.open(this.recipe.code, host, this);
+    host.steps.length = 0; // A program may create its tables when it starts.
     return { host, try: (intent) => run(intent).then(() => "done", endingOf) };
   }
 

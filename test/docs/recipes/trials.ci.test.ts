@@ -1,12 +1,16 @@
+import type { ChildProcess } from "node:child_process";
 import pg from "pg";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { PYTHON_MS_MAX } from "../../clients/python/python.ts";
 import { DAY } from "../../support/commands.ts";
 import { DATABASE, type RunningDatabase, startDatabase } from "../../support/database.ts";
 import { page } from "../followed.ts";
 import { RECIPES } from "./all.ts";
 import { blockOf } from "./blocks.ts";
+import { kafka, rabbitmq } from "./consumers.ts";
 import { ask, provider, workflow } from "./once.ts";
 import { state } from "./ordering.ts";
+import { startPython } from "./python.ts";
 import { type Database, type Recipe, TRIALS, type Trial } from "./recipe.ts";
 import { addingMembers, fence } from "./statements.ts";
 import { Trials } from "./trials.ts";
@@ -16,6 +20,7 @@ const WRONG_ROWS = /^the rows /;
 
 let server: RunningDatabase;
 let database: Database;
+let python: ChildProcess | undefined;
 const warnings: string[] = [];
 beforeAll(async () => {
   server = await startDatabase("postgres");
@@ -25,8 +30,10 @@ beforeAll(async () => {
   await database.pool.query("ALTER SYSTEM SET fsync = off");
   await database.pool.query("SELECT pg_reload_conf()");
   process.on("warning", ({ name, message }) => name === "ExperimentalWarning" || warnings.push(`${name}: ${message}`));
-});
+  python = await startPython(database);
+}, PYTHON_MS_MAX);
 afterAll(async () => {
+  python?.kill();
   await database.pool.end();
   await server.stop();
 });
@@ -39,6 +46,7 @@ describe.each(RECIPES)("the recipe $name", (recipe) => {
   afterEach(() => expect(warnings.splice(0)).toEqual([]));
 
   for (const [trial, title] of Object.entries(TRIALS) as [Trial, string][]) {
+    if (recipe.only?.includes(trial) === false) continue;
     const words = recipe.cannotPass?.[trial];
     if (words === undefined) it(`survives ${title}`, () => trials[trial]());
     else
@@ -79,6 +87,21 @@ function withSecondCall(part: string): Recipe {
 it("pays both calls of one effect only if each has its own part", async () => {
   await (await Trials.open(withSecondCall("fee"), database)).kill();
   await expect(Trials.open(withSecondCall("refund"), database)).rejects.toThrow(WRONG_ROWS);
+});
+
+it.each([
+  ["Kafka group", kafka(), kafka({ GROUP: "audit" })],
+  ["RabbitMQ vhost", rabbitmq(), rabbitmq({ AMQP_URL: "amqp://127.0.0.1/audit" })],
+])("a second %s gets its own keys", async (_, first, second) => {
+  const both: Recipe = {
+    ...first,
+    async open(...args) {
+      const [one, other] = [await first.open(...args), await second.open(...args)];
+      return (intent) => one(intent).then(() => other(intent));
+    },
+    rows: [Array(2).fill("order-17"), Array(4).fill("order-17")],
+  };
+  await (await Trials.open(both, database)).second();
 });
 
 const UPDATE = "`UPDATE orders SET status = $2, version = $3 WHERE id = $1 AND version < $3`";
