@@ -50,7 +50,8 @@ func keep(ctx context.Context, operation, key string, message Message, verdict o
 	if key == "" || len(key) > shared.KeyMax || !utf8.ValidString(key) {
 		key = ""
 	} else if isDead && verdict.Outcome() == onceward.Refused {
-		warnings.Warn(operation, "an option is wrong, so messages are delayed until it is fixed", "error", verdict.Err)
+		warnings.Warn(operation, "an option is wrong, so such messages are delayed until it is fixed",
+			"key", key, "error", verdict.Err)
 		return onceward.Verdict{Action: onceward.Later, Delay: delay, Err: verdict.Err}
 	}
 	letters, found := message.(withDeadLetters)

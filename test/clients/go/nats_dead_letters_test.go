@@ -46,6 +46,7 @@ func TestAMessageOfNATSIsStoredOrDelayedBeforeItWouldBeLost(t *testing.T) {
 		"fails for good":   {key: "k", err: onceward.Fatal(errBroken), store: park, want: "FAILED k, ack"},
 		"invalid key":      {key: strings.Repeat("k", 513), store: park, want: "REFUSED , term"},
 		"wrong option":     {key: "k", options: wrong, store: park, want: "nak 5s", logged: "an option is wrong"},
+		"names the key":    {key: "m-7", options: wrong, store: park, want: "nak 5s", logged: "key=m-7"},
 		"function fails":   {store: broken, want: "nak 5s", logged: "the dead-letter function failed"},
 		"without function": {want: "term", logged: "wrap the message in WithDeadLetters"},
 	} {

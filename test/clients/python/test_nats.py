@@ -121,6 +121,7 @@ def broken(message, letter):
         (None, {"dead_letters": park}, ["REFUSED", "term"], []),
         ("ok", {"dead_letters": park, "repeatible": True}, ["nak 5"], ["unknown onceward option: repeatible"]),
         ("ok", {"dead_letters": park, "retention": 10**10}, ["nak 5"], ["an option is wrong"]),
+        ("m-7", {"dead_letters": park, "stream": "s" * 257, "place": 1}, ["nak 5"], ["wrong for the key 'm-7'"]),
         ("fatal", {"dead_letters": broken}, ["nak 5"], ["dead_letters failed"]),
         ("", {}, ["term"], ["Pass dead_letters"]),
     ],

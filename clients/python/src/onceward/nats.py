@@ -28,6 +28,7 @@ _NO_DEAD_LETTERS = (
     "onceward.nats.handle has no dead_letters function, so it discards a message that cannot be processed, even after "
     "one error of an effect that is not repeatable. Pass dead_letters to keep such messages."
 )
+_WRONG_OPTION = "an option is wrong for the key %r, so such messages are delayed until it is fixed: %s"
 _KEEPALIVE_INTERVAL = 0.5
 """The interval between in-progress acknowledgements, in seconds. The consumer's ack_wait must be longer."""
 
@@ -66,7 +67,7 @@ async def handle(
         verdict = await client.handle(operation, key, effect, *args, **options)
         is_dead = verdict.action is Action.DEAD
         if is_dead and verdict.outcome is Outcome.REFUSED and _record_key(key):
-            log_once(operation, "an option is wrong, so messages are delayed until it is fixed: %s", verdict.error)
+            log_once(operation, _WRONG_OPTION, key, verdict.error)
             verdict = Verdict(Action.LATER, _DELAY, verdict.error)
         elif dead_letters is not None and (is_dead or verdict.outcome is Outcome.FAILED):
             try:
