@@ -41,8 +41,14 @@ public @interface Once {
    */
   boolean inTx() default false;
 
-  /** Lets the method run again after an unknown outcome. */
+  /** Lets the method run again after an unknown outcome. False keeps the client's default. */
   boolean repeatable() default false;
+
+  /**
+   * Overrides a client that is repeatable by default, as for an inner call to a provider that
+   * accepts no idempotency key.
+   */
+  boolean notRepeatable() default false;
 
   /**
    * How long after the first attempt a retry may start, such as {@code 23h}. See {@link

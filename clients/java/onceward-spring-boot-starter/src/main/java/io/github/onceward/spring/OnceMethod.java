@@ -79,6 +79,9 @@ final class OnceMethod {
           key != null || once.retryWindow().isEmpty() && once.retention().isEmpty(),
           "retryWindow and retention need a key; for requests set onceward.filter.retry-window");
     }
+    require(
+        !once.notRepeatable() || !once.repeatable() && !once.inTx(),
+        "remove notRepeatable, because repeatable and inTx let the method run again");
     requireDuration("retryWindow", once.retryWindow());
     requireDuration("retention", once.retention());
     ReactiveAdapter adapter =
@@ -167,6 +170,8 @@ final class OnceMethod {
   static void configure(CallOptions<?> options, Once once) {
     if (once.inTx() || once.repeatable()) {
       options.repeatable();
+    } else if (once.notRepeatable()) {
+      options.notRepeatable();
     }
     if (!once.retryWindow().isEmpty()) {
       options.retryWindow(DurationStyle.detectAndParse(once.retryWindow()));

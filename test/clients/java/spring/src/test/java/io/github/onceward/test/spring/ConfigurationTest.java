@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import io.github.onceward.Onceward;
 import io.github.onceward.OncewardNotRunException;
+import io.github.onceward.Outcome;
 import io.github.onceward.Result;
 import io.github.onceward.spring.Once;
 import io.github.onceward.spring.OncewardAutoConfiguration;
@@ -14,6 +15,7 @@ import io.github.onceward.spring.OncewardWebAutoConfiguration;
 import jakarta.servlet.Filter;
 import jakarta.servlet.http.HttpServletResponse;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -107,6 +109,45 @@ class ConfigurationTest {
       Thread.sleep(5);
       assertEquals(retryStatus, postToFailingServlet(filter));
     }
+  }
+
+  static class Unsafe {
+    @Once(operation = "charge", key = "#p0", notRepeatable = true)
+    public void charge(String key) {
+      throw new IllegalStateException("the provider timed out");
+    }
+  }
+
+  @Test
+  void theAnnotationOverridesARepeatableClient() {
+    try (var context = new AnnotationConfigApplicationContext()) {
+      var builder = Onceward.builder().repeatable().leaseTime(Duration.ofMillis(500));
+      context.registerBean(Onceward.class, builder::build);
+      context.register(Unsafe.class, OncewardAutoConfiguration.class);
+      context.refresh();
+      Unsafe unsafe = context.getBean(Unsafe.class);
+      assertThrows(IllegalStateException.class, () -> unsafe.charge(ref));
+      assertEquals(
+          Outcome.UNRESOLVED,
+          assertThrows(OncewardNotRunException.class, () -> unsafe.charge(ref)).outcome());
+    }
+  }
+
+  static class Contradictory {
+    @Once(operation = "charge", key = "#p0", inTx = true, notRepeatable = true)
+    public void charge(String key) {}
+  }
+
+  @Test
+  void notRepeatableWithInTxFailsTheStartup() {
+    String message =
+        assertThrows(
+                BeanCreationException.class,
+                () ->
+                    new AnnotationConfigApplicationContext(
+                        Contradictory.class, OncewardAutoConfiguration.class))
+            .getMessage();
+    assertTrue(message.contains("remove notRepeatable"), message);
   }
 
   static class Unitless {
