@@ -13,7 +13,8 @@ const rememberedMax = 1000
 const (
 	sharedKeyWarning = "this call got the result of an earlier call in the same workflow or attempt, so its effect " +
 		"did not run: give each effect its own step name, such as ship-1 and ship-2, " +
-		"or its own part in DownstreamKey(part)"
+		"or its own part in DownstreamKey(part); if the call is a retry of the same effect, keep its name and key, " +
+		"and create a new workflow value for each try"
 	inheritedWarning = "this inner call is repeatable only through the client's default, so a retry can run its " +
 		"effect twice: pass NotRepeatable() to it, or Repeatable() if an effect row or its target prevents a duplicate"
 )
@@ -139,7 +140,7 @@ func (c *Client) joinGroup(s *settings) *groupCall {
 			c.warnings.Warn(s.begin.Address.Operation, inheritedWarning)
 		}
 		owner.mu.Lock()
-		group = cmp.Or(group, owner.inner.group)
+		group = cmp.Or(owner.inner.group, group) // It also sees the steps of the attempt's other workflow values.
 		owner.mu.Unlock()
 	}
 	return group.join(s.begin.Address)

@@ -55,6 +55,8 @@ async def group_aio(_: onceward.AsyncClient, group: Told) -> Told:
         with contextlib.suppress(onceward.Retryable):
             if outer is None:
                 await flow.step(call["name"], effect)
+            elif "child" in call:
+                await client.workflow(operation, key_of(outer, call), retention=0).step(call["name"], effect)
             else:
                 await client.once(f"{operation}/{call['name']}", key_of(outer, call), effect, **options_of(call))
 
@@ -83,6 +85,8 @@ def group_threads(_: onceward.Client, group: Told) -> Told:
         with contextlib.suppress(onceward.Retryable):
             if outer is None:
                 flow.step(call["name"], effect)
+            elif "child" in call:
+                client.workflow(operation, key_of(outer, call), retention=0).step(call["name"], effect)
             else:
                 client.once(f"{operation}/{call['name']}", key_of(outer, call), effect, **options_of(call))
 

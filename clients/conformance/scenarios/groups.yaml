@@ -14,6 +14,12 @@
     - *replay
   result: { effect_runs: 1, warnings: 1, warning: !pattern ".*loop/ship.*its own step name.*" }
 
+# The client cannot distinguish this from a loop, and a new step name would run the effect twice.
+- name: the warning tells a workflow that runs again after an error outside its steps to keep their names
+  call: { group: { operation: rerun, within: workflow, calls: [{ name: pay }, { name: pay }, *ship] } }
+  sidecar: [*started, *stored, *replay, *started, *stored]
+  result: { effect_runs: 2, warnings: 1, warning: !pattern ".*a retry of the same effect, keep its name.*a new workflow.*" }
+
 - name: a workflow warns if the replay arrives before the first call has returned
   call: { group: { operation: overlap, within: workflow, calls: [{ name: ship, meanwhile: *ship }] } }
   sidecar: [*started, *replay, *stored]
@@ -45,6 +51,11 @@
   call:
     group: { operation: part, within: attempt, calls: [{ name: pay, part: a, meanwhile: &partA { name: pay, part: a } }] }
   sidecar: [*started, *started, *replay, *stored, *stored]
+  result: { effect_runs: 1, warnings: 1 }
+
+- name: an attempt warns of two child workflows under one downstream key
+  call: { group: { operation: children, within: attempt, calls: [&child { name: pay, part: a, child: true }, *child] } }
+  sidecar: [*started, *started, *stored, *replay, *stored]
   result: { effect_runs: 1, warnings: 1 }
 
 - name: an attempt does not warn of a replay that has another part or another operation

@@ -8,7 +8,8 @@ const REMEMBERED_MAX = 1000;
 
 const SHARED_KEY =
   "this call got the result of an earlier call in the same workflow or attempt, so its effect did not run. Give each " +
-  "effect its own step name, such as ship-1 and ship-2, or its own part in downstreamKeyOf(part).";
+  "effect its own step name, such as ship-1 and ship-2, or its own part in downstreamKeyOf(part). If the call is a " +
+  "retry of the same effect, keep its name and key, and create a new workflow object for each try.";
 
 /** What one call reports to its group. */
 export interface GroupCall {

@@ -6,6 +6,7 @@ interface Member {
   readonly name: string;
   readonly key?: string;
   readonly part?: string;
+  readonly child?: boolean;
   readonly retryable?: string;
   readonly meanwhile?: Member;
 }
@@ -32,9 +33,11 @@ export async function callGroup(client: Onceward, { operation, within, calls }: 
       if (call.retryable !== undefined) throw new Retryable(call.retryable);
       return "done";
     };
-    const made = outer
-      ? client.once(`${operation}/${call.name}`, call.key ?? keyOf(outer, call.part), effect)
-      : flow.step(call.name, effect);
+    const key = outer && (call.key ?? keyOf(outer, call.part));
+    const made =
+      key === undefined || call.child
+        ? (key === undefined ? flow : client.workflow(operation, key, { retentionMs: 0 })).step(call.name, effect)
+        : client.once(`${operation}/${call.name}`, key, effect);
     await made.catch(() => {});
   }
   const makeAll = async (outer?: OnceAttempt) => {

@@ -23,6 +23,7 @@ type groupCall struct {
 type member struct {
 	Name, Key, Part, Retryable string
 	Repeatable                 *bool
+	Child                      bool
 	Meanwhile                  *member
 }
 
@@ -86,9 +87,13 @@ func (g *groupCall) make(ctx context.Context, call *member, outer *onceward.Atte
 		}
 		return "done", nil
 	}
-	if outer == nil {
+	switch {
+	case outer == nil:
 		_, _ = onceward.Step(ctx, g.flow, call.Name, effect)
-	} else {
+	case call.Child:
+		child := g.client.Workflow(g.Operation, call.key(outer), onceward.Retention(0))
+		_, _ = onceward.Step(ctx, child, call.Name, effect)
+	default:
 		_, _ = onceward.Once(ctx, g.client, g.Operation+"/"+call.Name, call.key(outer), effect, call.options()...)
 	}
 }

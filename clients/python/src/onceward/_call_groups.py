@@ -14,7 +14,8 @@ _REMEMBERED_MAX = 1000
 """The most addresses that a group remembers, and the most downstream keys that an attempt does."""
 _SHARED_KEY = (
     "this call got the result of an earlier call in the same workflow or attempt, so its effect did not run. Give each "
-    "effect its own step name, such as ship-1 and ship-2, or its own part in downstream_key_of(part)."
+    "effect its own step name, such as ship-1 and ship-2, or its own part in downstream_key_of(part). If the call is a "
+    "retry of the same effect, keep its name and key, and create a new workflow object for each try."
 )
 
 OWNERS: dict[str, Any] = {}

@@ -62,8 +62,8 @@ async def run_once(sidecar: Sidecar, settings: Settings, effect: Callable[..., A
     if owner is not None:
         if settings.inherits_repeatable:
             log_once(address.operation, _INHERITS_REPEATABLE)
-        if group is None and (inner_calls := owner._inner_calls) is not None:
-            group = inner_calls.group
+        if (inner_calls := owner._inner_calls) is not None:
+            group = inner_calls.group or group  # It also sees the steps of the attempt's other workflow objects.
     member = None if group is None else GroupCall(group, address)
     try:
         started, replayed = await _start_or_replay(sidecar, settings, codec_of(effect, settings.returns), args, owner)

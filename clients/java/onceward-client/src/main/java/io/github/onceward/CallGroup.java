@@ -37,7 +37,9 @@ final class CallGroup {
             "shared key",
             "this call got the result of an earlier call in the same workflow or attempt, so its"
                 + " effect did not run. Give each effect its own step name, such as ship-1 and"
-                + " ship-2, or its own part in downstreamKey(part)");
+                + " ship-2, or its own part in downstreamKey(part). If the call is a retry of the"
+                + " same effect, keep its name and key, and create a new workflow object for each"
+                + " try");
       }
     }
 

@@ -56,10 +56,11 @@ final class Run {
           "inherited",
           "this inner call is repeatable only through the client's default, so a retry can run its"
               + " effect twice. Call notRepeatable() on it, or repeatable() if an effect row or its"
-              + " target prevents a duplicate");
+              + " target prevents a duplicate. Spring's @Once has attributes with these names");
     }
-    CallGroup group =
-        settings.steps != null || owner == null ? settings.steps : owner.innerCalls.group();
+    // The attempt's group comes first, because it also sees the steps of its other workflows.
+    CallGroup inner = owner == null ? null : owner.innerCalls.group();
+    CallGroup group = inner == null ? settings.steps : inner;
     return group == null
         ? runReporting(effect)
         : runInGroup(group.join(settings.address.build()), effect);

@@ -60,12 +60,19 @@ final class GroupCall {
     return "done";
   }
 
-  private void makeOne(JsonObject call, Attempt outer) {
+  private Once<String> onceOf(JsonObject call, Attempt outer) {
     String name = textOf(call, "name");
-    Once<String> once =
-        outer == null
-            ? flow.step(name, String.class)
-            : client.once(operation + "/" + name, keyOf(outer, call), String.class);
+    if (outer == null) {
+      return flow.step(name, String.class);
+    }
+    String key = keyOf(outer, call);
+    return call.has("child")
+        ? client.workflow(operation, key).retention(Duration.ZERO).step(name, String.class)
+        : client.once(operation + "/" + name, key, String.class);
+  }
+
+  private void makeOne(JsonObject call, Attempt outer) {
+    Once<String> once = onceOf(call, outer);
     if (call.has("repeatable")) {
       once = call.get("repeatable").getAsBoolean() ? once.repeatable() : once.notRepeatable();
     }
