@@ -2,6 +2,7 @@ import type { UnfinishedCount } from "../../api/gen/onceward/v1/UnfinishedCount.
 import { type Clock, monotonicMs } from "../../base/clock.ts";
 import { durationMs, type EpochMs } from "../../base/units.ts";
 import { sleep } from "../../base/wait.ts";
+import type { UnfinishedRecord } from "../../domain/record.ts";
 import { CensusTotals } from "../../store/census.ts";
 import type { CensusPage, IdempotencyStore } from "../../store/port.ts";
 import type { Logger } from "../../telemetry/logger.ts";
@@ -186,7 +187,8 @@ export class CensusJob {
       const { records, next } = await this.#deps.store.list({ ...query, cursor });
       for (const { record, now } of records) {
         const isEvent = paths.some(({ source }) => source === record.address.operation);
-        if (isEvent) oldestMs = Math.max(oldestMs, now - record.createdAt);
+        const ageMs = now - record.createdAt;
+        if (isEvent && ageMs > oldestMs && !(await this.#isReplaced(record))) oldestMs = ageMs;
       }
       cursor = next;
       hasMore = next !== "";
@@ -194,7 +196,16 @@ export class CensusJob {
     tracked.failedWebhookMs = oldestMs;
   }
 
-  /** Precedes every read of the store. Returns false if the job is closed. */
+  /** True if the event's stream has passed it. A retry is then dropped as stale, and the record stays unfinished. */
+  async #isReplaced({ address, ordering }: UnfinishedRecord): Promise<boolean> {
+    if (ordering === undefined) return false;
+    const stream = await this.#deps.store.sequences.read(address).catch(() => undefined);
+    // Under `order: newer`, a retry wins a tie.
+    const passedAt = ordering.mode === "strict_next" ? ordering.sequence : ordering.sequence + 1n;
+    return stream !== undefined && stream.last >= passedAt;
+  }
+
+  /** Precedes every page that is read from the store. Returns false if the job is closed. */
   async #pause(): Promise<boolean> {
     return (await sleep(STEP_PAUSE_MS, this.#stop.signal)) === "elapsed";
   }

@@ -55,6 +55,26 @@ describe("the census", () => {
     expect(census.failedWebhookMs(namespace)).toBe(0);
   });
 
+  it("does not report a failed webhook once a newer event has replaced it", async () => {
+    const harness = await openReference();
+    const { at, effect, commit } = streamOf(harness, "last_write_wins");
+    const failed = effect(5n);
+    const sources = [{ ...at, source: failed.at.operation, targets: [] }] as unknown as SourceSettings[];
+    const parts = { store: harness.store, clock: systemClock, logger: silentLogger };
+    const indexer = new Indexer({ ...parts, auditRetention: durationMs(DAY) });
+    const census = new CensusJob({ ...parts, namespaces: () => [at.namespace], indexer, inbox: { sources } });
+    onTestFinished(() => census.close());
+    await failed.fail((await failed.start()).record.token);
+    await harness.advance(DAY);
+    await commit(5n, { tiebreak: 1n }); // A retry has a higher tiebreak, so it would still be delivered.
+    census.start();
+    await vi.advanceTimersByTimeAsync(MINUTE);
+    expect(census.failedWebhookMs(at.namespace)).toBe(DAY);
+    await commit(6n);
+    await vi.advanceTimersByTimeAsync(6 * MINUTE);
+    expect(census.failedWebhookMs(at.namespace)).toBe(0);
+  });
+
   it("counts the unfinished records of a namespace by what callers see of them, and nothing else", async () => {
     const [namespace, another] = [freshNamespace(), freshNamespace()];
     const { harness, census } = await taking(namespace);
