@@ -82,6 +82,8 @@ describe.each(Object.entries(STORES))("on the %s store", (_, store) => {
       await run("mail", "adopted", { sequence: "0", epoch: "2", onUnknownStream: "ADOPT" }),
     ]).toEqual(["STALE", "STALE", "STALE"]);
     expect(warningsOf(sidecar)).toEqual([warning("ship", "give each its own stream")]);
+    // A new stream name would run an old event again.
+    expect(warningsOf(sidecar)).toEqual([warning("ship", "harmless if the event was skipped, or is a redelivery")]);
   });
 
   it.for([

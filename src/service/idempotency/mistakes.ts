@@ -24,8 +24,8 @@ const FROM_ZERO = {
 };
 const PASSED = {
   caller:
-    "a STRICT_NEXT event was STALE and did not run: another operation or key has used its sequence number. If two " +
-    "consumers share the stream, give each its own stream name",
+    "a STRICT_NEXT event was STALE and did not run. If two consumers share the stream, give each its own stream " +
+    "name. This is harmless if the event was skipped, or is a redelivery whose key has expired",
   proxy:
     "dropped an event under order: next, because another event has used its sequence number or it was skipped. " +
     "Check that stream and sequence identify one event",
