@@ -66,7 +66,7 @@ export const SIDECAR_VARIANT_NAMES: readonly string[] = VARIANTS.filter(
 ).map(({ name }) => name);
 
 /** The variants that it compares by default. */
-export const BUILD_VARIANT_NAMES: readonly string[] = ["redis-batch", "redis", "embedded-batch", "embedded"];
+export const BUILD_VARIANT_NAMES: readonly string[] = ["embedded", "embedded-batch", "redis", "redis-batch"];
 
 /** True if each operation is two calls, a Begin and its Complete. */
 export function makesPairs({ calls }: Variant): boolean {
