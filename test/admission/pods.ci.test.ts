@@ -238,7 +238,7 @@ describe.each(MODES)("mode %s", (mode) => {
 
   it("checks the store for readiness only in a pod that asks", async () => {
     const path = async (label?: string) => sidecarOf(await admitted(all, withLabel(label))).readinessProbe.httpGet.path;
-    expect([await path("enabled"), await path()]).toEqual(["/readyz", "/livez"]);
+    expect([await path("enabled"), await path()]).toEqual(["/readyz?mode=startup", "/livez"]);
   });
 
   it("keeps a restricted pod restricted", async () => {
