@@ -6,6 +6,7 @@
  * .ci/run runs `--all` in three steps: `--tools`, `npm test` and `--rest`, whose last line also counts `npm test`.
  */
 import { existsSync, globSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import manifest from "../package.json" with { type: "json" };
@@ -109,9 +110,12 @@ const EVERYTHING = [
   ...Object.values(PARTS).flatMap((steps) => steps.filter((step) => step !== IMAGE)),
 ];
 
+/** Most of these files spend much of their time waiting for timers and other processes. */
+const CI_WORKERS = availableParallelism() + 2;
+
 const QUICK = { name: "the tests without servers", projects: ["quick"], minutesMax: 15 };
 const USUAL = { name: "npm test", projects: ["quick", "servers", "postgres"], minutesMax: 15 };
-const CI = { name: "the *.ci.test.ts files", projects: ["ci"], minutesMax: 60 };
+const CI = { name: "the *.ci.test.ts files", projects: ["ci"], minutesMax: 60, workers: CI_WORKERS };
 const LONG_PART_MINUTES_MAX = 60;
 
 const NOT_IN_USUAL = [
@@ -212,27 +216,26 @@ async function testOnOldestNode(): Promise<void> {
 }
 
 /** Everything that CI runs after `npm test`. A failure stops nothing, so that one run shows all failures. */
-async function testRest(): Promise<void> {
+function testRest(): void {
   allHold([...STATIC, SHELL]);
   buildJava();
   test(CI);
-  await testOnOldestNode();
   failOnSkips();
 }
 
-async function verifyAll(): Promise<void> {
+function verifyAll(): void {
   if (!prepare(EVERYTHING)) return;
   test(USUAL);
-  await testRest();
+  testRest();
 }
 
-async function verifyRest(): Promise<void> {
+function verifyRest(): void {
   if (!existsSync(USUAL_RESULTS)) {
     failures.push("--rest needs a complete npm test before it, with Redis and PostgreSQL");
     return;
   }
   runs.push(...JSON.parse(readFileSync(USUAL_RESULTS, "utf8")));
-  await testRest();
+  testRest();
 }
 
 function testLongPart(name: string, part: LongPart): void {
@@ -241,15 +244,16 @@ function testLongPart(name: string, part: LongPart): void {
   if (!allHold(part.tools.map((tool) => IMAGES[tool] ?? ensure(tool)))) return;
   if (part.allVersions) process.env.TEST_ALL_VERSIONS = "1";
   if (part.tools.includes("java")) buildJava();
-  const projects = [part.allVersions ? "ci" : "long"];
+  const projects = ["ci", "long"];
   test({ name: `the long tests' part "${name}"`, projects, filters: files, minutesMax: LONG_PART_MINUTES_MAX });
   delete process.env.TEST_ALL_VERSIONS;
 }
 
-function verifyLong(names: readonly string[] = Object.keys(LONG_PARTS)): void {
+async function verifyLong(names: readonly string[] = Object.keys(LONG_PARTS)): Promise<void> {
   if (!names.every((name) => name in LONG_PARTS)) throw new Error(`--only takes ${Object.keys(LONG_PARTS).join(", ")}`);
   if (!prepare([GO])) return;
   for (const [name, part] of Object.entries(LONG_PARTS)) if (names.includes(name)) testLongPart(name, part);
+  if (names.includes("versions")) await testOnOldestNode();
   failOnSkips();
 }
 
@@ -261,9 +265,9 @@ function verifyParts(names: readonly string[]): void {
 
 process.env.TESTED_PROGRAM = join(PROGRAM_FOLDER, "onceward.mjs");
 if (flags.tools) process.exit(allHold([TYPES, ...EVERYTHING]) ? 0 : 1);
-if (flags.rest) await verifyRest();
-else if (flags.all) await verifyAll();
-else if (flags.long) verifyLong(flags.only?.split(","));
+if (flags.rest) verifyRest();
+else if (flags.all) verifyAll();
+else if (flags.long) await verifyLong(flags.only?.split(","));
 else if (flags.only !== undefined) verifyParts(flags.only.split(","));
 else if (!flags.quick) verifyUsual();
 else if (allHold([TYPES, ...STATIC])) test(QUICK);

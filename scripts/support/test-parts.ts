@@ -5,9 +5,9 @@ import { ROOT } from "./run.ts";
 export interface LongPart {
   /** The arguments of scripts/ensure.ts, `image` for the built image, or `images` for both architectures. */
   readonly tools: readonly string[];
-  /** The starts of its files' paths. A file belongs to the first part that matches. */
+  /** The starts of its files' paths. A long file belongs to the first part that matches. */
   readonly paths: readonly string[];
-  /** Runs `*.ci.test.ts` files again with all versions, instead of `*.long.test.ts` files. */
+  /** Also runs its `*.ci.test.ts` files again, and runs both kinds with all versions. */
   readonly allVersions?: true;
 }
 
@@ -28,7 +28,8 @@ export const LONG_PARTS: Readonly<Record<string, LongPart>> = {
 
 export function filesOf(part: LongPart): string[] {
   const contains = ({ paths }: LongPart, file: string): boolean => paths.some((path) => file.startsWith(path));
-  const rivals = Object.values(LONG_PARTS).filter(({ allVersions }) => allVersions === part.allVersions);
-  const files = globSync(`test/**/*.${part.allVersions ? "ci" : "long"}.test.ts`, { cwd: ROOT });
-  return files.filter((file) => rivals.find((rival) => contains(rival, file)) === part);
+  const owner = (file: string) => Object.values(LONG_PARTS).find((one) => contains(one, file));
+  const find = (tier: string) => globSync(`test/**/*.${tier}.test.ts`, { cwd: ROOT });
+  const again = part.allVersions ? find("ci").filter((file) => contains(part, file)) : [];
+  return [...find("long").filter((file) => owner(file) === part), ...again];
 }

@@ -26,6 +26,8 @@ export interface TestRun {
   readonly filters: readonly string[];
   /** Ends a run that hangs. */
   readonly minutesMax: number;
+  /** How many files run concurrently. By default as in vitest.config.ts. */
+  readonly workers?: number;
   /** By default the project's own Node. */
   readonly node?: string;
 }
@@ -48,10 +50,11 @@ function slowestFirst(files: RunResults["files"], groupOf: (file: string) => str
     .map(({ name, seconds }) => `${seconds.toFixed(1).padStart(7)} s  ${name}\n`);
 }
 
-export function runTests({ name, projects, filters, minutesMax, node = "node" }: TestRun): RunResults {
+export function runTests({ name, projects, filters, minutesMax, workers, node = "node" }: TestRun): RunResults {
   using folder = mkdtempDisposableSync(join(tmpdir(), "onceward-results-"));
   const file = join(folder.path, "results.json");
   const options = [...projects.map((project) => `--project=${project}`), `--outputFile=${file}`, "--passWithNoTests"];
+  if (workers !== undefined) options.push(`--maxWorkers=${workers}`);
   const from = { ms: performance.now(), busySeconds: busySeconds() };
   const args = ["node_modules/vitest/vitest.mjs", "run", ...options, ...filters];
   const { ok, output } = run(node, args, { output: "inherit", minutesMax });

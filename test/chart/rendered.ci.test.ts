@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { HELM_3, HELM_4 } from "../../scripts/support/kubernetes.ts";
+import { HELM_4 } from "../../scripts/support/kubernetes.ts";
 import { CASES, OPENSHIFT } from "./support/cases.ts";
 import { Charts, HELMS, type Manifest } from "./support/helm.ts";
 import { whyNotOnOpenShift, whyNotRestricted } from "./support/restricted.ts";
@@ -79,10 +79,10 @@ describe.each(HELMS)("the chart, rendered by %s", (_major, helm) => {
   });
 });
 
-describe("Helm 3 and Helm 4", () => {
+describe.each(HELMS.slice(0, -1))("%s and Helm 4", (_major, older) => {
   it.each(CASES)("render the same: $name", ({ values, versions, apiVersions = [] }) => {
     const kubeVersion = versions.at(-1) ?? "";
-    const [three, four] = [HELM_3, HELM_4].map(({ helm }) => charts.render({ helm, values, apiVersions, kubeVersion }));
+    const [three, four] = [older, HELM_4.helm].map((helm) => charts.render({ helm, values, apiVersions, kubeVersion }));
     expect(sorted(withoutCertificates(four!))).toEqual(sorted(withoutCertificates(three!)));
   });
 
