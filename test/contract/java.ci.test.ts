@@ -17,6 +17,11 @@ application/x-www-form-urlencoded released [*]
 text/plain released [*]
 `;
 
+/** Annotation elements with a default that were added after a release. japicmp mistakes them for abstract methods. */
+const ADDED_ELEMENTS: Record<string, string[]> = {
+  "0.4.0-7fbd7c8": ["io.github.onceward.spring.Once#notRepeatable()"],
+};
+
 const libraries = () => globSync(join(TARGET, "lib/*.jar")).filter((jar) => !/onceward-(client|servlet)-/.test(jar));
 const currentJars = () => globSync(join(ROOT, MODULES, "target/*.jar"));
 
@@ -52,6 +57,8 @@ for (const release of RELEASES) {
       it("has no source or binary incompatibility with the current one", async () => {
         const jars = ["--old", "released.jar", "--new", currentJars().join(";")];
         const checks = ["--error-on-binary-incompatibility", "--error-on-source-incompatibility"];
+        const added = ADDED_ELEMENTS[release.version];
+        if (added !== undefined) checks.push("--exclude", added.join(";"));
         const paths = ["--old-classpath", classPath(), "--new-classpath", classPath()];
         const report = await java({}, "-cp", `${tools.path}/*`, "japicmp.JApiCmp", ...jars, ...checks, ...paths);
         expect(report).toContain("io.github.onceward.servlet.IdempotencyKeyFilter");
