@@ -8,6 +8,7 @@ import { isOfInnerRun } from "./inner-runs.ts";
 import { force } from "./lazy.ts";
 import { type OnceCall, type OnceOptions, once } from "./once.ts";
 import { NotRun, NotStored, notStored } from "./once-errors.ts";
+import { checkReturned } from "./received.ts";
 import { DELAY_MS_MIN, type Handled, handled, type Later, later, ofEffect, ofNotRun, ofStoring } from "./verdict.ts";
 
 export interface HandleOptions extends OnceOptions {
@@ -42,7 +43,7 @@ export async function handleOnce(client: IdempotencyCalls, call: OnceCall<unknow
   let thrown: { readonly error: unknown; readonly isInner: boolean } | undefined;
   const effect: OnceCall<void>["effect"] = async (attempt) => {
     try {
-      await force(call.effect(attempt));
+      checkReturned(await force(call.effect(attempt)));
     } catch (error) {
       thrown = { error, isInner: isOfInnerRun(error) };
       throw error;

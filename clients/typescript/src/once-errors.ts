@@ -121,6 +121,8 @@ export function isTemporary(error: unknown): boolean {
   return error instanceof NotRun && (!FINAL.has(error.outcome) || unfinished.has(error));
 }
 
+const NOT_JSON = "it cannot be encoded, so return plain data such as { id } instead of an SDK's object";
+
 /** The effect ran, but storing its result failed or was not confirmed. */
 export class NotStored extends Error {
   readonly outcome: NotStoredOutcome;
@@ -128,7 +130,8 @@ export class NotStored extends Error {
   readonly result: unknown;
 
   constructor(outcome: NotStoredOutcome, { cause, result }: ErrorOptions & { readonly result: unknown }) {
-    const why = `${explanationOf(outcome, cause)}${textOf(cause)}`;
+    const isUnencodable = outcome === "refused" && !(cause instanceof OncewardError);
+    const why = `${isUnencodable ? NOT_JSON : explanationOf(outcome, cause)}${textOf(cause)}`;
     super(`the effect has run, but its result was not stored: ${why}`, causeOf(cause));
     this.name = "NotStored";
     this.outcome = outcome;

@@ -11,6 +11,8 @@ const TYPES = {
   ask: "LateRetry",
   retention: "LateRetry",
   sharedKey: "SharedKey",
+  forwardedUnknown: "ForwardedStatus",
+  forwardedStored: "ForwardedStatus",
 } as const;
 
 /** Emits a process warning, once per operation and topic. */

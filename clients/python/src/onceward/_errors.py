@@ -77,6 +77,8 @@ _EXPLANATIONS = {
 }
 STORE_OUTAGE = "the sidecar's store is unavailable"
 """A reason that starts with this replaces the explanation of `NO_ANSWER`."""
+NOT_JSON = 'it cannot be encoded, so return plain data such as {"id": refund.id} instead of an SDK object'
+"""A reason that starts with this replaces the explanation of `REFUSED`."""
 _WARNED_MAX = 1024
 """Bounds the memory for applications that generate operation names."""
 _warned: dict[tuple[str, str], object] = {}
@@ -120,6 +122,8 @@ def _is_new(subject: tuple[str, str]) -> bool:
 def _explain(outcome: Outcome, reason: str, later: str = "") -> str:
     if outcome == Outcome.NO_ANSWER and str(reason).startswith(STORE_OUTAGE):
         return f"{STORE_OUTAGE}{later}{reason.removeprefix(STORE_OUTAGE)}"
+    if str(reason).startswith(NOT_JSON):
+        return reason
     return f"{_EXPLANATIONS[outcome]}{later}" + (f": {reason}" if reason else "")
 
 

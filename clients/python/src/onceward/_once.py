@@ -16,7 +16,7 @@ from ._call_groups import OWNERS, GroupCall, InnerCalls
 from ._complete import complete, release, store, store_error
 from ._db.django_writes import django_writes
 from ._db.transactions import RowResultGone, row_mismatch
-from ._errors import LateRetry, NotRun, NotStored, Outcome, log_once, told, warn_once
+from ._errors import NOT_JSON, LateRetry, NotRun, NotStored, Outcome, log_once, told, warn_once
 from ._options import Happened, Settings
 from ._pending import current_caller, store_after_commit
 from ._results.codec import Codec, codec_of, warn_of
@@ -298,7 +298,7 @@ async def run_attempt(attempt: Attempt, effect: Callable[..., Any], args: tuple[
     except Exception as error:  # A value of the effect's may raise anything when it is read.
         # It has run, so nobody may run it again: that it has a result which is not kept is said by its length.
         await _store(attempt, Result(body_size=1), value)
-        raise NotStored(Outcome.REFUSED, str(error), value) from error
+        raise NotStored(Outcome.REFUSED, f"{NOT_JSON}: {error}", value) from error
     await _store(attempt, result, value)
     if difference is not None:
         warn_of(attempt._settings.begin.address.operation, difference)

@@ -217,6 +217,9 @@ def _set_address(settings: Settings, operation: str, key: Key, options: Mapping[
     texts = {"operation": operation, "key": key}
     texts |= {name: options[name] for name in ("namespace", "stream") if name in options}
     for name, text in texts.items():
+        if text is None:  # Its text would be the same for every call that lacks the value.
+            settings.faults.append(f"the {name} is None: check why the value is missing")
+            continue
         if not isinstance(text, str):
             settings.faults.append(f"the {name} is of type {type(text).__name__}: convert it with str(…)")
             continue

@@ -2,11 +2,12 @@
 import { Fatal, Retryable } from "../effect-errors.ts";
 import { messageOf } from "../errors.ts";
 import { failedRows, isOfInnerRun } from "../inner-runs.ts";
-import { force, hasMethod } from "../lazy.ts";
+import { force } from "../lazy.ts";
 import { andThen, type Maybe, orElse } from "../maybe.ts";
 import { kindOf } from "../objects.ts";
 import { RowMismatch } from "../once-errors.ts";
 import { type Encoding, fromJson, toJson } from "../once-json.ts";
+import { checkReturned, isHttpException } from "../received.ts";
 import { warnOnce } from "../warnings.ts";
 import { transaction, type Work } from "./begin.ts";
 import type { Database, OrmTransaction, SyncTx, TransactionOf, Tx } from "./databases.ts";
@@ -172,7 +173,7 @@ function onceIn(call: TxCall, tx: object, effect: TxEffect): Maybe<unknown> {
 
 function perform({ encoding }: TxCall, row: EffectRow, effect: TxEffect): Maybe<unknown> {
   return andThen(force(effect()), (value) => {
-    const result = toJson(value, encoding);
+    const result = toJson(checkReturned(value), encoding);
     return andThen(row.save(result), () => fromJson(result, encoding));
   });
 }
@@ -252,15 +253,10 @@ function afterRollback({ id, scope, thrown, failedRows }: TxCall, error: unknown
 
 /** A rollback does not undo work outside the transaction, so only a repeatable effect becomes `Retryable`. */
 function classify({ canRetry, mismatch }: TransactionScope, error: unknown): unknown {
+  // A framework turns its HTTP exceptions into responses, so even a plain `once` must not wrap them.
   if (!canRetry || error === mismatch || isOwn(error) || error instanceof UsageError || isHttpException(error))
     return error;
   return new Retryable(messageOf(error), { cause: error });
-}
-
-/** NestJS, Hono and http-errors turn these into responses, so even a plain `once` must not wrap them. */
-function isHttpException(error: unknown): boolean {
-  const { expose, status } = Object(error);
-  return typeof status === "number" && (hasMethod(error, "getResponse") || typeof expose === "boolean");
 }
 
 /** Whether the error is a `Fatal` or `Retryable` of this effect, and not of a nested `once`. */

@@ -9,6 +9,7 @@ from functools import partial
 from typing import Any
 
 from .._errors import Fatal, NotRun, Outcome, Retryable, ending_of
+from .._received import is_control_flow
 from .._results.codec import Codec, codec_of, warn_of
 from .._transport.runtime import checked_result
 from .commit_state import Commit
@@ -23,14 +24,6 @@ _FAILED = "failed: "
 """Begins the result of an effect that has failed for good, in every language. No JSON begins so."""
 _EFFECT_TYPE = "effect-type"
 """Metadata of a result from an unannotated function that has the return type of the surrounding effect."""
-_CONTROL_FLOW = {
-    *(f"{package}.HTTPException" for package in ("starlette", "werkzeug", "aiohttp", "litestar")),
-    *(f"django.{name}" for name in ("Http404", "PermissionDenied", "BadRequest", "SuspiciousOperation")),
-    "rest_framework.APIException",
-    "celery.TaskPredicate",
-    "onceward._Failure",
-}
-"""Exceptions that a framework turns into a response or a retry, and must therefore see unwrapped."""
 
 
 class RowResultGone(NotRun):
@@ -108,8 +101,7 @@ class Transactions:
         """
         if not self.is_undoable or self.is_mismatch or ending_of(error) is not None:
             return error
-        classes = {f"{kind.__module__.partition('.')[0]}.{kind.__name__}" for kind in type(error).__mro__}
-        if isinstance(error, (TransactionMisuse, RowResultGone)) or classes & _CONTROL_FLOW:
+        if isinstance(error, (TransactionMisuse, RowResultGone)) or is_control_flow(error):
             return error
         retryable = Retryable(str(error) or type(error).__name__)
         retryable.__cause__ = error

@@ -13,6 +13,7 @@ from typing import Any, Protocol, TypeVar
 
 from google.protobuf.message import Message
 
+from .._received import failed_status_of
 from ..v1.idempotency_pb2 import SessionRequest, SessionResponse
 
 T = TypeVar("T")
@@ -117,9 +118,14 @@ class Runtime(Protocol):
 
 
 def checked_result(value: T) -> T:
-    """Rejects a generator, whose body has not run when the effect returns."""
+    """Rejects a generator, whose body has not run, and a failure that an HTTP client returned instead of raising."""
     if isinstance(value, (GeneratorType, AsyncGeneratorType)):
         raise TypeError("the effect returned a generator, which has not run: return a list instead")
+    if status := failed_status_of(value):
+        raise RuntimeError(
+            f"the effect returned an HTTP response with status {status}, which is not a success. "
+            "Check the status in the effect, and return plain data, or raise Retryable or Fatal"
+        )
     return value
 
 

@@ -1,0 +1,66 @@
+/** Recognizes the HTTP responses that an effect received from another service, as opposed to those that it built. */
+import { hasMethod } from "./lazy.ts";
+import { kindOf } from "./objects.ts";
+
+/** A server sends these statuses without executing the request. */
+export const RETRYABLE_STATUSES: ReadonlySet<number> = new Set([401, 408, 425, 429]);
+
+/** Returns an effect's value. @throws {Error} if it is a failed response, which clients such as `fetch` do not throw. */
+export function checkReturned<T>(value: T): T {
+  const status = typeof value === "object" && value !== null ? failedStatusOf(value) : undefined;
+  if (status === undefined) return value;
+  const fix = "Check the status in the effect, and return plain data, or throw Retryable or Fatal";
+  throw new Error(`the effect returned an HTTP response with status ${status}, which is not a success. ${fix}`, {
+    cause: value,
+  });
+}
+
+function failedStatusOf(value: object): number | undefined {
+  try {
+    const status = "headers" in value ? statusOf(value) : undefined;
+    const isFailure = status !== undefined && (status >= 500 || RETRYABLE_STATUSES.has(status));
+    return isFailure && isReceived(value) ? status : undefined;
+  } catch {
+    return undefined; // a getter of the application's own result
+  }
+}
+
+/** The status of the received response that an SDK's error holds. Undefined for an error that the handler built. */
+export function receivedStatusOf(error: unknown): number | undefined {
+  if (error === undefined || isHttpException(error)) return undefined;
+  const holder = [Object(error).response, error]
+    .map(Object)
+    .find((each) => each.headers && (hasDate(each) || isReceived(each)));
+  return holder && (statusOf(holder) ?? statusOf(error));
+}
+
+/** Whether the error is one that NestJS, Hono or http-errors provides for a handler to choose its response. */
+export function isHttpException(error: unknown): boolean {
+  const { expose, status } = Object(error);
+  return typeof status === "number" && (hasMethod(error, "getResponse") || typeof expose === "boolean");
+}
+
+function statusOf(value: unknown): number | undefined {
+  const { status, statusCode } = Object(value);
+  return [status, statusCode].find(Number.isInteger);
+}
+
+/** HTTP requires a server to date every 4xx, and an application leaves that header to its own server. */
+function hasDate(value: object): boolean {
+  const { headers } = Object(value);
+  return Boolean(hasMethod(headers, "get") ? headers.get("date") : (headers?.date ?? headers?.Date));
+}
+
+/**
+ * Whether a response is attached to a call: by `fetch`'s URL, the outgoing request, or a body that is still to be read.
+ * A `Date` header does not decide this, because plain data can copy it, and a proxy's 5xx may lack it.
+ */
+function isReceived(response: object): boolean {
+  const { url, req, request, body } = Object(response);
+  if (kindOf(response) === "Response") return Boolean(url);
+  return [req, request].some(isOutgoing) || (hasMethod(body, "pipe") && hasMethod(body, "arrayBuffer"));
+}
+
+function isOutgoing(request: unknown): boolean {
+  return hasMethod(request, "flushHeaders") || kindOf(request) === "Request";
+}
