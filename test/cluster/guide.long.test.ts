@@ -8,7 +8,7 @@ import { parse } from "yaml";
 import type { Manifest } from "../chart/support/helm.ts";
 import { LATEST_RELEASE } from "../contract/releases.ts";
 import { treeOf } from "../contract/tree.ts";
-import { page } from "../docs/followed.ts";
+import { blocksOf, page } from "../docs/followed.ts";
 import { CERTIFICATE, KEY } from "../support/certificates.ts";
 import { block } from "./guide.ts";
 import { CURRENT_IMAGE, currentImage, jobImage, REPOSITORY, releasedImage } from "./images.ts";
@@ -116,8 +116,7 @@ describe("the current chart and image", () => {
   });
 
   it("keep a pod with a wrong store unready, and let an operator run the runbook's commands", async () => {
-    const [plain, withTls, withToken] =
-      /```sh\n([^`]+)/.exec(page("docs/runbook.md"))?.[1]?.split(/\n(?=kubectl|#)/) ?? [];
+    const [plain, withTls, withToken] = blocksOf(page("docs/runbook.md"), "exec").map((code) => code.trim());
     const token = `ow_${"t".repeat(43)}`;
     const access = {
       callers: [{ name: "on-call", token_sha256: hash("sha256", token), namespaces: "*", role: "operator" }],

@@ -17,8 +17,31 @@ export interface Step {
   readonly prints: string;
 }
 
+/** The end of a shell block, the `output` block after it, and the start of an unmarked shell block that follows that. */
+const OUTPUT = /^( *)```\n\n\1```output\n([^`]*?)\1```\n(\n\1```sh\n)?/gm;
+
+/**
+ * The text of a page. Shell blocks that only `output` blocks separate are joined into one script, in which each line of
+ * output is a comment below its command. The pages have no such comments, because zsh does not accept them when pasted.
+ */
 export function page(path: string): string {
-  return readFileSync(join(ROOT, path), "utf8");
+  return readFileSync(join(ROOT, path), "utf8").replace(OUTPUT, (_, indent: string, output: string, continues) => {
+    const comments = output.replace(/^.+/gm, (line) => `${indent}# ${line.slice(indent.length)}`);
+    return continues ? `${comments}\n` : `${comments}${indent}\`\`\`\n`;
+  });
+}
+
+/** The code of each block that is marked with this name. */
+export function blocksOf(text: string, name: string): string[] {
+  const marked = new RegExp(`<!-- tried: ${name} -->\\n *\`\`\`\\w+\\n([\\s\\S]*?) *\`\`\``, "g");
+  return [...text.matchAll(marked)].map(([, code = ""]) => code);
+}
+
+/** @throws {Error} if no block is marked with this name. */
+export function blockOf(text: string, name: string): string {
+  const [code] = blocksOf(text, name);
+  if (code === undefined) throw new Error(`the page has no block "${name}"`);
+  return code;
 }
 
 /** The commands that a page tells people to try, in order. */
@@ -30,16 +53,14 @@ export function stepsOf(text: string): readonly Step[] {
 
 /** The lines that a page tells people to run, in the block marked with that name. */
 export function linesOf(text: string, name: string): readonly string[] {
-  const [, block = ""] = new RegExp(`<!-- tried: ${name} -->\\n\`\`\`sh\\n([\\s\\S]*?)\`\`\``).exec(text) ?? [];
-  return block.split("\n").filter((line) => line !== "");
+  return blockOf(text, name)
+    .split("\n")
+    .filter((line) => line !== "");
 }
 
 /** The command in docs/install.md that installs this file of a release. */
 export function releaseCommand(file: string): string {
-  const command = linesOf(page("docs/install.md"), "release")
-    .join("\n")
-    .split(/^#.*\n/m)
-    .find((lines) => lines.includes(file));
+  const command = blocksOf(page("docs/install.md"), "release").find((lines) => lines.includes(file));
   if (command === undefined) throw new Error(`docs/install.md does not show how to install ${file}`);
   return command;
 }

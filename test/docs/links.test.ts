@@ -44,6 +44,15 @@ describe("the manual", () => {
     expect(forUsers.filter(({ text }) => /\bnpx [a-z]/.test(text)).map(({ path }) => path)).toEqual([]);
   });
 
+  it("has no comment in a command, because an interactive zsh takes it for arguments", () => {
+    const scripts = [...PAGES, ...sources("test/**/*.md")].flatMap(({ path, text }) =>
+      [...text.matchAll(/```(?:sh|bash|shell|zsh|console)\n(.*?)```/gs)].map(([, code = ""]) => ({ path, code })),
+    );
+    const quoted = /<<-? ?'?(\w+)'?.*?\n *\1\n|(?<=\s|=)(?:'[^']*'|"[^"]*")/gs;
+    expect(scripts.length).toBeGreaterThan(100);
+    expect(scripts.filter(({ code }) => /(^|\s)#/.test(code.replace(quoted, "text")))).toEqual([]);
+  });
+
   it("links to pages and headings that there are", () => {
     const dead = PAGES.flatMap(({ path, text }) =>
       linksOf(text).flatMap((target) => (isThere(path, target) ? [] : [`${path}: ${target}`])),

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { expect, onTestFinished, vi } from "vitest";
 import { reservePort } from "../support/ports.ts";
 import { freshFolder } from "../support/sidecar.ts";
-import { run, withTestedProgram } from "./followed.ts";
+import { blocksOf, run, withTestedProgram } from "./followed.ts";
 
 /** Longest that a server of the page takes to start on a busy machine, ms. */
 const BOUND = { timeout: 60_000, interval: 100 };
@@ -15,7 +15,6 @@ const BOUND = { timeout: 60_000, interval: 100 };
  * @returns what each step printed, except for the servers
  */
 export async function followQuickStart(text: string, name: string): Promise<string[]> {
-  const blocks = text.matchAll(new RegExp(`<!-- tried: ${name} -->\\n\`\`\`sh\\n([\\s\\S]*?)\`\`\``, "g"));
   const folder = freshFolder();
   onTestFinished(folder.remove);
   const ports: Record<string, number> = { 3000: await reservePort(), 8080: await reservePort() };
@@ -26,8 +25,8 @@ export async function followQuickStart(text: string, name: string): Promise<stri
     ONCEWARD_OPS_LISTEN: "127.0.0.1:0",
     OTEL_SDK_DISABLED: "true",
   };
-  const steps = [...blocks]
-    .flatMap(([, block = ""]) => block.trim().split("\n\n"))
+  const steps = blocksOf(text, name)
+    .flatMap((block) => block.trim().split("\n\n"))
     .map((step) => `cd "${folder.path}"\n${step.replace(/\b(3000|8080)\b/g, (port) => String(ports[port]))}`);
   const outputs: string[] = [];
   for (const step of steps) {

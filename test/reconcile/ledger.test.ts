@@ -5,7 +5,7 @@ import { describe, expect, it } from "vitest";
 import { reconcileCommand } from "../../src/cli/commands/reconcile/command.ts";
 import { decisionsOf } from "../../src/reconcile/decisions.ts";
 import { downstreamKeyOf } from "../../src/reconcile/downstream-key.ts";
-import { linesOf, page } from "../docs/followed.ts";
+import { blockOf, page } from "../docs/followed.ts";
 import { compare, DAY, unknown } from "./compare.ts";
 import { PROVIDERS, type Provider, type Try } from "./providers.ts";
 
@@ -14,11 +14,7 @@ const RUNS = Number(process.env.LEDGER_RUNS ?? 40);
 
 /** The options of the page's command for a provider, as the CLI reads them, in the words of the file's language. */
 function optionsOf(provider: string, translate: (word: string) => string) {
-  const commands = linesOf(page("docs/reference/exports.md"), "providers")
-    .join("\n")
-    .replaceAll("\\\n", "")
-    .split("\n");
-  const line = commands[commands.findIndex((one) => one.startsWith(`# ${provider},`)) + 1] ?? "";
+  const line = blockOf(page("docs/reference/exports.md"), provider).replaceAll("\\\n", "");
   const words = [...line.matchAll(/"([^"]*)"|\S+/g)].map(([word, quoted]) => quoted ?? word);
   const command = reconcileCommand();
   command.parseOptions(words.slice(2).map((word) => word.split("=").map(translate).join("=")));

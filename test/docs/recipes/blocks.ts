@@ -4,6 +4,7 @@ import { compileFunction } from "node:vm";
 import { Fatal, Retryable } from "../../../clients/typescript/src/index.ts";
 import { DAY, HOUR } from "../../support/commands.ts";
 import { sources } from "../../support/tree.ts";
+import { page as textOf } from "../followed.ts";
 
 export interface Block {
   readonly page: string;
@@ -31,7 +32,7 @@ export function blocksOf(page: string, text: string): Block[] {
 
 export const BLOCKS = sources("README.md", "{docs,examples,clients,charts}/**/*.md")
   .filter(({ path }) => !/^docs\/adr\/|^clients\/conformance\//.test(path))
-  .flatMap(({ path, text }) => blocksOf(path, text));
+  .flatMap(({ path }) => blocksOf(path, textOf(path)));
 
 export function blockOf(name: string): Block {
   const block = BLOCKS.find(({ recipe }) => recipe === name);
