@@ -4,7 +4,8 @@
  *
  * Given the folder of another checkout, it records only the data that the code there stores.
  */
-import { cpSync, existsSync, readFileSync, writeFileSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { saveBackup } from "../test/contract/backup.ts";
@@ -12,6 +13,7 @@ import { type Build, buildIn } from "../test/contract/builds.ts";
 import { PLACES, type PlaceName } from "../test/contract/places.ts";
 import { storePortal } from "../test/contract/portal.ts";
 import { promises } from "../test/contract/promises.ts";
+import { encryptionOf } from "../test/contract/releases.ts";
 import { addressOf, describeShop, storeShop } from "../test/contract/shop.ts";
 import { FROM_US, storeAll } from "../test/contract/stored.ts";
 import { storeSupport } from "../test/contract/support.ts";
@@ -61,15 +63,13 @@ async function writeStore(build: Build, name: PlaceName, folder: string) {
   }
 }
 
-async function writeStores(build: Build, commit: string, folder: string): Promise<void> {
-  const formats = await build.from<Record<string, number>>("src/domain/store-format.ts");
-  const format = formats.DEFAULT_FORMAT ?? formats.LATEST_FORMAT; // its name before 0.5.0
+async function writeStores(build: Build, release: { commit: string; format: number }, folder: string): Promise<void> {
   const embedded = await writeStore(build, "embedded", folder);
   const redis = await writeStore(build, "redis", folder);
   const cluster = await writeStore(build, "cluster", folder);
   const postgres = await writeStore(build, "postgres", folder);
   if (!isDeepStrictEqual(embedded.stored, redis.stored)) throw new Error("the two stores return different records");
-  writeFileSync(join(folder, "stored.json"), JSON.stringify({ commit, format, ...embedded.stored }));
+  writeFileSync(join(folder, "stored.json"), JSON.stringify({ ...release, ...embedded.stored }));
   // Event ids are random, and each lane of a cluster counts its own tokens.
   const byStore = {
     embedded: { shop: embedded.shop },
@@ -89,7 +89,14 @@ if (existsSync(folder)) throw new Error(`This release is already recorded. Remov
 // A failed run must leave no partial release behind.
 const temporary = freshFolder();
 try {
-  await writeStores(await buildIn(source), commit, temporary.path);
+  const build = await buildIn(source);
+  const formats = await build.from<typeof import("../src/domain/store-format.ts")>("src/domain/store-format.ts");
+  await writeStores(build, { commit, format: formats.DEFAULT_FORMAT }, temporary.path);
+  const encrypted = join(temporary.path, "encrypted");
+  mkdirSync(encrypted);
+  const keyFile = execFileSync(process.execPath, [join(source, "src/main.ts"), "key"], { stdio: "pipe" });
+  writeFileSync(join(encrypted, "encryption.keys"), keyFile);
+  await writeStores(await buildIn(source, encryptionOf(encrypted)), { commit, format: 3 }, encrypted);
   if (source === ROOT) await writePromises();
   cpSync(temporary.path, folder, { recursive: true });
 } finally {

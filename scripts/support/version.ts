@@ -23,8 +23,8 @@ export function versionAfter(...prefixes: readonly RegExp[]): RegExp {
   return new RegExp(`(?<=${prefixes.map(({ source }) => source).join("|")})${VERSION.source}`, "gm");
 }
 
-/** The changelog and the recorded releases name earlier versions on purpose. */
+/** The changelog, the upgrade notes and the recorded releases name earlier versions on purpose. */
 export function versionedFiles(): SourceFile[] {
   const files = sources("**/*.{json,md,mod,go,xml,toml,yaml,tpl}");
-  return files.filter(({ path }) => path !== "CHANGELOG.md" && !path.startsWith("test/contract/stored/"));
+  return files.filter(({ path }) => !/^(CHANGELOG\.md|docs\/upgrades\/|test\/contract\/stored\/)/.test(path));
 }

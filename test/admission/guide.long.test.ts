@@ -7,6 +7,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "v
 import { parse } from "yaml";
 import manifest from "../../package.json" with { type: "json" };
 import type { Manifest } from "../chart/support/helm.ts";
+import { LATEST_RELEASE } from "../contract/releases.ts";
 import { treeOf } from "../contract/tree.ts";
 import { linesOf, page } from "../docs/followed.ts";
 import { pod } from "../injector/pods.ts";
@@ -24,7 +25,8 @@ const INJECTOR = { "app.kubernetes.io/component": "injector" };
 
 const cluster = new Cluster();
 const node = new LocalNode(cluster);
-const released = treeOf({ commit: "7fbd7c81" });
+const released = LATEST_RELEASE && treeOf(LATEST_RELEASE);
+const RELEASED_IMAGE = `${IMAGE}:${LATEST_RELEASE?.version.split("-")[0]}`;
 let redis: RedisServer;
 
 beforeAll(async () => {
@@ -263,11 +265,11 @@ describe.skipIf(released === undefined)("from the charts of the last release", (
   };
 
   it("upgrades the injector and the sidecars, and keeps the certificate and the records", async () => {
-    node.programs[`${IMAGE}:0.4.0`] = join(released?.path ?? "", "src/main.ts");
+    node.programs[RELEASED_IMAGE] = join(released?.path ?? "", "src/main.ts");
     await cluster.sh(`cp -r ${released?.path}/charts old; helm dependency build old/onceward
       helm install onceward old/onceward -n onceward --wait --set injector.replicas=1 \
         --set sidecar.image.repository=${IMAGE} --set sidecar.store.secret.name=onceward-store`);
-    expect(await sidecarOfNew("staging")).toMatchObject({ image: `${IMAGE}:0.4.0` });
+    expect(await sidecarOfNew("staging")).toMatchObject({ image: RELEASED_IMAGE });
     const certificate = () => cluster.sh("kubectl get secret onceward-injector-tls -n onceward -o jsonpath={.data}");
     const before = await certificate();
     await cluster.sh(commands("upgrade"));
@@ -278,7 +280,7 @@ describe.skipIf(released === undefined)("from the charts of the last release", (
 
   it("rolls back", async () => {
     await cluster.sh(commands("rollback"));
-    expect(await images()).toEqual(Array(2).fill(`${IMAGE}:0.4.0`));
+    expect(await images()).toEqual(Array(2).fill(RELEASED_IMAGE));
     expect(await runNightly("staging", "again")).toBe("in staging");
   });
 

@@ -18,9 +18,7 @@ text/plain released [*]
 `;
 
 /** Annotation elements with a default that were added after a release. japicmp mistakes them for abstract methods. */
-const ADDED_ELEMENTS: Record<string, string[]> = {
-  "0.4.0-7fbd7c8": ["io.github.onceward.spring.Once#notRepeatable()"],
-};
+const ADDED_ELEMENTS: Record<string, string[]> = {};
 
 const libraries = () => globSync(join(TARGET, "lib/*.jar")).filter((jar) => !/onceward-(client|servlet)-/.test(jar));
 const currentJars = () => globSync(join(ROOT, MODULES, "target/*.jar"));

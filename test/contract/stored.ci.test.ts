@@ -1,5 +1,5 @@
 /** The current code serves everything that a release has stored, and after a rollback the release serves its stores. */
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, describe } from "vitest";
 import { hasTool } from "../support/tools.ts";
@@ -8,7 +8,7 @@ import { buildIn } from "./builds.ts";
 import { PLACES, type Place, type PlaceName } from "./places.ts";
 import { portalCases } from "./portal.cases.ts";
 import { storePortal } from "./portal.ts";
-import { RELEASES } from "./releases.ts";
+import { encryptionOf, RELEASES, readRelease } from "./releases.ts";
 import { shopCases } from "./shop.cases.ts";
 import { describeShop, storeShop } from "./shop.ts";
 import { storedCases } from "./stored.cases.ts";
@@ -16,8 +16,6 @@ import { FROM_US, storeAll } from "./stored.ts";
 import { supportCases } from "./support.cases.ts";
 import { storeSupport } from "./support.ts";
 import { ROOT, treeOf } from "./tree.ts";
-
-const today = await buildIn(ROOT);
 
 const closing: (() => unknown)[] = [];
 afterAll(async () => {
@@ -30,8 +28,15 @@ async function open(name: PlaceName): Promise<Place> {
   return place;
 }
 
-for (const release of RELEASES) {
+const ENCRYPTED = RELEASES.flatMap(({ version, folder }) => {
+  const path = join(folder, "encrypted");
+  return existsSync(path) ? [{ ...readRelease(path), version: `${version} with encryption` }] : [];
+});
+
+for (const release of [...RELEASES, ...ENCRYPTED]) {
   const { version, folder, format, stored } = release;
+  const encryption = format === 3 ? encryptionOf(folder) : undefined;
+  const today = await buildIn(ROOT, encryption);
   const tree = treeOf(release);
   // The releases before format 2 also had no Cluster, inbox, audit log or backup.
   const isEarly = format === 1;
@@ -71,7 +76,7 @@ for (const release of RELEASES) {
         if (hasPortal) await storePortal(writing);
         const written = { ...(await storeAll(writing)), ...(isEarly ? {} : { shop: await describeShop(writing) }) };
         await writing.stop();
-        return { ...written, serving: await place.serve(await buildIn(tree?.path ?? ""), written.nowUs) };
+        return { ...written, serving: await place.serve(await buildIn(tree?.path ?? "", encryption), written.nowUs) };
       };
       storedCases(`that today's code has written, served by ${version}`, "the newer", rolledBack, moreCases);
     });

@@ -4,6 +4,7 @@ import { delimiter, dirname, join } from "node:path";
 import { parseEnv } from "node:util";
 import { findRedisCli } from "../../../scripts/support/system-programs.ts";
 import { tokenDigest } from "../../../src/config/access/grant.ts";
+import { LATEST_RELEASE } from "../../contract/releases.ts";
 import { treeOf } from "../../contract/tree.ts";
 import { OWN_NODE } from "../../package/stranger.ts";
 import { authority } from "../../support/certificates.ts";
@@ -22,7 +23,7 @@ import type { Plant } from "./manual.ts";
 import { Operator } from "./operator.ts";
 import { Upstream } from "./upstream.ts";
 
-const RELEASED_COMMIT = "7fbd7c81";
+const RELEASED_COMMIT = LATEST_RELEASE?.commit ?? "";
 const SIDECARS = 2;
 /** The operation of the guarded payments, as in docs/reconcile.md. */
 export const OPERATION = "charge";
