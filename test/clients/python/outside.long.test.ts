@@ -86,6 +86,11 @@ describe("the Python client outside of the checkout", () => {
     ]);
   });
 
+  it("has the licence in the wheel", async () => {
+    const read = 'from importlib.metadata import distribution as d; print(d("onceward").read_text("licenses/LICENSE"))';
+    expect(await run(read)).toBe(`${page("LICENSE")}\n`);
+  });
+
   it("is installed from a git URL, with the Django migration", { timeout: PYTHON_MS_MAX }, async () => {
     const git = "git -c user.name=test -c user.email=test@example.com -c commit.gpgsign=false";
     await execute({ cwd: checkout }, "sh", "-c", `git init -q && git add . && ${git} commit -qm client`);
