@@ -24,6 +24,8 @@ export interface TestRun {
   readonly projects: readonly string[];
   /** Runs only files whose path contains one of these. Empty = all files. */
   readonly filters: readonly string[];
+  /** Runs only this share of those files, such as `1/4`. */
+  readonly shard?: string | undefined;
   /** Ends a run that hangs. */
   readonly minutesMax: number;
   /** How many files run concurrently. By default as in vitest.config.ts. */
@@ -50,13 +52,26 @@ function slowestFirst(files: RunResults["files"], groupOf: (file: string) => str
     .map(({ name, seconds }) => `${seconds.toFixed(1).padStart(7)} s  ${name}\n`);
 }
 
-export function runTests({ name, projects, filters, minutesMax, workers, node = "node" }: TestRun): RunResults {
+type Selection = Pick<TestRun, "projects" | "filters" | "shard">;
+
+function vitest(command: "list" | "run", { projects, filters, shard }: Selection): string[] {
+  const options = [...projects.map((project) => `--project=${project}`), ...(shard ? [`--shard=${shard}`] : [])];
+  return ["node_modules/vitest/vitest.mjs", command, ...filters, ...options, "--passWithNoTests"];
+}
+
+/** The files that {@link runTests} would run. */
+export function listTests(selection: Selection): string[] {
+  const { ok, output } = run("node", [...vitest("list", selection), "--filesOnly"], { output: "pipe", minutesMax: 5 });
+  if (!ok) throw new Error(`Vitest cannot list its files:\n${output}`);
+  return output.match(/(?<=\] )test\/\S+$/gm) ?? [];
+}
+
+export function runTests({ name, minutesMax, workers, node = "node", ...selection }: TestRun): RunResults {
   using folder = mkdtempDisposableSync(join(tmpdir(), "onceward-results-"));
   const file = join(folder.path, "results.json");
-  const options = [...projects.map((project) => `--project=${project}`), `--outputFile=${file}`, "--passWithNoTests"];
-  if (workers !== undefined) options.push(`--maxWorkers=${workers}`);
+  const args = [...vitest("run", selection), `--outputFile=${file}`];
+  if (workers !== undefined) args.push(`--maxWorkers=${workers}`);
   const from = { ms: performance.now(), busySeconds: busySeconds() };
-  const args = ["node_modules/vitest/vitest.mjs", "run", ...options, ...filters];
   const { ok, output } = run(node, args, { output: "inherit", minutesMax });
   const seconds = Math.round((performance.now() - from.ms) / 1000);
   const cpuSeconds = Math.round(busySeconds() - from.busySeconds);
