@@ -113,11 +113,11 @@ export class Shutdown {
 
   /**
    * True if the inbox should accept events while the API waits: no other sidecar can, and the next start delivers them.
-   * With a shared store, a refused connection lets a proxy fail over.
+   * With a shared store, a refused connection lets a proxy fail over. `ephemeral_store` allows no inbox.
    */
   #keepsEvents(): boolean {
-    const { store, ephemeral_store, event_loss_acknowledged } = this.#settings;
-    return !STORE_TRAITS[store.kind].isShared && !ephemeral_store && !event_loss_acknowledged;
+    const { store, event_loss_acknowledged } = this.#settings;
+    return !STORE_TRAITS[store.kind].isShared && !event_loss_acknowledged;
   }
 }
 

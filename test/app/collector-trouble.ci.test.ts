@@ -9,6 +9,7 @@ import { silentLogger } from "../../src/telemetry/logger.ts";
 import { openOtlpExport } from "../../src/telemetry/otlp/open.ts";
 import { readOtlpSettings } from "../../src/telemetry/otlp/settings.ts";
 import type { Client } from "../support/grpc.ts";
+import { times } from "../support/times.ts";
 import { secretAddress, sidecars } from "../support/traced.ts";
 
 /**
@@ -17,8 +18,7 @@ import { secretAddress, sidecars } from "../support/traced.ts";
  */
 const SPANS = 100_000;
 const GROWTH_MAX = 30 * 1024 * 1024;
-/** Number of simultaneous calls. */
-const AT_ONCE = 250;
+const CALLS = 250;
 
 const { start, close } = sidecars();
 const servers: Array<() => void> = [];
@@ -60,10 +60,8 @@ const COLLECTORS = {
 
 /** Sends calls that create two spans each, and checks that all succeed. */
 async function calls(client: Client, count: number): Promise<void> {
-  for (let done = 0; done < count; done += AT_ONCE) {
-    const answers = await Promise.all(Array.from({ length: AT_ONCE }, () => client.get({ address: secretAddress() })));
-    expect(answers.every(({ found }) => !found)).toBe(true);
-  }
+  const responses = await times(count, () => client.get({ address: secretAddress() }));
+  expect(responses.every(({ found }) => !found)).toBe(true);
 }
 
 describe.each(Object.keys(COLLECTORS) as (keyof typeof COLLECTORS)[])("an OpenTelemetry collector that %s", (kind) => {
@@ -74,10 +72,13 @@ describe.each(Object.keys(COLLECTORS) as (keyof typeof COLLECTORS)[])("an OpenTe
       // If the process waited for these timeouts, the test would not end.
       OTEL_EXPORTER_OTLP_TIMEOUT: "3600000",
       OTEL_BSP_EXPORT_TIMEOUT: "3600000",
+      // The calls create twice as many spans as the queue holds.
+      OTEL_BSP_MAX_QUEUE_SIZE: String(CALLS),
+      OTEL_BSP_MAX_EXPORT_BATCH_SIZE: "16",
       OTEL_METRIC_EXPORT_INTERVAL: "100",
       OTEL_METRIC_EXPORT_TIMEOUT: "100",
     });
-    await calls(client, 2000);
+    await calls(client, CALLS);
     sidecar.signal("SIGTERM");
     expect(await sidecar.exited).toEqual({ code: 0, signal: null });
     expect(sidecar.stdout().split("\n").length).toBeLessThan(20);

@@ -7,6 +7,7 @@ import { listAll, onlyIfUnchanged, runChanges } from "../../src/reconcile/bulk.t
 import { previewOf } from "../../src/reconcile/preview.ts";
 import { RedisServer } from "../support/redis-server.ts";
 import { freshFolder } from "../support/sidecar.ts";
+import { times } from "../support/times.ts";
 import { type Beside, onceward, startBeside } from "./process.ts";
 
 const DAY_MS = 86_400_000;
@@ -300,8 +301,6 @@ ch_6,Paid,104234,WC-77120
       const ended = { address, fencingToken: attempt?.fencingToken, result: { metadata: { status } } };
       await client.call("IdempotencyService/Complete", { ...ended, kind: "SUCCEEDED" });
     };
-    const times = (count: number, each: (n: number) => Promise<unknown>) =>
-      Promise.all(Array.from({ length: count }, (_, n) => each(n)));
     const scope = "ab".repeat(16);
     await times(240, (n) => pay(`shop-${n % 40}`, `order-${n}`, `cart ${n}`));
     await times(100, (n) => pay("\u001b[31mbot", `again-${n}`, "one cart"));

@@ -4,7 +4,7 @@ import { OncewardError } from "../../src/base/errors.ts";
 import { keyIdOf } from "../../src/config/encryption/key-file.ts";
 import { typeDigest } from "../../src/domain/inbox/type-digest.ts";
 import type { IdempotencyStore } from "../../src/store/port.ts";
-import { address, freshNamespace } from "../support/commands.ts";
+import { address, beginCommand, freshNamespace } from "../support/commands.ts";
 import { refusalOf } from "../support/grpc.ts";
 import { openEmbeddedInbox } from "../support/inbox-harness.ts";
 import { TestQueue } from "../support/inbox-queue.ts";
@@ -125,6 +125,14 @@ describe("a sidecar that lacks a record's key", () => {
     const { records } = await lacks.listRecords({ namespace: attempt.address.namespace });
     expect(records).toMatchObject([{ state: "UNKNOWN", checkpoint: { name: "charged", data: Buffer.alloc(0) } }]);
     expect((await lacks.resolve({ address: attempt.address, resolution: "FAILED", ...WHO })).outcome).toBe("RESOLVED");
+  });
+
+  it("reports an unresolved record's unreadable checkpoint to callers of the store, such as the proxy", async () => {
+    const attempt = await checkpointed({ lapsePolicy: "HOLD" });
+    await has.renew({ ...attempt, endLease: true });
+    const command = beginCommand({ fingerprint: undefined });
+    expect(await stores.has.begin(attempt.address, command)).toMatchObject({ kind: "unresolved" });
+    await expect(stores.lacks.begin(attempt.address, command)).rejects.toEqual(MISSING);
   });
 
   it("completes an attempt, and compares only the state of a repeat", async () => {

@@ -15,6 +15,7 @@ import {
 import { previewOf } from "../../src/reconcile/preview.ts";
 import { operatorOver, WHO } from "../support/operator.ts";
 import { openReference } from "../support/reference-store.ts";
+import { times } from "../support/times.ts";
 
 const retry = (target: Seen): Change => ({ resolve: { ...onlyIfUnchanged(target), resolution: "RETRY" } });
 
@@ -23,7 +24,7 @@ async function withRecords(count: number) {
   const { store } = await openReference(Date.now() * 1000);
   const operator = await operatorOver(store);
   const { namespace, call, fail } = operator;
-  await Promise.all(Array.from({ length: count }, (_, n) => fail({ key: `k${n}` })));
+  await times(count, (n) => fail({ key: `k${n}` }));
   const targets = await listAll((pageToken) => call("AdminService/ListRecords", { namespace, pageToken }));
   const description = { kind: "reconcile", namespace, ...WHO, details: { file: "a.csv" } };
   const apply = (changeOf: (target: Seen) => Change, watch: Watch = {}, through = call) =>

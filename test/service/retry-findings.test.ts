@@ -1,6 +1,7 @@
 import { expect, it, onTestFinished } from "vitest";
 import { BOUND, bearer, metric, postJson, tlsClient } from "../access/wire.ts";
 import { startSecured, TOKENS } from "../support/secured.ts";
+import { times } from "../support/times.ts";
 
 it("a sidecar reports abnormal callers, and names a key only to credentials for its namespace", async () => {
   const sidecar = await startSecured();
@@ -10,8 +11,6 @@ it("a sidecar reports abnormal callers, and names a key only to credentials for 
     await sidecar.stop();
   });
   const root = bearer(TOKENS.root);
-  const times = (count: number, act: (n: number) => Promise<unknown>) =>
-    Promise.all(Array.from({ length: count }, (_, n) => act(n)));
   const run = async (operation: string, key: string, { owner = "", payload = key, fails = false } = {}) => {
     const address = { namespace: operation === "stuck" ? "private" : "default", operation, key };
     const { attempt } = await client.begin({ address, owner, fingerprint: { payload: Buffer.from(payload) } }, root);

@@ -1,4 +1,5 @@
 /** For a server that cannot listen on port 0 or a Unix socket, and for an address at which nothing listens. */
+import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { createServer } from "node:net";
 
@@ -11,13 +12,13 @@ let next = process.pid * 101;
 
 /**
  * Returns a port of 127.0.0.1 that belongs to this process until it exits, whether or not its server is running. The
- * reservation is an abstract Unix socket, which the kernel gives to one process at a time and releases at its exit.
+ * reservation is the UDP port of the same number, which the kernel gives to one process at a time and releases at its exit.
  */
 export async function reservePort(): Promise<number> {
   for (let tried = 0; tried < PORT_COUNT; tried++) {
     const port = FIRST_PORT + (next++ % PORT_COUNT);
     try {
-      await once(createServer().listen(`\0onceward-test-port-${port}`).unref(), "listening");
+      await once(createSocket("udp4").bind(port, "127.0.0.1").unref(), "listening");
       const probe = createServer().listen(port, "127.0.0.1"); // an unrelated program may be using it
       await once(probe, "listening");
       await once(probe.close(), "close");

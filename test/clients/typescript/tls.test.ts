@@ -15,19 +15,23 @@ afterAll(async () => {
   await wire.close();
 });
 
-it.each([
+it.for([
   ["localhost", "started"],
   ["127.0.0.1", "started"],
   ["127.0.0.2", "UNAVAILABLE"],
-])("a certificate for localhost and 127.0.0.1 is held against the host of the address: %s", async (host, expected) => {
-  const front = await openTlsFront(host, wire.address);
-  const given = credentials.createSsl(Buffer.from(CERTIFICATE));
-  const client = openOnceward({ address: `${host}:${front.port}`, credentials: given, timeoutMs: 2000 });
-  const said = await client.begin(anAddress(), { waitMs: 1 }).then(
-    ({ kind }) => kind,
-    ({ code }) => code,
-  );
-  client.close();
-  front.close();
-  expect(said).toBe(expected);
-});
+] as const)(
+  "a certificate for localhost and 127.0.0.1 is held against the host of the address: %s",
+  async ([host, expected], { skip }) => {
+    skip(host === "127.0.0.2" && process.platform !== "linux", "only Linux has this loopback address");
+    const front = await openTlsFront(host, wire.address);
+    const given = credentials.createSsl(Buffer.from(CERTIFICATE));
+    const client = openOnceward({ address: `${host}:${front.port}`, credentials: given, timeoutMs: 2000 });
+    const said = await client.begin(anAddress(), { waitMs: 1 }).then(
+      ({ kind }) => kind,
+      ({ code }) => code,
+    );
+    client.close();
+    front.close();
+    expect(said).toBe(expected);
+  },
+);

@@ -7,6 +7,7 @@ import { startLeaseNode } from "../../support/lease-nodes.ts";
 import { operatorOver, WHO } from "../../support/operator.ts";
 import { storeOptions } from "../../support/redis-harness.ts";
 import { openReference } from "../../support/reference-store.ts";
+import { times } from "../../support/times.ts";
 import { ORDERS, openLab } from "../inbox/lab.ts";
 
 const UNAVAILABLE = new OncewardError("STORE_UNAVAILABLE", "a test took the store away");
@@ -38,8 +39,7 @@ describe("ListAudit", () => {
     const { namespace, client, call, at, run } = await operatorOver((await openReference()).store);
     const [address, reason] = [at({ key: "k" }), "€".repeat(1365)];
     await run(address);
-    const reads = Array.from({ length: 1000 }, () => call("AdminService/ReadResult", { address, reason }));
-    await Promise.all(reads);
+    await times(1000, () => call("AdminService/ReadResult", { address, reason }));
     expect((await call("AdminService/ListAudit", { namespace, pageSize: 1000 })).entries.length).toBeLessThan(1000);
     expect(await Array.fromAsync(client.admin.audit({ namespace }))).toHaveLength(1000);
   });

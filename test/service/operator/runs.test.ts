@@ -4,6 +4,7 @@ import { DAY } from "../../support/commands.ts";
 import { operatorOver, WHO } from "../../support/operator.ts";
 import { openReference } from "../../support/reference-store.ts";
 import { startSecured, TOKENS } from "../../support/secured.ts";
+import { times } from "../../support/times.ts";
 
 const invalid = (field: string) => ({ code: "INVALID_ARGUMENT", violations: [{ field }] });
 
@@ -58,9 +59,7 @@ describe("a run", () => {
   it("splits entries with the largest details over several responses", async () => {
     const { namespace, call, client } = await withRun();
     const details = { files: "x".repeat(32_000) };
-    await Promise.all(
-      Array.from({ length: 140 }, () => call("AdminService/StartRun", { namespace, kind: "k", details })),
-    );
+    await times(140, () => call("AdminService/StartRun", { namespace, kind: "k", details }));
     expect(await Array.fromAsync(client.admin.audit({ namespace, runs: "COLLAPSED" }))).toHaveLength(141);
   });
 

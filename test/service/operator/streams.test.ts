@@ -2,6 +2,7 @@ import { describe, expect, it, vi } from "vitest";
 import { LEASE } from "../../support/commands.ts";
 import { inOrder, operatorOver, WHO } from "../../support/operator.ts";
 import { openReference } from "../../support/reference-store.ts";
+import { times } from "../../support/times.ts";
 
 async function open() {
   const harness = await openReference();
@@ -34,7 +35,7 @@ describe("a stream is listed as blocked", () => {
 
   it("on exactly one page", async () => {
     const { namespace, client, begin } = await open();
-    await Promise.all(Array.from({ length: 250 }, (_, n) => begin({ stream: `s${n}`, key: "k" }, inOrder(2))));
+    await times(250, (n) => begin({ stream: `s${n}`, key: "k" }, inOrder(2)));
     const names = (await Array.fromAsync(client.sequences.blocked({ namespace }))).map(({ stream }) => stream);
     expect([names.length, new Set(names).size]).toEqual([250, 250]);
   });
