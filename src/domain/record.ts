@@ -139,6 +139,11 @@ export function isHeld(record: StoredRecord, now: EpochMs): boolean {
   return record.state === "in_progress" && record.lapsePolicy === "hold" && !isLive(record, now);
 }
 
+/** True if the Begin with this id started the record's latest attempt, which is live or has lapsed. */
+export function isAttemptOf(record: StoredRecord, attemptId: string): boolean {
+  return record.state === "in_progress" && record.attemptId === attemptId;
+}
+
 export function isFinished(record: StoredRecord): record is FinishedRecord {
   return record.state === "succeeded" || record.state === "failed";
 }

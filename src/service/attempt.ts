@@ -7,6 +7,7 @@ import type { BeginResponse } from "../api/gen/onceward/v1/BeginResponse.ts";
 import type { CompleteRequest__Output } from "../api/gen/onceward/v1/CompleteRequest.ts";
 import type { GetResponse } from "../api/gen/onceward/v1/GetResponse.ts";
 import type { RecordAddress__Output } from "../api/gen/onceward/v1/RecordAddress.ts";
+import type { ReleaseRequest__Output } from "../api/gen/onceward/v1/ReleaseRequest.ts";
 import type { Result__Output } from "../api/gen/onceward/v1/Result.ts";
 import { OncewardError } from "../base/errors.ts";
 import { uniqueId } from "../base/random.ts";
@@ -98,6 +99,7 @@ export async function beginAttempt(deps: ServiceDeps, wanted: AttemptRequest, ca
     retentionMs: "0",
     maxAttempts: queued?.maxAttempts ?? 0,
     retryWindowMs: "0",
+    resumeOnly: false,
   };
   const begin = { request, caller, oldAddress, isQueued: queued !== undefined, progress: { mayBeStored: false } };
   // The Begin is rejected for overload before it reaches the store, so there is nothing to retry or release.
@@ -164,15 +166,21 @@ function detached({ stopping }: ServiceDeps, caller: Caller): Caller {
   return { ...caller, tracestate: () => tracestate, timeLeft: () => Infinity, signal: () => stopping };
 }
 
-/** Repeats a failed Begin that may have been stored, and releases its attempt, so that the key is not blocked. */
+/** Finds the attempt that a failed Begin may have started, and releases it, so that the key is not blocked. */
 async function releaseOrphan(deps: ServiceDeps, begin: BeginCall): Promise<void> {
   if (begin.isQueued && queuedOrphans >= QUEUED_ORPHANS_MAX) return;
   queuedOrphans += Number(begin.isQueued);
-  const result = await sendBegin(deps, begin, ORPHAN_MS_MAX, "cleanup");
+  const request = { ...begin.request, resumeOnly: true };
+  const result = await sendBegin(deps, { ...begin, request }, ORPHAN_MS_MAX, "cleanup");
   queuedOrphans -= Number(begin.isQueued);
-  if ("response" in result) {
-    await startedAttempt(deps, begin.request.address, result.response, begin.caller)?.release();
-  }
+  if (!("response" in result) || !result.response.ownAttempt) return;
+  const fencingToken = String(result.response.record?.fencingToken);
+  await sendRelease(deps, { address: request.address, fencingToken }, begin.caller);
+}
+
+async function sendRelease(deps: ServiceDeps, request: ReleaseRequest__Output, caller: Caller): Promise<void> {
+  const send = () => call(deps, ["Release", RPC.Release], { request, caller });
+  await retryTransient(send, { kind: "cleanup", forMs: COMPLETE_MS_MAX, stopping: deps.stopping });
 }
 
 function startedAttempt(
@@ -280,11 +288,7 @@ export class GuardedAttempt {
   async release(): Promise<void> {
     this.#end();
     const { token, address, caller } = this.#started;
-    if (token === undefined) return;
-    const request = { address, fencingToken: token };
-    const { stopping } = this.#deps;
-    const send = () => call(this.#deps, ["Release", RPC.Release], { request, caller });
-    await retryTransient(send, { kind: "cleanup", forMs: COMPLETE_MS_MAX, stopping });
+    if (token !== undefined) await sendRelease(this.#deps, { address, fencingToken: token }, caller);
   }
 
   async #complete(ended: Partial<CompleteRequest__Output> & Pick<CompleteRequest__Output, "kind">): Promise<boolean> {

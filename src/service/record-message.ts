@@ -80,6 +80,7 @@ export function recordMessage(record: StoredRecord, now: EpochMs, view: RecordVi
     resultOmitted: finished !== undefined && isBodyOmitted(finished, now, view),
     leaseUntil: record.state === "in_progress" ? timestamp(record.leaseUntil) : null,
     fencingToken: view.token === true ? String(record.token) : 0,
+    maybeExecuted: finished === undefined && record.maybeExecuted,
   };
   if (view.history !== true) return message;
   message.history = record.extensions?.history.map((attempt) => endedAttemptMessage(attempt, view)) ?? [];

@@ -3,6 +3,7 @@
  * of that Begin would then find an unknown outcome, although the effect never ran.
  */
 import type { BeginCommand, BeginOutcome } from "../domain/begin.ts";
+import { isAttemptOf } from "../domain/record.ts";
 import type { IdempotencyStore } from "../store/port.ts";
 
 type BeginStore = Pick<IdempotencyStore, "begin">;
@@ -10,8 +11,7 @@ type Unresolved = Extract<BeginOutcome, { readonly kind: "unresolved" }>;
 
 /** True if the Begin is blocked only by a lapsed attempt that an earlier try of the same Begin started. */
 export function isOwnLapsedAttempt(outcome: BeginOutcome, { attemptId }: BeginCommand): outcome is Unresolved {
-  if (outcome.kind !== "unresolved") return false;
-  return outcome.record.state === "in_progress" && outcome.record.attemptId === attemptId;
+  return outcome.kind === "unresolved" && isAttemptOf(outcome.record, attemptId);
 }
 
 /**

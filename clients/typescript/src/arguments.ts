@@ -90,6 +90,11 @@ export interface BeginOptions extends CallOptions {
   readonly retryWindowMs?: number | undefined;
   /** The effect's position in its stream. Requires a stream. Default: unordered. */
   readonly ordering?: Ordering | undefined;
+  /**
+   * Only looks up the attempt that an earlier `begin` with this `attemptId` started, so that you can release it. The
+   * outcome is `unresolved`, with `ownAttempt` and the token if there is one. Sidecars before 0.6.0 ignore this option.
+   */
+  readonly resumeOnly?: boolean | undefined;
 }
 
 /**

@@ -58,6 +58,7 @@ const BEGIN_MEMBERS = new Set([
     "maxAttempts",
     "retryWindowMs",
     "ordering",
+    "resumeOnly",
   ],
 ]);
 const FINGERPRINT_MEMBERS = new Set(["payload", "json", "digest", "algorithm"]);
@@ -106,6 +107,8 @@ export function encodeBegin(
 ): void {
   checks.members("", options, BEGIN_MEMBERS);
   const { fingerprint, ordering, owner, leaseMs, waitMs, retentionMs, lapsePolicy, maxAttempts } = options;
+  const { resumeOnly = false } = options;
+  if (typeof resumeOnly !== "boolean") checks.refuse("resumeOnly", "must be a boolean");
   messages.writeBeginRequest(writer, {
     address: addressOf(checks, address),
     fingerprint: fingerprint === undefined ? null : fingerprintOf(checks, fingerprint),
@@ -118,6 +121,7 @@ export function encodeBegin(
     maxAttempts: checks.count("maxAttempts", maxAttempts, UINT32_MAX),
     retryWindowMs: checks.duration("retryWindowMs", options.retryWindowMs, RETRY_WINDOW),
     ordering: ordering === undefined ? null : orderingOf(checks, ordering, address),
+    resumeOnly,
   });
 }
 

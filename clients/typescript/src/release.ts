@@ -18,7 +18,10 @@ export async function release(client: IdempotencyCalls, address: Address, token:
   });
 }
 
-/** A failed Begin may have started an attempt. The same Begin, sent again in the background, returns its token. */
+/**
+ * A failed Begin may have started an attempt, which is looked up and released in the background. A sidecar before 0.6.0
+ * ignores `resumeOnly`, so the other options are kept, and its response can be `started`.
+ */
 export function abandon(client: IdempotencyCalls, address: Address, given: BeginOptions, error: unknown): void {
   if (!(error instanceof OncewardError) || !error.outcomeUnknown || wasNeverSent(error)) return;
   if (error.code === "RESOURCE_EXHAUSTED" && !isTransient(error)) return; // the request is too large
@@ -26,7 +29,7 @@ export function abandon(client: IdempotencyCalls, address: Address, given: Begin
   let token: bigint | undefined;
   const send = async (calls: IdempotencyCalls) => {
     if (token === undefined) {
-      const outcome = await calls.begin(address, options);
+      const outcome = await calls.begin(address, { ...options, resumeOnly: true });
       // Under `fail_open`, this response means that the store is still unavailable.
       if (outcome.kind === "started" && outcome.attempt.unguarded) throw STORE_UNAVAILABLE;
       token = ownToken(outcome);

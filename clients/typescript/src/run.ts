@@ -16,7 +16,7 @@ import { abandon, release } from "./release.ts";
 import { resultOf } from "./result.ts";
 import { brand } from "./shared.ts";
 
-export interface RunOptions extends BeginOptions {
+export interface RunOptions extends Omit<BeginOptions, "resumeOnly"> {
   /**
    * What happens if the lease expires without a completion. `hold` (the default) blocks the key until it is resolved.
    * `takeOver` lets the next call run the effect again.

@@ -129,6 +129,7 @@ function beginRequest(reader: ProtobufReader, into?: BeginRequest__Output | null
     maxAttempts: 0,
     ordering: null,
     retryWindowMs: "0",
+    resumeOnly: false,
   };
   let outer = 0;
   for (;;) {
@@ -173,6 +174,9 @@ function beginRequest(reader: ProtobufReader, into?: BeginRequest__Output | null
         break;
       case 11:
         message.retryWindowMs = reader.uint64();
+        break;
+      case 12:
+        message.resumeOnly = reader.boolean();
         break;
       default:
         reader.skip();

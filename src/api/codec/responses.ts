@@ -160,6 +160,7 @@ function record(out: ProtobufWriter, message: Record): void {
     timestamp(out, message.startedAt);
     out.close(start);
   }
+  out.boolean(20, message.maybeExecuted);
 }
 
 function beginResponse(out: ProtobufWriter, message: BeginResponse): void {

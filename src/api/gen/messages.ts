@@ -219,6 +219,7 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":9,"name":"maxAttempts","type":"uint32"},
     {"number":10,"name":"ordering","type":"onceward.v1.Ordering"},
     {"number":11,"name":"retryWindowMs","type":"uint64"},
+    {"number":12,"name":"resumeOnly","type":"bool"},
   ],
   "onceward.v1.BeginResponse": [
     {"number":1,"name":"outcome","type":["OUTCOME_UNSPECIFIED","STARTED","REPLAY","IN_PROGRESS","MISMATCH","UNRESOLVED","BACKING_OFF","STALE","GAP","CONFLICT"]},
@@ -751,6 +752,7 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":2,"name":"nextPageToken","type":"string"},
     {"number":3,"name":"supportsFilters","type":"bool"},
     {"number":4,"name":"supportsSearch","type":"bool"},
+    {"number":5,"name":"supportsMaybeExecuted","type":"bool"},
   ],
   "onceward.v1.ListRequest": [
     {"number":1,"name":"namespace","type":"string"},
@@ -883,6 +885,7 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":17,"name":"history","type":"onceward.v1.EndedAttempt","is":"repeated"},
     {"number":18,"name":"attemptTraceparent","type":"string"},
     {"number":19,"name":"startedAt","type":"google.protobuf.Timestamp"},
+    {"number":20,"name":"maybeExecuted","type":"bool"},
   ],
   "onceward.v1.RecordAddress": [
     {"number":1,"name":"namespace","type":"string"},
@@ -900,6 +903,7 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":7,"name":"lastAt","type":"google.protobuf.Timestamp"},
     {"number":8,"name":"examples","type":"onceward.v1.RecordAddress","is":"repeated"},
     {"number":9,"name":"held","type":"bool"},
+    {"number":10,"name":"maybeExecuted","type":"bool"},
   ],
   "onceward.v1.RedriveRequest": [
     {"number":1,"name":"namespace","type":"string"},

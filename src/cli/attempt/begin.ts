@@ -88,17 +88,16 @@ export async function beginForCommand(begin: BeginCall): Promise<Begun> {
     }
   } catch (error) {
     if (!(error instanceof OncewardError)) throw error;
-    // The unreadable data is from an earlier attempt that ran, so the advice to resolve with a retry would be unsafe.
-    if (error.reason === "KEY_MISSING") return { kind: "unanswered", error, mayBeLeft: false };
     const mayBeLeft = mayHaveStarted && !isRefusal(error) && !(await releaseOrphan({ ...begin, request }));
-    return { kind: "unanswered", error, mayBeLeft };
+    // The unreadable data is from an earlier attempt that ran, so the advice to resolve with a retry would be unsafe.
+    return { kind: "unanswered", error, mayBeLeft: mayBeLeft && error.reason !== "KEY_MISSING" };
   }
 }
 
-/** Repeats the Begin to find its attempt, and releases that. Returns false if the sidecar did not respond. */
+/** Finds the Begin's attempt, and releases it. Returns false if the sidecar did not respond. */
 async function releaseOrphan(begin: BeginCall): Promise<boolean> {
   const { call, request } = begin;
-  const again = { ...request, waitMs: 0 };
+  const again = { ...request, waitMs: 0, resumeOnly: true };
   try {
     const response = await callUntilAnswered((tryMs) => call("IdempotencyService/Begin", again, { timeoutMs: tryMs }), {
       forMs: FIND_ATTEMPT_MS,

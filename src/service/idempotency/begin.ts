@@ -27,6 +27,7 @@ import { MARKED_OWNER } from "../old-address.ts";
 import { readOrdering } from "../ordering-fields.ts";
 import { attemptMessage, recordMessage } from "../record-message.ts";
 import { isOwnLapsedAttempt } from "../unused-attempt.ts";
+import { findOwnAttempt } from "./resume-only.ts";
 
 const ATTEMPT_ID: Bounds = { min: 0, max: ATTEMPT_ID_BYTES_MAX };
 const OWNER: Bounds = { min: 0, max: OWNER_BYTES_MAX };
@@ -56,6 +57,7 @@ interface PreparedBegin {
   readonly callerName: string;
   /** False if the request leaves the first sequence number of its stream to the default. */
   readonly hasInitial: boolean;
+  readonly resumeOnly: boolean;
 }
 
 /** Decides whether the caller may run the effect now. With `wait_ms`, it waits while another attempt is running. */
@@ -66,6 +68,7 @@ export async function begin(
   own?: OwnBegin,
 ): Promise<BeginResponse> {
   const prepared = prepareBegin(deps, request, caller, deps.settings.wait_max);
+  if (prepared.resumeOnly) return findOwnAttempt(deps, prepared.at, prepared.command.attemptId);
   const store = own?.store ?? deps.store;
   if (own?.isQueued) {
     const decided = await store.begin(prepared.at, prepared.command, { isRepeat: true });
@@ -97,6 +100,7 @@ export async function beginMany(
   deps: ServiceDeps,
   many: readonly PreparedBegin[],
 ): Promise<PromiseSettledResult<BeginResponse>[]> {
+  if (many.some(({ resumeOnly }) => resumeOnly)) return beginAndFindMany(deps, many);
   const outcomes = await deps.store.beginMany(many);
   const results: PromiseSettledResult<BeginResponse>[] = [];
   const recovering: Promise<unknown>[] = [];
@@ -114,6 +118,19 @@ export async function beginMany(
   }
   if (recovering.length > 0) await Promise.all(recovering);
   return results;
+}
+
+/** Sends the reads of a batch's `resume_only` items to the store behind its other Begins. */
+async function beginAndFindMany(
+  deps: ServiceDeps,
+  many: readonly PreparedBegin[],
+): Promise<PromiseSettledResult<BeginResponse>[]> {
+  const { begins, reads = [] } = Object.groupBy(many, ({ resumeOnly }) => (resumeOnly ? "reads" : "begins"));
+  const [begun, found] = await Promise.all([
+    begins === undefined ? [] : beginMany(deps, begins),
+    Promise.allSettled(reads.map(({ at, command }) => findOwnAttempt(deps, at, command.attemptId))),
+  ]);
+  return many.flatMap(({ resumeOnly }) => (resumeOnly ? found : begun).splice(0, 1));
 }
 
 /** @throws {OncewardError} INVALID_ARGUMENT naming every field that is out of bounds. */
@@ -135,8 +152,10 @@ export function prepareBegin(
   const policy = policies(deps, at);
   const lapsePolicy = fields.choice("lapse_policy", request.lapsePolicy, LAPSE_POLICY, policy.lapse_policy);
   const ordering = readOrdering(fields, request.ordering, request.address?.stream);
+  const { resumeOnly } = request;
+  if (resumeOnly && request.attemptId === "") fields.reject("attempt_id", "is required with resume_only");
   fields.check();
-  deps.indexer.noteOperation(at);
+  if (!resumeOnly) deps.indexer.noteOperation(at);
   const command: BeginCommand = {
     fingerprints: fingerprint === undefined ? [] : fingerprintsOf(fingerprint, deps.settings.fingerprint_secrets),
     attemptId: attemptId === "" ? uniqueId() : attemptId,
@@ -156,6 +175,7 @@ export function prepareBegin(
     waitMs,
     callerName: owner || identity.name,
     hasInitial: request.ordering?.initial !== undefined,
+    resumeOnly,
   };
 }
 

@@ -37,6 +37,7 @@ export interface BeginRequest {
   maxAttempts?: number | undefined;
   ordering?: Ordering | null | undefined;
   retryWindowMs?: number | undefined;
+  resumeOnly?: boolean | undefined;
 }
 
 export interface Result {
@@ -140,6 +141,7 @@ function beginRequest(out: ProtobufWriter, message: BeginRequest): void {
     out.close(start);
   }
   out.integer(11, message.retryWindowMs);
+  out.boolean(12, message.resumeOnly);
 }
 
 function result(out: ProtobufWriter, message: Result): void {

@@ -73,6 +73,7 @@ export interface Record {
   history: EndedAttempt[];
   attemptTraceparent: string;
   startedAt: Timestamp | null;
+  maybeExecuted: boolean;
 }
 
 export interface BeginResponse {
@@ -435,6 +436,7 @@ function record(reader: ProtobufReader, into?: Record | null): Record {
     history: [],
     attemptTraceparent: "",
     startedAt: null,
+    maybeExecuted: false,
   };
   let outer = 0;
   for (;;) {
@@ -515,6 +517,9 @@ function record(reader: ProtobufReader, into?: Record | null): Record {
         outer = reader.enter();
         message.startedAt = timestamp(reader, message.startedAt);
         reader.leave(outer, "started_at");
+        break;
+      case 20:
+        message.maybeExecuted = reader.boolean();
         break;
       default:
         reader.skip();

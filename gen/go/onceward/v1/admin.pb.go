@@ -757,8 +757,10 @@ type ListRecordsResponse struct {
 	SupportsFilters bool `protobuf:"varint,3,opt,name=supports_filters,json=supportsFilters,proto3" json:"supports_filters,omitempty"`
 	// The same for `key_contains`, `started_after_ms`, `started_before_ms` and `exclude_inbox`.
 	SupportsSearch bool `protobuf:"varint,4,opt,name=supports_search,json=supportsSearch,proto3" json:"supports_search,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// True if the sidecar sets `Record.maybe_executed`, and groups by it.
+	SupportsMaybeExecuted bool `protobuf:"varint,5,opt,name=supports_maybe_executed,json=supportsMaybeExecuted,proto3" json:"supports_maybe_executed,omitempty"`
+	unknownFields         protoimpl.UnknownFields
+	sizeCache             protoimpl.SizeCache
 }
 
 func (x *ListRecordsResponse) Reset() {
@@ -815,6 +817,13 @@ func (x *ListRecordsResponse) GetSupportsFilters() bool {
 func (x *ListRecordsResponse) GetSupportsSearch() bool {
 	if x != nil {
 		return x.SupportsSearch
+	}
+	return false
+}
+
+func (x *ListRecordsResponse) GetSupportsMaybeExecuted() bool {
+	if x != nil {
+		return x.SupportsMaybeExecuted
 	}
 	return false
 }
@@ -1022,7 +1031,7 @@ func (x *GroupRecordsResponse) GetSupportsSearch() bool {
 // Unfinished records with the same operation and a similar last error.
 type RecordGroup struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Identifies the operation, the error pattern and `held`; the same on every sidecar. Pass it as
+	// Identifies the operation, the error pattern, `held` and `maybe_executed`; the same on every sidecar. Pass it as
 	// `ListRecordsRequest.group`.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// The operation.
@@ -1041,7 +1050,11 @@ type RecordGroup struct {
 	// Up to three of the records.
 	Examples []*RecordAddress `protobuf:"bytes,8,rep,name=examples,proto3" json:"examples,omitempty"`
 	// The records lapsed under `HOLD`, and wait for an operator. Such records never share a group with others.
-	Held          bool `protobuf:"varint,9,opt,name=held,proto3" json:"held,omitempty"`
+	Held bool `protobuf:"varint,9,opt,name=held,proto3" json:"held,omitempty"`
+	// The records have `Record.maybe_executed`, so `error_pattern` does not show whether their effects happened. Such
+	// records have their own groups, except `UNKNOWN` ones without a cause. False does not prove that an effect did not
+	// happen. Sidecars before 0.6.0 mix both kinds in one group.
+	MaybeExecuted bool `protobuf:"varint,10,opt,name=maybe_executed,json=maybeExecuted,proto3" json:"maybe_executed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1135,6 +1148,13 @@ func (x *RecordGroup) GetExamples() []*RecordAddress {
 func (x *RecordGroup) GetHeld() bool {
 	if x != nil {
 		return x.Held
+	}
+	return false
+}
+
+func (x *RecordGroup) GetMaybeExecuted() bool {
+	if x != nil {
+		return x.MaybeExecuted
 	}
 	return false
 }
@@ -6141,12 +6161,13 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\rexclude_inbox\x18\f \x01(\bR\fexcludeInbox\x12!\n" +
 	"\fmatch_causes\x18\r \x01(\bR\vmatchCausesB\f\n" +
 	"\n" +
-	"_operation\"\xc0\x01\n" +
+	"_operation\"\xf8\x01\n" +
 	"\x13ListRecordsResponse\x12-\n" +
 	"\arecords\x18\x01 \x03(\v2\x13.onceward.v1.RecordR\arecords\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12)\n" +
 	"\x10supports_filters\x18\x03 \x01(\bR\x0fsupportsFilters\x12'\n" +
-	"\x0fsupports_search\x18\x04 \x01(\bR\x0esupportsSearch\"\xc2\x03\n" +
+	"\x0fsupports_search\x18\x04 \x01(\bR\x0esupportsSearch\x126\n" +
+	"\x17supports_maybe_executed\x18\x05 \x01(\bR\x15supportsMaybeExecuted\"\xc2\x03\n" +
 	"\x13GroupRecordsRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x121\n" +
 	"\x06states\x18\x02 \x03(\x0e2\x19.onceward.v1.Record.StateR\x06states\x12\"\n" +
@@ -6166,7 +6187,7 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\x14GroupRecordsResponse\x120\n" +
 	"\x06groups\x18\x01 \x03(\v2\x18.onceward.v1.RecordGroupR\x06groups\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12'\n" +
-	"\x0fsupports_search\x18\x03 \x01(\bR\x0esupportsSearch\"\xe4\x02\n" +
+	"\x0fsupports_search\x18\x03 \x01(\bR\x0esupportsSearch\"\x8b\x03\n" +
 	"\vRecordGroup\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1c\n" +
 	"\toperation\x18\x02 \x01(\tR\toperation\x12#\n" +
@@ -6176,7 +6197,9 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\bfirst_at\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\afirstAt\x123\n" +
 	"\alast_at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\x06lastAt\x126\n" +
 	"\bexamples\x18\b \x03(\v2\x1a.onceward.v1.RecordAddressR\bexamples\x12\x12\n" +
-	"\x04held\x18\t \x01(\bR\x04held\"\xde\x02\n" +
+	"\x04held\x18\t \x01(\bR\x04held\x12%\n" +
+	"\x0emaybe_executed\x18\n" +
+	" \x01(\bR\rmaybeExecuted\"\xde\x02\n" +
 	"\x12FindRecordsRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12!\n" +

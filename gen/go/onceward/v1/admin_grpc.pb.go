@@ -76,8 +76,8 @@ type AdminServiceClient interface {
 	Resolve(ctx context.Context, in *ResolveRequest, opts ...grpc.CallOption) (*ResolveResponse, error)
 	// Removes a record in any state, so that the next Begin starts a new one and the effect may run again. A running
 	// attempt is fenced, but its effect is not stopped. A committed sequence number stays committed. If your database has
-	// a row for the effect (see docs/guarantees.md), delete that too. Set `fencing_token`, or you may forget an attempt
-	// that started after you read the record. Audited.
+	// a row for the effect (see docs/reference/effect-rows.md), delete that too. Set `fencing_token`, or you may forget
+	// an attempt that started after you read the record. Audited.
 	Forget(ctx context.Context, in *ForgetRequest, opts ...grpc.CallOption) (*ForgetResponse, error)
 	// Removes the result and errors of a finished record. The record stays, so its effect does not run again, and Begin
 	// replays it without its result. If the operation is a webhook path or topic, it also removes the event's body, query
@@ -364,8 +364,8 @@ type AdminServiceServer interface {
 	Resolve(context.Context, *ResolveRequest) (*ResolveResponse, error)
 	// Removes a record in any state, so that the next Begin starts a new one and the effect may run again. A running
 	// attempt is fenced, but its effect is not stopped. A committed sequence number stays committed. If your database has
-	// a row for the effect (see docs/guarantees.md), delete that too. Set `fencing_token`, or you may forget an attempt
-	// that started after you read the record. Audited.
+	// a row for the effect (see docs/reference/effect-rows.md), delete that too. Set `fencing_token`, or you may forget
+	// an attempt that started after you read the record. Audited.
 	Forget(context.Context, *ForgetRequest) (*ForgetResponse, error)
 	// Removes the result and errors of a finished record. The record stays, so its effect does not run again, and Begin
 	// replays it without its result. If the operation is a webhook path or topic, it also removes the event's body, query

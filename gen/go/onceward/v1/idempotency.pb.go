@@ -98,7 +98,8 @@ const (
 	// An operator must decide whether the effect happened. `record` has the state `UNKNOWN` (the lease lapsed under
 	// `HOLD`) or `DEAD_LETTERED` (`max_attempts` or `retry_window_ms` was reached). A caller that can query the target
 	// may resolve it by calling Complete with `record.fencing_token`: `SUCCEEDED` with the result, or `RETRYABLE` if
-	// the effect did not happen and no longer can. `RETRYABLE` does not change a dead-lettered record.
+	// the effect did not happen and no longer can. `RETRYABLE` does not change a dead-lettered record. Also the outcome
+	// of every Begin with `resume_only`.
 	BeginResponse_UNRESOLVED BeginResponse_Outcome = 5
 	// The last attempt ended as `RETRYABLE`, and its backoff has not expired. `retry_after_ms` is set.
 	BeginResponse_BACKING_OFF BeginResponse_Outcome = 6
@@ -537,6 +538,14 @@ type BeginRequest struct {
 	// makes a retry safe, such as a provider's idempotency key. 0..7776000000 (90 d); 0 = unlimited. Released attempts do
 	// not count, and an operator's `RETRY` allows one more attempt. Sidecars before 0.4.0 ignore it.
 	RetryWindowMs uint64 `protobuf:"varint,11,opt,name=retry_window_ms,json=retryWindowMs,proto3" json:"retry_window_ms,omitempty"`
+	// Only look up the attempt that an earlier Begin with this `attempt_id` started, in order to release it. Requires
+	// `attempt_id`. The call writes nothing, does not wait, needs no encryption key and ignores `fail_open`. Its outcome
+	// is always `UNRESOLVED`. If that attempt has not ended, whether its lease is live or has lapsed, the response has
+	// `own_attempt` and `record.fencing_token`. Otherwise it has no record.
+	//
+	// Sidecars before 0.6.0 ignore this field. So keep the other fields of the earlier Begin, and also release an attempt
+	// that is returned as `STARTED`.
+	ResumeOnly    bool `protobuf:"varint,12,opt,name=resume_only,json=resumeOnly,proto3" json:"resume_only,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -648,6 +657,13 @@ func (x *BeginRequest) GetRetryWindowMs() uint64 {
 	return 0
 }
 
+func (x *BeginRequest) GetResumeOnly() bool {
+	if x != nil {
+		return x.ResumeOnly
+	}
+	return false
+}
+
 // Whether the caller may run the effect.
 type BeginResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -667,7 +683,8 @@ type BeginResponse struct {
 	StreamEpoch uint64 `protobuf:"varint,6,opt,name=stream_epoch,json=streamEpoch,proto3" json:"stream_epoch,omitempty"`
 	// With `UNRESOLVED`: the attempt whose lease lapsed has this request's `attempt_id`. An earlier try of this Begin
 	// started it, and its response was lost. If you have not run the effect with that id, call Release with
-	// `record.fencing_token`, and then Begin with a new id. Sidecars before 0.2.0 never set it.
+	// `record.fencing_token`, and then Begin with a new id. Sidecars before 0.2.0 never set it. With `resume_only`, the
+	// lease may still be live.
 	OwnAttempt    bool `protobuf:"varint,7,opt,name=own_attempt,json=ownAttempt,proto3" json:"own_attempt,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2253,7 +2270,7 @@ var File_onceward_v1_idempotency_proto protoreflect.FileDescriptor
 
 const file_onceward_v1_idempotency_proto_rawDesc = "" +
 	"\n" +
-	"\x1donceward/v1/idempotency.proto\x12\vonceward.v1\x1a\x17google/rpc/status.proto\x1a\x17onceward/v1/types.proto\"\x9a\x04\n" +
+	"\x1donceward/v1/idempotency.proto\x12\vonceward.v1\x1a\x17google/rpc/status.proto\x1a\x17onceward/v1/types.proto\"\xbb\x04\n" +
 	"\fBeginRequest\x124\n" +
 	"\aaddress\x18\x01 \x01(\v2\x1a.onceward.v1.RecordAddressR\aaddress\x12:\n" +
 	"\vfingerprint\x18\x02 \x01(\v2\x18.onceward.v1.FingerprintR\vfingerprint\x12\x1d\n" +
@@ -2267,7 +2284,9 @@ const file_onceward_v1_idempotency_proto_rawDesc = "" +
 	"\fmax_attempts\x18\t \x01(\rR\vmaxAttempts\x121\n" +
 	"\bordering\x18\n" +
 	" \x01(\v2\x15.onceward.v1.OrderingR\bordering\x12&\n" +
-	"\x0fretry_window_ms\x18\v \x01(\x04R\rretryWindowMs\"D\n" +
+	"\x0fretry_window_ms\x18\v \x01(\x04R\rretryWindowMs\x12\x1f\n" +
+	"\vresume_only\x18\f \x01(\bR\n" +
+	"resumeOnly\"D\n" +
 	"\vLapsePolicy\x12\x1c\n" +
 	"\x18LAPSE_POLICY_UNSPECIFIED\x10\x00\x12\r\n" +
 	"\tTAKE_OVER\x10\x01\x12\b\n" +

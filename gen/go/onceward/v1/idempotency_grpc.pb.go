@@ -40,7 +40,7 @@ const (
 // retry it until you get a response. At most one attempt per address holds the current fencing token. The first final
 // completion is what all later callers get, for as long as it is retained. Only the target can guarantee that the
 // effect itself is applied exactly once. In a database, write a row for the address in the effect's transaction, as
-// docs/guarantees.md shows.
+// docs/reference/effect-rows.md shows.
 //
 // Set `lapse_policy` in every Begin. Without it, the default is `TAKE_OVER`: if a caller crashes after its effect, the
 // next caller runs that effect again. With `HOLD`, the next caller gets `UNRESOLVED` instead.
@@ -84,7 +84,7 @@ type IdempotencyServiceClient interface {
 	//   - `CONFLICT`: do not run it. Reload the state and decide again.
 	//
 	// If no response arrives, retry with the same arguments, including `attempt_id`. If the attempt had started, it is
-	// returned again with `resumed`.
+	// returned again with `resumed`. If you give up, use `resume_only` to find and release that attempt.
 	Begin(ctx context.Context, in *BeginRequest, opts ...grpc.CallOption) (*BeginResponse, error)
 	// Ends the caller's attempt: the effect happened (`SUCCEEDED`), failed permanently (`FAILED`), or did not happen and
 	// may be retried (`RETRYABLE`).
@@ -241,7 +241,7 @@ type IdempotencyService_SessionClient = grpc.BidiStreamingClient[SessionRequest,
 // retry it until you get a response. At most one attempt per address holds the current fencing token. The first final
 // completion is what all later callers get, for as long as it is retained. Only the target can guarantee that the
 // effect itself is applied exactly once. In a database, write a row for the address in the effect's transaction, as
-// docs/guarantees.md shows.
+// docs/reference/effect-rows.md shows.
 //
 // Set `lapse_policy` in every Begin. Without it, the default is `TAKE_OVER`: if a caller crashes after its effect, the
 // next caller runs that effect again. With `HOLD`, the next caller gets `UNRESOLVED` instead.
@@ -285,7 +285,7 @@ type IdempotencyServiceServer interface {
 	//   - `CONFLICT`: do not run it. Reload the state and decide again.
 	//
 	// If no response arrives, retry with the same arguments, including `attempt_id`. If the attempt had started, it is
-	// returned again with `resumed`.
+	// returned again with `resumed`. If you give up, use `resume_only` to find and release that attempt.
 	Begin(context.Context, *BeginRequest) (*BeginResponse, error)
 	// Ends the caller's attempt: the effect happened (`SUCCEEDED`), failed permanently (`FAILED`), or did not happen and
 	// may be retried (`RETRYABLE`).

@@ -213,7 +213,7 @@ const (
 	// Finished: the effect failed permanently. Replayed to every later Begin.
 	Record_FAILED Record_State = 4
 	// The last attempt ended without an effect, by `RETRYABLE` or Release, or an operator resolved the record with
-	// `RETRY`. Another attempt may start.
+	// `RETRY`. Another attempt may start. For earlier attempts, see `maybe_executed`.
 	Record_RETRYABLE Record_State = 5
 	// `max_attempts` or `retry_window_ms` was reached without a result, so the effect may have happened. Waits for an
 	// operator: see AdminService.Resolve.
@@ -996,7 +996,10 @@ type Record struct {
 	// only knows that of the first attempt, and repeats it here.
 	AttemptTraceparent string `protobuf:"bytes,18,opt,name=attempt_traceparent,json=attemptTraceparent,proto3" json:"attempt_traceparent,omitempty"`
 	// When the latest attempt began. Set where `history` is, in `IN_PROGRESS` and `UNKNOWN` only.
-	StartedAt     *timestamppb.Timestamp `protobuf:"bytes,19,opt,name=started_at,json=startedAt,proto3" json:"started_at,omitempty"`
+	StartedAt *timestamppb.Timestamp `protobuf:"bytes,19,opt,name=started_at,json=startedAt,proto3" json:"started_at,omitempty"`
+	// An earlier attempt lapsed and was taken over, so the effect may have happened, whatever the latest attempt
+	// reported. False does not prove that it did not happen. Always false once finished, and from sidecars before 0.6.0.
+	MaybeExecuted bool `protobuf:"varint,20,opt,name=maybe_executed,json=maybeExecuted,proto3" json:"maybe_executed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1162,6 +1165,13 @@ func (x *Record) GetStartedAt() *timestamppb.Timestamp {
 		return x.StartedAt
 	}
 	return nil
+}
+
+func (x *Record) GetMaybeExecuted() bool {
+	if x != nil {
+		return x.MaybeExecuted
+	}
+	return false
 }
 
 // An attempt that ended without a result.
@@ -1343,7 +1353,7 @@ const file_onceward_v1_types_proto_rawDesc = "" +
 	"\aomitted\x18\a \x03(\tR\aomitted\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xfb\a\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xa2\b\n" +
 	"\x06Record\x124\n" +
 	"\aaddress\x18\x01 \x01(\v2\x1a.onceward.v1.RecordAddressR\aaddress\x12/\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x19.onceward.v1.Record.StateR\x05state\x12\x1a\n" +
@@ -1375,7 +1385,8 @@ const file_onceward_v1_types_proto_rawDesc = "" +
 	"\ahistory\x18\x11 \x03(\v2\x19.onceward.v1.EndedAttemptR\ahistory\x12/\n" +
 	"\x13attempt_traceparent\x18\x12 \x01(\tR\x12attemptTraceparent\x129\n" +
 	"\n" +
-	"started_at\x18\x13 \x01(\v2\x1a.google.protobuf.TimestampR\tstartedAt\"y\n" +
+	"started_at\x18\x13 \x01(\v2\x1a.google.protobuf.TimestampR\tstartedAt\x12%\n" +
+	"\x0emaybe_executed\x18\x14 \x01(\bR\rmaybeExecuted\"y\n" +
 	"\x05State\x12\x15\n" +
 	"\x11STATE_UNSPECIFIED\x10\x00\x12\x0f\n" +
 	"\vIN_PROGRESS\x10\x01\x12\v\n" +

@@ -110,6 +110,7 @@ class ListRecordsResponse(google.protobuf.message.Message):
     NEXT_PAGE_TOKEN_FIELD_NUMBER: builtins.int
     SUPPORTS_FILTERS_FIELD_NUMBER: builtins.int
     SUPPORTS_SEARCH_FIELD_NUMBER: builtins.int
+    SUPPORTS_MAYBE_EXECUTED_FIELD_NUMBER: builtins.int
     @property
     def records(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[onceward.v1.types_pb2.Record]:
         """The records. `fencing_token` is 0 for a role below `operator`, and checkpoint data is empty for `observer`. An
@@ -124,6 +125,8 @@ class ListRecordsResponse(google.protobuf.message.Message):
     """
     supports_search: builtins.bool
     """The same for `key_contains`, `started_after_ms`, `started_before_ms` and `exclude_inbox`."""
+    supports_maybe_executed: builtins.bool
+    """True if the sidecar sets `Record.maybe_executed`, and groups by it."""
     def __init__(
         self,
         *,
@@ -131,8 +134,9 @@ class ListRecordsResponse(google.protobuf.message.Message):
         next_page_token: builtins.str = ...,
         supports_filters: builtins.bool = ...,
         supports_search: builtins.bool = ...,
+        supports_maybe_executed: builtins.bool = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing_extensions.Literal["next_page_token", b"next_page_token", "records", b"records", "supports_filters", b"supports_filters", "supports_search", b"supports_search"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["next_page_token", b"next_page_token", "records", b"records", "supports_filters", b"supports_filters", "supports_maybe_executed", b"supports_maybe_executed", "supports_search", b"supports_search"]) -> None: ...
 
 global___ListRecordsResponse = ListRecordsResponse
 
@@ -239,8 +243,9 @@ class RecordGroup(google.protobuf.message.Message):
     LAST_AT_FIELD_NUMBER: builtins.int
     EXAMPLES_FIELD_NUMBER: builtins.int
     HELD_FIELD_NUMBER: builtins.int
+    MAYBE_EXECUTED_FIELD_NUMBER: builtins.int
     id: builtins.str
-    """Identifies the operation, the error pattern and `held`; the same on every sidecar. Pass it as
+    """Identifies the operation, the error pattern, `held` and `maybe_executed`; the same on every sidecar. Pass it as
     `ListRecordsRequest.group`.
     """
     operation: builtins.str
@@ -265,6 +270,11 @@ class RecordGroup(google.protobuf.message.Message):
         """Up to three of the records."""
     held: builtins.bool
     """The records lapsed under `HOLD`, and wait for an operator. Such records never share a group with others."""
+    maybe_executed: builtins.bool
+    """The records have `Record.maybe_executed`, so `error_pattern` does not show whether their effects happened. Such
+    records have their own groups, except `UNKNOWN` ones without a cause. False does not prove that an effect did not
+    happen. Sidecars before 0.6.0 mix both kinds in one group.
+    """
     def __init__(
         self,
         *,
@@ -277,9 +287,10 @@ class RecordGroup(google.protobuf.message.Message):
         last_at: google.protobuf.timestamp_pb2.Timestamp | None = ...,
         examples: collections.abc.Iterable[onceward.v1.types_pb2.RecordAddress] | None = ...,
         held: builtins.bool = ...,
+        maybe_executed: builtins.bool = ...,
     ) -> None: ...
     def HasField(self, field_name: typing_extensions.Literal["first_at", b"first_at", "last_at", b"last_at"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing_extensions.Literal["count", b"count", "error_pattern", b"error_pattern", "examples", b"examples", "first_at", b"first_at", "held", b"held", "id", b"id", "last_at", b"last_at", "operation", b"operation", "states", b"states"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["count", b"count", "error_pattern", b"error_pattern", "examples", b"examples", "first_at", b"first_at", "held", b"held", "id", b"id", "last_at", b"last_at", "maybe_executed", b"maybe_executed", "operation", b"operation", "states", b"states"]) -> None: ...
 
 global___RecordGroup = RecordGroup
 

@@ -190,8 +190,8 @@ class AdminServiceServicer(object):
     def Forget(self, request, context):
         """Removes a record in any state, so that the next Begin starts a new one and the effect may run again. A running
         attempt is fenced, but its effect is not stopped. A committed sequence number stays committed. If your database has
-        a row for the effect (see docs/guarantees.md), delete that too. Set `fencing_token`, or you may forget an attempt
-        that started after you read the record. Audited.
+        a row for the effect (see docs/reference/effect-rows.md), delete that too. Set `fencing_token`, or you may forget
+        an attempt that started after you read the record. Audited.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

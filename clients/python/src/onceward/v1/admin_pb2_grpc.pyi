@@ -70,8 +70,8 @@ class AdminServiceStub:
     ]
     """Removes a record in any state, so that the next Begin starts a new one and the effect may run again. A running
     attempt is fenced, but its effect is not stopped. A committed sequence number stays committed. If your database has
-    a row for the effect (see docs/guarantees.md), delete that too. Set `fencing_token`, or you may forget an attempt
-    that started after you read the record. Audited.
+    a row for the effect (see docs/reference/effect-rows.md), delete that too. Set `fencing_token`, or you may forget
+    an attempt that started after you read the record. Audited.
     """
     Erase: grpc.UnaryUnaryMultiCallable[
         onceward.v1.admin_pb2.EraseRequest,
@@ -238,8 +238,8 @@ class AdminServiceServicer(metaclass=abc.ABCMeta):
     ) -> onceward.v1.admin_pb2.ForgetResponse:
         """Removes a record in any state, so that the next Begin starts a new one and the effect may run again. A running
         attempt is fenced, but its effect is not stopped. A committed sequence number stays committed. If your database has
-        a row for the effect (see docs/guarantees.md), delete that too. Set `fencing_token`, or you may forget an attempt
-        that started after you read the record. Audited.
+        a row for the effect (see docs/reference/effect-rows.md), delete that too. Set `fencing_token`, or you may forget
+        an attempt that started after you read the record. Audited.
         """
     @abc.abstractmethod
     def Erase(

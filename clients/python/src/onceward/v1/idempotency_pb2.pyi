@@ -68,6 +68,7 @@ class BeginRequest(google.protobuf.message.Message):
     MAX_ATTEMPTS_FIELD_NUMBER: builtins.int
     ORDERING_FIELD_NUMBER: builtins.int
     RETRY_WINDOW_MS_FIELD_NUMBER: builtins.int
+    RESUME_ONLY_FIELD_NUMBER: builtins.int
     @property
     def address(self) -> onceward.v1.types_pb2.RecordAddress:
         """The effect's address. Required."""
@@ -124,6 +125,15 @@ class BeginRequest(google.protobuf.message.Message):
     makes a retry safe, such as a provider's idempotency key. 0..7776000000 (90 d); 0 = unlimited. Released attempts do
     not count, and an operator's `RETRY` allows one more attempt. Sidecars before 0.4.0 ignore it.
     """
+    resume_only: builtins.bool
+    """Only look up the attempt that an earlier Begin with this `attempt_id` started, in order to release it. Requires
+    `attempt_id`. The call writes nothing, does not wait, needs no encryption key and ignores `fail_open`. Its outcome
+    is always `UNRESOLVED`. If that attempt has not ended, whether its lease is live or has lapsed, the response has
+    `own_attempt` and `record.fencing_token`. Otherwise it has no record.
+
+    Sidecars before 0.6.0 ignore this field. So keep the other fields of the earlier Begin, and also release an attempt
+    that is returned as `STARTED`.
+    """
     def __init__(
         self,
         *,
@@ -138,9 +148,10 @@ class BeginRequest(google.protobuf.message.Message):
         max_attempts: builtins.int = ...,
         ordering: onceward.v1.types_pb2.Ordering | None = ...,
         retry_window_ms: builtins.int = ...,
+        resume_only: builtins.bool = ...,
     ) -> None: ...
     def HasField(self, field_name: typing_extensions.Literal["address", b"address", "fingerprint", b"fingerprint", "ordering", b"ordering"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing_extensions.Literal["address", b"address", "attempt_id", b"attempt_id", "fingerprint", b"fingerprint", "lapse_policy", b"lapse_policy", "lease_ms", b"lease_ms", "max_attempts", b"max_attempts", "ordering", b"ordering", "owner", b"owner", "retention_ms", b"retention_ms", "retry_window_ms", b"retry_window_ms", "wait_ms", b"wait_ms"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["address", b"address", "attempt_id", b"attempt_id", "fingerprint", b"fingerprint", "lapse_policy", b"lapse_policy", "lease_ms", b"lease_ms", "max_attempts", b"max_attempts", "ordering", b"ordering", "owner", b"owner", "resume_only", b"resume_only", "retention_ms", b"retention_ms", "retry_window_ms", b"retry_window_ms", "wait_ms", b"wait_ms"]) -> None: ...
 
 global___BeginRequest = BeginRequest
 
@@ -177,7 +188,8 @@ class BeginResponse(google.protobuf.message.Message):
         """An operator must decide whether the effect happened. `record` has the state `UNKNOWN` (the lease lapsed under
         `HOLD`) or `DEAD_LETTERED` (`max_attempts` or `retry_window_ms` was reached). A caller that can query the target
         may resolve it by calling Complete with `record.fencing_token`: `SUCCEEDED` with the result, or `RETRYABLE` if
-        the effect did not happen and no longer can. `RETRYABLE` does not change a dead-lettered record.
+        the effect did not happen and no longer can. `RETRYABLE` does not change a dead-lettered record. Also the outcome
+        of every Begin with `resume_only`.
         """
         BACKING_OFF: BeginResponse._Outcome.ValueType  # 6
         """The last attempt ended as `RETRYABLE`, and its backoff has not expired. `retry_after_ms` is set."""
@@ -216,7 +228,8 @@ class BeginResponse(google.protobuf.message.Message):
     """An operator must decide whether the effect happened. `record` has the state `UNKNOWN` (the lease lapsed under
     `HOLD`) or `DEAD_LETTERED` (`max_attempts` or `retry_window_ms` was reached). A caller that can query the target
     may resolve it by calling Complete with `record.fencing_token`: `SUCCEEDED` with the result, or `RETRYABLE` if
-    the effect did not happen and no longer can. `RETRYABLE` does not change a dead-lettered record.
+    the effect did not happen and no longer can. `RETRYABLE` does not change a dead-lettered record. Also the outcome
+    of every Begin with `resume_only`.
     """
     BACKING_OFF: BeginResponse.Outcome.ValueType  # 6
     """The last attempt ended as `RETRYABLE`, and its backoff has not expired. `retry_after_ms` is set."""
@@ -259,7 +272,8 @@ class BeginResponse(google.protobuf.message.Message):
     own_attempt: builtins.bool
     """With `UNRESOLVED`: the attempt whose lease lapsed has this request's `attempt_id`. An earlier try of this Begin
     started it, and its response was lost. If you have not run the effect with that id, call Release with
-    `record.fencing_token`, and then Begin with a new id. Sidecars before 0.2.0 never set it.
+    `record.fencing_token`, and then Begin with a new id. Sidecars before 0.2.0 never set it. With `resume_only`, the
+    lease may still be live.
     """
     def __init__(
         self,

@@ -14,7 +14,7 @@ class IdempotencyServiceStub:
     retry it until you get a response. At most one attempt per address holds the current fencing token. The first final
     completion is what all later callers get, for as long as it is retained. Only the target can guarantee that the
     effect itself is applied exactly once. In a database, write a row for the address in the effect's transaction, as
-    docs/guarantees.md shows.
+    docs/reference/effect-rows.md shows.
 
     Set `lapse_policy` in every Begin. Without it, the default is `TAKE_OVER`: if a caller crashes after its effect, the
     next caller runs that effect again. With `HOLD`, the next caller gets `UNRESOLVED` instead.
@@ -64,7 +64,7 @@ class IdempotencyServiceStub:
     * `CONFLICT`: do not run it. Reload the state and decide again.
 
     If no response arrives, retry with the same arguments, including `attempt_id`. If the attempt had started, it is
-    returned again with `resumed`.
+    returned again with `resumed`. If you give up, use `resume_only` to find and release that attempt.
     """
     Complete: grpc.UnaryUnaryMultiCallable[
         onceward.v1.idempotency_pb2.CompleteRequest,
@@ -146,7 +146,7 @@ class IdempotencyServiceServicer(metaclass=abc.ABCMeta):
     retry it until you get a response. At most one attempt per address holds the current fencing token. The first final
     completion is what all later callers get, for as long as it is retained. Only the target can guarantee that the
     effect itself is applied exactly once. In a database, write a row for the address in the effect's transaction, as
-    docs/guarantees.md shows.
+    docs/reference/effect-rows.md shows.
 
     Set `lapse_policy` in every Begin. Without it, the default is `TAKE_OVER`: if a caller crashes after its effect, the
     next caller runs that effect again. With `HOLD`, the next caller gets `UNRESOLVED` instead.
@@ -197,7 +197,7 @@ class IdempotencyServiceServicer(metaclass=abc.ABCMeta):
         * `CONFLICT`: do not run it. Reload the state and decide again.
 
         If no response arrives, retry with the same arguments, including `attempt_id`. If the attempt had started, it is
-        returned again with `resumed`.
+        returned again with `resumed`. If you give up, use `resume_only` to find and release that attempt.
         """
     @abc.abstractmethod
     def Complete(

@@ -478,7 +478,7 @@ class Record(google.protobuf.message.Message):
         """Finished: the effect failed permanently. Replayed to every later Begin."""
         RETRYABLE: Record._State.ValueType  # 5
         """The last attempt ended without an effect, by `RETRYABLE` or Release, or an operator resolved the record with
-        `RETRY`. Another attempt may start.
+        `RETRY`. Another attempt may start. For earlier attempts, see `maybe_executed`.
         """
         DEAD_LETTERED: Record._State.ValueType  # 6
         """`max_attempts` or `retry_window_ms` was reached without a result, so the effect may have happened. Waits for an
@@ -500,7 +500,7 @@ class Record(google.protobuf.message.Message):
     """Finished: the effect failed permanently. Replayed to every later Begin."""
     RETRYABLE: Record.State.ValueType  # 5
     """The last attempt ended without an effect, by `RETRYABLE` or Release, or an operator resolved the record with
-    `RETRY`. Another attempt may start.
+    `RETRY`. Another attempt may start. For earlier attempts, see `maybe_executed`.
     """
     DEAD_LETTERED: Record.State.ValueType  # 6
     """`max_attempts` or `retry_window_ms` was reached without a result, so the effect may have happened. Waits for an
@@ -526,6 +526,7 @@ class Record(google.protobuf.message.Message):
     HISTORY_FIELD_NUMBER: builtins.int
     ATTEMPT_TRACEPARENT_FIELD_NUMBER: builtins.int
     STARTED_AT_FIELD_NUMBER: builtins.int
+    MAYBE_EXECUTED_FIELD_NUMBER: builtins.int
     @property
     def address(self) -> global___RecordAddress:
         """The record's identity. An empty namespace in the request is returned as `default`."""
@@ -591,6 +592,10 @@ class Record(google.protobuf.message.Message):
     @property
     def started_at(self) -> google.protobuf.timestamp_pb2.Timestamp:
         """When the latest attempt began. Set where `history` is, in `IN_PROGRESS` and `UNKNOWN` only."""
+    maybe_executed: builtins.bool
+    """An earlier attempt lapsed and was taken over, so the effect may have happened, whatever the latest attempt
+    reported. False does not prove that it did not happen. Always false once finished, and from sidecars before 0.6.0.
+    """
     def __init__(
         self,
         *,
@@ -613,9 +618,10 @@ class Record(google.protobuf.message.Message):
         history: collections.abc.Iterable[global___EndedAttempt] | None = ...,
         attempt_traceparent: builtins.str = ...,
         started_at: google.protobuf.timestamp_pb2.Timestamp | None = ...,
+        maybe_executed: builtins.bool = ...,
     ) -> None: ...
     def HasField(self, field_name: typing_extensions.Literal["address", b"address", "checkpoint", b"checkpoint", "created_at", b"created_at", "expires_at", b"expires_at", "finished_at", b"finished_at", "lease_until", b"lease_until", "result", b"result", "started_at", b"started_at", "updated_at", b"updated_at"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing_extensions.Literal["address", b"address", "attempt_traceparent", b"attempt_traceparent", "attempts", b"attempts", "checkpoint", b"checkpoint", "created_at", b"created_at", "duplicates", b"duplicates", "expires_at", b"expires_at", "fencing_token", b"fencing_token", "finished_at", b"finished_at", "history", b"history", "last_error", b"last_error", "lease_until", b"lease_until", "owner", b"owner", "result", b"result", "result_omitted", b"result_omitted", "started_at", b"started_at", "state", b"state", "traceparent", b"traceparent", "updated_at", b"updated_at"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["address", b"address", "attempt_traceparent", b"attempt_traceparent", "attempts", b"attempts", "checkpoint", b"checkpoint", "created_at", b"created_at", "duplicates", b"duplicates", "expires_at", b"expires_at", "fencing_token", b"fencing_token", "finished_at", b"finished_at", "history", b"history", "last_error", b"last_error", "lease_until", b"lease_until", "maybe_executed", b"maybe_executed", "owner", b"owner", "result", b"result", "result_omitted", b"result_omitted", "started_at", b"started_at", "state", b"state", "traceparent", b"traceparent", "updated_at", b"updated_at"]) -> None: ...
 
 global___Record = Record
 
