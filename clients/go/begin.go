@@ -103,7 +103,9 @@ func (c *Client) beginOnce(ctx context.Context, begin *oncewardv1.BeginRequest) 
 		if isPassing(got.err) {
 			c.afterwards(func() { c.giveUp(background, begin) })
 		}
-		return nil, &NotRun{Outcome: outcome, RetryAfter: retryDelay(got.err), Err: err}
+		notRun := &NotRun{Outcome: outcome, RetryAfter: retryDelay(got.err), Err: err}
+		c.outages.warn(notRun)
+		return nil, notRun
 	case <-ctx.Done():
 		c.afterwards(func() {
 			if got := <-answered; got.err != nil {

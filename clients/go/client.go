@@ -17,6 +17,7 @@ type Client struct {
 	sequences oncewardv1.SequenceServiceClient
 	inbox     oncewardv1.InboxServiceClient
 	warnings  shared.Warnings
+	outages   outageLog
 	// backlog retries failed calls in the background.
 	backlog  backlog
 	defaults []Option
@@ -36,6 +37,7 @@ func New(conn grpc.ClientConnInterface, defaults ...Option) *Client {
 		leases:    oncewardv1.NewLeaseServiceClient(conn),
 		sequences: oncewardv1.NewSequenceServiceClient(conn),
 		inbox:     oncewardv1.NewInboxServiceClient(conn),
+		outages:   outageLog{conn: conn},
 		defaults:  defaults,
 		close:     func() error { return nil },
 	}

@@ -122,6 +122,9 @@ func explanationOf(outcome Outcome, cause error) string {
 	if outcome == NoAnswer && (reason == "STORE_UNAVAILABLE" || reason == "SHARD_TABLE_CHANGED") {
 		return "the sidecar's store is unavailable"
 	}
+	if outcome == Refused && errors.As(cause, &errUnencodable{}) {
+		return "it cannot be encoded, so return plain data such as an ID instead of an SDK's object"
+	}
 	return explanations[outcome]
 }
 

@@ -1,6 +1,7 @@
 /** Recognizes the HTTP responses that an effect received from another service, as opposed to those that it built. */
 import { hasMethod } from "./lazy.ts";
 import { kindOf } from "./objects.ts";
+import { warnOnce } from "./warnings.ts";
 
 /** A server sends these statuses without executing the request. */
 export const RETRYABLE_STATUSES: ReadonlySet<number> = new Set([401, 408, 425, 429]);
@@ -32,6 +33,15 @@ export function receivedStatusOf(error: unknown): number | undefined {
     .map(Object)
     .find((each) => each.headers && (hasDate(each) || isReceived(each)));
   return holder && (statusOf(holder) ?? statusOf(error));
+}
+
+/** Warns that a handler has responded with the status of another call's error. */
+export function warnOfForwarded(operation: string, status: number | string, isUnknown: boolean): void {
+  const consequence = isUnknown ? "its outcome is unknown" : "retries will get that response";
+  const message =
+    `the handler responded with the ${status} of another call's error, so ${consequence}. Catch that error and ` +
+    "choose the response. In HTTP, you can also throw Retryable if nothing has happened, or Fatal if it is permanent.";
+  warnOnce(operation, isUnknown ? "forwardedUnknown" : "forwardedStored", message);
 }
 
 /** Whether the error is one that NestJS, Hono or http-errors provides for a handler to choose its response. */

@@ -12,6 +12,11 @@ from ._errors import NotRun, OncewardError, Outcome
 from ._handle import Action, verdict_of
 from ._once import run_attempt
 
+_FAILURES = "onceward_failures"
+"""The message header that counts unclassified errors, because `request.retries` would count towards `max_retries`."""
+_BACKOFF = (1, 2, 4, 8, 16, 32, 60)
+"""Seconds before the retry after each such error. The sidecar has a backoff only for `Retryable`."""
+
 
 class Task(celery.Task):  # type: ignore[misc]  # Celery has no type annotations.
     """Use as `@app.task(base=onceward.celery.Task)` on a task that calls `once`.
@@ -33,12 +38,16 @@ class Task(celery.Task):  # type: ignore[misc]  # Celery has no type annotations
             verdict = verdict_of(error)
             if request.is_eager or verdict.action is not Action.LATER or not _may_retry(error):
                 raise
-            again: Any = self.signature_from_request(request, countdown=verdict.delay, retries=request.retries)
+            delay, headers = verdict.delay, dict(request.headers or {})
+            if verdict.outcome is Outcome.UNKNOWN and not isinstance(error, NotRun):
+                failures = int(headers.get(_FAILURES, 0))
+                delay, headers[_FAILURES] = _BACKOFF[min(failures, len(_BACKOFF) - 1)], failures + 1
+            again: Any = self.signature_from_request(request, countdown=delay, retries=request.retries, headers=headers)
             try:
                 again.apply_async()
             except Exception as failure:
                 raise Reject(failure, requeue=True) from error
-            raise Retry(exc=error, when=verdict.delay, sig=again) from error
+            raise Retry(exc=error, when=delay, sig=again) from error
 
 
 def _may_retry(error: Exception) -> bool:

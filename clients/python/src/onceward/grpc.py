@@ -82,6 +82,7 @@ class AsyncOnce(_Guard, grpc.aio.ServerInterceptor):
                 key = call.key_of(await owner if inspect.isawaitable(owner) else owner)
                 stored = await self._client.once(name, key, run, call, **call.options(self._options, detached=True))
             except NotRun as error:
+                self._client._sidecar().warn_of_outage(error)
                 call.reject(error)
             except Exception as error:
                 if not call.has_run or (call.failure is None and is_rolled_back(error)):
@@ -130,6 +131,7 @@ class Once(_Guard, grpc.ServerInterceptor):
                 key = call.key_of(self._scope(context))
                 stored = self._client.once(name, key, run, call, **call.options(self._options))
             except NotRun as error:
+                self._client._sidecar().warn_of_outage(error)
                 call.reject(error)
             except Exception as error:
                 if not call.has_run or (call.failure is None and is_rolled_back(error)):

@@ -5,6 +5,7 @@ import {
   type ServerListener,
   status,
 } from "@grpc/grpc-js";
+import { OncewardError } from "../errors.ts";
 import { resetFailedRows } from "../inner-runs.ts";
 import { giveUpLater } from "../leaving.ts";
 import type { Maybe } from "../maybe.ts";
@@ -12,6 +13,7 @@ import { onceStored } from "../once.ts";
 import type { OnceAttempt } from "../once-attempt.ts";
 import { notRun, RowMismatch } from "../once-errors.ts";
 import type { Onceward } from "../onceward.ts";
+import { warnOfOutage } from "../outage-warning.ts";
 import { shared } from "../shared.ts";
 import { RolledBack } from "../sql/ledger.ts";
 import { type Answer, BadCall, type GuardedMethod, isFailure, judged, onceOf, repeated } from "./method.ts";
@@ -112,7 +114,11 @@ export class GuardedCall {
     // Whether or not it was stored: the handler has done what it says.
     else if (this.#send !== undefined) this.#send();
     else if (refusal instanceof BadCall) this.#call.sendStatus(refusal.status);
-    else if (refusal !== undefined) this.#call.sendStatus(refusalOf(notRun(refusal)));
+    else if (refusal !== undefined) {
+      const why = notRun(refusal);
+      if (refusal instanceof OncewardError && !this.#left.signal.aborted) warnOfOutage(this.#guard.onceward, why);
+      this.#call.sendStatus(refusalOf(why));
+    }
   }
 
   async #runOnce(): Promise<void> {

@@ -6,6 +6,7 @@ import { Retryable } from "../effect-errors.ts";
 import { failedRows, hasInnerError } from "../inner-runs.ts";
 import type { OnceOptions } from "../once.ts";
 import { isTemporary, NotRun } from "../once-errors.ts";
+import { warnOfForwarded } from "../received.ts";
 import type { RunResult } from "../run.ts";
 import { fromStatusBytes, STATUS_TYPE, type Status, toStatusBytes } from "./status.ts";
 
@@ -109,8 +110,14 @@ export function judged({ definition, options }: GuardedMethod, answer: Answer): 
     const metadata = responseType === undefined ? {} : { [TYPE]: responseType };
     return { body: definition.responseSerialize(answer.message), contentType: CONTENT_TYPE, metadata };
   }
-  const { code = status.UNKNOWN, details } = answer.failure;
+  const { code = status.UNKNOWN, details, metadata } = answer.failure;
   const failed = details || `the handler ended with ${status[code ?? status.UNKNOWN]}`;
+  // Only an error that a client has received has a content type. Its code describes that call, and not the handler.
+  if (metadata?.get("content-type").length && !AMBIGUOUS_CODES.has(code)) {
+    const isUnknown = RETRYABLE_CODES.has(code);
+    warnOfForwarded(definition.path.slice(1), String(status[code ?? status.UNKNOWN]), isUnknown);
+    if (isUnknown && ambiguous !== "retry") throw new Error(failed);
+  }
   // A status that may be due to a database failure, or to an inner `once` that has to wait, is never stored.
   const mayChange = hasInnerError(isTemporary) || (!AMBIGUOUS_CODES.has(code) && failedRows().size > 0);
   if (RETRYABLE_CODES.has(code) || ((mayChange || AMBIGUOUS_CODES.has(code)) && ambiguous === "retry")) {

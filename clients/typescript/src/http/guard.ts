@@ -10,6 +10,8 @@ import { idText, isMismatch, type OnceOptions, onceStored } from "../once.ts";
 import type { OnceAttempt } from "../once-attempt.ts";
 import { isTemporary, notRun, RowMismatch } from "../once-errors.ts";
 import type { Onceward } from "../onceward.ts";
+import { warnOfOutage } from "../outage-warning.ts";
+import { RETRYABLE_STATUSES, receivedStatusOf, warnOfForwarded } from "../received.ts";
 import { shared } from "../shared.ts";
 import { RolledBack } from "../sql/ledger.ts";
 import { isOwn } from "../sql/transactions.ts";
@@ -152,8 +154,10 @@ async function runOnce<Request>(
       return { answer: EMPTY_500 };
     });
     last = handled;
-    checkRollback(handled, rollbacks);
-    return resultToStore(handled, ambiguous);
+    const isForwarded = checkForwarded(head.method, handled);
+    const ending = isForwarded ? { ...handled, isAmbiguous: true } : handled;
+    checkRollback(ending, rollbacks);
+    return resultToStore(ending, isForwarded && ambiguous === "store" ? "hold" : ambiguous);
   };
   const options = { ...given, fingerprint: keyed.fingerprint, signal: waiting.signal };
   try {
@@ -175,6 +179,7 @@ async function runOnce<Request>(
     const why = notRun(error);
     // An invalid call is a programming error, so the application must see it.
     if (why.outcome === "refused") throw why;
+    if (!waiting.signal.aborted) warnOfOutage(guard.onceward, why);
     return refusalOf(why);
   } finally {
     signal.removeEventListener("abort", onDisconnect);
@@ -197,8 +202,17 @@ function isFailure({ metadata }: ResultInput): boolean {
 /** Used as the response of a handler that failed without one. */
 const EMPTY_500: HandledAnswer = { status: 500, headers: {}, body: Buffer.alloc(0), isTooLong: false };
 
-/** These statuses mean that nothing has happened, so a retry runs the handler again. */
-const RETRYABLE_STATUSES = new Set([401, 408, 425, 429]);
+/**
+ * Whether the outcome is unknown because the framework copied a temporary status from another call's error. That status
+ * describes only that call, and after a 409 the call may still be running. Warns of any copied 4xx but a decline.
+ */
+function checkForwarded(operation: string, { answer: { status }, error }: Handled): boolean {
+  if (status < 400 || status >= 500 || status === 402 || isOwn(error) || receivedStatusOf(error) !== status)
+    return false;
+  const isUnknown = status === 409 || RETRYABLE_STATUSES.has(status);
+  warnOfForwarded(operation, status, isUnknown);
+  return isUnknown;
+}
 
 /** The application's errors that rolled back an `inTx`, each with whether the handler may run again. */
 type Rollbacks = Map<unknown, boolean>;

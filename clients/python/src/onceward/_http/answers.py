@@ -15,6 +15,7 @@ from typing import Any, Literal
 from uuid import UUID
 
 from .._errors import NotRun, Outcome, Retryable
+from .._received import RETRY_STATUSES
 from .._results.values import Result
 
 Ambiguous = Literal["hold", "store", "retry"]
@@ -27,8 +28,6 @@ Headers = list[tuple[bytes, bytes]]
 
 METHODS = ("POST", "PATCH")
 FORMS = ("application/x-www-form-urlencoded", "multipart/form-data")
-RETRY_STATUSES = (401, 408, 425, 429)
-"""After these responses the next request runs the handler again."""
 ANSWER_MAX = 1 << 20
 """The largest response body that is stored, in bytes. A larger one is sent, but cannot be replayed."""
 _KEY = re.compile("[ -~]{1,255}")

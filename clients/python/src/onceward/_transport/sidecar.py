@@ -10,7 +10,7 @@ from time import monotonic
 from typing import Any, Protocol
 from weakref import WeakValueDictionary
 
-from .._errors import Outcome
+from .._errors import NotRun, Outcome
 from .._options import Settings
 from ..v1.idempotency_pb2 import BeginRequest, BeginResponse, ReleaseRequest, SessionRequest, SessionResponse
 from ..v1.types_pb2 import Record
@@ -25,8 +25,8 @@ _FIRST_TIMEOUT = 10.0
 """The same for as long as nothing has been answered: the sidecar may start together with its service."""
 _PAUSE_FIRST, _PAUSE_MAX = 0.05, 0.5
 """Bounds of the doubling pause before a retry, in seconds. A call must notice the end of an outage in time."""
-_DENIED_LOG_PAUSE = 60.0
-"""Seconds between logged denials. They are logged because a middleware turns them into a 503 that hides the cause."""
+_LOG_PAUSE = 60.0
+"""Seconds between logged denials, and between logged outages. A middleware turns both into a 503 that hides the cause."""
 
 
 class PendingResult(Protocol):
@@ -44,6 +44,7 @@ class Sidecar:
         self.begins = BeginWindow(runtime)
         self._has_answered = False
         self._quiet_until = 0.0
+        self._outage_quiet_until = 0.0
         self.pending: WeakValueDictionary[bytes, PendingResult] = WeakValueDictionary()
         """Results that wait for a commit, by serialized address."""
 
@@ -92,10 +93,17 @@ class Sidecar:
             return self._has_answered or not error.handshake_advice
         self._has_answered = True
         if error.outcome is Outcome.DENIED and monotonic() >= self._quiet_until:
-            self._quiet_until = monotonic() + _DENIED_LOG_PAUSE
+            self._quiet_until = monotonic() + _LOG_PAUSE
             logging.getLogger("onceward").warning("the sidecar denied access: %s", error)
         # The effect has run, and a rotated token may not have arrived on both sides yet.
         return error.is_unauthenticated and isinstance(request, SessionRequest) and request.HasField("complete")
+
+    def warn_of_outage(self, error: NotRun) -> None:
+        """Logs why a middleware rejected a request, if the sidecar or its store is unavailable."""
+        if error.outcome is Outcome.NO_ANSWER and monotonic() >= self._outage_quiet_until:
+            self._outage_quiet_until = monotonic() + _LOG_PAUSE
+            text = "rejected a request, because a call to the sidecar at %s failed: %s"
+            logging.getLogger("onceward").warning(text, self.runtime.connection.address, error)
 
     @property
     def call_timeout(self) -> float:

@@ -123,8 +123,7 @@ final class Execution {
     } catch (Exception | StackOverflowError e) {
       // It has run, so nobody may run it again. Its length says that it has a result.
       storeResult(com.onceward.v1.Result.newBuilder().setBodySize(1).build(), value);
-      throw new OncewardNotStoredException(
-          Outcome.REFUSED, value, OncewardException.reasonOf(e), e);
+      throw OncewardNotStoredException.unencodable(value, e);
     } catch (Error e) {
       heartbeat.stop();
       throw e;

@@ -16,13 +16,23 @@ public final class OncewardNotStoredException extends OncewardException {
   transient CompleteRequest unconfirmed;
 
   OncewardNotStoredException(Outcome outcome, Object result, String reason, Throwable cause) {
+    this(outcome.explanation(cause), outcome, result, reason, cause);
+  }
+
+  private OncewardNotStoredException(
+      String explanation, Outcome outcome, Object result, String reason, Throwable cause) {
     super(
         "the effect has run, but its result was not stored: "
-            + outcome.explanation(cause)
+            + explanation
             + (reason == null ? "" : ": " + reason),
         cause);
     this.outcome = outcome;
     this.result = result;
+  }
+
+  static OncewardNotStoredException unencodable(Object result, Throwable cause) {
+    String fix = "it cannot be encoded, so return plain data such as an id, not an SDK's object";
+    return new OncewardNotStoredException(fix, Outcome.REFUSED, result, reasonOf(cause), cause);
   }
 
   /** Why the result was not stored. */

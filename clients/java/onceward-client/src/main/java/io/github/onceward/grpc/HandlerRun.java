@@ -9,12 +9,26 @@ import io.grpc.Metadata;
 import io.grpc.ServerCall;
 import io.grpc.Status;
 import java.time.Duration;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 
 /** One run of a handler, whose answer waits until it is stored. */
 final class HandlerRun<Q, A> {
   /** The pause after an error that asks for another call. */
   private static final Duration AT_ONCE = Duration.ofMillis(1);
+
+  /** Only the trailers of an error that a client has received have this entry. */
+  private static final Metadata.Key<String> CONTENT_TYPE =
+      Metadata.Key.of("content-type", Metadata.ASCII_STRING_MARSHALLER);
+
+  private static final String FORWARDED =
+      "operation %s: the handler responded with the %s of another call's error, so %s. Catch that"
+          + " error and choose the status, or throw RetryableException if nothing has happened, or"
+          + " FatalException if it is permanent";
+
+  /** Has at most two entries for each guarded method. */
+  private static final Set<String> WARNED = ConcurrentHashMap.newKeySet();
 
   private final GuardedCall.Incoming<Q, A> incoming;
   private final Q request;
@@ -42,8 +56,13 @@ final class HandlerRun<Q, A> {
     // The error of an inner call or a transaction that can still succeed must not be stored.
     boolean isPending = !status.isOk() && attempt.hasPendingCall();
     switch (status.getCode()) {
-      case UNAUTHENTICATED, ABORTED, RESOURCE_EXHAUSTED ->
-          throw new RetryableException(text, null, AT_ONCE);
+      case UNAUTHENTICATED, ABORTED, RESOURCE_EXHAUSTED -> {
+        if (checkForwarded("its outcome is unknown")) {
+          throwUnlessStored(ambiguous, text);
+          throw new HeldException(text);
+        }
+        throw new RetryableException(text, null, AT_ONCE);
+      }
       case CANCELLED, UNKNOWN, DEADLINE_EXCEEDED, INTERNAL, UNAVAILABLE, DATA_LOSS ->
           throwUnlessStored(ambiguous, text);
       default -> {
@@ -51,9 +70,23 @@ final class HandlerRun<Q, A> {
           throwUnlessStored(ambiguous, text);
           throw new HeldException(text);
         }
+        checkForwarded("retries will get that response");
       }
     }
     return answer.toResult(incoming.call().getMethodDescriptor());
+  }
+
+  /** Whether the handler passed on another call's error, whose code describes only that call. */
+  private boolean checkForwarded(String consequence) {
+    if (answer.status().isOk() || !answer.trailers().containsKey(CONTENT_TYPE)) {
+      return false;
+    }
+    String operation = incoming.call().getMethodDescriptor().getFullMethodName();
+    if (WARNED.add(operation + " " + consequence)) {
+      String message = FORWARDED.formatted(operation, answer.status().getCode(), consequence);
+      System.getLogger("io.github.onceward").log(System.Logger.Level.WARNING, message);
+    }
+    return true;
   }
 
   private static void throwUnlessStored(GuardedMethod.Ambiguous ambiguous, String text) {
