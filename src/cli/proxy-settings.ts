@@ -76,6 +76,7 @@ function routeSection(route: HttpRoute, defaultScope: HttpScope): Section {
     required: route.required,
     ambiguous: route.ambiguous,
     retry_on: route.retry_on,
+    ambiguous_on: route.ambiguous_on,
     wait: showDuration(route.wait),
     ...(amount && { amount: showField(amount) }),
     ...(currency && { currency: typeof currency === "string" ? currency : showField(currency) }),

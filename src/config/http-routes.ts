@@ -35,6 +35,8 @@ export interface HttpRoute {
   readonly ambiguous: (typeof HTTP_AMBIGUOUS)[number];
   /** Further statuses after which the upstream has certainly done nothing, so that a retry may execute. */
   readonly retry_on: readonly number[];
+  /** Statuses that leave the outcome unknown and are never stored, such as a provider's that the upstream copies. */
+  readonly ambiguous_on: readonly number[];
   readonly wait: DurationMs;
   readonly mode: (typeof HTTP_MODES)[number];
   /** An amount of money that `onceward report` adds up. */
@@ -89,6 +91,7 @@ const DEFAULTS: HttpSettings = {
       currency: undefined,
       hasDefaultMethods: true,
       retry_on: [],
+      ambiguous_on: [],
     },
   ],
 };
@@ -139,6 +142,11 @@ export function routeFields() {
       "",
       "Further statuses after which a retry executes. List only those that are returned before any side effect.",
     ),
+    ambiguous_on: setting(
+      inputSchema(parseStatuses, { list: true }),
+      "",
+      "Statuses that leave the outcome unknown. They are never stored, and hold the key unless `ambiguous` is `retry`.",
+    ),
     wait: setting(
       duration({ min: 0, max: WAIT_MS_MAX }),
       "10s",
@@ -182,11 +190,15 @@ function readRoute(content: unknown, index: number, problems: string[]): HttpRou
   const fields = routeFields();
   const defaults = PRESET_DEFAULTS[fields.preset.schema.safeParse(given.preset).data ?? "ietf"];
   const match = readMapping(given.match ?? {}, `${label}.match`, problems);
-  return {
+  const route = {
     ...readFields(matchFields(), match, { label: `${label}.match`, problems }),
     hasDefaultMethods: !Object.hasOwn(match, "methods"),
     ...readFields(fields, { ...defaults, ...given }, { label, nested: ["match"], problems }),
   };
+  // A list that could not be read is missing.
+  const inBoth = route.ambiguous_on?.filter((status) => route.retry_on?.includes(status)).join(", ");
+  if (inBoth) problems.push(`${label}.ambiguous_on: retry_on also lists ${inBoth}. Keep each status in only one list`);
+  return route;
 }
 
 /** The same schema, with undefined for an empty text. */

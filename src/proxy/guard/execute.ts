@@ -137,6 +137,7 @@ function sendUpstream(
  * runs again. `hold`: retries are rejected until an operator resolves the record.
  */
 function endingOf(route: HttpRoute, status: number): HttpRoute["ambiguous"] {
+  if (route.ambiguous_on.includes(status)) return route.ambiguous === "retry" ? "retry" : "hold";
   if (NOT_EXECUTED.has(status) || route.retry_on.includes(status)) return "retry";
   return status < 500 ? "store" : route.ambiguous;
 }

@@ -98,11 +98,27 @@ describe("openai", () => {
 
   it.each([
     [{ retry_on: [402, 503] }, 503],
+    [{}, 429],
+    [{ ambiguous_on: [409] }, 429],
+    [{ ambiguous_on: [409, 429], ambiguous: "retry" }, 409],
     [{ ambiguous: "retry" }, 500],
     [{ ambiguous: "retry" }, "reset"],
   ] as const)("retries successfully with %j after %s", async (route, failure) => {
     const { create } = await open(route, failure);
     expect((await create()).id).toBe("done");
+  });
+
+  it.each([
+    ["hold", 409],
+    ["hold", 429],
+    ["store", 409],
+    ["store", 429],
+    ["store", 503],
+  ])("with ambiguous: %s, finds the key held after a %i that is in ambiguous_on", async (ambiguous, status) => {
+    const { service, create } = await open({ ambiguous, ambiguous_on: [409, 429, 503] }, status);
+    await expect(create()).rejects.toThrow(`${status} ledger is down`);
+    const held = await create().catch((error) => error);
+    expect([held.status, held.headers.get("idempotent-replayed"), service.seen.length]).toEqual([409, null, 1]);
   });
 
   it("still retries an unguarded request after a connection reset", async () => {
