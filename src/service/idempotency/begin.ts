@@ -269,6 +269,7 @@ function respond(deps: ServiceDeps, prepared: PreparedBegin, decided: BeginOutco
 
 /** Returns the outcome to send. */
 function checkForMistakes({ mistakes }: ServiceDeps, prepared: PreparedBegin, outcome: BeginOutcome): BeginOutcome {
+  if (outcome.kind === "replay") mistakes.checkReplay(prepared.at);
   if (outcome.kind === "unresolved") mistakes.checkUnresolved(prepared.at, outcome);
   if (outcome.kind !== "stale") return outcome;
   const { at, command, hasInitial } = prepared;

@@ -31,6 +31,12 @@ const PASSED = {
     "Check that stream and sequence identify one event",
 };
 
+/** How JavaScript, Java, Python and Go format a missing value, as a whole part of a key. */
+const MISSING_VALUE = /(?<![A-Za-z\d])(?:undefined|null|None)(?![A-Za-z\d])|<nil>/;
+const MISSING_PART =
+  "replayed a key that contains the text of a missing value. Different effects may share this key, and only the " +
+  "first has run. Check the fields that the key is built from";
+
 interface Deps {
   readonly store: Pick<IdempotencyStore, "get">;
   readonly counters: CallCounters;
@@ -54,6 +60,12 @@ export class Mistakes {
   constructor(deps: Deps) {
     this.#deps = deps;
     this.#warn = throttledWarnings(deps.logger);
+  }
+
+  /** Warns of a replayed key such as `user-7/undefined`. The key may be personal data, so it is not logged. */
+  checkReplay({ namespace, operation, key }: RecordAddress): void {
+    const part = MISSING_VALUE.exec(key)?.[0];
+    if (part !== undefined) this.#warn("missing value", { namespace, operation, part }, MISSING_PART);
   }
 
   /**

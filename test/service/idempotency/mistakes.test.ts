@@ -1,4 +1,4 @@
-import { afterEach, expect, it, vi } from "vitest";
+import { afterEach, expect, it, onTestFinished, vi } from "vitest";
 import { begin } from "../../../src/service/idempotency/begin.ts";
 import { ASK_MS } from "../../../src/service/idempotency/mistakes.ts";
 import { address, LEASE } from "../../support/commands.ts";
@@ -24,4 +24,25 @@ it.each([
   if (isResolved) await subjectOf(harness, at).finish(BigInt(String(attempt?.fencingToken)) as never);
   await vi.advanceTimersByTimeAsync(ASK_MS);
   expect(deps.counters.notable("blocked_retry")).toBe(count);
+});
+
+it.each([
+  ["user-7/undefined", 1],
+  ["user-7_None_2", 1],
+  ["null:user-7", 1],
+  ["user-7/%!s(<nil>)", 1],
+  ["user-7/annulled", 0],
+  ["user-7/Nonesuch", 0],
+])("logs for the replays of the key %s %i warnings, without the key", async (key, count) => {
+  const harness = await openReference();
+  const at = address({ key });
+  const deps = serviceOver(harness.store);
+  const warn = vi.spyOn(deps.logger, "warn");
+  onTestFinished(() => warn.mockRestore());
+  const { attempt } = await begin(deps, beginCall({ address: at }), caller());
+  await subjectOf(harness, at).finish(BigInt(String(attempt?.fencingToken)) as never);
+  expect(warn).not.toHaveBeenCalled();
+  for (const _ of [1, 2]) expect((await begin(deps, beginCall({ address: at }), caller())).outcome).toBe("REPLAY");
+  expect(warn).toHaveBeenCalledTimes(count);
+  expect(JSON.stringify(warn.mock.calls)).not.toContain("user-7");
 });
