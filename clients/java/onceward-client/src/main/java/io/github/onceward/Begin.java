@@ -102,6 +102,7 @@ final class Begin {
         // Filters and interceptors turn the exception into a 503 that does not name the cause.
         Warnings.once("the sidecar denied access: " + Statuses.messageOf(error));
       }
+      calls.outages.warn(error);
       throw notRun(error);
     } catch (Caller.LeftException e) {
       calls.beforeClose(

@@ -25,10 +25,10 @@ public final class Onceward implements AutoCloseable {
   final Calls calls;
   final Settings defaults;
 
-  private Onceward(AuthenticatedChannel channel, Settings defaults) {
+  private Onceward(AuthenticatedChannel channel, String address, Settings defaults) {
     LockFreeTimer timer = new LockFreeTimer();
     this.channel = channel;
-    this.calls = new Calls(new Transport(channel, timer), timer);
+    this.calls = new Calls(new Transport(channel, timer), timer, address);
     this.defaults = defaults;
     defaults.inheritsRepeatable =
         defaults.begin.getLapsePolicy() == BeginRequest.LapsePolicy.TAKE_OVER;
@@ -210,6 +210,7 @@ public final class Onceward implements AutoCloseable {
           channel == null
               ? Connection.open(address, resolved, startTimeout)
               : new AuthenticatedChannel(resolved, channel),
+          channel == null ? address : channel.authority(),
           settings.copy());
     }
   }
