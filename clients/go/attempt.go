@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/onceward/onceward/clients/go/internal/shared"
 	oncewardv1 "github.com/onceward/onceward/gen/go/onceward/v1"
 )
 
@@ -116,14 +117,22 @@ func (a *Attempt) run(ctx context.Context, effect func(context.Context, *Attempt
 	a.inner.isRunning = true
 	defer a.forgetKeys()
 	a.startHeartbeat(context.WithoutCancel(ctx))
-	unknown := true // Stays set if the effect panics.
+	unknown, failure := true, "panic" // Both stay if the effect panics.
 	defer func() {
 		renewed := a.stopHeartbeat()
 		if unknown && !errors.Is(context.Cause(running), ErrLeaseLost) {
+			if failure != "" && !a.abandoned.Load() {
+				// The default lease of a Checkpoint would extend the attempt's.
+				a.saveCause(ctx, "effect failed with "+failure, endedLeaseMs)
+			}
 			a.endLease(ctx, renewed)
 		}
 	}()
 	result, err := effect(running, a)
+	failure = ""
+	if err != nil {
+		failure = shared.TypeName(err)
+	}
 	if mismatch := a.mismatch.Load(); mismatch != nil {
 		// The effect's row belongs to another request. Free the key for it, unless this one may have had an effect.
 		if unknown = !a.repeatable || a.ambiguous.Load(); !unknown {
@@ -230,6 +239,8 @@ const (
 	// causePrefix marks a checkpoint that holds a cause instead of progress. Every client uses the same prefix.
 	causePrefix       = "onceward:cause "
 	checkpointNameMax = 256
+	// causeTimeout bounds how long an effect's error waits for its cause to be saved.
+	causeTimeout = 2 * time.Second
 )
 
 // SaveCause records for operators why the outcome is unknown. A middleware calls it before it abandons the attempt. It
@@ -238,6 +249,10 @@ const (
 // If the effect then fails, its lease ends even without [Repeatable], so that retries get [Unresolved] immediately.
 func (a *Attempt) SaveCause(ctx context.Context, cause string) {
 	a.abandoned.Store(true)
+	a.saveCause(ctx, cause, 0)
+}
+
+func (a *Attempt) saveCause(ctx context.Context, cause string, leaseMs uint64) {
 	a.mu.Lock()
 	hasCheckpoint := a.step > 0
 	a.mu.Unlock()
@@ -251,9 +266,9 @@ func (a *Attempt) SaveCause(ctx context.Context, cause string) {
 		return character
 	}, causePrefix+cause)
 	checkpoint := &oncewardv1.CheckpointRequest{
-		Address: a.address, FencingToken: a.Token, Name: name[:min(len(name), checkpointNameMax)],
+		Address: a.address, FencingToken: a.Token, Name: name[:min(len(name), checkpointNameMax)], LeaseMs: leaseMs,
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), causeTimeout)
 	defer cancel()
 	call := &oncewardv1.SessionRequest{Call: &oncewardv1.SessionRequest_Checkpoint{Checkpoint: checkpoint}}
 	_, _ = a.client.calls.send(ctx, call, 0)

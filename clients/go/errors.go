@@ -18,7 +18,7 @@ type Outcome string
 
 // Why an effect did not run. If a retry can help, the RetryAfter of [NotRun] has the delay.
 const (
-	// InProgress means that another attempt of the same key is running.
+	// InProgress means that another attempt of the same key is running, or has failed and its lease has not expired.
 	InProgress Outcome = "IN_PROGRESS"
 	// BackingOff means that the last attempt was [Retryable], and its backoff has not ended.
 	BackingOff Outcome = "BACKING_OFF"
@@ -125,11 +125,14 @@ func explanationOf(outcome Outcome, cause error) string {
 	if outcome == Refused && errors.As(cause, &errUnencodable{}) {
 		return "it cannot be encoded, so return plain data such as an ID instead of an SDK's object"
 	}
+	if outcome == NoAnswer && reason == "KEY_MISSING" {
+		return "the sidecar lacks an encryption key"
+	}
 	return explanations[outcome]
 }
 
 var explanations = map[Outcome]string{
-	InProgress: "another attempt is running",
+	InProgress: "another attempt is running, or has failed and its lease has not expired",
 	BackingOff: "the backoff after the last attempt has not expired",
 	Mismatch:   "the key was already used for a different request",
 	Unresolved: "the outcome of an earlier attempt is unknown; an operator must run `onceward resolve`",

@@ -85,8 +85,8 @@ func (c *Client) runOrReplay(
 	isRepeatable := settings.begin.LapsePolicy == oncewardv1.BeginRequest_TAKE_OVER
 	if isRepeatable && settings.ask != nil && settings.begin.RetryWindowMs == 0 {
 		c.warnings.Warn(operation, "with Repeatable, a retry after a crash runs the effect again without calling Ask: "+
-			"remove Repeatable unless the target deduplicates; only if it does, keep Repeatable and set RetryWindow "+
-			"below the time that it remembers a key")
+			"remove Repeatable unless the target deduplicates (see docs/reference/switching.md first); "+
+			"only if it does, keep Repeatable and set RetryWindow below the time that it remembers a key")
 	}
 	ctx = settings.traced(ctx)
 	response, err := c.begin(ctx, settings)

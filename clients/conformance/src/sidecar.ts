@@ -7,6 +7,7 @@ import { type ErrorStatus, errorStatus, IDEMPOTENCY, LEASES, serviceError, withB
 /** What becomes of one call: a message, an error, or the end of its connection. */
 type Fate = { readonly message: Message } | { readonly error: ErrorStatus } | "lost";
 
+const ERROR_TYPE = "onceward:cause effect failed with ";
 const LOST = { code: grpc.status.UNAVAILABLE, details: "the connection ended before the answer" };
 /**
  * Renewals come as often as a client's clock says, so they need no step. Nor does giving back what may be lost already.
@@ -16,6 +17,7 @@ const UNASKED: Readonly<Record<string, Message>> = {
   renew_lease: { outcome: "RENEWED", validity_ms: "30000" },
   release_lease: { outcome: "RELEASED" },
   get: { found: false },
+  error_type: { outcome: "SAVED", lease_ms: "30000" },
 };
 
 /** What has been asked, and what of it was not as the scenario says. */
@@ -38,6 +40,7 @@ class Script {
   answer(rpc: string, request: Message): Promise<Fate> {
     // Unlike a heartbeat, it needs a step: ending a lease too early can run an effect twice.
     if (rpc === "renew" && request.end_lease === true) return this.answer("end_lease", request);
+    if (rpc === "checkpoint" && String(request.name).startsWith(ERROR_TYPE)) return this.answer("error_type", request);
     const key = keyOf(request);
     const index = this.#left.findIndex(({ expect }) => {
       const wanted = Object.values(expect)[0];

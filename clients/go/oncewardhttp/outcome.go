@@ -80,15 +80,12 @@ func saveCause(request *http.Request, failure string) {
 	onceward.AttemptFrom(request.Context()).SaveCause(request.Context(), cause)
 }
 
-// typeSuffix names the type of an error or a panic's value, but never its message. It skips fmt.Errorf's wrappers.
+// typeSuffix names the type of an error or a panic's value, if there is one.
 func typeSuffix(value any) string {
 	if value == nil {
 		return ""
 	}
-	if wrapper, wraps := value.(interface{ Unwrap() error }); wraps && fmt.Sprintf("%T", value) == "*fmt.wrapError" {
-		return typeSuffix(wrapper.Unwrap())
-	}
-	return fmt.Sprintf(", %T", value)
+	return ", " + shared.TypeName(value)
 }
 
 // isFrameworkWriter reports whether w is or wraps the writer of echo, gin or Fiber. They can respond after the

@@ -1,4 +1,5 @@
 import type { Address, CheckpointOptions } from "./arguments.ts";
+import { errorCauseName } from "./cause.ts";
 import { Heartbeat, type Renewal } from "./heartbeat.ts";
 import type { IdempotencyCalls } from "./idempotency-calls.ts";
 import type { Attempt, CheckpointOutcome, RenewOutcome } from "./outcomes.ts";
@@ -75,11 +76,17 @@ export class AttemptHeartbeat {
     return outcome;
   }
 
+  /** Saves the error's type as the cause, and leaves the end of the lease where it is. */
+  saveErrorType(error: unknown): Promise<void> {
+    this.#isEnding = true;
+    return this.saveCause(errorCauseName(error), LEASE_MS_MIN);
+  }
+
   /** Best effort. A record has one checkpoint, and that of the effect matters more. */
-  async saveCause(name: string): Promise<void> {
+  async saveCause(name: string, leaseMs?: number): Promise<void> {
     const { client, address, attempt } = this.#held;
     if (this.#step > 0n || attempt.unguarded || this.#heartbeat.signal.aborted) return;
-    const saving = client.checkpoint(address, { token: attempt.token, name, timeoutMs: CAUSE_TIMEOUT_MS });
+    const saving = client.checkpoint(address, { token: attempt.token, name, leaseMs, timeoutMs: CAUSE_TIMEOUT_MS });
     await this.#track(saving).catch(() => {});
   }
 

@@ -71,11 +71,16 @@ export class OncewardError extends Error {
 }
 brand(OncewardError, "OncewardError");
 
-/** Whether the sidecar responded to the call, or to its last try before a timeout, that its store cannot serve it. */
+/** The reason of the call's error, or of its last try before a timeout. */
+export function lastReason(error: unknown): string | undefined {
+  if (!(error instanceof OncewardError)) return undefined;
+  return error.reason === "CLIENT_TIMEOUT" ? lastReason(error.cause) : error.reason;
+}
+
+/** Whether the sidecar responded that its store cannot serve the call. */
 export function isStoreOutage(error: unknown): boolean {
-  if (!(error instanceof OncewardError)) return false;
-  if (error.reason === "CLIENT_TIMEOUT") return isStoreOutage(error.cause);
-  return error.reason === "STORE_UNAVAILABLE" || error.reason === "SHARD_TABLE_CHANGED";
+  const reason = lastReason(error);
+  return reason === "STORE_UNAVAILABLE" || reason === "SHARD_TABLE_CHANGED";
 }
 
 export const STORE_OUTAGE = "the sidecar's store is unavailable";

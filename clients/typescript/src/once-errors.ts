@@ -1,6 +1,6 @@
 /** What `once` throws besides the effect's own error. */
 
-import { isStoreOutage, OncewardError, STORE_OUTAGE } from "./errors.ts";
+import { isStoreOutage, lastReason, OncewardError, STORE_OUTAGE } from "./errors.ts";
 import { noteThrown } from "./inner-runs.ts";
 import type { BeginOutcome, CompleteOutcome } from "./outcomes.ts";
 import { headlineOf } from "./rejection.ts";
@@ -10,7 +10,7 @@ import { brand, shared } from "./shared.ts";
 
 /** Why a call did not run the effect and has no result to replay. */
 export type NotRunOutcome =
-  /** Another attempt of the same key is running. */
+  /** Another attempt of the same key is running, or has failed and its lease has not expired. */
   | "inProgress"
   /** The last attempt threw `Retryable`, and its backoff has not expired. */
   | "backingOff"
@@ -52,7 +52,7 @@ export type NotStoredOutcome =
   | "unknown";
 
 const EXPLANATIONS: Readonly<Record<NotRunOutcome | NotStoredOutcome, string>> = {
-  inProgress: "another attempt is running",
+  inProgress: "another attempt is running, or has failed and its lease has not expired",
   backingOff: "the backoff after the last attempt has not expired",
   mismatch: "the key was already used for a different request",
   unresolved: "the outcome of an earlier attempt is unknown; check it, then run onceward resolve",
@@ -71,6 +71,7 @@ const EXPLANATIONS: Readonly<Record<NotRunOutcome | NotStoredOutcome, string>> =
 };
 
 function explanationOf(outcome: NotRunOutcome | NotStoredOutcome, cause: unknown): string {
+  if (outcome === "noAnswer" && lastReason(cause) === "KEY_MISSING") return "the sidecar lacks an encryption key";
   return outcome === "noAnswer" && isStoreOutage(cause) ? STORE_OUTAGE : EXPLANATIONS[outcome];
 }
 

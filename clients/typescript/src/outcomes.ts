@@ -82,6 +82,8 @@ export interface OncewardRecord {
   readonly owner: string;
   readonly checkpoint: Checkpoint | undefined;
   readonly lastError: string;
+  /** True if the record is unfinished and an earlier attempt's outcome is unknown, whatever `lastError` says. */
+  readonly maybeExecuted?: boolean;
   readonly duplicates: number;
   readonly traceparent: string;
 }

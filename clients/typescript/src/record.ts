@@ -49,6 +49,7 @@ export function toRecord(message: RecordMessage | null): OncewardRecord | undefi
     owner: message.owner,
     checkpoint: message.checkpoint === null ? undefined : toCheckpoint(message.checkpoint),
     lastError: message.lastError,
+    ...(message.maybeExecuted && { maybeExecuted: true }),
     duplicates: message.duplicates,
     traceparent: message.traceparent,
   };

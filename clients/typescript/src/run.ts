@@ -60,7 +60,7 @@ export interface RunHooks extends Pick<Ending, "retryComplete"> {
   endsLease(error?: unknown): boolean;
   /** Whether the error means that nothing was executed, so that the attempt is released. */
   releases(error: unknown): boolean;
-  /** Describes an unknown outcome for operators. */
+  /** Describes an unknown outcome for operators. Default: the error's type. */
   readonly causeOf?: ((error: unknown) => string) | undefined;
   /** Set if success must not be stored yet. It receives the function that stores it. */
   defer: ((complete: () => Promise<void>) => void) | undefined;
@@ -273,9 +273,10 @@ async function runEffect(running: Running, effect: Effect): Promise<ResultInput 
       await completed(running, { kind: "failed", token, error: message, result }).catch(() => noteUnrecorded(error));
     } else if (running.hooks?.releases(error)) {
       if (!attempt.unguarded) await release(running.client, running.address, token).catch(ignore);
-    } else {
-      if (running.hooks?.causeOf) await heartbeat.saveCause(running.hooks.causeOf(error));
-      if (running.hooks?.endsLease(error)) await heartbeat.endLease();
+    } else if (running.hooks !== undefined) {
+      const { causeOf } = running.hooks;
+      await (causeOf ? heartbeat.saveCause(causeOf(error)) : heartbeat.saveErrorType(error));
+      if (running.hooks.endsLease(error)) await heartbeat.endLease();
     }
     throw error;
   }

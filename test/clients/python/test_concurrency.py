@@ -35,7 +35,7 @@ async def test_a_caller_who_has_less_time_than_the_lease(aclient: onceward.Async
 
     first = asyncio.ensure_future(aclient.once("charge", key, effect))
     await running.wait()
-    with pytest.raises(onceward.NotRun, match="increase wait, or set a shorter lease_time"):
+    with pytest.raises(onceward.NotRun, match="retry later, or set a shorter lease_time"):
         await aclient.once("charge", key, asyncio.sleep, 0, wait=0.1)
     with pytest.raises(asyncio.TimeoutError) as late:
         await asyncio.wait_for(aclient.once("charge", key, asyncio.sleep, 0, wait=1), 0.3)

@@ -2,6 +2,7 @@
 package shared
 
 import (
+	"fmt"
 	"log/slog"
 	"sync"
 	"time"
@@ -56,4 +57,13 @@ func (w *Warnings) Warn(operation, message string, attributes ...any) {
 		}
 		logger.Warn("onceward: "+message, attributes...)
 	}
+}
+
+// TypeName names the type of an error or a panic's value, but never its message. It skips fmt.Errorf's wrappers.
+func TypeName(value any) string {
+	name := fmt.Sprintf("%T", value)
+	if wrapper, wraps := value.(interface{ Unwrap() error }); wraps && name == "*fmt.wrapError" {
+		return TypeName(wrapper.Unwrap())
+	}
+	return name
 }

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import hashlib
 import re
+from asyncio import CancelledError
 from collections.abc import Awaitable, Callable, Coroutine, Generator
 from contextvars import ContextVar
 from dataclasses import dataclass
@@ -273,14 +274,25 @@ class Attempt:
             self.lost = True
             raise LeaseLost("the checkpoint was not saved: another attempt took over")
 
-    async def _save_cause(self, error: Exception) -> None:
+    async def _save_cause(self, error: BaseException) -> None:
         """Saves the cause of an unknown outcome, best effort. It never overwrites the effect's own checkpoint."""
-        if self._cause_of is None or self._step or self.unguarded or self.lost:
+        if self._step or self.unguarded or self.lost:
             return
-        name = re.sub("[^ -~]", "?", _CAUSE_PREFIX + self._cause_of(error))[:_CHECKPOINT_NAME_MAX]
-        request = CheckpointRequest(address=self._settings.begin.address, fencing_token=self.token, name=name)
+        request = CheckpointRequest(address=self._settings.begin.address, fencing_token=self.token)
+        if self._cause_of is not None and isinstance(error, Exception):
+            cause = self._cause_of(error)
+        else:
+            cause = f"effect failed with {type(error).__name__}"  # The message may hold a secret.
+            request.lease_ms = _SHORTEST_LEASE_MS  # The default would extend the lease.
+        request.name = re.sub("[^ -~]", "?", _CAUSE_PREFIX + cause)[:_CHECKPOINT_NAME_MAX]
         with contextlib.suppress(CallError):
             await self._sidecar.ask(SessionRequest(checkpoint=request), self._settings.traceparent, _END_LEASE_TIMEOUT)
+
+    async def _end_interrupted(self, error: BaseException) -> None:
+        """Ends an attempt that was cancelled, as by `asyncio.timeout`, or whose process is exiting."""
+        if isinstance(error, CancelledError):
+            await self._save_cause(error)
+        await self._end_lease()
 
     def keep_alive(self, stop: Stop) -> None:
         """Renews the lease until `end` is called. Calls `stop` if the attempt is lost."""

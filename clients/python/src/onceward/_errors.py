@@ -13,7 +13,7 @@ class Outcome(str, Enum):
     """Why an effect did not run, or why its result was not stored."""
 
     IN_PROGRESS = "IN_PROGRESS"
-    """Another attempt of the same key is running."""
+    """Another attempt of the same key is running, or has failed and its lease has not expired."""
     BACKING_OFF = "BACKING_OFF"
     """The last attempt raised `Retryable`, and its backoff has not expired."""
     MISMATCH = "MISMATCH"
@@ -55,7 +55,7 @@ class Outcome(str, Enum):
 
 
 _EXPLANATIONS = {
-    Outcome.IN_PROGRESS: "another attempt is running",
+    Outcome.IN_PROGRESS: "another attempt is running, or has failed and its lease has not expired",
     Outcome.BACKING_OFF: "the backoff after the last attempt has not expired",
     Outcome.MISMATCH: "the key was used for another request",
     Outcome.UNRESOLVED: "the outcome of an earlier attempt is unknown; check it, then run `onceward resolve`",
@@ -76,7 +76,8 @@ _EXPLANATIONS = {
     Outcome.RETRYABLE: "it failed, and can be retried",
 }
 STORE_OUTAGE = "the sidecar's store is unavailable"
-"""A reason that starts with this replaces the explanation of `NO_ANSWER`."""
+KEY_MISSING = "the sidecar lacks an encryption key"
+"""A reason that starts with either of these replaces the explanation of `NO_ANSWER`."""
 NOT_JSON = 'it cannot be encoded, so return plain data such as {"id": refund.id} instead of an SDK object'
 """A reason that starts with this replaces the explanation of `REFUSED`."""
 _WARNED_MAX = 1024
@@ -120,8 +121,9 @@ def _is_new(subject: tuple[str, str]) -> bool:
 
 
 def _explain(outcome: Outcome, reason: str, later: str = "") -> str:
-    if outcome == Outcome.NO_ANSWER and str(reason).startswith(STORE_OUTAGE):
-        return f"{STORE_OUTAGE}{later}{reason.removeprefix(STORE_OUTAGE)}"
+    for explanation in (STORE_OUTAGE, KEY_MISSING):
+        if outcome == Outcome.NO_ANSWER and str(reason).startswith(explanation):
+            return f"{explanation}{later}{reason.removeprefix(explanation)}"
     if str(reason).startswith(NOT_JSON):
         return reason
     return f"{_EXPLANATIONS[outcome]}{later}" + (f": {reason}" if reason else "")

@@ -29,10 +29,11 @@ from .v1.types_pb2 import Ordering, Record, Result
 
 _WAIT_MAX = 10.0
 """The longest that one call waits, in seconds; what is longer are several."""
-_BUSY = "its lease outlasts the wait of this call: increase wait, or set a shorter lease_time"
+_BUSY = "its lease outlasts the wait of this call: retry later, or set a shorter lease_time"
 _ASK_IS_SKIPPED = (
     "with repeatable, a retry after a crash runs the effect again without calling ask. Remove repeatable unless the "
-    "target deduplicates. Only if it does, keep repeatable and set retry_window below the time that it remembers a key."
+    "target deduplicates (see docs/reference/switching.md first). Only if it does, keep repeatable and set "
+    "retry_window below the time that it remembers a key."
 )
 _INHERITS_REPEATABLE = (
     "this inner call is repeatable only through the client's default, so a retry can run its effect twice. Pass "
@@ -286,9 +287,9 @@ async def run_attempt(attempt: Attempt, effect: Callable[..., Any], args: tuple[
         if outer is error:
             raise
         raise outer from outer.__cause__
-    except BaseException:  # Such as a cancellation, a task queue's time limit or KeyboardInterrupt.
+    except BaseException as error:  # Such as a cancellation, a task queue's time limit or KeyboardInterrupt.
         attempt.end()
-        runtime.from_hook(attempt._end_lease())
+        runtime.from_hook(attempt._end_interrupted(error))
         raise
     finally:
         attempt.end()

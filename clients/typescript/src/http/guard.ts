@@ -1,7 +1,7 @@
 /** Runs the handler of a request once per key, and replays its response to retries. */
 import { createHash } from "node:crypto";
 import type { ResultInput } from "../arguments.ts";
-import { causeName } from "../cause.ts";
+import { causeName, typeOf } from "../cause.ts";
 import { Fatal, Retryable } from "../effect-errors.ts";
 import { messageOf } from "../errors.ts";
 import { failedRows, hasInnerError, isOfAnyRun, resetFailedRows } from "../inner-runs.ts";
@@ -188,11 +188,6 @@ async function runOnce<Request>(
 
 function failureOf({ answer, error }: Handled): string {
   return `status ${answer.status}${error === undefined ? "" : `, ${typeOf(error)}`}`;
-}
-
-function typeOf(error: unknown): string {
-  if (!(error instanceof Error)) return typeof error;
-  return error.name === "Error" ? error.constructor.name || "Error" : error.name;
 }
 
 function isFailure({ metadata }: ResultInput): boolean {

@@ -11,7 +11,7 @@ from google.protobuf.any_pb2 import Any as AnyMessage
 from google.protobuf.message import DecodeError, Message
 from google.rpc import error_details_pb2, status_pb2
 
-from .._errors import STORE_OUTAGE, Outcome
+from .._errors import KEY_MISSING, STORE_OUTAGE, Outcome
 
 _CODES = {code.value[0]: code for code in grpc.StatusCode}
 _UNTRUSTED = re.compile("CERTIFICATE_VERIFY_FAILED|Hostname Verification|is not in peer certificate")
@@ -92,6 +92,8 @@ class CallError(Exception):
             return f"cannot reach a sidecar at {address}: run `onceward serve`, or set ONCEWARD_ADDRESS ({self})"
         if self.info is not None and self.info.reason in ("STORE_UNAVAILABLE", "SHARD_TABLE_CHANGED"):
             return f"{STORE_OUTAGE}: {self}"
+        if self.info is not None and self.info.reason == "KEY_MISSING":
+            return f"{KEY_MISSING}: {self}"
         return str(self)
 
 

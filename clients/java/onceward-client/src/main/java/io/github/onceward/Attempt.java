@@ -166,13 +166,29 @@ public final class Attempt {
    */
   public void saveCause(String cause) {
     isAbandoned = true;
+    sendCause(cause, 0);
+  }
+
+  /** Saves the type as the cause, unless a middleware has saved one. The lease is not extended. */
+  void saveErrorType(Throwable thrown) {
+    if (!isAbandoned) {
+      sendCause("effect failed with " + thrown.getClass().getName(), Heartbeat.ENDING_LEASE_MS);
+    }
+  }
+
+  private void sendCause(String cause, long leaseMs) {
     if (step.get() > 0 || isUnguarded() || isLost()) {
       return;
     }
     String name = (CAUSE_PREFIX + cause).replaceAll("[^ -~]", "?");
+    CheckpointRequest.Builder checkpoint = CheckpointRequest.newBuilder();
+    checkpoint.setAddress(address).setFencingToken(token()).setLeaseMs(leaseMs);
+    checkpoint.setName(name.substring(0, Math.min(name.length(), CHECKPOINT_NAME_MAX)));
+    SessionRequest call = SessionRequest.newBuilder().setCheckpoint(checkpoint).build();
     try {
-      save(name.substring(0, Math.min(name.length(), CHECKPOINT_NAME_MAX)), null, 0);
-    } catch (OncewardException ignored) {
+      Caller.awaitAnyway(
+          calls.transport.ask(call, traceparent, Heartbeat.END_TIMEOUT, Heartbeat.END_TIMEOUT));
+    } catch (ExecutionException ignored) {
       // The outcome is unknown with or without its cause.
     }
   }

@@ -116,10 +116,11 @@ final class Calls {
 
   /** Finds the attempt that a Begin without a response may have started, and releases it. */
   void giveUp(BeginRequest request, String traceparent) {
-    BeginRequest immediate = request.toBuilder().clearWaitMs().build();
+    // Sidecars before 0.6.0 ignore resume_only, so the other fields stay.
+    BeginRequest lookup = request.toBuilder().clearWaitMs().setResumeOnly(true).build();
     persist(
         () ->
-            send(immediate, traceparent, CALL_TIMEOUT)
+            send(lookup, traceparent, CALL_TIMEOUT)
                 .thenCompose(response -> release(request.getAddress(), response)));
   }
 

@@ -188,6 +188,8 @@ final class Execution {
       storeEnding(ending);
       return ending.toldCopy();
     }
+    heartbeat.stop();
+    attempt.saveErrorType(thrown);
     leaveUnknown();
     return isOfInnerCall(thrown) ? new EffectException(thrown) : null;
   }

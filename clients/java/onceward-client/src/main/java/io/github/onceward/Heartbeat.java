@@ -23,10 +23,10 @@ final class Heartbeat {
   static final int SHARE_AFTER_FAILURE = 20;
 
   /** The shortest lease, so that a sidecar that does not know end_lease changes nothing. */
-  private static final long ENDING_LEASE_MS = 100;
+  static final long ENDING_LEASE_MS = 100;
 
-  /** Bounds each of the two waits of {@link #endLease}. */
-  private static final Duration END_TIMEOUT = Duration.ofSeconds(2);
+  /** Bounds each of the two waits of {@link #endLease}, and that for saving an error's type. */
+  static final Duration END_TIMEOUT = Duration.ofSeconds(2);
 
   private final Calls calls;
   private final SessionRequest renewal;

@@ -2,8 +2,8 @@ package io.github.onceward;
 
 /** Why an effect did not run, or why its result was not stored. */
 public enum Outcome {
-  /** Another attempt of the same key is running. */
-  IN_PROGRESS("another attempt is running"),
+  /** Another attempt of the same key is running, or has failed and its lease has not expired. */
+  IN_PROGRESS("another attempt is running, or has failed and its lease has not expired"),
   /** The last attempt threw a {@link RetryableException}, and its backoff has not ended. */
   BACKING_OFF("the last attempt failed and its backoff has not ended"),
   /** The key was already used for a different request. */
@@ -53,6 +53,9 @@ public enum Outcome {
     }
     if (Statuses.isStoreOutage(cause)) {
       return "the sidecar's store is unavailable";
+    }
+    if (Statuses.isKeyMissing(cause)) {
+      return "the sidecar lacks an encryption key";
     }
     return Statuses.isRejection(cause) ? "access was denied" : explanation;
   }

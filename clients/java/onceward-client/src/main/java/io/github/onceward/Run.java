@@ -217,7 +217,8 @@ final class Run {
           request.getAddress().getOperation(),
           "ask",
           "with repeatable(), a retry after a crash runs the effect again without calling ask."
-              + " Remove repeatable() unless the target deduplicates. Only if it does, keep"
+              + " Remove repeatable() unless the target deduplicates (see"
+              + " docs/reference/switching.md first). Only if it does, keep"
               + " repeatable() and set retryWindow below the time that it remembers a key");
     }
     if (settings.workflow != null && !settings.hasRetention) {

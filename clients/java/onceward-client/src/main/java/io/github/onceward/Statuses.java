@@ -49,6 +49,10 @@ final class Statuses {
     return hasReason(error, "STORE_UNAVAILABLE") || hasReason(error, "SHARD_TABLE_CHANGED");
   }
 
+  static boolean isKeyMissing(Throwable error) {
+    return hasReason(error, "KEY_MISSING");
+  }
+
   static boolean isUnauthenticated(Throwable error) {
     return Status.fromThrowable(error).getCode() == Status.Code.UNAUTHENTICATED;
   }
