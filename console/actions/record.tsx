@@ -1,5 +1,6 @@
 /** What an operator can do with one record. */
 import { tombstoneFields } from "../../src/reconcile/bulk.ts";
+import { NO_RESULT_RISK } from "../../src/reconcile/decisions.ts";
 import { eraseAllPages } from "../../src/reconcile/erase.ts";
 import { retryableWarning } from "../../src/reconcile/preview.ts";
 import { call, type Messages } from "../lib/api.ts";
@@ -89,7 +90,7 @@ export function resolveAction(record: Stored, resolution: Resolution): Action {
     title: TITLES[resolution],
     subject: subjectOf(record),
     effect: EFFECTS[resolution],
-    warning: resolution !== "SUCCEEDED" && mayHaveRun(record, resolution),
+    warning: isSuccess ? NO_RESULT_RISK : mayHaveRun(record, resolution),
     note: <WarningIfInbox address={record.address} kind={resolution} />,
     confirm: TITLES[resolution],
     inputs: isSuccess ? [RESULT] : [],

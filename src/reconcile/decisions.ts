@@ -8,6 +8,18 @@ import type { ReconcileOptions, Reconciliation } from "./reconcile.ts";
 export const SKIPPED_WORK_WARNING =
   "Whatever the effect does after the provider call, such as saving the charge or sending a receipt, will not run.";
 
+/** A finished record never changes, so a result cannot be added later. */
+export const NO_RESULT_RISK =
+  "Without a result, a workflow cannot continue after this step, nor an effect after this inner call.";
+
+/** Undefined if every record that happened gets a result. @param fix names the option that stores one */
+export function noResultWarning({ found }: Reconciliation, fix: string): string | undefined {
+  const count = found.filter(({ result }) => result === "").length;
+  if (count === 0) return undefined;
+  const subject = count === 1 ? "1 record gets" : `${count.toLocaleString("en")} records get`;
+  return `${subject} no result. ${NO_RESULT_RISK} For those, ${fix} with a value in every row.`;
+}
+
 export interface Decision {
   readonly record: Seen;
   readonly resolution: "SUCCEEDED" | "RETRY";
@@ -32,20 +44,25 @@ export function decisionsOf({ files, found, failed, missing }: Reconciliation): 
   ];
 }
 
-/** @param tombstoneMs by default 30 days, or the namespace's if that is longer */
+interface Storing extends Pick<ReconcileOptions, "resultField"> {
+  /** In ms. By default 30 days, or the namespace's if that is longer. */
+  readonly tombstoneRetention?: number | undefined;
+}
+
 export function changeOf(
   { record, resolution, evidence, result }: Decision,
   reason: string,
-  tombstoneMs?: number,
+  { resultField, tombstoneRetention }: Storing = {},
 ): Change {
   const common = { ...onlyIfUnchanged(record), resolution, reason: `${reason} (${evidence})` };
   if (resolution === "RETRY") return { resolve: common };
+  const value = resultField ? { [resultField]: result } : result;
   // A size without a body means "not kept". An empty result would be replayed as if the effect had returned nothing.
   const stored =
     result === ""
       ? { bodySize: "1" }
-      : { body: new TextEncoder().encode(JSON.stringify(result)), contentType: "application/json" };
-  return { resolve: { ...common, result: stored, ...tombstoneFields(tombstoneMs) } };
+      : { body: new TextEncoder().encode(JSON.stringify(value)), contentType: "application/json" };
+  return { resolve: { ...common, result: stored, ...tombstoneFields(tombstoneRetention) } };
 }
 
 /** Such as `resolve 2 records as succeeded and release 1 for a retry`. */

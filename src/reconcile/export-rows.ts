@@ -7,6 +7,8 @@ export interface Columns extends Conditions {
   readonly keyColumn: string;
   /** Its cell is stored as the result, as a JSON string. */
   readonly resultColumn?: string | undefined;
+  /** Stores an object with the cell in this field, instead of the string. */
+  readonly resultField?: string | undefined;
 }
 
 export interface ExportRow {

@@ -15,6 +15,11 @@ import { Comparison } from "./comparison.tsx";
 import { Check, Problem } from "./controls.tsx";
 import { type Survey, survey } from "./reading.ts";
 
+const TEXT_INPUTS: readonly Input[] = [
+  { name: "result-field", label: "Result field", hint: 'For effects that return an object: id stores {"id": cell}.' },
+  { name: "part", label: "Downstream key part", hint: "If the effect passed a part to derive its downstream key." },
+];
+
 export function ReconcilePage({ params }: { readonly params: Params }): VNode {
   const { namespace } = useSession();
   const operations = useOperations();
@@ -37,6 +42,7 @@ export function ReconcilePage({ params }: { readonly params: Params }): VNode {
     among(chosen["key-column"]) ??
     columns.toSorted((a, b) => b.matches - a.matches).find(({ matches }) => matches > 0)?.column ??
     "";
+  const resultOptions = { resultColumn: among(chosen["result-column"]), resultField: chosen["result-field"] };
   const field = (name: string, value: string) => ({
     value,
     onChange: (next: string) => setChosen({ ...chosen, [name]: next }),
@@ -72,14 +78,9 @@ export function ReconcilePage({ params }: { readonly params: Params }): VNode {
                 }}
                 {...field("result-column", among(chosen["result-column"]) ?? "")}
               />
-              <Field
-                input={{
-                  name: "part",
-                  label: "Downstream key part",
-                  hint: "If the effect passed a part to derive its downstream key.",
-                }}
-                {...field("part", chosen.part ?? "")}
-              />
+              {TEXT_INPUTS.map((input) => (
+                <Field key={input.name} input={input} {...field(input.name, chosen[input.name] ?? "")} />
+              ))}
             </div>
             <Check checked={ignoreCase} onChange={setIgnoreCase}>
               The provider changes the letter case of keys
@@ -98,11 +99,7 @@ export function ReconcilePage({ params }: { readonly params: Params }): VNode {
           records={surveyed?.records ?? []}
           onApplied={() => setRuns(runs + 1)}
           files={files}
-          options={
-            surveyed && keyColumn !== ""
-              ? { operation, keyColumn, resultColumn: among(chosen["result-column"]), ...keyOptions }
-              : undefined
-          }
+          options={surveyed && keyColumn !== "" ? { operation, keyColumn, ...resultOptions, ...keyOptions } : undefined}
         />
       )}
     </RecordsFrame>

@@ -3,6 +3,7 @@ import type { VNode } from "preact";
 import {
   changeOf,
   decisionsOf,
+  noResultWarning,
   runDetails,
   SKIPPED_WORK_WARNING,
   summaryOf,
@@ -33,7 +34,7 @@ interface ReportProps {
 
 export function Report({ report, options, progress, onApplied }: ReportProps): VNode {
   const { namespace } = useSession();
-  const { files, found, failed, missing, undecided, repeated, warnings, rows } = report;
+  const { files, found, failed, missing, undecided, repeated, rows } = report;
   const decisions = decisionsOf(report);
   const retried = missing.filter(({ retry }) => retry).length;
   const placeOf = (file: string, row: number) => <Text of={files.length > 1 ? `${row} of ${file}` : `${row}`} short />;
@@ -67,7 +68,7 @@ export function Report({ report, options, progress, onApplied }: ReportProps): V
           </div>
         )}
       </div>
-      {warnings.map((warning) => (
+      {warningsOf(report).map((warning) => (
         <Notice key={warning} tone="warn">
           <Text of={warning} />
         </Notice>
@@ -117,6 +118,11 @@ export function Report({ report, options, progress, onApplied }: ReportProps): V
   );
 }
 
+function warningsOf(report: Reconciliation): readonly string[] {
+  const noResult = noResultWarning(report, "open More options and choose a result column");
+  return noResult === undefined ? report.warnings : [...report.warnings, noResult];
+}
+
 function applyAction(namespace: string, { report, options, onApplied }: Omit<ReportProps, "progress">): Action {
   const decisions = decisionsOf(report);
   const names = report.files.map(({ name }) => name);
@@ -140,7 +146,7 @@ function applyAction(namespace: string, { report, options, onApplied }: Omit<Rep
     effect:
       "A succeeded effect will not run again. A released one runs when its caller next retries. " +
       "A record that has changed since the comparison is skipped.",
-    warning: [...(report.found.length > 0 ? [SKIPPED_WORK_WARNING] : []), ...report.warnings].join(" "),
+    warning: [...(report.found.length > 0 ? [SKIPPED_WORK_WARNING] : []), ...warningsOf(report)].join(" "),
     confirm: "Apply",
     command: () => ({
       // Empty options are left out, but this one is required.
@@ -160,6 +166,7 @@ function applyAction(namespace: string, { report, options, onApplied }: Omit<Rep
         "ignore-case": options.ignoreCase,
         "key-in-text": options.keyInText,
         "result-column": options.resultColumn,
+        "result-field": options.resultColumn !== undefined && options.resultField,
         part: options.part,
         apply: true,
       },
@@ -168,7 +175,7 @@ function applyAction(namespace: string, { report, options, onApplied }: Omit<Rep
       runOnAll(
         { kind: "reconcile", namespace, ...context.audit, details: runDetails(report, options) },
         decisions,
-        (decision) => changeOf(decision, context.audit.reason),
+        (decision) => changeOf(decision, context.audit.reason, options),
         context,
         ({ done }) => sentence(summaryOf(done, ["resolved", "released"])),
       ).finally(onApplied),

@@ -55,7 +55,8 @@ export async function completeAttempt(
 /** The message for an attempt that ran nothing but could not be released. */
 export const LEFT_BEHIND =
   "nothing was run, but an attempt may have been recorded: " +
-  'if later calls return UNRESOLVED, run "onceward resolve --retry"';
+  'if later calls return UNRESOLVED, note the token that "onceward find" shows, check the target, ' +
+  'and pass that --token to "onceward resolve --retry"';
 
 /** Releases an attempt that ran nothing, so that the next can start immediately. Returns false if the call fails. */
 export async function releaseAttempt({ call, address, fencingToken }: HeldAttempt): Promise<boolean> {

@@ -2,9 +2,10 @@ import { Command, Option } from "commander";
 import type { Messages } from "../../../clients/typescript/src/index.ts";
 import type { DurationMs } from "../../base/units.ts";
 import { onlyIfUnchanged, tombstoneFields } from "../../reconcile/bulk.ts";
+import { NO_RESULT_RISK } from "../../reconcile/decisions.ts";
 import { actOnMatching, type BulkOptions, withAll } from "../bulk/action.ts";
 import { warnIfInbox } from "../bulk/inbox.ts";
-import { usageError, withExitCode } from "../exit.ts";
+import { printError, usageError, withExitCode } from "../exit.ts";
 import { type ResultOptions, resultOf, withResult } from "../input.ts";
 import { findStep } from "../next-steps.ts";
 import {
@@ -48,11 +49,13 @@ export function resolveCommand(): Command {
     "Sets a record's outcome after you have checked its effect. Never changes a live attempt or a finished record.",
   );
   withOneOf(command, {
-    succeeded: "the effect happened: the result is replayed to every later begin",
+    succeeded: "the effect happened: the result is replayed to every later begin; a workflow's step needs one",
     failed: "the effect failed permanently or must no longer run: the result is replayed",
     retry: "the effect did not happen: the next begin starts it immediately",
   });
-  withAudit(command).addOption(lookedAtOption("only if the record still has the token that list showed"));
+  withAudit(command).addOption(
+    lookedAtOption("only if the record still has the token that find or list showed before you checked"),
+  );
   const tombstone = tombstoneOption(" (default: 30d, or the namespace's if that is longer)");
   withResult(command, "retry").addOption(tombstone.conflicts("retry"));
   const notKept = new Option(
@@ -63,8 +66,8 @@ export function resolveCommand(): Command {
   withAll(withConnection(command)).addHelpText("after", exitHelp(TEXTS));
   return withExample(
     command,
-    'onceward resolve payment-17 -o charge --succeeded --result \'{"receipt":"r-17"}\' --reason "seen at the bank"',
-    'onceward resolve payment-18 -o charge --retry --reason "not at the bank"',
+    'onceward resolve payment-17 -o charge --token "$TOKEN" --succeeded --result \'{"id":"r-17"}\' --reason "paid"',
+    'onceward resolve payment-18 -o charge --token "$TOKEN" --retry --reason "not at the bank"',
   ).action(withExitCode(resolve));
 }
 
@@ -98,6 +101,9 @@ async function resolve(key: string, options: ResolveOptions, command: Command) {
     if (resolved.outcome === "RESOLVED") await warnIfInbox(call, options, decision.resolution);
     return resolved;
   });
+  if (response.outcome === "RESOLVED" && options.succeeded && !decision.result?.body?.length) {
+    printError(`warning: no --result was stored. ${NO_RESULT_RISK} See docs/runbook.md#a-workflow-is-stranded.`);
+  }
   const text = explainOutcome(TEXTS, response.outcome);
   const fields = [...addressFields(address), response.outcome === "NOT_FOUND" ? findStep(key) : undefined];
   printAnswer(response, options, () => `${headline(response.outcome, text)}\n${formatFields(fields)}`);

@@ -63,6 +63,7 @@ export function reconcileCommand(): Command {
     .option("--key-in-text", "match a key that is a whole word of a text in the key column")
     .option("--part <name>", "the part in the downstream key, for an effect that calls several providers")
     .option("--result-column <name>", "store this cell as the result, a JSON string")
+    .option("--result-field <name>", 'with --result-column, store the object {"<name>": cell} instead')
     .option("--apply", "resolve the records that happened as succeeded, and release those that did not")
     .option("--reason <text>", "reason for the audit log; required with --apply")
     .option("--actor <name>", "operator name for the audit log", whoAmI())
@@ -88,8 +89,11 @@ function period(text: string): Period {
 }
 
 async function run(paths: readonly string[], options: Options): Promise<ExitCode> {
-  const { apply, reason = "", actor, namespace, tombstoneRetention } = options;
+  const { apply, reason = "", actor, namespace, resultColumn, resultField } = options;
   if (apply && reason.trim() === "") throw usageError("--reason is required with --apply");
+  if (resultField !== undefined && (resultField === "" || resultColumn === undefined)) {
+    throw usageError("--result-field needs a name, and --result-column for its value");
+  }
   // By default V8 lets the garbage of a large file grow to 200 MB.
   tuneV8("embedded");
   const files = await exportFiles(paths);
@@ -101,8 +105,7 @@ async function run(paths: readonly string[], options: Options): Promise<ExitCode
   });
   const described = { kind: "reconcile", namespace, reason, actor, details: runDetails(result, options) };
   const applied =
-    apply &&
-    (await applyToAll(options, described, decisionsOf(result), (one) => changeOf(one, reason, tombstoneRetention)));
+    apply && (await applyToAll(options, described, decisionsOf(result), (one) => changeOf(one, reason, options)));
   printAnswer(reportJson(result, applied), options, () => reportText(result, options, applied));
   for (const warning of result.warnings) printError(`warning: ${printable(warning)}`);
   const isOutside = options.retryMissing !== undefined && result.missing.some(({ retry }) => !retry);

@@ -1,6 +1,12 @@
 /** What `onceward reconcile` prints. */
 import type { Meaning } from "../../../reconcile/conditions.ts";
-import { type Decision, decisionsOf, SKIPPED_WORK_WARNING, summaryOf } from "../../../reconcile/decisions.ts";
+import {
+  type Decision,
+  decisionsOf,
+  noResultWarning,
+  SKIPPED_WORK_WARNING,
+  summaryOf,
+} from "../../../reconcile/decisions.ts";
 import type { Noted, ReconcileOptions, Reconciliation } from "../../../reconcile/reconcile.ts";
 import type { ColumnValues } from "../../../reconcile/value-counts.ts";
 import { changedText } from "../../bulk/action.ts";
@@ -12,6 +18,7 @@ import { adviceLines } from "./advice.ts";
 const ROWS_SHOWN_MAX = 20;
 /** Of a column with too many values to be a status. */
 const EXAMPLES_MAX = 3;
+const RESULT_FIX = "pass a --result-column (and --result-field for an object)";
 const MEANINGS: Readonly<Record<Meaning, string>> = {
   happened: "happened",
   failed: "did not happen",
@@ -39,6 +46,7 @@ export function reportJson(result: Reconciliation, applied: Applied<Decision> | 
     repeated,
     repeatedRows,
     warnings,
+    resultWarning: noResultWarning(result, RESULT_FIX),
     applied: applied !== undefined,
     runId: applied?.runId,
     resolved: count("SUCCEEDED"),
@@ -111,7 +119,8 @@ function repeatedText(
 
 function outcomeLines(result: Reconciliation, applied: Applied<Decision> | undefined): string[] {
   const decisions = applied?.done ?? decisionsOf(result);
-  const skippedWork = decisions.some(({ resolution }) => resolution === "SUCCEEDED") ? [SKIPPED_WORK_WARNING] : [];
+  const warnings = [SKIPPED_WORK_WARNING, noResultWarning(result, RESULT_FIX)].filter((text) => text !== undefined);
+  const skippedWork = decisions.some(({ resolution }) => resolution === "SUCCEEDED") ? warnings : [];
   if (applied === undefined) {
     const next = decisions.length === 0 ? "" : ` Add --apply and --reason to ${summaryOf(decisions)}.`;
     return [`Nothing was changed.${next}`, ...skippedWork];
