@@ -12,7 +12,13 @@ import {
   type Tally,
   tombstoneFields,
 } from "../../src/reconcile/bulk.ts";
-import { type Preview, previewOf, retryableWarning, riskWarning } from "../../src/reconcile/preview.ts";
+import {
+  earlierAttemptWarnings,
+  type Preview,
+  previewOf,
+  retryableWarning,
+  riskWarning,
+} from "../../src/reconcile/preview.ts";
 import { call } from "../lib/api.ts";
 import { counted, formatCount, sentence } from "../lib/format.ts";
 import { filterOptions, filterRequest } from "../lib/record-filter.ts";
@@ -85,7 +91,12 @@ export function bulkAction(params: Params, kind: Kind, selected?: readonly Seen[
         partial({ content: <Loading>Found {counted(count, "record")} so far…</Loading> });
       const listed = selected ?? (await listMatching(params, { signal, onProgress }));
       const { queues } = await call("InboxService/ListQueues", { namespace }, { signal });
-      const preview = previewOf(listed, { operation: request.operation, queues });
+      const preview = previewOf(listed, {
+        operation: request.operation,
+        queues,
+        error: params.error,
+        groupId: params.group,
+      });
       const { targets } = preview;
       const run = (context: RunContext) =>
         runOnAll({ kind: RUN_KINDS[kind], namespace, ...context.audit, details }, targets, changeOf, context, done);
@@ -135,6 +146,11 @@ function PreviewText({
           />
         </div>
       )}
+      {earlierAttemptWarnings(of, 'open the group in "By cause"').map((warning) => (
+        <Notice key={warning} tone="warn">
+          {warning}
+        </Notice>
+      ))}
       {inbox === "included" && <InboxWarning kind={kind} />}
       {retryable > 0 && <Notice tone="warn">{retryableWarning(kind)}</Notice>}
       {skipsCauses && (

@@ -33,13 +33,14 @@ function columnsFor(params: Params): readonly Column<Cause>[] {
     [
       "States",
       "fit",
-      ({ states, held }) => (
+      ({ states, held, maybeExecuted }) => (
         <div class="badges">
           {states.map(({ state, count }) => {
             const [label, tone, icon] = lookOf(state);
             return <Badge key={state} tone={tone} icon={icon}>{`${formatCount(count)} ${label.toLowerCase()}`}</Badge>;
           })}
           {held && <Badge tone="warn">Held</Badge>}
+          {maybeExecuted && <Badge tone="warn">May have happened</Badge>}
         </div>
       ),
     ],

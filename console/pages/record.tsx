@@ -2,7 +2,7 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { downstreamKeyOf } from "../../src/reconcile/downstream-key.ts";
-import { causeOf, DEAD_LETTER } from "../../src/reconcile/failure.ts";
+import { causeOf, DEAD_LETTER, MAYBE_EXECUTED } from "../../src/reconcile/failure.ts";
 import { eraseAction, forgetAction, readResultAction, resolveAction } from "../actions/record.tsx";
 import { call, type Messages, readPage } from "../lib/api.ts";
 import { formatBytes, formatCount, formatDuration } from "../lib/format.ts";
@@ -75,6 +75,7 @@ export function RecordPage({ params }: { readonly params: Params }): VNode {
             <>
               <Notice tone={lookOf(found.state)[1]}>
                 <strong>{MEANINGS[found.state]?.[0]}</strong> {MEANINGS[found.state]?.[1]}
+                {found.maybeExecuted && ` The effect ${MAYBE_EXECUTED}.`}
               </Notice>
               <div class="columns">
                 <Timeline record={found} audit={audit.data ?? []} />
@@ -82,9 +83,10 @@ export function RecordPage({ params }: { readonly params: Params }): VNode {
                   {found.finishedAt && (
                     <Result key={JSON.stringify([params, found.finishedAt, found.result])} record={found} />
                   )}
-                  {found.address && (found.state === "UNKNOWN" || found.state === "DEAD_LETTERED") && (
-                    <DownstreamKey address={found.address} />
-                  )}
+                  {found.address &&
+                    (found.state === "UNKNOWN" || found.state === "DEAD_LETTERED" || found.maybeExecuted) && (
+                      <DownstreamKey address={found.address} />
+                    )}
                   <Details record={found} />
                 </div>
               </div>

@@ -2,7 +2,7 @@
 import type { ComponentChildren, VNode } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
 import { seenOf } from "../../src/reconcile/bulk.ts";
-import { causeOf, failureOf } from "../../src/reconcile/failure.ts";
+import { causeOf, failureOf, hasEarlierDoubt } from "../../src/reconcile/failure.ts";
 import { bulkAction } from "../actions/bulk.tsx";
 import { allPages, type Messages, readPage } from "../lib/api.ts";
 import { counted, formatCount } from "../lib/format.ts";
@@ -12,7 +12,7 @@ import { type Cause, listRecords, loadCauses, recordsIn } from "../lib/records.t
 import { href, hrefWith, type Params, recordHref, route } from "../lib/route.ts";
 import { summaryOf, useSession } from "../lib/session.ts";
 import { ActionButton } from "../ui/action.tsx";
-import { lookOf, State } from "../ui/badge.tsx";
+import { Badge, lookOf, State } from "../ui/badge.tsx";
 import { ExportButton } from "../ui/export.tsx";
 import { Filters } from "../ui/form.tsx";
 import { Card, Empty, Loaded, Notice, Page, type Tab, Tabs } from "../ui/layout.tsx";
@@ -23,7 +23,16 @@ export const UNFINISHED = ["UNKNOWN", "DEAD_LETTERED", "RETRYABLE", "IN_PROGRESS
 
 export const RECORD_COLUMNS: readonly Column<Messages["Record"]>[] = [
   ["Key", "main", ({ address }) => <RecordLink of={address} />],
-  ["State", "fit", ({ state }) => <State of={state} />],
+  [
+    "State",
+    "fit",
+    (record) => (
+      <div class="badges">
+        <State of={record.state} />
+        {hasEarlierDoubt(record) && <Badge tone="warn">May have happened</Badge>}
+      </div>
+    ),
+  ],
   ["Operation", "wide", ({ address }) => <Text of={address?.operation} short />],
   ["Last error", "wide", (record) => <Text of={failureOf(record)} short />],
   ["Attempts", "number", ({ attempts }) => attempts],
@@ -129,6 +138,7 @@ const CSV_HEADER = [
   "created_at",
   "updated_at",
   "cause",
+  "maybe_executed",
 ];
 
 async function* csvPages(params: Params, signal: AbortSignal): AsyncGenerator<string[][]> {
@@ -137,7 +147,7 @@ async function* csvPages(params: Params, signal: AbortSignal): AsyncGenerator<st
     yield records.map((record) => {
       const { address: at, state, attempts, owner, lastError, createdAt, updatedAt } = record;
       const cells = [at?.namespace, at?.operation, at?.stream, at?.key, state, attempts, owner, lastError];
-      return [...cells, createdAt, updatedAt, causeOf(record)].map((cell) => String(cell ?? ""));
+      return [...cells, createdAt, updatedAt, causeOf(record), record.maybeExecuted].map((cell) => String(cell ?? ""));
     });
   }
 }

@@ -3,7 +3,7 @@
 import type { Messages } from "../../clients/typescript/src/index.ts";
 import { showDuration } from "../config/values.ts";
 import { CAUSE_PREFIX } from "../domain/cause.ts";
-import { causeOf, DEAD_LETTER } from "../reconcile/failure.ts";
+import { causeOf, DEAD_LETTER, MAYBE_EXECUTED } from "../reconcile/failure.ts";
 import { cutToWidth } from "./columns.ts";
 import { formatDuration, localTime, printable, relative, timestampToMs } from "./format.ts";
 import { type OutputField, paint, type Tone } from "./output.ts";
@@ -53,6 +53,7 @@ export function recordFields(record: Messages["Record"], now: number, hidden?: s
     ...addressFields(record.address),
     ["state", stateOf(record)],
     record.state === "DEAD_LETTERED" ? ["effect", DEAD_LETTER] : undefined,
+    record.maybeExecuted ? ["warning", `the effect ${MAYBE_EXECUTED}`] : undefined,
     ["attempts", String(record.attempts)],
     record.state === "DEAD_LETTERED" ? ["age", formatDuration(now - timestampToMs(record.createdAt ?? ""))] : undefined,
     textField("owner", record.owner),

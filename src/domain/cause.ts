@@ -1,6 +1,6 @@
 /**
- * A cause is a short text that explains to operators why the outcome of an HTTP request is unknown. It is stored as the
- * name of a checkpoint.
+ * A cause is a short text that explains to operators why the outcome of an attempt is unknown. It is stored as the name
+ * of a checkpoint.
  */
 
 /**
@@ -8,6 +8,9 @@
  * no progress, so the next attempt does not receive it.
  */
 export const CAUSE_PREFIX = "onceward:cause ";
+
+/** Starts the cause that a client saves if an effect throws. The rest is the error's type. */
+export const EFFECT_FAILED = "effect failed with ";
 
 const PATH_LENGTH_MAX = 128;
 const NAME_BYTES_MAX = 256;

@@ -23,6 +23,8 @@ export interface Seen {
   readonly updatedAt: string;
   /** The latest time at which an attempt may have been running: the last change, or the end of a lease. */
   readonly activeUntil: string;
+  /** Whether an earlier attempt's outcome is unknown. Undefined if the sidecar is too old to report it. */
+  readonly maybeExecuted?: boolean | undefined;
 }
 
 interface ListedPage {
@@ -34,9 +36,11 @@ interface ListedPage {
     readonly updatedAt?: string | undefined;
     readonly startedAt?: string | undefined;
     readonly leaseUntil?: string | undefined;
+    readonly maybeExecuted?: boolean | undefined;
   }[];
   readonly nextPageToken?: string;
   readonly supportsFilters?: boolean;
+  readonly supportsMaybeExecuted?: boolean;
 }
 
 /** The list cannot be acted on. The message names the fix. */
@@ -68,15 +72,22 @@ export function searched<Page extends { readonly supportsSearch: boolean }>(requ
   throw new BulkError("this sidecar is too old to filter by key or start time: update it first");
 }
 
+interface Listing extends Watch {
+  readonly limit?: number | undefined;
+  /** Such records do not count toward the limit. They stay listed, so a repeated run would never get past them. */
+  readonly isSkipped?: (record: Seen) => boolean;
+}
+
 /**
  * Lists all pages of ListRecords, or the first `limit` records. Each record is returned once, as it was last seen.
  * @throws {BulkError}
  */
 export async function listAll(
   listPage: (pageToken: string) => Promise<ListedPage>,
-  { onProgress, signal, limit = Number.POSITIVE_INFINITY }: Watch & { readonly limit?: number | undefined } = {},
+  { onProgress, signal, limit = Number.POSITIVE_INFINITY, isSkipped }: Listing = {},
 ): Promise<Seen[]> {
   const byAddress = new Map<string, Seen>();
+  const counted = new Set<string>();
   let pageToken = "";
   do {
     signal?.throwIfAborted();
@@ -84,9 +95,11 @@ export async function listAll(
     // An older sidecar ignores the filters, and would change records that have changed since.
     if (!page.supportsFilters) throw new BulkError("this sidecar is too old for bulk actions: update it first");
     for (const record of page.records ?? []) {
-      const seen = seenOf(record);
-      byAddress.set(JSON.stringify(seen.address), seen);
-      if (byAddress.size >= limit) return [...byAddress.values()];
+      const seen = seenOf(page.supportsMaybeExecuted ? record : { ...record, maybeExecuted: undefined });
+      const id = JSON.stringify(seen.address);
+      byAddress.set(id, seen);
+      if (!isSkipped?.(seen)) counted.add(id);
+      if (counted.size >= limit) return [...byAddress.values()];
     }
     onProgress?.(byAddress.size);
     pageToken = page.nextPageToken ?? "";
@@ -106,6 +119,7 @@ export function seenOf(record: NonNullable<ListedPage["records"]>[number]): Seen
     startedAt,
     updatedAt,
     activeUntil,
+    maybeExecuted: record.maybeExecuted,
   };
 }
 

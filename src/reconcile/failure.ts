@@ -22,3 +22,14 @@ export function failureOf(record: Shown): string {
 
 /** No stored field tells which of the two limits was reached. */
 export const DEAD_LETTER = "ran out of attempts or time, and may have happened";
+
+/** Labels a record or a group with `maybe_executed`. The others get no label, because they may have happened too. */
+export const MAYBE_EXECUTED = "may have happened in an earlier attempt";
+
+/** True if the latest attempt has ended, and an earlier one's outcome is unknown. */
+export function hasEarlierDoubt(record: {
+  readonly state: string;
+  readonly maybeExecuted?: boolean | undefined;
+}): boolean {
+  return record.maybeExecuted === true && (record.state === "RETRYABLE" || record.state === "DEAD_LETTERED");
+}

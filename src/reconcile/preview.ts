@@ -1,6 +1,7 @@
 /** What a bulk action would do, in the same words for the CLI and the console. */
 import { isOperationOf, type QueueName } from "../domain/inbox/operations.ts";
 import type { Seen } from "./bulk.ts";
+import { hasEarlierDoubt, MAYBE_EXECUTED } from "./failure.ts";
 
 export interface Preview {
   readonly targets: readonly Seen[];
@@ -8,6 +9,10 @@ export interface Preview {
   readonly counts: readonly { readonly operation: string; readonly state: string; readonly count: number }[];
   /** Number of records with a live attempt. They are left alone. */
   readonly live: number;
+  /** Number of records that are left alone because {@link errorHidesOutcome}. */
+  readonly skippedMaybeExecuted: number;
+  /** Number of targets, selected by error or group, of which the sidecar is too old to report `maybe_executed`. */
+  readonly unchecked: number;
   /** Number of targets whose effect may have happened, and so may run twice after a retry or forget. */
   readonly unknown: number;
   /** Numbers of the other targets. An attempt of these may have had its effect too. */
@@ -17,7 +22,21 @@ export interface Preview {
   readonly inbox: "included" | "excluded" | "none";
 }
 
-interface Scope {
+/** The filters that select records by their latest attempt. */
+interface Selection {
+  readonly error?: string | undefined;
+  readonly groupId?: string | undefined;
+}
+
+/**
+ * True if the record was selected by its latest error, which says nothing about an earlier unknown outcome. A group
+ * does not mix such records with others, and an unknown record matches only if the operator named that state.
+ */
+export function errorHidesOutcome(record: Seen, { error, groupId }: Selection): boolean {
+  return Boolean(error) && !groupId && hasEarlierDoubt(record);
+}
+
+interface Scope extends Selection {
   /** The operation that the operator named. Undefined = none. */
   readonly operation: string | undefined;
   /** The namespace's queues, read after the records so that none of their queues is missing. */
@@ -25,10 +44,12 @@ interface Scope {
 }
 
 /** Leaves out the inbox's records unless their operation was named. A sidecar before 0.2.0 lists them regardless. */
-export function previewOf(listed: readonly Seen[], { operation, queues }: Scope): Preview {
+export function previewOf(listed: readonly Seen[], { operation, queues, ...selection }: Scope): Preview {
   const isInbox = isOperationOf(queues);
   const records = listed.filter(({ address }) => address.operation === operation || !isInbox(address.operation));
-  const targets = records.filter(({ state }) => state !== "IN_PROGRESS");
+  const ended = records.filter(({ state }) => state !== "IN_PROGRESS");
+  const targets = ended.filter((record) => !errorHidesOutcome(record, selection));
+  const byLatestAttempt = selection.error || selection.groupId ? targets : [];
   const counts = [...Map.groupBy(targets, ({ address }) => address.operation)].flatMap(([name, some]) =>
     Array.from(
       Map.groupBy(some, ({ state }) => state),
@@ -40,7 +61,9 @@ export function previewOf(listed: readonly Seen[], { operation, queues }: Scope)
   return {
     targets,
     counts: counts.sort((a, b) => b.count - a.count),
-    live: records.length - targets.length,
+    live: records.length - ended.length,
+    skippedMaybeExecuted: ended.length - targets.length,
+    unchecked: byLatestAttempt.filter(({ maybeExecuted }) => maybeExecuted === undefined).length,
     unknown: count("UNKNOWN"),
     deadLettered: count("DEAD_LETTERED"),
     retryable: count("RETRYABLE"),
@@ -58,6 +81,17 @@ export function riskWarning(
   const states = [...(unknown > 0 ? ["unknown"] : []), ...(deadLettered > 0 ? ["dead-lettered"] : [])].join(" or ");
   const risk = kind === "FAILED" ? "may have happened, and will be reported to callers as failed" : "may run twice";
   return `${count} ${states} ${count === 1 ? "effect" : "effects"} ${risk}.`;
+}
+
+/** @param how how to select the skipped records' group */
+export function earlierAttemptWarnings(
+  { skippedMaybeExecuted: count, unchecked }: Pick<Preview, "skippedMaybeExecuted" | "unchecked">,
+  how: string,
+): string[] {
+  const subject = count === 1 ? "1 record is skipped, because its" : `${count} records are skipped, because their`;
+  const skipped = `${subject} effect ${MAYBE_EXECUTED}. Check the target, then ${how}.`;
+  const tooOld = `This sidecar is too old to tell which effects ${MAYBE_EXECUTED}: update it, or check each record.`;
+  return [...(count > 0 ? [skipped] : []), ...(unchecked > 0 ? [tooOld] : [])];
 }
 
 const NOT_SENT = "is not sent to this target again, and inbox redrive cannot find it";

@@ -2,7 +2,13 @@
 import { type Command, Option } from "commander";
 import { EXIT_CODE, type ExitCode } from "../../base/exit-code.ts";
 import { type Change, filterDetails, RUN_KINDS, type Seen } from "../../reconcile/bulk.ts";
-import { type Preview, previewOf, retryableWarning, riskWarning } from "../../reconcile/preview.ts";
+import {
+  earlierAttemptWarnings,
+  type Preview,
+  previewOf,
+  retryableWarning,
+  riskWarning,
+} from "../../reconcile/preview.ts";
 import { printError, usageError } from "../exit.ts";
 import { printable } from "../format.ts";
 import type { ConnectionOptions } from "../options.ts";
@@ -31,6 +37,7 @@ interface BulkAction {
 }
 
 const GROUP = "Options for many records:";
+const BY_GROUP = "pass the --group-id that list --group shows";
 const PREVIEW_ROWS = 10;
 
 /** Lets a command for one record take `--all` in place of its key. */
@@ -66,14 +73,18 @@ export async function actOnMatching(command: Command, action: BulkAction): Promi
   const options = command.opts<BulkOptions>();
   // For one record, no operation means the empty one. Here it means all.
   const operation = command.getOptionValueSource("operation") === "default" ? undefined : options.operation;
-  const { namespace, reason = "", actor, limit } = options;
+  const { namespace, reason = "", actor, limit, error, groupId } = options;
   const seen = await listSeen({ ...options, operation });
   const { queues } = await withClient(options, (call) => call("InboxService/ListQueues", { namespace }));
-  const { targets, ...counts } = previewOf(seen, { operation, queues });
+  const { targets, ...counts } = previewOf(seen, { operation, queues, error, groupId });
   const preview = () => previewText({ targets, ...counts }, action);
   if (options.dryRun || targets.length === 0) {
     const listed = targets.map(({ address, state }) => ({ address, state }));
-    if (targets.length === 0 && options.error !== undefined && !options.state?.includes("UNKNOWN")) {
+    if (
+      targets.length + counts.skippedMaybeExecuted === 0 &&
+      error !== undefined &&
+      !options.state?.includes("UNKNOWN")
+    ) {
       printError("in a bulk action, --error matches the causes of unknown records only with --state unknown");
     }
     printAnswer({ dryRun: options.dryRun ?? false, done: 0, ...counts, records: listed }, options, preview);
@@ -111,6 +122,7 @@ function warningsOf(preview: Omit<Preview, "targets">, { kind }: BulkAction): st
   const advice =
     kind !== "FAILED" && unknown > 0 ? " To check against the provider first, use onceward reconcile." : "";
   return [
+    ...earlierAttemptWarnings(preview, BY_GROUP),
     ...(risk === undefined ? [] : [risk + advice]),
     ...(retryable > 0 ? [retryableWarning(kind)] : []),
     ...(inbox === "included" ? [inboxWarning(kind)] : []),
@@ -121,7 +133,9 @@ function previewText(preview: Preview, action: BulkAction): string {
   const { targets, counts, live, inbox } = preview;
   const spared = live === 0 ? [] : [`It leaves ${records(live)} with a live attempt unchanged.`];
   if (inbox === "excluded") spared.push("Inbox deliveries are not included. To manage them, use onceward inbox.");
-  if (targets.length === 0) return ["No matching records to change.", ...spared].join("\n");
+  if (targets.length === 0) {
+    return ["No matching records to change.", ...spared, ...earlierAttemptWarnings(preview, BY_GROUP)].join("\n");
+  }
   const rows = targets.map((record) => [record, record.state] as const);
   return [
     recordTable(rows, "STATE", PREVIEW_ROWS),

@@ -37,7 +37,8 @@ export function filterOptions(): Option[] {
     new Option(
       "--error <text>",
       "only records whose latest attempt's error or cause contains this text; " +
-        "a bulk action matches causes only with --state unknown",
+        "a bulk action matches causes only with --state unknown, and skips retryable and dead-lettered records " +
+        "with an earlier unknown outcome",
     ).argParser(nonEmpty),
     new Option("--key-contains <text>", "only records whose key contains this text, ignoring case").argParser(nonEmpty),
     new Option(

@@ -12,6 +12,7 @@ import {
   searched,
   type Tally,
 } from "../../reconcile/bulk.ts";
+import { errorHidesOutcome } from "../../reconcile/preview.ts";
 import { CommandFailed, printError } from "../exit.ts";
 import { printable } from "../format.ts";
 import type { ConnectionOptions } from "../options.ts";
@@ -31,7 +32,7 @@ export function listSeen(options: ConnectionOptions & FilterOptions): Promise<Se
   const list = (call: CallSidecar) => {
     const page = async (pageToken: string) =>
       searched(request, await call("AdminService/ListRecords", { ...request, pageToken }));
-    return listAll(page, { onProgress, limit: options.limit });
+    return listAll(page, { onProgress, limit: options.limit, isSkipped: (seen) => errorHidesOutcome(seen, options) });
   };
   return withClient(options, list, { typed: FILTER_FLAGS })
     .catch(failOnOldSidecar(EXIT_CODE.no))

@@ -1,6 +1,7 @@
 /** Reduces a record's error or cause to a pattern, so that thousands of records become a few groups. */
 import { hash } from "node:crypto";
 import type { EpochMs } from "../../base/units.ts";
+import { EFFECT_FAILED } from "../cause.ts";
 import { isHeld, type UnfinishedRecord } from "../record.ts";
 import { latestCause, latestError } from "./latest-attempt.ts";
 
@@ -78,6 +79,8 @@ function isId(word: string, before: string | undefined): boolean {
 
 /** Like {@link errorPattern}, for a cause such as `POST /orders/17/pay: status 500`. An id's whole segment is `*`. */
 export function causePattern(cause: string): string {
+  // A digit in a type, as in S3ServiceException, is not an id.
+  if (cause.startsWith(EFFECT_FAILED) && /^\S+$/.test(cause.slice(EFFECT_FAILED.length))) return cause;
   const [, method, path, failure] = /^(\S+) (.*?): (.*)$/.exec(cause) ?? [];
   if (path === undefined || failure === undefined) return errorPattern(cause);
   const route = path.replace(/[^/]+/g, (segment) => (isIdSegment(segment) ? "*" : segment));
@@ -97,14 +100,19 @@ export interface GroupKey {
   /** The pattern of the latest attempt's cause or error. */
   readonly pattern: string;
   readonly held: boolean;
+  /** An earlier attempt's outcome is unknown, so the pattern does not show whether the effects happened. */
+  readonly maybeExecuted: boolean;
 }
 
 export function groupOf(record: UnfinishedRecord, now: EpochMs): GroupKey {
   const cause = latestCause(record, now);
   const pattern = cause === "" ? errorPattern(latestError(record, now)) : causePattern(cause);
-  return { operation: record.address.operation, pattern, held: isHeld(record, now) };
+  // An unknown record without a cause already shows that its effect may have happened.
+  const maybeExecuted = record.maybeExecuted && (record.state !== "in_progress" || pattern !== "");
+  return { operation: record.address.operation, pattern, held: isHeld(record, now), maybeExecuted };
 }
 
-export function groupId({ operation, pattern, held }: GroupKey): string {
-  return hash("sha256", JSON.stringify([operation, pattern, ...(held ? ["held"] : [])])).slice(0, GROUP_ID_LENGTH);
+export function groupId({ operation, pattern, held, maybeExecuted }: GroupKey): string {
+  const marks = [...(held ? ["held"] : []), ...(maybeExecuted ? ["maybe_executed"] : [])];
+  return hash("sha256", JSON.stringify([operation, pattern, ...marks])).slice(0, GROUP_ID_LENGTH);
 }

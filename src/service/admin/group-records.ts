@@ -49,7 +49,7 @@ export async function groupRecords(
 function addTo(groups: Map<string, Group>, { record, now }: RecordAsOf<UnfinishedRecord>): void {
   const { address, createdAt: firstAt, updatedAt: lastAt } = record;
   const key = groupOf(record, now);
-  const name = `${key.held} ${key.pattern}\n${key.operation}`; // a pattern has no line break
+  const name = `${key.held} ${key.maybeExecuted} ${key.pattern}\n${key.operation}`; // a pattern has no line break
   const group: Group = groups.get(name) ?? {
     ...key,
     firstAt,
@@ -67,11 +67,13 @@ function addTo(groups: Map<string, Group>, { record, now }: RecordAsOf<Unfinishe
   if (group.examples.length < EXAMPLES_MAX) group.examples.push(address);
 }
 
-function groupMessage({ operation, pattern, held, count, states, firstAt, lastAt, examples }: Group): RecordGroup {
+function groupMessage(group: Group): RecordGroup {
+  const { operation, pattern, held, maybeExecuted, count, states, firstAt, lastAt, examples } = group;
   return {
-    id: groupId({ operation, pattern, held }),
+    id: groupId(group),
     operation,
     held,
+    maybeExecuted,
     errorPattern: pattern,
     count,
     states: [...states].map(([state, count]) => ({ state: stateName(state), count })),

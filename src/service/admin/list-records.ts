@@ -41,6 +41,7 @@ export async function listRecords(
     nextPageToken: page.next,
     supportsFilters: true,
     supportsSearch: true,
+    supportsMaybeExecuted: true,
   };
 }
 

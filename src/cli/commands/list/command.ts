@@ -2,7 +2,7 @@ import { Command } from "commander";
 import type { Messages } from "../../../../clients/typescript/src/index.ts";
 import { EXIT_CODE } from "../../../base/exit-code.ts";
 import { searched } from "../../../reconcile/bulk.ts";
-import { causeOf, failureOf } from "../../../reconcile/failure.ts";
+import { causeOf, failureOf, hasEarlierDoubt } from "../../../reconcile/failure.ts";
 import { FILTER_FLAGS, type FilterOptions, failOnOldSidecar, filterOptions, filtersOf } from "../../bulk/filters.ts";
 import { CommandFailed, printError, usageError, withExitCode } from "../../exit.ts";
 import { printable } from "../../format.ts";
@@ -24,7 +24,7 @@ const LAYOUT: Layout<Messages["Record"]> = {
     KEY: ({ address }) => printable(address?.key ?? ""),
     OPERATION: ({ address }) => printable(address?.operation ?? ""),
     STREAM: ({ address }) => printable(address?.stream ?? ""),
-    STATE: stateOf,
+    STATE: (record) => stateOf(record) + (hasEarlierDoubt(record) ? " (may have happened)" : ""),
     ATTEMPTS: ({ attempts }) => String(attempts),
     UPDATED: ({ updatedAt }) => when(updatedAt),
     LEASE: ({ leaseUntil }) => when(leaseUntil),
@@ -47,6 +47,7 @@ const LAYOUT: Layout<Messages["Record"]> = {
     last_error: ({ lastError }) => lastError,
     traceparent: ({ traceparent }) => traceparent,
     cause: causeOf,
+    maybe_executed: ({ maybeExecuted }) => String(maybeExecuted),
   },
 };
 
@@ -63,7 +64,8 @@ export function listCommand(): Command {
     "after",
     "\nA record must match all filters. An error pattern is the first line of the latest attempt's error or\n" +
       "cause, with * for numbers, ids and email addresses. HTTP statuses are kept. Held records, which wait for an\n" +
-      "operator, have their own groups. With --json, prints one object per line for each record.",
+      "operator, have their own groups. So do records whose effect may have happened in an earlier attempt.\n" +
+      "With --json, prints one object per line for each record.",
   );
   return withExample(
     command,

@@ -14,7 +14,8 @@ const PATTERN_COLUMNS = 120;
 const LAYOUT: Layout<Messages["RecordGroup"]> = {
   table: {
     GROUP: ({ id }) => id,
-    RECORDS: ({ states, held }) => stateCounts(states) + (held ? " (held)" : ""),
+    RECORDS: ({ states, held, maybeExecuted }) =>
+      stateCounts(states) + (held ? " (held)" : "") + (maybeExecuted ? " (may have happened)" : ""),
     OPERATION: ({ operation }) => printable(operation),
     ERROR: ({ errorPattern }) => shortText(errorPattern, PATTERN_COLUMNS) || "(none reported)",
     FIRST: ({ firstAt }) => when(firstAt),
@@ -31,6 +32,7 @@ const LAYOUT: Layout<Messages["RecordGroup"]> = {
     last_at: ({ lastAt }) => lastAt ?? "",
     examples: ({ examples }) => examples.map(({ key }) => key).join("\n"),
     held: ({ held }) => String(held),
+    maybe_executed: ({ maybeExecuted }) => String(maybeExecuted),
   },
 };
 
