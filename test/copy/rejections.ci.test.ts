@@ -51,6 +51,8 @@ describe("onceward copy", { timeout: 180_000 }, () => {
     expect(await rejection(server.url(), missing)).toContain("holds no onceward store");
     expect(await rejection(server.url(1), missing)).toContain("the table of a, b");
     expect(await rejection(server.url(3), server.url(1), "--check")).toContain("is not empty");
+    const shards = `a=${server.url(1)},b=${server.url(2)}`;
+    expect(await rejection(shards, `${shards},c=${server.url(4)}`)).toContain("give every shard a new database");
   });
 
   it("backs up a source during a copy, but not once it has moved", async () => {

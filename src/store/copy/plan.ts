@@ -27,6 +27,11 @@ export function planCopy(source: Source, target: Pick<CopyTarget, "name">, state
     if (state.kind === "in_use" && state.movedTo !== undefined) {
       throw new CopyError(`${target.name} has been moved to ${state.movedTo}: merge into that store, ${orNew}`);
     }
+    if (state.kind === "in_use" && state.isForeign) {
+      throw new CopyError(
+        `${target.name} is not empty, and belongs to a store with other shards: give every shard a new database`,
+      );
+    }
     const flags = source.isLive ? "--merge (with --finish, which stops the source, to move it)" : "--merge";
     throw new CopyError(`${target.name} is not empty: pass ${flags} to add what it lacks, ${orNew}`);
   }

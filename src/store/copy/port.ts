@@ -121,7 +121,13 @@ export interface TargetRoom {
 export type TargetState =
   | { readonly kind: "empty" }
   /** `copyId` is that of the finished copy that it came from, and `movedTo` the store that has replaced it, if any. */
-  | { readonly kind: "in_use"; readonly copyId: string | undefined; readonly movedTo?: string | undefined }
+  | {
+      readonly kind: "in_use";
+      readonly copyId: string | undefined;
+      readonly movedTo?: string | undefined;
+      /** A database belongs to a store with other shards, so nothing can be merged into it either. */
+      readonly isForeign?: boolean;
+    }
   /** `isIntact` is false if a server may have lost some of the data. `isOpening` is true if a shard is open already. */
   | { readonly kind: "importing"; readonly mark: TargetMark; readonly isIntact: boolean; readonly isOpening: boolean };
 

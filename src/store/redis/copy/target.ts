@@ -18,6 +18,7 @@ import { TOKEN_BYTES } from "../scripts/keys.ts";
 import { IMPORTING_STAMP, MOVED_STAMP, parseCopyMark } from "../shards/copy-mark.ts";
 import { stampOfFormat } from "../shards/format/stamps.ts";
 import { formatOfMarker, newShardMarker, parseShardMarker } from "../shards/marker.ts";
+import { identifyShard } from "../shards/probe.ts";
 import { commandsOf, removalCommands, slotsOf } from "./commands.ts";
 import { freeBytesOf, requireWritable, runOf, tryCommands, warningsOf } from "./inspect.ts";
 import { isStoreKey, kindOf } from "./key-kinds.ts";
@@ -100,11 +101,13 @@ class RedisTarget implements CopyTarget {
     const marks: [CopyShard, StoredMark][] = [];
     const copyIds: (string | undefined)[] = [];
     let openFormat: StoreFormat = 1;
+    let isForeign = false;
     const blank = new Set<CopyShard>();
     for (const { shard, header, marker, mark } of found) {
       const isImporting = header.subarray(0, IMPORTING_STAMP.length).equals(IMPORTING_STAMP);
       if (!isImporting && (header.length > 0 || marker !== "")) {
         copyIds.push(parseShardMarker(marker)?.copyId);
+        isForeign ||= identifyShard(undefined, marker, this.#side.table, shard.name).kind === "foreign";
         openFormat = formatOfMarker(this.#side.table, marker) ?? 1;
         continue;
       }
@@ -119,9 +122,9 @@ class RedisTarget implements CopyTarget {
     const mark = marks[0]?.[1] ?? (id === undefined ? undefined : { ...lostMark, id });
     const moved = found.find(({ header }) => header.subarray(0, MOVED_STAMP.length).equals(MOVED_STAMP));
     const movedTo = moved && (parseCopyMark(moved.mark)?.to ?? "another store");
-    if (mark === undefined && copyIds.length > 0) return { kind: "in_use", copyId: copyIds[0], movedTo };
+    if (mark === undefined && copyIds.length > 0) return { kind: "in_use", copyId: copyIds[0], movedTo, isForeign };
     if (copyIds.some((id) => id !== mark?.id) || (await this.#hasData(blank))) {
-      return { kind: "in_use", copyId: undefined };
+      return { kind: "in_use", copyId: undefined, isForeign };
     }
     if (mark === undefined) return { kind: "empty" };
     const isWhole = marks.every(([shard, { id, holder }]) => id === mark.id && holder === this.#holderOf(shard));
