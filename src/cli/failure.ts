@@ -5,10 +5,10 @@ import { CommandFailed } from "./exit.ts";
 import { formatDuration, printable } from "./format.ts";
 import type { ConnectionOptions } from "./options.ts";
 
-interface Asked extends ConnectionOptions {
-  /** Longest that the call was waited for, ms. */
+interface FailedCall extends ConnectionOptions {
+  /** The call's timeout, ms. */
   readonly deadlineMs: number;
-  /** Options that the command made up and that a repeat has to carry. */
+  /** Options that the command generated, and that a retry must pass. */
   readonly repeatWith?: string | undefined;
   /** The command's own arguments and options, by the name of their field. */
   readonly typed?: Readonly<Record<string, string>> | undefined;
@@ -22,8 +22,8 @@ export function isRefusal(error: OncewardError): boolean {
 }
 
 /** Turns a failed call into the error that ends the command, with an exit code and messages. */
-export function failureOf(error: OncewardError, asked: Asked): CommandFailed {
-  const lines = linesOf(error, asked).map(printable);
+export function failureOf(error: OncewardError, call: FailedCall): CommandFailed {
+  const lines = linesOf(error, call).map(printable);
   return new CommandFailed(exitCodeOf(error), lines, error);
 }
 
@@ -35,7 +35,7 @@ function exitCodeOf({ code, retryAfterMs }: OncewardError): ExitCode {
     case "PERMISSION_DENIED":
       return EXIT_CODE.usage;
     case "RESOURCE_EXHAUSTED":
-      // Without a time to come back, what is too much is the message itself.
+      // Without a retry delay, the status means that the request is too large.
       return retryAfterMs === undefined ? EXIT_CODE.usage : EXIT_CODE.unavailable;
     case "UNAVAILABLE":
     case "DEADLINE_EXCEEDED":
@@ -47,16 +47,16 @@ function exitCodeOf({ code, retryAfterMs }: OncewardError): ExitCode {
   }
 }
 
-function linesOf(error: OncewardError, asked: Asked): string[] {
-  const { address, deadlineMs, repeatWith } = asked;
+function linesOf(error: OncewardError, call: FailedCall): string[] {
+  const { address, deadlineMs, repeatWith } = call;
   const again = `retry with the same arguments${repeatWith === undefined ? "" : ` and ${repeatWith}`}`;
   const soon = error.retryAfterMs === undefined ? "" : ` in ${formatDuration(error.retryAfterMs)}`;
   switch (error.code) {
     case "INVALID_ARGUMENT":
-      return refusals(error, asked);
+      return refusals(error, call);
     case "UNAVAILABLE": {
-      // The reason is the sidecar's word: without it, what failed was the way to one.
-      if (error.reason === undefined) return [noSidecar(error, asked)];
+      // Every error of a sidecar has a reason. Without one, the connection failed.
+      if (error.reason === undefined) return [noSidecar(error, call)];
       const where = error.shard === undefined ? "" : `, shard ${error.shard}`;
       return [`the sidecar at ${address} cannot serve the request (${error.message}${where}): ${again}${soon}`];
     }
@@ -64,10 +64,13 @@ function linesOf(error: OncewardError, asked: Asked): string[] {
     case "CANCELLED": {
       const time = formatDuration(deadlineMs);
       const late = `no response from ${address} within ${time}, whether the call took effect is unknown`;
-      return [`${late}: ${again}${asked.hasConnectionOptions === false ? "" : ", perhaps with a longer --timeout"}`];
+      return [`${late}: ${again}${call.hasConnectionOptions === false ? "" : ", perhaps with a longer --timeout"}`];
     }
     case "UNIMPLEMENTED":
-      return [`the server at ${address} does not implement this call: check that it is a sidecar of this version`];
+      return [
+        `the server at ${address} does not implement this call: check that it is a sidecar of this version`,
+        error.message,
+      ];
     case "RESOURCE_EXHAUSTED":
       if (error.reason === "INBOX_FULL") return [`the inbox is full. ${error.message}`];
       if (soon !== "") return [`the sidecar at ${address} is overloaded: ${again}${soon}`];
@@ -79,7 +82,7 @@ function linesOf(error: OncewardError, asked: Asked): string[] {
   }
 }
 
-/** What people type for a field of the API that is called otherwise; the stream of an address is an option. */
+/** The argument or option for each API field with a different name. `address.stream` is `--stream` instead. */
 const TYPED: Readonly<Record<string, string>> = {
   key: "<key>",
   fencing_token: "--token",
@@ -92,7 +95,7 @@ const TYPED: Readonly<Record<string, string>> = {
   expected: "--expected-last",
   stream: "<stream>",
 };
-/** Those that go by their own name, but for its unit. */
+/** Fields whose option has the same name, without the suffix `_ms`. */
 const SAME_NAME: ReadonlySet<string> = new Set([
   "namespace",
   "operation",
@@ -127,8 +130,8 @@ function typedFor(field: string): string {
   return TYPED[field] ?? (SAME_NAME.has(own) ? `--${own.replaceAll("_", "-")}` : (TYPED[own] ?? field));
 }
 
-/** Every bad field on a line of its own, as it was typed. */
-function refusals({ message, violations }: OncewardError, { typed }: Asked): string[] {
+/** One line for each invalid field, under the name of its argument or option. */
+function refusals({ message, violations }: OncewardError, { typed }: FailedCall): string[] {
   if (violations.length === 0) return [`the sidecar rejected the request: ${message}`];
   return violations.map(
     ({ field, problem }) => `the sidecar rejected ${typed?.[field] ?? typedFor(field)}: it ${problem}`,
@@ -154,7 +157,7 @@ export function tlsFailure({ message }: OncewardError): string | undefined {
   return TLS_FAILURES.find(([pattern]) => pattern.test(message))?.[1];
 }
 
-function noSidecar(error: OncewardError, { address, hasConnectionOptions = true }: Asked): string {
+function noSidecar(error: OncewardError, { address, hasConnectionOptions = true }: FailedCall): string {
   const failure = tlsFailure(error);
   if (failure !== undefined) return `cannot connect to the sidecar at ${address}: ${failure}`;
   const why = /\bE[A-Z]{4,}\b/.exec(error.message)?.[0];

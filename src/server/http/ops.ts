@@ -33,7 +33,19 @@ export async function startOpsServer(deps: OpsDeps, listen: string): Promise<Ops
   return { address, stop: () => stop().finally(startup.stop) };
 }
 
-function answerTo(deps: OpsDeps, { method, url = "/" }: Request, hasServed: () => boolean): Answer {
+/** The status is UNIMPLEMENTED, which no client retries, and for which no consumer dead-letters a message. */
+const NOT_GRPC: Answer = {
+  status: 200,
+  headers: {
+    "content-type": "application/grpc",
+    "grpc-status": "12",
+    "grpc-message": "this is the ops port, not the gRPC port: use the address in ONCEWARD_LISTEN",
+  },
+  body: "",
+};
+
+function answerTo(deps: OpsDeps, { method, url = "/", headers }: Request, hasServed: () => boolean): Answer {
+  if (method === "POST" && headers["content-type"]?.startsWith("application/grpc")) return NOT_GRPC;
   if (method !== "GET" && method !== "HEAD") return text(405, "only GET\n", { allow: "GET, HEAD" });
   // Not every request line is a URL: `//` is none.
   const { pathname, searchParams } = URL.parse(url, "http://ops") ?? {};

@@ -1,4 +1,4 @@
-/** What a request says before its body: which RPC it calls, in which format, and how long its caller waits. */
+/** Reads the RPC, the body's format and the timeout from a request's path and headers. */
 import type { IncomingMessage } from "node:http";
 import { METHODS } from "../../api/gen/messages.ts";
 import { nearest } from "../../base/nearest.ts";
@@ -6,13 +6,13 @@ import { readVersion } from "../../base/version.ts";
 import { type RpcAnswer, rejectedCall } from "./rpc-response.ts";
 import { type Format, ROUTES, type Route } from "./rpc-routes.ts";
 
-/** Longest path that is compared with those there are. */
+/** A longer unknown path gets no suggestion of a similar one. */
 const PATH_LENGTH_MAX = 100;
-/** At most ten digits, by the protocol. */
+/** The Connect protocol allows at most ten digits. */
 const TIMEOUT = /^\d{1,10}$/;
 const EXAMPLE = "/onceward.v1.IdempotencyService/Begin";
 
-/** By Connect's table `unimplemented` is 501, which some callers take for a passing fault; its clients know 404 too. */
+/** Connect maps `unimplemented` to 501, which some callers retry. Its clients also accept 404. */
 const UNKNOWN_PATH = { status: 404, code: "unimplemented" } as const;
 const WRONG_METHOD = { status: 405, code: "unimplemented" } as const;
 const WRONG_TYPE = { status: 415, code: "invalid_argument" } as const;
@@ -23,11 +23,11 @@ export interface RequestHead {
   readonly route: Route;
   readonly contentType: string;
   readonly format: Format;
-  /** How long the caller waits, ms; undefined = it does not say. */
+  /** The caller's timeout, ms; undefined if it sent none. */
   readonly timeoutMs: number | undefined;
 }
 
-/** What is asked for, or the answer to a request that calls no RPC. */
+/** Returns an error response if the request is not a valid call of an RPC. */
 export function readHead({ method = "", url = "", headers }: IncomingMessage): RequestHead | RpcAnswer {
   const path = URL.parse(url, "http://rpc")?.pathname ?? url;
   if (path === "/") return welcome(method);

@@ -1,11 +1,12 @@
 /** Serves HTTP/1.1 and cleartext HTTP/2 on one listener, because an HTTP/2 proxy also checks health over HTTP/2. */
-import { createServer, type Server } from "node:http";
-import { createServer as createHttp2Server } from "node:http2";
+import { createServer, type IncomingHttpHeaders, type Server } from "node:http";
+import { createServer as createHttp2Server, Http2ServerResponse } from "node:http2";
 import type { Socket } from "node:net";
 
 export interface Request {
   readonly method?: string | undefined;
   readonly url?: string | undefined;
+  readonly headers: IncomingHttpHeaders;
 }
 
 export interface Answer {
@@ -28,6 +29,11 @@ export interface VersionedServer {
 export function serveBothVersions(answerTo: (request: Request) => Answer): VersionedServer {
   const respond = (request: Request, response: Response) => {
     const { status, headers, body } = answerTo(request);
+    if (body === "" && response instanceof Http2ServerResponse) {
+      // gRPC reads a status from the headers only if their frame ends the stream.
+      if (!response.stream.closed) response.stream.respond({ ":status": status, ...headers }, { endStream: true });
+      return;
+    }
     response.writeHead(status, { ...headers, "content-length": Buffer.byteLength(body) });
     response.end(body);
   };
