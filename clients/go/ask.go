@@ -48,7 +48,7 @@ func (c *Client) settle(
 	})
 	result, happened, err := s.ask(ctx, attempt)
 	if err != nil {
-		return nil, &NotRun{Outcome: Unresolved, Err: windowError(s.begin, record, err)}
+		return nil, &NotRun{Outcome: Unresolved, Err: windowError(s.begin, record, heldError(s.begin.Address, err))}
 	}
 	request := &oncewardv1.CompleteRequest{
 		Kind: oncewardv1.CompleteRequest_RETRYABLE, Error: "Ask reported that the effect did not happen",

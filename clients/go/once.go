@@ -131,6 +131,9 @@ func replay(begin *oncewardv1.BeginRequest, response *oncewardv1.BeginResponse) 
 	if text := response.Record.GetLastError(); text != "" {
 		notRun.Err = fmt.Errorf("%s", text)
 	}
+	if notRun.Outcome == Unresolved {
+		notRun.Err = heldError(begin.Address, notRun.Err)
+	}
 	notRun.Err = windowError(begin, response.Record, notRun.Err)
 	if notRun.Outcome == Conflict {
 		notRun.Err = conflictError(begin.Ordering, response)
@@ -140,6 +143,10 @@ func replay(begin *oncewardv1.BeginRequest, response *oncewardv1.BeginResponse) 
 
 func conflictError(ordering *oncewardv1.Ordering, response *oncewardv1.BeginResponse) error {
 	if ordering.GetMode() != oncewardv1.Ordering_EXACT {
+		if ordering.GetSequence() == 0 {
+			return errors.New("streams start at 1, and this client does not send `initial`: " +
+				"add 1 to every sequence number of the source")
+		}
 		return errors.New("the sequence number belongs to another key")
 	}
 	return fmt.Errorf("the call has version %d, but the stream is at version %d",

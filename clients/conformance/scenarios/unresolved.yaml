@@ -53,3 +53,16 @@
   sidecar:
     - { expect: { begin: {} }, answer: { outcome: UNRESOLVED, record: { state: UNKNOWN, attempts: 1 } } }
   result: { error: not_run, outcome: UNRESOLVED, effect_runs: 0 }
+
+- name: the error for a held key names the command that lists its record
+  call: { once: { operation: "charge $card", key: k, effect: { returns: x } } }
+  sidecar:
+    - expect: { begin: {} }
+      answer:
+        outcome: UNRESOLVED
+        record: { address: { namespace: default, operation: "charge $card", key: k }, state: UNKNOWN, attempts: 1 }
+  result:
+    effect_runs: 0
+    error: not_run
+    outcome: UNRESOLVED
+    message: !pattern ".*`onceward list --namespace '?default'? --operation 'charge [$]card'` shows its record.*"

@@ -5,7 +5,7 @@ import type { RetryComplete } from "./complete.ts";
 import { OncewardError } from "./errors.ts";
 import type { IdempotencyCalls } from "./idempotency-calls.ts";
 import { isOfInnerRun } from "./inner-runs.ts";
-import { force } from "./lazy.ts";
+import { callEffect, force } from "./lazy.ts";
 import { type OnceCall, type OnceOptions, once } from "./once.ts";
 import { NotRun, NotStored, notStored } from "./once-errors.ts";
 import { checkReturned } from "./received.ts";
@@ -43,7 +43,7 @@ export async function handleOnce(client: IdempotencyCalls, call: OnceCall<unknow
   let thrown: { readonly error: unknown; readonly isInner: boolean } | undefined;
   const effect: OnceCall<void>["effect"] = async (attempt) => {
     try {
-      checkReturned(await force(call.effect(attempt)));
+      checkReturned(await force(callEffect(call.effect, attempt)));
     } catch (error) {
       thrown = { error, isInner: isOfInnerRun(error) };
       throw error;

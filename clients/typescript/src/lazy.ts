@@ -7,6 +7,16 @@ interface Observable<T> {
 
 const GENERATOR = "the effect returned a generator, whose body has not run: iterate it inside the effect";
 
+const NOT_A_FUNCTION =
+  "the effect must be a function: pass () => charge(), not charge(). That call has already started, so its outcome " +
+  "is unknown, and the key stays held unless it is repeatable";
+
+/** Checked inside the attempt and not before Begin, so that the record shows that the effect may have happened. */
+export function callEffect<Argument, T>(effect: (argument: Argument) => T, argument: Argument): T {
+  if (typeof effect !== "function") throw new TypeError(NOT_A_FUNCTION);
+  return effect(argument);
+}
+
 /**
  * Awaits a thenable and takes the last value of an Observable. Returns any other value synchronously.
  * @throws {TypeError} for a generator, which may be endless.

@@ -6,13 +6,25 @@ import { isPastWindow } from "./retry-window.ts";
 /** Explains a rejected Begin in terms of its options. Undefined if they add nothing to the outcome. */
 export function rejectionOf(outcome: BeginOutcome, options: BeginOptions): string | undefined {
   if (outcome.kind === "conflict") {
-    if (options.ordering?.mode !== "exact") return "its sequence number belongs to another key";
+    if (options.ordering?.mode !== "exact") {
+      const startsAtOne = options.ordering?.initial === undefined && options.ordering?.onUnknownStream !== "adopt";
+      return startsAtOne && Number(options.ordering?.sequence) === 0
+        ? "streams start at 1: if the source counts from 0, set ordering.initial to 0"
+        : "its sequence number belongs to another key";
+    }
     const { sequence } = options.ordering;
     return `the call has version ${sequence}, but the stream is at version ${outcome.expectedSequence}`;
   }
-  if (outcome.kind !== "unresolved" || outcome.record?.state !== "deadLettered") return undefined;
-  if (!isPastWindow(outcome.record, options)) return undefined;
-  return `the retry window of ${options.retryWindowMs} ms has passed`;
+  if (outcome.kind !== "unresolved" || outcome.record === undefined) return undefined;
+  const { address, state } = outcome.record;
+  const place = `--namespace ${shellWord(address.namespace || "default")} --operation ${shellWord(address.operation ?? "")}`;
+  const listing = `\`onceward list ${place}\` shows its record`;
+  const isLate = state === "deadLettered" && isPastWindow(outcome.record, options);
+  return isLate ? `the retry window of ${options.retryWindowMs} ms has passed: ${listing}` : listing;
+}
+
+function shellWord(text: string): string {
+  return `'${text.replaceAll("'", "'\\''")}'`;
 }
 
 /** A stream rejects a call without reporting the key's record, which may have an attempt with an unknown outcome. */

@@ -26,6 +26,26 @@ def test_the_decorator(client: onceward.Client, key: str) -> None:
     assert refused.value.outcome == "MISMATCH"
 
 
+async def test_a_call_instead_of_a_function(aclient, key):
+    """Only a coroutine that has not started leaves the key free."""
+
+    async def charge():
+        return "receipt"
+
+    with pytest.raises(onceward.NotRun, match="must be a function"):
+        await aclient.once("charge", key, charge())
+    assert await aclient.once("charge", key, charge) == "receipt"
+    with pytest.raises(TypeError, match=r"must be a function.*already started"):
+        await aclient.once("refund", key, await charge(), lease_time=0.5)
+    with pytest.raises(onceward.NotRun, match="onceward list --namespace default --operation refund"):
+        await aclient.once("refund", key, charge)
+
+
+def test_sequence_zero_is_explained(client, key):
+    with pytest.raises(onceward.NotRun, match="streams start at 1"):
+        client.once("apply", key, list, stream=key, place=0)
+
+
 def test_the_error_of_an_inner_call(client: onceward.Client, key: str) -> None:
     """It says nothing of the effect around it, which may have done something before."""
 

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import inspect
 import secrets
+import shlex
 import sys
 from collections.abc import Awaitable, Callable
 from contextlib import nullcontext, suppress
@@ -39,6 +41,9 @@ _INHERITS_REPEATABLE = (
     "this inner call is repeatable only through the client's default, so a retry can run its effect twice. Pass "
     "repeatable=False to it, or repeatable=True if an effect row or its target prevents a duplicate."
 )
+_STARTS_AT_ONE = (
+    "streams start at 1, and this client does not send `initial`: add 1 to every sequence number of the source"
+)
 _NO_DJANGO = nullcontext()
 _RUNS_AFTER = 0.002
 """When the next attempt may begin after one that has not happened, in seconds."""
@@ -58,6 +63,8 @@ _REFUSALS = {
 
 async def run_once(sidecar: Sidecar, settings: Settings, effect: Callable[..., Any], args: tuple[Any, ...]) -> Any:
     """Runs the effect, or returns what it returned before."""
+    if not callable(effect):
+        effect = _instead_of_function(effect)
     address, group = settings.begin.address, settings.steps
     owner: Attempt | None = OWNERS.get(address.key)
     if owner is not None:
@@ -80,6 +87,22 @@ async def run_once(sidecar: Sidecar, settings: Settings, effect: Callable[..., A
         if member is not None:
             member.failed()
         raise
+
+
+def _instead_of_function(given: object) -> Callable[..., Any]:
+    """Rejects a coroutine that has not started. Anything else may have had its effect, so its attempt must fail."""
+    fix = "the effect must be a function: pass charge and its arguments, not charge(payment)"
+    if inspect.iscoroutine(given) and inspect.getcoroutinestate(given) == inspect.CORO_CREATED:
+        given.close()
+        raise NotRun(Outcome.REFUSED, reason=fix)
+
+    def fail(*_: object) -> Any:
+        raise TypeError(
+            f"{fix}. That call has already started, so its outcome is unknown, "
+            "and the key stays held unless it is repeatable"
+        )
+
+    return fail
 
 
 async def _start_or_replay(
@@ -149,12 +172,20 @@ def _replayed(response: BeginResponse, settings: Settings) -> Record:
 def _reason_of(response: BeginResponse, settings: Settings) -> str:
     if response.outcome == BeginResponse.IN_PROGRESS and settings.wait > 0:
         return _BUSY
+    if response.outcome == BeginResponse.UNRESOLVED:
+        return _held_reason(settings.begin, response.record, response.record.last_error)
     if response.outcome != BeginResponse.CONFLICT:
         return with_window(settings.begin, response.record, response.record.last_error)
     ordering = settings.begin.ordering
     if ordering.mode != Ordering.EXACT:
-        return "another key holds this sequence number"
+        return "another key holds this sequence number" if ordering.sequence else _STARTS_AT_ONE
     return f"the call has version {ordering.sequence}, but the stream is at version {response.expected_sequence}"
+
+
+def _held_reason(begin: BeginRequest, record: Record, reason: str) -> str:
+    place = shlex.join(["--namespace", begin.address.namespace or "default", "--operation", begin.address.operation])
+    listing = f"`onceward list {place}` shows its record"
+    return with_window(begin, record, f"{listing}: {reason}" if reason else listing)
 
 
 async def _begin(sidecar: Sidecar, settings: Settings) -> BeginResponse:
@@ -240,7 +271,7 @@ async def _settle(
         else:
             raise TypeError(f"ask must return onceward.Happened(result) or False, but returned {said!r}")
     except Exception as error:
-        reason = with_window(settings.begin, record, str(error) or type(error).__name__)
+        reason = _held_reason(settings.begin, record, str(error) or type(error).__name__)
         raise NotRun(Outcome.UNRESOLVED, reason=reason) from error
     finally:
         CURRENT.reset(running)

@@ -172,16 +172,35 @@ final class Begin {
       return record;
     }
     String lastError = record.getLastError().isEmpty() ? null : record.getLastError();
+    String detail = outcome == Outcome.UNRESOLVED ? withListing(request, lastError) : lastError;
     String reason =
         outcome == Outcome.CONFLICT
             ? conflictOf(request.getOrdering(), response)
-            : RetryWindow.explain(request, record, lastError);
+            : RetryWindow.explain(request, record, detail);
     throw new OncewardNotRunException(
         outcome, Duration.ofMillis(response.getRetryAfterMs()), reason, null);
   }
 
+  /** Adds the command that lists a held record to a reason, which may be null. */
+  static String withListing(BeginRequest request, String reason) {
+    var address = request.getAddress();
+    String namespace = address.getNamespace().isEmpty() ? "default" : address.getNamespace();
+    String listing =
+        "`onceward list --namespace %s --operation %s` shows its record"
+            .formatted(shellWord(namespace), shellWord(address.getOperation()));
+    return reason == null ? listing : listing + ": " + reason;
+  }
+
+  private static String shellWord(String text) {
+    return "'" + text.replace("'", "'\\''") + "'";
+  }
+
   private static String conflictOf(Ordering ordering, BeginResponse response) {
     if (ordering.getMode() != Ordering.Mode.EXACT) {
+      if (ordering.getSequence() == 0) {
+        return "streams start at 1, and this client does not send `initial`:"
+            + " add 1 to every sequence number of the source";
+      }
       return "its sequence number belongs to another key";
     }
     return "the call has version %s, but the stream is at version %s"

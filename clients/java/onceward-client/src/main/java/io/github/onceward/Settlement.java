@@ -56,7 +56,8 @@ final class Settlement {
         request.setRetryAfterMs(RUNS_AFTER.toMillis());
       }
     } catch (Exception e) {
-      String reason = RetryWindow.explain(asked, unresolved, OncewardException.reasonOf(e));
+      String detail = Begin.withListing(asked, OncewardException.reasonOf(e));
+      String reason = RetryWindow.explain(asked, unresolved, detail);
       throw new OncewardNotRunException(Outcome.UNRESOLVED, Duration.ZERO, reason, e);
     }
     try {
