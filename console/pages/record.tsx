@@ -3,6 +3,7 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { downstreamKeyOf } from "../../src/reconcile/downstream-key.ts";
 import { causeOf, DEAD_LETTER, MAYBE_EXECUTED } from "../../src/reconcile/failure.ts";
+import { httpStatusOf } from "../../src/reconcile/http-status.ts";
 import { eraseAction, forgetAction, readResultAction, resolveAction } from "../actions/record.tsx";
 import { call, type Messages, readPage } from "../lib/api.ts";
 import { formatBytes, formatCount, formatDuration } from "../lib/format.ts";
@@ -25,7 +26,10 @@ const MEANINGS: Readonly<Record<string, readonly [answer: string, next: string]>
     "The effect may or may not have happened.",
     "Its lease lapsed without a result. Check with the provider, then resolve the record.",
   ],
-  SUCCEEDED: ["The effect happened.", "Retries do not run it again."],
+  SUCCEEDED: [
+    "A result is stored.",
+    "It can be a rejection, such as a declined payment. Retries get it and do not run the effect again.",
+  ],
   FAILED: ["The effect failed permanently.", "Retries get the failure and do not run it again."],
   RETRYABLE: ["The effect has not completed.", "It runs again when a caller retries."],
   DEAD_LETTERED: [
@@ -73,7 +77,7 @@ export function RecordPage({ params }: { readonly params: Params }): VNode {
         {(found) =>
           found ? (
             <>
-              <Notice tone={lookOf(found.state)[1]}>
+              <Notice tone={found.state === "SUCCEEDED" ? "info" : lookOf(found.state)[1]}>
                 <strong>{MEANINGS[found.state]?.[0]}</strong> {MEANINGS[found.state]?.[1]}
                 {found.maybeExecuted && ` The effect ${MAYBE_EXECUTED}.`}
               </Notice>
@@ -206,6 +210,7 @@ function Result({ record }: { readonly record: Stored }): VNode {
       </Card>
     );
   }
+  const status = httpStatusOf(shown.metadata);
   const isKept = !shown.omitted.includes("body");
   return (
     <Card
@@ -218,6 +223,7 @@ function Result({ record }: { readonly record: Stored }): VNode {
     >
       <Facts
         of={[
+          status !== undefined && ["HTTP status", status],
           isKept && ["Size", formatBytes(shown.bodySize)],
           shown.contentType !== "" && ["Content type", <Text of={shown.contentType} code />],
           shown.reference !== "" && ["Reference", <LongText of={shown.reference} code />],

@@ -14,11 +14,25 @@ export function findStep(key: string): OutputField {
   return ["to search", commandLine("find", "--all-namespaces", ...lastWords(key))];
 }
 
+/** Leaves out the options whose value is empty. */
+function optionWords(options: Readonly<Record<string, string>>): string[] {
+  return Object.entries(options).flatMap(([name, value]) => (value === "" ? [] : [`--${name}`, value]));
+}
+
+export function readResultLine(address: Messages["RecordAddress"] | undefined): string {
+  const { namespace = "", operation = "", stream = "", key = "" } = address ?? {};
+  const options = optionWords({ namespace, operation, stream, reason: "checking the outcome" });
+  return commandLine("result", ...options, ...lastWords(key));
+}
+
+export function showEventLine(namespace: string, { source, eventId }: Messages["FoundEvent"]): string {
+  return commandLine("inbox", "show", ...optionWords({ namespace, id: eventId }), ...lastWords(source));
+}
+
 export function resolveSteps({ address, state, fencingToken }: Messages["Record"]): OutputField[] {
   if (address === undefined || (state !== "UNKNOWN" && state !== "DEAD_LETTERED")) return [];
   const { namespace, operation, stream, key } = address;
-  const options = Object.entries({ namespace, operation, stream, token: fencingToken === "0" ? "" : fencingToken });
-  const given = options.flatMap(([name, value]) => (value === "" ? [] : [`--${name}`, value]));
+  const given = optionWords({ namespace, operation, stream, token: fencingToken === "0" ? "" : fencingToken });
   const resolve = (...outcome: string[]) => commandLine("resolve", ...outcome, ...given, ...lastWords(key));
   const result = ["--result-file", "result.json", "--content-type", "application/json"];
   return [

@@ -4,12 +4,15 @@ import type { Messages } from "../../clients/typescript/src/index.ts";
 import { showDuration } from "../config/values.ts";
 import { CAUSE_PREFIX } from "../domain/cause.ts";
 import { causeOf, DEAD_LETTER, MAYBE_EXECUTED } from "../reconcile/failure.ts";
+import { httpStatusOf } from "../reconcile/http-status.ts";
 import { cutToWidth } from "./columns.ts";
 import { formatDuration, localTime, printable, relative, timestampToMs } from "./format.ts";
 import { type OutputField, paint, type Tone } from "./output.ts";
 
 /** Longest body that is shown to people, columns; programs get all of it. */
 const BODY_SHOWN_MAX = 2000;
+
+const RESULT_STORED = "a result is stored, which can be a rejection such as a declined payment";
 
 const TONES = {
   STATE_UNSPECIFIED: "doubtful",
@@ -54,6 +57,7 @@ export function recordFields(record: Messages["Record"], now: number, hidden?: s
     ["state", stateOf(record)],
     record.state === "DEAD_LETTERED" ? ["effect", DEAD_LETTER] : undefined,
     record.maybeExecuted ? ["warning", `the effect ${MAYBE_EXECUTED}`] : undefined,
+    isRedacted && record.state === "SUCCEEDED" ? ["effect", RESULT_STORED] : undefined,
     ["attempts", String(record.attempts)],
     record.state === "DEAD_LETTERED" ? ["age", formatDuration(now - timestampToMs(record.createdAt ?? ""))] : undefined,
     textField("owner", record.owner),
@@ -120,6 +124,7 @@ function resultFields(result: Messages["Result"], omitted: boolean, isRedacted: 
   const missing = result.omitted.filter((field) => field !== "body");
   const pairs = Object.entries(metadata).map(([name, value]) => `${printable(name)}=${printable(value)}`);
   return [
+    textField("HTTP status", httpStatusOf(metadata)),
     // The caller knows its own result, so only the missing parts are listed.
     missing.length > 0 && bodySize === "0" ? undefined : summary,
     textField("kept at", reference),

@@ -94,7 +94,7 @@ function cases({ store, device, server }: Variant): void {
     await user.sees("refund");
     await user.search(" order-14 ");
     await user.follow("order-14");
-    await user.sees("The effect happened.");
+    await user.sees("A result is stored.");
     expect(await user.page.content()).not.toContain("ch_14");
     await user.press("Show result…");
     await user.confirm("Show result", "a customer asked");
@@ -117,7 +117,7 @@ function cases({ store, device, server }: Variant): void {
     await user.type("Result (optional)", '{"id":"ch_9"}');
     await user.confirm("Resolve as succeeded", "seen at the bank");
     await user.close("The record is resolved as succeeded.");
-    await user.sees("The effect happened.");
+    await user.sees("A result is stored.");
     await user.sees("seen at the bank", user.page.locator(".timeline"));
     expect(await recordOf("order-1035")).toMatchObject({
       state: "SUCCEEDED",

@@ -6,11 +6,12 @@ import { decodeText } from "../../base/file-text.ts";
 import { printError, usageError, withExitCode } from "../exit.ts";
 import { localTime, printable, relative, timestampToMs } from "../format.ts";
 import { parsePair, readInput } from "../input.ts";
-import { findStep, resolveSteps } from "../next-steps.ts";
+import { findStep, readResultLine, resolveSteps, showEventLine } from "../next-steps.ts";
 import { type ConnectionOptions, withConnection, withExample, withNamespace } from "../options.ts";
 import { failure, headline } from "../outcome-text.ts";
 import { formatFields, printAnswer } from "../output.ts";
 import { recordFields, textField } from "../record.ts";
+import { commandLine } from "../shell-word.ts";
 import { type CallSidecar, withClient } from "../sidecar.ts";
 
 interface FindOptions extends ConnectionOptions {
@@ -27,7 +28,7 @@ interface FindOptions extends ConnectionOptions {
 type Found = Messages["FindRecordsResponse"];
 
 const ABSENT = failure("no record was found, which does not prove that the effect did not run");
-const HIDDEN = "results and checkpoint data: read them with onceward result";
+const HIDDEN = "results and checkpoint data: read them with";
 const TYPED = { stream: "--stream", scope: "--scope", scope_parts: "--scope-part", path: "--path" };
 const HELP = `
 It tries every operation that the namespace is known to have, and a UUID in lower and upper case. Put a key that starts
@@ -69,8 +70,11 @@ async function find(key: string, options: FindOptions) {
   const response = await withClient(options, search, { typed: TYPED });
   const { records, events } = response;
   const describe = (record: Messages["Record"]) =>
-    formatFields([...recordFields(record, systemClock.now(), HIDDEN), ...resolveSteps(record)]);
-  const text = () => [...records.map(describe), ...events.map(describeEvent)].join("\n\n");
+    formatFields([
+      ...recordFields(record, systemClock.now(), `${HIDDEN} ${readResultLine(record.address)}`),
+      ...resolveSteps(record),
+    ]);
+  const text = () => [...records.map(describe), ...events.map((event) => describeEvent(event, namespace))].join("\n\n");
   printAnswer(
     response,
     options,
@@ -98,10 +102,10 @@ async function findEverywhere(call: CallSidecar, request: RpcRequest<"AdminServi
   };
 }
 
-function describeEvent(event: Messages["FoundEvent"] & { readonly namespace?: string }): string {
-  const { openDeliveries: open, erased } = event;
+function describeEvent(event: Messages["FoundEvent"] & { readonly namespace?: string }, searched: string): string {
+  const { openDeliveries: open, erased, namespace = searched } = event;
   const accepted = timestampToMs(event.acceptedAt ?? "");
-  const pending = `${open} waiting, parked or dead: see onceward inbox list`;
+  const pending = `${open} waiting, parked or dead: see ${commandLine("inbox", "list", "--namespace", namespace)}`;
   return formatFields([
     textField("inbox event", event.key),
     textField("namespace", event.namespace),
@@ -112,7 +116,7 @@ function describeEvent(event: Messages["FoundEvent"] & { readonly namespace?: st
     textField("sequence", event.sequence),
     ["accepted", `${localTime(accepted)} (${relative(accepted, systemClock.now())})`],
     ["deliveries", open > 0 ? pending : "all finished"],
-    ["body", erased ? "erased" : "stored: read it with onceward inbox show"],
+    ["body", erased ? "erased" : `stored: read it with ${showEventLine(namespace, event)}`],
   ]);
 }
 
