@@ -68,6 +68,10 @@ export class Batcher implements Flushable {
   readonly #redirected = new WeakSet<BatchedCall>();
   /** The calls that found the last write missing. They too are sent again only once. */
   readonly #rejected = new WeakSet<BatchedCall>();
+  /** The number of sent batches without a reply. */
+  #unanswered = 0;
+  /** Set by {@link close}, and resolved when no batch is left. */
+  #closing: PromiseWithResolvers<void> | undefined;
 
   constructor(deps: BatcherDeps) {
     this.#deps = deps;
@@ -80,7 +84,12 @@ export class Batcher implements Flushable {
    * @throws what the call throws while it is encoded; it is then not sent.
    */
   add(call: BatchedCall): void {
-    const { monitor, lane } = this.#deps;
+    const { name: shard, monitor, lane } = this.#deps;
+    if (this.#closing !== undefined) {
+      const details = { shard, retryAfterMs: RETRY_AFTER_MS, neverFailOpen: true };
+      call.fail(new OncewardError("STORE_UNAVAILABLE", `shard ${shard} is closed`, details).asNotStored());
+      return;
+    }
     if (monitor.recheck !== undefined) {
       this.#addAfterRecheck(call);
       return;
@@ -99,6 +108,21 @@ export class Batcher implements Flushable {
 
   flush(): void {
     for (const [name, batch] of this.#open) if (batch.calls.length > 0) this.#send(name, batch);
+  }
+
+  /**
+   * Sends the queued calls and rejects later ones. Resolves when each batch has its reply, including any WAIT, or has
+   * reached the command timeout.
+   */
+  close(): Promise<void> {
+    this.#closing ??= Promise.withResolvers();
+    this.flush();
+    if (this.#unanswered === 0) this.#closing.resolve();
+    return this.#closing.promise;
+  }
+
+  #answered(): void {
+    if (--this.#unanswered === 0) this.#closing?.resolve();
   }
 
   /** The error for a call while too few replicas confirm writes. Calls about a running attempt are still sent. */
@@ -144,11 +168,13 @@ export class Batcher implements Flushable {
       return;
     }
     const moves = lane?.moves ?? 0;
+    this.#unanswered++;
     node.flusher.send(
       this.#deps.keys,
       script,
       command,
       (replies) => {
+        this.#answered();
         if (lane !== undefined && lane.moves !== moves) this.#failAll(calls, laneMoved(this.#deps.name));
         else if (isWrongStamp(replies)) this.#failAll(calls, monitor.noteWrongStamp(replies));
         else if (replies === WRITE_MISSING) this.#writeMissing(calls);
@@ -156,6 +182,7 @@ export class Batcher implements Flushable {
         else this.#settleEach(calls, replies as readonly StoreReply[], script); // as batch.lua lists under Returns
       },
       (fault) => {
+        this.#answered();
         if (lane?.noteError(fault, moves)) this.#redirect(calls, fault);
         else this.#failAll(calls, monitor.explain(fault));
         if (lane === undefined && fault instanceof OncewardError && fault.refusal !== undefined) {

@@ -88,6 +88,7 @@ export class Shard {
    * that this process's last writes may be lost. No other sidecar can check those writes, so they are checked here.
    */
   async close(): Promise<void> {
+    await this.batcher.close(); // a later batch would overwrite the record
     const { sidecarIndex, lastServed } = this.monitor;
     if (lastServed.lastWrite > 0) {
       await Promise.allSettled([
