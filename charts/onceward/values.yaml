@@ -74,7 +74,7 @@ shared:
     configMaps: []
     secrets: []
   drainSeconds: 5
-  stopSeconds: 15
+  stopSeconds: 20
   connectionAgeMax: 5m
   resources: {}
   podLabels: {}

@@ -58,7 +58,7 @@ describe("the shared deployment", () => {
     const hook = (version: string) => podOf(render({ drainSeconds: 7 }, {}, version)).containers[0].lifecycle.preStop;
     expect(hook("1.36")).toEqual({ sleep: { seconds: 7 } });
     expect(hook("1.29").exec.command).toEqual(["/nodejs/bin/node", "-e", "setTimeout(() => {}, 7000)"]);
-    expect(podOf(render({ drainSeconds: 7 })).terminationGracePeriodSeconds).toBe(22);
+    expect(podOf(render({ drainSeconds: 7 })).terminationGracePeriodSeconds).toBe(27);
     expect(podOf(render({ drainSeconds: 0 })).containers[0]).not.toHaveProperty("lifecycle");
   });
 

@@ -92,7 +92,7 @@ spec:
         {{- end }}
         seccompProfile:
           type: RuntimeDefault
-      terminationGracePeriodSeconds: {{ add (int ($shared.stopSeconds | default 15)) (int $shared.drainSeconds) }}
+      terminationGracePeriodSeconds: {{ add (int ($shared.stopSeconds | default 20)) (int $shared.drainSeconds) }}
       containers:
         - {{ include "onceward.v1.toYaml" $container | nindent 10 | trim }}
           {{- if gt (int $shared.drainSeconds) 0 }}
