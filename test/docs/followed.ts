@@ -45,9 +45,9 @@ export function blockOf(text: string, name: string): string {
 }
 
 /** The commands that a page tells people to try, in order. */
-export function stepsOf(text: string): readonly Step[] {
-  return [...text.matchAll(/<!-- tried: begin -->\n```sh\n([\s\S]*?)```/g)]
-    .flatMap(([, block]) => [...(block ?? "").matchAll(/^((?:onceward|buf|curl) [\s\S]*?[^\\])\n# (.*)$/gm)])
+export function stepsOf(text: string, name = "begin"): readonly Step[] {
+  return blocksOf(text, name)
+    .flatMap((block) => [...block.matchAll(/^((?:onceward|buf|curl) [\s\S]*?[^\\])\n# (.*)$/gm)])
     .map(([, command, prints]) => ({ command: command ?? "", prints: prints ?? "" }));
 }
 

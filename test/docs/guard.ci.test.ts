@@ -26,8 +26,11 @@ it("replays the response that an operator stores for a held key", { timeout: 120
   const post = () => fetch(`http://${ready.http}/charges`, { method: "POST", headers });
 
   expect(await (await post()).text()).toBe("");
-  const [key = ""] = /\w+:order-17/.exec(await shell("onceward list --state unknown")) ?? [];
-  expect(await shell(linesOf(text, "resolve").join("\n").replace("<key>", key))).toContain("RESOLVED");
+  const [, key = "", token = ""] =
+    /(\w+:order-17).* (\d{16})\b/.exec(await shell("onceward list --state unknown")) ?? [];
+  expect(await shell(linesOf(text, "resolve").join("\n").replace("<key>", key).replace("<token>", token))).toContain(
+    "RESOLVED",
+  );
   const retry = await post();
   expect([retry.status, retry.headers.get("content-type"), await retry.text()]).toEqual([
     201,

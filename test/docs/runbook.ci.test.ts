@@ -36,15 +36,20 @@ it.for([
   await post();
   expect(await post()).toEqual([409, expect.stringContaining("outcome-unknown")]);
 
-  const shell = (command: string, KEY: string) =>
-    run("bash", ["-c", `cd "$FOLDER"\n${command}`], { ONCEWARD_ADDRESS: ready.listen, FOLDER: folder.path, KEY });
+  let found: Record<string, string | undefined> = {};
+  const shell = (command: string) =>
+    run("bash", ["-c", `cd "$FOLDER"\n${command}`], {
+      ONCEWARD_ADDRESS: ready.listen,
+      FOLDER: folder.path,
+      KEY: found.key ?? "",
+      SEEN: found.token ?? "",
+    });
   const checks = stepsIn("unknown");
-  let key = "";
   for (const [, command = "", prints] of [...checks, ...stepsIn(mark)]) {
-    const printed = await shell(command, key);
+    const printed = await shell(command);
     expect(printed, command).toContain(prints);
-    if (command.includes("onceward find")) key = labels(printed).key ?? "";
+    if (command.includes("onceward find")) found = labels(printed);
   }
-  const { state } = labels(await shell(checks.at(-1)?.[1] ?? "", key));
+  const { state } = labels(await shell(checks.at(-1)?.[1] ?? ""));
   expect({ state, retry: await post(), runs }).toEqual(expected);
 });

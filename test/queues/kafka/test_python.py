@@ -321,6 +321,8 @@ def test_the_documented_redrive_applies_each_effect_once_in_two_groups(client, t
         topic.drained("billing")
         is_down = False
         until(lambda: all(record_of("billing/orders", order).state == Record.UNKNOWN for order in orders[1:]))
+        for record in map(json.loads, follow(f"{steps.splitlines()[0]} --json").splitlines()):
+            env[record["address"]["key"].replace("payment-", "TOKEN_")] = record["fencingToken"]
         assert "sent 3, skipped 0" in follow(steps)
         assert "sent 0, skipped 0" in follow(steps.splitlines()[-1])
         topic.drained("billing")
