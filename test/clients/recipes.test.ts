@@ -1,6 +1,6 @@
 /** Go and Java compile their recipes with their other tests, which then put them through the trials. */
 import { expect, it } from "vitest";
-import { page } from "../docs/followed.ts";
+import { blockOf, page } from "../docs/followed.ts";
 
 const withoutIndents = (code: string) => code.replace(/^[\t ]+/gm, "");
 
@@ -11,4 +11,9 @@ it.each([
   const recipes = [...page(shown).matchAll(/<!-- trials: (\w+) -->\n```\w+\n(.*?)```/gs)];
   expect(recipes.map(([, name]) => name)).toEqual(["transaction", "provider", "workflow"]);
   for (const [, , code = ""] of recipes) expect(withoutIndents(page(tested))).toContain(withoutIndents(code));
+});
+
+it("the Go functions for JetStream's dead letters are the tested ones", () => {
+  const shown = blockOf(page("docs/reference/consumers.md"), "nats-go");
+  expect(withoutIndents(page("test/clients/go/nats_redrive_test.go"))).toContain(withoutIndents(shown));
 });

@@ -37,7 +37,8 @@ type withDeadLetters struct {
 
 // WithDeadLetters returns the message to pass to [Handle]. If the message cannot be processed or has failed
 // permanently, Handle calls store, which must keep it, because the server never redelivers it. If store fails, the
-// message is delayed instead.
+// message is delayed instead. JetStream drops a copy that keeps its Nats-* headers: docs/reference/consumers.md has a
+// function that removes them.
 func WithDeadLetters[M Message](message M, store func(ctx context.Context, message M, letter DeadLetter) error) Message {
 	return withDeadLetters{message, func(ctx context.Context, letter DeadLetter) error {
 		return store(ctx, message, letter)

@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+from pathlib import Path
 from uuid import uuid4
 
 import nats
@@ -84,6 +85,41 @@ async def test_no_message_is_lost_when_every_effect_fails_once(aclient, key, cap
         assert letter.reason.startswith("UNRESOLVED: ")
         assert letter.headers == {"onceward-reason": letter.reason, "onceward-operation": key, "onceward-key": number}
     assert key not in caplog.text
+
+
+@pytest.mark.parametrize("operations", [["bill"], ["bill", "ship"]], ids=["one work queue", "two consumers"])
+async def test_jetstream_keeps_each_dead_letter_and_redrives_it_under_its_key(aclient, key, operations):
+    async def fail():
+        raise onceward.Fatal("no such order")
+
+    connection = await nats.connect(os.environ["TEST_NATS"])
+    js = connection.jetstream(timeout=30)
+    subject, dead = f"{key}.orders", f"{key}.dead"
+    recipe = {"js": js, "DEAD_SUBJECT": dead}
+    page = (Path(__file__).parents[3] / "docs/reference/consumers.md").read_text()
+    exec(page.split("<!-- tried: nats-python -->\n```python\n")[1].split("```")[0], recipe)
+    stream = {"name": key, "subjects": [subject, dead], "retention": "workqueue"}
+    if len(operations) > 1:
+        stream = {"name": key, "subjects": [subject]}
+        await js.add_stream(name=f"{key}-dead", subjects=[dead])
+    await js.add_stream(**stream, duplicate_window=3600)
+    await js.publish(subject, b"order", stream=key, headers={"Nats-Msg-Id": key, "Tenant": "7"})
+    for operation in operations:
+        consumer = await js.pull_subscribe(subject, durable=operation)
+        [message] = await consumer.fetch(1, timeout=30)
+        verdict = await onceward.nats.handle(aclient, operation, key, message, fail, dead_letters=recipe["park"])
+        assert verdict.action == "ack"
+
+    letters = await js.pull_subscribe(dead, durable="letters")
+    parked = [(await letters.fetch(1, timeout=30))[0] for _ in operations]
+    assert [letter.headers["onceward-operation"] for letter in parked] == operations
+    with pytest.raises(RuntimeError, match="duplicate window"):
+        await recipe["redrive"](parked[0])
+    await js.update_stream(**stream, duplicate_window=0.1)
+    await recipe["redrive"]((await letters.fetch(1, timeout=30))[0])
+    [again] = await consumer.fetch(1, timeout=30)
+    assert (again.data, again.headers) == (b"order", {"Nats-Msg-Id": key, "Tenant": "7"})
+    await connection.close()
 
 
 class Recorded:

@@ -59,6 +59,7 @@ async def handle(
 
     `dead_letters(message, letter)` must store a message that cannot be processed or has failed permanently, because the
     server never redelivers it. It may be async. If it raises, or if an option is wrong, the message is delayed instead.
+    JetStream drops a copy that keeps its Nats-* headers: docs/reference/consumers.md has a function that removes them.
     The returned verdict needs no action.
     """
     if dead_letters is None:
