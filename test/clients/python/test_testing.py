@@ -5,8 +5,10 @@ import threading
 import time
 
 import pytest
+from failure_paths import SCENARIOS, Player
 
 import onceward
+from onceward.v1.idempotency_pb2 import BeginRequest, BeginResponse, SessionRequest
 
 
 def test_an_effect_runs_once(onceward_client):
@@ -141,3 +143,45 @@ def test_options_that_are_unsafe_for_a_late_retry_warn_once(onceward_client):
             onceward_client.workflow("explicit", "1", retention=0).step(key, str)
             onceward.testing.client(retention=60).workflow("inherits", "1").step(key, str)
     assert [str(warning.message).split("'")[1] for warning in caught] == ["skips-ask", "forgets"]
+
+
+@pytest.mark.parametrize("title", SCENARIOS)
+def test_a_failure_path(title: str) -> None:
+    with onceward.testing.client() as own:
+        Player(own).play(title)
+
+
+async def test_the_controls_reach_every_client_under_the_fixture(onceward_async_client: onceward.AsyncClient) -> None:
+    async def book() -> None:
+        await async_client.enqueue("payments", "1", {"cents": 100})
+
+    crash = onceward.testing.crash_after_effect()
+    with pytest.raises(onceward.NotStored, match="simulated a crash"):
+        await async_client.once("book", "1", book)
+    onceward.testing.advance_time(31 * 86400, client=async_client)
+    await onceward_async_client.once("book", "1", book)
+    assert crash.happened
+    assert [event.body for event in onceward.testing.enqueued()] == [b'{"cents":100}']
+
+
+def test_the_controls_reject_a_real_client_and_a_negative_time() -> None:
+    for given in (None, client):
+        with pytest.raises(RuntimeError, match="use the fixture"):
+            onceward.testing.crash_after_effect(client=given)
+    with pytest.raises(ValueError, match="0 or more"):
+        onceward.testing.advance_time(-1)
+
+
+async def test_resume_only_finds_its_own_attempt_and_starts_none() -> None:
+    memory = onceward.testing.Memory()
+
+    async def begin(attempt_id: str, resume_only: bool = True) -> BeginResponse:
+        request = BeginRequest(attempt_id=attempt_id, resume_only=resume_only)
+        return (await memory.ask(SessionRequest(begin=request), 1, "")).begin
+
+    assert await begin("a") == BeginResponse(outcome=BeginResponse.UNRESOLVED)
+    token = (await begin("a", resume_only=False)).attempt.fencing_token
+    memory.advance(60_000)
+    assert await begin("b") == BeginResponse(outcome=BeginResponse.UNRESOLVED)
+    own = await begin("a")
+    assert (own.own_attempt, own.record.fencing_token) == (True, token)
