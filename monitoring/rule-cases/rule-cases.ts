@@ -81,6 +81,20 @@ const STORE: readonly RuleCase[] = [
     fires: [],
   },
   {
+    rule: "OncewardSuccessAfterFailure",
+    story: "an attempt succeeds after an operator resolved its record as failed",
+    series: { [event("success_after_failure")]: "0x5 1x10" },
+    at: "10m",
+    fires: [{ labels: pay, summary: "Effects of pay succeeded after their records had finished as failed" }],
+  },
+  {
+    rule: "OncewardSuccessAfterFailure",
+    story: "late results differ from those that ask stored",
+    series: { [event("success_after_failure")]: "0x15", [event("differing_completion")]: "0+1x15" },
+    at: "10m",
+    fires: [],
+  },
+  {
     rule: "OncewardRestoredCompletions",
     story: "a completion finds no record",
     series: { [event("restored_completion")]: "0x5 1x10" },

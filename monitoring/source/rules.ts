@@ -60,6 +60,19 @@ const EFFECTS: readonly Rule[] = [
       "renew the lease. Use HOLD if a duplicate is worse than a delay. Their traces link to the first attempt.",
   },
   {
+    name: "OncewardSuccessAfterFailure",
+    section: "an-effect-may-have-run-twice",
+    measure: `sum ${byNamespace} (${increase("notableEvents", looking("15m"), notable("success_after_failure"))})`,
+    comparison: ">",
+    threshold: 0,
+    lasts: "0m",
+    severity: "warning",
+    summary: "Effects of {{ $labels.onceward_namespace }} succeeded after their records had finished as failed",
+    remedy:
+      "Their callers are told that they failed, and may repeat them with new keys. The sidecar logs each record's " +
+      "id and operation. Check the target for the records that were resolved as failed.",
+  },
+  {
     name: "OncewardRetryStorm",
     section: "callers-retry-too-much",
     // With this minimum, it takes more than one duplicate a second.

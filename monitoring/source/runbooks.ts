@@ -21,6 +21,7 @@ export const RUNBOOKS: Readonly<Record<string, Runbook>> = {
   OncewardWebhookAbandoned: ["Records", `list --state retryable --state unknown ${IN_NAMESPACE}`],
   OncewardStreamBlocked: ["Streams", `sequence list ${IN_NAMESPACE}`],
   OncewardZombieCompletions: ["Overview", "stats"],
+  OncewardSuccessAfterFailure: ["Audit", `audit ${IN_NAMESPACE}`],
   OncewardRetryStorm: RETRIES,
   OncewardRecordRetried: ["Retries", "stats"],
   OncewardSequenceGaps: ["Streams", `sequence list ${IN_NAMESPACE}`],

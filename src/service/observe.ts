@@ -90,6 +90,14 @@ export function observeComplete({ counters, tracing, logger }: Deps, address: Re
   if (tracing.active) traceComplete(tracing, address, outcome);
 }
 
+/** Reports an effect that happened although its callers are told that it failed. Every such record is logged. */
+export function observeSuccessAfterFailure({ counters, logger }: Deps, address: RecordAddress): void {
+  const { namespace, operation } = address;
+  counters.countNotable(namespace, "success_after_failure");
+  const about = { namespace, operation, record: locationOf(address).id };
+  logger.warn(about, "an effect succeeded after its record had finished as failed");
+}
+
 /**
  * Adds the outcome to the span. The span links to the first attempt's trace only if the outcome is not `stored`, for
  * example if this attempt was taken over.

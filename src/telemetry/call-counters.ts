@@ -25,6 +25,7 @@ export const NOTABLE = {
   late_completion: "An attempt completed after its lease had lapsed, before any takeover.",
   restored_completion: "A completion restored a record that the store had lost.",
   differing_completion: "A completion differed from the stored result. The stored result is kept.",
+  success_after_failure: "An attempt reported success for a record that had finished as failed. It stays failed.",
   blocked_retry:
     "A retry with `HOLD` got `UNRESOLVED` for a record that lapsed under `TAKE_OVER`, which was still unknown a " +
     "minute later.",

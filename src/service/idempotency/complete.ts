@@ -17,7 +17,7 @@ import type { Caller } from "../caller.ts";
 import { policies, retentionOf, type ServiceDeps } from "../context.ts";
 import { type Bounds, FieldChecks, resultInput } from "../field-checks.ts";
 import { expectFailure } from "../indexes/note-blocked.ts";
-import { observeComplete } from "../observe.ts";
+import { observeComplete, observeSuccessAfterFailure } from "../observe.ts";
 import { MARKED_OWNER } from "../old-address.ts";
 import { isBodyOmitted, recordMessage } from "../record-message.ts";
 import { allowsUnguarded, isUnguarded } from "../unguarded.ts";
@@ -136,6 +136,7 @@ function respond(
   deps.analytics.complete(at, outcome, command, isInternal ? undefined : credential);
   if (outcome.kind === "not_found") return { outcome: "NOT_FOUND" };
   const { record, now } = outcome;
+  if (record.state === "failed" && command.kind === "succeeded") observeSuccessAfterFailure(deps, at);
   // `superseded`: the result is stored, but the attempt had lost its reservation, so its stream did not advance.
   const isKept = outcome.kind === "stored" || outcome.kind === "superseded";
   const isOwn = isKept || (outcome.kind === "already_stored" && !outcome.differs);
