@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { page } from "../docs/followed.ts";
 import { type Beside, labels, startBeside } from "./process.ts";
 
 /** A test runs a dozen commands. Each starts Node, which takes seconds on a busy machine. */
@@ -40,6 +41,17 @@ describe("a stream managed with the CLI", { timeout: COMMANDS_MS_MAX }, () => {
     expect(await beside.json("begin", "evt-3", ...at, "--sequence", "3")).toMatchObject({
       value: { outcome: "STARTED" },
     });
+  });
+
+  it("continues under a new name, in a namespace and an epoch, after the manual's reset", async () => {
+    const values: Record<string, string> = { NEW_NAME: "renamed", NAMESPACE: "shop", EPOCH: "7", N: "2" };
+    const [, command = ""] = /`onceward (sequence reset .*?)`/.exec(page("docs/reference/switching.md")) ?? [];
+    const reset = command.split(" ").map((word) => values[word] ?? word);
+    expect((await beside.onceward(...reset)).stdout).toMatch(/^RESET: /);
+    expect((await beside.onceward(...reset)).stdout).toMatch(/^CONFLICT: .*--expected-last/);
+    const at = ["--namespace", "shop", "--stream", "renamed", "--epoch", "7", "--sequence"];
+    expect((await beside.json("begin", "evt-1", ...at, "1")).value.outcome).toBe("STALE");
+    expect((await beside.json("begin", "evt-3", ...at, "3")).value.outcome).toBe("STARTED");
   });
 
   it("can be created by `sequence reset` at a sequence number above 2^53", async () => {

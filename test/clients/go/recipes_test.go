@@ -27,21 +27,24 @@ func debit(ctx context.Context, client *onceward.Client, db *sql.DB, payment Deb
 	effect := func(ctx context.Context, attempt *onceward.Attempt) (int64, error) {
 		return onceward.InTx(ctx, attempt, db, write)
 	}
-	return onceward.Once(ctx, client, "debit", payment.ID, effect, onceward.Fingerprint(payment), onceward.Repeatable())
+	fingerprint := onceward.Fingerprint([]any{payment.Account, payment.Cents})
+	return onceward.Once(ctx, client, "debit", payment.ID, effect, fingerprint, onceward.Repeatable())
 }
 
 func sendRefund(ctx context.Context, client *onceward.Client, provider Provider, refund Refund) (string, error) {
 	send := func(ctx context.Context, attempt *onceward.Attempt) (string, error) {
 		return provider.Refund(ctx, refund.Charge, refund.Cents, attempt.DownstreamKey("refund"))
 	}
-	return onceward.Once(ctx, client, "refund", refund.ID, send, onceward.Fingerprint(refund), onceward.Repeatable(),
+	fingerprint := onceward.Fingerprint([]any{refund.Charge, refund.Cents})
+	return onceward.Once(ctx, client, "refund", refund.ID, send, fingerprint, onceward.Repeatable(),
 		onceward.RetryWindow(23*time.Hour), // The provider remembers a key for 24 hours.
 		onceward.Retention(90*24*time.Hour))
 }
 
 func checkOut(ctx context.Context, client *onceward.Client, provider Provider, checkout Checkout) error {
+	fingerprint := onceward.Fingerprint([]any{checkout.Card, checkout.Cents, checkout.Parcels})
 	flow := client.Workflow("checkout", checkout.ID,
-		onceward.Fingerprint(checkout), onceward.Retention(90*24*time.Hour), onceward.Detached())
+		fingerprint, onceward.Retention(90*24*time.Hour), onceward.Detached())
 	charge := func(ctx context.Context, attempt *onceward.Attempt) (string, error) {
 		return provider.Charge(ctx, checkout.Card, checkout.Cents, attempt.DownstreamKey("charge"))
 	}

@@ -17,6 +17,7 @@ import socketserver
 import sys
 import threading
 from functools import partial
+from types import ModuleType
 from types import SimpleNamespace as Given
 from unittest.mock import AsyncMock, MagicMock
 
@@ -25,7 +26,11 @@ import aiormq
 import asyncpg
 import confluent_kafka
 import confluent_kafka.admin
+import django.test
 import psycopg
+from django.conf import settings
+from django.db import connection
+from django.urls import path
 from fastapi.testclient import TestClient
 
 # The adapter imports these two classes by name.
@@ -46,6 +51,44 @@ def fastapi(code, tries, reply):
             headers = {"Authorization": "Bearer token", "Idempotency-Key": sent.key}
             response = http.post("/payments", json=json.loads(sent.body), headers=headers)
             reply(f"{response.status_code} {response.text}")
+
+
+def rest_framework(code, tries, reply):
+    host = psycopg.conninfo.conninfo_to_dict(os.environ["DATABASE_URL"])
+    database = {"HOST": host["host"], "USER": host["user"], "NAME": host["dbname"]}
+    urls = ModuleType("urls")
+    settings.configure(
+        DATABASES={"default": {"ENGINE": "django.db.backends.postgresql", **database}},
+        MIDDLEWARE=["onceward.django.IdempotencyKey"],
+        ONCEWARD={"SCOPE": lambda request: "customer-1"},
+        REST_FRAMEWORK={"DEFAULT_AUTHENTICATION_CLASSES": [], "UNAUTHENTICATED_USER": None},
+        ROOT_URLCONF=urls,
+        SECRET_KEY="test",
+    )
+    django.setup()
+    from rest_framework import response, serializers, viewsets  # noqa: PLC0415 (they read the settings)
+
+    class PaymentSerializer(serializers.Serializer):
+        cents = serializers.IntegerField()
+
+        def validate_cents(self, cents):
+            if connection.cursor().execute("SELECT 1 FROM account WHERE balance < %s", [cents]).fetchone():
+                raise serializers.ValidationError("insufficient funds")
+            return cents
+
+        def create(self, data):
+            sql = "INSERT INTO payments (customer, reference, cents) VALUES ('', '', %(cents)s)"
+            connection.cursor().execute(sql, data)
+            return data
+
+    names = {**globals(), "viewsets": viewsets, "Response": response.Response, "PaymentSerializer": PaymentSerializer}
+    exec(code, names)
+    urls.urlpatterns = [path("payments", names["Payments"].as_view({"post": "create"}))]
+    http = django.test.Client()
+    reply("ready")
+    while sent := tries.get():
+        got = http.post("/payments", sent.body, "application/json", headers={"Idempotency-Key": sent.key})
+        reply(f"{got.status_code} {got.text}")
 
 
 def kafka(code, tries, reply):
@@ -130,7 +173,7 @@ class Host(socketserver.StreamRequestHandler):
         os._exit(0)
 
 
-DRIVERS = {"fastapi": fastapi, "kafka": kafka, "rabbitmq": rabbitmq}
+DRIVERS = {"fastapi": fastapi, "rest_framework": rest_framework, "kafka": kafka, "rabbitmq": rabbitmq}
 
 
 class Server(socketserver.ForkingMixIn, socketserver.UnixStreamServer):

@@ -2,11 +2,14 @@
 
 import time
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import nullcontext
 from datetime import timedelta
 from types import SimpleNamespace as Given
 
 import psycopg
 import pytest
+import stripe
+from provider import serving_stripe
 from support import example
 
 import onceward
@@ -33,10 +36,8 @@ def page(client, postgres, key, caplog):
     sql("CREATE TABLE accounts (id INT, cents INT); INSERT INTO accounts VALUES (1, 1000), (2, 1000)")
     names = dict.fromkeys(("Payment", "Refund", "Checkout"), Given)
     names.update(onceward=onceward, client=client, psycopg=psycopg, timedelta=timedelta, DATABASE_URL=url, sql=sql)
-    names["provider"] = Given(
-        refund=lambda charge, cents, idempotency_key: request("refund", idempotency_key),
-        charge=lambda card, cents, reference: request("charge", reference),
-    )
+    names["provider"] = Given(charge=lambda card, cents, reference: request("charge", reference))
+    names["stripe"] = stripe
     names["carrier"] = Given(ship=lambda parcel, reference: request("ship", reference))
     names["count"] = lambda kind: sql("SELECT count(*), count(DISTINCT reference) FROM requests WHERE kind = %s", kind)
     for name in ("transaction", "provider", "workflow"):
@@ -62,12 +63,38 @@ def test_the_transaction(page, key):
         page.debit(Given(id=f"{key} third", account=3, cents=100))
 
 
-def test_the_provider(page, key):
+@pytest.fixture
+def provider():
+    with serving_stripe() as provider:
+        yield provider
+
+
+def test_the_provider(page, provider, key):
     for number in (1, 2):
         duplicate(page.send_refund, id=f"{key} {number}", charge="charge-1", cents=100)
-        assert page.count("refund") == (number, number)
+        assert (provider.requests, len(provider.payments)) == (number, number)
     with pytest.raises(onceward.NotRun, match="another request"):
         page.send_refund(Given(id=f"{key} 1", charge="charge-1", cents=200))
+
+
+@pytest.mark.parametrize("status", [429, 503, 409, 500])
+def test_the_provider_pays_once_after_a_failure(page, provider, key, status):
+    refund = Given(id=key, charge="charge-1", cents=100)
+    provider.faults.append(status)
+    with pytest.raises(stripe.StripeError, match=str(status)):
+        page.send_refund(refund)
+    with pytest.raises(stripe.APIError) if status == 500 else nullcontext():  # Stripe replays a 500.
+        assert page.send_refund(refund) == "re_0"
+    assert (provider.requests, len(provider.payments)) == (2, 1)
+
+
+@pytest.mark.parametrize(("charge", "faults"), [("refunded", []), ("charge-1", [402])])
+def test_the_providers_decision_is_final(page, provider, key, charge, faults):
+    provider.faults += faults
+    for kind in (onceward.Fatal, onceward.NotRun):
+        with pytest.raises(kind, match="the provider responded with 40"):
+            page.send_refund(Given(id=key, charge=charge, cents=100))
+    assert (provider.requests, provider.payments) == (1, {})
 
 
 def test_the_workflow(page, key):

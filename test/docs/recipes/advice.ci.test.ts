@@ -52,7 +52,7 @@ describe("switching keys", () => {
   it.each([
     ["a date", new Date("2027-02-28")],
     ["a string", "2027-02-28T00:00:00Z"],
-    ["missing", undefined],
+    ["in milliseconds", Date.parse("2027-02-28")],
   ])("keeps an earlier payment's key if its creation time is %s", async (_, createdAt) => {
     type Payment = { id: string; order: string };
     const payWithOldKey = ({ id, order }: Payment) => write(order, id);
@@ -64,6 +64,14 @@ describe("switching keys", () => {
     await pay({ id: "payment-2", order: "order-17", createdAt: new Date("2027-03-01") });
     expect(effects()).toEqual(["payment-1", "payment-2"]);
   });
+
+  it.each([undefined, null, 1_803_900_000, "1803900000", 1_803_900_000_000_000])(
+    "rejects the creation time %j",
+    (createdAt) => {
+      const pay = evaluate(BLOCKS.find(({ anchor }) => anchor === "by-creation-time")?.code ?? "", "pay", {});
+      expect(() => pay({ createdAt })).toThrow("createdAt must be a date");
+    },
+  );
 
   it("runs a payment that has an earlier order's number only under a new operation", async () => {
     await write("17", "order 17", {}, "charge");
@@ -119,9 +127,13 @@ describe("switching keys", () => {
 });
 
 it("a workflow whose shipment has failed charges again only under a new key", async () => {
-  const charge = vi.fn(() => ({}));
+  const charge = vi.fn(async () => ({}));
   const carrier = { ship: () => Promise.reject(new Fatal("no such address")) };
-  const checkOut = evaluate(recipeOf("workflow"), "checkOut", { onceward, provider: { charge }, carrier });
+  const checkOut = evaluate(recipeOf("ask") + recipeOf("workflow"), "checkOut", {
+    onceward,
+    provider: { charge },
+    carrier,
+  });
   const start = (id: string) => checkOut({ id, card: "card-1", cents: 100, parcels: ["a"] });
   await expect(start("checkout-1")).rejects.toThrow(Fatal);
   await expect(start("checkout-1")).rejects.toMatchObject({ outcome: "failed" });

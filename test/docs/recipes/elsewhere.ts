@@ -50,7 +50,7 @@ export const ELSEWHERE: Readonly<Record<string, readonly [test: string, blocks: 
   "clients/go/README.md#payment-endpoints": ["test/clients/go/endpoints_test.go", 2],
   "clients/java/spring.md#a-payment-endpoint": ["test/clients/java/program.ci.test.ts", 1],
   "clients/python/frameworks.md#celery": ["test/clients/python/test_workers.py", 1],
-  "clients/python/frameworks.md#django": ["test/clients/python/test_django.py", 4],
+  "clients/python/frameworks.md#django": ["test/clients/python/test_django.py", 3],
   "clients/python/frameworks.md#fastapi": ["test/clients/python/test_frameworks.py", 1],
   "clients/python/frameworks.md#flask": ["test/clients/python/test_stored_responses.py", 1],
 

@@ -2,6 +2,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type pg from "pg";
+import type Stripe from "stripe";
 import { loadSettings } from "../../../src/config/load.ts";
 import { evaluate, recipeOf } from "./blocks.ts";
 import type { Host } from "./host.ts";
@@ -14,16 +15,33 @@ const DECLINED = { id: "payment-0", card: "stolen", cents: 100, parcels: ["a"] }
 
 export const named = (name: string) => ({ name, code: recipeOf(name) });
 
+/** The real SDK, with each call as a step of the host. */
+export function stripeOf(host: Host, world: World): object {
+  async function create(parameters: Stripe.RefundCreateParams, options: Stripe.RequestOptions) {
+    await host.step("refund");
+    return (await world.provider()).sdk.refunds.create(parameters, options);
+  }
+  return { refunds: { create } };
+}
+
+/** Like the response of many SDKs, the result cannot be written as JSON. */
+const circular = (result: object | undefined) => result && Object.assign(result, { request: { result } });
+
 /** Opens a recipe that defines the function `exported`, with a provider, a mailer and a carrier. */
 export function calling(exported: string, more: (host: Host, world: World) => object = () => ({})): Recipe["open"] {
   return (code, host, world) => {
-    const call = (name: string, field: string) => (request: Record<string, string>) =>
-      request.card === DECLINED.card ? { declined: true } : world.send(host, `${name} ${request[field]}`, request);
-    const find = (reference: string) => host.step("find").then(() => world.find(reference));
+    const call = (name: string, field: string) => async (request: Record<string, string>) =>
+      circular(
+        request.card === DECLINED.card
+          ? { declined: true }
+          : await world.send(host, `${name} ${request[field]}`, request),
+      );
+    const find = (reference: string) => host.step("find").then(() => world.find(reference).then(circular));
     return evaluate(code, exported, {
       onceward: host.onceward,
       pool: host.pool,
-      provider: { charge: call("charge", "cents"), refund: call("refund", "cents"), find },
+      provider: { charge: call("charge", "cents"), find },
+      stripe: stripeOf(host, world),
       mailer: { send: call("mail", "to") },
       carrier: { ship: call("ship", "parcel") },
       ...more(host, world),
@@ -41,12 +59,15 @@ const PAYMENTS_TABLE = {
   read: "SELECT 'row ' || cents FROM payments",
 };
 
+const PAYS_AT_PROVIDER = { callsProvider: true, exact: {} } as const;
+
 const transaction: Recipe = {
   ...named("transaction"),
   open: calling("debit"),
   intents: PAYMENTS,
   tables: "CREATE TABLE accounts (id INT, cents INT)",
   seed: "INSERT INTO accounts VALUES (1, 1000), (2, 5)",
+  exact: { sql: "UPDATE accounts SET cents = 100 WHERE id = 1", rows: ["0", "5"] },
   read: "SELECT cents::text FROM accounts",
   rows: [
     ["5", "900"],
@@ -56,6 +77,8 @@ const transaction: Recipe = {
 
 export const provider: Recipe = {
   ...named("provider"),
+  ...PAYS_AT_PROVIDER,
+  declined: { id: "refund-0", charge: "refunded", cents: 100 },
   open: calling("refund"),
   intents: [
     { id: "refund-1", charge: "charge-1", cents: 100 },
@@ -67,8 +90,9 @@ export const provider: Recipe = {
   cannotPass: EXPIRES,
 };
 
-const hold: Recipe = {
+export const hold: Recipe = {
   ...named("hold"),
+  callsProvider: true,
   open: calling("sendReceipt"),
   intents: [
     { id: "payment-1", email: "home" },
@@ -82,6 +106,7 @@ const hold: Recipe = {
 
 export const ask: Recipe = {
   ...named("ask"),
+  ...PAYS_AT_PROVIDER,
   open: calling("charge"),
   intents: PAYMENTS,
   rows: CHARGES,
@@ -105,7 +130,9 @@ const inner: Recipe = {
 };
 
 export const workflow: Recipe = {
-  ...named("workflow"),
+  ...PAYS_AT_PROVIDER,
+  name: "workflow",
+  code: ask.code + recipeOf("workflow"),
   open: calling("checkOut"),
   declined: DECLINED,
   intents: [
@@ -175,10 +202,11 @@ function redisOf(host: Host, { store, database: { pool } }: World) {
 
 const fromRedis: Recipe = {
   ...named("from-redis"),
+  ...PAYS_AT_PROVIDER,
   tables: "CREATE TABLE keys (key TEXT PRIMARY KEY, value TEXT, until BIGINT)",
   open: calling("pay", (host, world) => ({
     redis: redisOf(host, world),
-    charge: ({ id, cents }: Intent) => world.send(host, `charge ${cents}`, { reference: id }),
+    charge: ({ id, cents }: Intent) => world.send(host, `charge ${cents}`, { reference: id, cents }),
   })),
   afterRelease: ({ database }, key) => database.pool.query("DELETE FROM keys WHERE key = $1", [`charge:${key}`]),
   intents: PAYMENTS,

@@ -34,9 +34,12 @@ export const state: Recipe = {
 
 const fetchState: Recipe = {
   ...named("fetch-state"),
-  open(code, host, { database: { pool } }) {
+  callsProvider: true,
+  open(code, host, world) {
+    const { pool } = world.database;
     async function getInvoice() {
       await host.step("getInvoice");
+      await (await world.provider()).sdk.invoices.retrieve("invoice-1");
       return (await pool.query("SELECT max(status) AS status FROM history")).rows[0];
     }
     const refresh = evaluate(code, "refresh", { onceward: host.onceward, pool: host.pool, provider: { getInvoice } });

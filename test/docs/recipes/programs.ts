@@ -25,7 +25,7 @@ import { toolEnvironment } from "../../support/tools.ts";
 import { page, withTestedProgram } from "../followed.ts";
 import { constructing, evaluateModule } from "./blocks.ts";
 import type { Host } from "./host.ts";
-import { EXPIRES, named, PAYMENTS } from "./once.ts";
+import { EXPIRES, named, PAYMENTS, stripeOf } from "./once.ts";
 import type { Intent, Recipe } from "./recipe.ts";
 
 type Handler = (request: Request) => Response | Promise<Response>;
@@ -34,8 +34,18 @@ const [PAYMENTS_TABLE] = /^CREATE TABLE payments .*/m.exec(page("docs/tutorial.m
 const INSERT = "INSERT INTO payments (customer, reference, cents) VALUES ('', '', $1)";
 const USER = { id: "customer-1" };
 
+/** Each payment is debited from an account that cannot be overdrawn. */
+const ACCOUNT = `CREATE TABLE account (balance INT CHECK (balance >= 0));
+  CREATE FUNCTION debit() RETURNS trigger LANGUAGE plpgsql
+    AS 'BEGIN UPDATE account SET balance = balance - NEW.cents; RETURN NEW; END';
+  CREATE TRIGGER debit AFTER INSERT ON payments FOR EACH ROW EXECUTE FUNCTION debit()`;
+
+/** The responses after which a caller gives up. */
+export const REJECTIONS = [400, 422];
+
 export const ENDPOINT = {
-  tables: `${PAYMENTS_TABLE}`,
+  tables: `${PAYMENTS_TABLE} ${ACCOUNT}`,
+  exact: { sql: "INSERT INTO account VALUES (100)" },
   read: "SELECT cents::text FROM payments",
   intents: PAYMENTS,
   rows: [["100"], ["100", "30"]],
@@ -46,11 +56,15 @@ function endpoint(name: string, start: (code: string, scope: object, host: Host)
   return {
     ...named(name),
     ...ENDPOINT,
-    async open(code, host) {
+    async open(code, host, world) {
       const debit = async (tx: pg.PoolClient, { cents }: Intent) => ({
         rows: (await tx.query(INSERT, [cents])).rowCount,
       });
-      const handle = await start(code, { onceward: host.onceward, db: host.pool, debit }, host);
+      const handle = await start(
+        code,
+        { onceward: host.onceward, db: host.pool, debit, stripe: stripeOf(host, world) },
+        host,
+      );
       return async ({ id, cents }) => {
         const headers = { Authorization: "Bearer token", "Content-Type": "application/json", "Idempotency-Key": id };
         const init = { method: "POST", headers, body: JSON.stringify({ reference: "order-17", cents }) };
@@ -58,7 +72,8 @@ function endpoint(name: string, start: (code: string, scope: object, host: Host)
           new Request(`http://127.0.0.1${/"(\/\w+)"/.exec(code)?.[1] ?? "/charges"}`, init),
         );
         const body = await response.text();
-        if (response.status !== 201) throw new (response.status === 422 ? Fatal : Error)(`${response.status} ${body}`);
+        if (response.status !== 201)
+          throw new (REJECTIONS.includes(response.status) ? Fatal : Error)(`${response.status} ${body}`);
       };
     },
   };
@@ -71,9 +86,9 @@ async function forwardTo(server: Server, host: Host): Promise<Handler> {
   return (request) => fetch(origin + new URL(request.url).pathname, request);
 }
 
-const tutorial = endpoint("tutorial", async (code, _, host) => {
+export const tutorial = endpoint("tutorial", async (code, { stripe }: { stripe?: object }, host) => {
   const scope = {
-    ...{ ...forExpress, express, openOnceward: () => host.onceward },
+    ...{ ...forExpress, express, stripe, openOnceward: () => host.onceward },
     pg: { Pool: constructing(host.pool) },
     process: { env: { API_TOKEN: "token" }, on() {} },
     console: { error() {} },

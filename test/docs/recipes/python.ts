@@ -11,8 +11,8 @@ import { ROOT } from "../followed.ts";
 import { bodyOf, ORDERS, throwIfDead } from "./consumers.ts";
 import type { Host } from "./host.ts";
 import { named } from "./once.ts";
-import { ENDPOINT } from "./programs.ts";
-import type { Database, Recipe } from "./recipe.ts";
+import { ENDPOINT, REJECTIONS } from "./programs.ts";
+import type { Database, Recipe, Trial } from "./recipe.ts";
 
 const socketOf = ({ folder }: Database) => join(folder, "python");
 
@@ -45,18 +45,24 @@ async function fork(driver: string, code: string, host: Host, database: Database
   return (key: string, body: string) => call({ key, body });
 }
 
-const fastapi: Recipe = {
-  ...named("fastapi-tutorial"),
-  ...ENDPOINT,
-  only: ["duplicate", "second", "kill"], // The other trials would start 60 more processes.
-  async open(code, host, { database }) {
-    const post = await fork("fastapi", code, host, database);
-    return async ({ id, cents }) => {
-      const response: string = await post(id, JSON.stringify({ reference: "order-17", cents }));
-      if (!response.startsWith("201")) throw new (response.startsWith("422") ? Fatal : Error)(response);
-    };
-  },
-};
+/** All trials would start 60 more processes. */
+function endpoint(name: string, driver: string, only: readonly Trial[]): Recipe {
+  return {
+    ...named(name),
+    ...ENDPOINT,
+    only,
+    async open(code, host, { database }) {
+      const post = await fork(driver, code, host, database);
+      return async ({ id, cents }) => {
+        const response: string = await post(id, JSON.stringify({ reference: "order-17", cents }));
+        const status = Number.parseInt(response, 10);
+        if (status !== 201) throw new (REJECTIONS.includes(status) ? Fatal : Error)(response);
+      };
+    },
+  };
+}
+
+export const restFramework = endpoint("rest-framework", "rest_framework", ["duplicate", "second"]);
 
 /** The tests with real brokers kill these adapters. A process for every step would take too long here. */
 function consumer(name: string, driver: string): Recipe {
@@ -72,7 +78,8 @@ function consumer(name: string, driver: string): Recipe {
 }
 
 export const PYTHON = [
-  fastapi,
+  endpoint("fastapi-tutorial", "fastapi", ["duplicate", "second", "kill"]),
+  restFramework,
   consumer("python-kafka", "kafka"),
   consumer("python-kafka-batches", "kafka"),
   consumer("python-rabbitmq", "rabbitmq"),

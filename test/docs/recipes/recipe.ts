@@ -1,6 +1,7 @@
 /** What the trials need to know about a recipe, besides its code. */
 import type pg from "pg";
 import type { EmbeddedHarness } from "../../support/embedded-harness.ts";
+import type { StripeStandIn } from "../../support/stripe.ts";
 import type { Host } from "./host.ts";
 
 export const TRIALS = {
@@ -10,6 +11,8 @@ export const TRIALS = {
   pause: "a pause past the lease",
   late: "a retry after the default retentions",
   empty: "an empty target",
+  outage: "a 429, 503, 500 or 409 from each call to the provider",
+  exact: "a retry when the account had exactly enough",
 } as const;
 
 export type Trial = keyof typeof TRIALS;
@@ -23,8 +26,9 @@ export interface Database {
 export interface World {
   readonly database: Database;
   readonly store: EmbeddedHarness;
-  /** Calls the provider, which remembers an idempotency key for 24 hours. */
-  send(host: Host, effect: string, request: { idempotencyKey?: string; reference?: string }): Promise<object>;
+  provider(): Promise<StripeStandIn>;
+  /** Calls the provider through its SDK, without an idempotency key. */
+  send(host: Host, effect: string, request: { reference?: string; cents?: unknown }): Promise<object>;
   /** The provider's lookup. */
   find(...references: string[]): Promise<object | undefined>;
 }
@@ -51,6 +55,13 @@ export interface Recipe {
   readonly tables?: string;
   /** Inserts the entity's row. The empty target lacks it. */
   readonly seed?: string;
+  /** Set if the recipe calls the provider, which adds the trial `outage`. */
+  readonly callsProvider?: true;
+  /**
+   * Set if the recipe spends from an account, which adds the trial `exact`. The provider's account then has exactly
+   * enough for the first intent, and `sql` does the same in the database. `rows` replaces the rows after that intent.
+   */
+  readonly exact?: { readonly sql?: string; readonly rows?: readonly string[] };
   /** Selects the recipe's rows, as one text column. */
   readonly read?: string;
   readMore?(world: World): Promise<readonly string[]>;
@@ -65,10 +76,15 @@ export interface Recipe {
   readonly holds?: "always" | "unsent" | "late";
   /** Set if the recipe cannot tell that a key was reused for the second intent. */
   readonly hasNoFingerprint?: true;
-  /** Limits the trials. Default: all. */
+  /** Limits the other trials. Default: all. */
   readonly only?: readonly Trial[];
   /** The trials that must fail, each with the words by which the page says so. */
   readonly cannotPass?: Partial<Record<Trial, string>>;
 }
 
 export type Run = (intent: Intent) => Promise<unknown>;
+
+export function applies(trial: Trial, { callsProvider, exact, only }: Recipe): boolean {
+  if (trial === "outage") return callsProvider === true;
+  return trial === "exact" ? exact !== undefined : only?.includes(trial) !== false;
+}

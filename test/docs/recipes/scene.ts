@@ -1,8 +1,9 @@
 /** One run of a recipe: an empty store on a simulated clock, a provider, retrying callers and an operator. */
 import { Fatal, NotRun } from "../../../clients/typescript/src/index.ts";
 import { downstreamKeyOf } from "../../../src/reconcile/downstream-key.ts";
-import { DAY, MINUTE } from "../../support/commands.ts";
+import { MINUTE } from "../../support/commands.ts";
 import type { EmbeddedHarness } from "../../support/embedded-harness.ts";
+import { type StripeStandIn, startStripe } from "../../support/stripe.ts";
 import { Host } from "./host.ts";
 import type { Database, Intent, Recipe, World } from "./recipe.ts";
 
@@ -11,7 +12,7 @@ export const PAST_LEASE = 10 * MINUTE;
 /** Enough for a retry that finds a hold, the operator's release, and each later step. */
 const RETRIES = 5;
 
-export const PROVIDER_TABLE = "CREATE TABLE calls (id SERIAL, effect TEXT, key TEXT, reference TEXT, at_ms BIGINT)";
+export const PROVIDER_TABLE = "CREATE TABLE calls (id SERIAL, effect TEXT, reference TEXT)";
 
 /** What a caller concludes from one try. An error means that it must retry. */
 export type Ending = "done" | "rejected" | Error;
@@ -28,6 +29,7 @@ export class Scene implements World {
   /** For each record that the operator has resolved, whether its effect had happened. */
   readonly resolved: boolean[] = [];
   readonly #hosts: Host[] = [];
+  #provider: Promise<StripeStandIn> | undefined;
 
   constructor(recipe: Recipe, database: Database, store: EmbeddedHarness) {
     this.recipe = recipe;
@@ -55,14 +57,23 @@ export class Scene implements World {
     return ending;
   }
 
-  async send(host: Host, effect: string, request: Parameters<World["send"]>[2]): Promise<object> {
-    const { idempotencyKey = "", reference = idempotencyKey } = request;
+  provider(): Promise<StripeStandIn> {
+    this.#provider ??= startStripe({
+      nowMs: () => this.store.nowUs() / 1000,
+      onPayment: async (parameters, key) => {
+        const effect = parameters.get("description") ?? `refund ${parameters.get("amount")}`;
+        const insert = "INSERT INTO calls (effect, reference) VALUES ($1, $2) RETURNING id";
+        return (await this.database.pool.query(insert, [effect, parameters.get("metadata[reference]") ?? key])).rows[0]
+          .id;
+      },
+    });
+    return this.#provider;
+  }
+
+  async send(host: Host, effect: string, { reference = "", cents = 0 }: Parameters<World["send"]>[2]): Promise<object> {
     await host.step(effect);
-    const [{ pool }, now] = [this.database, Math.floor(this.store.nowUs() / 1000)];
-    const known = "SELECT id FROM calls WHERE key = $1 AND key <> '' AND at_ms > $2";
-    const insert = "INSERT INTO calls (effect, key, reference, at_ms) VALUES ($1, $2, $3, $4) RETURNING id";
-    const { rows } = await pool.query(known, [idempotencyKey, now - DAY]);
-    return rows[0] ?? (await pool.query(insert, [effect, idempotencyKey, reference, now])).rows[0];
+    const { sdk } = await this.provider();
+    return sdk.charges.create({ amount: Number(cents), description: effect, metadata: { reference } });
   }
 
   async find(...references: string[]): Promise<object | undefined> {
@@ -79,6 +90,7 @@ export class Scene implements World {
 
   async close(): Promise<void> {
     await Promise.all(this.#hosts.map((host) => host.kill()));
+    (await this.#provider)?.close();
     await this.store.close();
   }
 

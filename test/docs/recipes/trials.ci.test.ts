@@ -8,10 +8,11 @@ import { page } from "../followed.ts";
 import { RECIPES } from "./all.ts";
 import { blockOf } from "./blocks.ts";
 import { kafka, rabbitmq } from "./consumers.ts";
-import { ask, provider, workflow } from "./once.ts";
+import { ask, calling, hold, provider, workflow } from "./once.ts";
 import { state } from "./ordering.ts";
-import { startPython } from "./python.ts";
-import { type Database, type Recipe, TRIALS, type Trial } from "./recipe.ts";
+import { tutorial } from "./programs.ts";
+import { restFramework, startPython } from "./python.ts";
+import { applies, type Database, type Recipe, TRIALS, type Trial } from "./recipe.ts";
 import { addingMembers, fence } from "./statements.ts";
 import { Trials } from "./trials.ts";
 
@@ -46,7 +47,7 @@ describe.each(RECIPES)("the recipe $name", (recipe) => {
   afterEach(() => expect(warnings.splice(0)).toEqual([]));
 
   for (const [trial, title] of Object.entries(TRIALS) as [Trial, string][]) {
-    if (recipe.only?.includes(trial) === false) continue;
+    if (!applies(trial, recipe)) continue;
     const words = recipe.cannotPass?.[trial];
     if (words === undefined) it(`survives ${title}`, () => trials[trial]());
     else
@@ -79,9 +80,9 @@ const tokenAfterRead: Recipe = {
 
 /** The provider's recipe with a second call, which has this part. */
 function withSecondCall(part: string): Recipe {
-  const fee = `provider.refund({ cents: 1, idempotencyKey: attempt.downstreamKeyOf("${part}") })`;
-  const recipe = changed(provider, "(attempt) => provider", `async (attempt) => (await ${fee}) && provider`);
-  return { ...recipe, rows: [["refund 1", "refund 100"], []] };
+  const fee = `stripe.refunds.create({ charge, amount: cents }, { idempotencyKey: attempt.downstreamKeyOf("${part}") })`;
+  const recipe = changed(provider, "try {", `try { await ${fee};`);
+  return { ...recipe, rows: [["refund 100", "refund 100"], []] };
 }
 
 it("pays both calls of one effect only if each has its own part", async () => {
@@ -104,6 +105,39 @@ it.each([
   await (await Trials.open(both, database)).second();
 });
 
+const IN_TX = "const payment = await";
+
+it("the tutorial's route finishes its order after the provider's recipe has failed in it", async () => {
+  const refund = 'await refund({ id: attemptOf(request).downstreamKeyOf("refund"), charge: reference, cents });';
+  const { code } = changed(tutorial, IN_TX, `${refund} ${IN_TX}`);
+  const recipe: Recipe = { ...provider, ...tutorial, code: provider.code + code, rows: [["100", "refund 100"], []] };
+  await (await Trials.open(recipe, database)).outage();
+});
+
+it("the recipe for holding loses no mail if it returns the response of fetch", async () => {
+  const open = calling("sendReceipt", (host, world) => ({
+    mailer: {
+      async send({ to, reference }: { to: string; reference: string }) {
+        await host.step("mail");
+        const body = new URLSearchParams({ description: `mail ${to}`, "metadata[reference]": reference });
+        return fetch((await world.provider()).url, { method: "POST", body });
+      },
+    },
+  }));
+  await (await Trials.open({ ...changed(hold, "{ id: mail.id }", "mail"), open }, database)).outage();
+});
+
+const CHECK =
+  'if ((await pool.query("SELECT FROM account WHERE balance < $1", [cents])).rowCount) return response.sendStatus(400);';
+const VALIDATE = "self.get_serializer(data=request.data).is_valid(raise_exception=True)";
+
+it.each([
+  ["Express", () => changed(tutorial, IN_TX, `${CHECK} ${IN_TX}`)],
+  ["REST framework", () => changed(restFramework, "def save", `${VALIDATE}\n        def save`)],
+])("the trials find a check before the transaction in %s", async (_, recipe) => {
+  await expect((await Trials.open(recipe(), database)).exact()).rejects.toThrow("the retry of a committed payment");
+});
+
 const UPDATE = "`UPDATE orders SET status = $2, version = $3 WHERE id = $1 AND version < $3`";
 
 it.each<[string, Trial, () => Recipe]>([
@@ -115,7 +149,8 @@ it.each<[string, Trial, () => Recipe]>([
     () => ({ ...changed(provider, /id, send, options/, "charge, send"), hasNoFingerprint: true }),
   ],
   ["a provider's key without a retry window", "late", () => changed(provider, "retryWindowMs: 23 * HOUR,", "")],
-  ["a workflow without a retention", "late", () => changed(workflow, ", retentionMs: 90 * DAY", "")],
+  ["Fatal for every error of the SDK", "outage", () => changed(provider, "isDecided ?", "true ?")],
+  ["a workflow without a retention", "late", () => changed(workflow, "parcels }, retentionMs: 90 * DAY", "parcels }")],
   [
     "a repeatable call without a provider's key",
     "kill",

@@ -2,10 +2,10 @@
 import { expect } from "vitest";
 import { SCHEMA } from "../../../clients/typescript/src/index.ts";
 import { sleep } from "../../../src/base/wait.ts";
-import { DAY } from "../../support/commands.ts";
+import { DAY, HOUR } from "../../support/commands.ts";
 import { openEmbedded } from "../../support/embedded-harness.ts";
 import type { Database, Intent, Recipe } from "./recipe.ts";
-import { PAST_LEASE, PROVIDER_TABLE, Scene } from "./scene.ts";
+import { type Caller, PAST_LEASE, PROVIDER_TABLE, Scene } from "./scene.ts";
 
 /** Past every default retention, including that of an unfinished record. */
 const LATE = 31 * DAY;
@@ -16,6 +16,7 @@ export class Trials {
   #clear = "";
   /** The steps of a try that meets no fault. */
   #steps: readonly string[] = [];
+  #providerCalls = 0;
 
   private constructor(recipe: Recipe, database: Database) {
     this.#recipe = recipe;
@@ -35,8 +36,10 @@ export class Trials {
       expect(await caller.try(recipe.intents[0])).toBe("done");
       expect(await scene.rows(), "the rows after one try").toEqual(recipe.rows[0]);
       trials.#steps = [...caller.host.steps];
+      trials.#providerCalls = (await scene.provider()).requests;
     });
     expect(trials.#steps.length).toBeGreaterThan(2);
+    expect(trials.#providerCalls > 0, "callsProvider").toBe(recipe.callsProvider === true);
     return trials;
   }
 
@@ -120,15 +123,54 @@ export class Trials {
     });
   }
 
+  /** The provider replays a 500 for its key, so that intent ends only after the retry window, by an operator. */
+  async outage(): Promise<void> {
+    const [first] = this.#recipe.intents;
+    for (let call = 1; call <= this.#providerCalls; call++) {
+      for (const status of [429, 503, 500, 409]) {
+        await this.#scene(async (scene) => {
+          (await scene.provider()).faults.set(call, status);
+          const caller = await scene.caller();
+          await caller.try(first);
+          await scene.store.advance(PAST_LEASE);
+          const second = await caller.try(first);
+          if (status === 500) await scene.store.advance(23 * HOUR);
+          const ending = await scene.retry(caller, first, second).catch((error: Error) => error);
+          await this.#expectRows(scene, [first], `call ${call} got ${status}`, status === 500);
+          expect(ending).toBe("done");
+        });
+      }
+    }
+  }
+
+  /** The host is killed when it has spent the money, and before it stores that. Only the next intent is declined. */
+  exact(): Promise<void> {
+    const { intents, exact, rows } = this.#recipe;
+    return this.#scene(async (scene) => {
+      await this.#database.pool.query(exact?.sql ?? "");
+      (await scene.provider()).balance = Number(intents[0].cents);
+      const next = await this.#killBefore(scene, this.#steps.findIndex((step) => step.startsWith("complete")) + 1);
+      expect(await scene.retry(next, intents[0]), "the retry of a committed payment").toBe("done");
+      expect(await next.try(intents[1]), "a payment from the empty account").not.toBe("done");
+      expect(await scene.rows(), "the rows of the empty account").toEqual(exact?.rows ?? rows[0]);
+    });
+  }
+
+  /** Kills a try of the first intent, and returns another caller. */
+  async #killBefore(scene: Scene, step: number): Promise<Caller> {
+    const [killed, next] = [await scene.caller(), await scene.caller()];
+    const paused = killed.host.pauseBefore(step);
+    void killed.try(this.#recipe.intents[0]);
+    await paused;
+    await killed.host.kill();
+    return next;
+  }
+
   /** After a late retry has finished the intent, a duplicate arrives later still. */
   #killAndRetry(delayMs: number): Promise<void> {
     const [first] = this.#recipe.intents;
     return this.#atEachStep(async (scene, step, when) => {
-      const [killed, next] = [await scene.caller(), await scene.caller()];
-      const paused = killed.host.pauseBefore(step);
-      void killed.try(first);
-      await paused;
-      await killed.host.kill();
+      const next = await this.#killBefore(scene, step);
       await scene.store.advance(delayMs);
       expect(await scene.retry(next, first)).toBe("done");
       await this.#expectRows(scene, [first], `killed ${when}`, delayMs > 0);

@@ -24,7 +24,7 @@ export function sequenceCommand(): Command {
 
 const RESET_TEXTS = {
   RESET: success("the stream is at the new position"),
-  CONFLICT: failure("the stream is not at the expected position: check it again"),
+  CONFLICT: failure("the stream is not at the expected position: check it, and pass it as --expected-last"),
 } satisfies OutcomeTexts<Messages["ResetResponse"]["outcome"]>;
 
 function resetCommand(): Command {

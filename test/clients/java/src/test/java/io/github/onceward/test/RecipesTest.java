@@ -41,7 +41,7 @@ class RecipesTest extends ClientTestBase {
         };
     onceward
         .once("debit", payment.id(), Void.class)
-        .fingerprint(payment)
+        .fingerprint(List.of(payment.account(), payment.cents()))
         .repeatable()
         .run(
             attempt -> {
@@ -53,7 +53,7 @@ class RecipesTest extends ClientTestBase {
   String sendRefund(Refund refund) {
     return onceward
         .once("refund", refund.id(), String.class)
-        .fingerprint(refund)
+        .fingerprint(List.of(refund.charge(), refund.cents()))
         .repeatable()
         .retryWindow(Duration.ofHours(23)) // The provider remembers a key for 24 hours.
         .retention(Duration.ofDays(90))
@@ -62,7 +62,8 @@ class RecipesTest extends ClientTestBase {
 
   void checkOut(Checkout checkout) {
     Workflow flow = onceward.workflow("checkout", checkout.id());
-    flow.fingerprint(checkout).retention(Duration.ofDays(90));
+    flow.fingerprint(List.of(checkout.card(), checkout.cents(), checkout.parcels()));
+    flow.retention(Duration.ofDays(90));
     flow.step("charge", String.class)
         .run(attempt -> provider.charge(checkout, attempt.downstreamKey("charge")));
     for (int index = 0; index < checkout.parcels().size(); index++) {
