@@ -137,6 +137,11 @@ def test_the_documented_task_survives_a_killed_worker_without_max_retries(tasks,
     assert keys == [keys[0]] * 3
 
 
+def test_celery_backs_off_after_unclassified_errors(tasks, key):
+    assert tasks.meets_outage.apply_async([key], headers={"tenant": "a"}).get(timeout=120) == [0, "a"]
+    assert list(map(int, tasks.calls.lrange(f"delays {key}", 0, -1))) == [1, 2, 4, 8, 16, 32, 60, 60]
+
+
 def test_celerys_own_retry_does_not_wait_for_the_lease(tasks, key):
     assert tasks.retries_itself.delay(key).get(timeout=120) == "receipt"
 

@@ -49,3 +49,19 @@ def fails(self, order, how):
 
     client.once("charge", order, effect, **LONG_LEASE)
     raise ValueError(how)
+
+
+class Impatient(onceward.celery.Task):
+    """Records each retry's delay instead of waiting for it."""
+
+    def signature_from_request(self, request, countdown, **options):
+        calls.rpush(f"delays {request.args[0]}", int(countdown))
+        return super().signature_from_request(request, **options)
+
+
+@app.task(bind=True, base=Impatient, max_retries=0)
+@client.once("charge", key=lambda self, order: order, **LONG_LEASE)
+def meets_outage(self, order):
+    if onceward.attempt().number <= 8:
+        raise ConnectionError
+    return [self.request.retries, self.request.headers["tenant"]]

@@ -33,6 +33,11 @@ export class AppError extends Error {
   }
 }
 
+/** The error handlers for NestJS and Hono also copy the status of any other error, as Express and Fastify do. */
+function statusOf(error: unknown): number | undefined {
+  return error instanceof AppError ? error.code : (Object(error).statusCode ?? Object(error).status);
+}
+
 export type Options = IdempotencyOptions<unknown>;
 
 interface Framework {
@@ -60,8 +65,8 @@ const nest = (adapter: () => AbstractHttpAdapter): Framework => ({
     const standard = new BaseExceptionFilter(http);
     app.useGlobalFilters({
       catch: (error, host) =>
-        error instanceof AppError
-          ? http.reply(host.switchToHttp().getResponse(), {}, error.code)
+        statusOf(error) !== undefined && !(error instanceof HttpException)
+          ? http.reply(host.switchToHttp().getResponse(), {}, statusOf(error))
           : standard.catch(error, host),
     });
     app.useGlobalGuards(AUTHENTICATION);
@@ -121,7 +126,7 @@ export const FRAMEWORKS: Readonly<Record<string, Framework>> = {
       );
       app.onError((error) => {
         if (error instanceof HTTPException) return error.getResponse();
-        return new Response(null, { status: error instanceof AppError ? error.code : 500 });
+        return new Response(null, { status: statusOf(error) ?? 500 });
       });
       return serveFetch(app.fetch);
     },

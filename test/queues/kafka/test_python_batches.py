@@ -12,7 +12,9 @@ from uuid import uuid4
 
 import psycopg
 import pytest
+import requests
 import sqlalchemy
+from provider import serving_stripe
 from sqlalchemy.orm import sessionmaker
 from support import record_of, until
 from topics import BROKERS, keyed
@@ -124,6 +126,17 @@ def test_poison_records_roll_the_batch_back_and_stay_dead_when_they_are_sent_aga
         topic.send(keyed("d"), *topic.dead_letters(), keyed("fatal"), keyed("e"))
         topic.drained()
     assert (ledger.rows(), ledger.calls, len(topic.reasons())) == (["a", "b", "c", "d", "e"], ["d", "e"], 5)
+
+
+def test_a_returned_http_failure_is_not_committed(topic, ledger):
+    def apply(message, db):
+        ledger.insert(message, db)
+        return requests.get(f"{provider.url}/{message.value().decode()}")
+
+    topic.send(*map(keyed, ["200", "503", "404"]))
+    with serving_stripe() as provider, ledger.batched(apply, max_attempts=1):
+        topic.drained()
+    assert (ledger.rows(), topic.reasons()) == (["200", "404"], [(b"503", "UNRESOLVED")])
 
 
 def test_a_group_switches_to_batches_and_back_without_repeating_an_effect(topic, ledger):

@@ -26,7 +26,7 @@ _FIRST_TIMEOUT = 10.0
 _PAUSE_FIRST, _PAUSE_MAX = 0.05, 0.5
 """Bounds of the doubling pause before a retry, in seconds. A call must notice the end of an outage in time."""
 _LOG_PAUSE = 60.0
-"""Seconds between logged denials, and between logged outages. A middleware turns both into a 503 that hides the cause."""
+"""Seconds between logged denials or outages. A middleware turns both into a 503 that hides the cause."""
 
 
 class PendingResult(Protocol):

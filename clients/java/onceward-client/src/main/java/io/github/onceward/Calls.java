@@ -33,6 +33,7 @@ final class Calls {
   final Transport transport;
   final LockFreeTimer timer;
   final Backlog backlog;
+  final OutageLog outages;
   final BeginWindow begins = new BeginWindow(System::nanoTime);
 
   /** The leases that are neither released nor lost. */
@@ -41,10 +42,11 @@ final class Calls {
   private final Set<CompletableFuture<?>> unfinished = ConcurrentHashMap.newKeySet();
   private final AtomicBoolean isClosed = new AtomicBoolean();
 
-  Calls(Transport transport, LockFreeTimer timer) {
+  Calls(Transport transport, LockFreeTimer timer, String address) {
     this.transport = transport;
     this.timer = timer;
     this.backlog = new Backlog(timer);
+    this.outages = new OutageLog(address);
   }
 
   static Thread daemon(Runnable task, String name) {

@@ -1,0 +1,236 @@
+"""The failures of real HTTP clients, raised in a handler or returned from an effect."""
+
+import sqlite3
+import time
+import urllib.request
+from contextlib import ExitStack, closing
+from functools import partial
+from types import SimpleNamespace
+from unittest.mock import MagicMock
+from uuid import uuid4
+
+import django.test
+import fastapi
+import flask
+import httpx
+import pytest
+import requests
+import stripe
+import urllib3
+from django.http import HttpResponse
+from django.urls import path
+from django.utils.deprecation import MiddlewareMixin
+from django_project import urlpatterns
+from fastapi.testclient import TestClient
+from provider import serving_stripe
+from support import record_of
+
+import onceward
+from onceward import _errors
+from onceward._transport import sidecar
+from onceward.v1.types_pb2 import Record
+
+HTTPX = httpx.Client(timeout=60, trust_env=False)
+RETURNING = {"requests": requests.get, "httpx": HTTPX.get, "urllib3": partial(urllib3.request, "GET", retries=False)}
+RAISING = {
+    "stripe": lambda url: stripe.Customer.retrieve(url.rpartition("/")[2]),
+    "requests": lambda url: requests.get(url).raise_for_status(),
+    "httpx": lambda url: HTTPX.get(url).raise_for_status(),
+    "urllib": urllib.request.urlopen,
+}
+
+
+@pytest.fixture
+def provider(monkeypatch):
+    monkeypatch.setattr(_errors, "_warned", {})
+    with serving_stripe() as provider:
+        yield provider
+
+
+class OwnError(Exception):
+    def __init__(self, status):
+        self.status_code, self.headers = status, {"Retry-After": "1"}
+
+
+def status_of(error):
+    """What an error handler copies."""
+    holders = (getattr(error, "response", None), error)
+    statuses = (getattr(holder, name, None) for holder in holders for name in ("status_code", "http_status", "code"))
+    return next(filter(None, statuses), 500)
+
+
+def in_flask(stack, client, handler, options):
+    app = flask.Flask(__name__)
+    app.register_error_handler(Exception, lambda error: ("", status_of(error)))
+    app.post("/")(onceward.flask.idempotent(client, lambda request: "alice", **options)(lambda: ("", handler())))
+    return partial(app.test_client().post, "/")
+
+
+def in_fastapi(stack, client, handler, options):
+    app, aclient = fastapi.FastAPI(), onceward.AsyncClient()
+    for kind in (stripe.StripeError, OSError, httpx.HTTPError, OwnError, onceward.OncewardError):
+        app.add_exception_handler(kind, lambda request, error: fastapi.Response(status_code=status_of(error)))
+    app.router.route_class = onceward.fastapi.route(aclient, lambda: "alice", **options)
+    app.post("/")(lambda: fastapi.Response(status_code=handler()))
+    http = stack.enter_context(TestClient(app))
+    stack.callback(http.portal.call, aclient.close)
+    return partial(http.post, "/")
+
+
+class CopyStatus(MiddlewareMixin):
+    def process_exception(self, request, error):
+        return HttpResponse(status=status_of(error))
+
+
+def in_django(stack, client, handler, options):
+    middleware = [f"{__name__}.CopyStatus", "onceward.django.IdempotencyKey"]
+    settings = {"CLIENT": client, "SCOPE": lambda request: "alice"}
+    stack.enter_context(django.test.override_settings(MIDDLEWARE=middleware, ONCEWARD=settings))
+    view = onceward.django.idempotent(**options)(lambda request: HttpResponse(status=handler()))
+    urlpatterns.append(path(name := uuid4().hex, view))
+    return partial(django.test.Client().post, f"/{name}")
+
+
+@pytest.fixture(params=[in_flask, in_fastapi, in_django])
+def check_out(request, client, provider):
+    """Sends a request twice to a handler that charges, runs `fail` in its first attempt, and writes an order.
+
+    Returns the first status, what the retry got, and the numbers of charges and orders.
+    """
+
+    def run(fail, sends_key=False, **options):
+        def handler():
+            attempt = onceward.attempt()
+            stripe.Charge.create(amount=100, idempotency_key=attempt.downstream_key_of("charge") if sends_key else None)
+            if attempt.number == 1:
+                return fail()
+            orders.append(attempt.number)
+            return 201
+
+        orders, headers = [], {"Idempotency-Key": uuid4().hex}
+        provider.payments.clear()
+        with ExitStack() as stack:
+            post = request.param(stack, client, handler, {"wait": 60, **options})
+            first = post(headers=headers)
+            time.sleep(0.005)  # Past the shortest backoff.
+            second = post(headers=headers)
+        retry = "held" if "is unknown" in second.text else second.status_code
+        retry = "replayed" if "idempotent-replayed" in second.headers else retry
+        return first.status_code, retry, len(provider.payments), len(orders)
+
+    return run
+
+
+@pytest.mark.parametrize("library", RAISING)
+def test_a_temporary_status_of_a_provider_holds_the_key(check_out, provider, library, caplog):
+    for status in (401, 408, 409, 425, 429):
+        assert check_out(partial(RAISING[library], f"{provider.url}/{status}")) == (status, "held", 1, 0)
+    assert caplog.text.count("raise Retryable if nothing has happened, or Fatal") == 1
+
+
+@pytest.mark.parametrize(
+    ("status", "options", "retry", "orders"),
+    [
+        (409, {"ambiguous": "store"}, "held", 0),
+        (429, {"ambiguous": "store"}, "held", 0),
+        (409, {"ambiguous": "retry"}, 201, 1),
+        (409, {"repeatable": True}, 201, 1),
+        (402, {}, "replayed", 0),
+        (404, {}, "replayed", 0),
+    ],
+)
+def test_the_status_and_the_options_decide_the_retry(check_out, caplog, *, status, options, retry, orders):
+    assert check_out(partial(stripe.Customer.retrieve, str(status)), True, **options) == (status, retry, 1, orders)
+    assert ("another call's error" in caplog.text) == (status != 402)
+
+
+def wrapping(status, error_of):
+    try:
+        stripe.Customer.retrieve(str(status))
+    except stripe.StripeError as error:
+        raise error_of(error) from error
+
+
+@pytest.mark.parametrize("status", [400, 401, 404, 409, 429])
+def test_a_handlers_own_status_keeps_its_meaning(check_out, caplog, status):
+    expected = (status, 201, 1, 1) if status in (401, 429) else (status, "replayed", 1, 0)
+    home_made = partial(wrapping, status, lambda error: OwnError(status))
+    of_framework = partial(wrapping, status, lambda error: fastapi.HTTPException(status, headers=dict(error.headers)))
+    for fail in (lambda: status, home_made, of_framework):
+        assert check_out(fail, True) == expected
+    assert "another call's error" not in caplog.text
+
+
+def test_retryable_and_fatal_decide(check_out):
+    assert check_out(partial(wrapping, 429, onceward.Retryable), True) == (500, 201, 1, 1)
+    assert check_out(partial(wrapping, 429, onceward.Fatal), True) == (500, 409, 1, 0)
+
+
+@pytest.mark.parametrize("library", RETURNING)
+@pytest.mark.parametrize("status", [401, 408, 425, 429, 500, 503])
+def test_a_returned_failure_is_an_unknown_outcome(client, provider, key, library, status):
+    def call():
+        return RETURNING[library](f"{provider.url}/{status}")
+
+    for run in (partial(client.once, "mail", key), partial(client.workflow("flow", key, retention=60).step, "mail")):
+        with pytest.raises(RuntimeError, match=f"status {status}"):
+            run(call)
+    verdict = client.handle("message", key, call, retry_for=60)
+    assert (verdict.action, verdict.outcome) == ("dead", "UNKNOWN")
+    assert {record_of(operation, key).state for operation in ("mail", "flow/mail", "message")} == {Record.IN_PROGRESS}
+
+
+async def test_the_asyncio_client_checks_a_returned_response(aclient, provider, key):
+    async with httpx.AsyncClient(timeout=60, trust_env=False) as http:
+        verdict = await aclient.handle("message", key, lambda: http.get(f"{provider.url}/503"))
+    assert (verdict.outcome, "status 503" in str(verdict.error)) == ("UNKNOWN", True)
+
+
+@pytest.mark.parametrize("method", ["in_tx", "once_in"])
+def test_a_returned_failure_is_not_committed(client, provider, key, method):
+    def write():
+        db.execute("INSERT INTO orders VALUES (1)")
+        return requests.get(f"{provider.url}/503")
+
+    def effect():
+        with db:
+            getattr(onceward.attempt(), method)(db, write)
+
+    with closing(sqlite3.connect(":memory:")) as db:
+        db.executescript(f"{onceward.SCHEMA}; CREATE TABLE orders (id INT)")
+        with pytest.raises(RuntimeError, match="status 503"):
+            client.once("order", key, effect)
+        assert db.execute("SELECT * FROM orders").fetchall() == []
+
+
+def test_other_values_stay_results(client, provider):
+    fields = {"status_code": 503, "url": provider.url, "headers": {"Date": "today"}}
+    home_made = requests.Response()
+    home_made.status_code, home_made.url = 503, provider.url
+    values = [
+        *(fields, SimpleNamespace(**fields), MagicMock(**fields), MagicMock(requests.Response, **fields)),
+        *(home_made, httpx.Response(503, request=httpx.Request("GET", provider.url)), urllib3.HTTPResponse(status=503)),
+        *(flask.Response(status=503), HttpResponse(status=503)),
+        *(requests.get(f"{provider.url}/{status}") for status in (402, 404, 409)),
+    ]
+    for value in values:
+        assert client.handle("message", uuid4(), lambda given: given, value).outcome == "DONE", value
+
+
+def test_the_error_for_an_sdk_object_names_plain_data(client, provider, key):
+    with pytest.raises(onceward.NotStored, match="not stored: it cannot be encoded, so return plain data"):
+        client.once("refund", key, lambda: stripe.Refund.create(charge="ch_1"))
+
+
+def test_the_error_for_a_missing_key_does_not_advise_str(client):
+    with pytest.raises(onceward.NotRun, match="the key is None") as raised:
+        client.once("refund", None, lambda: 1)
+    assert "str(" not in str(raised.value)
+
+
+def test_a_middleware_warns_once_while_the_sidecar_is_down(tmp_path, monkeypatch, caplog):
+    monkeypatch.setattr(sidecar, "_FIRST_TIMEOUT", 0.2)
+    with onceward.Client(address := f"unix:{tmp_path}/s") as client:
+        post = in_flask(None, client, pytest.fail, {})
+        assert [post(headers={"Idempotency-Key": "k"}).status_code for _ in range(2)] == [503, 503]
+    assert caplog.text.count(f"sidecar at {address} failed: the effect was not run: the sidecar is unavailable") == 1

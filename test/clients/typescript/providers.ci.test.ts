@@ -1,0 +1,278 @@
+/** The failures of real HTTP clients, thrown in a handler or returned from an effect. */
+import { randomUUID } from "node:crypto";
+import { once } from "node:events";
+import { get } from "node:http";
+import type { AddressInfo } from "node:net";
+import { DatabaseSync } from "node:sqlite";
+import { status as grpcStatus } from "@grpc/grpc-js";
+import { HttpException } from "@nestjs/common";
+import axios from "axios";
+import { HTTPException } from "hono/http-exception";
+import OpenAI from "openai";
+import { afterAll, afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
+import * as forFetch from "../../../clients/typescript/src/fetch.ts";
+import { Fatal, type OnceAttempt, openOnceward, Retryable, SCHEMA } from "../../../clients/typescript/src/index.ts";
+import { MINUTE } from "../../support/commands.ts";
+import { reservePort } from "../../support/ports.ts";
+import { type StripeStandIn, startStripe } from "../../support/stripe.ts";
+import { serveCharges } from "./charges.ts";
+import { AppError, FRAMEWORKS, type Handler, type Options } from "./frameworks.ts";
+import { openLab } from "./lab.ts";
+
+const lab = await openLab();
+afterAll(() => lab.stop());
+vi.spyOn(console, "error").mockImplementation(() => {});
+const warnings: string[] = [];
+vi.spyOn(process, "emitWarning").mockImplementation((text) => void warnings.push(String(text)));
+const warningsWith = (pattern: RegExp) => warnings.filter((text) => pattern.test(text));
+
+let provider: StripeStandIn;
+let database: DatabaseSync;
+beforeEach(async () => {
+  provider = await startStripe();
+  database = new DatabaseSync(":memory:");
+  database.exec(`${SCHEMA}; CREATE TABLE orders (id INT)`);
+});
+afterEach(() => {
+  provider.close();
+  database.close();
+});
+
+const order = () => database.exec("INSERT INTO orders VALUES (1)");
+const orders = () => database.prepare("SELECT id FROM orders").all().length;
+const charge = (idempotencyKey: string = randomUUID()) =>
+  provider.sdk.charges.create({ amount: 100 }, { idempotencyKey });
+const failNext = (status: number) => provider.faults.set(provider.requests + 1, status);
+
+const THROWING = {
+  stripe: () => provider.sdk.customers.retrieve("cus_1"),
+  axios: () => axios.get(provider.url, { proxy: false }),
+  openai: () => new OpenAI({ apiKey: "dummy", baseURL: provider.url, maxRetries: 0 }).models.retrieve("m"),
+};
+
+/** Returns a function that sends the same request, and resolves to its status, "replayed STATUS" or "held". */
+async function serve(name: string, handler: Handler, options: Options = {}, client = lab.client) {
+  const server = await FRAMEWORKS[name]!.listen(client, handler, { waitMs: 0, ...options });
+  onTestFinished(() => server.close().closeAllConnections());
+  return poster(fetch, `http://127.0.0.1:${(server.address() as AddressInfo).port}/pay`);
+}
+
+function poster(send: (request: Request) => Promise<Response>, url = "http://127.0.0.1/") {
+  const headers = { "content-type": "application/json", "idempotency-key": randomUUID(), "x-user": "u1" };
+  return async () => {
+    await lab.advance(MINUTE);
+    const response = await send(new Request(url, { method: "POST", body: "{}", headers }));
+    if (/outcome.* is unknown/.test(await response.text())) return "held";
+    return response.headers.has("idempotent-replayed") ? `replayed ${response.status}` : response.status;
+  };
+}
+
+/** Charges, makes a second call that fails in the first attempt, and writes an order. */
+function checkOut(status: number, call: () => Promise<unknown> = THROWING.stripe, sendsKey = false): Handler {
+  return async (attempt) => {
+    await charge(sendsKey ? attempt.downstreamKeyOf("charge") : undefined);
+    if (attempt.number === 1) failNext(status);
+    await call();
+    attempt.inTx(database, order);
+  };
+}
+
+/** A handler's own statuses, each with what a retry gets. */
+const OWN = [
+  [400, "replayed 400"],
+  [401, 201],
+  [404, "replayed 404"],
+  [409, "replayed 409"],
+  [429, 201],
+] as const;
+
+// A bare fetch handler has no error handler that could copy a status.
+describe.each(Object.keys(FRAMEWORKS).filter((name) => name !== "fetch"))("a provider's error in %s", (name) => {
+  it.each(Object.entries(THROWING))("holds the key after a temporary status from %s", async (_, call) => {
+    for (const status of [401, 408, 409, 425, 429]) {
+      const post = await serve(name, checkOut(status, call));
+      expect([await post(), await post()]).toEqual([status, "held"]);
+    }
+    expect([provider.payments, orders()]).toEqual([5, 0]);
+    expect(warningsWith(/"POST".*outcome is unknown.*Retryable.*Fatal/)).toHaveLength(1);
+  });
+
+  it.each([
+    [409, { ambiguous: "store" }, "held", 0],
+    [429, { ambiguous: "store" }, "held", 0],
+    [409, { ambiguous: "retry" }, 201, 1],
+    [409, { repeatable: true }, 201, 1],
+    [409, { repeatable: true, ambiguous: "store" }, 201, 1],
+    [402, {}, "replayed 402", 0],
+    [404, {}, "replayed 404", 0],
+  ] as const)("after %i with %j, gives a retry: %s", async (status, options, retry, count) => {
+    const post = await serve(name, checkOut(status, THROWING.stripe, true), options);
+    expect([await post(), await post(), provider.payments, orders()]).toEqual([status, retry, 1, count]);
+    expect(warningsWith(/the 402 of/)).toEqual([]);
+    if (status === 404) expect(warningsWith(/the 404 of.*retries will get/)).toHaveLength(1);
+  });
+
+  it.each(OWN)("leaves the handler's own %i alone, even if it wraps that error", async (status, retry) => {
+    const ofFramework = (cause: Error) => {
+      if (name.startsWith("Nest")) return new HttpException(cause, status);
+      return name === "Hono" ? new HTTPException(status, { cause }) : Object.assign(cause, { status, expose: true });
+    };
+    const homeMade = (cause: Error) =>
+      Object.assign(new Error("rejected", { cause }), { statusCode: status, headers: { "retry-after": "1" } });
+    for (const wrap of [ofFramework, homeMade, () => new AppError(status)]) {
+      const post = await serve(
+        name,
+        checkOut(status, () => THROWING.stripe().catch((error) => Promise.reject(wrap(error)))),
+      );
+      expect([await post(), await post()]).toEqual([status, retry]);
+    }
+  });
+
+  it.each([
+    [Retryable, 201],
+    [Fatal, 409],
+  ])("follows the handler's %o", async (Ending, retry) => {
+    const call = () => THROWING.stripe().catch((cause) => Promise.reject(new Ending("classified", { cause })));
+    const post = await serve(name, checkOut(429, call, true));
+    expect([await post(), await post(), provider.payments]).toEqual([500, retry, 1]);
+  });
+});
+
+it("finishes the order after a charge has outlasted the SDK's timeout", async () => {
+  const slow = Promise.withResolvers<void>();
+  const stripe = await startStripe({ onPayment: () => slow.promise });
+  onTestFinished(stripe.close);
+  const handler: Handler = async (attempt) => {
+    const create = (timeout: number) =>
+      stripe.sdk.charges.create(
+        { amount: 100 },
+        { idempotencyKey: attempt.downstreamKey, timeout, maxNetworkRetries: 1 },
+      );
+    // On a slow machine, the SDK's own retry can time out too.
+    await create(200).catch((error) => (error.statusCode ? Promise.reject(error) : create(MINUTE)));
+    attempt.inTx(database, order);
+  };
+  const post = await serve("Express", handler, { repeatable: true });
+  expect(await post()).toBe(409);
+  slow.resolve();
+  expect([await post(), stripe.payments, orders()]).toEqual([201, 1, 1]);
+});
+
+describe("a fetch handler", () => {
+  function serveFirst(first: () => Promise<Response>) {
+    const handler = vi.fn(async () => new Response(null, { status: 201 })).mockImplementationOnce(first);
+    const guarded = forFetch.idempotencyKey(lab.client, () => "u1")(handler);
+    return poster((request) => guarded(request).catch((thrown) => thrown));
+  }
+
+  it("holds the key if it throws a provider's response", async () => {
+    failNext(429);
+    const post = serveFirst(async () => Promise.reject(await fetch(provider.url)));
+    expect([await post(), await post()]).toEqual([429, "held"]);
+  });
+
+  it.each(OWN)("keeps its own %i, returned or thrown", async (status, retry) => {
+    const own = () => new Response(null, { status });
+    for (const post of [serveFirst(async () => own()), serveFirst(() => Promise.reject(own()))]) {
+      expect([await post(), await post()]).toEqual([status, retry]);
+    }
+  });
+});
+
+it.each([
+  ["RESOURCE_EXHAUSTED", "hold", "FAILED_PRECONDITION", 1],
+  ["UNAUTHENTICATED", "hold", "FAILED_PRECONDITION", 1],
+  ["ABORTED", "store", "FAILED_PRECONDITION", 1],
+  ["ABORTED", "retry", "ABORTED", 2],
+  ["NOT_FOUND", "hold", "NOT_FOUND", 1],
+] as const)("a gRPC handler that passes on %s under %s gives a retry %s", async (name, ambiguous, retry, charges) => {
+  const code = grpcStatus[name];
+  const other = await serveCharges(lab.client, (_, done) => done({ code }));
+  onTestFinished(other.close);
+  const shop = await serveCharges(
+    lab.client,
+    async (_, done) => {
+      await charge();
+      done({ code, metadata: (await other.ask(randomUUID())).details });
+    },
+    { ambiguous },
+  );
+  onTestFinished(shop.close);
+  const key = randomUUID();
+  expect((await shop.ask(key)).code).toBe(name);
+  await lab.advance(MINUTE);
+  expect([(await shop.ask(key)).code, provider.payments]).toEqual([retry, charges]);
+});
+
+describe.each<[string, () => Promise<unknown>]>([
+  ["fetch", () => fetch(provider.url)],
+  ["axios", () => axios.get(provider.url, { proxy: false, validateStatus: null })],
+  ["axios on fetch", () => axios.get(provider.url, { adapter: "fetch", validateStatus: null })],
+  ["node:http", async () => (await once(get(provider.url), "response"))[0].resume()],
+])("a response that %s returns", (_, call) => {
+  it.each([401, 408, 425, 429, 500, 503])("is an unknown outcome with status %i", async (status) => {
+    const key = randomUUID();
+    const step = () => lab.client.workflow("flow", key, { retentionMs: 0 }).step("mail", call);
+    const handle = async () => Promise.reject((await lab.client.handle("message", key, call)).error);
+    for (const run of [() => lab.client.once("mail", key, call), step, handle]) {
+      failNext(status);
+      await expect(run()).rejects.toThrow(`returned an HTTP response with status ${status}`);
+      await lab.advance(MINUTE);
+      await expect(run()).rejects.toMatchObject({ outcome: "unresolved" });
+    }
+    expect(provider.requests).toBe(3);
+  });
+
+  it.each([
+    [503, "dead"],
+    [402, "ack"],
+    [404, "ack"],
+    [409, "ack"],
+  ])("with %i makes a consumer's verdict %s", async (status, action) => {
+    failNext(status);
+    expect(await lab.client.handle("message", randomUUID(), call, { retryForMs: MINUTE })).toMatchObject({ action });
+  });
+
+  it.each(["inTx", "onceIn"] as const)("fails %s before the commit", async (method) => {
+    failNext(503);
+    const response = await call();
+    const write = () => {
+      order();
+      return response;
+    };
+    const effect = (attempt: OnceAttempt) => {
+      if (method === "inTx") return void attempt.inTx(database, write);
+      database.exec("BEGIN");
+      attempt.onceIn(database, write);
+      database.exec("COMMIT");
+    };
+    await expect(lab.client.once("order", randomUUID(), effect)).rejects.toThrow("status 503");
+    if (method === "onceIn") database.exec("ROLLBACK");
+    expect(orders()).toBe(0);
+  });
+});
+
+it.each([
+  ["a home-made response", new Response(null, { status: 503, headers: { date: "today" } })],
+  ["plain data", { status: 503, url: "http://127.0.0.1/", headers: { date: "today" }, request: { method: "GET" } }],
+  ["a mock", { status: 503, ok: false, url: "http://127.0.0.1/", headers: new Headers(), json: vi.fn() }],
+  ["a decline", { data: null, error: { statusCode: 429 } }],
+])("%s stays a result", async (name, value) => {
+  expect(await lab.client.handle("message", name, () => value)).toMatchObject({ outcome: "done" });
+});
+
+it("the error for an SDK's object as the result names plain data", async () => {
+  const error = { name: "NotStored", outcome: "refused", message: expect.stringContaining("return plain data") };
+  await expect(lab.client.once("refund", randomUUID(), THROWING.axios)).rejects.toMatchObject(error);
+});
+
+it.each(["Express", "Hono", "gRPC"])("%s warns once while the sidecar is down", async (name) => {
+  const address = `127.0.0.1:${await reservePort()}`;
+  const client = openOnceward({ address, timeoutMs: 200 });
+  onTestFinished(() => client.close());
+  const shop = await serveCharges(client, order);
+  onTestFinished(shop.close);
+  const post = name === "gRPC" ? async () => (await shop.ask("key")).code : await serve(name, order, {}, client);
+  expect([await post(), await post()]).toEqual(Array(2).fill(name === "gRPC" ? "UNAVAILABLE" : 503));
+  expect(warningsWith(new RegExp(`sidecar at ${address} failed: .*did not respond: .+`))).toHaveLength(1);
+});
