@@ -83,6 +83,15 @@ groups:
           summary: Attempts of {{ $labels.onceward_namespace }} completed after another had taken over
           description: "Console: Overview. Command: `onceward stats`. These effects may have run twice, unless an effect row in the same transaction protects them. Lengthen or renew the lease. Use HOLD if a duplicate is worse than a delay. Their traces link to the first attempt."
           runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#an-effect-may-have-run-twice
+      - alert: OncewardSuccessAfterFailure
+        expr: sum by (namespace, onceward_namespace) (increase(onceward_notable_events_total{onceward_event=~"success_after_failure"}[15m])) > 0
+        for: 0m
+        labels:
+          severity: warning
+        annotations:
+          summary: Effects of {{ $labels.onceward_namespace }} succeeded after their records had finished as failed
+          description: "Console: Audit. Command: `onceward audit --namespace {{ $labels.onceward_namespace }}`. Their callers are told that they failed, and may repeat them with new keys. The sidecar logs each record's id and operation. Check the target for the records that were resolved as failed."
+          runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#an-effect-may-have-run-twice
       - alert: OncewardRetryStorm
         expr: round(sum by (namespace, onceward_namespace) (rate(onceward_calls_total{onceward_call=~"Begin",onceward_outcome=~"replay|in_progress|mismatch|unresolved|backing_off"}[5m])) / clamp_min(sum by (namespace, onceward_namespace) (rate(onceward_starts_total[5m])), 0.1)) > 10
         for: 5m

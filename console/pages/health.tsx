@@ -75,7 +75,7 @@ export function HealthPage(): VNode {
 
 function Sidecar({ info }: { readonly info: Info }): VNode {
   const stats = useQuery("stats", ({ signal }) => call("AdminService/GetStats", {}, { signal })).data;
-  const { leases, storeFormat } = info;
+  const { leases, storeFormat, encryptionKeyIds, currentEncryptionKeyId } = info;
   const upgrade = (
     <>
       . Run <code>onceward upgrade</code> to keep attempt history.
@@ -99,6 +99,15 @@ function Sidecar({ info }: { readonly info: Info }): VNode {
               {storeFormat > 0 && `, format ${storeFormat}`}
               {storeFormat === 1 && upgrade}
             </>,
+          ],
+          encryptionKeyIds.length > 0 && ["Loaded keys", <Text of={encryptionKeyIds.join(", ")} code />],
+          encryptionKeyIds.length > 0 && [
+            "Current key",
+            currentEncryptionKeyId ? (
+              <Text of={currentEncryptionKeyId} code />
+            ) : (
+              "None. New data is stored as plain text."
+            ),
           ],
           ["Durability", <Text of={sentence(info.durability)} />],
           [

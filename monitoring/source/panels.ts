@@ -264,6 +264,21 @@ const STORE: readonly Panel[] = [
     ],
   },
   {
+    title: "Encryption keys",
+    meaning: "How many sidecars have loaded each key, and how many encrypt with it.",
+    unit: "short",
+    queries: [
+      query(
+        `count by (onceward_encryption_id) (${select("encryptionKeys", HERE)})`,
+        "{{onceward_encryption_id}} loaded",
+      ),
+      query(
+        `sum by (onceward_encryption_id) (${select("encryptionKeys", HERE)})`,
+        "{{onceward_encryption_id}} current",
+      ),
+    ],
+  },
+  {
     title: "Expired",
     meaning: "Expired records removed, and the embedded store's sweep lag.",
     unit: "short",

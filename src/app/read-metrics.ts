@@ -95,7 +95,7 @@ function readTimes({ rpcs, transitions, waits, holds, admission, waiting, settin
 }
 
 function readStore({ store, leases, version }: ServiceDeps) {
-  const { kind, shards, warnings, gaps } = store.status();
+  const { kind, shards, warnings, gaps, keyIds } = store.status();
   const { nodes, warnings: leaseWarnings } = leases.status();
   const versions = { "onceward.version": version, "nodejs.version": process.versions.node };
   return {
@@ -115,6 +115,10 @@ function readStore({ store, leases, version }: ServiceDeps) {
       value: state === "voting" ? 1 : 0,
     })),
     warnings: countByCode([...warnings, ...leaseWarnings]),
+    encryptionKeys: (keyIds?.loaded ?? []).map((id) => ({
+      attributes: { "onceward.encryption.id": id },
+      value: id === keyIds?.current ? 1 : 0,
+    })),
     gapWindows: single(gaps.length),
     buildInfo: [{ attributes: { ...versions, "onceward.store": kind }, value: 1 }],
   };

@@ -267,6 +267,8 @@ export interface StoreStatus {
   readonly warnings: readonly Warning[];
   /** Periods in which a shard may have lost acknowledged writes. */
   readonly gaps: readonly GapWindow[];
+  /** The ids of the loaded encryption keys, and of the one that encrypts, if any. Absent without a key file. */
+  readonly keyIds?: { readonly loaded: readonly string[]; readonly current: string };
 }
 
 export interface ShardStatus {

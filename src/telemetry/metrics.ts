@@ -48,6 +48,7 @@ export const ATTRIBUTES = {
   ...ACCESS_ATTRIBUTES,
   ...RETRY_ATTRIBUTES,
   "onceward.warning": "Code of a warning about the store or its configuration.",
+  "onceward.encryption.id": "Id of an encryption key, as `onceward key` prints it.",
   "onceward.store": "Kind of the store: `embedded`, `postgres` or `redis`.",
   "onceward.version": "Version of onceward.",
   "nodejs.version": "Version of Node.js.",
@@ -304,6 +305,13 @@ export const METRICS = {
     unit: "{warning}",
     meaning: "Active warnings about the store, the lease nodes and their configuration.",
     attributes: ["onceward.warning"],
+  },
+  encryptionKeys: {
+    name: "onceward.encryption.keys",
+    kind: "gauge",
+    unit: "{key}",
+    meaning: "One series for each loaded key: 1 if it encrypts new data, and 0 if it only decrypts.",
+    attributes: ["onceward.encryption.id"],
   },
   gapWindows: {
     name: "onceward.gap_windows",

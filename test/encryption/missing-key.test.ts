@@ -1,8 +1,10 @@
 /** Two sidecars on one store: one encrypts, and the other has a key file without that key. */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { OncewardError } from "../../src/base/errors.ts";
+import { epochMs } from "../../src/base/units.ts";
 import { keyIdOf } from "../../src/config/encryption/key-file.ts";
 import { typeDigest } from "../../src/domain/inbox/type-digest.ts";
+import { encryptedStore } from "../../src/store/encryption/store.ts";
 import type { IdempotencyStore } from "../../src/store/port.ts";
 import { address, beginCommand, freshNamespace } from "../support/commands.ts";
 import { refusalOf } from "../support/grpc.ts";
@@ -11,7 +13,7 @@ import { TestQueue } from "../support/inbox-queue.ts";
 import { interposed } from "../support/interposed.ts";
 import { WHO } from "../support/operator.ts";
 import { type Served, serveStore } from "../support/sidecar.ts";
-import { FIRST, SECOND, withKeys } from "./keys.ts";
+import { FIRST, keysOf, SECOND, withKeys } from "./keys.ts";
 
 const MISSING = expect.objectContaining({ code: "KEY_MISSING", message: expect.stringContaining(keyIdOf(FIRST)) });
 const RESULT = { body: Buffer.from("paid"), contentType: "text/plain", metadata: { id: "ch_17" } };
@@ -78,6 +80,21 @@ describe("a sidecar that lacks a record's key", () => {
     const { items } = await lacks.beginBatch({ items: [{ address: at }, { address: address() }] });
     expect(items.map((item) => item.response?.outcome ?? item.error?.code)).toEqual([14, "STARTED"]);
     expect(await has.begin({ address: at })).toMatchObject({ outcome: "REPLAY", record: { result: RESULT } });
+  });
+
+  it("warns with the key's id until 15 minutes after it was last needed, but not for a list", async () => {
+    let minutes = 0;
+    const store = encryptedStore(harness.store, keysOf([SECOND]), epochMs(0), { now: () => epochMs(minutes * 60_000) });
+    const client = await serve(store);
+    const warnings = async () => (await client.getServerInfo({})).warnings.filter(({ code }) => code === "KEY_MISSING");
+    const { records } = await client.listRecords({ namespace: (await checkpointed()).address.namespace });
+    expect([records.length, await warnings()]).toEqual([1, []]);
+    const { address: at } = await finished();
+    for (minutes of [0, 10]) await expectKeyMissing(client.begin({ address: at }));
+    minutes = 25;
+    expect(await warnings()).toEqual([MISSING]);
+    minutes = 26;
+    expect(await warnings()).toEqual([]);
   });
 
   it("releases an attempt that would start without its checkpoint", async () => {

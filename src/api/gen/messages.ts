@@ -525,6 +525,8 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":10,"name":"caller","type":"onceward.v1.CallerInfo"},
     {"number":11,"name":"storeFormat","type":"uint32"},
     {"number":12,"name":"storeFormatMax","type":"uint32"},
+    {"number":13,"name":"encryptionKeyIds","type":"string","is":"repeated"},
+    {"number":14,"name":"currentEncryptionKeyId","type":"string"},
   ],
   "onceward.v1.GetStatsRequest": [
   ],

@@ -29,6 +29,7 @@ function fieldsOf(response: Messages["GetServerInfoResponse"]): OutputField[] {
     ["version", printable(version)],
     ["store", `${printable(storeKind)}${familyOf(topology?.shards[0])}`],
     formatField(response),
+    ...keyFields(response),
     ["durability", printable(durability)],
     ["slots", String(topology?.slots ?? 0)],
     ...(topology?.shards ?? []).map(({ name, state, address, reason, lanes, masterName }): OutputField => {
@@ -63,6 +64,14 @@ function formatField({ storeFormat, storeFormatMax }: Messages["GetServerInfoRes
   const command = storeFormat < 2 ? "onceward upgrade" : `onceward upgrade --format ${storeFormat + 1}`;
   const hint = storeFormat < storeFormatMax ? ` (${command} raises it to ${storeFormat + 1})` : "";
   return ["format", `${storeFormat}${hint}`];
+}
+
+function keyFields({ encryptionKeyIds, currentEncryptionKeyId }: Messages["GetServerInfoResponse"]): OutputField[] {
+  if (encryptionKeyIds.length === 0) return [];
+  return [
+    ["loaded keys", printable(encryptionKeyIds.join(", "))],
+    ["current key", printable(currentEncryptionKeyId) || "none: new data is stored as plain text"],
+  ];
 }
 
 /** What is not served; or that nothing is wrong, where no warning and no gap follows either. */

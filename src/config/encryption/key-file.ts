@@ -18,6 +18,8 @@ export interface EncryptionKeys {
   readonly lost: ReadonlySet<string>;
   /** The id of the key that encrypts; empty if new data is stored as plain text. */
   readonly currentId: string;
+  /** Called for each value whose key is not among them. */
+  readonly onMissing?: ((id: string, message: string) => void) | undefined;
 }
 
 /** The id is stored with every encrypted value, so it must never change. */

@@ -30,6 +30,8 @@ export async function getServerInfo(
     storeKind: status.kind,
     storeFormat: deps.store.formats.current() ?? 0,
     storeFormatMax: deps.store.formats.max,
+    encryptionKeyIds: [...(status.keyIds?.loaded ?? [])],
+    currentEncryptionKeyId: status.keyIds?.current ?? "",
     topology: { shards: status.shards.map(shardMessage), slots: SLOT_COUNT },
     limits: limitsMessage(deps),
     defaults: defaultsMessage(deps),

@@ -98,6 +98,7 @@ function keyMissing(keys: EncryptionKeys, header: Buffer): OncewardError {
     ? "which is marked as lost: resolve the record, or discard the event and send it with a new id"
     : "which this sidecar lacks: add it to ONCEWARD_ENCRYPTION_KEYS and restart";
   const message = `the stored data is encrypted with key ${keyIdIn(header)}, ${fix}`;
+  keys.onMissing?.(keyIdIn(header), message);
   return new OncewardError("KEY_MISSING", message, { retryAfterMs: KEY_MISSING_RETRY_MS });
 }
 

@@ -16,9 +16,14 @@ function contextOf(kind: Context[0], { namespace, source }: InboxSource, { event
 }
 
 export function encryptedInbox(inbox: InboxStore, keys: EncryptionKeys): InboxStore {
-  const withHead = <T extends { readonly head: EventHead | undefined }>(source: InboxSource, item: T): T => ({
+  const forLists = { ...keys, onMissing: undefined };
+  const withHead = <T extends { readonly head: EventHead | undefined }>(
+    source: InboxSource,
+    item: T,
+    using = keys,
+  ): T => ({
     ...item,
-    head: item.head && readableHead(keys, source, item.head),
+    head: item.head && readableHead(using, source, item.head),
   });
   return {
     async add(source, event, options) {
@@ -38,11 +43,11 @@ export function encryptedInbox(inbox: InboxStore, keys: EncryptionKeys): InboxSt
     },
     async list(queue, set, selection) {
       const { items, next } = await inbox.list(queue, set, selection);
-      return { items: items.map((item) => withHead(queue, item)), next };
+      return { items: items.map((item) => withHead(queue, item, forLists)), next };
     },
     async events(source, selection) {
       const { items, next } = await inbox.events(source, selection);
-      return { items: items.map((head) => readableHead(keys, source, head)), next };
+      return { items: items.map((head) => readableHead(forLists, source, head)), next };
     },
     head: async (source, eventId) => withHead(source, { head: await inbox.head(source, eventId) }).head,
     decrypt(source, { position }, stored) {

@@ -1,4 +1,5 @@
 /** Wraps a store so that results, checkpoint data and events are encrypted in it. Copies bypass it and need no key. */
+import { type Clock, systemClock } from "../../base/clock.ts";
 import { OncewardError } from "../../base/errors.ts";
 import type { EpochMs } from "../../base/units.ts";
 import type { EncryptionKeys } from "../../config/encryption/key-file.ts";
@@ -9,12 +10,21 @@ import { isFinished, type StoredRecord } from "../../domain/record.ts";
 import type { StoredResult } from "../../domain/result.ts";
 import type { IdempotencyStore, StoreCall, Warning } from "../port.ts";
 import { encryptedInbox } from "./inbox.ts";
+import { MissingKeys } from "./missing-keys.ts";
 import { decryptRecord, encryptCheckpointData, encryptResult } from "./records.ts";
 
 type Outcome = { readonly kind: string; readonly record?: StoredRecord };
 
 /** Every method is listed, so that a new one does not compile until it is wrapped or passed through. */
-export function encryptedStore(store: IdempotencyStore, keys: EncryptionKeys, startedAt: EpochMs): IdempotencyStore {
+export function encryptedStore(
+  store: IdempotencyStore,
+  file: EncryptionKeys,
+  startedAt: EpochMs,
+  clock: Pick<Clock, "now"> = systemClock,
+): IdempotencyStore {
+  const missing = new MissingKeys(clock);
+  const keys = { ...file, onMissing: missing.note };
+  const keyIds = { loaded: [...keys.byId.keys()], current: keys.currentId };
   const encrypts = keys.currentId !== "";
   const warnings = encrypts ? [] : [notEncrypted(startedAt)];
   const withResult = <C extends { readonly result: StoredResult | undefined }>(at: RecordAddress, command: C): C =>
@@ -38,7 +48,8 @@ export function encryptedStore(store: IdempotencyStore, keys: EncryptionKeys, st
     erase: async (at) => described(keys, await store.erase(at)),
     async list(query) {
       const { records, next } = await store.list(query);
-      return { records: records.map(({ record, now }) => ({ record: readablePart(keys, record), now })), next };
+      // A list raises no warning: it may cover the namespaces of a team with other keys.
+      return { records: records.map(({ record, now }) => ({ record: readablePart(file, record), now })), next };
     },
     inbox: {
       open: async () => encryptedInbox(await store.inbox.open(), keys),
@@ -48,7 +59,7 @@ export function encryptedStore(store: IdempotencyStore, keys: EncryptionKeys, st
     },
     status() {
       const status = store.status();
-      return { ...status, warnings: [...status.warnings, ...warnings] };
+      return { ...status, keyIds, warnings: [...status.warnings, ...warnings, ...missing.warnings()] };
     },
     renew: (at, command) => store.renew(at, command),
     release: (at, command) => store.release(at, command),

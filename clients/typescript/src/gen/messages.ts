@@ -509,6 +509,7 @@ export interface Messages {
   GetServerInfoResponse: {
     readonly warnings: readonly Messages["Warning"][];
     readonly gapWindows: readonly Messages["GapWindow"][];
+    readonly encryptionKeyIds: readonly string[];
     readonly version: string;
     readonly storeKind: string;
     readonly topology: Messages["Topology"] | undefined;
@@ -519,6 +520,7 @@ export interface Messages {
     readonly caller: Messages["CallerInfo"] | undefined;
     readonly storeFormat: number;
     readonly storeFormatMax: number;
+    readonly currentEncryptionKeyId: string;
   };
   GetStatsRequest: {
   };
@@ -1222,7 +1224,7 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   GetRetryStatsRequest: [],
   GetRetryStatsResponse: [[2,"operations","OperationRetries","repeated"], [3,"delayBoundsMs","uint64","repeated"], [4,"anomalies","RetryAnomaly","repeated"], [1,"since","instant"]],
   GetServerInfoRequest: [],
-  GetServerInfoResponse: [[7,"warnings","Warning","repeated"], [8,"gapWindows","GapWindow","repeated"], [1,"version","string"], [2,"storeKind","string"], [3,"topology","Topology"], [4,"limits","Limits"], [5,"defaults","Defaults"], [6,"durability","string"], [9,"leases","LeaseInfo"], [10,"caller","CallerInfo"], [11,"storeFormat","uint32"], [12,"storeFormatMax","uint32"]],
+  GetServerInfoResponse: [[7,"warnings","Warning","repeated"], [8,"gapWindows","GapWindow","repeated"], [13,"encryptionKeyIds","string","repeated"], [1,"version","string"], [2,"storeKind","string"], [3,"topology","Topology"], [4,"limits","Limits"], [5,"defaults","Defaults"], [6,"durability","string"], [9,"leases","LeaseInfo"], [10,"caller","CallerInfo"], [11,"storeFormat","uint32"], [12,"storeFormatMax","uint32"], [14,"currentEncryptionKeyId","string"]],
   GetStatsRequest: [],
   GetStatsResponse: [[1,"namespaces","NamespaceStats","repeated"], [5,"retriedOperations","RetriedOperation","repeated"], [6,"retriedRecords","RetriedRecord","repeated"], [2,"uptimeMs","uint64"], [3,"inFlight","uint32"], [4,"waiters","uint32"]],
   GroupRecordsRequest: [[2,"states",["STATE_UNSPECIFIED","IN_PROGRESS","UNKNOWN","SUCCEEDED","FAILED","RETRYABLE","DEAD_LETTERED"],"repeated"], [1,"namespace","string"], [3,"olderThanMs","uint64"], [5,"errorContains","string"], [6,"pageToken","string"], [7,"keyContains","string"], [8,"startedAfterMs","uint64"], [9,"startedBeforeMs","uint64"], [10,"excludeInbox","bool"], [11,"matchCauses","bool"], [4,"operation","string","optional","_operation"]],

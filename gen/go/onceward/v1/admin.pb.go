@@ -3246,8 +3246,14 @@ type GetServerInfoResponse struct {
 	// The highest format that this sidecar supports: 3 if it has a key file, otherwise 2. If it is above `store_format`,
 	// Upgrade can raise the format.
 	StoreFormatMax uint32 `protobuf:"varint,12,opt,name=store_format_max,json=storeFormatMax,proto3" json:"store_format_max,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The ids of the encryption keys that this sidecar has loaded, never the keys. Empty = it has no key file, or is
+	// older than 0.6.0.
+	EncryptionKeyIds []string `protobuf:"bytes,13,rep,name=encryption_key_ids,json=encryptionKeyIds,proto3" json:"encryption_key_ids,omitempty"`
+	// The id of the key that encrypts new data. Empty = new data is stored as plain text, or the sidecar is older
+	// than 0.6.0.
+	CurrentEncryptionKeyId string `protobuf:"bytes,14,opt,name=current_encryption_key_id,json=currentEncryptionKeyId,proto3" json:"current_encryption_key_id,omitempty"`
+	unknownFields          protoimpl.UnknownFields
+	sizeCache              protoimpl.SizeCache
 }
 
 func (x *GetServerInfoResponse) Reset() {
@@ -3362,6 +3368,20 @@ func (x *GetServerInfoResponse) GetStoreFormatMax() uint32 {
 		return x.StoreFormatMax
 	}
 	return 0
+}
+
+func (x *GetServerInfoResponse) GetEncryptionKeyIds() []string {
+	if x != nil {
+		return x.EncryptionKeyIds
+	}
+	return nil
+}
+
+func (x *GetServerInfoResponse) GetCurrentEncryptionKeyId() string {
+	if x != nil {
+		return x.CurrentEncryptionKeyId
+	}
+	return ""
 }
 
 // A caller and what it may do.
@@ -6403,7 +6423,7 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\askipped\x18\a \x01(\rR\askipped\x12\x12\n" +
 	"\x04left\x18\b \x01(\rR\x04left\"\x10\n" +
 	"\x0eEndRunResponse\"\x16\n" +
-	"\x14GetServerInfoRequest\"\x9c\x04\n" +
+	"\x14GetServerInfoRequest\"\x85\x05\n" +
 	"\x15GetServerInfoResponse\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\tR\aversion\x12\x1d\n" +
 	"\n" +
@@ -6421,7 +6441,9 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\x06caller\x18\n" +
 	" \x01(\v2\x17.onceward.v1.CallerInfoR\x06caller\x12!\n" +
 	"\fstore_format\x18\v \x01(\rR\vstoreFormat\x12(\n" +
-	"\x10store_format_max\x18\f \x01(\rR\x0estoreFormatMax\"T\n" +
+	"\x10store_format_max\x18\f \x01(\rR\x0estoreFormatMax\x12,\n" +
+	"\x12encryption_key_ids\x18\r \x03(\tR\x10encryptionKeyIds\x129\n" +
+	"\x19current_encryption_key_id\x18\x0e \x01(\tR\x16currentEncryptionKeyId\"T\n" +
 	"\n" +
 	"CallerInfo\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +

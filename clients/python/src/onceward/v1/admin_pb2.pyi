@@ -1416,6 +1416,8 @@ class GetServerInfoResponse(google.protobuf.message.Message):
     CALLER_FIELD_NUMBER: builtins.int
     STORE_FORMAT_FIELD_NUMBER: builtins.int
     STORE_FORMAT_MAX_FIELD_NUMBER: builtins.int
+    ENCRYPTION_KEY_IDS_FIELD_NUMBER: builtins.int
+    CURRENT_ENCRYPTION_KEY_ID_FIELD_NUMBER: builtins.int
     version: builtins.str
     """The sidecar's version, a semantic version such as `1.4.0`."""
     store_kind: builtins.str
@@ -1453,6 +1455,15 @@ class GetServerInfoResponse(google.protobuf.message.Message):
     """The highest format that this sidecar supports: 3 if it has a key file, otherwise 2. If it is above `store_format`,
     Upgrade can raise the format.
     """
+    @property
+    def encryption_key_ids(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+        """The ids of the encryption keys that this sidecar has loaded, never the keys. Empty = it has no key file, or is
+        older than 0.6.0.
+        """
+    current_encryption_key_id: builtins.str
+    """The id of the key that encrypts new data. Empty = new data is stored as plain text, or the sidecar is older
+    than 0.6.0.
+    """
     def __init__(
         self,
         *,
@@ -1468,9 +1479,11 @@ class GetServerInfoResponse(google.protobuf.message.Message):
         caller: global___CallerInfo | None = ...,
         store_format: builtins.int = ...,
         store_format_max: builtins.int = ...,
+        encryption_key_ids: collections.abc.Iterable[builtins.str] | None = ...,
+        current_encryption_key_id: builtins.str = ...,
     ) -> None: ...
     def HasField(self, field_name: typing_extensions.Literal["caller", b"caller", "defaults", b"defaults", "leases", b"leases", "limits", b"limits", "topology", b"topology"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing_extensions.Literal["caller", b"caller", "defaults", b"defaults", "durability", b"durability", "gap_windows", b"gap_windows", "leases", b"leases", "limits", b"limits", "store_format", b"store_format", "store_format_max", b"store_format_max", "store_kind", b"store_kind", "topology", b"topology", "version", b"version", "warnings", b"warnings"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["caller", b"caller", "current_encryption_key_id", b"current_encryption_key_id", "defaults", b"defaults", "durability", b"durability", "encryption_key_ids", b"encryption_key_ids", "gap_windows", b"gap_windows", "leases", b"leases", "limits", b"limits", "store_format", b"store_format", "store_format_max", b"store_format_max", "store_kind", b"store_kind", "topology", b"topology", "version", b"version", "warnings", b"warnings"]) -> None: ...
 
 global___GetServerInfoResponse = GetServerInfoResponse
 
