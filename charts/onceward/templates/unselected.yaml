@@ -73,6 +73,9 @@ metadata:
 spec:
   failurePolicy: Ignore
   matchConstraints:
+    # The defaults are written out, so that a GitOps tool sees no difference from the stored object.
+    matchPolicy: Equivalent
+    objectSelector: {}
     namespaceSelector:
       matchExpressions:
         {{- include "onceward.outsideExcluded" . | nindent 8 }}
@@ -82,6 +85,7 @@ spec:
         apiGroups: [{{ $group | quote }}]
         apiVersions: [v1]
         resources: {{ toJson $resources }}
+        scope: "*"
       {{- end }}
   variables:
     - name: label
