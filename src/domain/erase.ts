@@ -4,6 +4,7 @@ import {
   type FinishedRecord,
   isFinished,
   type RecordAsOf,
+  type RecordExtensions,
   type StoredRecord,
   type UnfinishedRecord,
 } from "./record.ts";
@@ -38,6 +39,11 @@ function erased(record: FinishedRecord): FinishedRecord {
     ...record,
     result: result && withoutContent(result),
     lastError: "",
-    extensions: extensions && { ...extensions, history: extensions.history.map((one) => ({ ...one, error: "" })) },
+    extensions: extensions && erasedExtensions(extensions),
   };
+}
+
+/** Lists every field, so that a new one does not compile until it is kept or cleared here. */
+function erasedExtensions({ history, traceparent, unknown }: RecordExtensions): Required<RecordExtensions> {
+  return { history: history.map((one) => ({ ...one, error: "" })), traceparent, unknown };
 }

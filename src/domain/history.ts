@@ -22,7 +22,12 @@ const NONE: RecordExtensions = { history: [], traceparent: undefined, unknown: [
 
 export function unlessEmpty(extensions: RecordExtensions): RecordExtensions | undefined {
   const { history, traceparent, unknown } = extensions;
-  return history.length > 0 || traceparent !== undefined || unknown.length > 0 ? extensions : undefined;
+  const isSet: Record<keyof RecordExtensions, boolean> = {
+    history: history.length > 0,
+    traceparent: traceparent !== undefined,
+    unknown: unknown.length > 0,
+  };
+  return Object.values(isSet).includes(true) ? extensions : undefined;
 }
 
 /** The trace context of the latest attempt. `record.traceparent` is that of the first attempt. */
