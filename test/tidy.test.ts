@@ -6,8 +6,8 @@ import { importsOf, placesOf, type SourceFile, sources } from "./support/tree.ts
 const LINE_COLUMNS_MAX = 120;
 
 /**
- * A file imports from its own room and from rooms of a lower rank; rooms whose ranks differ only behind the point are
- * parts of one. The longest path that fits is a file's room.
+ * A file imports from its own folder and from folders of a lower rank; folders whose ranks differ only in their
+ * decimals are parts of one layer. The longest matching path is a file's folder.
  */
 const RANKS: Readonly<Record<string, number>> = {
   "src/base/": 0,
@@ -41,8 +41,8 @@ const RANKS: Readonly<Record<string, number>> = {
 
 const STORE_FOLDER = /^src\/store\/(embedded|postgres|redis|quorum)\//;
 
-/** The rooms that know about a package. One that is not named here may be used anywhere but in `base` and `domain`. */
-const PACKAGE_ROOMS: readonly (readonly [name: RegExp, rooms: readonly string[]])[] = [
+/** The folders that may import a package. An unlisted package may be used anywhere but in `base` and `domain`. */
+const PACKAGE_FOLDERS: readonly (readonly [name: RegExp, folders: readonly string[]])[] = [
   [/^(@grpc\/|grpc-)/, ["src/server/grpc/"]],
   [/^ioredis$/, ["src/store/"]],
   [/^pg$/, ["src/store/postgres/"]],
@@ -58,23 +58,23 @@ const PACKAGE_ROOMS: readonly (readonly [name: RegExp, rooms: readonly string[]]
 /** A folder of some machine: nothing a stranger has. */
 const MACHINE_PATH = /(?<![\w.])\/(home|root|Users|work)\/\w|\b[A-Z]:\\\w/;
 
-function roomOf(path: string): string | undefined {
-  const fitting = Object.keys(RANKS).filter((room) => path.startsWith(room));
+function folderOf(path: string): string | undefined {
+  const fitting = Object.keys(RANKS).filter((folder) => path.startsWith(folder));
   return fitting.sort((a, b) => b.length - a.length)[0];
 }
 
 /** Undefined when it may; otherwise what is wrong, in words. */
-function whyNotImport(room: string, path: string, imported: string): string | undefined {
-  const from = roomOf(imported);
+function whyNotImport(folder: string, path: string, imported: string): string | undefined {
+  const from = folderOf(imported);
   if (imported.startsWith("node:")) return undefined;
-  if (!imported.startsWith("src/")) return whyNotPackage(room, path, imported);
-  if (from === undefined) return `${path} imports ${imported}: that room has no rank`;
+  if (!imported.startsWith("src/")) return whyNotPackage(folder, path, imported);
+  if (from === undefined) return `${path} imports ${imported}: that folder has no rank`;
   const store = STORE_FOLDER.exec(imported)?.[0];
-  if (store !== undefined && !path.startsWith(store) && room !== "src/app/") {
+  if (store !== undefined && !path.startsWith(store) && folder !== "src/app/") {
     return `${path} imports ${imported}: only src/app/ may import from a store's folder`;
   }
-  if (from === room || liesBelow(from, room)) return undefined;
-  return `${path} imports ${imported}: ${from} does not lie below ${room}`;
+  if (from === folder || liesBelow(from, folder)) return undefined;
+  return `${path} imports ${imported}: ${from} does not lie below ${folder}`;
 }
 
 function liesBelow(lower: string, upper: string): boolean {
@@ -83,14 +83,14 @@ function liesBelow(lower: string, upper: string): boolean {
   return low < up && lower.startsWith("src/store/redis/") && upper.startsWith("src/store/redis/");
 }
 
-function whyNotPackage(room: string, path: string, name: string): string | undefined {
+function whyNotPackage(folder: string, path: string, name: string): string | undefined {
   if (/^(\.|test\/|scripts\/|monitoring\/|bench\/)/.test(name))
     return `${path} imports ${name}, which is not part of the program`;
-  const rooms = PACKAGE_ROOMS.find(([pattern]) => pattern.test(name))?.[1];
-  if (rooms !== undefined)
-    return rooms.some((one) => path.startsWith(one)) ? undefined : `${path} imports ${name}: only ${rooms} may`;
-  const pure = room === "src/base/" || room === "src/domain/";
-  return pure ? `${path} imports ${name}: ${room} does without packages` : undefined;
+  const folders = PACKAGE_FOLDERS.find(([pattern]) => pattern.test(name))?.[1];
+  if (folders !== undefined)
+    return folders.some((one) => path.startsWith(one)) ? undefined : `${path} imports ${name}: only ${folders} may`;
+  const pure = folder === "src/base/" || folder === "src/domain/";
+  return pure ? `${path} imports ${name}: ${folder} does without packages` : undefined;
 }
 
 /** The highest n of `NAME[n]`; 0 = none. */
@@ -170,9 +170,9 @@ describe("the tree", () => {
 
   it("imports downwards only", () => {
     const wrong = program.flatMap((file) => {
-      const room = roomOf(file.path);
-      if (room === undefined) return [`${file.path}: its room has no rank`];
-      return importsOf(file).map((imported) => whyNotImport(room, file.path, imported));
+      const folder = folderOf(file.path);
+      if (folder === undefined) return [`${file.path}: its folder has no rank`];
+      return importsOf(file).map((imported) => whyNotImport(folder, file.path, imported));
     });
     expect(wrong.filter((why) => why !== undefined)).toEqual([]);
   });

@@ -199,15 +199,15 @@ export async function runOnAll<Target>(
   return outcomeOf(tally, headline);
 }
 
-function outcomeOf({ runId, changed, left, error }: Tally<unknown>, headline: string): Outcome {
+function outcomeOf({ runId, skipped, left, error }: Tally<unknown>, headline: string): Outcome {
   const text = (
     <>
       <strong>{headline}</strong>{" "}
-      {changed.length > 0 && `Skipped ${formatCount(changed.length)} that changed after the preview. `}
+      {skipped.length > 0 && `Skipped ${formatCount(skipped.length)} that changed after the preview. `}
       {error instanceof Error && <Text of={`${sentence(error.message)} `} />}
       {left > 0 && `Stopped with ${formatCount(left)} left. Run the action again to continue. `}
       {runId && <a href={href("audit", { run: runId })}>Show the run in the audit log</a>}
     </>
   );
-  return { tone: error ? "bad" : left + changed.length > 0 ? "warn" : "good", text };
+  return { tone: error ? "bad" : left + skipped.length > 0 ? "warn" : "good", text };
 }

@@ -1,4 +1,4 @@
-/** The row that a database keeps for an effect, in the effect's own transaction: see docs/guarantees.md. */
+/** The row that a database keeps for an effect, in its own transaction: see docs/reference/effect-rows.md. */
 import { createHash } from "node:crypto";
 import { locationOf, type RecordAddress } from "../domain/address.ts";
 

@@ -218,7 +218,7 @@ export interface Tally<Target> {
   /** Targets that were resolved or forgotten, in the given order. */
   readonly done: readonly Target[];
   /** Targets that changed after they were listed. Nothing was done to them. */
-  readonly changed: readonly Target[];
+  readonly skipped: readonly Target[];
   /** Number of targets without a response, because the run was stopped or a call failed. */
   readonly left: number;
   /** The first error. No further call was started after it. */
@@ -246,7 +246,7 @@ export async function runChanges<Target, Failure extends Status>(
 ): Promise<Tally<Target>> {
   const { namespace, reason, actor } = run;
   const done: Target[] = [];
-  const changed: Target[] = [];
+  const skipped: Target[] = [];
   const errors: unknown[] = [];
   const counts = { succeeded: 0, failed: 0, released: 0, forgotten: 0 };
   let runId: string | undefined;
@@ -268,24 +268,24 @@ export async function runChanges<Target, Failure extends Status>(
       for (const [n, { target, change }] of batch.entries()) {
         const result = results[n];
         if (result?.status !== "fulfilled") errors.push(result?.reason);
-        else if (!["RESOLVED", "FORGOTTEN"].includes(result.value.outcome)) changed.push(target);
+        else if (!["RESOLVED", "FORGOTTEN"].includes(result.value.outcome)) skipped.push(target);
         else {
           done.push(target);
           counts["resolve" in change ? COUNTED_AS[change.resolve.resolution] : "forgotten"]++;
         }
       }
-      onProgress?.(done.length + changed.length);
+      onProgress?.(done.length + skipped.length);
     }
   } catch (error) {
     errors.push(error);
   }
-  const left = targets.length - done.length - changed.length;
+  const left = targets.length - done.length - skipped.length;
   if (runId !== undefined) {
-    const end = { namespace, runId, ...counts, skipped: changed.length, left };
+    const end = { namespace, runId, ...counts, skipped: skipped.length, left };
     // The changes stand either way, and the entry then shows a run that did not end.
     await client.call("AdminService/EndRun", end).catch(() => undefined);
   }
-  return { runId, done, changed, left, ...(errors.length > 0 && { error: errors[0] }) };
+  return { runId, done, skipped, left, ...(errors.length > 0 && { error: errors[0] }) };
 }
 
 function* batchesOf<Target>(

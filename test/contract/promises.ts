@@ -1,4 +1,4 @@
-/** What callers, operators and their tools rely on, from the tables that the program itself is made of. */
+/** Lists the public names and defaults, from the program's own tables. */
 import { readFileSync } from "node:fs";
 import { crc32 } from "node:zlib";
 import type { Command, Option } from "commander";
@@ -16,12 +16,12 @@ import { ANNOTATIONS, INJECT_LABEL, PREFIX, STATUS_ANNOTATION } from "../../src/
 import { METRICS } from "../../src/telemetry/metrics.ts";
 import { prometheusName } from "../../src/telemetry/prometheus.ts";
 
-/** What is promised by files that stay as they are: the messages and calls, and the types of the client. */
+/** Baseline files that must not change: the messages and RPCs, and the client's types. */
 const KEPT = ["released.binpb", "client-program.ts"];
 
 /**
- * One line a promise: what it is about and, behind `=`, what is promised of that. Each ends in its checksum, so that a
- * replacement in all files, which reaches the released lines too, does not pass for a change that is meant.
+ * Each line has a name and, after `=`, its type or default. It ends in a checksum, so that a search and replace across
+ * the repository cannot silently change both the code and released.json.
  */
 export async function promises(): Promise<string[]> {
   const commands = await Promise.all(COMMANDS.map(async ({ load }) => ofCommand((await load())(), "command")));
@@ -52,7 +52,7 @@ function shown(value: unknown): string {
   return value === undefined ? "none" : JSON.stringify(value).replaceAll('"', "'");
 }
 
-/** A new thing that has to be given breaks whoever does not know of it: so what has to be is one promise. */
+/** A new required argument or option breaks existing scripts, so all required ones form one line. */
 function ofCommand(command: Command, before: string): string[] {
   const name = `${before} ${command.name()}`;
   const needed = [

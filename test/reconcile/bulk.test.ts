@@ -82,7 +82,7 @@ describe("a run", () => {
         : retry(target),
     );
     const { runId } = tally;
-    expect(tally).toEqual({ runId, done: targets.slice(0, 3), changed: targets.slice(3), left: 0 });
+    expect(tally).toEqual({ runId, done: targets.slice(0, 3), skipped: targets.slice(3), left: 0 });
     const details = { kind: "reconcile", file: "a.csv", total: "4", succeeded: "1", released: "2", skipped: "1" };
     expect(await audit({ runs: "COLLAPSED", runId })).toMatchObject([
       { action: "run", outcome: "done", ...WHO, details },
@@ -118,7 +118,7 @@ describe("a run", () => {
     const { apply, audit, call, targets } = await withRecords(20);
     const old: typeof call = (rpc, request) =>
       rpc.endsWith("Run") ? Promise.reject(new ClientError("UNIMPLEMENTED", rpc)) : call(rpc, request);
-    expect(await apply(retry, {}, old)).toEqual({ runId: undefined, done: targets, changed: [], left: 0 });
+    expect(await apply(retry, {}, old)).toEqual({ runId: undefined, done: targets, skipped: [], left: 0 });
     expect(await audit({ runs: "COLLAPSED" })).toMatchObject(targets.map(() => ({ action: "resolve", ...WHO })));
   });
 });

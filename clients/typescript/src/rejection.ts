@@ -17,7 +17,7 @@ export function rejectionOf(outcome: BeginOutcome, options: BeginOptions): strin
   }
   if (outcome.kind !== "unresolved" || outcome.record === undefined) return undefined;
   const { address, state } = outcome.record;
-  const place = `--namespace ${shellWord(address.namespace || "default")} --operation ${shellWord(address.operation ?? "")}`;
+  const place = `--namespace ${shellWord(address.namespace)} --operation ${shellWord(address.operation)}`;
   const listing = `\`onceward list ${place}\` shows its record`;
   const isLate = state === "deadLettered" && isPastWindow(outcome.record, options);
   return isLate ? `the retry window of ${options.retryWindowMs} ms has passed: ${listing}` : listing;

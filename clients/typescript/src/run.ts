@@ -32,7 +32,8 @@ export interface EffectContext {
   readonly token: bigint;
   /**
    * If `maybeExecuted` or `takeover` is set, the effect may already have happened. Query the target first, or check for
-   * a row that the effect's transaction writes (docs/guarantees.md). `checkpoint` is an earlier attempt's progress.
+   * a row that the effect's transaction writes (docs/reference/effect-rows.md).
+   * `checkpoint` is an earlier attempt's progress.
    */
   readonly attempt: Attempt;
   /** Aborts when the attempt loses its lease or the caller's signal aborts. Stop the effect if possible. */

@@ -101,7 +101,7 @@ export async function actOnMatching(command: Command, action: BulkAction): Promi
     actor,
     details: filterDetails({ ...filtersOf({ ...options, operation }), limit }),
   };
-  const { exit, runId, done, changed, left } = await applyToAll(options, run, targets, action.changeOf);
+  const { exit, runId, done, skipped: changed, left } = await applyToAll(options, run, targets, action.changeOf);
   const tally = { done: done.length, ...counts, changed: changed.map(({ address }) => address), left, runId };
   printAnswer({ dryRun: false, ...tally }, options, () =>
     [`${action.past} ${records(done.length)}.`, ...changedText(changed)].join("\n"),

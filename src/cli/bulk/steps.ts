@@ -55,7 +55,7 @@ export async function applyToAll<Target>(
   const stop = new AbortController();
   const onSignal = () => stop.abort();
   for (const signal of STOP_SIGNALS) process.once(signal, onSignal);
-  let tally: Tally<Target> = { runId: undefined, done: [], changed: [], left: targets.length };
+  let tally: Tally<Target> = { runId: undefined, done: [], skipped: [], left: targets.length };
   let exit: ExitCode = EXIT_CODE.done;
   try {
     await withClient(options, async (call) => {
@@ -73,14 +73,14 @@ export async function applyToAll<Target>(
   } finally {
     for (const signal of STOP_SIGNALS) process.off(signal, onSignal);
   }
-  const { runId, done, changed, left } = tally;
+  const { runId, done, skipped, left } = tally;
   if (runId === undefined && done.length > 0) {
     printError("warning: this sidecar is too old to audit a run, so the audit log has only an entry for each record");
   }
   // A rejected request, such as one without the role, would be rejected again.
   const next = exit === EXIT_CODE.usage ? "Fix the error above, and run the command again" : "Run the command again";
   if (left > 0) printError(`stopped with ${records(left)} left. ${next} to continue`);
-  return { runId, done, changed, left, exit: exit || (left + changed.length > 0 ? EXIT_CODE.no : EXIT_CODE.done) };
+  return { runId, done, skipped, left, exit: exit || (left + skipped.length > 0 ? EXIT_CODE.no : EXIT_CODE.done) };
 }
 
 /** The error of one change, as the single call would have thrown it. */

@@ -51,7 +51,7 @@ export function reportJson(result: Reconciliation, applied: Applied<Decision> | 
     runId: applied?.runId,
     resolved: count("SUCCEEDED"),
     released: count("RETRY"),
-    changed: applied?.changed.map(({ record }) => record.address) ?? [],
+    changed: applied?.skipped.map(({ record }) => record.address) ?? [],
   };
 }
 
@@ -127,5 +127,5 @@ function outcomeLines(result: Reconciliation, applied: Applied<Decision> | undef
   }
   const done = summaryOf(decisions, ["resolved", "released"]).replace("r", "R");
   const audit = applied.runId === undefined ? [] : [`The audit log has this as run ${applied.runId}.`];
-  return [`${done}.`, ...audit, ...skippedWork, ...changedText(applied.changed.map(({ record }) => record))];
+  return [`${done}.`, ...audit, ...skippedWork, ...changedText(applied.skipped.map(({ record }) => record))];
 }

@@ -116,7 +116,7 @@ function inboxCommands(item: InboxItem, keys: SourceKeys): Command[] {
     case "chunk":
       return [["SET", keys.chunk(item.uploadId, item.index), item.bytes]];
     case "entry": {
-      const [line, dead, due] = keys.queue(item.target);
+      const { line, dead, due } = keys.queue(item.target);
       const scheduled: Command[] = item.state === "due" ? [["ZADD", due, arrivalOf(item.entry), item.entry]] : [];
       return [["ZADD", item.state === "dead" ? dead : line, 0, item.entry], ...scheduled];
     }

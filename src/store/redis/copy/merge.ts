@@ -282,7 +282,7 @@ class RedisMergeTarget implements MergeTarget {
       own.kept,
       own.head(head.position.eventId),
       ...chunks.map((_, index) => own.chunk(head.uploadId, index)),
-      ...entries.flatMap(({ target }) => [...own.queue(target).slice(0, 3), own.pause(target)]),
+      ...entries.flatMap(({ target }) => [...own.queueForScript(target).slice(0, 3), own.pause(target)]),
     ];
     const args = [
       packHead(head),

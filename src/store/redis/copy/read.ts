@@ -105,7 +105,7 @@ async function storedSource(shard: CopyShard, keys: SourceKeys, targets: readonl
     targets,
     positions: (from, limit) => range(shard, keys.events, `[${from}`, "+", "BYLEX", "LIMIT", 0, limit),
     entries(target, set, { from, before }) {
-      const [line, dead] = keys.queue(target);
+      const { line, dead } = keys.queue(target);
       return range(shard, set === "line" ? line : dead, `[${from}`, `(${before}`, "BYLEX");
     },
     async heads(positions) {

@@ -109,7 +109,7 @@ async function sendBatch(calls: readonly [AddCall, ...AddCall[]]): Promise<Reado
     keys.counts,
     keys.events,
     keys.kept,
-    ...to.targets.flatMap((one) => keys.queue(one)),
+    ...to.targets.flatMap((one) => keys.queueForScript(one)),
   ];
   const args = sharedArguments(to);
   for (const { eventId, head, isMemoryShort, chunkKeys } of calls) {

@@ -65,10 +65,15 @@ export class SourceKeys {
     return Array.from({ length: chunkCount(bodyBytes) }, (_, index) => this.chunk(uploadId, index));
   }
 
-  /** In the order in which the scripts take them. */
-  queue(target: string): readonly [line: string, dead: string, due: string, parked: string] {
+  queue(target: string): Readonly<Record<"line" | "dead" | "due" | "parked", string>> {
     const prefix = `${this.#prefix}${target}`;
-    return [`${prefix}:line`, `${prefix}:dead`, `${prefix}:due`, `${prefix}:parked`];
+    return { line: `${prefix}:line`, dead: `${prefix}:dead`, due: `${prefix}:due`, parked: `${prefix}:parked` };
+  }
+
+  /** The keys of a queue, in the order in which the scripts take them. */
+  queueForScript(target: string): readonly string[] {
+    const { line, dead, due, parked } = this.queue(target);
+    return [line, dead, due, parked];
   }
 
   rate(target: string): string {

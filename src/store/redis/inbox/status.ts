@@ -103,7 +103,9 @@ async function readStatus(shard: InboxShard, namespace: string, { withQueues }: 
   });
   const scriptKeys = [
     ...sources.flatMap(({ keys }) => [keys.counts, keys.kept]),
-    ...sources.flatMap(({ keys, targets }) => targets.flatMap((target) => [...keys.queue(target), keys.pause(target)])),
+    ...sources.flatMap(({ keys, targets }) =>
+      targets.flatMap((target) => [...keys.queueForScript(target), keys.pause(target)]),
+    ),
   ];
   const [reply, memory] = await Promise.all([shard.run("status", scriptKeys, [sources.length]), shard.memory()]);
   const [now, sourceRows, queueRows] = reply as StatusReply;

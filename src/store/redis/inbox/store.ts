@@ -60,7 +60,13 @@ export class RedisInbox implements LoadedInbox {
     const { results, count, probe, retriesFirst, ratePerSecond } = request;
     const order = probe ? "probe" : retriesFirst ? "retries" : "";
     const { shard, keys } = this.#locate(queue);
-    const scriptKeys = [keys.counts, keys.events, keys.kept, ...keys.queue(queue.target), keys.rate(queue.target)];
+    const scriptKeys = [
+      keys.counts,
+      keys.events,
+      keys.kept,
+      ...keys.queueForScript(queue.target),
+      keys.rate(queue.target),
+    ];
     scriptKeys.push(keys.pause(queue.target));
     const args: Argument[] = [count, order, ratePerSecond === undefined ? 0 : 1e6 / ratePerSecond];
     for (const result of results) {
@@ -87,7 +93,7 @@ export class RedisInbox implements LoadedInbox {
 
   async list(queue: InboxQueue, set: EntrySet, selection: Selection) {
     const { shard, keys } = this.#locate(queue);
-    const [line, dead, , parked] = keys.queue(queue.target);
+    const { line, dead, parked } = keys.queue(queue.target);
     const rows = async (range: IndexRange): Promise<IndexRow[]> => {
       if (set === "dead" || set === "parked") {
         return (await members(shard, set === "dead" ? dead : parked, range)).map((entry) => ({ entry, state: set }));

@@ -18,13 +18,14 @@ Writes   record, index, stream and the shard's last token on a start; record, in
 -- @include lib/record.lua
 if damaged then return { 'damaged' } end
 -- @include lib/next-token.lua
+-- The names in the labels below are those of the functions in domain/begin.ts.
 local first, takeover, never_executed, ordering, record = ARGV[1], 0, false, '', nil
 local unfinished, attempts_max, options, retry_window = unpack('>I6I4BI6', first, $TOKEN_OFFSET + 1)
 local count_duplicate = options >= 2
 if stream_key then
   -- The ordering of this Begin, else the record's.
-  local a, b, c, new_ordering = unpack('>BBI2B', first, $LENGTHS_OFFSET + 1)
-  local at_new_ordering = HEADER_BYTES + 1 + a + b + c
+  local fingerprint_length, trace_length, address_length, new_ordering = unpack('>BBI2B', first, $LENGTHS_OFFSET + 1)
+  local at_new_ordering = HEADER_BYTES + 1 + fingerprint_length + trace_length + address_length
   ordering = sub(first, at_new_ordering, at_new_ordering + new_ordering - 1)
   if ordering == '' and present then ordering = sub(bytes, at_ordering, at_owner - 1) end
 end
@@ -38,6 +39,7 @@ if present then
     place, new_owner, new_attempt = unpack(HEADER, first)
   at_new_owner = AT_SECTIONS + new_fingerprint + new_trace + address + place
   at_new_attempt = at_new_owner + new_owner
+  -- matchesRequest, neverExecuted: compare the fingerprints.
   local is_compact = state == SUCCEEDED and band(ended_by, COMPACT) ~= 0
   local fits = n_fingerprint == 0 or new_fingerprint == 0
   if not fits then
@@ -55,10 +57,12 @@ if present then
   -- Every attempt was given up, and none has lapsed: the next Begin may correct the request.
   never_executed = state == RETRYABLE and ended_by == BY_RELEASED and attempts == 0 and band(flags, MAYBE_EXECUTED) == 0
   if never_executed and not fits then n_checkpoint, at_result = 0, at_checkpoint end
+  -- outOfAttempts, outOfTime
   local spent = attempts_max > 0 and attempts >= attempts_max
   local too_old = retry_window > 0 and attempts > 0 and now - created_at > retry_window
   local kind, dead = nil, false
 
+  -- decideBegin, replay, beginAfterLapse: `kind` stays nil if an attempt may start.
   if not fits and not never_executed then
     kind = 'mismatch'
   elseif state == SUCCEEDED or state == FAILED then
@@ -94,6 +98,7 @@ if present then
     local failure
     -- @include record/add-to-history.lua
   end
+  -- deadLetter
   if dead then
     local ended = {
       state = DEAD_LETTERED, by = state == RETRYABLE and ended_by or BY_LAPSED, attempts = attempts,
@@ -109,6 +114,7 @@ if present then
     -- @include lib/wake.lua
     bytes = record
   end
+  -- duplicate: reply without starting an attempt.
   if kind then
     -- Counted in place, so that the record keeps its time to live. The reply has the count before. A Redis that is full
     -- still answers, since the count is for people only.
@@ -121,6 +127,7 @@ if present then
   end
 end
 
+-- startIfInOrder: check and reserve the sequence number.
 local lease_until
 if ordering ~= '' then
   -- @include lib/stream.lua
@@ -133,6 +140,7 @@ if ordering ~= '' then
 else
   lease_until = now + unpack('>I4', first, $LEASE_LENGTH_OFFSET + 1)
 end
+-- start: pack the record, with keptFields for a retry or as newAttempt, and store it.
 local record_until = lease_until + unfinished
 if present then
   local about = sub(bytes, at_fingerprint, at_ordering - 1)
