@@ -132,6 +132,8 @@ describe("a sidecar that lacks a record's key", () => {
     await expectKeyMissing(lacks.begin({ address: attempt.address, attemptId: "a" }));
     expect((await lacks.begin({ address: attempt.address })).outcome).toBe("IN_PROGRESS");
     expect((await has.renew(attempt)).outcome).toBe("RENEWED");
+    const { record } = await lacks.begin({ address: attempt.address, attemptId: "a", resumeOnly: true });
+    expect(record?.fencingToken).toBe(attempt.fencingToken);
   });
 
   it("does not show a held record without its checkpoint's data, except in a list", async () => {
