@@ -68,7 +68,7 @@ export function missedTargets(row: Row): string[] {
 export function overloadTable(rows: readonly Row[]): string {
   const header = [
     ...["Store", "Path", "Peak/s", "Pace", "Share of peak", "Rejection p99, ms", "Failed", "Expired leases"],
-    ...["Unresolved", "Recovery, s", "Caller, MB", "Sidecar, MB", "Burst: lost", "Burst, s", "Begins: lost"],
+    ...["Unresolved", "Recovery, s", "Caller, MB", "Sidecar, MB", "Burst: unserved", "Burst, s", "Begins: unserved"],
   ];
   const cells = (row: Row) => [
     ...[row.store, row.path, whole(row.peak), decimals(row.pace, 2), decimals(row.throughput, 2)],

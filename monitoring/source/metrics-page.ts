@@ -23,9 +23,7 @@ const VARIABLES = {
     "standard headers, timeout, compression, certificates and `INSECURE`, for both signals or one",
   OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE:
     "`cumulative` (default), or `delta` and `lowmemory` for backends that expect deltas",
-  OTEL_TRACES_SAMPLER:
-    "standard; `parentbased_always_off` for applications that trace, otherwise `parentbased_traceidratio` with " +
-    "`OTEL_TRACES_SAMPLER_ARG=0.01`. See [Traces](../traces.md)",
+  OTEL_TRACES_SAMPLER: "standard; [Traces](../traces.md) says which to choose",
   OTEL_PROPAGATORS: "`tracecontext` (default) continues the client's trace and passes it upstream; `none` does neither",
   OTEL_SERVICE_NAME: "defaults to `onceward`; `OTEL_RESOURCE_ATTRIBUTES` is supported too",
   "OTEL_BSP_*": "standard, as are `OTEL_METRIC_EXPORT_*` and the limits `OTEL_SPAN_*` and `OTEL_ATTRIBUTE_*`",
@@ -167,8 +165,7 @@ ${rows(SPAN_ATTRIBUTES)}
 ## Alerts
 
 A warning or critical alert about records means that a person has something to decide. Those alerts keep a sidecar's
-last count for ten minutes, so a restart does not end them. For a sidecar before 0.4.0, every unknown record counts as
-held.
+last count for ten minutes, so a restart does not end them.
 
 Every alert keeps the \`namespace\` label, which the chart's PodMonitors set to the Kubernetes namespace. An alert
 about one sidecar also keeps \`pod\` and \`instance\`, and its summary names the pod, or the instance if there is no

@@ -293,7 +293,7 @@ const PROCESS: readonly Rule[] = [
     severity: "critical",
     summary: `${SIDECAR_NAME} lacks the key of encrypted records or events`,
     remedy:
-      "Their calls fail and their deliveries wait; nothing is lost. The sidecar's log names the key's id. Add that " +
+      "Their calls fail and their deliveries wait; nothing is lost. The warning names the key's id. Add that " +
       "key to ONCEWARD_ENCRYPTION_KEYS, and restart the sidecar.",
   },
   {

@@ -21,7 +21,7 @@ describe("the way through the code that CONTRIBUTING.md shows", () => {
 
   it("names only folders and files that exist for each feature", () => {
     const table =
-      /^\| Feature .*\n.*\n((?:\|.*\n)+)/m.exec(readFileSync(join(ROOT, "CONTRIBUTING.md"), "utf8"))?.[1] ?? "";
+      /^\| Feature .*\n.*\n((?:\|.*\n)+)/m.exec(readFileSync(join(ROOT, "src/README.md"), "utf8"))?.[1] ?? "";
     const paths = table.split("\n").flatMap((row) => {
       const [, , sources = "", settings = ""] = row.split("|");
       const named = (cell: string, folder: string) => [...cell.matchAll(/`(.+?)`/g)].map(([, path]) => folder + path);

@@ -10,7 +10,7 @@ interface RuleFile {
   readonly groups: readonly { rules: readonly { alert: string; annotations: { runbook_url?: string } }[] }[];
 }
 
-const PAGES = sources("*.md", "{docs,clients,charts,monitoring,bench,examples}/**/*.md");
+const PAGES = sources("*.md", "{src,test}/README.md", "{docs,clients,charts,monitoring,bench,examples}/**/*.md");
 
 /** The name by which a link finds a heading, as GitHub makes it. */
 function anchorOf(heading: string): string {
@@ -40,7 +40,7 @@ function isThere(page: string, target: string): boolean {
 
 describe("the manual", () => {
   it("runs nothing through npx, which outside a checkout downloads whichever package has that name", () => {
-    const forUsers = PAGES.filter(({ path }) => !/CONTRIBUTING|adr\/|conformance\/|^monitoring\//.test(path));
+    const forUsers = PAGES.filter(({ path }) => !/CONTRIBUTING|adr\/|conformance\/|^(monitoring|test)\//.test(path));
     expect(forUsers.filter(({ text }) => /\bnpx [a-z]/.test(text)).map(({ path }) => path)).toEqual([]);
   });
 
