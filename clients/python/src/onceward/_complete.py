@@ -66,7 +66,7 @@ async def release(attempt: Attempt) -> None:
     sidecar, settings = attempt._sidecar, attempt._settings
     if not attempt.unguarded:
         with contextlib.suppress(CallError):
-            await sidecar.runtime.to_its_end(sidecar.release(settings.begin, attempt.token, settings.traceparent))
+            await sidecar.runtime.shielded(sidecar.release(settings.begin, attempt.token, settings.traceparent))
 
 
 async def complete(attempt: Attempt, request: CompleteRequest, value: Any) -> CompleteResponse:
@@ -103,7 +103,7 @@ async def complete(attempt: Attempt, request: CompleteRequest, value: Any) -> Co
     while True:
         try:
             if is_first:
-                return await sidecar.runtime.to_its_end(ask())
+                return await sidecar.runtime.shielded(ask())
             # A single try, because the first round has already passed the call to the background retries.
             return (await connection.ask(SessionRequest(complete=request), CALL_TIMEOUT, settings.traceparent)).complete
         except CallError as error:

@@ -75,7 +75,7 @@ class Lease:
             sent_at = monotonic()
             try:
                 call = self._call("Acquire", self._request, CALL_TIMEOUT + wait)
-                response = await self._sidecar.runtime.unless_left(call, self._give_up)
+                response = await self._sidecar.runtime.cancellable(call, self._give_up)
             except CallError as error:
                 pause = error.retry_delay + random() * 0.1
                 if not error.is_passing or monotonic() + pause > retry_deadline:
@@ -184,7 +184,7 @@ class AsyncHolding:
         try:
             self._stoppable.__exit__(kind, error, trace)
         finally:
-            await self._sidecar.runtime.to_its_end(self._lease.release())
+            await self._sidecar.runtime.shielded(self._lease.release())
         _check(self._lease, error)
 
 

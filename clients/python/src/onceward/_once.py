@@ -82,7 +82,7 @@ async def run_once(sidecar: Sidecar, settings: Settings, effect: Callable[..., A
         if member is not None:
             member.started()
         work = run_attempt(started, effect, args)
-        return await (sidecar.runtime.to_its_end(work) if settings.detached else work)
+        return await (sidecar.runtime.shielded(work) if settings.detached else work)
     except BaseException:
         if member is not None:
             member.failed()
@@ -198,7 +198,7 @@ async def _begin(sidecar: Sidecar, settings: Settings) -> BeginResponse:
         return response
     token = response.attempt.fencing_token
     with suppress(CallError):  # It is retried in the background.
-        await sidecar.runtime.to_its_end(sidecar.release(settings.begin, token, settings.traceparent))
+        await sidecar.runtime.shielded(sidecar.release(settings.begin, token, settings.traceparent))
     # With the same id, this Begin would resume the attempt if the Release has not arrived yet.
     settings.begin.attempt_id = secrets.token_hex(16)
     settings.begin.max_attempts = response.attempt.number - 1
@@ -234,7 +234,7 @@ async def _begin_once(sidecar: Sidecar, settings: Settings, begin: BeginRequest)
     try:
         response = await sidecar.begin(begin, settings.traceparent, is_nested, slot_timeout)
         if response.own_attempt:  # The first response was lost, and the retries took longer than the lease.
-            await runtime.to_its_end(sidecar.release(begin, response.record.fencing_token, settings.traceparent))
+            await runtime.shielded(sidecar.release(begin, response.record.fencing_token, settings.traceparent))
             begin.attempt_id = settings.begin.attempt_id = secrets.token_hex(16)
             response = await sidecar.begin(begin, settings.traceparent, is_nested)
     except CallError as error:
@@ -347,5 +347,5 @@ def _watch_sqlalchemy() -> Any:
 
 def _store(attempt: Attempt, result: Result, value: Any) -> Awaitable[None]:
     if attempt._transactions.commits:
-        return attempt._sidecar.runtime.to_its_end(store_after_commit(attempt, result, value, current_caller()))
+        return attempt._sidecar.runtime.shielded(store_after_commit(attempt, result, value, current_caller()))
     return store(attempt, result, value)

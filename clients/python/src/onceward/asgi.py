@@ -103,7 +103,7 @@ class IdempotencyKey:
 
     async def _run(self, attempt: Attempt, call: Call) -> None:
         work = run_handler(attempt, lambda: call.run(self._ambiguous, self._until_return))
-        rejection = await (attempt._sidecar.runtime.to_its_end(work) if attempt._settings.detached else work)
+        rejection = await (attempt._sidecar.runtime.shielded(work) if attempt._settings.detached else work)
         await (call.finish() if rejection is None else call.replace(rejection))
 
     async def _read(self, receive: Receive, reserve: Reserve) -> bytes:

@@ -49,7 +49,7 @@ class AioRuntime:
         task.add_done_callback(lambda _: None if ended.done() else ended.set_result(None))
         return ended
 
-    async def to_its_end(self, work: Work[T]) -> T:
+    async def shielded(self, work: Work[T]) -> T:
         task = self.start(work)
         left: asyncio.CancelledError | None = None
         while not task.done():
@@ -63,7 +63,7 @@ class AioRuntime:
             raise left
         return task.result()
 
-    async def unless_left(
+    async def cancellable(
         self, work: Work[T], left: Callable[[T | None], Work[None]], on_end: Callable[[], None] | None = None
     ) -> T:
         task = self.start(work)

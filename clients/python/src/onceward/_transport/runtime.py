@@ -82,24 +82,24 @@ class Runtime(Protocol):
         ...
 
     def start(self, work: Work[T]) -> Awaitable[T]:
-        """Does something beside the caller, who may await it. In the blocking client it is done on return."""
+        """Starts `work` concurrently, for the caller to await. The blocking client finishes it before returning."""
         ...
 
-    async def to_its_end(self, work: Work[T]) -> T:
-        """Does something that has to be done, even if its caller leaves meanwhile. The caller leaves after it."""
+    async def shielded(self, work: Work[T]) -> T:
+        """Runs `work` to its end even if the caller is cancelled, and raises that cancellation afterwards."""
         ...
 
-    async def unless_left(
+    async def cancellable(
         self, work: Work[T], left: Callable[[T | None], Work[None]], on_end: Callable[[], None] | None = None
     ) -> T:
-        """Runs `work`. If its caller leaves before the end, `left` gets the result, or None if that is unknown.
+        """Runs `work`. If the caller is cancelled first, `left` gets the result, or None if that is unknown.
 
         `on_end` is called when the work has ended in any way, even if it was cancelled before it started.
         """
         ...
 
     def afterwards(self, work: Work[None]) -> None:
-        """Does something in the background. Closing waits for it."""
+        """Runs `work` in the background. `close` waits for it."""
         ...
 
     def from_hook(self, work: Work[None]) -> None:
@@ -107,7 +107,7 @@ class Runtime(Protocol):
         ...
 
     def later(self, seconds: float, work: Callable[[], Work[None]]) -> Handle:
-        """Does something in the background, after a while."""
+        """Runs `work` in the background after that delay."""
         ...
 
     def call_later(self, seconds: float, action: Callable[[], None]) -> Handle:

@@ -125,7 +125,7 @@ class Sidecar:
             within = await self.begins.enter(self.call_timeout, is_nested)
         work = self.ask(SessionRequest(begin=begin), traceparent, within)
         leave = None if begin.wait_ms else self.begins.leave
-        return (await self.runtime.unless_left(work, partial(self._give_back, begin), leave)).begin
+        return (await self.runtime.cancellable(work, partial(self._give_back, begin), leave)).begin
 
     async def close(self) -> None:
         """Fails the waiting calls, and waits for results that are being stored."""

@@ -47,14 +47,14 @@ class ThreadRuntime:
     def start(self, work: Work[T]) -> Awaitable[T]:
         return _Done(run_blocking(work))
 
-    async def to_its_end(self, work: Work[T]) -> T:
+    async def shielded(self, work: Work[T]) -> T:
         self._enter()
         try:
             return await work
         finally:
             self._leave()
 
-    async def unless_left(
+    async def cancellable(
         self, work: Work[T], left: Callable[[T | None], Work[None]], on_end: Callable[[], None] | None = None
     ) -> T:
         try:
