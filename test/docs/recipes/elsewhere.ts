@@ -68,6 +68,10 @@ export const ELSEWHERE: Readonly<Record<string, readonly [test: string, blocks: 
   "docs/reference/effect-rows.md#the-table": ["test/docs/effects.ci.test.ts", 1],
   "docs/runbook.md#many-records-are-unfinished": ["test/monitoring/week/week.ci.test.ts", 1],
 
+  // A user's test. Its test runs the block's text against the tutorial's program.
+  "docs/testing.md#integration-tests": ["test/docs/testing.ci.test.ts", 1],
+  "docs/testing.md#unit-tests": ["test/docs/testing.ci.test.ts", 1],
+
   // One call to the sidecar, so there is no second step to kill or pause before. Its test duplicates it from the text.
   "docs/reference/senders.md#verifying-in-your-handler": ["test/proxy/webhooks/handler-recipe.test.ts", 1],
 };
