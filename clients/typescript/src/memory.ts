@@ -1,4 +1,4 @@
-/** Decides the calls about an effect as a sidecar does, in memory. Records never expire. */
+/** Decides the calls about an effect as a sidecar does, in memory. */
 import { hash, randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import {
@@ -9,16 +9,20 @@ import {
   type Fingerprint,
   type RenewOptions,
 } from "./arguments.ts";
+import { CAUSE_PREFIX } from "./cause.ts";
 import { Checks } from "./checks.ts";
 import * as encode from "./encode.ts";
 import { OncewardError } from "./errors.ts";
 import { ProtobufWriter } from "./gen/protobuf-writer.ts";
 import type { IdempotencyCalls } from "./idempotency-calls.ts";
+import { checkAlive, controls, now, type PlannedCrash, takeCrash } from "./memory-controls.ts";
 import type { Attempt, BeginOutcome, CompleteOutcome, NotHeld, OncewardRecord, Result } from "./outcomes.ts";
 import { resultOf } from "./result.ts";
 
 /** The sidecar's defaults. */
 const LEASE_MS = 30_000;
+const DAY_MS = 86_400_000;
+const RETENTION_MS = { result: DAY_MS, tombstone: 7 * DAY_MS, unfinished: 30 * DAY_MS };
 const RESULT_BYTES_MAX = 256 * 1024;
 /** How often a waiting call checks its record, ms. */
 const POLL_MS = 5;
@@ -26,22 +30,30 @@ const POLL_MS = 5;
 interface Stored {
   readonly address: Address;
   readonly createdAt: number;
+  /** Of the latest attempt. */
+  readonly startedAt: number;
   readonly fingerprint: string | undefined;
   readonly owner: string;
   readonly holds: boolean;
   state: "inProgress" | "succeeded" | "failed" | "retryable" | "released" | "deadLettered";
+  /** How the attempt completed. Unlike the state, it stays when the record is dead-lettered. */
+  completedAs?: CompleteOptions["kind"];
   attempt: Attempt;
   /** Released attempts do not count. */
   attempts: number;
-  /** When the lease or the backoff ends, by `Date.now()`, which a test's fake timers can move. */
+  /** When the lease or the backoff ends. */
   until: number;
+  /** The same moment in advanced time. Retentions count from it, so that fake timers expire no record. */
+  retainedFrom: number;
+  retentionMs: number;
+  expiresAfterMs: number;
+  /** Happens at this attempt's Complete. */
+  planned: PlannedCrash | undefined;
   result: Result | undefined;
   lastError: string;
 }
 
 export type Records = Map<string, Stored>;
-
-let lastToken = 0n;
 
 export function memoryCalls(records: () => Records): IdempotencyCalls {
   /** Checks the arguments as the real client does, and finds the record. */
@@ -51,39 +63,42 @@ export function memoryCalls(records: () => Records): IdempotencyCalls {
     check(builder, address, options, randomUUID);
     const error = builder.checks.error();
     if (error !== undefined) throw error;
-    return records().get(addressKey(address));
+    return lookUp(records(), address);
   };
   return {
     async begin(address, options = {}) {
       const stored = find(encode.encodeBegin, address, options);
       if (options.ordering !== undefined) throw needsSidecar("ordering");
+      if (options.resumeOnly) return findOwnAttempt(stored, options);
       const outcome = decideBegin(stored, options);
       if (outcome === undefined) return start(records(), address, options);
       if (outcome.kind !== "inProgress" || !options.waitMs) return outcome;
-      await waitForEnd(() => records().get(addressKey(address)), options);
-      return decideBegin(records().get(addressKey(address)), options) ?? start(records(), address, options);
+      await waitForEnd(() => lookUp(records(), address), options);
+      return decideBegin(lookUp(records(), address), options) ?? start(records(), address, options);
     },
     complete: async (address, options) => complete(find(encode.encodeComplete, address, options), options),
     async get(address, options = {}) {
       find(encode.encodeGet, address, options);
-      if (options.waitMs) await waitForEnd(() => records().get(addressKey(address)), options);
-      const stored = records().get(addressKey(address));
+      if (options.waitMs) await waitForEnd(() => lookUp(records(), address), options);
+      const stored = lookUp(records(), address);
       return stored === undefined ? { kind: "notFound" } : { kind: "found", record: recordOf(stored) };
     },
     renew: async (address, options) =>
       ifHeld(find(encode.encodeRenew, address, options), options, (stored) => {
         if (!options.endLease) return { kind: "renewed", leaseMs: extend(stored, options) };
-        stored.until = Math.min(stored.until, Date.now());
+        Object.assign(stored, endingIn(0));
         return { kind: "renewed", leaseMs: 0 };
       }),
     checkpoint: async (address, options) =>
       ifHeld(find(encode.encodeCheckpoint, address, options), options, (stored) => {
         const { name, data = "", step = 0n } = options;
-        if (step > 0n && step < (stored.attempt.checkpoint?.step ?? 0n))
+        const saved = stored.attempt.checkpoint;
+        const hidesProgress = name.startsWith(CAUSE_PREFIX) && saved?.name.startsWith(CAUSE_PREFIX) === false;
+        if (hidesProgress || (step > 0n && step < (saved?.step ?? 0n)))
           return { kind: "stale", leaseMs: leftOf(stored) };
         stored.attempt = {
           ...stored.attempt,
-          checkpoint: { name, data: Buffer.from(data), step, savedAt: Date.now() },
+          checkpoint: { name, data: Buffer.from(data), step, savedAt: now() },
         };
         return { kind: "saved", leaseMs: extend(stored, options) };
       }),
@@ -91,7 +106,7 @@ export function memoryCalls(records: () => Records): IdempotencyCalls {
       const stored = find(encode.encodeRelease, address, options);
       if (stored?.state === "released" && stored.attempt.token === options.token) return { kind: "released" };
       return ifHeld(stored, options, (held) => {
-        Object.assign(held, { state: "released", attempts: held.attempts - 1, until: Date.now() });
+        Object.assign(held, { state: "released", attempts: held.attempts - 1, ...endingIn(0) });
         return { kind: "released" };
       });
     },
@@ -104,6 +119,33 @@ export function needsSidecar(feature: string): OncewardError {
   return new OncewardError("INVALID_ARGUMENT", `@onceward/client/testing does not support ${feature}: use a sidecar`);
 }
 
+/** Finds a record, and applies the crashes and the advanced time since its last change. */
+function lookUp(records: Records, address: Address): Stored | undefined {
+  const stored = records.get(addressKey(address));
+  if (stored === undefined) return undefined;
+  const ageMs = controls.advancedMs - stored.retainedFrom;
+  if (ageMs >= stored.expiresAfterMs) return undefined;
+  if (stored.result?.body.length && ageMs >= stored.retentionMs) stored.result = withoutBody(stored.result);
+  if (stored.attempt.token <= controls.crashedToken) {
+    // `ask` completes with the record's token, which must differ from that of the dead attempt.
+    stored.attempt = { ...stored.attempt, token: ++controls.lastToken };
+    stored.planned = undefined;
+    if (isRunning(stored)) stored.until = now();
+  }
+  return stored;
+}
+
+function endingIn(ms: number): Pick<Stored, "until" | "retainedFrom"> {
+  return { until: now() + ms, retainedFrom: controls.advancedMs + ms };
+}
+
+function findOwnAttempt(stored: Stored | undefined, { attemptId }: BeginOptions): BeginOutcome {
+  if (stored?.state !== "inProgress" || stored.attempt.attemptId !== attemptId) {
+    return { kind: "unresolved", record: undefined, token: 0n };
+  }
+  return { kind: "unresolved", record: recordOf(stored), token: stored.attempt.token, ownAttempt: true };
+}
+
 /** Undefined if a new attempt may start. */
 function decideBegin(stored: Stored | undefined, options: BeginOptions): BeginOutcome | undefined {
   if (stored === undefined || neverExecuted(stored)) return undefined;
@@ -113,21 +155,23 @@ function decideBegin(stored: Stored | undefined, options: BeginOptions): BeginOu
   if (state === "succeeded" || state === "failed") return { kind: "replay", record };
   const isOwn = attempt.attemptId === options.attemptId;
   if (isRunning(stored)) {
-    if (isOwn) return { kind: "started", attempt: { ...attempt, takeover: false, resumed: true }, record };
+    if (isOwn)
+      return { kind: "started", attempt: { ...withoutCause(attempt), takeover: false, resumed: true }, record };
     return { kind: "inProgress", record, retryAfterMs: leftOf(stored), expectedSequence: 0n, streamEpoch: 0n };
   }
+  stored.planned = undefined; // the next Complete may be that of `ask`
   if (state === "deadLettered" || (options.maxAttempts && stored.attempts >= options.maxAttempts))
     return deadLetter(stored);
   if (state === "inProgress" && (stored.holds || options.lapsePolicy === "hold")) {
     return { kind: "unresolved", record, token: attempt.token, ...(isOwn && { ownAttempt: true }) };
   }
-  const isLate = options.retryWindowMs && stored.attempts > 0 && Date.now() - stored.createdAt > options.retryWindowMs;
+  const isLate = options.retryWindowMs && stored.attempts > 0 && now() - stored.createdAt > options.retryWindowMs;
   if (isLate) return deadLetter(stored);
   return leftOf(stored) > 0 ? { kind: "backingOff", retryAfterMs: leftOf(stored) } : undefined;
 }
 
 function deadLetter(stored: Stored): BeginOutcome {
-  if (stored.state !== "deadLettered") Object.assign(stored, { state: "deadLettered", until: Date.now() });
+  if (stored.state !== "deadLettered") Object.assign(stored, { state: "deadLettered", ...endingIn(0) });
   return { kind: "unresolved", record: recordOf(stored), token: stored.attempt.token };
 }
 
@@ -141,13 +185,13 @@ function neverExecuted({ state, attempts, attempt }: Stored): boolean {
 }
 
 function start(records: Records, address: Address, options: BeginOptions): BeginOutcome {
-  const before = records.get(addressKey(address));
+  const before = lookUp(records, address);
   const fingerprint = digestOf(options.fingerprint);
   const takeover = before?.state === "inProgress";
   const attempt: Attempt = {
     number: (before?.attempts ?? 0) + 1,
     attemptId: options.attemptId || randomUUID(),
-    token: ++lastToken,
+    token: ++controls.lastToken,
     leaseMs: options.leaseMs || LEASE_MS,
     takeover,
     resumed: false,
@@ -157,22 +201,35 @@ function start(records: Records, address: Address, options: BeginOptions): Begin
   };
   const stored: Stored = {
     address,
-    createdAt: before?.createdAt ?? Date.now(),
+    createdAt: before?.createdAt ?? now(),
+    startedAt: now(),
     fingerprint: before === undefined || neverExecuted(before) ? fingerprint : before.fingerprint,
     owner: options.owner ?? "",
     holds: options.lapsePolicy === "hold",
     state: "inProgress",
     attempt,
     attempts: attempt.number,
-    until: Date.now() + attempt.leaseMs,
+    ...endingIn(attempt.leaseMs),
+    retentionMs: options.retentionMs || RETENTION_MS.result,
+    expiresAfterMs: RETENTION_MS.unfinished,
+    planned: takeCrash(address.operation),
     result: undefined,
     lastError: before?.lastError ?? "",
   };
   records.set(addressKey(address), stored);
-  return { kind: "started", attempt, record: before && recordOf(stored) };
+  return { kind: "started", attempt: withoutCause(attempt), record: before && recordOf(stored) };
+}
+
+function withoutCause(attempt: Attempt): Attempt {
+  return attempt.checkpoint?.name.startsWith(CAUSE_PREFIX) ? { ...attempt, checkpoint: undefined } : attempt;
 }
 
 function complete(stored: Stored | undefined, options: CompleteOptions): CompleteOutcome {
+  if (stored?.planned !== undefined && options.token === stored.attempt.token) {
+    stored.planned.crash.happened = true;
+    controls.crashedToken = controls.lastToken;
+  }
+  checkAlive(options.token);
   if (stored === undefined) return { kind: "notFound" };
   if (options.token !== stored.attempt.token) return { kind: "fenced", record: recordOf(stored) };
   const result = options.kind === "retryable" ? undefined : limited(resultOf(options.result));
@@ -186,18 +243,27 @@ function complete(stored: Stored | undefined, options: CompleteOptions): Complet
   };
   const { state } = stored;
   if (state === "succeeded" || state === "failed" || (state !== "inProgress" && result === undefined)) {
-    const resultDiffers = state !== options.kind || JSON.stringify(stored.result) !== JSON.stringify(result);
+    const resultDiffers =
+      stored.completedAs !== options.kind || JSON.stringify(stored.result) !== JSON.stringify(result);
     return { kind: "alreadyStored", resultDiffers, ...fields() };
   }
   const late = !isRunning(stored);
   const lastError = (options.kind !== "succeeded" && options.error) || stored.lastError;
-  const until = Date.now() + ((options.kind === "retryable" && options.retryAfterMs) || 0);
-  Object.assign(stored, { state: options.kind, result, lastError, until });
+  const backoffMs = (options.kind === "retryable" && options.retryAfterMs) || 0;
+  Object.assign(stored, { state: options.kind, completedAs: options.kind, result, lastError, ...endingIn(backoffMs) });
+  if (options.kind !== "retryable") {
+    stored.retentionMs = options.retentionMs || stored.retentionMs;
+    stored.expiresAfterMs = Math.max(stored.retentionMs, options.tombstoneRetentionMs || RETENTION_MS.tombstone);
+  }
   return { kind: "stored", late, restored: false, ...fields() };
 }
 
 function limited(result: Result): Result {
-  return result.body.length > RESULT_BYTES_MAX ? { ...result, body: Buffer.alloc(0), omitted: ["body"] } : result;
+  return result.body.length > RESULT_BYTES_MAX ? withoutBody(result) : result;
+}
+
+function withoutBody(result: Result): Result {
+  return { ...result, body: Buffer.alloc(0), omitted: ["body"] };
 }
 
 function ifHeld<const Outcome>(
@@ -205,6 +271,7 @@ function ifHeld<const Outcome>(
   { token }: RenewOptions,
   next: (held: Stored) => Outcome,
 ): Outcome | NotHeld {
+  checkAlive(token);
   if (stored === undefined || token > stored.attempt.token) return { kind: "notFound" };
   if (token < stored.attempt.token) return { kind: "fenced" };
   return stored.state === "inProgress" ? next(stored) : { kind: "finished" };
@@ -212,12 +279,12 @@ function ifHeld<const Outcome>(
 
 /** Returns what is then left of the lease. */
 function extend(stored: Stored, { leaseMs }: RenewOptions): number {
-  stored.until = Math.max(stored.until, Date.now() + (leaseMs || stored.attempt.leaseMs));
+  Object.assign(stored, endingIn(Math.max(leftOf(stored), leaseMs || stored.attempt.leaseMs)));
   return leftOf(stored);
 }
 
 function leftOf({ until }: Stored): number {
-  return Math.max(0, until - Date.now());
+  return Math.max(0, until - now());
 }
 
 function isRunning(stored: Stored | undefined): boolean {
@@ -255,7 +322,7 @@ function recordOf(stored: Stored): OncewardRecord {
     result: result && { ...result, body: Buffer.from(result.body) },
     resultOmitted: result?.omitted.includes("body") === true,
     createdAt,
-    updatedAt: state === "deadLettered" ? stored.until : undefined,
+    updatedAt: state === "deadLettered" || isFinished ? stored.until : stored.startedAt,
     finishedAt: isFinished ? stored.until : undefined,
     expiresAt: undefined,
     leaseUntil: state === "inProgress" ? stored.until : undefined,
@@ -264,5 +331,6 @@ function recordOf(stored: Stored): OncewardRecord {
     lastError,
     duplicates: 0,
     traceparent: "",
+    ...(!isFinished && attempt.maybeExecuted && { maybeExecuted: true }),
   };
 }

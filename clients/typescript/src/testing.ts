@@ -1,7 +1,10 @@
 /** A client for unit tests, which needs no sidecar. The module can stand in for `@onceward/client` in a mock. */
 import { clientOver, type OpenOptions } from "./client.ts";
 import { memoryCalls, needsSidecar, type Records } from "./memory.ts";
+import { controls } from "./memory-controls.ts";
+import { acceptEvent, type Events } from "./memory-inbox.ts";
 import type { Onceward } from "./onceward.ts";
+import type { CallRpc, RpcResponse } from "./rpc.ts";
 import { shared } from "./shared.ts";
 
 // Not through index.ts: where this module is the mock of that one, importing it would be circular.
@@ -9,6 +12,7 @@ export { ConsumerStopped } from "./consumer.ts";
 export { Fatal, Retryable } from "./effect-errors.ts";
 export { OncewardError } from "./errors.ts";
 export { Heartbeat, LeaseLost } from "./heartbeat.ts";
+export { advanceTime, type Crash, crashAfterEffect, type EnqueuedEvent, enqueued } from "./memory-controls.ts";
 export { NotRun, NotStored } from "./once-errors.ts";
 export { RunError } from "./run.ts";
 export { SCHEMA } from "./sql/effect-row.ts";
@@ -18,24 +22,31 @@ const resets = shared("testingResets", () => ({ count: 0 }));
 
 /**
  * Opens a client with its own empty records, in memory. Only the option `namespace` applies. Ordering, leases,
- * sequences, `enqueue` and administration need a sidecar, and are rejected.
+ * sequences and administration need a sidecar, and are rejected.
  */
 export function openOnceward(options?: OpenOptions): Onceward {
-  let current = { records: new Map() as Records, resets: resets.count };
-  const records = () => {
-    if (current.resets !== resets.count) current = { records: new Map(), resets: resets.count };
-    return current.records;
+  const empty = () => ({ records: new Map() as Records, events: new Map() as Events, resets: resets.count });
+  let current = empty();
+  const state = () => {
+    if (current.resets !== resets.count) current = empty();
+    return current;
+  };
+  const call: CallRpc = async (rpc, message) => {
+    if (rpc !== "InboxService/Enqueue") throw needsSidecar(rpc);
+    // The comparison does not narrow a type parameter.
+    return acceptEvent(state().events, message as object) as RpcResponse<typeof rpc>;
   };
   const client = clientOver(
-    memoryCalls(records),
-    (rpc) => Promise.reject(needsSidecar(rpc)),
+    memoryCalls(() => state().records),
+    call,
     options?.namespace,
     () => {},
   );
   return Object.assign(client, { health: async () => "serving" as const });
 }
 
-/** Deletes the records of every client from this module. Call it before each test if clients outlive a test. */
+/** Deletes every client's records and events, the advanced time and planned crashes. Call it before each test. */
 export function resetOnceward(): void {
   resets.count++;
+  Object.assign(controls, { advancedMs: 0, crashedToken: 0n, planned: [], events: [] });
 }

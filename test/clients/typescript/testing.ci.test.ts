@@ -5,7 +5,13 @@ import { play } from "../../../clients/conformance/src/play.ts";
 import { KINDS, readScenarios, type Step } from "../../../clients/conformance/src/scenario.ts";
 import { openOnceward as openReal } from "../../../clients/typescript/src/client.ts";
 import type { Address, Onceward } from "../../../clients/typescript/src/index.ts";
-import { openOnceward, resetOnceward } from "../../../clients/typescript/src/testing.ts";
+import {
+  advanceTime,
+  crashAfterEffect,
+  enqueued,
+  openOnceward,
+  resetOnceward,
+} from "../../../clients/typescript/src/testing.ts";
 import { openWire } from "../../support/wire.ts";
 import { drive } from "./driver.ts";
 
@@ -21,9 +27,36 @@ describe("a client that outlives a test", () => {
   });
 });
 
+it("forgets events and planned crashes at a reset", async () => {
+  const client = openOnceward({ namespace: "shop" });
+  const crash = crashAfterEffect();
+  await client.enqueue("orders", "k", "first");
+  resetOnceward();
+  await client.once("charge", "k", () => client.enqueue("orders", "k", Uint8Array.of(255)));
+  expect(crash.happened).toBe(false);
+  expect(enqueued()).toMatchObject([
+    { namespace: "shop", contentType: "application/octet-stream", body: Buffer.of(255) },
+  ]);
+});
+
+it("crashes under fake timers, which expire no record", async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const client = openOnceward();
+  crashAfterEffect();
+  await expect(client.once("charge", "k", () => 1)).rejects.toMatchObject({ name: "NotStored", outcome: "noAnswer" });
+  vi.advanceTimersByTime(100 * 86_400_000);
+  await expect(client.once("charge", "k", () => 2)).rejects.toMatchObject({ outcome: "unresolved" });
+});
+
+it.each([-1, Number.NaN, Number.POSITIVE_INFINITY])("does not advance the time by %d", (ms) => {
+  expect(() => advanceTime(ms)).toThrow("0 or more milliseconds");
+});
+
 it("exports everything that the package does, so it can be its mock", async () => {
   const names = async (name: string) => Object.keys(await import(`../../../clients/typescript/src/${name}.ts`)).sort();
-  expect(await names("testing")).toEqual([...(await names("index")), "resetOnceward"].sort());
+  const own = ["advanceTime", "crashAfterEffect", "enqueued", "resetOnceward"];
+  expect(await names("testing")).toEqual([...(await names("index")), ...own].sort());
 });
 
 it("rejects what the real client rejects, and what needs a sidecar", async () => {
@@ -31,7 +64,7 @@ it("rejects what the real client rejects, and what needs a sidecar", async () =>
   await expect(client.once("charge", "", () => 1)).rejects.toMatchObject({ outcome: "refused" });
   const ordering = { mode: "strictNext", sequence: 1n } as const;
   await expect(client.once("charge", "k", () => 1, { stream: "s", ordering })).rejects.toThrow("use a sidecar");
-  await expect(client.enqueue("orders", "k", {})).rejects.toThrow("use a sidecar");
+  await expect(client.call("AdminService/GetStats", {})).rejects.toThrow("use a sidecar");
 });
 
 /** Whether a sidecar with an empty store could respond so. */
@@ -66,6 +99,8 @@ const operation = fc.record({
     "renew",
     "end",
     "save",
+    "cause",
+    "resume",
     "release",
     "wait",
   ),
@@ -95,9 +130,11 @@ async function apply(client: Onceward, address: Address, tokens: bigint[], step:
     if (!resumed) tokens.unshift(started);
     return { kind: "started", attempt: [number, takeover, resumed, maybeExecuted, checkpoint?.name] };
   }
+  if (name === "resume") return client.begin(address, { attemptId: variant, resumeOnly: true });
   if (token === undefined || name === "wait") return client.get(address);
   if (name === "release") return client.release(address, { token });
   if (name === "save") return client.checkpoint(address, { token, name: variant, step: variant === "a" ? 1n : 2n });
+  if (name === "cause") return client.checkpoint(address, { token, name: "onceward:cause TypeError", leaseMs: 100 });
   if (name === "renew" || name === "end") return client.renew(address, { token, endLease: name === "end" });
   if (name === "retryable") return client.complete(address, { kind: name, token, retryAfterMs: 10_000 });
   return client.complete(address, { kind: name, token, result: { body: variant } });
@@ -112,14 +149,16 @@ it("responds to any sequence of calls as a sidecar does", async () => {
     const sides = [openOnceward(), real].map((client) => ({ client, tokens: [] }));
     for (const step of steps) {
       if (step.name === "wait") {
-        vi.setSystemTime(Date.now() + 20_000);
+        if (step.variant === "a") vi.setSystemTime(Date.now() + 20_000);
+        else advanceTime(20_000);
         await wire.advance(20_000);
       }
       const [fake, expected] = await Promise.all(
         sides.map(async ({ client, tokens }) => {
           const { kind, attempt, late, resultDiffers, ownAttempt } = Object(await apply(client, address, tokens, step));
-          const { state, attempts, result } = Object(await client.get(address)).record ?? {};
-          return { kind, attempt, late, resultDiffers, ownAttempt, state, attempts, body: result?.body.toString() };
+          const { state, attempts, result, maybeExecuted } = Object(await client.get(address)).record ?? {};
+          const body = result?.body.toString();
+          return { kind, attempt, late, resultDiffers, ownAttempt, state, attempts, maybeExecuted, body };
         }),
       );
       expect(fake).toEqual(expected);
