@@ -3,9 +3,11 @@ package onceward
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"strings"
 	"time"
 
+	"github.com/onceward/onceward/clients/go/internal/shared"
 	oncewardv1 "github.com/onceward/onceward/gen/go/onceward/v1"
 	"google.golang.org/protobuf/proto"
 )
@@ -86,7 +88,7 @@ func (a *Attempt) complete(
 ) (*oncewardv1.CompleteResponse, error) {
 	request.Address, request.FencingToken = a.address, a.Token
 	response, err := a.client.completeOrDefer(ctx, request)
-	for err != nil && a.retryComplete != nil {
+	for err != nil && a.retryComplete != nil && !errors.Is(err, shared.ErrSimulatedCrash) {
 		if outcome, _ := failureOf(err); outcome == Refused || !a.retryComplete() {
 			break
 		}

@@ -7,6 +7,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/onceward/onceward/clients/go/internal/shared"
 	oncewardv1 "github.com/onceward/onceward/gen/go/onceward/v1"
 )
 
@@ -131,7 +132,7 @@ func Handle(
 			}
 			verdict.Delay, backoff = backoff, min(2*backoff, backoffMax)
 		}
-		if !pause(verdict.Delay) {
+		if errors.Is(err, shared.ErrSimulatedCrash) || !pause(verdict.Delay) {
 			return verdict
 		}
 	}

@@ -1,10 +1,13 @@
 package oncewardtest
 
 import (
+	"cmp"
 	"context"
+	"strings"
 	"sync"
 	"time"
 
+	"github.com/onceward/onceward/clients/go/internal/shared"
 	oncewardv1 "github.com/onceward/onceward/gen/go/onceward/v1"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -12,7 +15,16 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 )
 
-const leaseDefault = 30 * time.Second
+// The sidecar's defaults.
+const (
+	leaseDefault      = 30 * time.Second
+	resultDefault     = 24 * time.Hour
+	tombstoneDefault  = 7 * 24 * time.Hour
+	unfinishedDefault = 30 * 24 * time.Hour
+)
+
+// causePrefix marks a checkpoint that explains a failure. It never replaces the effect's own checkpoint.
+const causePrefix = "onceward:cause "
 
 // memory decides as a sidecar does, one call at a time.
 type memory struct {
@@ -21,6 +33,11 @@ type memory struct {
 	mu      sync.Mutex
 	records map[string]*record
 	token   uint64
+	// The attempts with a token up to crashedToken died in a crash.
+	crashedToken uint64
+	planned      []*Crash
+	advanced     time.Duration
+	inbox        inbox
 	// changed is closed, and replaced, whenever an attempt ends.
 	changed chan struct{}
 }
@@ -35,12 +52,31 @@ type record struct {
 	lease       time.Duration
 	// until is when the lease lapses, or the back-off ends.
 	until time.Time
+	// retainedFrom is the same moment in advanced time. Retentions count from it, so only AdvanceTime expires a record.
+	retainedFrom, retention, expiresAfter time.Duration
+	// crash happens at this attempt's Complete.
+	crash *Crash
 	// deadLetteredAt is zero in any other state.
 	createdAt, deadLetteredAt time.Time
 }
 
 func newMemory() *memory {
 	return &memory{records: map[string]*record{}, changed: make(chan struct{})}
+}
+
+func milliseconds(count uint64) time.Duration { return time.Duration(count) * time.Millisecond }
+
+func (m *memory) now() time.Time { return time.Now().Add(m.advanced) }
+
+func (m *memory) endIn(found *record, left time.Duration) {
+	found.until, found.retainedFrom = m.now().Add(left), m.advanced+left
+}
+
+// extend never shortens the lease. It returns what is left of it, in milliseconds.
+func (m *memory) extend(found *record, leaseMs uint64) uint64 {
+	left := max(found.until.Sub(m.now()), cmp.Or(milliseconds(leaseMs), found.lease))
+	m.endIn(found, left)
+	return uint64(left.Milliseconds())
 }
 
 func keyOf(address *oncewardv1.RecordAddress) string {
@@ -74,14 +110,23 @@ func (m *memory) Begin(ctx context.Context, request *oncewardv1.BeginRequest) (*
 
 func (m *memory) decide(request *oncewardv1.BeginRequest) *oncewardv1.BeginResponse {
 	found := m.records[keyOf(request.Address)]
+	if request.ResumeOnly {
+		if found == nil || found.state != oncewardv1.Record_IN_PROGRESS || found.attempt.AttemptId != request.AttemptId {
+			return &oncewardv1.BeginResponse{Outcome: oncewardv1.BeginResponse_UNRESOLVED}
+		}
+		response := found.unresolved(found.state)
+		response.OwnAttempt = true
+		return response
+	}
 	if found == nil {
-		return m.start(request, &record{fingerprint: request.Fingerprint, createdAt: time.Now()})
+		return m.start(request, &record{fingerprint: request.Fingerprint, createdAt: m.now()})
 	}
 	if found.fingerprint != nil && request.Fingerprint != nil && !proto.Equal(found.fingerprint, request.Fingerprint) {
 		return &oncewardv1.BeginResponse{Outcome: oncewardv1.BeginResponse_MISMATCH}
 	}
-	left := time.Until(found.until)
+	left := found.until.Sub(m.now())
 	retryAfter := uint64(max(left.Milliseconds(), 1))
+	isExhausted := request.MaxAttempts > 0 && found.attempt.Number >= request.MaxAttempts
 	switch found.state {
 	case oncewardv1.Record_RETRYABLE: // The retry window is checked before the backoff.
 	case oncewardv1.Record_IN_PROGRESS:
@@ -93,7 +138,8 @@ func (m *memory) decide(request *oncewardv1.BeginRequest) *oncewardv1.BeginRespo
 		if left > 0 {
 			return &oncewardv1.BeginResponse{Outcome: oncewardv1.BeginResponse_IN_PROGRESS, RetryAfterMs: retryAfter}
 		}
-		if hold := oncewardv1.BeginRequest_HOLD; found.policy == hold || request.LapsePolicy == hold {
+		found.crash = nil // The next Complete may be that of Ask.
+		if hold := oncewardv1.BeginRequest_HOLD; !isExhausted && (found.policy == hold || request.LapsePolicy == hold) {
 			return found.unresolved(oncewardv1.Record_UNKNOWN)
 		}
 	case oncewardv1.Record_DEAD_LETTERED:
@@ -102,8 +148,9 @@ func (m *memory) decide(request *oncewardv1.BeginRequest) *oncewardv1.BeginRespo
 		return &oncewardv1.BeginResponse{Outcome: oncewardv1.BeginResponse_REPLAY, Record: found.message()}
 	}
 	window := time.Duration(request.RetryWindowMs) * time.Millisecond
-	if window > 0 && found.attempt.Number > 0 && time.Since(found.createdAt) > window {
-		found.state, found.deadLetteredAt = oncewardv1.Record_DEAD_LETTERED, time.Now()
+	if isExhausted || window > 0 && found.attempt.Number > 0 && m.now().Sub(found.createdAt) > window {
+		m.endIn(found, 0)
+		found.state, found.deadLetteredAt = oncewardv1.Record_DEAD_LETTERED, m.now()
 		return found.unresolved(found.state)
 	}
 	if left > 0 {
@@ -134,7 +181,10 @@ func (m *memory) start(request *oncewardv1.BeginRequest, next *record) *onceward
 		LeaseMs: uint64(next.lease.Milliseconds()), Takeover: lapsed,
 		MaybeExecuted: lapsed || next.attempt.GetMaybeExecuted(), Checkpoint: next.attempt.GetCheckpoint(),
 	}
-	next.state, next.policy, next.until = oncewardv1.Record_IN_PROGRESS, request.LapsePolicy, time.Now().Add(next.lease)
+	next.state, next.policy = oncewardv1.Record_IN_PROGRESS, request.LapsePolicy
+	next.retention, next.expiresAfter = cmp.Or(milliseconds(request.RetentionMs), resultDefault), unfinishedDefault
+	next.crash = m.takeCrash(request.Address.GetOperation())
+	m.endIn(next, next.lease)
 	m.records[keyOf(request.Address)] = next
 	return &oncewardv1.BeginResponse{Outcome: oncewardv1.BeginResponse_STARTED, Attempt: next.attempt}
 }
@@ -163,7 +213,13 @@ func (m *memory) Complete(
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	found, current, running := m.running(request.Address, request.FencingToken)
+	if running && found.crash != nil {
+		found.crash.happened.Store(true)
+		m.crash()
+	}
 	switch {
+	case request.FencingToken <= m.crashedToken:
+		return nil, shared.ErrSimulatedCrash
 	case found == nil:
 		return &oncewardv1.CompleteResponse{Outcome: oncewardv1.CompleteResponse_NOT_FOUND}, nil
 	case !current:
@@ -183,8 +239,11 @@ func (m *memory) Complete(
 		found.state = oncewardv1.Record_FAILED
 	default:
 		found.state = oncewardv1.Record_RETRYABLE
-		found.until = time.Now().Add(time.Duration(request.RetryAfterMs) * time.Millisecond)
 	}
+	if found.state != oncewardv1.Record_RETRYABLE {
+		found.expiresAfter = max(found.retention, cmp.Or(milliseconds(request.TombstoneRetentionMs), tombstoneDefault))
+	}
+	m.endIn(found, milliseconds(request.RetryAfterMs))
 	m.end()
 	return &oncewardv1.CompleteResponse{Outcome: oncewardv1.CompleteResponse_STORED}, nil
 }
@@ -207,12 +266,11 @@ func (m *memory) Renew(_ context.Context, request *oncewardv1.RenewRequest) (*on
 		return &oncewardv1.RenewResponse{Outcome: oncewardv1.RenewResponse_FENCED}, nil
 	}
 	if request.EndLease {
-		found.until = time.Now()
+		m.endIn(found, 0)
 		m.end()
 		return &oncewardv1.RenewResponse{Outcome: oncewardv1.RenewResponse_RENEWED}, nil
 	}
-	found.until = time.Now().Add(found.lease)
-	lease := uint64(found.lease.Milliseconds())
+	lease := m.extend(found, request.LeaseMs)
 	return &oncewardv1.RenewResponse{Outcome: oncewardv1.RenewResponse_RENEWED, LeaseMs: lease}, nil
 }
 
@@ -225,7 +283,11 @@ func (m *memory) Checkpoint(
 	if !running {
 		return &oncewardv1.CheckpointResponse{Outcome: oncewardv1.CheckpointResponse_FENCED}, nil
 	}
-	found.until = time.Now().Add(found.lease)
+	saved := found.attempt.Checkpoint
+	if saved != nil && strings.HasPrefix(request.Name, causePrefix) && !strings.HasPrefix(saved.Name, causePrefix) {
+		return &oncewardv1.CheckpointResponse{Outcome: oncewardv1.CheckpointResponse_STALE}, nil
+	}
+	m.extend(found, request.LeaseMs)
 	found.attempt = proto.Clone(found.attempt).(*oncewardv1.Attempt)
 	found.attempt.Checkpoint = &oncewardv1.Checkpoint{Name: request.Name, Data: request.Data, Step: request.Step}
 	return &oncewardv1.CheckpointResponse{Outcome: oncewardv1.CheckpointResponse_SAVED}, nil
@@ -238,7 +300,8 @@ func (m *memory) Release(_ context.Context, request *oncewardv1.ReleaseRequest) 
 	if !running {
 		return &oncewardv1.ReleaseResponse{Outcome: oncewardv1.ReleaseResponse_FENCED}, nil
 	}
-	found.state, found.until = oncewardv1.Record_RETRYABLE, time.Time{}
+	found.state = oncewardv1.Record_RETRYABLE
+	m.endIn(found, 0)
 	found.attempt = proto.CloneOf(found.attempt)
 	found.attempt.Number-- // A released attempt does not count.
 	m.end()

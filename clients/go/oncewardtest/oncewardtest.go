@@ -13,13 +13,15 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 )
 
-// New returns a client with its own in-memory records, which behave like a sidecar's. Ordering, sequences, resource
-// leases and Enqueue need a real sidecar. The client is closed when the test ends.
+// New returns a client with its own in-memory records, which behave like a sidecar's. Ordering, sequences and resource
+// leases need a real sidecar. The client is closed when the test ends.
 func New(t testing.TB, defaults ...onceward.Option) *onceward.Client {
 	t.Helper()
 	listener := bufconn.Listen(1 << 20)
 	server := grpc.NewServer()
-	oncewardv1.RegisterIdempotencyServiceServer(server, newMemory())
+	records := newMemory()
+	oncewardv1.RegisterIdempotencyServiceServer(server, records)
+	oncewardv1.RegisterInboxServiceServer(server, &records.inbox)
 	go func() { _ = server.Serve(listener) }()
 	dial := func(ctx context.Context, _ string) (net.Conn, error) { return listener.DialContext(ctx) }
 	conn, err := grpc.NewClient("passthrough:memory",
@@ -28,7 +30,9 @@ func New(t testing.TB, defaults ...onceward.Option) *onceward.Client {
 		t.Fatal(err)
 	}
 	client := onceward.New(conn, defaults...)
+	memories.Store(client, records)
 	t.Cleanup(func() {
+		memories.Delete(client)
 		_ = client.Close()
 		_ = conn.Close()
 		server.Stop()

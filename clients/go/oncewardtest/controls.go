@@ -1,0 +1,91 @@
+package oncewardtest
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/onceward/onceward/clients/go"
+	oncewardv1 "github.com/onceward/onceward/gen/go/onceward/v1"
+	"google.golang.org/protobuf/proto"
+)
+
+// memories has the records of each client from New, until its test ends.
+var memories sync.Map
+
+func memoryOf(client *onceward.Client) *memory {
+	found, ok := memories.Load(client)
+	if !ok {
+		panic("oncewardtest: pass a client that oncewardtest.New returned in a running test")
+	}
+	return found.(*memory)
+}
+
+// AdvanceTime moves the clock of the client's records forward, which ends leases, backoffs and retry windows, and
+// expires results and keys. It moves no timer, and panics if the duration is negative.
+func AdvanceTime(client *onceward.Client, duration time.Duration) {
+	if duration < 0 {
+		panic("oncewardtest: AdvanceTime cannot go back, but got " + duration.String())
+	}
+	m := memoryOf(client)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.advanced += duration
+	for key, found := range m.records {
+		age := m.advanced - found.retainedFrom
+		if age >= found.expiresAfter {
+			delete(m.records, key)
+		} else if size := len(found.result.GetBody()); size > 0 && age >= found.retention {
+			found.result = proto.CloneOf(found.result)
+			found.result.Body, found.result.BodySize = nil, uint64(size)
+		}
+	}
+	m.end()
+}
+
+// Crash is a crash that [CrashAfterEffect] has planned.
+type Crash struct {
+	operations []string
+	happened   atomic.Bool
+}
+
+// Happened reports whether the crash has happened. Assert it, or a test with a mistyped operation passes without one.
+func (c *Crash) Happened() bool { return c.happened.Load() }
+
+// CrashAfterEffect lets the next effect run, or the next one of these operations, and then loses the outcome of every
+// running effect. Its call returns a [*onceward.NotStored]. The next call sees what a retry sees after kill -9 and the
+// end of the lease. If that effect returns an error that is neither Retryable nor Fatal, there is no crash.
+func CrashAfterEffect(client *onceward.Client, operations ...string) *Crash {
+	m := memoryOf(client)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	crash := &Crash{operations: slices.Clone(operations)}
+	m.planned = append(m.planned, crash)
+	return crash
+}
+
+// takeCrash removes and returns the first planned crash that matches the operation, or nil.
+func (m *memory) takeCrash(operation string) *Crash {
+	for index, crash := range m.planned {
+		if len(crash.operations) == 0 || slices.Contains(crash.operations, operation) {
+			m.planned = slices.Delete(m.planned, index, index+1)
+			return crash
+		}
+	}
+	return nil
+}
+
+// crash ends every attempt. Ask completes with the record's token, which must differ from that of the dead attempt.
+func (m *memory) crash() {
+	m.crashedToken = m.token
+	for _, found := range m.records {
+		m.token++
+		found.attempt, found.crash = proto.CloneOf(found.attempt), nil
+		found.attempt.FencingToken = m.token
+		if found.state == oncewardv1.Record_IN_PROGRESS && found.until.After(m.now()) {
+			m.endIn(found, 0)
+		}
+	}
+	m.end()
+}
