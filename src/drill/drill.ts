@@ -3,8 +3,9 @@ import { setMaxListeners } from "node:events";
 import { measureBaseline } from "./baseline.ts";
 import { Harness } from "./harness.ts";
 import { DISRUPTIVE, type DrillCase, type DrillPlan, type DrillResult } from "./plan.ts";
+import { rejectedAfterEffect } from "./rejections.ts";
 import { RUN_SCENARIO } from "./scenarios.ts";
-import { judge, type Trial } from "./trial.ts";
+import { settle, type Trial, toCase } from "./trial.ts";
 
 /**
  * No process that it has started is left when it resolves or rejects.
@@ -31,7 +32,9 @@ export async function runDrill(
         await harness.ensureRunning();
         trials.push(...(await RUN_SCENARIO[scenario](harness, baseline)));
       }
-      cases.push(...(await judge(harness, baseline, trials, isDisruptive && baseline.isAsynchronous)));
+      await settle(harness, baseline, trials, isDisruptive && baseline.isAsynchronous);
+      const rejected = await rejectedAfterEffect(harness, baseline, trials);
+      cases.push(...trials.map((trial) => (rejected.has(trial) ? toCase(trial, "wrong") : toCase(trial))));
     }
     await harness.stop();
     return { cases, steps: baseline.steps, notes: [...harness.notes] };

@@ -21,6 +21,10 @@ export class FirstWords {
   /** A body follows a `100 Continue` like a request of its own, and may start with any word. */
   #isHttp = false;
 
+  get isHttp(): boolean {
+    return this.#isHttp;
+  }
+
   of(request: Buffer): string | undefined {
     if (continuesMysqlExchange(request)) return undefined;
     const start = request.toString("latin1", 0, START_BYTES);

@@ -2,7 +2,7 @@
 import type { WebhookSecret } from "../config/webhook-secret.ts";
 import { type BuiltInScheme, SENDERS, signsTimestamp } from "../config/webhook-senders.ts";
 
-/** In the order in which they run. `lost-reply` is last, so that no later crash is blamed on it. */
+/** In the order in which they run. `lost-reply` follows `crash`, so that no later crash is blamed on it. */
 export const SCENARIOS = [
   "retry",
   "concurrent",
@@ -14,8 +14,12 @@ export const SCENARIOS = [
   "restart",
   "crash",
   "lost-reply",
+  "error-reply",
 ] as const;
 export type Scenario = (typeof SCENARIOS)[number];
+
+/** It would fail some correct services, such as one whose mail is best effort, so it runs only with `--only`. */
+export const ON_REQUEST: Scenario = "error-reply";
 
 export const CONCURRENT_COPIES = 16;
 export const STEPS_MAX = 200;
@@ -74,6 +78,8 @@ export interface Step {
   readonly follows: number;
   /** The command of the request that it replies to, such as `COMMIT`, if that can be read. */
   readonly word: string | undefined;
+  /** Its request is plain HTTP/1, and `word` is the method. */
+  readonly isHttp: boolean;
   /** It is the first reply on its connection. */
   readonly opensConnection: boolean;
 }
@@ -102,7 +108,7 @@ export interface DrillResult {
 }
 
 /** These may restart the service or cut its connections. The others break nothing in it. */
-export const DISRUPTIVE: readonly Scenario[] = ["restart", "crash", "lost-reply"];
+export const DISRUPTIVE: readonly Scenario[] = ["restart", "crash", "lost-reply", "error-reply"];
 
 export function isFailure(verdict: Verdict, { failsOnHeld }: Pick<DrillPlan, "failsOnHeld">): boolean {
   return verdict === "held" ? failsOnHeld : verdict !== "once" && verdict !== "not-reached";
@@ -131,6 +137,7 @@ export function whyUnavailable(scenario: Scenario, plan: Omit<DrillPlan, "scenar
     case "crash":
       return plan.start === undefined ? "needs --start" : undefined;
     case "lost-reply":
+    case "error-reply":
       return plan.dependencies.length === 0 ? "needs --start and --dependency" : undefined;
   }
 }

@@ -4,12 +4,16 @@ import { type AddressInfo, connect, createServer, type Server, type Socket } fro
 import { Transform } from "node:stream";
 import { runAfter } from "../base/wait.ts";
 import { FirstWords } from "./first-word.ts";
+import { HttpRelay } from "./http-relay.ts";
 import type { Dependency, Endpoint, Step } from "./plan.ts";
 
 /** The service's request to the dependency, or the dependency's reply. */
 export type Message = "request" | "reply";
-/** Called before a step's message is forwarded. On "withhold", the message is dropped and its connection is cut. */
-type StepListener = (step: Step, message: Message) => "forward" | "withhold";
+/**
+ * Called before a step's message is forwarded. On "withhold", the message is dropped and its connection is cut. A
+ * promise stalls the message until it resolves.
+ */
+type StepListener = (step: Step, message: Message) => "forward" | "withhold" | Promise<void>;
 
 export function portVariable(name: string): string {
   return `DRILL_PORT_${name.toUpperCase().replaceAll("-", "_")}`;
@@ -18,7 +22,9 @@ export function portVariable(name: string): string {
 export class Relays {
   /** The port of each relay, for the service. */
   readonly env: Record<string, string> = {};
-  readonly #servers: Server[] = [];
+  readonly #servers: (Server | HttpRelay)[] = [];
+  /** The addresses of the HTTP relays, by dependency. */
+  readonly #intercepted = new Map<string, Endpoint>();
   readonly #sockets = new Set<Socket>();
   readonly #replies = new Map<string, number>();
   #listener: StepListener | undefined;
@@ -30,6 +36,14 @@ export class Relays {
     await once(server.listen(0, "127.0.0.1"), "listening");
     // A server that listens on TCP has such an address.
     this.env[portVariable(dependency.name)] = String((server.address() as AddressInfo).port);
+  }
+
+  /** Leads the dependency's new connections through an HTTP relay. */
+  async interceptHttp(dependency: Dependency): Promise<HttpRelay> {
+    const relay = new HttpRelay(dependency);
+    this.#servers.push(relay);
+    this.#intercepted.set(dependency.name, await relay.listen());
+    return relay;
   }
 
   /** How many connections the service has open. */
@@ -59,7 +73,8 @@ export class Relays {
     this.cutAll();
   }
 
-  #relay(service: Socket, { name, host, port }: Dependency): void {
+  #relay(service: Socket, { name, ...endpoint }: Dependency): void {
+    const { host, port } = this.#intercepted.get(name) ?? endpoint;
     const dependency = connect({ host, port, allowHalfOpen: true, noDelay: true });
     let isReplyDue = false;
     const cut = () => {
@@ -75,34 +90,43 @@ export class Relays {
       reply: (this.#replies.get(name) ?? 0) + 1,
       follows,
       word,
+      isHttp: words.isHttp && word !== undefined && word !== "CONNECT",
       opensConnection,
     });
+    const pass = (step: Step, message: Message, forward: () => void) => {
+      const action = this.#listener?.(step, message) ?? "forward";
+      if (action === "forward") forward();
+      else if (action === "withhold") cut();
+      else void action.then(forward);
+    };
     const requests = new Transform({
       transform: (chunk: Buffer, _encoding, done) => {
-        if (!isReplyDue) {
-          word = words.of(chunk);
-          follows = this.#replies.get(name) ?? 0;
-          if (this.#listener?.(nextStep(), "request") === "withhold") return cut();
-        }
-        isReplyDue = true;
-        if (this.#delayMs === 0) done(null, chunk);
-        else runAfter(this.#delayMs, () => done(null, chunk));
+        const forward = () => {
+          isReplyDue = true;
+          if (this.#delayMs === 0) done(null, chunk);
+          else runAfter(this.#delayMs, () => done(null, chunk));
+        };
+        if (isReplyDue) return forward();
+        word = words.of(chunk);
+        follows = this.#replies.get(name) ?? 0;
+        pass(nextStep(), "request", forward);
       },
     });
-    // This listener runs before that of `pipe`, which cannot write to a destroyed socket.
-    dependency.on("data", () => {
-      if (!isReplyDue) return;
-      isReplyDue = false;
-      const step = nextStep();
-      opensConnection = false;
-      this.#replies.set(name, step.reply);
-      if (this.#listener?.(step, "reply") === "withhold") cut();
+    const replies = new Transform({
+      transform: (chunk: Buffer, _encoding, done) => {
+        if (!isReplyDue) return done(null, chunk);
+        isReplyDue = false;
+        const step = nextStep();
+        opensConnection = false;
+        this.#replies.set(name, step.reply);
+        pass(step, "reply", () => done(null, chunk));
+      },
     });
     for (const socket of [service, dependency]) {
       this.#sockets.add(socket);
       socket.on("error", cut).on("close", () => this.#sockets.delete(socket));
     }
-    service.pipe(requests).pipe(dependency).pipe(service);
+    service.pipe(requests).pipe(dependency).pipe(replies).pipe(service);
   }
 }
 

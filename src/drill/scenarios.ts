@@ -3,6 +3,7 @@ import { setImmediate } from "node:timers/promises";
 import { monotonicMs } from "../base/clock.ts";
 import { sleep } from "../base/wait.ts";
 import { awaitBackgroundWork, type Baseline, expectedState } from "./baseline.ts";
+import { replyWithErrors } from "./error-replies.ts";
 import type { Harness } from "./harness.ts";
 import { CONCURRENT_COPIES, type Scenario } from "./plan.ts";
 import type { Copy } from "./request.ts";
@@ -35,6 +36,7 @@ export const RUN_SCENARIO: Readonly<Record<Scenario, Run>> = {
     await crashAfterResponse(harness, baseline),
   ],
   "lost-reply": (harness, baseline) => failEachStep(harness, baseline, "lost-reply"),
+  "error-reply": replyWithErrors,
 };
 
 async function sendAgain(harness: Harness, baseline: Baseline): Promise<Trial[]> {

@@ -48,7 +48,7 @@ async function failStep(harness: Harness, baseline: Baseline, fault: Fault): Pro
   const action = `${describe(fault)} (step ${position} of ${Math.min(baseline.steps.length, STEPS_MAX)}).`;
   await awaitBackgroundWork(harness, baseline);
   for (let tries = 1; ; tries++) {
-    const trial = newTrial(scenario, action, { step: position });
+    const trial = newTrial(scenario, action, { step: position, withheld: fault.withheld });
     const isLast = tries === TRIES_MAX;
     const { isInjected, hasDeviated } = await inject(harness, baseline, trial, { ...fault, isForced: isLast });
     // Without a deviation, the step is simply missing, as a heartbeat is.
@@ -101,11 +101,16 @@ async function recover(harness: Harness): Promise<void> {
   await harness.restart();
 }
 
-function describe({ scenario, withheld, target: { dependency, reply, word } }: Fault): string {
+function describe({ scenario, withheld, target }: Fault): string {
+  const { dependency } = target;
   const what = scenario === "crash" ? "Killed the service" : "Cut the connection";
-  const request = `the ${ordinal(reply)} request${word === undefined ? "" : ` (${word})`}`;
+  const request = describeRequest(target);
   if (withheld === "request") return `${what} before ${request} reached ${dependency}`;
   return `${what} after ${dependency} had replied to ${request}, before the service could read the reply`;
+}
+
+export function describeRequest({ reply, word }: Step): string {
+  return `the ${ordinal(reply)} request${word === undefined ? "" : ` (${word})`}`;
 }
 
 function ordinal(number: number): string {

@@ -12,6 +12,7 @@ import {
   type Scenario,
   type Verdict,
 } from "./plan.ts";
+import type { Message } from "./relay.ts";
 import type { Copy } from "./request.ts";
 
 const RETRY_PAUSE_MS = 500;
@@ -24,6 +25,10 @@ export interface Trial {
   readonly key: string;
   readonly action: string;
   readonly step: number | null;
+  /** The message of that step that did not arrive. */
+  readonly withheld?: Message;
+  /** Of each request in turn; undefined without a response. */
+  readonly statuses: (number | undefined)[];
   /** The number of effects, or the state, that a correct service ends with. */
   readonly expected: number | string;
   /** The events that have not been acknowledged yet, and are retried. */
@@ -36,13 +41,14 @@ export interface Trial {
 
 export function newTrial(scenario: Scenario, action: string, others: Partial<Trial> = {}): Trial {
   const defaults = { step: null, expected: 1, unacknowledged: new Set([0]), isReached: true, lastReply: "" };
-  return { scenario, key: randomUUID(), action, ...defaults, ...others };
+  return { scenario, key: randomUUID(), action, statuses: [], ...defaults, ...others };
 }
 
 /** Sends one copy with the trial's key, and records the response. */
 export async function deliver(harness: Harness, trial: Trial, copy: Omit<Copy, "key"> = {}): Promise<Reply> {
   const reply = await harness.send({ ...copy, key: trial.key });
   trial.lastReply = reply.text;
+  trial.statuses.push(reply.status);
   if (reply.isAcknowledged) trial.unacknowledged.delete(copy.event ?? 0);
   return reply;
 }
@@ -71,11 +77,11 @@ export async function inParallel<Item>(items: readonly Item[], limit: number, wo
 }
 
 /**
- * Gives all trials the `--settle` time together, and judges them.
+ * Gives all trials the `--settle` time together, and observes their outcomes.
  * @param waitsInFull uses all of the time, because a background worker may repeat its work when a lease expires
  */
-export async function judge(harness: Harness, baseline: Baseline, trials: readonly Trial[], waitsInFull: boolean) {
-  if (trials.length === 0) return [];
+export async function settle(harness: Harness, baseline: Baseline, trials: readonly Trial[], waitsInFull: boolean) {
+  if (trials.length === 0) return;
   const deadline = monotonicMs() + harness.plan.settleMs;
   for (let open = trials; ; ) {
     await harness.ensureRunning();
@@ -94,7 +100,7 @@ export async function judge(harness: Harness, baseline: Baseline, trials: readon
   harness.progress("checking that the outcomes are stable");
   for (let round = 0; round < STABLE_ROUNDS_MAX; round++) {
     await harness.pause(stableMs(baseline));
-    if (!(await observe(harness, trials))) return trials.map(toCase);
+    if (!(await observe(harness, trials))) return;
   }
   throw new HarnessError("the counts or states keep changing although no request is sent");
 }
@@ -132,7 +138,7 @@ function verdictOf({ scenario, expected, found, unacknowledged, isReached }: Tri
   return found === 0 && !DISRUPTIVE.includes(scenario) ? "blocked" : "held";
 }
 
-function toCase(trial: Trial): DrillCase {
+export function toCase(trial: Trial, verdict = verdictOf(trial)): DrillCase {
   const { scenario, step, key, action, expected, found, lastReply } = trial;
   const effects = typeof found === "number" ? found : null;
   const outcome =
@@ -140,5 +146,5 @@ function toCase(trial: Trial): DrillCase {
       ? `The state is ${quote(String(found))}; the given order ends in ${quote(String(expected))}.`
       : `The key has ${effects} ${effects === 1 ? "effect" : "effects"}.`;
   const observed = `${outcome} The last request got ${lastReply}.`;
-  return { scenario, step, key, effects, verdict: verdictOf(trial), action, observed };
+  return { scenario, step, key, effects, verdict, action, observed };
 }

@@ -5,7 +5,7 @@ import { FirstWords } from "../../src/drill/first-word.ts";
 import type { Verdict } from "../../src/drill/plan.ts";
 
 describe("the last line", () => {
-  const STEP = { dependency: "db", reply: 1, follows: 0, word: "COMMIT", opensConnection: false };
+  const STEP = { dependency: "db", reply: 1, follows: 0, word: "COMMIT", isHttp: false, opensConnection: false };
   const RELAYED = { start: "true", dependency: ["db=127.0.0.1:1"] };
   const HELD = "Still held: 2 keys, 1 of them after the effect; if the hold expires, a retry may repeat that effect.";
   const PASSED = "PASSED: nothing was duplicated, lost or wrong in 1 case.";
@@ -49,7 +49,7 @@ describe("the last line", () => {
 it("the last line names a dependency whose commands could not be read", async () => {
   const options = { request: "POST", count: "true", start: "true", settle: 1, timeout: 1, startTimeout: 1 };
   const plan = await readPlan("http://127.0.0.1:1/", options);
-  const step = { reply: 1, follows: 0, opensConnection: false };
+  const step = { reply: 1, follows: 0, isHttp: false, opensConnection: false };
   const steps = [
     { ...step, dependency: "db", word: undefined },
     { ...step, dependency: "redis", word: undefined },
@@ -57,6 +57,22 @@ it("the last line names a dependency whose commands could not be read", async ()
   ];
   expect(conclude(plan, { cases: [], steps, notes: [] }).text).toMatch(
     /\. The steps of db were matched only by number\.$/,
+  );
+});
+
+it.each<[Partial<DrillOptions>, string]>([
+  [{}, "No error reply was tested: run again with --only error-reply."],
+  [{ only: ["crash", "error-reply"] }, "Not plain HTTP/1, so without error replies: db."],
+])("the last line of a run with an HTTP step and %j says which errors are untested", async (only, remark) => {
+  const options = { request: "POST", count: "true", start: "true", settle: 1, timeout: 1, startTimeout: 1 };
+  const plan = await readPlan("http://127.0.0.1:1/", { ...options, dependency: ["db=127.0.0.1:1"], ...only });
+  const step = { reply: 1, follows: 0, opensConnection: false };
+  const steps = [
+    { ...step, dependency: "db", word: "DELETE", isHttp: false },
+    { ...step, dependency: "provider", word: "POST", isHttp: true },
+  ];
+  expect(conclude(plan, { cases: [], steps, notes: [] }).text).toBe(
+    `PASSED: nothing was duplicated, lost or wrong in 0 cases. ${remark}`,
   );
 });
 

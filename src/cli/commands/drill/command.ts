@@ -41,6 +41,7 @@ Scenarios (all but the last need --count):
   restart          repeats the request after a restart; needs --start
   crash            kills the service around each step, or without --dependency at ten moments; needs --start
   lost-reply       cuts the connection to a dependency around each step; needs --start and --dependency
+  error-reply      responds 429, 503 and 500 to each plain HTTP/1 step; needs --start, --dependency and --only
   bad-signature    sends a wrong signature, no signature and a tampered body; needs --webhook
   stale-signature  sends an event that was signed an hour ago; needs --webhook
   out-of-order     sends the events in every order, with and without duplicates; needs --state and several -d

@@ -33,15 +33,18 @@ function describeHeld(held: readonly DrillCase[]): string[] {
 function untested({ scenarios }: DrillPlan, { cases, steps }: DrillResult): string[] {
   const missed = cases.filter(({ verdict }) => verdict === "not-reached").length;
   const hasCrashes = scenarios.includes("crash");
-  const unread = [...Map.groupBy(steps, ({ dependency }) => dependency)]
-    .filter(([, own]) => own.every(({ word }) => word === undefined))
-    .map(([name]) => name);
+  const hasErrors = scenarios.includes("error-reply");
+  const dependencies = [...Map.groupBy(steps, ({ dependency }) => dependency)];
+  const unread = dependencies.filter(([, own]) => own.every(({ word }) => word === undefined)).map(([name]) => name);
+  const notHttp = dependencies.filter(([, own]) => !own.some(({ isHttp }) => isHttp)).map(([name]) => name);
   const remarks = [
     !hasCrashes && "No crash was tested.",
     hasCrashes && steps.length === 0 && "The crashes were only timed, so they may have missed a step.",
     hasCrashes && steps.length > STEPS_MAX && `Only the first ${STEPS_MAX} steps were tested.`,
     unread.length > 0 && `The steps of ${unread.join(" and ")} were matched only by number.`,
     missed > 0 && `Not reached: ${missed}.`,
+    hasErrors && notHttp.length > 0 && `Not plain HTTP/1, so without error replies: ${notHttp.join(" and ")}.`,
+    !hasErrors && steps.some(({ isHttp }) => isHttp) && "No error reply was tested: run again with --only error-reply.",
   ];
   return remarks.filter((remark) => remark !== false);
 }

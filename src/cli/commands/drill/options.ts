@@ -9,6 +9,7 @@ import {
   type DrillPlan,
   type Endpoint,
   EVENTS_MAX,
+  ON_REQUEST,
   type RequestTemplate,
   SCENARIOS,
   type Scenario,
@@ -70,7 +71,8 @@ export async function readPlan(url: string, options: DrillOptions): Promise<Dril
     const reason = whyUnavailable(scenario, plan);
     if (reason !== undefined) throw usageError(`the scenario ${scenario} ${reason}`);
   }
-  return { ...plan, scenarios: SCENARIOS.filter((one) => only?.includes(one) ?? !whyUnavailable(one, plan)) };
+  const isDefault = (scenario: Scenario) => scenario !== ON_REQUEST && !whyUnavailable(scenario, plan);
+  return { ...plan, scenarios: SCENARIOS.filter((one) => only?.includes(one) ?? isDefault(one)) };
 }
 
 function readEndpoint(text: string): Endpoint {

@@ -4,6 +4,7 @@ import {
   type DrillPlan,
   type DrillResult,
   isFailure,
+  ON_REQUEST,
   SCENARIOS,
   type Scenario,
   type Verdict,
@@ -29,6 +30,7 @@ const TESTS: Readonly<Record<Scenario, string>> = {
   restart: "the same request after a restart",
   crash: "the service is killed; the client retries until it succeeds",
   "lost-reply": "a dependency's reply, or the request to it, is lost; the client retries",
+  "error-reply": "an HTTP dependency responds 429, 503 or 500; the client retries",
 };
 
 interface Advice {
@@ -45,6 +47,15 @@ const DUPLICATE_FIXES: Readonly<Partial<Record<Scenario, string>>> = {
   restart: "Store the keys in a database, not in the memory of the process.",
   crash: ONE_TRANSACTION,
   "lost-reply": `A failed call may still have taken effect, so do not release the key.\n${ONE_TRANSACTION}`,
+  "error-reply": `Respond to a provider's error with 502, not its status, and keep the key.\n${ONE_TRANSACTION}`,
+};
+const REJECTED_AFTER_EFFECT: Advice = {
+  means: "The effect happened, but the client got a rejection: a customer would pay again with a new key.",
+  fix: [
+    "Look up the key before any check of data that the effect changes, such as a balance: check inside inTx.",
+    "Respond with a 5xx if a call to a dependency fails, because it may have taken effect.",
+  ].join("\n"),
+  page: "docs/once.md#an-effect-row",
 };
 const WRONG: Readonly<Partial<Record<Scenario, Advice>>> = {
   "bad-signature": {
@@ -59,7 +70,7 @@ const WRONG: Readonly<Partial<Record<Scenario, Advice>>> = {
   },
 };
 
-function adviceFor({ scenario, verdict }: DrillCase): Advice | undefined {
+function adviceFor({ scenario, verdict, step }: DrillCase): Advice | undefined {
   switch (verdict) {
     case "duplicated": {
       const means = "One request took effect more than once: a customer would be charged twice.";
@@ -68,6 +79,10 @@ function adviceFor({ scenario, verdict }: DrillCase): Advice | undefined {
     case "lost": {
       const means =
         "The client got a 2xx but nothing happened: a customer's order would be confirmed and then missing.";
+      if (scenario === "error-reply") {
+        const fix = "Check the status of the provider's response, and throw a failure that its SDK returns as a value.";
+        return { means, fix, page: "docs/once.md#outcomes" };
+      }
       return {
         means,
         fix: `Return a 2xx only after the effect or its job is committed, and a 5xx on errors.\n${ONE_TRANSACTION}`,
@@ -75,6 +90,7 @@ function adviceFor({ scenario, verdict }: DrillCase): Advice | undefined {
       };
     }
     case "wrong":
+      if (step !== null) return REJECTED_AFTER_EFFECT;
       return (
         WRONG[scenario] ?? {
           means: "A late or repeated event corrupts the state: a customer's shipped order could become unpaid again.",
@@ -111,7 +127,10 @@ function adviceFor({ scenario, verdict }: DrillCase): Advice | undefined {
 
 export function skippedScenarios(plan: DrillPlan): { scenario: Scenario; reason: string }[] {
   const skipped = SCENARIOS.filter((scenario) => !plan.scenarios.includes(scenario));
-  return skipped.map((scenario) => ({ scenario, reason: whyUnavailable(scenario, plan) ?? "not selected by --only" }));
+  return skipped.map((scenario) => {
+    const unselected = scenario === ON_REQUEST ? `needs --only ${scenario}` : "not selected by --only";
+    return { scenario, reason: whyUnavailable(scenario, plan) ?? unselected };
+  });
 }
 
 export function drillReport(plan: DrillPlan, result: DrillResult): string {
