@@ -1,4 +1,5 @@
 /** Rotates and retires a key by docs/reference/encryption.md, on two sidecars under traffic. */
+import { writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it, onTestFinished } from "vitest";
 import { openOnceward } from "../../clients/typescript/src/index.ts";
@@ -6,6 +7,7 @@ import { keyIdOf } from "../../src/config/encryption/key-file.ts";
 import { labels, paste } from "../cli/process.ts";
 import { folder, redis } from "../copy/lab.ts";
 import { blockOf, page } from "../docs/followed.ts";
+import { reservePort } from "../support/ports.ts";
 import { killAll, type RunningSidecar, startProcess } from "../support/sidecar.ts";
 import { FIRST, keySettings, SECOND } from "./keys.ts";
 
@@ -21,6 +23,9 @@ it("rotates and retires a key with an exact ledger, and shows only its id", { ti
   const connect = (address: string) => openOnceward({ address, timeoutMs: 60_000 });
   const [a, b] = [connect(sockets[0]), connect(sockets[1])];
   onTestFinished(() => void [a, b].map((client) => client.close()));
+  const config = `${folder()}/onceward.yaml`;
+  const targets = { a: { url: `http://127.0.0.1:${await reservePort()}`, sign: "none" } };
+  writeFileSync(config, JSON.stringify({ topics: [{ name: "orders", namespace, targets: ["a"] }], targets }));
   const running: RunningSidecar[] = [];
   let shown = "";
   const run = async (command: string) => {
@@ -34,7 +39,7 @@ it("rotates and retires a key with an exact ledger, and shows only its id", { ti
     running[n]?.signal("SIGTERM");
     await running[n]?.exited;
     shown += running[n]?.stdout() ?? "";
-    const settings = { ONCEWARD_STORE: store, ONCEWARD_LISTEN: sockets[n] };
+    const settings = { ONCEWARD_STORE: store, ONCEWARD_CONFIG: config, ONCEWARD_LISTEN: sockets[n] };
     running[n] = await startProcess({ ...settings, ...keySettings(folder(), keys, { current }) });
   };
   for (const n of [0, 1] as const) await restart(n, [FIRST], FIRST);
