@@ -50,6 +50,32 @@ it.for([
   });
 });
 
+it("skips a record with an earlier unknown outcome for --error, and acts on it by its group", SLOW, async () => {
+  for (const key of ["a-paid", "b-unpaid"]) {
+    const address = { namespace: "mixed", key };
+    const start = async () => ({
+      address,
+      fencingToken: (await client.call("IdempotencyService/Begin", { address })).attempt?.fencingToken,
+    });
+    if (key === "a-paid") await client.call("IdempotencyService/Renew", { ...(await start()), endLease: true });
+    await client.call("IdempotencyService/Complete", { ...(await start()), kind: "RETRYABLE", error: "refused" });
+  }
+  const filter = ["-n", "mixed", "--error", "refused"];
+  expect((await beside.onceward("list", ...filter)).stdout).toMatch(/a-paid.*RETRYABLE \(may have happened\)/);
+  const release = ["resolve", "--all", "--retry", "--yes", "--reason", "checked", ...filter];
+  expect(await beside.json(...release)).toMatchObject({
+    code: 0,
+    value: { done: 1, skippedMaybeExecuted: 1, unchecked: 0 },
+    stderr: expect.stringMatching(/1 record is skipped.*--group-id/),
+  });
+  const { stdout } = await beside.onceward("list", "--group", ...filter);
+  const [, group = ""] = /^(\w{12}) .*\(may have happened\).*a-paid/m.exec(stdout) ?? [];
+  expect((await beside.json(...release, "--group-id", group)).value).toMatchObject({
+    done: 1,
+    skippedMaybeExecuted: 0,
+  });
+});
+
 it("shows a dead letter's attempts and age, and that it may have happened", SLOW, async () => {
   const dead = await attempt("dead", "k");
   await client.call("IdempotencyService/Complete", { ...dead, kind: "RETRYABLE" });

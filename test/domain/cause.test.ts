@@ -58,7 +58,8 @@ describe("the pattern of an error", () => {
   });
 
   it("gives each operation its own group", () => {
-    const id = (operation: string, pattern: string) => groupId({ operation, pattern, held: false });
+    const id = (operation: string, pattern: string) =>
+      groupId({ operation, pattern, held: false, maybeExecuted: false });
     expect(id("a", "b")).not.toBe(id("ab", ""));
   });
 });

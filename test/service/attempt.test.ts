@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import type { BeginRequest } from "../../src/api/gen/onceward/v1/BeginRequest.ts";
 import type { CompleteRequest } from "../../src/api/gen/onceward/v1/CompleteRequest.ts";
 import { type AttemptRequest, beginAttempt } from "../../src/service/attempt.ts";
@@ -106,6 +106,24 @@ describe("an attempt with an old address", () => {
     const { outcome, attempt } = await beginNew();
     expect([outcome, attempt?.token]).toEqual(["STARTED", undefined]);
   });
+});
+
+it("the cleanup of a failed Begin releases its own attempt, and leaves another one that has lapsed", async () => {
+  const { store, advance, oldAddress, beginOld, beginNew } = await setUp();
+  const finish = await beginOld();
+  await advance(HOUR);
+  const own = address();
+  const execute = store.begin.bind(store);
+  const begins = vi.spyOn(store, "begin");
+  for (const at of [oldAddress, own]) {
+    begins.mockImplementationOnce(async (_, command) => {
+      if (at === own) await execute(at, command);
+      throw unavailable();
+    });
+    await expect(beginNew({ address: at, oldAddress: undefined, queued: { maxAttempts: 0 } })).rejects.toThrow("store");
+  }
+  await expect.poll(() => store.recordAt(own)).toMatchObject({ endedBy: "released" });
+  expect((await finish()).outcome).toBe("STORED");
 });
 
 describe("an attempt's signal", () => {
