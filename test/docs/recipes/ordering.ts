@@ -78,6 +78,7 @@ const versionColumn: Recipe = {
   },
   tables: "CREATE TABLE stock (item TEXT, count INT, version INT)",
   seed: "INSERT INTO stock VALUES ('lamp', 10, 7)",
+  exact: { sql: "UPDATE stock SET count = 1", rows: ["0"] },
   read: "SELECT count::text FROM stock",
   intents: [
     { id: "reservation-1", count: 1 },
@@ -88,9 +89,10 @@ const versionColumn: Recipe = {
 
 const streamVersion: Recipe = {
   ...named("stream-version"),
+  tables: "ALTER TABLE calls ADD version BIGINT",
   open(code, host, { database: { pool } }) {
-    const WRITE = `INSERT INTO calls (effect, reference, at_ms) SELECT $1, $2, $3
-      WHERE NOT EXISTS (SELECT FROM calls WHERE at_ms >= $3)`;
+    const WRITE = `INSERT INTO calls (effect, reference, version) SELECT $1, $2, $3
+      WHERE NOT EXISTS (SELECT FROM calls WHERE version >= $3)`;
     return reloading(async (key, { settings }) => {
       // The device keeps a log with the caller's key, and rejects a version that is not higher than its last.
       async function write(settings: string, version: bigint) {

@@ -148,7 +148,7 @@ export class Trials {
     const { intents, exact, rows } = this.#recipe;
     return this.#scene(async (scene) => {
       await this.#database.pool.query(exact?.sql ?? "");
-      (await scene.provider()).balance = Number(intents[0].cents);
+      (await scene.provider()).balance = Number(intents[0].cents ?? 0);
       const next = await this.#killBefore(scene, this.#steps.findIndex((step) => step.startsWith("complete")) + 1);
       expect(await scene.retry(next, intents[0]), "the retry of a committed payment").toBe("done");
       expect(await next.try(intents[1]), "a payment from the empty account").not.toBe("done");
