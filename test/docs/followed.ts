@@ -17,7 +17,7 @@ export interface Step {
   readonly prints: string;
 }
 
-/** The end of a shell block, the `output` block after it, and the start of an unmarked shell block that follows that. */
+/** The end of a shell block, the `output` block after it, and the start of a next shell block without a mark. */
 const OUTPUT = /^( *)```\n\n\1```output\n([^`]*?)\1```\n(\n\1```sh\n)?/gm;
 
 /**

@@ -12,7 +12,8 @@ let next = process.pid * 101;
 
 /**
  * Returns a port of 127.0.0.1 that belongs to this process until it exits, whether or not its server is running. The
- * reservation is the UDP port of the same number, which the kernel gives to one process at a time and releases at its exit.
+ * reservation is the UDP port of the same number, which the kernel gives to one process at a time and
+ * releases at its exit.
  */
 export async function reservePort(): Promise<number> {
   for (let tried = 0; tried < PORT_COUNT; tried++) {

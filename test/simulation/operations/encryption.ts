@@ -18,7 +18,7 @@ export async function rotateEncryptionKey(rehearsal: Rehearsal): Promise<Counts>
   return useKey(rehearsal, await addKey(rehearsal));
 }
 
-/** A version before 0.6.0 can overwrite the record of its shutdown. A sidecar that blocks after the upgrade is a failure. */
+/** Version 0.5.0 can overwrite the record of its shutdown. A sidecar that blocks after the upgrade is a failure. */
 async function isBlockedByRelease({ site, upgradedAt }: Rehearsal): Promise<boolean> {
   type Check = { readonly oldSidecars?: readonly { readonly lastWriteAt: string }[] };
   const [check] = await site.operator.query<Check>("upgrade --format 3 --check", { statuses: [0, 1] });
