@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { conclude } from "../../src/cli/commands/drill/conclusion.ts";
 import { type DrillOptions, readPlan } from "../../src/cli/commands/drill/options.ts";
+import { drillReport } from "../../src/cli/commands/drill/report.ts";
 import { FirstWords } from "../../src/drill/first-word.ts";
 import type { Verdict } from "../../src/drill/plan.ts";
 
@@ -74,6 +75,19 @@ it.each<[Partial<DrillOptions>, string]>([
   expect(conclude(plan, { cases: [], steps, notes: [] }).text).toBe(
     `PASSED: nothing was duplicated, lost or wrong in 0 cases. ${remark}`,
   );
+});
+
+it.each([
+  ["error-reply", "duplicated", "Respond to a provider's error with 502"],
+  ["error-reply", "lost", "throw a failure that its SDK returns"],
+  ["crash", "wrong", "check inside inTx"],
+] as const)("the report names the fix for %s: %s", async (scenario, verdict, fix) => {
+  const options = { request: "POST", count: "true", start: "true", settle: 1, timeout: 1, startTimeout: 1 };
+  const plan = await readPlan("http://127.0.0.1:1/", { ...options, dependency: ["db=127.0.0.1:1"] });
+  const cases = [{ scenario, verdict, step: 1, key: "k", effects: 1, action: "", observed: "" }];
+  const report = drillReport(plan, { cases, steps: [], notes: [] });
+  expect(report).toContain(fix);
+  expect(report).toMatch(/skipped.*needs --only error-reply/);
 });
 
 describe("a step's name", () => {

@@ -68,7 +68,8 @@ export const ELSEWHERE: Readonly<Record<string, readonly [test: string, blocks: 
   "docs/reference/effect-rows.md#the-table": ["test/docs/effects.ci.test.ts", 1],
   "docs/runbook.md#many-records-are-unfinished": ["test/monitoring/week/week.ci.test.ts", 1],
 
-  // A user's test. Its test runs the block's text against the tutorial's program.
+  // A user's test, or a command for development. Its test runs the block's text.
+  "docs/testing.md#development": ["test/docs/testing.ci.test.ts", 1],
   "docs/testing.md#integration-tests": ["test/docs/testing.ci.test.ts", 1],
   "docs/testing.md#unit-tests": ["test/docs/testing.ci.test.ts", 1],
 
