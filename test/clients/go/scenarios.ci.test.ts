@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { play } from "../../../clients/conformance/src/play.ts";
 import { KINDS, readScenarios } from "../../../clients/conformance/src/scenario.ts";
 import { freshFolder } from "../../support/sidecar.ts";
+import { cleanupCases } from "../cleanup.ts";
 import { commandDriver, stallCases } from "../stalls.ts";
 import { execute, GO_MS_MAX, HAS_GO } from "./go.ts";
 
@@ -18,6 +19,7 @@ describe.skipIf(!HAS_GO)("Go's client (skipped where Go is not installed)", () =
   });
 
   stallCases(() => commandDriver(driver));
+  cleanupCases(() => commandDriver(driver));
 });
 
 describe("whoever plays the scenarios", () => {

@@ -1,6 +1,7 @@
 import { beforeAll, describe, expect, it } from "vitest";
 import { play } from "../../../clients/conformance/src/play.ts";
 import { KINDS, readScenarios } from "../../../clients/conformance/src/scenario.ts";
+import { cleanupCases } from "../cleanup.ts";
 import type { LineDriver } from "../line-driver.ts";
 import { stallCases } from "../stalls.ts";
 import { build, HAS_JAVA, JAVA_MS_MAX, runtimes, startDriver } from "./java.ts";
@@ -20,5 +21,6 @@ export function scenarioCases(select: (all: readonly string[]) => readonly strin
     });
 
     stallCases(() => driver);
+    cleanupCases(() => driver);
   });
 }

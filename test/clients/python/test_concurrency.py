@@ -7,6 +7,7 @@ import traceback
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
+from support import record_of, until
 
 import onceward
 
@@ -42,6 +43,21 @@ async def test_a_caller_who_has_less_time_than_the_lease(aclient: onceward.Async
     if sys.version_info >= (3, 12):
         assert "shorter lease_time" in "".join(traceback.format_exception(late.value))
     first.cancel()
+
+
+async def test_a_cancelled_effect_saves_its_cause(aclient: onceward.AsyncClient, key: str) -> None:
+    """A timeout around `once` does not look like a crash."""
+    running = asyncio.Event()
+
+    async def effect() -> None:
+        running.set()
+        await asyncio.Event().wait()
+
+    caller = asyncio.ensure_future(aclient.once("charge", key, effect))
+    await running.wait()
+    caller.cancel()
+    await asyncio.to_thread(until, lambda: record_of("charge", key).HasField("checkpoint"))
+    assert record_of("charge", key).checkpoint.name == "onceward:cause effect failed with CancelledError"
 
 
 async def test_a_caller_who_leaves_before(aclient: onceward.AsyncClient, key: str) -> None:
