@@ -7,7 +7,7 @@ import type { Options } from "../options.ts";
 import { resultsOf } from "../results.ts";
 import { type Measurement, runRounds } from "../side-by-side/run.ts";
 import { startVariants } from "../side-by-side/running-variants.ts";
-import { BUILD_VARIANT_NAMES, type Variant, variantsNamed } from "../side-by-side/variants.ts";
+import { BUILD_VARIANT_NAMES, storeOf, type Variant, variantsNamed } from "../side-by-side/variants.ts";
 import { describeWarmUp, warmUpAll } from "../side-by-side/warm-up.ts";
 import type { SuiteDeps, SuiteResult } from "../suite.ts";
 import { buildBundle, checkBuilt, copyBundle } from "../support/bundle.ts";
@@ -95,7 +95,7 @@ async function measureSet(
   const setEndsAt = shareOfTime(size.secondsMax * 1000, size.sets - before);
   const sides = variants.flatMap((variant) =>
     SIDES.map((side, database): Variant => {
-      const shared = `${side}-${["embedded", "guard"].includes(variant.serves) ? variant.serves : "redis"}`;
+      const shared = `${side}-${storeOf(variant)}${variant.serves === "guard" ? "-guard" : ""}`;
       return { ...variant, name: nameOf(side, variant.name), shared, database, program: programs[side] };
     }),
   );

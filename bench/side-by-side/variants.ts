@@ -69,7 +69,7 @@ export function storeOf({ serves, store = "redis" }: Variant): Store | undefined
 /** The variants that `--against` can compare. */
 export const SIDECAR_VARIANT_NAMES: readonly string[] = VARIANTS.filter(
   (variant) =>
-    variant.serves === "embedded" ||
+    storeOf(variant) === "embedded" ||
     (storeOf(variant) === "redis" && variant.serves !== "service-idempotency" && !variant.isSynced),
 ).map(({ name }) => name);
 
