@@ -5,10 +5,12 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { parse } from "yaml";
+import { keyIdOf } from "../../src/config/encryption/key-file.ts";
 import type { Manifest } from "../chart/support/helm.ts";
 import { LATEST_RELEASE } from "../contract/releases.ts";
 import { treeOf } from "../contract/tree.ts";
 import { blocksOf, page } from "../docs/followed.ts";
+import { FIRST, SECOND } from "../encryption/keys.ts";
 import { CERTIFICATE, KEY } from "../support/certificates.ts";
 import { block } from "./guide.ts";
 import { CURRENT_IMAGE, currentImage, jobImage, REPOSITORY, releasedImage } from "./images.ts";
@@ -180,6 +182,32 @@ describe("the current chart and image", () => {
     await expect.poll(() => inSidecar("info"), PATIENT).toMatch(/gap/);
     await services.underTraffic({ run: "rollout", routes: WITH_EFFECTS, tries: 10 }, async () => {});
     await expectExactLedger();
+  });
+
+  it("encrypt with the chart's values, and name the key that a pod lacks", async () => {
+    const [first, second] = [keyIdOf(FIRST), keyIdOf(SECOND)];
+    await node.sh(`secret() { kubectl create secret generic "$1" -n staging --from-literal="$2"; }
+      secret onceward-keys keys=${FIRST.toString("base64")}
+      secret other-keys keys=${SECOND.toString("base64")}
+      secret new-store store=redis://${NODE_ADDRESS}:6379/7
+      helm upgrade onceward charts/onceward -n onceward --reuse-values --wait \
+        --set sidecar.encryption.secret=onceward-keys --set-string sidecar.encryption.keyId=${first}`);
+    await services.settle();
+    const store = { "store-secret": "new-store" };
+    await node.apply(
+      services.injectedPod("has", store),
+      services.injectedPod("lacks", { ...store, "encryption-secret": "other-keys", "encryption-key-id": second }),
+    );
+    await node.sh("kubectl wait pod has lacks -n staging --for=condition=Ready --timeout=3m");
+    const exec = (pod: string, line: string) =>
+      node.sh(`kubectl exec ${pod} -n staging -c onceward -- onceward ${line}`);
+    expect(await exec("has", "info")).toMatch(new RegExp(`current key +${first}`));
+    const { attempt } = JSON.parse(await exec("has", "begin payment-17 --json"));
+    await exec("has", `complete payment-17 --succeeded --result receipt-17 --token ${attempt.fencingToken}`);
+    expect(await exec("has", "get payment-17")).toContain("receipt-17");
+    await expect(exec("lacks", "get payment-17")).rejects.toThrow(`encrypted with key ${first}`);
+    expect(await exec("lacks", "info")).toMatch(new RegExp(`KEY_MISSING.*${first}`));
+    await node.sh("kubectl delete pod has lacks -n staging");
   });
 });
 
