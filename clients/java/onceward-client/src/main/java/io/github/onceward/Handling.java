@@ -69,7 +69,8 @@ public final class Handling extends CallOptions<Handling> {
     try {
       while (!retryFor.isZero()
           && verdict.action() == Verdict.Action.LATER
-          && verdict.outcome() != Verdict.Outcome.GAP) {
+          && verdict.outcome() != Verdict.Outcome.GAP
+          && !isSimulatedCrash(verdict.error())) {
         Caller caller = new Caller();
         caller.check();
         if (isUnclassifiedError(verdict)) {
@@ -108,7 +109,8 @@ public final class Handling extends CallOptions<Handling> {
     try {
       response = new Completion(calls, settings.tracedBy()).storeAgain(notStored.unconfirmed);
     } catch (ExecutionException e) {
-      return Statuses.outcomeOf(e.getCause()) == Outcome.NO_ANSWER ? previous : null;
+      boolean mayArrive = Statuses.outcomeOf(e.getCause()) == Outcome.NO_ANSWER;
+      return mayArrive && !isSimulatedCrash(e) ? previous : null;
     }
     if (notStored.unconfirmed.getKind() != CompleteRequest.Kind.SUCCEEDED) {
       return notStored.getCause() instanceof FatalException failed
@@ -140,6 +142,11 @@ public final class Handling extends CallOptions<Handling> {
       }
     }
     return last;
+  }
+
+  /** Whether a test client ended the attempt, so that no retry can store its outcome. */
+  private static boolean isSimulatedCrash(Exception error) {
+    return error != null && Statuses.hasReason(error, "SIMULATED_CRASH");
   }
 
   private static boolean isUnclassifiedError(Verdict verdict) {

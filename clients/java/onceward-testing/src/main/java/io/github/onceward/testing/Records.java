@@ -1,6 +1,9 @@
 package io.github.onceward.testing;
 
+import com.google.protobuf.Any;
 import com.google.protobuf.Timestamp;
+import com.google.rpc.Code;
+import com.google.rpc.ErrorInfo;
 import com.onceward.v1.Attempt;
 import com.onceward.v1.BeginRequest;
 import com.onceward.v1.BeginResponse;
@@ -19,38 +22,75 @@ import com.onceward.v1.ReleaseResponse;
 import com.onceward.v1.RenewRequest;
 import com.onceward.v1.RenewResponse;
 import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import io.grpc.protobuf.StatusProto;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
 /** Decides as a sidecar does, one call at a time. */
 final class Records {
   private static final long LEASE_MS = 30_000;
+  private static final long RESULT_MS = TimeUnit.DAYS.toMillis(1);
+  private static final long TOMBSTONE_MS = TimeUnit.DAYS.toMillis(7);
+  private static final long UNFINISHED_MS = TimeUnit.DAYS.toMillis(30);
+
+  /** Marks a checkpoint that explains a failure. It never replaces the effect's own checkpoint. */
+  private static final String CAUSE_PREFIX = "onceward:cause ";
 
   private final Map<RecordAddress, Kept> records = new HashMap<>();
+  private final List<Crash> planned = new ArrayList<>();
+  private long advancedMs;
   private long token;
 
+  /** The attempts with a token up to this one died in a crash. */
+  private long crashedToken;
+
   /** What is kept about one address. */
-  private static final class Kept {
+  private final class Kept {
     private Record.State state = Record.State.STATE_UNSPECIFIED;
     private Attempt attempt = Attempt.getDefaultInstance();
     private BeginRequest begun;
     private CompleteRequest completed = CompleteRequest.getDefaultInstance();
 
-    /** When the lease lapses, or the back-off ends, by {@link System#nanoTime}. */
+    /** When the lease lapses, or the back-off ends, in monotonic time, ms. */
     private long until;
 
+    /** The same moment in advanced time. Retentions count from it. */
+    private long retainedFrom;
+
+    /** Happens at this attempt's Complete. */
+    private Crash crash;
+
     /** Both in Unix time, ms. */
-    private final long createdAt = System.currentTimeMillis();
+    private final long createdAt = System.currentTimeMillis() + advancedMs;
 
     private long deadLetteredAt;
 
     private void last(long milliseconds) {
-      until = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(milliseconds);
+      retainedFrom = advancedMs + milliseconds;
+      until = TimeUnit.NANOSECONDS.toMillis(System.nanoTime()) + retainedFrom;
     }
 
     private long leftMs() {
-      return TimeUnit.NANOSECONDS.toMillis(until - System.nanoTime());
+      return until - TimeUnit.NANOSECONDS.toMillis(System.nanoTime()) - advancedMs;
+    }
+
+    /** Never shortens the lease. */
+    private long extendedMs(long leaseMs) {
+      return Math.max(leftMs(), orDefault(leaseMs, attempt.getLeaseMs()));
+    }
+
+    private long retentionMs() {
+      return orDefault(begun.getRetentionMs(), RESULT_MS);
+    }
+
+    private long expiresAfterMs() {
+      return state == Record.State.SUCCEEDED || state == Record.State.FAILED
+          ? Math.max(retentionMs(), orDefault(completed.getTombstoneRetentionMs(), TOMBSTONE_MS))
+          : UNFINISHED_MS;
     }
 
     private Record.Builder toRecord() {
@@ -66,7 +106,56 @@ final class Records {
 
   synchronized void clear() {
     records.clear();
+    planned.clear();
+    advancedMs = 0;
     notifyAll();
+  }
+
+  /** Moves the clock, and expires results and records. */
+  synchronized void advance(long milliseconds) {
+    advancedMs += milliseconds;
+    records.values().removeIf(kept -> advancedMs - kept.retainedFrom >= kept.expiresAfterMs());
+    for (Kept kept : records.values()) {
+      int size = kept.completed.getResult().getBody().size();
+      if (size > 0 && advancedMs - kept.retainedFrom >= kept.retentionMs()) {
+        CompleteRequest.Builder expired = kept.completed.toBuilder();
+        expired.getResultBuilder().clearBody().setBodySize(size);
+        kept.completed = expired.build();
+      }
+    }
+    notifyAll();
+  }
+
+  synchronized Crash plan(Crash crash) {
+    planned.add(crash);
+    return crash;
+  }
+
+  /** Ends every attempt. Each record gets a new token, because {@code ask} completes with it. */
+  private void crash() {
+    crashedToken = token;
+    for (Kept kept : records.values()) {
+      kept.attempt = kept.attempt.toBuilder().setFencingToken(++token).build();
+      kept.crash = null;
+      if (kept.state == Record.State.IN_PROGRESS && kept.leftMs() > 0) {
+        kept.last(0);
+      }
+    }
+    notifyAll();
+  }
+
+  /** Has the code of a closed client, which is not retried. The reason ends {@code retryFor}. */
+  private static StatusRuntimeException crashError() {
+    return StatusProto.toStatusRuntimeException(
+        com.google.rpc.Status.newBuilder()
+            .setCode(Code.FAILED_PRECONDITION_VALUE)
+            .setMessage("crashAfterEffect simulated a crash")
+            .addDetails(Any.pack(ErrorInfo.newBuilder().setReason("SIMULATED_CRASH").build()))
+            .build());
+  }
+
+  private static long orDefault(long given, long fallback) {
+    return given == 0 ? fallback : given;
   }
 
   /** Waits as long as it is asked to while another attempt runs. */
@@ -74,6 +163,9 @@ final class Records {
     if (request.hasOrdering()) {
       String reason = "InMemory does not support ordered calls: test them with a sidecar";
       throw Status.FAILED_PRECONDITION.withDescription(reason).asRuntimeException();
+    }
+    if (request.getResumeOnly()) {
+      return findOwnAttempt(request);
     }
     long until = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(request.getWaitMs());
     while (true) {
@@ -88,6 +180,21 @@ final class Records {
         throw Status.CANCELLED.asRuntimeException();
       }
     }
+  }
+
+  private BeginResponse findOwnAttempt(BeginRequest request) {
+    Kept found = records.get(request.getAddress());
+    boolean isOwn =
+        found != null
+            && found.state == Record.State.IN_PROGRESS
+            && found.attempt.getAttemptId().equals(request.getAttemptId());
+    return isOwn
+        ? unresolved(found, found.state).toBuilder().setOwnAttempt(true).build()
+        : answer(BeginResponse.Outcome.UNRESOLVED).build();
+  }
+
+  private static boolean isExhausted(BeginRequest request, Kept found) {
+    return request.getMaxAttempts() > 0 && found.attempt.getNumber() >= request.getMaxAttempts();
   }
 
   private BeginResponse decide(BeginRequest request) {
@@ -121,16 +228,20 @@ final class Records {
 
   private BeginResponse afterCrash(BeginRequest request, Kept found) {
     BeginRequest.LapsePolicy hold = BeginRequest.LapsePolicy.HOLD;
-    if (found.begun.getLapsePolicy() != hold && request.getLapsePolicy() != hold) {
+    found.crash = null; // The next Complete may be that of ask.
+    boolean holds = found.begun.getLapsePolicy() == hold || request.getLapsePolicy() == hold;
+    if (!holds || isExhausted(request, found)) {
       return retry(request, found);
     }
     return unresolved(found, Record.State.UNKNOWN);
   }
 
   private BeginResponse retry(BeginRequest request, Kept found) {
-    long now = System.currentTimeMillis();
+    long now = System.currentTimeMillis() + advancedMs;
     long windowMs = request.getRetryWindowMs();
-    if (windowMs > 0 && found.attempt.getNumber() > 0 && now - found.createdAt > windowMs) {
+    boolean isLate = windowMs > 0 && now - found.createdAt > windowMs;
+    if ((isLate && found.attempt.getNumber() > 0) || isExhausted(request, found)) {
+      found.last(0);
       found.state = Record.State.DEAD_LETTERED;
       found.deadLetteredAt = now;
       return unresolved(found, found.state);
@@ -163,7 +274,7 @@ final class Records {
 
   private BeginResponse start(BeginRequest request, Kept kept) {
     boolean isTakeover = kept.state == Record.State.IN_PROGRESS;
-    long leaseMs = request.getLeaseMs() == 0 ? LEASE_MS : request.getLeaseMs();
+    long leaseMs = orDefault(request.getLeaseMs(), LEASE_MS);
     kept.attempt =
         kept.attempt.toBuilder()
             .setNumber(kept.attempt.getNumber() + 1)
@@ -179,6 +290,9 @@ final class Records {
         isNew ? request : request.toBuilder().setFingerprint(kept.begun.getFingerprint()).build();
     kept.state = Record.State.IN_PROGRESS;
     kept.last(leaseMs);
+    String operation = request.getAddress().getOperation();
+    kept.crash = planned.stream().filter(one -> one.matches(operation)).findFirst().orElse(null);
+    planned.remove(kept.crash);
     return answer(BeginResponse.Outcome.STARTED).setAttempt(kept.attempt).build();
   }
 
@@ -187,6 +301,14 @@ final class Records {
   }
 
   synchronized CompleteResponse complete(CompleteRequest request) {
+    Kept own = running(request.getAddress(), request.getFencingToken());
+    if (own != null && own.crash != null) {
+      own.crash.markHappened();
+      crash();
+    }
+    if (request.getFencingToken() <= crashedToken) {
+      throw crashError();
+    }
     Kept found = records.get(request.getAddress());
     CompleteResponse.Builder response = CompleteResponse.newBuilder();
     if (found == null) {
@@ -236,7 +358,7 @@ final class Records {
     if (found == null) {
       return RenewResponse.newBuilder().setOutcome(RenewResponse.Outcome.FENCED).build();
     }
-    long leaseMs = request.getEndLease() ? 0 : found.attempt.getLeaseMs();
+    long leaseMs = request.getEndLease() ? 0 : found.extendedMs(request.getLeaseMs());
     found.last(leaseMs);
     notifyAll();
     RenewResponse.Builder response = RenewResponse.newBuilder().setLeaseMs(leaseMs);
@@ -249,10 +371,15 @@ final class Records {
     if (found == null) {
       return response.setOutcome(CheckpointResponse.Outcome.FENCED).build();
     }
+    if (request.getName().startsWith(CAUSE_PREFIX)
+        && found.attempt.hasCheckpoint()
+        && !found.attempt.getCheckpoint().getName().startsWith(CAUSE_PREFIX)) {
+      return response.setOutcome(CheckpointResponse.Outcome.STALE).build();
+    }
     Checkpoint.Builder saved = Checkpoint.newBuilder().setName(request.getName());
     saved.setData(request.getData()).setStep(request.getStep());
     found.attempt = found.attempt.toBuilder().setCheckpoint(saved).build();
-    found.last(found.attempt.getLeaseMs());
+    found.last(found.extendedMs(request.getLeaseMs()));
     return response.setOutcome(CheckpointResponse.Outcome.SAVED).build();
   }
 

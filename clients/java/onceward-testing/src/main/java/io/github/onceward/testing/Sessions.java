@@ -155,7 +155,12 @@ final class Sessions extends IdempotencyServiceGrpc.IdempotencyServiceImplBase {
   private CompleteBatchResponse completeAll(SessionRequest request) {
     CompleteBatchResponse.Builder batch = CompleteBatchResponse.newBuilder();
     for (CompleteRequest item : request.getCompleteBatch().getItemsList()) {
-      batch.addItems(CompleteBatchItem.newBuilder().setResponse(records.complete(item)));
+      CompleteBatchItem.Builder answer = batch.addItemsBuilder();
+      try {
+        answer.setResponse(records.complete(item));
+      } catch (StatusRuntimeException e) {
+        answer.setError(StatusProto.fromThrowable(e));
+      }
     }
     return batch.build();
   }
