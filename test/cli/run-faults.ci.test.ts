@@ -177,7 +177,16 @@ describe("onceward run with an unreliable connection to the sidecar", SLOW_TEST,
 
   it("releases an attempt whose Begin timed out", async () => {
     const key = uniqueId();
+    relay.fate = () => "hold";
     const late = start(relay.address, key, "--timeout", "1ms", "--", "echo", "ran");
+    // The Begin may time out before it is sent, so the test stores it ahead of the cleanup's lookup.
+    const lookup = await vi.waitUntil(
+      () => relay.asked.flatMap(({ items }) => items).find((one) => one.resumeOnly),
+      LONG_WAIT,
+    );
+    await client.begin({ address: { key }, attemptId: lookup.attemptId });
+    relay.fate = () => "pass";
+    for (const forward of relay.held.splice(0)) forward();
     expect(await late.exited).toEqual({ code: 69, signal: null });
     expect({ out: late.stdout(), err: late.stderr() }).toEqual({
       out: "",

@@ -60,6 +60,7 @@ describe("a Begin of the guard, a webhook or the dispatcher", { timeout: 60_000 
     onTestFinished(deps.stop);
     const begin = store.begin.bind(store);
     let tries = 0;
+    const reads = vi.spyOn(store, "get");
     const spy = vi.spyOn(store, "begin").mockImplementation(async (...given) => {
       if (++tries > 2) return begin(...given);
       const error = new OncewardError("STORE_UNAVAILABLE", "down", { retryAfterMs: tries === 1 ? 1 : 5000 });
@@ -70,7 +71,7 @@ describe("a Begin of the guard, a webhook or the dispatcher", { timeout: 60_000 
     const begun = await beginAttempt(deps, attemptRequest(), caller());
     expect(begun).toMatchObject({ error: { reason: "STORE_UNAVAILABLE" } });
     await nextTurn();
-    expect(tries).toBe(2 + storedTries.length);
+    expect({ tries, reads: reads.mock.calls.length }).toEqual({ tries: 2, reads: storedTries.length });
     for (const [at] of spy.mock.calls) await expect.poll(() => store.get(at), POLL).toMatchObject(expected);
   });
 });
