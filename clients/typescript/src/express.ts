@@ -56,8 +56,8 @@ export function attemptOf(request: IncomingMessage): OnceAttempt | undefined {
 }
 
 /**
- * An Express error handler that lets `idempotencyKey` see a thrown error, and passes it on. Without it, a provider's 429
- * counts as the handler's own. Always add it, after the routes and before your own error handlers.
+ * An Express error handler that lets `idempotencyKey` see a thrown error, and passes it on. Without it, a provider's
+ * 429 counts as the handler's own. Always add it, after the routes and before your own error handlers.
  */
 export function idempotencyErrors(
   error: unknown,

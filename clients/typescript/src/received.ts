@@ -6,7 +6,7 @@ import { warnOnce } from "./warnings.ts";
 /** A server sends these statuses without executing the request. */
 export const RETRYABLE_STATUSES: ReadonlySet<number> = new Set([401, 408, 425, 429]);
 
-/** Returns an effect's value. @throws {Error} if it is a failed response, which clients such as `fetch` do not throw. */
+/** Returns an effect's value. @throws {Error} if it is a failed response, which `fetch` does not throw. */
 export function checkReturned<T>(value: T): T {
   const status = typeof value === "object" && value !== null ? failedStatusOf(value) : undefined;
   if (status === undefined) return value;

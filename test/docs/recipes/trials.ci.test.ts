@@ -80,7 +80,8 @@ const tokenAfterRead: Recipe = {
 
 /** The provider's recipe with a second call, which has this part. */
 function withSecondCall(part: string): Recipe {
-  const fee = `stripe.refunds.create({ charge, amount: cents }, { idempotencyKey: attempt.downstreamKeyOf("${part}") })`;
+  const options = `{ idempotencyKey: attempt.downstreamKeyOf("${part}") }`;
+  const fee = `stripe.refunds.create({ charge, amount: cents }, ${options})`;
   const recipe = changed(provider, "try {", `try { await ${fee};`);
   return { ...recipe, rows: [["refund 100", "refund 100"], []] };
 }
@@ -127,8 +128,8 @@ it("the recipe for holding loses no mail if it returns the response of fetch", a
   await (await Trials.open({ ...changed(hold, "{ id: mail.id }", "mail"), open }, database)).outage();
 });
 
-const CHECK =
-  'if ((await pool.query("SELECT FROM account WHERE balance < $1", [cents])).rowCount) return response.sendStatus(400);';
+const CHECK = `const short = await pool.query("SELECT FROM account WHERE balance < $1", [cents]);
+  if (short.rowCount) return response.sendStatus(400);`;
 const VALIDATE = "self.get_serializer(data=request.data).is_valid(raise_exception=True)";
 
 it.each([
