@@ -235,7 +235,7 @@ it("tests only the first 200 steps, and reports that", async ({ onTestFinished }
   const harness = new Harness(await planOf(`http://127.0.0.1:${port}/`, {}), NEVER, () => {});
   onTestFinished(() => void [echo.close(), service.close(), harness.relays.close()]);
   await harness.relays.open({ name: "db", host: "127.0.0.1", port: Number(db) });
-  const step = { dependency: "db", reply: 1, follows: 0, word: undefined, opensConnection: true };
+  const step = { dependency: "db", reply: 1, follows: 0, word: undefined, isHttp: false, opensConnection: true };
   const steps = Array.from({ length: 201 }, () => step);
   const baseline = { responseMs: 1, effectMs: 0, isAsynchronous: false, steps, lastStepMs: 0 };
   const trials = await RUN_SCENARIO["lost-reply"](harness, baseline);

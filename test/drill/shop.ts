@@ -42,18 +42,18 @@ app.post("/ignores-status", holding, async (request, response) => {
 });
 
 app.post("/corrected", repeatable, async (request, response) => {
-  const send = async (path: string) => (await call(path, request, attemptOf(request).downstreamKeyOf(path))) === 200;
+  const send = async (path: string) => (await call(path, request, attemptOf(request)?.downstreamKeyOf(path))) === 200;
   response.sendStatus((await send("/charges")) && (await send("/receipts")) ? 200 : 502);
 });
 
 app.post("/db/checks-first", repeatable, async (request, response) => {
   if (!(await hasFunds(pool, request))) return void response.sendStatus(400);
-  await attemptOf(request).inTx(pool, (tx) => debit(tx, request));
+  await attemptOf(request)?.inTx(pool, (tx) => debit(tx, request));
   response.sendStatus(200);
 });
 
 app.post("/db/corrected", repeatable, async (request, response) => {
-  await attemptOf(request).inTx(pool, async (tx) => {
+  await attemptOf(request)?.inTx(pool, async (tx) => {
     if (!(await hasFunds(tx, request))) throw Object.assign(new Error("insufficient funds"), { status: 400 });
     await debit(tx, request);
   });
