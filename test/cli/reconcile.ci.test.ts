@@ -290,7 +290,7 @@ ch_6,Paid,104234,WC-77120
           ? { forget: { ...onlyIfUnchanged(target), onlyUnfinished: true } }
           : { resolve: { ...onlyIfUnchanged(target), resolution: "FAILED" } },
     );
-    expect(tally.changed.map(({ address }) => address.key).sort()).toEqual(["ended", "finished", "revived"]);
+    expect(tally.skipped.map(({ address }) => address.key).sort()).toEqual(["ended", "finished", "revived"]);
     expect(tally).toMatchObject({ done: [{ address: { key: "same" } }], left: 0 });
   });
 

@@ -149,7 +149,7 @@ describe("a sidecar that lacks a record's key", () => {
   it("reports an unresolved record's unreadable checkpoint to callers of the store, such as the proxy", async () => {
     const attempt = await checkpointed({ lapsePolicy: "HOLD" });
     await has.renew({ ...attempt, endLease: true });
-    const command = beginCommand({ fingerprint: undefined });
+    const command = beginCommand();
     expect(await stores.has.begin(attempt.address, command)).toMatchObject({ kind: "unresolved" });
     await expect(stores.lacks.begin(attempt.address, command)).rejects.toEqual(MISSING);
   });
