@@ -191,9 +191,8 @@ it.each([
   onTestFinished(other.close);
   const shop = await serveCharges(
     lab.client,
-    async (_, done) => {
-      await charge();
-      done({ code, metadata: (await other.ask(randomUUID())).details });
+    (_, done) => {
+      void charge().then(async () => done({ code, metadata: (await other.ask(randomUUID())).details }));
     },
     { ambiguous },
   );
