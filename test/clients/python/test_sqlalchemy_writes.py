@@ -63,6 +63,7 @@ def test_flask_sqlalchemy_stores_no_receipt_for_a_failed_commit(once, key, rows,
         assert (once(pay), once(pay), is_stored(key)) == (2, 2, False)
         db.session.commit()
         assert (rows(), is_stored(key)) == (1, True)
+        db.engine.dispose()
 
 
 @pytest.mark.parametrize("uses_row", [False, True])

@@ -184,7 +184,9 @@ it("holds only uncertain payments, and pages only while someone must decide", { 
   // Half of the customers retry, which succeeds on the repeatable routes.
   await unknownAfter("");
   const failed = customers.payments.filter(({ route, status }) => route.path === "/payments" && status !== 201);
-  const retries = await Promise.all(failed.filter((_, n) => n % 2 === 0).map((one) => customers.send(one)));
+  const retries = failed.filter((_, n) => n % 2 === 0);
+  // One at a time: a slow deploy leaves many, and each opens a database connection.
+  for (const one of retries) await customers.send(one);
   expect(new Set(retries.map(({ status }) => status))).toEqual(new Set([201]));
   timeline.add(await scrape(NAMESPACES), 80);
   timeline.expect(PAGES, 80, [HELD, DEAD, ["OncewardUnknownBurn", "payments"]]);
