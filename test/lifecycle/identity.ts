@@ -52,7 +52,8 @@ function keyPart(world: World, key: number): string {
   if (record === undefined || record.state === "forgotten") return part;
   const attempts = Math.min(record.attempts, (world.scenario.programs[key]?.maxAttempts ?? 0) + 2);
   const ending = record.state === "in_progress" ? record.lapsePolicy : record.endedBy;
-  return `${part}${attempts}${+record.maybeExecuted}${ending}${record.lastError.length},${record.ordering?.sequence ?? ""}`;
+  part += `${attempts}${+record.maybeExecuted}${ending}${record.lastError.length}`;
+  return `${part},${record.ordering?.sequence ?? ""}`;
 }
 
 function callPart(world: World, call: Call): string {
@@ -60,5 +61,6 @@ function callPart(world: World, call: Call): string {
   const record = world.records[program.key];
   const isOwn = record?.state === "in_progress" && record.attemptId === call.attemptId;
   const flags = `${+isOwn}${+call.beginsAgain}${+call.hasAsked}${+call.isBarred}${+call.lostToCleanup}`;
-  return `|${world.scenario.programs.indexOf(program)}${next}${sequence}${isCurrent(world, program.key, token)}${flags}`;
+  const index = world.scenario.programs.indexOf(program);
+  return `|${index}${next}${sequence}${isCurrent(world, program.key, token)}${flags}`;
 }
