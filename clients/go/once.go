@@ -145,7 +145,7 @@ func conflictError(ordering *oncewardv1.Ordering, response *oncewardv1.BeginResp
 	if ordering.GetMode() != oncewardv1.Ordering_EXACT {
 		if ordering.GetSequence() == 0 {
 			return errors.New("streams start at 1, and this client does not send `initial`: " +
-				"add 1 to every sequence number of the source")
+				"add 1 to every sequence number of new streams")
 		}
 		return errors.New("the sequence number belongs to another key")
 	}

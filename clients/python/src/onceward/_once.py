@@ -42,7 +42,7 @@ _INHERITS_REPEATABLE = (
     "repeatable=False to it, or repeatable=True if an effect row or its target prevents a duplicate."
 )
 _STARTS_AT_ONE = (
-    "streams start at 1, and this client does not send `initial`: add 1 to every sequence number of the source"
+    "streams start at 1, and this client does not send `initial`: add 1 to every sequence number of new streams"
 )
 _NO_DJANGO = nullcontext()
 _RUNS_AFTER = 0.002

@@ -199,7 +199,7 @@ final class Begin {
     if (ordering.getMode() != Ordering.Mode.EXACT) {
       if (ordering.getSequence() == 0) {
         return "streams start at 1, and this client does not send `initial`:"
-            + " add 1 to every sequence number of the source";
+            + " add 1 to every sequence number of new streams";
       }
       return "its sequence number belongs to another key";
     }
