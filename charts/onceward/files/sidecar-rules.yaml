@@ -247,7 +247,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ or $labels.pod $labels.instance }} lacks the key of encrypted records or events"
-          description: "Console: Health. Command: `onceward info`. Their calls fail and their deliveries wait; nothing is lost. The sidecar's log names the key's id. Add that key to ONCEWARD_ENCRYPTION_KEYS, and restart the sidecar."
+          description: "Console: Health. Command: `onceward info`. Their calls fail and their deliveries wait; nothing is lost. The warning names the key's id. Add that key to ONCEWARD_ENCRYPTION_KEYS, and restart the sidecar."
           runbook_url: https://github.com/onceward/onceward/blob/main/docs/runbook.md#calls-fail
       - alert: OncewardWaitersSaturated
         expr: max by (namespace, pod, instance) (onceward_waiting_calls / onceward_waiting_calls_limit) > 0.8
