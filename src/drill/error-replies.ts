@@ -4,6 +4,7 @@ import { awaitBackgroundWork, type Baseline, stepsMs } from "./baseline.ts";
 import type { Harness } from "./harness.ts";
 import type { ErrorReply, HttpCall, HttpRelay } from "./http-relay.ts";
 import { HarnessError, STEPS_MAX, type Step } from "./plan.ts";
+import { checkFirstRejections } from "./rejections.ts";
 import { describeRequest } from "./step-faults.ts";
 import { deliver, newTrial, type Trial } from "./trial.ts";
 
@@ -45,6 +46,7 @@ export async function replyWithErrors(harness: Harness, baseline: Baseline): Pro
     harness.progress(`error-reply ${trials.length + 1} of ${faults.length}`);
     trials.push(await inject(harness, baseline, fault));
   }
+  await checkFirstRejections(harness, baseline, trials);
   if (trials.some(({ isReached }) => isReached)) return trials;
   throw new HarnessError("error-reply reached no step: requests must use the relay, in the same way each time");
 }

@@ -1,6 +1,7 @@
 /** Finds keys whose effect happened although the client was told that its request was rejected. */
 import { randomUUID } from "node:crypto";
-import { awaitBackgroundWork, type Baseline } from "./baseline.ts";
+import { monotonicMs } from "../base/clock.ts";
+import { awaitBackgroundWork, type Baseline, stableMs } from "./baseline.ts";
 import type { Harness } from "./harness.ts";
 import type { Trial } from "./trial.ts";
 
@@ -8,6 +9,24 @@ import type { Trial } from "./trial.ts";
 const REJECTIONS = [400, 402, 403, 404, 422];
 /** Each stall can take the whole `--timeout`. */
 const STALLS_MAX = 3;
+
+/** Call it before the first retry. A real client does not retry a rejection, so a later success does not correct it. */
+export async function checkFirstRejections(harness: Harness, baseline: Baseline, trials: readonly Trial[]) {
+  // The service may still refund in the background.
+  const deadline = monotonicMs() + harness.plan.settleMs;
+  for (const trial of trials.filter(
+    ({ statuses, unacknowledged }) => unacknowledged.size > 0 && REJECTIONS.includes(statuses[0] ?? 0),
+  )) {
+    while ((await harness.count(trial.key)) > 0) {
+      if (monotonicMs() >= deadline) {
+        trial.falseRejection = trial.lastReply;
+        break;
+      }
+      harness.progress("waiting for a rejected request's effect to be undone");
+      await harness.pause(stableMs(baseline));
+    }
+  }
+}
 
 /** Leaves out a status with which the service reports a duplicate, a request in progress or a held key. */
 export async function rejectedAfterEffect(harness: Harness, baseline: Baseline, trials: readonly Trial[]) {

@@ -35,6 +35,8 @@ export interface Trial {
   readonly unacknowledged: Set<number>;
   isReached: boolean;
   lastReply: string;
+  /** The first response, if it was a rejection although the effect had happened. */
+  falseRejection?: string;
   /** The latest count or state. */
   found?: number | string;
 }
@@ -130,21 +132,23 @@ async function observe(harness: Harness, trials: readonly Trial[]): Promise<bool
   return hasChanged;
 }
 
-function verdictOf({ scenario, expected, found, unacknowledged, isReached }: Trial): Verdict {
+function verdictOf({ scenario, expected, found, unacknowledged, isReached, falseRejection }: Trial): Verdict {
   if (expected !== 1 && found !== expected) return "wrong";
   if (expected === 1 && Number(found) > 1) return "duplicated";
   if (expected === 1 && found === 0 && unacknowledged.size === 0) return "lost";
+  if (found === 1 && falseRejection !== undefined) return "wrong";
   if (unacknowledged.size === 0) return isReached ? "once" : "not-reached";
   return found === 0 && !DISRUPTIVE.includes(scenario) ? "blocked" : "held";
 }
 
 export function toCase(trial: Trial, verdict = verdictOf(trial)): DrillCase {
-  const { scenario, step, key, action, expected, found, lastReply } = trial;
+  const { scenario, step, key, action, expected, found, lastReply, falseRejection } = trial;
   const effects = typeof found === "number" ? found : null;
   const outcome =
     effects === null
       ? `The state is ${quote(String(found))}; the given order ends in ${quote(String(expected))}.`
       : `The key has ${effects} ${effects === 1 ? "effect" : "effects"}.`;
-  const observed = `${outcome} The last request got ${lastReply}.`;
+  const first = falseRejection === undefined ? "" : ` The first request got ${falseRejection} after its effect.`;
+  const observed = `${outcome}${first} The last request got ${lastReply}.`;
   return { scenario, step, key, effects, verdict, action, observed };
 }

@@ -44,6 +44,7 @@ describe.each([
 describe("error-reply", { timeout: DRILL_MS_MAX }, () => {
   it.each([
     ["reports every error as a decline", "/declines", ["held 0", "held 0", "wrong 1"]],
+    ["reports a decline, but accepts its retry", "/forgets-decline", ["once 1", "once 1", "wrong 1"]],
     ["refunds before it reports a decline", "/refunds", ["held 0", "held 0", "held 0"]],
     ["ignores an error in the background", "/background", ["lost 0", "lost 0", "once 1"]],
     ["gives 422 only after the effect", "/rejects/unknown", ["once 1", "once 1", "wrong 1"]],

@@ -79,6 +79,7 @@ it.each<[Partial<DrillOptions>, string]>([
 
 it.each([
   ["error-reply", "duplicated", "Respond to a provider's error with 502"],
+  ["error-reply", "duplicated", "the same idempotency key in every retry"],
   ["error-reply", "lost", "throw a failure that its SDK returns"],
   ["crash", "wrong", "check inside inTx"],
 ] as const)("the report names the fix for %s: %s", async (scenario, verdict, fix) => {

@@ -66,6 +66,10 @@ app.post("/declines", holding, async (request, response) => {
   response.sendStatus((await call("/charges", request)) === 200 ? 200 : 402);
 });
 
+app.post("/forgets-decline", async (request, response) => {
+  response.sendStatus((await call("/charges", request, request.body.order)) === 200 ? 200 : 402);
+});
+
 app.post("/refunds", holding, async (request, response) => {
   if ((await call("/charges", request)) === 200) return void response.sendStatus(200);
   await call("/refunds", request);

@@ -47,7 +47,10 @@ const DUPLICATE_FIXES: Readonly<Partial<Record<Scenario, string>>> = {
   restart: "Store the keys in a database, not in the memory of the process.",
   crash: ONE_TRANSACTION,
   "lost-reply": `A failed call may still have taken effect, so do not release the key.\n${ONE_TRANSACTION}`,
-  "error-reply": `Respond to a provider's error with 502, not its status, and keep the key.\n${ONE_TRANSACTION}`,
+  "error-reply": [
+    "Send the provider the same idempotency key in every retry: a call that got a 500 may have taken effect.",
+    "Respond to a provider's error with 502, not its status, and keep the key.",
+  ].join("\n"),
 };
 const REJECTED_AFTER_EFFECT: Advice = {
   means: "The effect happened, but the client got a rejection: a customer would pay again with a new key.",
