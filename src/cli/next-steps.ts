@@ -1,5 +1,6 @@
 /** The commands that an operator runs next, after one that found nothing or found an unknown outcome. */
 import type { Messages } from "../../clients/typescript/src/index.ts";
+import { type ConnectionOptions, DEFAULT_ADDRESS } from "./options.ts";
 import type { OutputField } from "./output.ts";
 import { commandLine } from "./shell-word.ts";
 import type { CallSidecar } from "./sidecar.ts";
@@ -9,9 +10,14 @@ function lastWords(key: string): string[] {
   return key.startsWith("-") ? ["--", key] : [key];
 }
 
+/** Repeats `--address`, unless the next command would reach the same sidecar without it. */
+export function addressWords({ address }: ConnectionOptions): string[] {
+  return address === (process.env.ONCEWARD_ADDRESS ?? DEFAULT_ADDRESS) ? [] : ["--address", address];
+}
+
 /** For a key without a record: it may be in another namespace or operation, or be a client's `Idempotency-Key`. */
-export function findStep(key: string): OutputField {
-  return ["to search", commandLine("find", "--all-namespaces", ...lastWords(key))];
+export function findStep(key: string, connection: ConnectionOptions): OutputField {
+  return ["to search", commandLine("find", "--all-namespaces", ...addressWords(connection), ...lastWords(key))];
 }
 
 /** Leaves out the options whose value is empty. */
@@ -19,21 +25,35 @@ function optionWords(options: Readonly<Record<string, string>>): string[] {
   return Object.entries(options).flatMap(([name, value]) => (value === "" ? [] : [`--${name}`, value]));
 }
 
-export function readResultLine(address: Messages["RecordAddress"] | undefined): string {
+export function readResultLine(address: Messages["RecordAddress"] | undefined, connection: ConnectionOptions): string {
   const { namespace = "", operation = "", stream = "", key = "" } = address ?? {};
   const options = optionWords({ namespace, operation, stream, reason: "checking the outcome" });
-  return commandLine("result", ...options, ...lastWords(key));
+  return commandLine("result", ...options, ...addressWords(connection), ...lastWords(key));
 }
 
-export function showEventLine(namespace: string, { source, eventId }: Messages["FoundEvent"]): string {
-  return commandLine("inbox", "show", ...optionWords({ namespace, id: eventId }), ...lastWords(source));
+export function showEventLine(
+  namespace: string,
+  { source, eventId }: Messages["FoundEvent"],
+  connection: ConnectionOptions,
+): string {
+  return commandLine(
+    "inbox",
+    "show",
+    ...optionWords({ namespace, id: eventId }),
+    ...addressWords(connection),
+    ...lastWords(source),
+  );
 }
 
-export function resolveSteps({ address, state, fencingToken }: Messages["Record"]): OutputField[] {
+export function resolveSteps(
+  { address, state, fencingToken }: Messages["Record"],
+  connection: ConnectionOptions,
+): OutputField[] {
   if (address === undefined || (state !== "UNKNOWN" && state !== "DEAD_LETTERED")) return [];
   const { namespace, operation, stream, key } = address;
   const given = optionWords({ namespace, operation, stream, token: fencingToken === "0" ? "" : fencingToken });
-  const resolve = (...outcome: string[]) => commandLine("resolve", ...outcome, ...given, ...lastWords(key));
+  const resolve = (...outcome: string[]) =>
+    commandLine("resolve", ...outcome, ...given, ...addressWords(connection), ...lastWords(key));
   const result = ["--result-file", "result.json", "--content-type", "application/json"];
   return [
     ["if it happened", resolve("--succeeded", ...result, "--reason", "found at the target")],

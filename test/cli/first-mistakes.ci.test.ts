@@ -5,6 +5,8 @@ import { freshFolder, killAll, type RunningSidecar, startProcess } from "../supp
 import { labels, onceward, paste } from "./process.ts";
 
 const folder = freshFolder();
+/** For the environment of a pasted command that must have its own `--address`. */
+const NO_SIDECAR = `unix:${folder.path}/none`;
 let ready: RunningSidecar["ready"];
 let client: Onceward;
 beforeAll(async () => {
@@ -23,7 +25,7 @@ it("says that a stored result can be a rejection, and shows its status by the pr
   const find = ["find", "--address", ready.listen, "-n", "shop", "-o", address.operation, "-s", address.stream];
   const { effect, hidden = "" } = labels((await onceward([...find, "--", address.key])).stdout);
   expect(effect).toContain("a result is stored, which can be a rejection");
-  const { stdout } = await paste(hidden.slice(hidden.indexOf("onceward result")), ready.listen);
+  const { stdout } = await paste(hidden.slice(hidden.indexOf("onceward result")), NO_SIDECAR);
   expect(stdout).toMatch(/HTTP status +402\n *result .*declined/s);
 });
 
@@ -34,6 +36,9 @@ it("holds the key of an effect that was passed as a promise, and names the comma
   const error = await call(() => 2).catch((error) => error);
   expect(error).toMatchObject({ outcome: "unresolved" });
   expect((await paste(String(error).split("`")[1] ?? "", ready.listen)).stdout).toContain("payment-17");
+  const missed = labels((await onceward(["find", "--address", ready.listen, "payment-17"])).stdout);
+  const found = labels((await paste(missed["to search"] ?? "", NO_SIDECAR)).stdout);
+  expect((await paste(found["if it did not"] ?? "", NO_SIDECAR)).stdout).toContain("RESOLVED");
 });
 
 it("explains sequence 0 on a new stream", async () => {

@@ -6,7 +6,7 @@ import { decodeText } from "../../base/file-text.ts";
 import { printError, usageError, withExitCode } from "../exit.ts";
 import { localTime, printable, relative, timestampToMs } from "../format.ts";
 import { parsePair, readInput } from "../input.ts";
-import { findStep, readResultLine, resolveSteps, showEventLine } from "../next-steps.ts";
+import { addressWords, findStep, readResultLine, resolveSteps, showEventLine } from "../next-steps.ts";
 import { type ConnectionOptions, withConnection, withExample, withNamespace } from "../options.ts";
 import { failure, headline } from "../outcome-text.ts";
 import { formatFields, printAnswer } from "../output.ts";
@@ -71,14 +71,15 @@ async function find(key: string, options: FindOptions) {
   const { records, events } = response;
   const describe = (record: Messages["Record"]) =>
     formatFields([
-      ...recordFields(record, systemClock.now(), `${HIDDEN} ${readResultLine(record.address)}`),
-      ...resolveSteps(record),
+      ...recordFields(record, systemClock.now(), `${HIDDEN} ${readResultLine(record.address, options)}`),
+      ...resolveSteps(record, options),
     ]);
-  const text = () => [...records.map(describe), ...events.map((event) => describeEvent(event, namespace))].join("\n\n");
+  const text = () => [...records.map(describe), ...events.map((event) => describeEvent(event, options))].join("\n\n");
   printAnswer(
     response,
     options,
-    () => text() || notFound(response, { ...request, namespace: options.allNamespaces ? undefined : namespace }),
+    () =>
+      text() || notFound(response, { ...request, namespace: options.allNamespaces ? undefined : namespace }, options),
   );
   if (response.searchIncomplete) printError("not all records and events were searched: pass --scope or --stream");
   if (response.operationsIncomplete) printError("the namespace has too many operations to try all: pass --operation");
@@ -102,10 +103,10 @@ async function findEverywhere(call: CallSidecar, request: RpcRequest<"AdminServi
   };
 }
 
-function describeEvent(event: Messages["FoundEvent"] & { readonly namespace?: string }, searched: string): string {
-  const { openDeliveries: open, erased, namespace = searched } = event;
+function describeEvent(event: Messages["FoundEvent"] & { readonly namespace?: string }, options: FindOptions): string {
+  const { openDeliveries: open, erased, namespace = options.namespace } = event;
   const accepted = timestampToMs(event.acceptedAt ?? "");
-  const pending = `${open} waiting, parked or dead: see ${commandLine("inbox", "list", "--namespace", namespace)}`;
+  const pending = `${open} waiting, parked or dead: see ${commandLine("inbox", "list", "--namespace", namespace, ...addressWords(options))}`;
   return formatFields([
     textField("inbox event", event.key),
     textField("namespace", event.namespace),
@@ -116,7 +117,7 @@ function describeEvent(event: Messages["FoundEvent"] & { readonly namespace?: st
     textField("sequence", event.sequence),
     ["accepted", `${localTime(accepted)} (${relative(accepted, systemClock.now())})`],
     ["deliveries", open > 0 ? pending : "all finished"],
-    ["body", erased ? "erased" : `stored: read it with ${showEventLine(namespace, event)}`],
+    ["body", erased ? "erased" : `stored: read it with ${showEventLine(namespace, event, options)}`],
   ]);
 }
 
@@ -135,6 +136,7 @@ function notFound(
     stream,
     scope,
   }: Readonly<{ key: string } & Record<"namespace" | "stream" | "scope", string | undefined>>,
+  options: ConnectionOptions,
 ): string {
   const names = (all: readonly string[]) => all.map((name) => printable(name) || "(none)").join(", ");
   const hints = [
@@ -147,7 +149,7 @@ function notFound(
     ["operations tried", names(operationsTried)],
     ["streams tried", names(streamsTried)],
     ["hints", hints.join("\n")],
-    namespace === undefined ? undefined : findStep(key),
+    namespace === undefined ? undefined : findStep(key, options),
   ]);
   return `${headline("NOT_FOUND", ABSENT)}\n${fields}`;
 }

@@ -75,7 +75,7 @@ async function forget(key: string, options: ForgetOptions, command: Command) {
   // A client that writes no hash would leave the old one beside its new row, and its retry would be a mismatch.
   const deleteFingerprintRow = fingerprintDeletionOf({ ...options, key });
   printAnswer({ ...response, deleteRow, deleteFingerprintRow }, options, () => {
-    const fields = [...addressFields(address), response.outcome === "NOT_FOUND" ? findStep(key) : undefined];
+    const fields = [...addressFields(address), response.outcome === "NOT_FOUND" ? findStep(key, options) : undefined];
     const forgotten = `${headline(response.outcome, text)}\n${formatFields(fields)}`;
     const advice = "If your database has a row for this effect, delete it too, and the row with its request's hash:";
     return `${forgotten}\n\n${advice}\n${deleteRow}\n${deleteFingerprintRow}`;

@@ -59,7 +59,7 @@ async function get(key: string, options: GetOptions) {
         downstreamKey === undefined ? undefined : ["downstream key", downstreamKey + hint],
       ]);
     }
-    return `${headline("NOT_FOUND", ABSENT)}\n${formatFields([...addressFields(request.address), findStep(key)])}`;
+    return `${headline("NOT_FOUND", ABSENT)}\n${formatFields([...addressFields(request.address), findStep(key, options)])}`;
   });
   return isWanted(response, options) ? EXIT_CODE.done : EXIT_CODE.no;
 }

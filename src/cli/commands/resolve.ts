@@ -105,7 +105,7 @@ async function resolve(key: string, options: ResolveOptions, command: Command) {
     printError(`warning: no --result was stored. ${NO_RESULT_RISK} See docs/runbook.md#a-workflow-is-stranded.`);
   }
   const text = explainOutcome(TEXTS, response.outcome);
-  const fields = [...addressFields(address), response.outcome === "NOT_FOUND" ? findStep(key) : undefined];
+  const fields = [...addressFields(address), response.outcome === "NOT_FOUND" ? findStep(key, options) : undefined];
   printAnswer(response, options, () => `${headline(response.outcome, text)}\n${formatFields(fields)}`);
   return text.exit;
 }
