@@ -58,7 +58,7 @@ describe.each([
     name: "server.mjs",
     test: (...only: string[]) => execute(shell, "node_modules/.bin/vitest", "run", "--no-file-parallelism", ...only),
     unit: "unit.test.mjs",
-    passed: /Tests +5 passed \(5\)/,
+    passed: /Tests +6 passed \(6\)/,
     inTx: "attemptOf(request).inTx(",
     unprotected: "((db, write) => write(db))(",
   },
@@ -85,6 +85,14 @@ describe.each([
     expect(stdout).toMatch(/\b2 failed\W+\d passed/);
     expect(stdout + stderr).toMatch(/payment\W+2/);
   });
+});
+
+it("the page's fixture reports a sidecar that cannot start", { timeout: PROGRAM_MS_MAX }, async () => {
+  const name = "integration.test.mjs";
+  onTestFinished(() => save(name, blockOf(PAGE, name)));
+  save(name, blockOf(PAGE, name).replace("const env = {", 'const env = { ONCEWARD_CONFIG: "missing.yaml",'));
+  const { stderr } = await execute(shell, "node_modules/.bin/vitest", "run", name);
+  expect(stderr).toContain("onceward exited with 78");
 });
 
 it("the page's command frees a held key", { timeout: PROGRAM_MS_MAX }, async () => {
