@@ -29,10 +29,17 @@ function failedStatusOf(value: object): number | undefined {
 /** The status of the received response that an SDK's error holds. Undefined for an error that the handler built. */
 export function receivedStatusOf(error: unknown): number | undefined {
   if (error === undefined || isHttpException(error)) return undefined;
-  const holder = [Object(error).response, error]
+  const holder = [...fieldsOf(Object(error), "response"), error]
     .map(Object)
-    .find((each) => each.headers && (hasDate(each) || isReceived(each)));
+    .find((each) => fieldsOf(each, "headers").some(hasDate) || (each.headers && isReceived(each)));
   return holder && (statusOf(holder) ?? statusOf(error));
+}
+
+/** The field `name`, and the data fields whose names end with it, such as `rawResponse` or `responseHeaders`. */
+function fieldsOf(holder: object, name: string): unknown[] {
+  const fields = Object.entries(Object.getOwnPropertyDescriptors(holder));
+  const similar = fields.filter(([key]) => key.toLowerCase().endsWith(name));
+  return [Reflect.get(holder, name), ...similar.map(([, { value }]) => value)];
 }
 
 /** Warns that a handler has responded with the status of another call's error. */
@@ -56,9 +63,9 @@ function statusOf(value: unknown): number | undefined {
 }
 
 /** HTTP requires a server to date every 4xx, and an application leaves that header to its own server. */
-function hasDate(value: object): boolean {
-  const { headers } = Object(value);
-  return Boolean(hasMethod(headers, "get") ? headers.get("date") : (headers?.date ?? headers?.Date));
+function hasDate(value: unknown): boolean {
+  const headers = Object(value);
+  return Boolean(hasMethod(headers, "get") ? headers.get("date") : (headers.date ?? headers.Date));
 }
 
 /**

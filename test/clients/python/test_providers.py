@@ -6,29 +6,42 @@ import urllib.request
 from contextlib import ExitStack, closing
 from functools import partial
 from types import SimpleNamespace
-from unittest.mock import MagicMock
+from unittest.mock import AsyncMock, MagicMock
 from uuid import uuid4
 
+import boto3
 import django.test
 import fastapi
 import flask
+import grpc
 import httpx
 import pytest
 import requests
 import stripe
 import urllib3
+from botocore.config import Config
+from botocore.exceptions import ClientError
 from django.http import HttpResponse
 from django.urls import path
 from django.utils.deprecation import MiddlewareMixin
 from django_project import urlpatterns
 from fastapi.testclient import TestClient
 from provider import serving_stripe
-from support import record_of
+from support import record_of, serving_grpc
 
 import onceward
 from onceward import _errors
 from onceward._transport import sidecar
 from onceward.v1.types_pb2 import Record
+
+
+def get_object(url):
+    endpoint, _, key = url.rpartition("/")
+    credentials = {"aws_access_key_id": "dummy", "aws_secret_access_key": "dummy"}
+    config = Config(region_name="local", retries={"max_attempts": 0}, proxies={})
+    with closing(boto3.client("s3", endpoint_url=endpoint, config=config, **credentials)) as s3:
+        s3.get_object(Bucket="receipts", Key=key)
+
 
 HTTPX = httpx.Client(timeout=60, trust_env=False)
 RETURNING = {"requests": requests.get, "httpx": HTTPX.get, "urllib3": partial(urllib3.request, "GET", retries=False)}
@@ -37,6 +50,7 @@ RAISING = {
     "requests": lambda url: requests.get(url).raise_for_status(),
     "httpx": lambda url: HTTPX.get(url).raise_for_status(),
     "urllib": urllib.request.urlopen,
+    "boto3": get_object,
 }
 
 
@@ -54,6 +68,8 @@ class OwnError(Exception):
 
 def status_of(error):
     """What an error handler copies."""
+    if isinstance(error, ClientError):
+        return error.response["ResponseMetadata"]["HTTPStatusCode"]
     holders = (getattr(error, "response", None), error)
     statuses = (getattr(holder, name, None) for holder in holders for name in ("status_code", "http_status", "code"))
     return next(filter(None, statuses), 500)
@@ -68,7 +84,7 @@ def in_flask(stack, client, handler, options):
 
 def in_fastapi(stack, client, handler, options):
     app, aclient = fastapi.FastAPI(), onceward.AsyncClient()
-    for kind in (stripe.StripeError, OSError, httpx.HTTPError, OwnError, onceward.OncewardError):
+    for kind in (stripe.StripeError, ClientError, OSError, httpx.HTTPError, OwnError, onceward.OncewardError):
         app.add_exception_handler(kind, lambda request, error: fastapi.Response(status_code=status_of(error)))
     app.router.route_class = onceward.fastapi.route(aclient, lambda: "alice", **options)
     app.post("/")(lambda: fastapi.Response(status_code=handler()))
@@ -234,3 +250,27 @@ def test_a_middleware_warns_once_while_the_sidecar_is_down(tmp_path, monkeypatch
         post = in_flask(None, client, pytest.fail, {})
         assert [post(headers={"Idempotency-Key": "k"}).status_code for _ in range(2)] == [503, 503]
     assert caplog.text.count(f"sidecar at {address} failed: the effect was not run: the sidecar is unavailable") == 1
+
+
+def test_the_grpc_interceptor_warns_once_while_the_sidecar_is_down(tmp_path, monkeypatch, caplog):
+    monkeypatch.setattr(sidecar, "_FIRST_TIMEOUT", 0.2)
+    handler = grpc.unary_unary_rpc_method_handler(MagicMock())
+    with onceward.Client(address := f"unix:{tmp_path}/s") as client, serving_grpc(client, handler) as call:
+        assert [call("k").code() for _ in range(2)] == [grpc.StatusCode.UNAVAILABLE] * 2
+    assert (caplog.text.count(f"sidecar at {address} failed"), handler.unary_unary.called) == (1, False)
+
+
+async def test_the_asyncio_interceptor_warns_once_while_the_sidecar_is_down(tmp_path, monkeypatch, caplog):
+    monkeypatch.setattr(sidecar, "_FIRST_TIMEOUT", 0.2)
+    handler = grpc.unary_unary_rpc_method_handler(AsyncMock())
+    service = grpc.method_handlers_generic_handler("Pay", {"Charge": handler})
+    async with onceward.AsyncClient(address := f"unix:{tmp_path}/s") as client:
+        guard = onceward.grpc.AsyncOnce(client, {"/Pay/Charge": bytes.decode}, lambda context: "alice", wait=0)
+        server = grpc.aio.server(handlers=[service], interceptors=[guard])
+        port = server.add_insecure_port("127.0.0.1:0")
+        await server.start()
+        async with grpc.aio.insecure_channel(f"127.0.0.1:{port}") as channel:
+            codes = [await channel.unary_unary("/Pay/Charge")(b"k").code() for _ in range(2)]
+        await server.stop(None)
+    assert codes == [grpc.StatusCode.UNAVAILABLE] * 2
+    assert (caplog.text.count(f"sidecar at {address} failed"), handler.unary_unary.called) == (1, False)

@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { get } from "node:http";
 import type { AddressInfo } from "node:net";
 import { DatabaseSync } from "node:sqlite";
+import { SQS, type SQSServiceException } from "@aws-sdk/client-sqs";
 import { status as grpcStatus } from "@grpc/grpc-js";
 import { HttpException } from "@nestjs/common";
 import axios from "axios";
@@ -136,6 +137,28 @@ describe.each(Object.keys(FRAMEWORKS).filter((name) => name !== "fetch"))("a pro
     const post = await serve(name, checkOut(429, call, true));
     expect([await post(), await post(), provider.payments]).toEqual([500, retry, 1]);
   });
+});
+
+/** Throws the provider's response as an SDK does, with the fields that `keep` returns. */
+const throwing = (keep: (response: Response) => object) => async () => {
+  const response = await fetch(provider.url);
+  if (!response.ok) throw Object.assign(new Error("failed"), { statusCode: response.status }, keep(response));
+};
+
+function callAws() {
+  const credentials = { accessKeyId: "dummy", secretAccessKey: "dummy" };
+  const sqs = new SQS({ endpoint: provider.url, region: "local", credentials, maxAttempts: 1 });
+  const copyStatus = (error: SQSServiceException) => Object.assign(error, { status: error.$metadata.httpStatusCode });
+  return sqs.listQueues({}).catch((error) => Promise.reject(copyStatus(error)));
+}
+
+it.each([
+  ["Square's rawResponse", throwing(({ status, headers }) => ({ rawResponse: { status, headers } }))],
+  ["Adyen's responseHeaders", throwing(({ headers }) => ({ responseHeaders: Object.fromEntries(headers) }))],
+  ["the AWS SDK's hidden response", callAws],
+])("holds the key after a 429 in %s", async (_, call) => {
+  const post = await serve("Express", checkOut(429, call));
+  expect([await post(), await post(), provider.payments, orders()]).toEqual([429, "held", 1, 0]);
 });
 
 it("finishes the order after a charge has outlasted the SDK's timeout", async () => {

@@ -43,6 +43,10 @@ def received_status_of(error: BaseException | None) -> int | None:
             # HTTP requires a server to date every 4xx, and an application leaves that header to its own server.
             if any(name.lower() == "date" for name in holder.headers) or _is_received(holder):
                 return _status_of(holder) or _status_of(error)
+    with suppress(Exception):  # A parsed response keeps its status and headers as metadata.
+        metadata = vars(error)["response"]["ResponseMetadata"]
+        if "date" in metadata["HTTPHeaders"]:
+            return int(metadata["HTTPStatusCode"])
     return None
 
 
