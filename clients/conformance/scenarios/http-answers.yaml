@@ -88,6 +88,24 @@
         - expect: { complete: { kind: SUCCEEDED, result: { metadata: { status: 404 } } } }
           answer: { outcome: STORED }
       result: { status: 404, handler_runs: 1 }
+    - call: { http: { key: invalid, handler: { status: 400 } } }
+      sidecar:
+        - { expect: { begin: {} }, answer: *started }
+        - expect: { complete: { kind: SUCCEEDED, result: { metadata: { status: 400 } } } }
+          answer: { outcome: STORED }
+      result: { status: 400, handler_runs: 1 }
+    - call: { http: { key: declined, handler: { status: 402 } } }
+      sidecar:
+        - { expect: { begin: {} }, answer: *started }
+        - expect: { complete: { kind: SUCCEEDED, result: { metadata: { status: 402 } } } }
+          answer: { outcome: STORED }
+      result: { status: 402, handler_runs: 1 }
+    - call: { http: { key: conflict, handler: { status: 409 } } }
+      sidecar:
+        - { expect: { begin: {} }, answer: *started }
+        - expect: { complete: { kind: SUCCEEDED, result: { metadata: { status: 409 } } } }
+          answer: { outcome: STORED }
+      result: { status: 409, handler_runs: 1 }
     - call: { http: { key: unauthorized, handler: { status: 401 } } } # The next request may bring a token that is valid.
       sidecar:
         - { expect: { begin: {} }, answer: *started }

@@ -11,6 +11,17 @@ import org.springframework.transaction.annotation.Transactional;
 
 /** Annotated methods whose bodies the tests supply. */
 class Billing {
+  record Debit(String id, long account, long cents, String note) {}
+
+  @Once(
+      operation = "debit",
+      key = "#payment.id",
+      fingerprint = "{#payment.account, #payment.cents}",
+      inTx = true)
+  public String debit(Debit payment, Callable<String> work) throws Exception {
+    return work.call();
+  }
+
   @Once(operation = "charge", key = "#order.ref", fingerprint = "#order", inTx = true)
   public List<Receipt> charge(Order order, Callable<List<Receipt>> work) throws Exception {
     return work.call();

@@ -78,6 +78,18 @@ class TransactionTest {
   }
 
   @Test
+  void aListFingerprintComparesOnlyItsFields() throws Exception {
+    for (String note : List.of("first", "retry")) {
+      assertEquals("receipt", billing.debit(new Billing.Debit(ref, 1, 100, note), this::insert));
+    }
+    for (var other :
+        List.of(new Billing.Debit(ref, 2, 100, ""), new Billing.Debit(ref, 1, 5, ""))) {
+      assertEquals(Outcome.MISMATCH, outcomeOf(() -> billing.debit(other, this::insert)));
+    }
+    assertEquals(1, rows(ref));
+  }
+
+  @Test
   void aFailingFlushLeavesTheOutcomeUnknown() {
     assertThrows(
         DataAccessException.class,
