@@ -51,6 +51,7 @@ export async function startStripe({ onPayment, nowMs = () => 0 }: Options = {}) 
   async function pay(parameters: URLSearchParams, key: string): Promise<Reply> {
     const amount = Number(parameters.get("amount"));
     if (parameters.get("charge") === "refunded") return failure(400, { code: "charge_already_refunded" });
+    if (parameters.get("charge") === "disputed") return failure(400, { code: "charge_disputed" });
     if (amount > state.balance) return failure(402);
     state.balance -= amount;
     const number = ++state.payments;

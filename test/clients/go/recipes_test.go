@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/onceward/onceward/clients/go"
+	"github.com/onceward/onceward/clients/go/oncewardtest"
 )
 
 // recovery.md shows these three functions; ../recipes.test.ts checks that it does. Each gets a duplicate, also
@@ -17,10 +18,10 @@ import (
 
 func debit(ctx context.Context, client *onceward.Client, db *sql.DB, payment Debit) (int64, error) {
 	write := func(ctx context.Context, tx *sql.Tx) (balance int64, err error) {
-		err = tx.QueryRowContext(ctx, `UPDATE accounts SET cents = cents - $1 WHERE id = $2 RETURNING cents`,
-			payment.Cents, payment.Account).Scan(&balance)
+		const update = `UPDATE accounts SET cents = cents - $1 WHERE id = $2 AND cents >= $1 RETURNING cents`
+		err = tx.QueryRowContext(ctx, update, payment.Cents, payment.Account).Scan(&balance)
 		if errors.Is(err, sql.ErrNoRows) {
-			err = onceward.Fatal(errors.New("no such account"))
+			err = onceward.Fatal(errors.New("no such account, or insufficient funds"))
 		}
 		return balance, err
 	}
@@ -78,11 +79,23 @@ type Checkout struct {
 	Parcels  []string
 }
 
-// Provider writes a row for every request.
-type Provider struct{ *sql.DB }
+// Provider writes a row for every request that it executes.
+type Provider struct {
+	*sql.DB
+	failing  string // The kind of request that fails.
+	executes bool   // Whether it fails after executing, as with a 500, or before, as with a 429 or 503.
+}
+
+var errProvider = errors.New("the provider failed")
 
 func (p Provider) request(ctx context.Context, kind, reference string) (string, error) {
+	if kind == p.failing && !p.executes {
+		return "", errProvider
+	}
 	_, err := p.ExecContext(ctx, `INSERT INTO requests SELECT $1, $2 FROM pg_sleep(0.05)`, kind, reference)
+	if kind == p.failing {
+		return "", errProvider
+	}
 	return reference, err
 }
 
@@ -118,13 +131,18 @@ func duplicate(t *testing.T, call func() error) {
 
 func errorOf[T any](_ T, err error) error { return err }
 
-func TestTheDocumentedRecipesRunEachEffectOnce(t *testing.T) {
-	ctx, client, logged := t.Context(), dial(t), captureLogs(t)
+func recipeTables(t *testing.T) *sql.DB {
 	need(open(t, "pgx", postgres(t)).Exec(`DROP SCHEMA IF EXISTS recipes CASCADE; CREATE SCHEMA recipes`))
 	db := open(t, "pgx", postgres(t)+" search_path=recipes")
 	need(db.Exec(`CREATE TABLE requests (kind TEXT, reference TEXT);
 		CREATE TABLE accounts (id INT, cents INT); INSERT INTO accounts VALUES (1, 1000), (2, 1000)`))
-	provider, parcels, id := Provider{db}, []string{"a", "b", "c"}, ""
+	return db
+}
+
+func TestTheDocumentedRecipesRunEachEffectOnce(t *testing.T) {
+	ctx, client, logged := t.Context(), dial(t), captureLogs(t)
+	db := recipeTables(t)
+	provider, parcels, id := Provider{DB: db}, []string{"a", "b", "c"}, ""
 	for number := 1; number <= 2; number++ {
 		id = fmt.Sprint(keyOf(t), " ", number)
 		duplicate(t, func() error { return errorOf(debit(ctx, client, db, Debit{id, 1, 100})) })
@@ -149,4 +167,42 @@ func TestTheDocumentedRecipesRunEachEffectOnce(t *testing.T) {
 	missing := errorOf(debit(ctx, client, db, Debit{id + " missing", 3, 100}))
 	equal(t, onceward.Verdict{Err: missing}.Outcome(), onceward.Failed)
 	equal(t, logged.count("operation="), 0)
+}
+
+func TestTheDocumentedRecipesSurviveAFailingProvider(t *testing.T) {
+	for executed, executes := range []bool{false, true} {
+		for _, kind := range []string{"refund", "charge", "ship"} {
+			t.Run(fmt.Sprint(kind, " ", executes), func(t *testing.T) {
+				client, provider := oncewardtest.New(t), Provider{DB: recipeTables(t)}
+				run := func(provider Provider) error {
+					if kind == "refund" {
+						return errorOf(sendRefund(t.Context(), client, provider, Refund{"1", "charge-1", 100}))
+					}
+					return checkOut(t.Context(), client, provider, Checkout{"1", "card-1", 100, []string{"a"}})
+				}
+				equal(t, errors.Is(run(Provider{provider.DB, kind, executes}), errProvider), true)
+				oncewardtest.AdvanceTime(client, time.Hour)
+				if kind == "refund" {
+					equal(t, run(provider), nil)
+					equal(t, provider.count(kind), [2]int{executed + 1, 1})
+					return
+				}
+				equal(t, onceward.Verdict{Err: run(provider)}.Outcome(), onceward.Unresolved)
+				want := map[string][2]int{"charge": {executed, 0}, "ship": {1, executed}}[kind]
+				equal(t, [2]int{provider.count("charge")[0], provider.count("ship")[0]}, want)
+			})
+		}
+	}
+}
+
+func TestTheDocumentedDebitSurvivesACrashWithAnExactBalance(t *testing.T) {
+	client, db := oncewardtest.New(t), recipeTables(t)
+	pay := func(id string) error { return errorOf(debit(t.Context(), client, db, Debit{id, 1, 1000})) }
+	crash := oncewardtest.CrashAfterEffect(client)
+	equal(t, pay("first") != nil && crash.Happened(), true)
+	equal(t, pay("first"), nil)
+	equal(t, onceward.Verdict{Err: pay("second")}.Outcome(), onceward.Failed)
+	var balance int
+	must(db.QueryRow(`SELECT cents FROM accounts WHERE id = 1`).Scan(&balance))
+	equal(t, balance, 0)
 }

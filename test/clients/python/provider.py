@@ -31,6 +31,8 @@ class Provider(HTTPServer):
         fault = self.faults.pop(0) if self.faults else None
         if b"charge=refunded" in body:
             return failure(400, "charge_already_refunded")
+        if b"charge=disputed" in body:
+            return failure(400, "charge_disputed")
         if fault in (None, 409, 500):
             self.payments.setdefault(key, failure(500) if fault == 500 else (200, {"id": f"re_{len(self.payments)}"}))
         return failure(fault) if fault else self.payments[key]

@@ -13,6 +13,7 @@ from provider import serving_stripe
 from support import example
 
 import onceward
+from onceward import testing
 
 pytestmark = pytest.mark.filterwarnings("error")
 
@@ -63,6 +64,18 @@ def test_the_transaction(page, key):
         page.debit(Given(id=f"{key} third", account=3, cents=100))
 
 
+def test_the_transaction_survives_a_crash_with_an_exact_balance(page):
+    payment = Given(id="first", account=1, cents=1000)
+    with testing.isolated():
+        testing.crash_after_effect()
+        with pytest.raises(onceward.NotStored):
+            page.debit(payment)
+        page.debit(payment)
+        with pytest.raises(onceward.Fatal, match="insufficient funds"):
+            page.debit(Given(id="second", account=1, cents=1000))
+    assert page.sql("SELECT cents FROM accounts WHERE id = 1") == (0,)
+
+
 @pytest.fixture
 def provider():
     with serving_stripe() as provider:
@@ -88,7 +101,7 @@ def test_the_provider_pays_once_after_a_failure(page, provider, key, status):
     assert (provider.requests, len(provider.payments)) == (2, 1)
 
 
-@pytest.mark.parametrize(("charge", "faults"), [("refunded", []), ("charge-1", [402])])
+@pytest.mark.parametrize(("charge", "faults"), [("refunded", []), ("disputed", []), ("charge-1", [402])])
 def test_the_providers_decision_is_final(page, provider, key, charge, faults):
     provider.faults += faults
     for kind in (onceward.Fatal, onceward.NotRun):

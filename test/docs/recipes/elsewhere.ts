@@ -34,7 +34,8 @@ export const ELSEWHERE: Readonly<Record<string, readonly [test: string, blocks: 
   "clients/python/frameworks.md#asgi-wsgi-and-grpc": [NO_EFFECT, 1],
   "clients/typescript/frameworks.md#grpc": [NO_EFFECT, 1],
 
-  // Another client's spelling of a recipe in all.ts. Its test gives the block's text the first two trials.
+  // Another client's spelling of a recipe in all.ts. Its test gives the block's text the first two trials, and
+  // most also get a failing provider or an exact balance.
   "clients/go/recovery.md#providers": [GO, 1],
   "clients/go/recovery.md#transactions": [GO, 1],
   "clients/go/recovery.md#workflows": [GO, 1],

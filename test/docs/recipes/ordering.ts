@@ -90,14 +90,21 @@ const versionColumn: Recipe = {
 const streamVersion: Recipe = {
   ...named("stream-version"),
   tables: "ALTER TABLE calls ADD version BIGINT",
-  open(code, host, { database: { pool } }) {
+  callsProvider: true,
+  open(code, host, world) {
+    const { pool } = world.database;
     const WRITE = `INSERT INTO calls (effect, reference, version) SELECT $1, $2, $3
       WHERE NOT EXISTS (SELECT FROM calls WHERE version >= $3)`;
     return reloading(async (key, { settings }) => {
       // The device keeps a log with the caller's key, and rejects a version that is not higher than its last.
       async function write(settings: string, version: bigint) {
         await host.step("write");
-        return (await pool.query(WRITE, [settings, key, version])).rowCount === 1;
+        // The trials fail these calls, before and after the write.
+        const { sdk } = await world.provider();
+        await sdk.terminal.readers.retrieve("device-7");
+        const { rowCount } = await pool.query(WRITE, [settings, key, version]);
+        await sdk.terminal.readers.retrieve("device-7");
+        return rowCount === 1;
       }
       const recipe = evaluate(code, "{ configure, readVersion }", { onceward: host.onceward, device: { write } });
       return recipe.configure(key, settings, await recipe.readVersion());

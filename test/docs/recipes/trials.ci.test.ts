@@ -139,6 +139,11 @@ it.each([
   await expect((await Trials.open(recipe(), database)).exact()).rejects.toThrow("the retry of a committed payment");
 });
 
+it("the refund of a disputed charge fails permanently", async () => {
+  const declined = { id: "refund-0", charge: "disputed", cents: 100 };
+  await (await Trials.open({ ...provider, declined }, database)).second();
+});
+
 const UPDATE = "`UPDATE orders SET status = $2, version = $3 WHERE id = $1 AND version < $3`";
 
 it.each<[string, Trial, () => Recipe]>([

@@ -5,9 +5,11 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import io.github.onceward.FatalException;
 import io.github.onceward.Onceward;
+import io.github.onceward.OncewardNotStoredException;
 import io.github.onceward.Outcome;
 import io.github.onceward.TxWork;
 import io.github.onceward.Workflow;
+import io.github.onceward.testing.InMemory;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.List;
@@ -17,25 +19,29 @@ import javax.sql.DataSource;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * The README shows the first three methods; test/clients/recipes.test.ts checks that it does. Each
  * gets a duplicate, also concurrently, and then a different effect on the same entity.
  */
 class RecipesTest extends ClientTestBase {
-  private final Onceward onceward = CLIENT;
+  private final InMemory memory = new InMemory();
+  private Onceward onceward = CLIENT;
   private final Provider provider = new Provider();
   private DataSource dataSource;
 
   void debit(Payment payment) {
     TxWork<SQLException> write =
         tx -> {
-          try (var update =
-              tx.prepareStatement("UPDATE accounts SET cents = cents - ? WHERE id = ?")) {
+          String sql = "UPDATE accounts SET cents = cents - ? WHERE id = ? AND cents >= ?";
+          try (var update = tx.prepareStatement(sql)) {
             update.setLong(1, payment.cents());
             update.setLong(2, payment.account());
+            update.setLong(3, payment.cents());
             if (update.executeUpdate() == 0) {
-              throw new FatalException("no such account");
+              throw new FatalException("no such account, or insufficient funds");
             }
           }
         };
@@ -79,8 +85,14 @@ class RecipesTest extends ClientTestBase {
 
   record Checkout(String id, String card, long cents, List<String> parcels) {}
 
-  /** Writes a row for every request. */
+  /** Writes a row for every request that it executes. */
   private final class Provider {
+    /** The kind of request that fails. */
+    String failing = "";
+
+    /** Whether it fails after executing, as with a 500, or before, as with a 429 or 503. */
+    boolean executes;
+
     String refund(Refund refund, String key) {
       return request("refund", key);
     }
@@ -94,7 +106,13 @@ class RecipesTest extends ClientTestBase {
     }
 
     private String request(String kind, String reference) {
-      sql("INSERT INTO requests SELECT '%s', '%s' FROM pg_sleep(0.05)".formatted(kind, reference));
+      if (executes || !kind.equals(failing)) {
+        String insert = "INSERT INTO requests SELECT '%s', '%s' FROM pg_sleep(0.05)";
+        sql(insert.formatted(kind, reference));
+      }
+      if (kind.equals(failing)) {
+        throw new IllegalStateException("the provider failed");
+      }
       return reference;
     }
 
@@ -151,6 +169,46 @@ class RecipesTest extends ClientTestBase {
       provider.expect("ship", 3 * number);
     }
     notRun(Outcome.MISMATCH, () -> checkOut(new Checkout(id + 1, "card-2", 100, parcels)));
+  }
+
+  @Test
+  void aCrashWithAnExactBalance() {
+    onceward = memory.client().build();
+    Payment payment = new Payment(id, 1, 1000);
+    memory.crashAfterEffect();
+    assertThrows(OncewardNotStoredException.class, () -> debit(payment));
+    debit(payment);
+    assertThrows(FatalException.class, () -> debit(new Payment(id + 2, 1, 1000)));
+    assertEquals("0", sql("SELECT cents FROM accounts WHERE id = 1"));
+  }
+
+  @ParameterizedTest
+  @CsvSource({"false, 1 1", "true, 2 1"})
+  void aFailedRefundIsRetriedWithItsKey(boolean executes, String counts) {
+    Runnable call = () -> sendRefund(new Refund(id, "charge-1", 100));
+    failOnce("refund", executes, call);
+    call.run();
+    assertEquals(counts, sql("SELECT count(*) || ' ' || count(DISTINCT reference) FROM requests"));
+  }
+
+  @ParameterizedTest
+  @CsvSource({"charge, false, 0, 0", "charge, true, 1, 0", "ship, false, 1, 0", "ship, true, 1, 1"})
+  void aFailedStepIsHeld(String kind, boolean executes, int charges, int parcels) {
+    Runnable call = () -> checkOut(new Checkout(id, "card-1", 100, List.of("a")));
+    failOnce(kind, executes, call);
+    notRun(Outcome.UNRESOLVED, call::run);
+    provider.expect("charge", charges);
+    provider.expect("ship", parcels);
+  }
+
+  /** Makes the call while the provider fails, and lets its lease expire. */
+  private void failOnce(String kind, boolean executes, Runnable call) {
+    onceward = memory.client().build();
+    provider.failing = kind;
+    provider.executes = executes;
+    expectText("the provider failed", assertThrows(IllegalStateException.class, call::run));
+    provider.failing = "";
+    memory.advanceTime(Duration.ofHours(1));
   }
 
   /** Makes the call four times concurrently, and once more afterwards. */
