@@ -199,6 +199,11 @@ func endingOf(err error) *ending {
 // it. Those describe only the inner call: an enclosing effect may already have done other work.
 type effectError struct{ error }
 
+// OncewardCause lets [shared.TypeName] skip these wrappers.
+func (e effectError) OncewardCause() error { return e.error }
+func (e *ending) OncewardCause() error     { return e.err }
+func (e *explained) OncewardCause() error  { return e.cause }
+
 func effectErrorOf(err error) error {
 	var notRun *NotRun
 	var notStored *NotStored

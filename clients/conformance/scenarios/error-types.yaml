@@ -39,3 +39,11 @@
     outcome: IN_PROGRESS
     message: !pattern ".*another attempt is running, or has failed and its lease has not expired.*"
     effect_runs: 0
+
+- name: the cause of a held gRPC call is its status code
+  call: { grpc: { key: k, handler: { status: DEADLINE_EXCEEDED, text: card 4242 timed out } } }
+  sidecar:
+    - *started
+    - expect: { error_type: { name: "onceward:cause effect failed with DEADLINE_EXCEEDED", lease_ms: 100 } }
+      answer: { outcome: SAVED, lease_ms: 30000 }
+  result: { code: DEADLINE_EXCEEDED, text: card 4242 timed out, handler_runs: 1 }

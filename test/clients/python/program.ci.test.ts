@@ -38,7 +38,7 @@ const FILES = [
   "test_surroundings.py test_calls.py test_replays.py test_access.py test_enqueue.py test_imports.py",
   "test_databases.py test_transactions.py test_fingerprint_rows.py test_frameworks.py test_workers.py",
   "test_other_libraries.py test_sqlalchemy_writes.py test_stored_responses.py test_call_groups.py test_recipes.py",
-  "test_django.py test_providers.py",
+  "test_django.py test_providers.py test_causes.py",
 ];
 
 describe("Python's client beside a sidecar", () => {

@@ -6,6 +6,9 @@ import (
 	"log/slog"
 	"sync"
 	"time"
+
+	"google.golang.org/genproto/googleapis/rpc/code"
+	"google.golang.org/grpc/status"
 )
 
 // ReplayDiffers is the result metadata entry that names a field which cannot be replayed. Every client honours it.
@@ -59,11 +62,18 @@ func (w *Warnings) Warn(operation, message string, attributes ...any) {
 	}
 }
 
-// TypeName names the type of an error or a panic's value, but never its message. It skips fmt.Errorf's wrappers.
+// TypeName names the type of an error or a panic's value, but never its message. It skips the wrappers of fmt.Errorf
+// and of this client. All gRPC errors have one type, so their code replaces it.
 func TypeName(value any) string {
 	name := fmt.Sprintf("%T", value)
 	if wrapper, wraps := value.(interface{ Unwrap() error }); wraps && name == "*fmt.wrapError" {
 		return TypeName(wrapper.Unwrap())
+	}
+	if wrapper, wraps := value.(interface{ OncewardCause() error }); wraps {
+		return TypeName(wrapper.OncewardCause())
+	}
+	if failure, found := value.(interface{ GRPCStatus() *status.Status }); found && name == "*status.Error" {
+		return code.Code(failure.GRPCStatus().Code()).String()
 	}
 	return name
 }

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, Protocol, TypeVar, overload
 from ._call_groups import InnerCalls
 from ._db.drivers import TransactionMisuse, is_async
 from ._db.transactions import Transactions
-from ._errors import LeaseLost, NotRun, Outcome
+from ._errors import LeaseLost, NotRun, Outcome, type_name
 from ._results.codec import Codec, codec_for
 from ._transport.runtime import Handle, Stop, run_blocking
 from ._transport.status import CallError
@@ -282,7 +282,7 @@ class Attempt:
         if self._cause_of is not None and isinstance(error, Exception):
             cause = self._cause_of(error)
         else:
-            cause = f"effect failed with {type(error).__name__}"  # The message may hold a secret.
+            cause = f"effect failed with {type_name(error)}"
             request.lease_ms = _SHORTEST_LEASE_MS  # The default would extend the lease.
         request.name = re.sub("[^ -~]", "?", _CAUSE_PREFIX + cause)[:_CHECKPOINT_NAME_MAX]
         with contextlib.suppress(CallError):

@@ -190,6 +190,17 @@ class EffectError(OncewardError):
     """
 
 
+class HeldCall(Exception):
+    """A gRPC handler failed with an unknown outcome. The message is the name of its status code."""
+
+
+def type_name(error: BaseException) -> str:
+    """Names an error for operators, and skips this package's wrappers. A user's message may hold a secret."""
+    if isinstance(error, (EffectError, HeldCall)) and error.__cause__ is not None:
+        return type_name(error.__cause__)
+    return str(error) if isinstance(error, HeldCall) else type(error).__name__
+
+
 class _Ending(OncewardError):
     """A failure that an effect classifies itself. It applies to that effect, not to an enclosing one."""
 

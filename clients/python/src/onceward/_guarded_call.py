@@ -14,7 +14,7 @@ from google.protobuf.message import Message
 from google.rpc import error_details_pb2, status_pb2
 
 from ._attempt import attempt
-from ._errors import NotRun, Outcome, Retryable, ending_of, without_backoff
+from ._errors import HeldCall, NotRun, Outcome, Retryable, ending_of, without_backoff
 from ._options import Options
 from ._results.values import Result
 
@@ -63,10 +63,6 @@ class _Failure(Exception):
     code: grpc.StatusCode
     text: str
     trailing: tuple[tuple[str, str | bytes], ...] = ()
-
-
-class Held(Exception):
-    """The handler failed with an unknown outcome. Raising this leaves the attempt without a result."""
 
 
 class GuardedCall:
@@ -168,7 +164,7 @@ class GuardedCall:
         if failure.code in _RETRYABLE or (is_ambiguous and self._method.ambiguous == "retry"):
             raise Retryable(failure.text, after=_MIN_BACKOFF)
         if is_blocked or (is_ambiguous and self._method.ambiguous == "hold"):
-            raise Held(failure.text) from failure.__cause__
+            raise HeldCall(failure.code.name) from failure.__cause__
         status = status_pb2.Status(code=failure.code.value[0], message=failure.text)
         for name, value in failure.trailing:
             if name == _DETAILS and isinstance(value, bytes):

@@ -111,20 +111,26 @@ export function judged({ definition, options }: GuardedMethod, answer: Answer): 
     return { body: definition.responseSerialize(answer.message), contentType: CONTENT_TYPE, metadata };
   }
   const { code = status.UNKNOWN, details, metadata } = answer.failure;
-  const failed = details || `the handler ended with ${status[code ?? status.UNKNOWN]}`;
+  const codeName = String(status[code ?? status.UNKNOWN]);
+  const failed = details || `the handler ended with ${codeName}`;
   // Only an error that a client has received has a content type. Its code describes that call, and not the handler.
   if (metadata?.get("content-type").length && !AMBIGUOUS_CODES.has(code)) {
     const isUnknown = RETRYABLE_CODES.has(code);
-    warnOfForwarded(definition.path.slice(1), String(status[code ?? status.UNKNOWN]), isUnknown);
-    if (isUnknown && ambiguous !== "retry") throw new Error(failed);
+    warnOfForwarded(definition.path.slice(1), codeName, isUnknown);
+    if (isUnknown && ambiguous !== "retry") throw heldError(failed, codeName);
   }
   // A status that may be due to a database failure, or to an inner `once` that has to wait, is never stored.
   const mayChange = hasInnerError(isTemporary) || (!AMBIGUOUS_CODES.has(code) && failedRows().size > 0);
   if (RETRYABLE_CODES.has(code) || ((mayChange || AMBIGUOUS_CODES.has(code)) && ambiguous === "retry")) {
     throw new Retryable(failed, { retryAfterMs: 1 });
   }
-  if (mayChange || (AMBIGUOUS_CODES.has(code) && ambiguous === "hold")) throw new Error(failed);
+  if (mayChange || (AMBIGUOUS_CODES.has(code) && ambiguous === "hold")) throw heldError(failed, codeName);
   return { body: toStatusBytes(answer.failure), contentType: CONTENT_TYPE, metadata: { [TYPE]: STATUS_TYPE } };
+}
+
+/** Leaves the outcome unknown. The error's name becomes the record's cause. */
+function heldError(message: string, name: string): Error {
+  return Object.assign(new Error(message), { name });
 }
 
 export function isFailure({ metadata }: ResultInput): boolean {

@@ -7,6 +7,8 @@ import com.onceward.v1.RecordAddress;
 import com.onceward.v1.SessionRequest;
 import com.onceward.v1.SessionResponse;
 import io.grpc.Context;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
 import java.lang.reflect.Type;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -172,8 +174,20 @@ public final class Attempt {
   /** Saves the type as the cause, unless a middleware has saved one. The lease is not extended. */
   void saveErrorType(Throwable thrown) {
     if (!isAbandoned) {
-      sendCause("effect failed with " + thrown.getClass().getName(), Heartbeat.ENDING_LEASE_MS);
+      sendCause("effect failed with " + typeOf(thrown), Heartbeat.ENDING_LEASE_MS);
     }
+  }
+
+  /** Skips this client's wrappers. All gRPC errors have one type, so their code replaces it. */
+  private static String typeOf(Throwable thrown) {
+    if (thrown instanceof StatusRuntimeException failure) {
+      Status status = failure.getStatus();
+      boolean wraps = status.getCode() == Status.Code.UNKNOWN && status.getCause() != null;
+      return wraps ? typeOf(status.getCause()) : status.getCode().name();
+    }
+    return thrown instanceof EffectException
+        ? typeOf(thrown.getCause())
+        : thrown.getClass().getName();
   }
 
   private void sendCause(String cause, long leaseMs) {

@@ -8,6 +8,7 @@ import io.grpc.ForwardingServerCall;
 import io.grpc.Metadata;
 import io.grpc.ServerCall;
 import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
 import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -59,7 +60,7 @@ final class HandlerRun<Q, A> {
       case UNAUTHENTICATED, ABORTED, RESOURCE_EXHAUSTED -> {
         if (checkForwarded("its outcome is unknown")) {
           throwUnlessStored(ambiguous, text);
-          throw new HeldException(text);
+          throw new HeldException(answer.status());
         }
         throw new RetryableException(text, null, AT_ONCE);
       }
@@ -68,7 +69,7 @@ final class HandlerRun<Q, A> {
       default -> {
         if (isPending) {
           throwUnlessStored(ambiguous, text);
-          throw new HeldException(text);
+          throw new HeldException(answer.status());
         }
         checkForwarded("retries will get that response");
       }
@@ -89,11 +90,11 @@ final class HandlerRun<Q, A> {
     return true;
   }
 
-  private static void throwUnlessStored(GuardedMethod.Ambiguous ambiguous, String text) {
+  private void throwUnlessStored(GuardedMethod.Ambiguous ambiguous, String text) {
     if (ambiguous == GuardedMethod.Ambiguous.RETRY) {
       throw new RetryableException(text, null, AT_ONCE);
     } else if (ambiguous == GuardedMethod.Ambiguous.HOLD) {
-      throw new HeldException(text);
+      throw new HeldException(answer.status());
     }
   }
 
@@ -158,11 +159,17 @@ final class HandlerRun<Q, A> {
   }
 
   /** The handler has failed so that nobody knows what has happened. */
-  static final class HeldException extends RuntimeException {
+  static final class HeldException extends StatusRuntimeException {
     private static final long serialVersionUID = 1;
 
-    HeldException(String message) {
-      super(message, null, false, false);
+    HeldException(Status status) {
+      super(status);
+    }
+
+    /** Hides the handler's exception, whose causes must not change the outcome. */
+    @Override
+    public synchronized Throwable getCause() {
+      return null;
     }
   }
 }
