@@ -87,17 +87,40 @@ async def test_no_message_is_lost_when_every_effect_fails_once(aclient, key, cap
     assert key not in caplog.text
 
 
-@pytest.mark.parametrize("operations", [["bill"], ["bill", "ship"]], ids=["one work queue", "two consumers"])
-async def test_jetstream_keeps_each_dead_letter_and_redrives_it_under_its_key(aclient, key, operations):
-    async def fail():
-        raise onceward.Fatal("no such order")
-
-    connection = await nats.connect(os.environ["TEST_NATS"])
-    js = connection.jetstream(timeout=30)
-    subject, dead = f"{key}.orders", f"{key}.dead"
+def recipe_for(js, dead):
     recipe = {"js": js, "DEAD_SUBJECT": dead}
     page = (Path(__file__).parents[3] / "docs/reference/consumers.md").read_text()
     exec(page.split("<!-- tried: nats-python -->\n```python\n")[1].split("```")[0], recipe)
+    return recipe
+
+
+async def reject():
+    raise onceward.Fatal("no such order")
+
+
+@pytest.mark.parametrize("size", [0, 2**20 - 4096])
+async def test_a_message_without_headers_is_parked_and_redriven_twice(aclient, key, size):
+    connection = await nats.connect(os.environ["TEST_NATS"])
+    js = connection.jetstream(timeout=30)
+    recipe = recipe_for(js, f"{key}.dead")
+    await js.add_stream(name=key, subjects=[f"{key}.*"], retention="interest")
+    orders, letters = [await js.pull_subscribe(f"{key}.{name}", durable=name) for name in ("orders", "dead")]
+    await js.publish(f"{key}.orders", bytes(size))
+    [message] = await orders.fetch(1, timeout=30)
+    for _ in range(2):
+        await onceward.nats.handle(aclient, "bill", key, message, reject, dead_letters=recipe["park"])
+        await recipe["redrive"]((await letters.fetch(1, timeout=30))[0])
+        [message] = await orders.fetch(1, timeout=30)
+        assert (len(message.data), message.headers) == (size, None)
+    await connection.close()
+
+
+@pytest.mark.parametrize("operations", [["bill"], ["bill", "ship"]], ids=["one work queue", "two consumers"])
+async def test_jetstream_keeps_each_dead_letter_and_redrives_it_under_its_key(aclient, key, operations):
+    connection = await nats.connect(os.environ["TEST_NATS"])
+    js = connection.jetstream(timeout=30)
+    subject, dead = f"{key}.orders", f"{key}.dead"
+    recipe = recipe_for(js, dead)
     stream = {"name": key, "subjects": [subject, dead], "retention": "workqueue"}
     if len(operations) > 1:
         stream = {"name": key, "subjects": [subject]}
@@ -107,7 +130,7 @@ async def test_jetstream_keeps_each_dead_letter_and_redrives_it_under_its_key(ac
     for operation in operations:
         consumer = await js.pull_subscribe(subject, durable=operation)
         [message] = await consumer.fetch(1, timeout=30)
-        verdict = await onceward.nats.handle(aclient, operation, key, message, fail, dead_letters=recipe["park"])
+        verdict = await onceward.nats.handle(aclient, operation, key, message, reject, dead_letters=recipe["park"])
         assert verdict.action == "ack"
 
     letters = await js.pull_subscribe(dead, durable="letters")
