@@ -106,7 +106,8 @@ async function findEverywhere(call: CallSidecar, request: RpcRequest<"AdminServi
 function describeEvent(event: Messages["FoundEvent"] & { readonly namespace?: string }, options: FindOptions): string {
   const { openDeliveries: open, erased, namespace = options.namespace } = event;
   const accepted = timestampToMs(event.acceptedAt ?? "");
-  const pending = `${open} waiting, parked or dead: see ${commandLine("inbox", "list", "--namespace", namespace, ...addressWords(options))}`;
+  const list = commandLine("inbox", "list", "--namespace", namespace, ...addressWords(options));
+  const pending = `${open} waiting, parked or dead: see ${list}`;
   return formatFields([
     textField("inbox event", event.key),
     textField("namespace", event.namespace),

@@ -59,7 +59,8 @@ async function get(key: string, options: GetOptions) {
         downstreamKey === undefined ? undefined : ["downstream key", downstreamKey + hint],
       ]);
     }
-    return `${headline("NOT_FOUND", ABSENT)}\n${formatFields([...addressFields(request.address), findStep(key, options)])}`;
+    const fields = formatFields([...addressFields(request.address), findStep(key, options)]);
+    return `${headline("NOT_FOUND", ABSENT)}\n${fields}`;
   });
   return isWanted(response, options) ? EXIT_CODE.done : EXIT_CODE.no;
 }
