@@ -66,8 +66,8 @@ export async function openLab(settings: Env = {}) {
     killConsumers,
     killSidecar: () => kill(sidecar),
     /** Starts the sidecar again, with the same address and store. */
-    async restartSidecar() {
-      sidecar = await startProcess({ ...env, ONCEWARD_LISTEN: address });
+    async restartSidecar(changed: Env = {}) {
+      sidecar = await startProcess({ ...env, ...changed, ONCEWARD_LISTEN: address });
     },
     async stop() {
       await Promise.all([killConsumers(), kill(sidecar), sql.end()]);
