@@ -14,11 +14,15 @@ permissions:
 
 jobs:
   test:
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1/4, 2/4, 3/4, 4/4]
     runs-on: ubuntu-24.04
     timeout-minutes: 90
-    container: &container
+    container:
       image: python:3.11-bookworm
-      # The image tests start containers of their own.
+      # Some tests create mount and network namespaces.
       options: --init --privileged
     env: &env
       # The checkout belongs to the runner's user, and the tests run git as root.
@@ -45,7 +49,7 @@ jobs:
         uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
-      - run: .ci/run
+      - run: .ci/run --shard=${{ matrix.shard }}
 
   long:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
@@ -55,12 +59,21 @@ jobs:
         part: [kubernetes, cluster, clients, brokers, versions, programs]
     runs-on: ubuntu-24.04
     timeout-minutes: 90
-    container: *container
+    container:
+      image: python:3.11-bookworm
+      # The image tests start containers of their own.
+      options: --init --privileged
+      volumes:
+        # The node keeps containerd's root here, which must not be on the container's overlayfs.
+        - /tmp
+        - /lib/modules:/lib/modules:ro
     env: *env
     steps:
       - *checkout
       - *node
       - *go
       - *micromamba
+      - if: matrix.part == 'cluster'
+        run: apt-get update -qq && apt-get install -y -qq kmod && modprobe br_netfilter
       - run: npm ci
       - run: npm run test:long -- --only=${{ matrix.part }}
