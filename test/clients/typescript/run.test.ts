@@ -208,11 +208,17 @@ describe("an answer that is lost", () => {
 
   it("to Begin for good leaves no attempt behind", async () => {
     const address = anAddress();
-    let lost = 0;
-    lab.relay.fate = () => (lost++ < 1 ? "hold" : "pass");
+    lab.relay.fate = ({ rpc }) => (rpc.startsWith("Begin") ? "hold" : "pass");
     const run = lab.client.run(address, { timeoutMs: 200 }, never);
     expect(await thrownBy(run)).toMatchObject({ code: "DEADLINE_EXCEEDED", outcomeUnknown: true });
-    await expect.poll(() => rpcs()).toEqual(["BeginBatch", "Begin", "Release"]);
+    // The cleanup only reads, so the first Begin must have started its attempt by then.
+    await expect.poll(() => lab.relay.held).toHaveLength(2);
+    lab.relay.fate = () => "pass";
+    lab.relay.held.shift()?.();
+    await expect.poll(() => lab.client.get(address)).toMatchObject({ record: { state: "inProgress" } });
+    lab.relay.held.shift()?.();
+    await expect.poll(() => lab.client.get(address)).toMatchObject({ record: { state: "retryable" } });
+    expect(rpcs().filter((rpc) => !rpc.startsWith("Get"))).toEqual(["BeginBatch", "Begin", "Release"]);
     expect(await lab.client.run(address, {}, () => ({}))).toMatchObject({ replayed: false });
   });
 
