@@ -9,6 +9,7 @@ import { QUESTIONS } from "../../monitoring/source/questions.ts";
 import { RULES } from "../../monitoring/source/rules.ts";
 import { METRICS } from "../../src/telemetry/metrics.ts";
 import { prometheusName } from "../../src/telemetry/prometheus.ts";
+import { keySettings } from "../encryption/keys.ts";
 import { keepBusy, SECRET, type Work } from "../support/busy-sidecar.ts";
 import { openClient } from "../support/grpc.ts";
 import { openService } from "../support/guarded.ts";
@@ -69,7 +70,7 @@ beforeAll(async () => {
   started.defer(killAll);
   const leaseNodes = nodes.map((node) => node.url()).join();
   sidecars = await Promise.all([
-    startProcess({ ...env, ONCEWARD_STORE: `embedded:${folder.path}/store` }),
+    startProcess({ ...env, ...keySettings(folder.path), ONCEWARD_STORE: `embedded:${folder.path}/store` }),
     startProcess({ ...env, ONCEWARD_STORE: store.url(), ONCEWARD_LEASE_NODES: leaseNodes }),
   ]);
   for (const { ready } of sidecars) {
