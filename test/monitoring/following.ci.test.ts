@@ -117,8 +117,8 @@ it("stores a result that a client can replay with the example of resolve --help"
   const { attempt } = await client.call("IdempotencyService/Begin", { address, lapsePolicy: "HOLD" });
   await client.call("IdempotencyService/Renew", { address, fencingToken: attempt?.fencingToken, endLease: true });
   const example = /\$ (onceward resolve payment-17 .*)/.exec((await onceward(["resolve", "--help"])).stdout)?.[1] ?? "";
-  expect(await paste(example, sidecar.listen)).toMatchObject({ code: 0 });
-  expect(await client.once("charge", "payment-17", () => "ran again")).toEqual({ receipt: "r-17" });
+  expect(await paste(`TOKEN=${attempt?.fencingToken}; ${example}`, sidecar.listen)).toMatchObject({ code: 0 });
+  expect(await client.once("charge", "payment-17", () => "ran again")).toEqual({ id: "r-17" });
 });
 
 const commands = RULES.flatMap(({ remedy }) => remedy.match(/(?<=`)onceward [^`]*/g) ?? []);
