@@ -1,8 +1,10 @@
 /** Stores to copy between, sidecars on them, and the command as a user runs it. */
+
+import { randomUUID } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Redis } from "ioredis";
-import { expect, onTestFinished } from "vitest";
+import { expect, onTestFinished, vi } from "vitest";
 import { openOnceward } from "../../clients/typescript/src/index.ts";
 import { startSidecar } from "../../src/app/sidecar.ts";
 import { systemClock } from "../../src/base/clock.ts";
@@ -108,10 +110,20 @@ export async function rejection(...args: readonly string[]): Promise<string> {
   return stderr;
 }
 
+/** A sidecar is ready once its first shard or lane serves. Like a client, this retries until the others do too. */
+function beginAll(call: Sidecar["call"], addresses: readonly { readonly key: string }[]) {
+  const request = { items: addresses.map((address) => ({ address, attemptId: randomUUID() })) };
+  return vi.waitFor(async () => {
+    const { items } = await call("IdempotencyService/BeginBatch", request);
+    expect(items.flatMap(({ error }) => error?.message ?? [])).toEqual([]);
+    return items;
+  }, POLL);
+}
+
 /** Runs the effects `prefix` + 0, 1, ... once. Each one's result is its key. */
 export async function runEffects({ call }: Sidecar, count: number, prefix = "k"): Promise<void> {
   for (const addresses of inBatches(count, prefix)) {
-    const { items } = await call("IdempotencyService/BeginBatch", { items: addresses.map((address) => ({ address })) });
+    const items = await beginAll(call, addresses);
     const completions = addresses.map((address, n) => {
       const fencingToken = items[n]?.response?.attempt?.fencingToken ?? "";
       return { address, fencingToken, kind: "SUCCEEDED" as const, result: { body: address.key } };
@@ -131,7 +143,7 @@ export async function whyNoBegin({ address }: Sidecar): Promise<string | undefin
 export async function countReplays({ call }: Sidecar, count: number, prefix = "k"): Promise<number> {
   let replays = 0;
   for (const addresses of inBatches(count, prefix)) {
-    const { items } = await call("IdempotencyService/BeginBatch", { items: addresses.map((address) => ({ address })) });
+    const items = await beginAll(call, addresses);
     replays += items.filter(({ response }, n) => response?.record?.result?.body === addresses[n]?.key).length;
   }
   return replays;

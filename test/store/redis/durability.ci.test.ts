@@ -116,7 +116,10 @@ describe.for(VERSIONS)("replicas:1 on %s", (version) => {
     await effectOn(store).start();
     const monitor = await group.client(master).monitor();
     const commands: string[] = [];
-    monitor.on("monitor", (_time, [name = ""]: string[]) => commands.push(name.toLowerCase()));
+    monitor.on("monitor", (_time, [name = "", ...args]: string[]) => {
+      // A probe can run its trial script at any time, and needs no WAIT.
+      if (!args.includes("onceward:trial:header")) commands.push(name.toLowerCase());
+    });
     await group.client(master).script("FLUSH");
     await effectOn(store).start();
     await group.client(master).echo("end");

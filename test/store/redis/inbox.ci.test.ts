@@ -89,7 +89,13 @@ describe("the Redis inbox", () => {
     const monitor = await client.monitor();
     onTestFinished(() => monitor.disconnect());
     const seen: { args: string[]; isFromScript: boolean }[] = [];
-    monitor.on("monitor", (_time, args, source) => seen.push({ args, isFromScript: source === "lua" }));
+    // The shard's own probe can run its trial script at any time. That script is not the inbox's.
+    let isTrial = false;
+    monitor.on("monitor", (_time, args: string[], source) => {
+      const isFromScript = source === "lua";
+      if (!isFromScript) isTrial = args.includes("onceward:trial:header");
+      if (!isTrial) seen.push({ args, isFromScript });
+    });
     return async () => {
       await client.echo("end");
       await expect.poll(() => seen.some(({ args }) => args[0] === "echo"), SOON).toBe(true);
