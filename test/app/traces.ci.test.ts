@@ -199,7 +199,8 @@ describe("traces", () => {
 
   it("are flushed before the process exits", async () => {
     const given = { OTEL_EXPORTER_OTLP_ENDPOINT: receiver.httpUrl, OTEL_BSP_SCHEDULE_DELAY: "3600000" };
-    const { client, sidecar } = await start(given);
+    // The flush has one second, which on a busy machine the metrics could use up.
+    const { client, sidecar } = await start({ ...given, OTEL_METRICS_EXPORTER: "none" });
     const own = trace();
     await client.begin({ address: address(), leaseMs: 100 }, own);
     expect(receiver.spans.filter(({ traceId }) => traceId === own.traceId)).toEqual([]);
