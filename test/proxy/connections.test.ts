@@ -2,6 +2,7 @@ import { once } from "node:events";
 import { Server } from "node:http";
 import { type AddressInfo, connect, createServer, Socket } from "node:net";
 import { text } from "node:stream/consumers";
+import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, expect, it, onTestFinished, vi } from "vitest";
 import { metricsReader } from "../../src/app/read-metrics.ts";
 import { Connections } from "../../src/proxy/http/connections.ts";
@@ -133,4 +134,29 @@ it("aborts an upload that the upstream has accepted early when its client discon
   const [[request]] = await Promise.all([once(upstream.server, "request"), responseOn(client)]);
   client.destroy();
   await expect(text(request)).rejects.toThrow("aborted");
+});
+
+it.each([
+  { connection: "close", stallMs: 0 },
+  { connection: "close", stallMs: 2500 },
+  { connection: "keep-alive", stallMs: 0 },
+])("finishes an accepted upload to a slow upstream: $connection, $stallMs ms", async ({ connection, stallMs }) => {
+  const opened = vi.spyOn(Connections.prototype, "openUpstream");
+  const upstream = await rawUpstream(({ socket }) => socket.write("HTTP/1.1 202 OK\r\nContent-Length: 0\r\n\r\n"));
+  const guard = await openGuarded(upstream.address);
+  onTestFinished(() => guard.close());
+  const client = connectTo(guard.address);
+  const start = "a".repeat(client.writableHighWaterMark);
+  client.write(`PUT / HTTP/1.1\r\nHost: shop\r\nConnection: ${connection}\r\nTransfer-Encoding: chunked\r\n\r\n`);
+  const [[request]] = await Promise.all([once(upstream.server, "request"), responseOn(client)]);
+  const received = text(request).catch(String);
+  const toUpstream: Socket = opened.mock.results[0]?.value;
+  toUpstream.cork(); // as if the kernel's buffers were full
+  client.write(`${start.length.toString(16)}\r\n${start}\r\n`);
+  await expect.poll(() => toUpstream.writableNeedDrain).toBe(true);
+  await sleep(stallMs);
+  client.end("1\r\nz\r\n0\r\n\r\n");
+  await expect.poll(() => guard.deps.http.connections).toBe(0);
+  toUpstream.uncork();
+  expect((await received).replace(start, "…")).toBe("…z");
 });

@@ -45,20 +45,23 @@ export function flushHead(to: ClientRequest | ServerResponse): void {
 /**
  * Ends a response that will close its connection, after waiting briefly for the client to finish its upload. Closing
  * during the upload would reset the connection, and the client would not read the response.
- * @param waitsWhileUploading if true, the wait continues for as long as the upload makes progress
+ * @param waitsWhileUploading if true, the wait continues while the upload makes progress or waits for the upstream
  */
 export function endAfterUpload(response: ServerResponse, waitsWhileUploading = false): void {
   const { req: request } = response;
   const end = () => void response.end();
   const wait = () => {
     const before = request.socket.bytesRead;
-    const check = () => (waitsWhileUploading && request.socket.bytesRead > before ? wait() : end());
-    cancel = afterRunning(UPLOAD_WAIT_MS, check);
+    const wasPaused = request.isPaused();
+    const isUploading = () => wasPaused || request.socket.bytesRead > before;
+    cancel = afterRunning(UPLOAD_WAIT_MS, () => (waitsWhileUploading && isUploading() ? wait() : end()));
   };
   let cancel = () => {};
   if (request.complete || response.closed) end();
   else {
     request.once("end", end);
+    // If the connection closed before the response ended, Node would discard the part that is not forwarded yet.
+    request.socket.prependOnceListener("end", end);
     response.once("close", () => cancel());
     wait();
   }
