@@ -15,6 +15,7 @@ import (
 	"github.com/onceward/onceward/clients/go"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const keyHeader = "idempotency-key"
@@ -32,18 +33,36 @@ func consume(ctx context.Context, client *onceward.Client, kafka *kgo.Client, gr
 			}
 			log.Printf("cannot fetch %s: %v", failed.Topic, failed.Err)
 		}
+		topicIDs := map[string][16]byte{}
+		fetches.EachTopic(func(topic kgo.FetchTopic) { topicIDs[topic.Topic] = topic.TopicID })
 		for record := range fetches.RecordsAll() {
 			if !record.Attrs.IsControl() {
 				if err := process(ctx, client, kafka, group+"/"+record.Topic, record, apply); err != nil {
 					return err // Never continue: the next commit would cover this record too.
 				}
 			}
-			if err := kafka.CommitRecords(ctx, record); err != nil {
+			if err := commit(ctx, kafka, record, topicIDs[record.Topic]); err != nil {
 				log.Print("cannot commit, so the record will be delivered again and skipped: ", err)
 			}
 		}
 	}
 	return ctx.Err()
+}
+
+// commit first checks that the record's topic has not been re-created. Before Kafka 4.2, the new topic would accept
+// the old offset, and its first records would be skipped. Before Kafka 3.1, a fetch has no topic ID to check.
+func commit(ctx context.Context, kafka *kgo.Client, record *kgo.Record, topicID [16]byte) error {
+	if topicID != [16]byte{} {
+		request := kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &record.Topic}}}
+		response, err := request.RequestWith(ctx, kafka)
+		if err != nil {
+			return err
+		}
+		if len(response.Topics) != 1 || response.Topics[0].TopicID != topicID {
+			return kerr.UnknownTopicID
+		}
+	}
+	return kafka.CommitRecords(ctx, record)
 }
 
 // process applies or dead-letters a record.

@@ -80,6 +80,8 @@ export function recipeCases(broker: () => Broker, topic: string, program: () => 
     const running = await gate("before-2");
     await lane("orders", 4).send(...ids("before", 3).map((id) => order(id)));
     await running.reached();
+    // A library that has prefetched a record stops fetching, and so does not notice the new topic before it commits.
+    await lane("orders", 4).send(order("prefetched"));
     await broker().recreate(topic, 16);
     await lane("orders", 4).send(...ids("after", 5).map((id) => order(id)));
     await running.open();
