@@ -20,7 +20,7 @@ OPTIONS: dict[str, dict[str, Any]] = {
     "held": {"repeatable": False},
     "keyed": {
         "key": lambda message: message.value()["id"],
-        "dead_letters": lambda _, letter: say(f"function got {letter.reason}"),
+        "dead_letters": lambda message, letter: say(f"{message.offset()}: function got {letter.reason}"),
     },
     "ordered": {"stream": Message.key, "place": lambda message: message.value()["version"], "gap_timeout": 2},
     "stopping": {"dead_letters": "stop"},

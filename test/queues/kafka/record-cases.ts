@@ -54,7 +54,9 @@ export function keyCases(context: Context): void {
     }
     await lane("keyed").drained();
     expect(await rows(/^large/)).toEqual(ids("large", 2));
-    await eventually(() => expect(output().match(/function got MISMATCH: /g)).toHaveLength(1 + 2 * 3));
+    // A rebalance may repeat a dead letter.
+    const offsets = () => [...new Set(output().match(/\d+(?=: function got MISMATCH: )/g))].map(Number);
+    await eventually(() => expect(offsets()).toEqual([3, 7, 8, 9, 12, 13, 14]));
   });
 
   it("dead-letters a key that is reused with another body", async () => {

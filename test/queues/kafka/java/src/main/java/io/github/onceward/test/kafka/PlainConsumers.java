@@ -65,7 +65,9 @@ public final class PlainConsumers {
       case "keyed" ->
           consumer
               .key(record -> record.value().id())
-              .deadLetters((record, reason) -> System.out.println("function got " + reason));
+              .deadLetters(
+                  (record, reason) ->
+                      System.out.println(record.offset() + ": function got " + reason));
       case "billing" -> consumer.key(record -> record.value().id());
       case "ordered" ->
           consumer

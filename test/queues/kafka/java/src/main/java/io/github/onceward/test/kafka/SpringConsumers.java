@@ -26,7 +26,7 @@ public class SpringConsumers {
 
   @Bean
   DeadLetters printer() {
-    return (record, reason) -> System.out.println("function got " + reason);
+    return (record, reason) -> System.out.println(record.offset() + ": function got " + reason);
   }
 
   @Bean
