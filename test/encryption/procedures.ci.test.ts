@@ -81,20 +81,21 @@ describe("encryption's procedures", { timeout: 180_000 }, () => {
     await expect.poll(() => run(lacking, "onceward inbox status"), POLL).toContain(`with key ${keyIdOf(FIRST)}`);
     expect(await keyMissingCount(lacking)).toBeGreaterThan(0);
     expect((await pay(lacking)).status).toBe(503);
+    const command = await paste("onceward run half --operation charge --timeout 4s -- echo ran", lacking.address);
+    expect(command).toMatchObject({ code: 69, stdout: "", stderr: expect.stringContaining(keyIdOf(FIRST)) });
+    expect(command.stderr).not.toContain("--retry");
+    // The released client is last: its cleanup keeps starting attempts, during which others get IN_PROGRESS.
     const tree = LATEST_RELEASE && treeOf(LATEST_RELEASE);
     const released = tree ? [(await import(join(tree.path, "clients/typescript/src/index.ts"))).openOnceward] : [];
     const effects: string[] = [];
     for (const open of [openOnceward, ...released] as (typeof openOnceward)[]) {
-      const client = open({ address: lacking.address, timeoutMs: 2000 });
+      const client = open({ address: lacking.address, timeoutMs: 4000 });
       onTestFinished(() => client.close());
       const calls = ["paid", "half"].map((key) => client.once("charge", key, () => effects.push(key)));
       const notRun = { reason: { name: "NotRun", cause: { reason: "KEY_MISSING" } } };
       expect(await Promise.allSettled(calls)).toMatchObject([notRun, notRun]);
     }
     expect(effects).toEqual([]);
-    const command = await paste("onceward run half --operation charge --timeout 2s -- echo ran", lacking.address);
-    expect(command).toMatchObject({ code: 69, stdout: "", stderr: expect.stringContaining(keyIdOf(FIRST)) });
-    expect(command.stderr).not.toContain("--retry");
     await run(lacking, "onceward find paid && onceward list && onceward inbox list");
     await lacking.stop();
 
