@@ -1,5 +1,6 @@
 import { writeFileSync } from "node:fs";
-import type { Reporter, TestModule, Vitest } from "vitest/node";
+import { stripVTControlCharacters } from "node:util";
+import type { Reporter, SerializedError, TestModule, Vitest } from "vitest/node";
 
 interface FileResult {
   /** Relative to the project's folder. */
@@ -7,7 +8,7 @@ interface FileResult {
   /** Includes loading the file and its hooks. */
   readonly seconds: number;
   readonly passed: number;
-  /** For each failed test or hook, its title and the first line of its error. */
+  /** For each failed test or hook, its title and a summary of its error. */
   readonly failed: readonly string[];
   /** The full titles of the skipped tests. */
   readonly skipped: readonly string[];
@@ -27,7 +28,16 @@ export function countLine(runs: readonly RunResults[]): string {
   return `${passed} passed, ${failed} failed`;
 }
 
-const firstLine = (error?: { readonly message: string }) => (error?.message ?? "did not finish").split("\n", 1).join();
+const SUMMARY_LENGTH_MAX = 500;
+
+/** One line with what differed and with the causes. A property test, for example, has its assertion as the cause. */
+function summaryOf(error?: SerializedError): string {
+  if (error === undefined) return "did not finish";
+  const changes = stripVTControlCharacters(String(error.diff ?? "")).match(/^[-+] .*/gm) ?? [];
+  const shorten = (text: string): string => text.replace(/\s+/g, " ").slice(0, SUMMARY_LENGTH_MAX);
+  const own = [String(error.message), changes.join(" ")].map(shorten).join(" ").trim();
+  return error.cause ? `${own}; caused by: ${summaryOf(error.cause)}` : own;
+}
 
 /** A file that cannot be imported and a failed hook each count as a failure. */
 function resultOf(module: TestModule): FileResult {
@@ -42,8 +52,8 @@ function resultOf(module: TestModule): FileResult {
     seconds: (collectDuration + duration) / 1000,
     passed,
     failed: [
-      ...failed.map((test) => `${test.fullName}: ${firstLine(test.result().errors?.[0])}`),
-      ...errors.map((error) => `an import or a hook: ${firstLine(error)}`),
+      ...failed.map((test) => `${test.fullName}: ${summaryOf(test.result().errors?.[0])}`),
+      ...errors.map((error) => `an import or a hook: ${summaryOf(error)}`),
     ],
     skipped,
   };
