@@ -1,13 +1,15 @@
 /** Databases for effects to happen in: private servers on a Unix socket each, stopped by their pid. */
-import { type ChildProcessByStdio, spawn, spawnSync } from "node:child_process";
+import { type ChildProcessByStdio, execFile, spawn } from "node:child_process";
 import { chownSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { Readable } from "node:stream";
+import { promisify } from "node:util";
+import { afterRunning } from "../../src/base/wait.ts";
 import { findTool, SERVER_USER, toolEnvironment } from "./tools.ts";
 
-const START_MS_MAX = 30_000;
+const START_MS_MAX = 120_000;
 /** What the database is called in a server that has to have a name for it. */
 export const DATABASE = "postgres";
 
@@ -37,7 +39,7 @@ export async function startDatabase(kind: DatabaseKind, port?: number): Promise<
   const remove = () => rmSync(path, { recursive: true, force: true });
   if (kind === "sqlite") return { place: { kind, path: join(path, "accounts.db") }, stop: async () => remove() };
   giveToServer(path);
-  const child = kind === "postgres" ? startPostgres(path, port) : startMariadb(path);
+  const child = kind === "postgres" ? await startPostgres(path, port) : startMariadb(path);
   const end = () => quit(child, join(path, PID_FILE));
   const ended = new Promise((resolve) => child.once("error", resolve).once("close", resolve));
   const stop = async () => {
@@ -64,12 +66,11 @@ function giveToServer(folder: string): void {
   if (SERVER_USER !== undefined) chownSync(folder, SERVER_USER.uid, SERVER_USER.gid);
 }
 
-function startPostgres(folder: string, port: number | undefined): ServerProcess {
+async function startPostgres(folder: string, port: number | undefined): Promise<ServerProcess> {
   const data = join(folder, "data");
   const options = { ...SERVER_USER, cwd: folder, env: toolEnvironment() };
   const args = ["-D", data, "-U", "test", "--auth", "trust", "--no-sync"];
-  const made = spawnSync(toolPath("initdb"), args, { ...options, encoding: "utf8", timeout: START_MS_MAX });
-  if (made.status !== 0) throw new Error(`initdb failed: ${made.stdout}${made.stderr}`);
+  await promisify(execFile)(toolPath("initdb"), args, { ...options, timeout: START_MS_MAX });
   const tcp = port === undefined ? ["-c", "listen_addresses="] : ["-h", "127.0.0.1", "-p", String(port)];
   const where = ["-D", data, "-k", folder, "-c", `external_pid_file=${join(folder, PID_FILE)}`, ...tcp];
   return spawn(toolPath("postgres"), where, { ...options, stdio: ["ignore", "ignore", "pipe"] });
@@ -102,13 +103,14 @@ function quit(child: ServerProcess, pidFile: string): void {
 async function ready(child: ServerProcess, end: () => void): Promise<void> {
   process.once("exit", end);
   child.once("exit", () => process.off("exit", end));
-  const late = setTimeout(end, START_MS_MAX);
+  // A plain timer would stop a server that became ready while this process was blocked.
+  const cancelLimit = afterRunning(START_MS_MAX, end);
   const said: string[] = [];
   for await (const line of createInterface(child.stderr)) {
     said.push(line);
     if (READY.test(line)) break;
   }
-  clearTimeout(late);
+  cancelLimit();
   if (!READY.test(said.at(-1) ?? "")) throw new Error(`the database did not start: ${said.join("\n")}`);
   child.stderr.resume();
 }

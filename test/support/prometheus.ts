@@ -6,6 +6,7 @@ import { delimiter, join } from "node:path";
 import { text } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
 import { stringify } from "yaml";
+import { afterRunning } from "../../src/base/wait.ts";
 import { reservePort } from "./ports.ts";
 import { freshFolder } from "./sidecar.ts";
 
@@ -91,16 +92,16 @@ function ready(child: ChildProcess): Promise<void> {
   let output = "";
   return new Promise((resolve, reject) => {
     const fail = (why: string) => {
-      clearTimeout(limit);
+      cancelLimit();
       reject(new Error(`prometheus ${why}\n${output}`));
     };
-    const limit = setTimeout(() => fail("was not ready in time"), START_MS_MAX);
+    const cancelLimit = afterRunning(START_MS_MAX, () => fail("was not ready in time"));
     child.once("error", (error) => fail(`could not be started: ${error.message}`));
     child.once("exit", (code) => fail(`ended with ${code}`));
     child.stderr?.on("data", (data: Buffer) => {
       output += data;
       if (!output.includes("Server is ready to receive web requests")) return;
-      clearTimeout(limit);
+      cancelLimit();
       resolve();
     });
   });

@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { type RedisVersion, redisProgram, toRedisVersion } from "../../scripts/support/redis-versions.ts";
+import { afterRunning } from "../../src/base/wait.ts";
 import { reservePort } from "./ports.ts";
 
 /** Where `npm test` puts a link to redis-server, where the machine has none of its own. */
@@ -166,9 +167,9 @@ export class RedisServer {
 async function ready(child: ChildProcess): Promise<void> {
   let output = "";
   await new Promise<void>((resolve, reject) => {
-    const limit = setTimeout(() => fail("was not ready in time"), START_MS_MAX);
+    const cancelLimit = afterRunning(START_MS_MAX, () => fail("was not ready in time"));
     const fail = (why: string) => {
-      clearTimeout(limit);
+      cancelLimit();
       reject(new Error(`redis-server ${why}\n${output}`));
     };
     child.once("error", (error) => fail(`could not be started: ${error.message}`));
@@ -176,7 +177,7 @@ async function ready(child: ChildProcess): Promise<void> {
     child.stdout?.on("data", (data: Buffer) => {
       if (output.length < OUTPUT_LENGTH_MAX) output += data;
       if (!/ready to accept connections|Sentinel ID is/i.test(output)) return;
-      clearTimeout(limit);
+      cancelLimit();
       resolve();
     });
   });
