@@ -2,7 +2,6 @@ import { once } from "node:events";
 import { Server } from "node:http";
 import { type AddressInfo, connect, createServer, Socket } from "node:net";
 import { text } from "node:stream/consumers";
-import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, expect, it, onTestFinished, vi } from "vitest";
 import { metricsReader } from "../../src/app/read-metrics.ts";
 import { Connections } from "../../src/proxy/http/connections.ts";
@@ -136,11 +135,7 @@ it("aborts an upload that the upstream has accepted early when its client discon
   await expect(text(request)).rejects.toThrow("aborted");
 });
 
-it.each([
-  { connection: "close", stallMs: 0 },
-  { connection: "close", stallMs: 2500 },
-  { connection: "keep-alive", stallMs: 0 },
-])("finishes an accepted upload to a slow upstream: $connection, $stallMs ms", async ({ connection, stallMs }) => {
+it.each(["close", "keep-alive"])("finishes an accepted upload after its client has left: %s", async (connection) => {
   const opened = vi.spyOn(Connections.prototype, "openUpstream");
   const upstream = await rawUpstream(({ socket }) => socket.write("HTTP/1.1 202 OK\r\nContent-Length: 0\r\n\r\n"));
   const guard = await openGuarded(upstream.address);
@@ -153,8 +148,7 @@ it.each([
   const toUpstream: Socket = opened.mock.results[0]?.value;
   toUpstream.cork(); // as if the kernel's buffers were full
   client.write(`${start.length.toString(16)}\r\n${start}\r\n`);
-  await expect.poll(() => toUpstream.writableNeedDrain).toBe(true);
-  await sleep(stallMs);
+  await expect.poll(() => toUpstream.writableNeedDrain, { interval: 1 }).toBe(true);
   client.end("1\r\nz\r\n0\r\n\r\n");
   await expect.poll(() => guard.deps.http.connections).toBe(0);
   toUpstream.uncork();

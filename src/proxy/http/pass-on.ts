@@ -45,16 +45,15 @@ export function flushHead(to: ClientRequest | ServerResponse): void {
 /**
  * Ends a response that will close its connection, after waiting briefly for the client to finish its upload. Closing
  * during the upload would reset the connection, and the client would not read the response.
- * @param waitsWhileUploading if true, the wait continues while the upload makes progress or waits for the upstream
+ * @param waitsWhileUploading if true, the wait continues for as long as the upload makes progress
  */
 export function endAfterUpload(response: ServerResponse, waitsWhileUploading = false): void {
   const { req: request } = response;
   const end = () => void response.end();
   const wait = () => {
     const before = request.socket.bytesRead;
-    const wasPaused = request.isPaused();
-    const isUploading = () => wasPaused || request.socket.bytesRead > before;
-    cancel = afterRunning(UPLOAD_WAIT_MS, () => (waitsWhileUploading && isUploading() ? wait() : end()));
+    const check = () => (waitsWhileUploading && request.socket.bytesRead > before ? wait() : end());
+    cancel = afterRunning(UPLOAD_WAIT_MS, check);
   };
   let cancel = () => {};
   if (request.complete || response.closed) end();
