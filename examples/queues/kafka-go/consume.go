@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"encoding/json"
@@ -42,7 +43,7 @@ func consume(ctx context.Context, client *onceward.Client, kafka *kgo.Client, gr
 				}
 			}
 			if err := commit(ctx, kafka, record, topicIDs[record.Topic]); err != nil {
-				log.Print("cannot commit, so the record will be delivered again and skipped: ", err)
+				log.Print("cannot commit; if the record is delivered again, it is skipped: ", err)
 			}
 		}
 	}
@@ -50,7 +51,8 @@ func consume(ctx context.Context, client *onceward.Client, kafka *kgo.Client, gr
 }
 
 // commit first checks that the record's topic has not been re-created. Before Kafka 4.2, the new topic would accept
-// the old offset, and its first records would be skipped. Before Kafka 3.1, a fetch has no topic ID to check.
+// the old offset, and its first records would be skipped. That can still happen between the check and the commit, and
+// before Kafka 3.1, whose fetches have no topic ID.
 func commit(ctx context.Context, kafka *kgo.Client, record *kgo.Record, topicID [16]byte) error {
 	if topicID != [16]byte{} {
 		request := kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &record.Topic}}}
@@ -58,8 +60,10 @@ func commit(ctx context.Context, kafka *kgo.Client, record *kgo.Record, topicID 
 		if err != nil {
 			return err
 		}
-		if len(response.Topics) != 1 || response.Topics[0].TopicID != topicID {
-			return kerr.UnknownTopicID
+		for _, topic := range response.Topics {
+			if topic.TopicID != topicID {
+				return cmp.Or[error](kerr.ErrorForCode(topic.ErrorCode), kerr.UnknownTopicID)
+			}
 		}
 	}
 	return kafka.CommitRecords(ctx, record)
