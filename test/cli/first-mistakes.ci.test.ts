@@ -30,7 +30,7 @@ it("says that a stored result can be a rejection, and shows its status by the pr
 });
 
 it("holds the key of an effect that was passed as a promise, and names the command that lists it", async () => {
-  const options = { namespace: "billing", leaseMs: 100 };
+  const options = { namespace: "billing", leaseMs: 2000 };
   const call = (effect: unknown) => client.once("it's a $charge", "payment-17", effect as never, options);
   await expect(call(Promise.resolve(1))).rejects.toThrow(/must be a function.*already started.*stays held/);
   const error = await call(() => 2).catch((error) => error);

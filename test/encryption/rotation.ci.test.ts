@@ -83,7 +83,8 @@ it("rotates and retires a key with an exact ledger, and shows only its id", { ti
   expect(await run(check)).not.toContain(half.key);
   for (const n of [0, 1] as const) await restart(n, [SECOND], SECOND);
   expect(await pay(b, half.key)).toBe(receipt);
-  expect(await b.call("IdempotencyService/Get", expires)).toMatchObject({ found: false });
+  // This also reconnects both clients, which the call without retries below needs.
+  for (const { call } of [a, b]) expect(await call("IdempotencyService/Get", expires)).toMatchObject({ found: false });
   expect(await info(0)).toMatchObject({ "loaded keys": NEW });
   expect(shown).not.toMatch(/(warning +|as )KEY_MISSING/);
 
