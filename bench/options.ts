@@ -71,6 +71,11 @@ export class UsageError extends Error {}
 
 const WARM = FULL.warmUp;
 
+/** Breaks a list into lines that fit the second column of the usage text. */
+function wrapped(names: readonly string[]): string {
+  return (names.join(", ").match(/\S.{0,99}(?= |$)/g) ?? []).join(`\n${" ".repeat(18)}`);
+}
+
 export const USAGE = `npm run bench -- SUITE [options]
 npm run bench -- --against DIR [options]
 
@@ -96,7 +101,7 @@ npm run bench -- --against DIR [options]
   --against DIR   compare this build with the built checkout in DIR, and that build with itself to show the noise.
                   Takes ${minutes(AGAINST)} minutes, ${minutes(AGAINST_QUICK)} with --quick, longer on a busy machine.
                   By default ${BUILD_VARIANT_NAMES.join(", ")}; --only accepts
-                  ${SIDECAR_VARIANT_NAMES.join(", ")}
+                  ${wrapped(SIDECAR_VARIANT_NAMES)}
   --quick         fewer and shorter rounds, and ${QUICK.scaleRecords.join(" and ")} records (scale)
   --only a,b      run only these parts of the suite
   --records a,b   record counts for scale and postgres, in ascending order; 10000000 is slow
