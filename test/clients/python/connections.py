@@ -12,7 +12,7 @@ import pg8000.dbapi
 import psycopg
 import psycopg2
 import pymysql
-from sqlalchemy import create_engine, text
+from sqlalchemy import NullPool, create_engine, text
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import Session
 
@@ -29,15 +29,15 @@ def _mysql(places: dict[str, str]) -> dict[str, Any]:
 
 @contextmanager
 def _sqlalchemy_connection(places: dict[str, str]) -> Iterator[Any]:
-    engine = create_engine(f"postgresql+psycopg://test@/postgres?host={places['postgres']}&client_encoding=utf8")
-    with engine.connect() as connection:
+    url = f"postgresql+psycopg://test@/postgres?host={places['postgres']}&client_encoding=utf8"
+    with create_engine(url, poolclass=NullPool).connect() as connection:
         yield connection
 
 
 @contextmanager
 def _sqlalchemy_session(places: dict[str, str]) -> Iterator[Any]:
     url = f"mysql+pymysql://root@/postgres?unix_socket={places['mariadb']}"
-    with Session(create_engine(url)) as session:
+    with Session(create_engine(url, poolclass=NullPool)) as session:
         yield session
 
 

@@ -37,7 +37,8 @@ const FILES = [
   "test_client.py test_results.py test_concurrency.py test_leases.py test_outages.py test_overload.py",
   "test_surroundings.py test_calls.py test_replays.py test_access.py test_enqueue.py test_imports.py",
   "test_databases.py test_transactions.py test_fingerprint_rows.py test_frameworks.py test_workers.py",
-  "test_other_libraries.py test_sqlalchemy_writes.py test_stored_responses.py test_call_groups.py test_recipes.py",
+  // The first two fail on any warning, which the garbage of an earlier file could cause.
+  "test_call_groups.py test_recipes.py test_other_libraries.py test_sqlalchemy_writes.py test_stored_responses.py",
   "test_django.py test_providers.py test_causes.py",
 ];
 
