@@ -31,6 +31,8 @@ export async function openBroker() {
     producer.clearMetadata();
     reader.clearMetadata();
   };
+  /** Concurrent sends of an idempotent producer can get conflicting sequence numbers, so each topic has a queue. */
+  const lastSends = new Map<string, Promise<unknown>>();
   const create = async (topics: string[], partitions = 1): Promise<void> => {
     await eventually(() => admin.createTopics({ topics, partitions }));
     for (const topic of topics) await eventually(() => ends(topic));
@@ -50,7 +52,11 @@ export async function openBroker() {
     },
     /** The broker's limit of about 1 MiB applies after compression. */
     async send(topic: string, messages: readonly Outgoing[], compression: "none" | "gzip" = "none"): Promise<void> {
-      await producer.send({ compression, messages: messages.map((message) => ({ topic, partition: 0, ...message })) });
+      const send = () =>
+        producer.send({ compression, messages: messages.map((message) => ({ topic, partition: 0, ...message })) });
+      const sent = (lastSends.get(topic) ?? Promise.resolve()).then(send, send);
+      lastSends.set(topic, sent);
+      await sent;
     },
     /** Sends a record whose `idempotency-key` is not text. */
     async sendBinaryKey(topic: string, partition: number, value: string, key: Buffer): Promise<void> {
