@@ -31,6 +31,13 @@ def options_of(call: Told) -> onceward.Options:
     return {"wait": call["wait_ms"] / 1000} if "wait_ms" in call else {}
 
 
+def http_options_of(call: Told) -> Told:
+    """The options of the HTTP middleware."""
+    return {name: call[name] for name in ("required", "ambiguous", "ambiguous_on") if name in call} | {
+        **options_of(call)
+    }
+
+
 def headers_of(call: Told) -> Pairs:
     """The headers of the request."""
     keys = [("Idempotency-Key", call["key"])] if "key" in call else []
@@ -153,14 +160,10 @@ async def http_aio(client: onceward.AsyncClient, call: Told) -> Told:
     path, _, query = call["path"].partition("?")
     headers = [(name.lower().encode(), value.encode()) for name, value in headers_of(call)]
     scope = {"type": "http", "method": call["method"], "path": path, "query_string": query.encode(), "headers": headers}
-    app = onceward.asgi.IdempotencyKey(
-        charges,
-        client,
-        lambda scope: str(call["scope"]),
-        required=call.get("required", False),
-        ambiguous=call["ambiguous"],
-        **options_of(call),
-    )
+    try:
+        app = onceward.asgi.IdempotencyKey(charges, client, lambda scope: str(call["scope"]), **http_options_of(call))
+    except ValueError as error:
+        return {"rejected": str(error), "handler_runs": 0}
     try:
         await app(scope, receive, send)
     except RuntimeError:
@@ -195,14 +198,10 @@ def http_threads(client: onceward.Client, call: Told) -> Told:
     }
     environ |= {"CONTENT_LENGTH": str(len(body)), "CONTENT_TYPE": call["content_type"]}
     environ |= {"HTTP_IDEMPOTENCY_KEY": call["key"]} if "key" in call else {}
-    app = onceward.wsgi.IdempotencyKey(
-        charges,
-        client,
-        lambda environ: str(call["scope"]),
-        required=call.get("required", False),
-        ambiguous=call["ambiguous"],
-        **options_of(call),
-    )
+    try:
+        app = onceward.wsgi.IdempotencyKey(charges, client, lambda environ: str(call["scope"]), **http_options_of(call))
+    except ValueError as error:
+        return {"rejected": str(error), "handler_runs": 0}
     try:
         written = b"".join(app(environ, lambda status, headers: answered.extend([int(status[:3]), headers])))
     except RuntimeError:

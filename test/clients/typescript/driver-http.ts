@@ -24,6 +24,7 @@ export interface AskedHttp extends Settings {
   readonly body: string;
   readonly wire?: readonly string[];
   readonly required?: boolean;
+  readonly ambiguous_on?: readonly bigint[];
   readonly handler: {
     readonly status?: bigint;
     readonly headers?: Readonly<Record<string, string | string[]>>;
@@ -46,7 +47,13 @@ function answer({ handler }: AskedHttp, response: ServerResponse): void {
 
 export async function callHttp(client: Onceward, asked: AskedHttp): Promise<object> {
   let runs = 0;
-  const guard = idempotencyKey(client, () => asked.scope, { ...optionsOf(asked), required: asked.required });
+  const options = { ...optionsOf(asked), required: asked.required, ambiguousOn: asked.ambiguous_on?.map(Number) };
+  let guard: ReturnType<typeof idempotencyKey>;
+  try {
+    guard = idempotencyKey(client, () => asked.scope, options);
+  } catch (error) {
+    return { rejected: (error as Error).message, handler_runs: runs };
+  }
   const server = createServer((incoming, response) => {
     const handle = () => {
       runs++;

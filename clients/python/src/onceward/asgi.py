@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import inspect
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterable
 from typing import TYPE_CHECKING, Literal
 from urllib.parse import quote
 
@@ -14,6 +14,7 @@ from ._http.answers import METHODS, Ambiguous, Answer, BadRequest, fingerprint, 
 from ._http.asgi_call import App, Call, Message, Receive, Scope, Send, send_answer
 from ._http.bodies import BODY_MEMORY, BODY_TIMEOUT, BodyMemory, Reserve, incomplete
 from ._http.guard import GUARDED, KeyedRequest, admit, run_handler
+from ._http.statuses import ambiguity_of
 from ._options import Duration, Key, Options, seconds_of
 
 if TYPE_CHECKING:
@@ -34,6 +35,7 @@ class IdempotencyKey:
     `scope` returns the owner of the key, such as the id of the user or tenant, so that clients cannot read each other's
     responses. It receives the ASGI scope, and may be async. `required` rejects requests without a key. `ambiguous`
     selects what happens after a 5xx or an exception; the default, "hold", blocks the key until it is resolved.
+    `ambiguous_on` lists statuses that leave the outcome unknown and are never stored, such as a provider's 429.
     `body_memory` limits the bytes of all buffered request bodies (default 32 MiB), and `body_timeout` the wait for the
     next part of a body (default 30 s). `complete="response"` stores the response as soon as it is complete, instead of
     when the application returns.
@@ -47,6 +49,7 @@ class IdempotencyKey:
         *,
         required: bool = False,
         ambiguous: Ambiguous = "hold",
+        ambiguous_on: Iterable[int] | None = None,
         complete: Complete = "return",
         body_memory: int = BODY_MEMORY,
         body_timeout: Duration = BODY_TIMEOUT,
@@ -56,7 +59,7 @@ class IdempotencyKey:
         self._client = client
         self._scope = scope
         self._required = required
-        self._ambiguous: Ambiguous = ambiguous
+        self._ambiguity = ambiguity_of(ambiguous, ambiguous_on)
         self._options = options
         if complete not in ("return", "response"):
             raise ValueError(f'complete must be "return" or "response", but is {complete!r}')
@@ -102,7 +105,7 @@ class IdempotencyKey:
         return await admit(self._client, request, self._options)
 
     async def _run(self, attempt: Attempt, call: Call) -> None:
-        work = run_handler(attempt, lambda: call.run(self._ambiguous, self._until_return))
+        work = run_handler(attempt, lambda: call.run(self._ambiguity, self._until_return))
         rejection = await (attempt._sidecar.runtime.shielded(work) if attempt._settings.detached else work)
         await (call.finish() if rejection is None else call.replace(rejection))
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import functools
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from io import BytesIO
 from typing import TYPE_CHECKING, Any
 
@@ -25,6 +25,7 @@ from ._http.answers import (
 )
 from ._http.bodies import BODY_MEMORY, BodyMemory, Reserve, incomplete
 from ._http.guard import GUARDED, KeyedRequest, admit, result_of, run_handler
+from ._http.statuses import Ambiguity, ambiguity_of
 from ._options import Key, Options
 from ._results.values import Result
 from ._transport.runtime import run_blocking
@@ -43,6 +44,7 @@ def idempotent(
     *,
     required: bool = False,
     ambiguous: Ambiguous = "hold",
+    ambiguous_on: Iterable[int] | None = None,
     body_memory: int = BODY_MEMORY,
     **options: Unpack[Options],
 ) -> Callable[[View], View]:
@@ -52,6 +54,7 @@ def idempotent(
     `onceward.wsgi.IdempotencyKey`.
     """
     memory = BodyMemory(body_memory)
+    ambiguity = ambiguity_of(ambiguous, ambiguous_on)
 
     def decorate(view: View) -> View:
         @functools.wraps(view)
@@ -69,7 +72,7 @@ def idempotent(
                 if isinstance(started, Answer):
                     return _response_of(started)
                 request.environ[GUARDED] = "true"
-                call = _Call(run, ambiguous)
+                call = _Call(run, ambiguity)
                 if rejection := run_blocking(run_handler(started, call.run)):
                     return _response_of(rejection)
                 if call.unhandled is not None:
@@ -84,9 +87,9 @@ def idempotent(
 class _Call:
     """One run of a view, together with the application's error handlers."""
 
-    def __init__(self, view: Callable[[], Any], ambiguous: Ambiguous) -> None:
+    def __init__(self, view: Callable[[], Any], ambiguity: Ambiguity) -> None:
         self._view = view
-        self._ambiguous: Ambiguous = ambiguous
+        self._ambiguity = ambiguity
         self.response: Response | None = None
         self.unhandled: Exception | None = None
 
@@ -103,10 +106,10 @@ class _Call:
             body = b"" if is_streamed else response.get_data()
         except Exception as error:
             self.unhandled = error
-            return result_of(None, error, self._ambiguous)
+            return result_of(None, error, self._ambiguity)
         headers = [(name.encode("latin-1"), value.encode("latin-1")) for name, value in response.headers]
         answer = Answer(response.status_code, headers, body, is_streamed or len(body) > ANSWER_MAX)
-        return result_of(answer, handled, self._ambiguous)
+        return result_of(answer, handled, self._ambiguity)
 
 
 def _handle(error: Exception) -> Any:

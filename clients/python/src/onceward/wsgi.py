@@ -13,6 +13,7 @@ from ._client import Client
 from ._http.answers import ANSWER_MAX, METHODS, Ambiguous, Answer, BadRequest, Held, fingerprint, record_key
 from ._http.bodies import BODY_MEMORY, BodyMemory, Reserve, declared_length, incomplete
 from ._http.guard import GUARDED, KeyedRequest, admit, result_of, run_handler
+from ._http.statuses import Ambiguity, ambiguity_of
 from ._options import Key, Options
 from ._results.values import Result
 from ._transport.runtime import run_blocking
@@ -38,7 +39,8 @@ class IdempotencyKey:
 
     `scope` returns the owner of the key, such as the id of the user or tenant, so that clients cannot read each other's
     responses. It receives the environ. `required` rejects requests without a key. `ambiguous` selects what happens
-    after a 5xx or an exception; the default, "hold", blocks the key until it is resolved. `body_memory` limits the
+    after a 5xx or an exception; the default, "hold", blocks the key until it is resolved. `ambiguous_on` lists
+    statuses that leave the outcome unknown and are never stored, such as a provider's 429. `body_memory` limits the
     bytes of all buffered request bodies (default 32 MiB). Only the WSGI server limits the time to read a body.
     """
 
@@ -50,6 +52,7 @@ class IdempotencyKey:
         *,
         required: bool = False,
         ambiguous: Ambiguous = "hold",
+        ambiguous_on: Iterable[int] | None = None,
         body_memory: int = BODY_MEMORY,
         **options: Unpack[Options],
     ) -> None:
@@ -57,7 +60,7 @@ class IdempotencyKey:
         self._client = client
         self._scope = scope
         self._required = required
-        self._ambiguous: Ambiguous = ambiguous
+        self._ambiguity = ambiguity_of(ambiguous, ambiguous_on)
         self._options = options
         self._memory = BodyMemory(body_memory)
         if "flask" in sys.modules and "blinker" in sys.modules:  # Before Flask 2.3, signals were optional.
@@ -81,7 +84,7 @@ class IdempotencyKey:
         if isinstance(started, Answer):
             return _send(started, "", start_response)
         call = _Call(self._app, {**environ, "wsgi.input": BytesIO(body), "CONTENT_LENGTH": str(len(body))})
-        if rejection := run_blocking(run_handler(started, lambda: call.run(self._ambiguous))):
+        if rejection := run_blocking(run_handler(started, lambda: call.run(self._ambiguity))):
             return _send(rejection, "", start_response)
         if call.error is not None:
             raise call.error
@@ -101,7 +104,7 @@ class _Call:
         self.reason = ""
         self.error: Exception | None = None
 
-    def run(self, ambiguous: Ambiguous) -> Result:
+    def run(self, ambiguity: Ambiguity) -> Result:
         """Runs the application as the effect, and converts its response or error to a result."""
         try:
             written = self._app(self._environ, self._start)
@@ -115,10 +118,10 @@ class _Call:
                 raise Held("the application returned without a response")
         except Exception as error:
             self.error = error
-            return result_of(None, error, ambiguous)
+            return result_of(None, error, ambiguity)
         self.answer.body = b"".join(self._pieces)
         self.answer.streamed = len(self.answer.body) > ANSWER_MAX
-        return result_of(self.answer, next(iter(self._handled), None), ambiguous)
+        return result_of(self.answer, next(iter(self._handled), None), ambiguity)
 
     def _start(self, status: str, headers: list[tuple[str, str]], exc_info: object = None) -> Callable[[bytes], None]:
         number, _, self.reason = status.partition(" ")

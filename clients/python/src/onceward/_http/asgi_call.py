@@ -8,8 +8,9 @@ from collections.abc import Awaitable, Callable, MutableMapping
 from typing import Any
 
 from .._results.values import Result
-from .answers import ANSWER_MAX, Ambiguous, Answer, Held
+from .answers import ANSWER_MAX, Answer, Held
 from .guard import GUARDED, result_of
+from .statuses import Ambiguity
 
 Scope = MutableMapping[str, Any]
 Message = MutableMapping[str, Any]
@@ -49,7 +50,7 @@ class Call:
             self._task = asyncio.ensure_future(self._app(self._scope, self._receive, self._send))
         return self._task
 
-    async def run(self, ambiguous: Ambiguous, until_return: bool) -> Result:
+    async def run(self, ambiguity: Ambiguity, until_return: bool) -> Result:
         """The effect: the application until it returns, because it may commit after its response."""
         task = self.start()
         answered = asyncio.ensure_future(self._answered.wait())
@@ -73,11 +74,11 @@ class Call:
         if task.done():
             error = Held("the application was cancelled") if task.cancelled() else task.exception()
         if not self._answered.is_set() or self._answer is None:
-            return result_of(None, error, "hold" if task.cancelled() else ambiguous)
+            return result_of(None, error, Ambiguity() if task.cancelled() else ambiguity)
         if error is not None and until_return and self._answer.status < 500:
             self._is_held = False  # The commit may have failed. Even a Retryable may be a background task's.
             raise Held("the application failed after its response") from error
-        return result_of(self._answer, self.error, ambiguous)
+        return result_of(self._answer, self.error, ambiguity)
 
     async def _release(self) -> None:
         if self._is_held and self._answered.is_set() and self._answer is not None and not self._answer.streamed:

@@ -10,26 +10,23 @@ from urllib.parse import unquote, urljoin, urlsplit
 
 from .._attempt import FINAL_OUTCOMES, Attempt, attempt
 from .._client import AsyncClient, Client
-from .._errors import NotRun, Outcome, Retryable, ending_of, log_once, without_backoff
+from .._errors import NotRun, Outcome, Retryable, ending_of, without_backoff
 from .._once import run_attempt, start
 from .._options import Settings, settings_of
 from .._pending import is_rolled_back
-from .._received import RETRY_STATUSES, received_status_of
+from .._received import RETRY_STATUSES
 from .._results.codec import codec_for
 from .._results.values import Result
 from .._transport.sidecar import Sidecar
 from .._transport.status import CallError
 from ..v1.idempotency_pb2 import GetRequest, SessionRequest
-from .answers import Ambiguous, Answer, Held, of_result, refusal, to_result
+from .answers import Answer, Held, of_result, refusal, to_result
+from .statuses import Ambiguity, check_status
 
 GUARDED = "onceward.guarded"
 """Set in the WSGI environ or ASGI scope, so that a second middleware lets the request pass."""
 _HOPS_MAX = 5
 _PATH_MAX = 128
-_FORWARDED = (
-    "the handler responded with the %d of another call's error, so {}. Catch that error and choose the response, or "
-    "raise Retryable if nothing has happened, or Fatal if it is permanent."
-)
 
 
 class KeyedRequest(NamedTuple):
@@ -115,39 +112,27 @@ async def run_handler(started: Attempt, handler: Callable[[], Any]) -> Answer | 
     return None
 
 
-def result_of(answer: Answer | None, error: BaseException | None, ambiguous: Ambiguous) -> Result:
+def result_of(answer: Answer | None, error: BaseException | None, ambiguity: Ambiguity) -> Result:
     """What to store for a handler's response and the exception that led to it. Raises if nothing is stored."""
     if said := ending_of(error):
         raise without_backoff(said)
     current, status = attempt(), 500 if answer is None else answer.status
+    ambiguous = ambiguity.policy
     has_failed = 400 <= status < 500 and bool(current._transactions.failed_rows)
     is_blocked = has_failed or (status >= 400 and bool(current._blocked_on))
-    is_forwarded = _check_forwarded(current, status, error)
-    if (status >= 500 or is_blocked or is_forwarded) and current._transactions.is_undone_by(error):
+    is_doubtful = check_status(current, status, error, ambiguity)
+    if (status >= 500 or is_blocked or is_doubtful) and current._transactions.is_undone_by(error):
         raise Retryable(str(error or f"the application responded with {status}"), after=0) from error
     if error is not None and answer is None and ambiguous == "hold":
         raise error
     if status >= 400:
         current._transactions.allow_rollback()
     is_pending = isinstance(error, NotRun) and error.outcome not in FINAL_OUTCOMES and status < 500
-    if is_blocked or is_forwarded or is_pending:
+    if is_blocked or is_doubtful or is_pending:
         # The 409 of an inner once, a database failure or a provider must not become this request's permanent response.
-        answer = Answer(status if status in RETRY_STATUSES and is_blocked and not is_forwarded else 500)
+        answer = Answer(status if status in RETRY_STATUSES and is_blocked and not is_doubtful else 500)
         ambiguous = "retry" if ambiguous == "retry" else "hold"
     try:
         return to_result(answer or Answer(500), ambiguous)
     except Held:
         raise Held(f"status {status}") from error
-
-
-def _check_forwarded(current: Attempt, status: int, error: BaseException | None) -> bool:
-    """Whether the outcome is unknown because an error handler copied a temporary status from another call's error.
-
-    That status describes only that call, which may still be running after a 409. Warns of any copied 4xx but a decline.
-    """
-    if not 400 <= status < 500 or status == 402 or received_status_of(error) != status:
-        return False
-    is_unknown = status == 409 or status in RETRY_STATUSES
-    consequence = "its outcome is unknown" if is_unknown else "retries will get that response"
-    log_once(current._settings.begin.address.operation, _FORWARDED.format(consequence), status)
-    return is_unknown

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
 from types import FunctionType
 from typing import TYPE_CHECKING, Any, TypeVar
@@ -21,6 +21,7 @@ from .._errors import NotRun
 from .._http.answers import ANSWER_MAX, METHODS, Ambiguous, Answer, BadRequest, missing_key, record_key, refusal
 from .._http.bodies import BODY_MEMORY, BodyMemory
 from .._http.guard import GUARDED, KeyedRequest, admit, result_of, run_handler
+from .._http.statuses import Ambiguity, ambiguity_of
 from .._options import Options
 from .._transport.runtime import run_blocking
 from ._request import authenticated, fingerprint_of, ninja_operation, read_body, scope_of
@@ -40,18 +41,23 @@ _marked: set[str] = set()
 @dataclass(frozen=True)
 class _ViewOptions:
     required: bool = False
-    ambiguous: Ambiguous = "hold"
+    ambiguity: Ambiguity = field(default_factory=Ambiguity)
     options: Options = field(default_factory=Options)
 
 
 def idempotent(
-    *, required: bool = False, ambiguous: Ambiguous = "hold", **options: Unpack[Options]
+    *,
+    required: bool = False,
+    ambiguous: Ambiguous = "hold",
+    ambiguous_on: Iterable[int] | None = None,
+    **options: Unpack[Options],
 ) -> Callable[[View], View]:
     """Sets the middleware's options for one view function, view class or method of a view class."""
+    chosen = _ViewOptions(required, ambiguity_of(ambiguous, ambiguous_on), options)
 
     def mark(view: Any) -> Any:
         _marked.add(getattr(view, "__name__", "view"))
-        view.onceward_options = _ViewOptions(required, ambiguous, options)
+        view.onceward_options = chosen
         return view
 
     return mark
@@ -94,7 +100,7 @@ class _Call:
     """The state of one request with a key."""
 
     attempt: Attempt | None = None
-    ambiguous: Ambiguous = "hold"
+    ambiguity: Ambiguity = field(default_factory=Ambiguity)
     error: Exception | None = None
 
 
@@ -133,7 +139,7 @@ class IdempotencyKey:
             if call.attempt is None:
                 return response
             rejection = run_blocking(
-                run_handler(call.attempt, lambda: result_of(_answer_of(response), call.error, call.ambiguous))
+                run_handler(call.attempt, lambda: result_of(_answer_of(response), call.error, call.ambiguity))
             )
             return response if rejection is None else _response_of(rejection)
 
@@ -159,7 +165,7 @@ class IdempotencyKey:
         started = run_blocking(admit(client(), keyed, chosen.options))
         if isinstance(started, Answer):
             return _response_of(started)
-        call.attempt, call.ambiguous = started, chosen.ambiguous
+        call.attempt, call.ambiguity = started, chosen.ambiguity
         started.keep_alive(lambda: None)
         CURRENT.set(started)
         return None
