@@ -1,6 +1,6 @@
 /** Runs a user's shell command so that it can be killed with everything that it has started. */
 import { spawn } from "node:child_process";
-import { readdirSync, readFileSync, readlinkSync } from "node:fs";
+import { liveProcesses, readProc, sendSignal, statusOf } from "../base/process-table.ts";
 import { uniqueId } from "../base/random.ts";
 import { sleep, within } from "../base/wait.ts";
 import { HarnessError } from "./plan.ts";
@@ -108,16 +108,15 @@ export class ProcessTree {
   /** Returns the processes that were still there. */
   #killAll(holdsId: boolean): number[] {
     if (this.#pid === undefined) return [];
-    if (holdsId) sendKill(-this.#pid);
+    if (holdsId) sendSignal(-this.#pid, "SIGKILL");
     const members = this.#members(holdsId);
-    for (const pid of members) sendKill(pid);
+    for (const pid of members) sendSignal(pid, "SIGKILL");
     return members;
   }
 
   #members(holdsId: boolean): number[] {
-    const recent = processIds()
-      .flatMap((pid) => statusOf(pid) ?? [])
-      .filter(({ isDead, startedAt }) => !isDead && startedAt >= this.#startedAt);
+    // Without /proc, only the process group is killed.
+    const recent = (liveProcesses() ?? []).filter(({ startedAt }) => startedAt >= this.#startedAt);
     const members = new Set(
       recent.filter(
         ({ pid, session, startedAt }) =>
@@ -132,48 +131,5 @@ export class ProcessTree {
       for (const child of recent) if (child.parent === pid) members.add(child);
     }
     return [...members].map(({ pid }) => pid);
-  }
-}
-
-function sendKill(pid: number): void {
-  try {
-    process.kill(pid, "SIGKILL");
-  } catch {
-    // It has exited, or it belongs to another user and the caller finds it again.
-  }
-}
-
-/** Empty if /proc is missing or shows another namespace's pids. Only the process group is then killed. */
-function processIds(): number[] {
-  try {
-    if (readlinkSync("/proc/self") !== String(process.pid)) return [];
-    return readdirSync("/proc").map(Number).filter(Number.isInteger);
-  } catch {
-    return [];
-  }
-}
-
-interface ProcessStatus {
-  readonly pid: number;
-  readonly parent: number;
-  readonly session: number;
-  readonly startedAt: number;
-  readonly isDead: boolean;
-}
-
-function statusOf(pid: number): ProcessStatus | undefined {
-  const text = readProc(pid, "stat");
-  if (text === "") return undefined;
-  // Fields 3, 4, 6, 20 and 22 of proc_pid_stat(5). A zombie's sockets stay open until its other threads have exited.
-  const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
-  const isDead = fields[0] === "Z" && Number(fields[17]) <= 1;
-  return { pid, parent: Number(fields[1]), isDead, session: Number(fields[3]), startedAt: Number(fields[19]) };
-}
-
-function readProc(pid: number, file: string): string {
-  try {
-    return readFileSync(`/proc/${pid}/${file}`, "latin1");
-  } catch {
-    return "";
   }
 }
