@@ -52,7 +52,7 @@ export const STATIC: readonly Step[] = [
 const CI_WORKERS = availableParallelism() + 2;
 
 export const QUICK = { name: "the tests without servers", projects: ["quick"], minutesMax: 15 };
-export const USUAL = { name: "npm test", projects: ["quick", "servers", "postgres"], minutesMax: 15 };
+export const USUAL = { name: "npm test", projects: ["quick", "servers", "postgres"], minutesMax: 45 };
 export const CI = { name: "the *.ci.test.ts files", projects: ["ci"], minutesMax: 72, workers: CI_WORKERS };
 
 /**

@@ -16,6 +16,8 @@ const ALLOWED_SKIPS = [
 ];
 
 const SLOWEST_SHOWN = 10;
+/** Vitest ends the run at its limit. It is killed only if it has still not exited this much later. */
+const REPORT_MINUTES_MAX = 5;
 
 export interface TestRun {
   /** For the report. */
@@ -72,14 +74,18 @@ export function runTests({ name, minutesMax, workers, node = "node", ...selectio
   const args = [...vitest("run", selection), `--outputFile=${file}`];
   if (workers !== undefined) args.push(`--maxWorkers=${workers}`);
   const from = { ms: performance.now(), busySeconds: busySeconds() };
-  const { ok, output } = run(node, args, { output: "inherit", minutesMax });
+  const env = { TEST_MINUTES_MAX: String(minutesMax) };
+  const ended = run(node, args, { output: "inherit", minutesMax: minutesMax + REPORT_MINUTES_MAX, env });
   const seconds = Math.round((performance.now() - from.ms) / 1000);
   const cpuSeconds = Math.round(busySeconds() - from.busySeconds);
-  const { files, errors }: RunResults = existsSync(file)
-    ? JSON.parse(readFileSync(file, "utf8"))
-    : { files: [], errors: 0 };
+  const {
+    files,
+    errors,
+    ranOutOfTime = seconds > minutesMax * 60,
+  }: RunResults = existsSync(file) ? JSON.parse(readFileSync(file, "utf8")) : { files: [], errors: 0 };
+  const ok = ended.ok && !ranOutOfTime;
   const times = `${seconds} s of at most ${minutesMax * 60}, and ${cpuSeconds} s of the machine's CPU time`;
-  process.stdout.write(`${output}${ok ? "ok    " : "FAILED"} ${name} (${times})\n`);
+  process.stdout.write(`${ended.output}${ok ? "ok    " : "FAILED"} ${name} (${times})\n`);
   process.stdout.write(
     `The seconds of each folder's files, which run concurrently:\n${slowestFirst(files, folderOf).join("")}`,
   );
@@ -89,13 +95,14 @@ export function runTests({ name, minutesMax, workers, node = "node", ...selectio
       .join("")}\n`,
   );
   // A run that was killed or could not start has no failed test to count.
-  const isUnexplained = !ok && errors === 0 && files.every(({ failed }) => failed.length === 0);
-  return { files, errors: isUnexplained ? 1 : errors };
+  const isUnexplained = !ok && !ranOutOfTime && errors === 0 && files.every(({ failed }) => failed.length === 0);
+  return { files, errors: isUnexplained ? 1 : errors, ranOutOfTime };
 }
 
-/** Each as `file > title`. A failed file is left out, because a failed hook also skips its tests. */
+/** Each as `file > title`. Failed files and cancelled runs are left out, because they skip their remaining tests. */
 export function unlistedSkips(runs: readonly RunResults[]): string[] {
-  const files = runs.flatMap((one) => one.files).filter(({ failed }) => failed.length === 0);
+  const finished = runs.filter(({ ranOutOfTime }) => !ranOutOfTime);
+  const files = finished.flatMap((one) => one.files).filter(({ failed }) => failed.length === 0);
   return files.flatMap(({ file, skipped }) => {
     const allowed = ALLOWED_SKIPS.filter((skip) => file.startsWith(skip.file));
     const unlisted = skipped.filter((title) => !allowed.some((skip) => skip.title.test(title)));

@@ -1,6 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { stripVTControlCharacters } from "node:util";
 import type { Reporter, SerializedError, TestModule, Vitest } from "vitest/node";
+import { endRun } from "./time-limit.ts";
 
 interface FileResult {
   /** Relative to the project's folder. */
@@ -18,6 +19,8 @@ export interface RunResults {
   readonly files: readonly FileResult[];
   /** Errors that belong to no file, such as an unhandled rejection. */
   readonly errors: number;
+  /** The run was cancelled after `TEST_MINUTES_MAX`. */
+  readonly ranOutOfTime?: boolean;
 }
 
 /** The line that ends a run, for scripts to read. */
@@ -62,9 +65,17 @@ function resultOf(module: TestModule): FileResult {
 /** Ends a run with {@link countLine}. With `--outputFile`, it writes the {@link RunResults} to that file instead. */
 export class CountReporter implements Reporter {
   #results: RunResults = { files: [], errors: 0 };
+  #ranOutOfTime = false;
 
-  onInit({ config: { watch, outputFile } }: Vitest): void {
+  onInit(vitest: Vitest): void {
+    const { watch, outputFile } = vitest.config;
     if (watch) return;
+    const minutesMax = Number(process.env.TEST_MINUTES_MAX);
+    const onLimit = () => {
+      this.#ranOutOfTime = true;
+      endRun(vitest);
+    };
+    if (minutesMax > 0) setTimeout(onLimit, minutesMax * 60_000).unref();
     // At the exit, so that nothing that Vitest prints comes after it.
     process.once("exit", () => {
       if (typeof outputFile === "string") writeFileSync(outputFile, JSON.stringify(this.#results));
@@ -73,6 +84,6 @@ export class CountReporter implements Reporter {
   }
 
   onTestRunEnd(modules: readonly TestModule[], errors: readonly unknown[]): void {
-    this.#results = { files: modules.map(resultOf), errors: errors.length };
+    this.#results = { files: modules.map(resultOf), errors: errors.length, ranOutOfTime: this.#ranOutOfTime };
   }
 }
