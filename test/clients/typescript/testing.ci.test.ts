@@ -39,6 +39,23 @@ it("forgets events and planned crashes at a reset", async () => {
   ]);
 });
 
+it("loses the outcome of an effect that started later and still runs at the crash", async () => {
+  resetOnceward();
+  const client = openOnceward();
+  const [charge, mail] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const [charging, mailing] = [vi.fn(() => charge.promise), vi.fn(() => mail.promise)];
+  crashAfterEffect("charge");
+  const first = client.once("charge", "k", charging);
+  await expect.poll(() => charging).toHaveBeenCalled();
+  const later = client.once("mail", "k", mailing);
+  await expect.poll(() => mailing).toHaveBeenCalled();
+  charge.resolve();
+  await expect(first).rejects.toMatchObject({ name: "NotStored" });
+  mail.resolve();
+  await expect(later).rejects.toMatchObject({ name: "NotStored" });
+  await expect(client.once("mail", "k", mailing)).rejects.toMatchObject({ outcome: "unresolved" });
+});
+
 it("crashes under fake timers, which expire no record", async () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
