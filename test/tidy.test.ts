@@ -129,6 +129,10 @@ describe("the tests", () => {
     expect(find(/(free|unused|random)_?ports?\b|\.listen\((\{ port: )?[1-9]/i)).toEqual([]);
   });
 
+  it("poll with expect.poll or eventually", () => {
+    expect(find(/\bvi\s*\.wait(For|Until)\b/)).toEqual([]);
+  });
+
   it("say which error they expect", () => {
     const anyError = /(?<!not)\.toThrow(Error)?\((Error|""|expect\.any\w*\((Error)?\))?\)/;
     const anyRejection =

@@ -1,15 +1,17 @@
 /** Each feature once, end to end: the built program, with TLS and a token, on each store. */
+
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { labels, onceward } from "./cli/process.ts";
 import { drillJson, stubArguments } from "./drill/run.ts";
 import { fetchConsole } from "./support/console-files.ts";
 import { PostgresServer } from "./support/postgres-server.ts";
 import { MAIN } from "./support/program.ts";
+import { untilReady } from "./support/ready.ts";
 import { AOF_ALWAYS, RedisServer } from "./support/redis-server.ts";
 import { TOKENS, writeCredentials } from "./support/secured.ts";
 import { freshFolder, killAll, type RunningSidecar, startProcess } from "./support/sidecar.ts";
@@ -80,7 +82,7 @@ for (const [name, openStore] of Object.entries(STORES)) {
         ONCEWARD_HTTP_OBSERVATIONS: observations,
         SECRET: SENDER_SECRETS.github,
       });
-      await vi.waitUntil(async () => (await fetch(`http://${sidecar.ready.ops}/readyz`)).ok, { timeout: 60_000 });
+      await untilReady(sidecar.ready.ops);
     }
 
     const callerEnv = () => ({

@@ -1,11 +1,13 @@
 /** A sidecar under load from the TypeScript client, and what its turns have cost. */
+
 import { readFileSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
+import { untilReady } from "../../test/support/ready.ts";
 import { type Burst, OFFERED } from "../load/protocol.ts";
 import { mergedAndSorted, percentile } from "../statistics.ts";
 import { cpuUsedUs } from "../support/cpu.ts";
 import { Loader } from "../support/loader.ts";
-import { NODE_FLAGS, startSidecar, untilServed } from "../support/servers.ts";
+import { NODE_FLAGS, startSidecar } from "../support/servers.ts";
 import type { Workspace } from "../support/workspace.ts";
 
 export const PEAK_CALLERS = 64;
@@ -44,7 +46,7 @@ export type Subject = Awaited<ReturnType<typeof startSubject>>;
 export async function startSubject(workspace: Workspace, name: string, options: SubjectOptions) {
   const flags = [...NODE_FLAGS, ...(options.flags ?? [])];
   const sidecar = await startSidecar(workspace, name, { ...options, store: options.url, flags });
-  await untilServed(name, sidecar.ops);
+  await untilReady(sidecar.ops);
   const loader = await Loader.start(workspace, `${name}-caller`);
   const { address } = sidecar;
   const records = options.oldRecords ?? 0;

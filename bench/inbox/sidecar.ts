@@ -1,7 +1,8 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { untilReady } from "../../test/support/ready.ts";
 import { BUNDLE } from "../support/bundle.ts";
-import { type SidecarOptions, startSidecar, untilServed } from "../support/servers.ts";
+import { type SidecarOptions, startSidecar } from "../support/servers.ts";
 import type { Workspace } from "../support/workspace.ts";
 import { SECRET, type Traffic } from "./traffic.ts";
 
@@ -36,6 +37,6 @@ export async function startInbox(workspace: Workspace, name: string, traffic: Tr
     ONCEWARD_HTTP_UPSTREAM: target,
   };
   const sidecar = await startSidecar(workspace, name, { ...options, program: BUNDLE, env });
-  await untilServed(name, sidecar.ops);
+  await untilReady(sidecar.ops);
   return { ...sidecar, http: sidecar.http ?? "" };
 }

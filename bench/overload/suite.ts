@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { openOnceward } from "../../clients/typescript/src/index.ts";
+import { untilReady } from "../../test/support/ready.ts";
 import { Caller } from "../clients/caller.ts";
 import { buildCaller, type Command, hasTools, type Language } from "../clients/languages.ts";
 import { SLOW_EFFECT_MS } from "../clients/typescript/pair.ts";
@@ -12,7 +13,7 @@ import { resultsOf } from "../results.ts";
 import { QUICK } from "../size.ts";
 import type { SuiteDeps, SuiteResult } from "../suite.ts";
 import { BUNDLE, buildBundle } from "../support/bundle.ts";
-import { ensureRedis, startProgram, startRedis, startSidecar, untilServed } from "../support/servers.ts";
+import { ensureRedis, startProgram, startRedis, startSidecar } from "../support/servers.ts";
 import { CoreSpeed } from "./core-speed.ts";
 import { limitFlags, watchAnonymousMb } from "./memory-limit.ts";
 import { type OfferedCall, offer } from "./offer.ts";
@@ -164,7 +165,7 @@ async function startSubject(subject: Subject, { profileDirectory, memoryLimitMiB
   sidecar.process.once("exit", (_, signal) => {
     if (signal === "SIGABRT") deps.progress.note(`the sidecar crashed:\n${sidecar.stderr()}`);
   });
-  await untilServed("sidecar", sidecar.ops);
+  await untilReady(sidecar.ops);
   return sidecar;
 }
 

@@ -1,6 +1,6 @@
 /** Bytes per record while the records turn over five times under a simulated clock, with the default retentions. */
+import { eventually } from "../../test/support/eventually.ts";
 import { openPostgres } from "../../test/support/postgres-harness.ts";
-import { waitFor } from "../../test/support/redis-group.ts";
 import { repeat } from "../load/loops.ts";
 import { randomKey } from "../load/payloads.ts";
 import { RETENTION } from "../load/store-work.ts";
@@ -57,7 +57,7 @@ async function turnOver(resultBytes: number, { progress, signal }: SuiteDeps) {
       signal.throwIfAborted();
       await harness.advance(RETENTION.tombstone / STEPS_PER_WEEK);
       await repeat(EFFECTS_PER_WEEK / STEPS_PER_WEEK, CALLERS, () => runEffect(store, randomKey(), resultBytes));
-      await waitFor("the sweep", isSwept);
+      await eventually(isSwept);
       await admin.query("VACUUM onceward.records");
     }
     weeks.push(await bytesPerRecord());

@@ -1,4 +1,5 @@
 import { setTimeout as pause } from "node:timers/promises";
+import { untilReady } from "../../test/support/ready.ts";
 import { budgetTable } from "../budgets.ts";
 import { describeMachine, machineLines } from "../machine.ts";
 import { type Options, POSTGRES_PARTS } from "../options.ts";
@@ -8,7 +9,7 @@ import { spread } from "../statistics.ts";
 import type { SuiteDeps, SuiteResult } from "../suite.ts";
 import { BUNDLE, buildBundle } from "../support/bundle.ts";
 import { Loader } from "../support/loader.ts";
-import { startSidecar, untilServed } from "../support/servers.ts";
+import { startSidecar } from "../support/servers.ts";
 import { table, whole } from "../table.ts";
 import { besideBaseline, byRecords } from "./cpu.ts";
 import { diskUse } from "./disk.ts";
@@ -58,7 +59,7 @@ async function sidecarMemory({ size, loops = LOOPS }: Options, deps: SuiteDeps):
     env,
   });
   cleanup.defer(sidecar.end);
-  await untilServed("the sidecar", sidecar.ops);
+  await untilReady(sidecar.ops);
   await pause(IDLE_AFTER_MS, undefined, { signal });
   const idleMb = residentMb(sidecar.pid);
   const loader = await Loader.start(workspace, "the load process");

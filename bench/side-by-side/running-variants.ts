@@ -1,9 +1,10 @@
 import { join } from "node:path";
 import type { PostgresServer } from "../../test/support/postgres-server.ts";
+import { untilReady } from "../../test/support/ready.ts";
 import type { Workload } from "../load/protocol.ts";
 import type { Options } from "../options.ts";
 import { Loader } from "../support/loader.ts";
-import { ensureRedis, type Server, startProgram, startRedis, startSidecar, untilServed } from "../support/servers.ts";
+import { ensureRedis, type Server, startProgram, startRedis, startSidecar } from "../support/servers.ts";
 import type { Workspace } from "../support/workspace.ts";
 import { growTables } from "./steady-redis.ts";
 import { storeOf, type Variant } from "./variants.ts";
@@ -95,7 +96,7 @@ async function startServer(workspace: Workspace, variant: Variant, context: Serv
     const store = await storeUrl(workspace, variant, context);
     const options = { store, env: { ...env, ...variant.env }, profileDirectory, program: variant.program };
     const started = await startSidecar(workspace, name, options);
-    await untilServed(name, started.ops);
+    await untilReady(started.ops);
     return started;
   };
   switch (variant.serves) {

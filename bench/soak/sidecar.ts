@@ -1,14 +1,16 @@
 /** Starts the sidecar of a soak and its store, and reads what they use. */
+
 import { existsSync, globSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { ROOT } from "../../scripts/support/run.ts";
+import { untilReady } from "../../test/support/ready.ts";
 import { SECRET } from "../inbox/traffic.ts";
 import type { Options, SOAK_STORES } from "../options.ts";
 import { anonymousMb, mappedMb } from "../process/memory.ts";
 import { RedisInfo } from "../scale/redis-info.ts";
 import { copyBundle } from "../support/bundle.ts";
 import { bytesIn } from "../support/files.ts";
-import { startRedis, startSidecar, untilServed } from "../support/servers.ts";
+import { startRedis, startSidecar } from "../support/servers.ts";
 import type { Workspace } from "../support/workspace.ts";
 
 export type Store = (typeof SOAK_STORES)[number];
@@ -65,7 +67,7 @@ export async function startSoakSidecar(workspace: Workspace, store: Store, upstr
       ONCEWARD_HTTP_UPSTREAM: upstream,
     },
   });
-  await untilServed("the sidecar", sidecar.ops);
+  await untilReady(sidecar.ops);
   const info = redis && new RedisInfo(redis.address);
   const usage = async (): Promise<Usage> => ({
     anonymousMb: anonymousMb(sidecar.pid),

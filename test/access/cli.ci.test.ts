@@ -1,9 +1,10 @@
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { parseAccessFile } from "../../src/config/access/file.ts";
 import { tokenDigest } from "../../src/config/access/grant.ts";
 import { labels, onceward } from "../cli/process.ts";
+import { eventually } from "../support/eventually.ts";
 import { ENTRIES, type SecuredSidecar, startSecured, TOKENS } from "../support/secured.ts";
 import { BOUND, metric, rejections } from "./wire.ts";
 
@@ -89,11 +90,11 @@ describe("with TLS", () => {
     const [began, goOn] = [scratch("began"), scratch("go-on")];
     const script = `touch ${began}; until [ -e ${goOn} ]; do sleep 0.1; done; echo charged`;
     const first = run(["run", "order-1", "--lease", "10m", "--", "sh", "-c", script], AS_CALLER);
-    await vi.waitUntil(() => existsSync(began), BOUND);
+    await eventually(() => existsSync(began), BOUND);
     const before = await rejections(sidecar, "unknown_token");
     await sidecar.setCallers([]);
     sidecar.files.write("go-on", "");
-    await vi.waitUntil(async () => (await rejections(sidecar, "unknown_token")) > before + 1, BOUND);
+    await eventually(async () => (await rejections(sidecar, "unknown_token")) > before + 1, BOUND);
     await sidecar.setCallers(ENTRIES);
     expect(await first).toMatchObject({ code: 0, stdout: "charged\n" });
     const replay = await run(["run", "order-1", "--", "sh", "-c", script], AS_CALLER);

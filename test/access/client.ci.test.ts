@@ -2,6 +2,7 @@ import { inspect } from "node:util";
 import { credentials } from "@grpc/grpc-js";
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { type OpenOptions, openOnceward } from "../../clients/typescript/src/index.ts";
+import { eventually } from "../support/eventually.ts";
 import { type SecuredSidecar, startSecured, TOKENS } from "../support/secured.ts";
 import { BOUND, rejections } from "./wire.ts";
 
@@ -56,7 +57,7 @@ describe("the TypeScript client", () => {
     const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
     onTestFinished(() => warn.mockRestore());
     sidecar.files.write("emptied", "");
-    await vi.waitUntil(async () => (await client.admin.stats()) && warn.mock.calls.length > 0, BOUND);
+    await eventually(async () => (await client.admin.stats()) && warn.mock.calls.length > 0, BOUND);
     expect(warn.mock.calls[0]?.[0]).toContain("tokenFile has no token");
   });
 
@@ -74,11 +75,11 @@ describe("the TypeScript client", () => {
     const result = client.once("charge", "completing", async () => {
       sidecar.files.write("completing", TOKENS.unknown);
       // An open stream keeps its token, so wait until it has been closed as idle.
-      await vi.waitUntil(() => client.admin.stats().then(() => false, Boolean), BOUND);
+      await eventually(() => client.admin.stats().then(() => false, Boolean), BOUND);
       await new Promise((resolve) => setTimeout(resolve, 1100));
       return "receipt";
     });
-    await vi.waitUntil(async () => (await rejections(sidecar, "unknown_token")) > before + 3, BOUND);
+    await eventually(async () => (await rejections(sidecar, "unknown_token")) > before + 3, BOUND);
     sidecar.files.write("completing", TOKENS.caller);
     expect(await result).toBe("receipt");
     expect(await client.once("charge", "completing", () => "again")).toBe("receipt");

@@ -1,9 +1,10 @@
 import * as grpc from "@grpc/grpc-js";
-import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { METHODS } from "../../src/api/gen/messages.ts";
 import { fieldsOf, writeMessage } from "../../src/api/table-codec.ts";
 import { ROLES, type Role } from "../../src/config/access/grant.ts";
 import { RPCS } from "../../src/service/rpcs.ts";
+import { eventually } from "../support/eventually.ts";
 import { type Client, refusalIn } from "../support/grpc.ts";
 import { openKeepAlive } from "../support/keep-alive.ts";
 import { type SecuredSidecar, startSecured, TOKENS } from "../support/secured.ts";
@@ -231,7 +232,7 @@ describe("a rejection", () => {
 
   it("is logged once a minute for each reason, without the token", async () => {
     for (let n = 0; n < 20; n++) await client.getStats({}, bearer(TOKENS.unknown)).catch(() => {});
-    await vi.waitUntil(() => sidecar.stdout().includes('"rejection":"unknown_token"'), BOUND);
+    await eventually(() => sidecar.stdout().includes('"rejection":"unknown_token"'), BOUND);
     const minutes = Math.ceil(Number((await client.getStats({}, bearer(TOKENS.root))).uptimeMs) / 60_000);
     expect(sidecar.stdout().split('"rejection":"unknown_token"').length - 1).toBeLessThanOrEqual(minutes);
     expect(sidecar.stdout() + (await sidecar.metrics())).not.toMatch(/ow_\w{20}/);

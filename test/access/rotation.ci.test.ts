@@ -2,9 +2,10 @@ import { once } from "node:events";
 import { mkdirSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { request } from "node:https";
 import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { type OpenOptions, openOnceward } from "../../clients/typescript/src/index.ts";
 import { type Authority, authority } from "../support/certificates.ts";
+import { eventually } from "../support/eventually.ts";
 import { type Client, refusalIn, refusalOf } from "../support/grpc.ts";
 import { openKeepAlive } from "../support/keep-alive.ts";
 import {
@@ -62,7 +63,7 @@ function startLoad(name: string, options: OpenOptions, { completes = true } = {}
     failures,
     async progresses() {
       const target = done + 10;
-      await vi.waitUntil(() => done >= target || failures.length > 0, BOUND);
+      await eventually(() => done >= target || failures.length > 0, BOUND);
     },
     async stop() {
       isStopped = true;
@@ -112,7 +113,7 @@ describe("rotation under load, by symlink swap", () => {
     await step({ "ca.crt": newCa.certificate, token: newToken, access: access(ENTRIES, newToken) });
     expect(loads[2].failures).toEqual([]);
     await sidecar.reloadAfter(() => update({ access: access(WITHOUT_CALLER, newToken) }));
-    await vi.waitUntil(() => loads[2].failures.length === 3, BOUND);
+    await eventually(() => loads[2].failures.length === 3, BOUND);
     expect((await loads[2].stop()).failures).toMatchObject(Array(3).fill({ code: "UNAUTHENTICATED" }));
     await Promise.all([loads[0].progresses(), loads[1].progresses()]);
     for (const load of loads.slice(0, 2)) expect(await load.stop()).toEqual({ failures: [], repeatedOrLost: 0 });
@@ -137,7 +138,7 @@ describe("a changed file", () => {
     const at = { namespace, resource: "report" };
     const { leaseId, fencingToken } = await client.acquire(at, bearer(TOKENS.caller));
     const kept = openKeepAlive(client, { ...at, leaseId, fencingToken }, bearer(TOKENS.caller));
-    await vi.waitUntil(() => kept.told.length > 0, BOUND);
+    await eventually(() => kept.told.length > 0, BOUND);
     return kept;
   }
 

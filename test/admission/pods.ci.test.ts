@@ -1,4 +1,5 @@
 /** Sends pods through a real API server with the release's chart in both modes, each for its own namespaces. */
+
 import { once } from "node:events";
 import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
@@ -14,6 +15,7 @@ import { page } from "../docs/followed.ts";
 import { ALLOWS_LINUX, EXCLUDES_LINUX } from "../injector/placements.ts";
 import { APP, INJECTED, pod } from "../injector/pods.ts";
 import { authority, CERTIFICATE, KEY } from "../support/certificates.ts";
+import { eventually } from "../support/eventually.ts";
 import { reservePort } from "../support/ports.ts";
 import { PASSWORD, PostgresServer, ROLE } from "../support/postgres-server.ts";
 import { killAll } from "../support/sidecar.ts";
@@ -51,7 +53,7 @@ async function installBoth(sidecar: object = {}): Promise<void> {
   }
   await cluster.sh("kubectl rollout status deployment webhook-onceward-injector -n onceward");
   for (const mode of MODES) {
-    await vi.waitFor(async () => expect(sidecarOf(await admitted(mode, pod())).image).toMatch(`:${image.tag}`), SOON);
+    await eventually(async () => expect(sidecarOf(await admitted(mode, pod())).image).toMatch(`:${image.tag}`), SOON);
   }
 }
 
@@ -68,7 +70,7 @@ beforeAll(async () => {
   }
   await installBoth();
   // The API server loads each policy and binding separately.
-  await vi.waitFor(async () => {
+  await eventually(async () => {
     expect(await fate("policy-all", withLabel())).toBe("injected");
     expect(await fate("policy", withLabel("enabled", { hostNetwork: true }))).toMatch(/^rejected/);
     for (const [namespace, label] of [["policy", "enabled"], ["policy-all"]] as const) {
@@ -416,7 +418,7 @@ it("the sidecars of both modes share records in the PostgreSQL that the guide sh
   }
   for (const mode of MODES) {
     const { local, process } = await node.pod(mode, ENABLED);
-    await vi.waitUntil(async () => (await fetch(`http://${process.ready.ops}/readyz`)).ok, SOON);
+    await eventually(async () => (await fetch(`http://${process.ready.ops}/readyz`)).ok, SOON);
     expect((await local.run("app", ["run", "nightly", "--", "echo", mode])).output).toMatch(/^webhook$/m);
     await cluster.call("DELETE", `/api/v1/namespaces/${mode}/pods/app`);
   }

@@ -2,7 +2,8 @@ import { spawnSync } from "node:child_process";
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { eventually } from "../support/eventually.ts";
 import { type Client, openClient } from "../support/grpc.ts";
 import { MAIN } from "../support/program.ts";
 import { freshFolder, killAll, type RunningSidecar, spawnSidecar, startProcess } from "../support/sidecar.ts";
@@ -102,13 +103,13 @@ describe.runIf(mayMount)(
           () => false,
           () => true,
         );
-      await vi.waitUntil(beginFails, { ...LONG_WAIT, interval: 0 });
+      await eventually(beginFails, { ...LONG_WAIT, interval: 0 });
       expect(await readiness(sidecar)).toEqual([
         503,
         expect.stringMatching(/No space left on device|the disk is full/),
       ]);
       rmSync(ballast);
-      await vi.waitUntil(async () => (await readiness(sidecar))[0] === 200, LONG_WAIT);
+      await eventually(async () => (await readiness(sidecar))[0] === 200, LONG_WAIT);
       expect(await client.begin(kept)).toMatchObject({ outcome: "IN_PROGRESS" });
     });
 

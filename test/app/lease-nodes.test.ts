@@ -1,15 +1,13 @@
-import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from "vitest";
+import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { startSidecar } from "../../src/app/sidecar.ts";
 import { uniqueId } from "../../src/base/random.ts";
 import { loadSettings } from "../../src/config/load.ts";
 import { silentLogger } from "../../src/telemetry/logger.ts";
+import { eventually } from "../support/eventually.ts";
 import { openClient } from "../support/grpc.ts";
 import { startLeaseNode } from "../support/lease-nodes.ts";
 import type { RedisServer } from "../support/redis-server.ts";
 import { freshFolder, killAll, spawnSidecar } from "../support/sidecar.ts";
-
-/** Longest time to wait for a condition, ms. */
-const LONG_WAIT = { timeout: 20_000, interval: 20 };
 
 let nodes: readonly RedisServer[];
 const folder = freshFolder();
@@ -31,19 +29,21 @@ describe("a sidecar with lease nodes", () => {
       ONCEWARD_STORE: `embedded:${folder.path}/db`,
       ONCEWARD_LEASE_NODES: nodes.map((node) => node.url()).join(),
       ONCEWARD_LEASE_NODE_TIMEOUT: "2s",
-      ONCEWARD_LEASE_TTL: "1s",
-      ONCEWARD_LEASE_TTL_MAX: "1s",
+      // New nodes vote only after the longest TTL, and after eight node timeouts anyway.
+      ONCEWARD_LEASE_TTL: "15s",
+      ONCEWARD_LEASE_TTL_MAX: "15s",
     });
     const sidecar = await startSidecar(settings, { logger: silentLogger });
     const client = openClient(sidecar.listen);
     const info = async () => (await client.getServerInfo({})).leases;
-    await vi.waitUntil(async () => (await info())?.serving === true, LONG_WAIT);
+    await eventually(async () => (await info())?.serving === true);
     expect(await info()).toMatchObject({ kind: "quorum", nodes: nodes.map(() => ({ state: "VOTING" })) });
     const resource = uniqueId();
     const first = await client.acquire({ resource });
     expect(first.outcome).toBe("ACQUIRED");
     await nodes[0]?.kill();
-    await vi.waitUntil(async () => (await info())?.nodes.some(({ state }) => state === "UNAVAILABLE"), LONG_WAIT);
+    await eventually(async () => (await info())?.nodes.some(({ state }) => state === "UNAVAILABLE") === true);
+    await client.forceRelease({ resource, reason: "test" });
     const second = await client.acquire({ resource, waitMs: 10_000 });
     expect(second.outcome).toBe("ACQUIRED");
     expect(BigInt(second.fencingToken)).toBeGreaterThan(BigInt(first.fencingToken));

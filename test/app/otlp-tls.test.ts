@@ -2,8 +2,9 @@ import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { type AddressInfo, connect } from "node:net";
 import { createServer } from "node:tls";
-import { afterAll, beforeAll, it, vi } from "vitest";
+import { afterAll, beforeAll, it } from "vitest";
 import { authority } from "../support/certificates.ts";
+import { eventually } from "../support/eventually.ts";
 import { type Receiver, startReceiver } from "../support/otlp-receiver.ts";
 import { freshFolder } from "../support/sidecar.ts";
 import { secretAddress, sidecars } from "../support/traced.ts";
@@ -41,7 +42,7 @@ it.each(["grpc", "http/protobuf"])("spans are exported with mutual TLS over %s",
     });
     await sidecar.client.begin({ address: secretAddress() });
     const arrived = () => receiver.spans.some(({ resource }) => resource["service.name"] === protocol);
-    await vi.waitUntil(arrived, { timeout: 25_000 });
+    await eventually(arrived, { timeout: 25_000 });
   } finally {
     await close();
     front.close();

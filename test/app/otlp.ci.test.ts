@@ -3,9 +3,10 @@ import { writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
-import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from "vitest";
+import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { uniqueId } from "../../src/base/random.ts";
 import { CERTIFICATE } from "../support/certificates.ts";
+import { eventually } from "../support/eventually.ts";
 import { type Receiver, startReceiver } from "../support/otlp-receiver.ts";
 import { freshFolder } from "../support/sidecar.ts";
 import { openTlsFront } from "../support/tls-front.ts";
@@ -38,7 +39,7 @@ describe("OTLP metrics", () => {
       receiver.metrics.get(name)?.points.filter(({ attributes }) => attributes["onceward.namespace"] === namespace);
     // Sums the points of all attribute combinations in this namespace.
     const total = (name: string) => of(name)?.reduce((sum, { value }) => sum + value, 0);
-    await vi.waitUntil(() => total("onceward.calls") === 3, LONG_WAIT);
+    await eventually(() => total("onceward.calls") === 3, LONG_WAIT);
     expect(of("onceward.calls")?.filter(({ value }) => value > 0)).toEqual([
       {
         attributes: { "onceward.namespace": namespace, "onceward.call": "Begin", "onceward.outcome": "started" },
@@ -80,7 +81,7 @@ describe("a TLS collector at an IP address", () => {
       OTEL_SERVICE_NAME: service,
     });
     await client.begin({ address: address() });
-    await vi.waitUntil(() => receiver.spans.length > spans, LONG_WAIT);
+    await eventually(() => receiver.spans.length > spans, LONG_WAIT);
     expect(receiver.spans.at(-1)?.resource).toMatchObject({ "service.name": service });
     front.close();
   });
@@ -121,7 +122,7 @@ describe("OpenTelemetry's SDK", () => {
     });
     await client.begin({ address: address() });
     const own = () => receiver.spans.find(({ resource }) => resource.run === `${protocol}=1`);
-    await vi.waitUntil(own, LONG_WAIT);
+    await eventually(() => own() !== undefined, LONG_WAIT);
     expect(receiver.headers()).toMatchObject({ tenant: "a b" });
     expect(own()?.resource).toMatchObject({ "service.name": "onceward" });
     expect(sidecar.stdout()).toContain("OTEL_EXPORTER_OTLP_HEADERS: entry 1 is not a percent-encoded header=value");
@@ -146,7 +147,7 @@ describe("OpenTelemetry's SDK", () => {
   it("is not started if the endpoint is not a URL, which is logged once", async () => {
     const { sidecar } = await start({ OTEL_EXPORTER_OTLP_ENDPOINT: "collector:4318" });
     const warning = "OTEL_EXPORTER_OTLP_ENDPOINT=collector:4318 is not a URL: write http://collector:4318";
-    await vi.waitUntil(() => sidecar.stdout().includes(warning), LONG_WAIT); // it follows the ready line
+    await eventually(() => sidecar.stdout().includes(warning), LONG_WAIT); // it follows the ready line
     expect(sidecar.stdout().split(warning)).toHaveLength(2);
     expect(sidecar.stdout()).not.toContain("telemetry");
   });
@@ -161,10 +162,10 @@ describe("OpenTelemetry's SDK", () => {
       lines()
         .map((line) => JSON.parse(line))
         .find((line) => line.msg === msg && line.name === name);
-    expect(await vi.waitUntil(() => logLine("a span", `${SERVICE}/Begin`), LONG_WAIT)).toMatchObject({
+    expect(await eventually(() => logLine("a span", `${SERVICE}/Begin`), LONG_WAIT)).toMatchObject({
       ...{ kind: "server", failed: false, attributes: { "onceward.outcome": "started" } },
     });
-    expect(await vi.waitUntil(() => logLine("a metric", "onceward.starts"), LONG_WAIT)).toMatchObject({
+    expect(await eventually(() => logLine("a metric", "onceward.starts"), LONG_WAIT)).toMatchObject({
       kind: "sum",
       unit: "{attempt}",
     });

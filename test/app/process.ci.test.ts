@@ -1,6 +1,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { eventually } from "../support/eventually.ts";
 import { type Client, openClient } from "../support/grpc.ts";
 import { reservePort } from "../support/ports.ts";
 import { openSession } from "../support/session.ts";
@@ -33,7 +34,7 @@ function clientOf({ ready }: RunningSidecar): Client {
 
 /** Resolves when `count` calls wait in the sidecar. */
 function waiters(client: Client, count: number) {
-  return vi.waitUntil(async () => (await client.getStats({})).waiters === count, LONG_WAIT);
+  return eventually(async () => (await client.getStats({})).waiters === count, LONG_WAIT);
 }
 
 /** Opens a call without sending its message, so that the sidecar cannot finish it. Resolves once the call is open. */
@@ -57,7 +58,7 @@ describe("a sidecar's output", () => {
       store: "embedded",
       msg: "onceward is ready",
     });
-    await vi.waitUntil(() => sidecar.stdout().includes("ONCEWARD_LEAS"), LONG_WAIT);
+    await eventually(() => sidecar.stdout().includes("ONCEWARD_LEAS"), LONG_WAIT);
     sidecar.signal("SIGTERM");
     expect(await sidecar.exited).toEqual(CLEAN_EXIT);
     const lines = sidecar.stdout().trimEnd().split("\n");
@@ -124,7 +125,7 @@ describe("a sidecar that gets a stop signal", () => {
     };
     const completeOuter = await start(outer);
     sidecar.signal("SIGTERM");
-    await vi.waitUntil(
+    await eventually(
       () =>
         fetch(`http://${sidecar.ready.http}/`).then(
           () => false,
@@ -172,7 +173,7 @@ describe("a sidecar that gets a stop signal", () => {
     expect(await ready()).toBe(200);
     const call = await openCall(clientOf(sidecar));
     sidecar.signal("SIGTERM");
-    await vi.waitUntil(async () => (await ready()) === 503, LONG_WAIT);
+    await eventually(async () => (await ready()) === 503, LONG_WAIT);
     for (const signal of ["SIGTERM", "SIGINT", "SIGTERM", "SIGINT"] as const) {
       sidecar.signal(signal);
       expect(await ready()).toBe(503);

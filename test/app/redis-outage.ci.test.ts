@@ -1,4 +1,5 @@
-import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { eventually } from "../support/eventually.ts";
 import { type Client, openClient, refusalOf } from "../support/grpc.ts";
 import { AOF_ALWAYS, RedisServer } from "../support/redis-server.ts";
 import { killAll, type RunningSidecar, startProcess } from "../support/sidecar.ts";
@@ -41,8 +42,8 @@ async function health(): Promise<string> {
 
 /** Resolves when all health checks of the sidecar agree that it serves, or that it does not. */
 async function waitForServing(sidecar: RunningSidecar, serving: boolean): Promise<void> {
-  await vi.waitUntil(async () => (await ask(sidecar, "/readyz")).status === (serving ? 200 : 503), LONG_WAIT);
-  await vi.waitUntil(async () => (await health()) === (serving ? "SERVING" : "NOT_SERVING"), LONG_WAIT);
+  await eventually(async () => (await ask(sidecar, "/readyz")).status === (serving ? 200 : 503), LONG_WAIT);
+  await eventually(async () => (await health()) === (serving ? "SERVING" : "NOT_SERVING"), LONG_WAIT);
 }
 
 /** Makes five kinds of call, and returns their errors. Their deadline is longer than the store's own timeouts. */
@@ -136,7 +137,7 @@ describe("a sidecar whose Redis fails while it serves", () => {
     const address = fresh();
     await client.begin({ address, leaseMs: 600_000 });
     const waiting = refusalOf(client.begin({ address, waitMs: 30_000 }));
-    await vi.waitUntil(async () => (await client.getStats({})).waiters === 1, LONG_WAIT);
+    await eventually(async () => (await client.getStats({})).waiters === 1, LONG_WAIT);
     await server.kill();
     expect((await waiting).code).toBe("UNAVAILABLE");
     expect(await client.getStats({})).toMatchObject({ waiters: 0, inFlight: 1 });
@@ -162,11 +163,11 @@ describe("a sidecar with one shard down", () => {
         errorInfo: { metadata: { shard: "b" } },
       });
     }
-    await vi.waitUntil(async () => (await ask(sidecar, "/readyz")).text.includes("b: "), LONG_WAIT);
+    await eventually(async () => (await ask(sidecar, "/readyz")).text.includes("b: "), LONG_WAIT);
     expect((await ask(sidecar, "/readyz")).status).toBe(200);
     expect(await health()).toBe("SERVING");
     await b.restart();
-    await vi.waitUntil(async () => (await ask(sidecar, "/readyz")).text === "ok\n", LONG_WAIT);
+    await eventually(async () => (await ask(sidecar, "/readyz")).text === "ok\n", LONG_WAIT);
     const { topology } = await client.getServerInfo({});
     expect(topology?.shards).toMatchObject([
       { name: "a", state: "SERVING" },

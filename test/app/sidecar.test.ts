@@ -1,9 +1,10 @@
 import { createServer } from "node:net";
-import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { type Sidecar, startSidecar } from "../../src/app/sidecar.ts";
 import { loadSettings } from "../../src/config/load.ts";
 import { silentLogger } from "../../src/telemetry/logger.ts";
 import { freshNamespace } from "../support/commands.ts";
+import { eventually } from "../support/eventually.ts";
 import { badFields, type Client, openClient, refusalOf } from "../support/grpc.ts";
 import { freshFolder } from "../support/sidecar.ts";
 import { beginner, fresh } from "../support/wire.ts";
@@ -85,7 +86,7 @@ describe("a sidecar with the embedded store, called over gRPC", () => {
   it("returns REPLAY to a waiting Begin when the running attempt completes", async () => {
     const { at, token } = await beginner({ client })();
     const waiting = client.begin({ address: at, waitMs: 30_000 });
-    await vi.waitUntil(async () => (await client.getStats({})).waiters === 1, 20_000);
+    await eventually(async () => (await client.getStats({})).waiters === 1, { timeout: 20_000 });
     await client.complete({ address: at, fencingToken: token, kind: "SUCCEEDED" });
     expect((await waiting).outcome).toBe("REPLAY");
   });

@@ -1,4 +1,5 @@
-import { afterEach, expect, it, vi } from "vitest";
+import { afterEach, expect, it } from "vitest";
+import { eventually } from "../support/eventually.ts";
 import { openClient } from "../support/grpc.ts";
 import { freshFolder, killAll, startProcess } from "../support/sidecar.ts";
 import { fresh } from "../support/wire.ts";
@@ -25,7 +26,7 @@ it("during ONCEWARD_STOP_NOTICE a sidecar is not ready but still serves; a secon
   const { attempt } = await first.begin({ address });
   expect([await readiness(), await health()]).toEqual(["200 ok\n", [8, 1]]);
   sidecar.signal("SIGTERM");
-  await vi.waitUntil(async () => (await readiness()) === "503 stopping\n", LONG_WAIT);
+  await eventually(async () => (await readiness()) === "503 stopping\n", LONG_WAIT);
   expect(await health()).toEqual([8, 2]);
   const second = openClient(sidecar.ready.listen);
   const waiting = second.begin({ address, waitMs: 20_000 });
@@ -36,7 +37,7 @@ it("during ONCEWARD_STOP_NOTICE a sidecar is not ready but still serves; a secon
   void sidecar.exited.then((how) => {
     exit = how;
   });
-  await vi.waitUntil(() => {
+  await eventually(() => {
     sidecar.signal("SIGTERM");
     return exit !== undefined;
   }, LONG_WAIT);

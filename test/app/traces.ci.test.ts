@@ -1,4 +1,5 @@
-import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from "vitest";
+import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { eventually } from "../support/eventually.ts";
 import { type ReceivedSpan, type Receiver, startReceiver } from "../support/otlp-receiver.ts";
 import { openSession } from "../support/session.ts";
 import { secretAddress as address, CALLER_SPAN, SECRET, SERVICE, sidecars, trace } from "../support/traced.ts";
@@ -15,14 +16,14 @@ afterEach(close);
 
 async function spansOf(traceId: string, count: number): Promise<readonly ReceivedSpan[]> {
   const found = () => receiver.spans.filter((span) => span.traceId === traceId);
-  await vi.waitUntil(() => found().length >= count, LONG_WAIT);
+  await eventually(() => found().length >= count, LONG_WAIT);
   return found();
 }
 
 async function serverSpanOf(traceId: string): Promise<ReceivedSpan> {
   const span = (await spansOf(traceId, 1)).find(({ kind }) => kind === "server");
   if (span !== undefined) return span;
-  await vi.waitUntil(() => receiver.spans.some((one) => one.traceId === traceId && one.kind === "server"), LONG_WAIT);
+  await eventually(() => receiver.spans.some((one) => one.traceId === traceId && one.kind === "server"), LONG_WAIT);
   return serverSpanOf(traceId);
 }
 
@@ -46,7 +47,7 @@ describe.each([
     const started = await client.begin({ ...effect, leaseMs: 60_000 }, first);
     expect(await client.begin(effect, duplicate)).toMatchObject({ outcome: "IN_PROGRESS" });
     const waiting = client.begin({ ...effect, waitMs: 10_000 }, waiter);
-    await vi.waitUntil(async () => (await client.getStats({})).waiters === 1, LONG_WAIT);
+    await eventually(async () => (await client.getStats({})).waiters === 1, LONG_WAIT);
     const result = { body: Buffer.from(SECRET), metadata: { card: SECRET } };
     const completing = (fencingToken = "0") => ({ address: at, kind: "SUCCEEDED", result, fencingToken }) as const;
     await client.complete(completing(started.attempt?.fencingToken), end);

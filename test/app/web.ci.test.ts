@@ -1,6 +1,7 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
-import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { eventually } from "../support/eventually.ts";
 import { freshFolder, killAll, startProcess } from "../support/sidecar.ts";
 import { fresh } from "../support/wire.ts";
 
@@ -53,7 +54,7 @@ describe("the HTTP RPC listener", () => {
     expect(await (await begin({ address, leaseMs: 600_000 })).json()).toMatchObject({ outcome: "STARTED" });
     const waiting = begin({ address, waitMs: 30_000 });
     const metrics = async () => (await fetch(`http://${sidecar.ready.ops}/metrics`)).text();
-    await vi.waitUntil(async () => /^onceward_waiting_calls 1$/m.test(await metrics()), LONG_WAIT);
+    await eventually(async () => /^onceward_waiting_calls 1$/m.test(await metrics()), LONG_WAIT);
     sidecar.signal("SIGTERM");
     expect(await (await waiting).json()).toMatchObject({ outcome: "IN_PROGRESS" });
     expect(await sidecar.exited).toEqual({ code: 0, signal: null });

@@ -3,7 +3,8 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { afterEach, expect, it, onTestFinished } from "vitest";
-import { redisLab, SOON } from "../support/redis-lab.ts";
+import { untilReady } from "../support/ready.ts";
+import { redisLab } from "../support/redis-lab.ts";
 import { freshFolder, killAll, startProcess } from "../support/sidecar.ts";
 
 const lab = redisLab();
@@ -43,7 +44,7 @@ it("a sidecar without an inbox sends no inbox commands to Redis", async () => {
   const commands: string[] = [];
   monitor.on("monitor", (_time, args: string[]) => commands.push(args.slice(0, 8).join(" ")));
   const sidecar = await start(server.url());
-  await expect.poll(async () => (await fetch(`http://${sidecar.ready.ops}/readyz`)).status, SOON).toBe(200);
+  await untilReady(sidecar.ready.ops);
   await sleep(WATCH_MS);
   expect(commands.length).toBeGreaterThan(0);
   // Matches the inbox's keys, and the commands that only the inbox sends.

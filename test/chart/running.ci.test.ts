@@ -1,4 +1,5 @@
 /** Runs what the charts render, with each container's own arguments, environment and files, against a real sidecar. */
+
 import { hash } from "node:crypto";
 import { once } from "node:events";
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
@@ -7,7 +8,7 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { Webhook } from "standardwebhooks";
-import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { parse } from "yaml";
 import { ROOT } from "../../scripts/support/run.ts";
 import { decidePod } from "../../src/injector/decide.ts";
@@ -17,6 +18,7 @@ import { Variables } from "../../src/telemetry/otlp/variables.ts";
 import { apply } from "../injector/apply.ts";
 import { pod } from "../injector/pods.ts";
 import { authority } from "../support/certificates.ts";
+import { eventually } from "../support/eventually.ts";
 import { freshFolder, killAll } from "../support/sidecar.ts";
 import { SECURED } from "./support/cases.ts";
 import { Charts, type Manifest, only } from "./support/helm.ts";
@@ -85,7 +87,7 @@ describe("with TLS and tokens", () => {
     const whoami = async () => (await running.run("app", ["whoami"])).output;
     expect(await whoami()).toContain("first");
     running.update(secretsFor("second"));
-    await vi.waitFor(async () => expect(await whoami()).toContain("second"), BOUND);
+    await eventually(async () => expect(await whoami()).toContain("second"), BOUND);
   });
 
   it("the runbook's `kubectl exec` line reaches a native sidecar over TLS", async () => {
@@ -160,7 +162,7 @@ describe("an inbox", () => {
     await shared.start();
     const enqueue = ["inbox", "enqueue", "orders", "order-1", "--body", '{"cents":100}', "--address", "127.0.0.1:7600"];
     expect(await shared.run("onceward", enqueue)).toMatchObject({ code: 0 });
-    const { body, headers } = await vi.waitUntil(() => received[0], BOUND);
+    const { body, headers } = await eventually(() => received[0] ?? false, BOUND);
     expect(new Webhook(secret).verify(body, headers)).toEqual({ cents: 100 });
   });
 

@@ -1,7 +1,8 @@
 import { X509Certificate } from "node:crypto";
-import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { afterAll, afterEach, beforeEach, describe, expect, it } from "vitest";
 import { apply } from "../injector/apply.ts";
 import { pod } from "../injector/pods.ts";
+import { eventually } from "../support/eventually.ts";
 import { startReceiver } from "../support/otlp-receiver.ts";
 import { killAll, type RunningSidecar, startProcess } from "../support/sidecar.ts";
 import { Charts } from "./support/helm.ts";
@@ -43,7 +44,7 @@ const lines = (injector: RunningSidecar) =>
     .slice(0, -1) // what stands behind the last end of a line is not whole
     .map((line) => JSON.parse(line));
 const said = (injector: RunningSidecar, msg: string) =>
-  vi.waitUntil(() => lines(injector).find((one) => one.msg === msg), BOUND);
+  eventually(() => lines(injector).find((one) => one.msg === msg), BOUND);
 const ops = async ({ ready }: RunningSidecar, path: string) => {
   const response = await fetch(`http://${ready.ops}${path}`);
   return { status: response.status, text: await response.text() };
@@ -113,7 +114,10 @@ describe("an injector", () => {
       const unsampled = { traceparent: traceparent.replace(/01$/, "00") };
       await call(injector.ready.listen, { ca: rendered.ca, body: review({}), headers: unsampled });
       await call(injector.ready.listen, { ca: rendered.ca, body: review(pod()), headers: { traceparent } });
-      const span = await vi.waitUntil(() => receiver.spans.find(({ name }) => name === "onceward.inject"), BOUND);
+      const span = await eventually(
+        () => receiver.spans.find(({ name }) => name === "onceward.inject") ?? false,
+        BOUND,
+      );
       expect(span).toMatchObject({
         ...{ traceId: "0af7651916cd43dd8448eb211c80319c", parentId: "b7ad6b7169203331" },
         attributes: { "onceward.inject.decision": "inject" },
@@ -173,7 +177,7 @@ describe("an injector whose files are replaced", () => {
     const injector = await start();
     files.write("tls.crt", anew.certificate);
     const refused = 'onceward_injector_reloads_total{what="certificate",result="refused"}';
-    await vi.waitUntil(async () => (await metric(injector, refused)) === 1, BOUND);
+    await eventually(async () => (await metric(injector, refused)) === 1, BOUND);
     expect((await ask(injector)).shown).toBe(certificateOf(rendered.certificate));
     files.write("tls.key", anew.key);
     await said(injector, "a new certificate is in use");

@@ -1,8 +1,9 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from "vitest";
+import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { uniqueId } from "../../src/base/random.ts";
 import { sleep } from "../../src/base/wait.ts";
+import { eventually } from "../support/eventually.ts";
 import { type Client, openClient } from "../support/grpc.ts";
 import { MAIN } from "../support/program.ts";
 import { RedisServer } from "../support/redis-server.ts";
@@ -112,7 +113,7 @@ describe("onceward lease run", () => {
   it("keeps the lease for as long as the command runs", async () => {
     const resource = uniqueId();
     const running = run(resource, "--ttl", "4s", "--", "sleep", "8");
-    await vi.waitUntil(() => isHeld(resource), LONG_WAIT);
+    await eventually(() => isHeld(resource), LONG_WAIT);
     const { lease } = await client.inspect({ resource });
     for (let look = 0; look < 10; look++) {
       await sleep(500);
@@ -126,7 +127,7 @@ describe("onceward lease run", () => {
     const resource = uniqueId();
     const { command, beats } = heartbeat();
     const leaseRun = start(beside.address, resource, "--ttl", "5s", ...command);
-    await vi.waitUntil(() => beats().length > 0, LONG_WAIT);
+    await eventually(() => beats().length > 0, LONG_WAIT);
     await client.forceRelease({ resource, reason: "stuck" });
     expect(await leaseRun.exited).toEqual({ code: 1, signal: null });
     expect(leaseRun.stderr()).toMatch(/^onceward: LOST: the lease on .+: the sidecar reports that .+\n$/);
@@ -143,7 +144,7 @@ describe("onceward lease run", () => {
     const resource = uniqueId();
     const script = 'console.log("up"); setInterval(() => {}, 1000)';
     const leaseRun = start(beside.address, resource, "--", process.execPath, "-e", script);
-    await vi.waitUntil(() => leaseRun.stdout() === "up\n", LONG_WAIT);
+    await eventually(() => leaseRun.stdout() === "up\n", LONG_WAIT);
     leaseRun.signal(signal);
     expect(await leaseRun.exited).toEqual({ code, signal: null });
     expect(await isHeld(resource)).toBe(false);
@@ -152,7 +153,7 @@ describe("onceward lease run", () => {
   it("lets the command handle a signal itself", async () => {
     const script = 'trap "echo bye; exit 5" TERM; echo up; while :; do sleep 0.05; done';
     const leaseRun = start(beside.address, uniqueId(), "--", "sh", "-c", script);
-    await vi.waitUntil(() => leaseRun.stdout() === "up\n", LONG_WAIT);
+    await eventually(() => leaseRun.stdout() === "up\n", LONG_WAIT);
     leaseRun.signal("SIGTERM");
     expect(await leaseRun.exited).toEqual({ code: 5, signal: null });
     expect(leaseRun.stdout()).toBe("up\nbye\n");
@@ -171,7 +172,7 @@ describe("onceward lease run", () => {
   it("terminates the command after the CLI itself was suspended for longer than the lease's TTL", async () => {
     const { command, beats } = heartbeat();
     const leaseRun = start(beside.address, uniqueId(), "--ttl", "4s", ...command);
-    await vi.waitUntil(() => beats().length > 0, LONG_WAIT);
+    await eventually(() => beats().length > 0, LONG_WAIT);
     leaseRun.signal("SIGSTOP");
     await sleep(4500);
     leaseRun.signal("SIGCONT");
@@ -202,7 +203,7 @@ describe("a command under a lease", () => {
       const resource = uniqueId();
       const { command, beats } = heartbeat();
       const leaseRun = start(mine.ready.listen, resource, "--ttl", "4s", ...command);
-      await vi.waitUntil(() => beats().length > 0, LONG_WAIT);
+      await eventually(() => beats().length > 0, LONG_WAIT);
       await sleep(1500);
       mine.signal(signal);
       const elsewhere = openClient(other.ready.listen);

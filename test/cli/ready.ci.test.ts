@@ -1,4 +1,5 @@
-import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { eventually } from "../support/eventually.ts";
 import { RedisServer } from "../support/redis-server.ts";
 import { freshFolder, killAll, type RunningSidecar, startProcess } from "../support/sidecar.ts";
 import { onceward } from "./process.ts";
@@ -17,7 +18,7 @@ beforeAll(async () => {
   withoutRedis = await startProcess({ ONCEWARD_STORE: redis.url(0) });
   await redis.remove();
   const isUnready = async () => (await onceward(["check", "--address", withoutRedis.ready.listen])).code === 1;
-  await vi.waitUntil(isUnready, { timeout: 25_000 });
+  await eventually(isUnready, { timeout: 25_000 });
 });
 afterAll(async () => {
   await killAll();

@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { type OnceAttempt, type Onceward, openOnceward } from "../../clients/typescript/src/index.ts";
 import { listAll, onlyIfUnchanged, runChanges } from "../../src/reconcile/bulk.ts";
 import { previewOf } from "../../src/reconcile/preview.ts";
+import { eventually } from "../support/eventually.ts";
 import { RedisServer } from "../support/redis-server.ts";
 import { freshFolder } from "../support/sidecar.ts";
 import { times } from "../support/times.ts";
@@ -41,7 +42,8 @@ describe.each(["embedded", "redis"])("bulk operator commands on the %s store:", 
   /** Begins attempts, waits until their records are UNKNOWN, and returns their tokens. */
   async function crash(...addresses: readonly At[]) {
     const begun = await Promise.all(addresses.map((address) => begin(address)));
-    for (const address of addresses) await vi.waitUntil(async () => (await stateAt(address)) === "UNKNOWN", 30_000);
+    for (const address of addresses)
+      await eventually(async () => (await stateAt(address)) === "UNKNOWN", { timeout: 30_000 });
     return begun.map(({ attempt }) => attempt?.fencingToken ?? "");
   }
 
@@ -83,7 +85,8 @@ describe.each(["embedded", "redis"])("bulk operator commands on the %s store:", 
     const begun = await Promise.all(addresses.map((address) => begin(address)));
     expect(begun.map(({ outcome }) => outcome)).toEqual(["REPLAY", "UNRESOLVED", "STARTED", "STARTED"]);
 
-    for (const key of ["c", "d"]) await vi.waitUntil(async () => (await stateAt(at("h", key))) === "UNKNOWN", 30_000);
+    for (const key of ["c", "d"])
+      await eventually(async () => (await stateAt(at("h", key))) === "UNKNOWN", { timeout: 30_000 });
     const again = await reconcile(csv, ...args);
     expect(again.stdout).toMatch(/^c .* had several attempts/m);
     expect(await Promise.all(addresses.map(stateAt))).toEqual(["SUCCEEDED", "UNKNOWN", "UNKNOWN", "UNKNOWN"]);
@@ -111,7 +114,7 @@ describe.each(["embedded", "redis"])("bulk operator commands on the %s store:", 
     await expect(client.once("charge", "order-1", charge, { namespace: "b", leaseMs: 1000 })).rejects.toThrow(
       "timeout",
     );
-    await vi.waitUntil(async () => (await stateAt(address)) === "UNKNOWN", 30_000);
+    await eventually(async () => (await stateAt(address)) === "UNKNOWN", { timeout: 30_000 });
     const args = ["-n", "b", "--part", "card", "--result-column", "id", "--apply", "--reason", "r", "--json"];
     const { stdout } = await reconcile(`id,key\nch_1,${sent}\n`, ...args);
     expect(JSON.parse(stdout)).toMatchObject({ resolved: 1, found: [{ address, row: 2 }] });

@@ -1,14 +1,16 @@
 /** `onceward run` when the sidecar is unavailable or its responses are lost. */
+
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { status } from "@grpc/grpc-js";
-import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from "vitest";
+import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { OncewardError } from "../../src/base/errors.ts";
 import { uniqueId } from "../../src/base/random.ts";
 import { sleep } from "../../src/base/wait.ts";
 import { toServiceError } from "../../src/server/grpc/status.ts";
 import { toErrorStatus } from "../../src/service/status.ts";
 import { openRelay } from "../clients/typescript/relay.ts";
+import { eventually } from "../support/eventually.ts";
 import { type Client, openClient } from "../support/grpc.ts";
 import { MAIN } from "../support/program.ts";
 import { RedisServer } from "../support/redis-server.ts";
@@ -17,8 +19,6 @@ import { serviceOver } from "../support/service.ts";
 import { freshFolder, killAll, spawnSidecar, startProcess } from "../support/sidecar.ts";
 import { type Beside, startBeside } from "./process.ts";
 
-/** The timeouts are long because these tests start many processes on a busy machine. */
-const LONG_WAIT = { timeout: 60_000, interval: 5 };
 const SLOW_TEST = { timeout: 120_000 };
 
 const folder = freshFolder();
@@ -51,12 +51,12 @@ describe("onceward run while its sidecar restarts", SLOW_TEST, () => {
     const sidecar = await startSidecar();
     const [key, command] = [uniqueId(), stoppableScript()];
     const running = start(listen, key, "--lease", "1s", "--", "sh", "-c", command.script);
-    await vi.waitUntil(() => running.stdout() === "up\n", LONG_WAIT);
+    await eventually(() => running.stdout() === "up\n");
     sidecar.signal("SIGKILL");
     await sidecar.exited;
     await sleep(2000);
     command.end();
-    await vi.waitUntil(() => running.stdout() === "up\ndone\n", LONG_WAIT);
+    await eventually(() => running.stdout() === "up\ndone\n");
     await expect.poll(running.stderr).toContain("retrying for up to");
     await startSidecar();
     expect(await running.exited).toEqual({ code: 0, signal: null });
@@ -74,13 +74,13 @@ describe("onceward run while its sidecar restarts", SLOW_TEST, () => {
     const sidecar = await startSidecar();
     const [key, command] = [uniqueId(), stoppableScript()];
     const running = start(listen, key, "--complete-timeout", timeout, "--", "sh", "-c", command.script);
-    await vi.waitUntil(() => running.stdout() === "up\n", LONG_WAIT);
+    await eventually(() => running.stdout() === "up\n");
     sidecar.signal("SIGKILL");
     await sidecar.exited;
     command.end();
-    await vi.waitUntil(() => running.stdout() === "up\ndone\n", LONG_WAIT);
+    await eventually(() => running.stdout() === "up\ndone\n");
     if (signal !== undefined) {
-      await vi.waitUntil(() => running.stderr().includes("retrying for up to 1h\n"), LONG_WAIT);
+      await eventually(() => running.stderr().includes("retrying for up to 1h\n"));
       running.signal(signal);
     }
     expect(await running.exited).toEqual({ code: 69, signal: null });
@@ -112,7 +112,7 @@ describe("onceward run while its sidecar restarts", SLOW_TEST, () => {
     const sidecar = await startSidecar();
     const script = "trap 'echo told; exit 0' TERM; echo up; while :; do sleep 0.02; done";
     const running = start(listen, uniqueId(), "--take-over", "--lease", "5s", "--", "sh", "-c", script);
-    await vi.waitUntil(() => running.stdout() === "up\n", LONG_WAIT);
+    await eventually(() => running.stdout() === "up\n");
     sidecar.signal("SIGSTOP");
     expect(await running.exited).toEqual({ code: 1, signal: null });
     expect(running.stdout()).toBe("up\ntold\n");
@@ -168,9 +168,9 @@ describe("onceward run with an unreliable connection to the sidecar", SLOW_TEST,
     const key = uniqueId();
     relay.fate = () => "lose";
     const running = start(relay.address, key, "--lease", "1s", "--timeout", "1m", "--", "echo", "ran");
-    await vi.waitUntil(() => relay.asked.length > 0, LONG_WAIT);
+    await eventually(() => relay.asked.length > 0);
     relay.fate = () => ({ status: status.UNAVAILABLE });
-    await vi.waitUntil(async () => (await stateOf(key)) === "UNKNOWN", LONG_WAIT);
+    await eventually(async () => (await stateOf(key)) === "UNKNOWN");
     relay.fate = () => "pass";
     expect([await running.exited, running.stdout()]).toEqual([{ code: 0, signal: null }, "ran\n"]);
   });
@@ -180,9 +180,8 @@ describe("onceward run with an unreliable connection to the sidecar", SLOW_TEST,
     relay.fate = () => "hold";
     const late = start(relay.address, key, "--timeout", "1ms", "--", "echo", "ran");
     // The Begin may time out before it is sent, so the test stores it ahead of the cleanup's lookup.
-    const lookup = await vi.waitUntil(
-      () => relay.asked.flatMap(({ items }) => items).find((one) => one.resumeOnly),
-      LONG_WAIT,
+    const lookup = await eventually(
+      () => relay.asked.flatMap(({ items }) => items).find((one) => one.resumeOnly) ?? false,
     );
     await client.begin({ address: { key }, attemptId: lookup.attemptId });
     relay.fate = () => "pass";
@@ -221,7 +220,7 @@ describe("onceward run with an unreliable connection to the sidecar", SLOW_TEST,
     const key = uniqueId();
     const { attempt } = await client.begin({ address: { key }, leaseMs: 600_000 });
     const waiting = start(beside.address, key, "--wait", "30s", "--", "echo", "ran");
-    await vi.waitUntil(async () => (await client.getStats({})).waiters === 1, LONG_WAIT);
+    await eventually(async () => (await client.getStats({})).waiters === 1);
     waiting.signal("SIGINT");
     expect(await waiting.exited).toEqual({ code: null, signal: "SIGINT" });
     expect({ out: waiting.stdout(), err: waiting.stderr() }).toEqual({ out: "", err: "" });
@@ -234,7 +233,7 @@ describe("onceward run with an unreliable connection to the sidecar", SLOW_TEST,
     const { attempt } = await client.begin({ address: { key }, leaseMs: 600_000 });
     relay.fate = () => (relay.asked.length > 2 ? "pass" : { answer: { outcome: "IN_PROGRESS", retryAfterMs: 20 } });
     const waiting = start(relay.address, key, "--wait", "20s", "--", "echo", "ran");
-    await vi.waitUntil(() => relay.asked.length > 2, LONG_WAIT);
+    await eventually(() => relay.asked.length > 2);
     await client.release({ address: { key }, fencingToken: attempt?.fencingToken ?? "" });
     expect(await waiting.exited).toEqual({ code: 0, signal: null });
     expect(waiting.stdout()).toBe("ran\n");

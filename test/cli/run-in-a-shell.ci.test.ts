@@ -1,18 +1,18 @@
 /** Behavior that shell users expect: signals, pipes and terminals. */
+
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from "vitest";
+import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { uniqueId } from "../../src/base/random.ts";
 import { sleep } from "../../src/base/wait.ts";
+import { eventually } from "../support/eventually.ts";
 import { type Client, openClient } from "../support/grpc.ts";
 import { needsLinux } from "../support/linux.ts";
 import { MAIN } from "../support/program.ts";
 import { freshFolder, killAll, spawnSidecar } from "../support/sidecar.ts";
 import { type Beside, onceward, startBeside } from "./process.ts";
 
-/** The timeouts are long because these tests start many processes on a busy machine. */
-const LONG_WAIT = { timeout: 60_000, interval: 5 };
 const SLOW_TEST = { timeout: 120_000 };
 
 /** A running sidecar, with functions that run the CLI against it. */
@@ -41,7 +41,7 @@ function shell(script: string, ...given: readonly string[]) {
 
 /** Waits for a script to write a pid to the file, and returns it. */
 async function pidIn(file: string): Promise<number> {
-  await vi.waitUntil(() => existsSync(file) && readFileSync(file, "utf8").endsWith("\n"), LONG_WAIT);
+  await eventually(() => existsSync(file) && readFileSync(file, "utf8").endsWith("\n"));
   return Number(readFileSync(file, "utf8"));
 }
 
@@ -58,7 +58,7 @@ describe("onceward run on a signal", SLOW_TEST, () => {
   ] as const)("forwards %s, and records no result for the command that the signal terminated", async (signal, exit) => {
     const key = uniqueId();
     const running = start(process.execPath, MAIN, "run", key, "--", "sh", "-c", "echo up; exec sleep 60");
-    await vi.waitUntil(() => running.stdout() === "up\n", LONG_WAIT);
+    await eventually(() => running.stdout() === "up\n");
     running.signal(signal);
     expect(await running.exited).toEqual(exit);
     expect(running.stderr()).toMatch(new RegExp(`^onceward: ${signal} terminated the command`));
@@ -73,7 +73,7 @@ describe("onceward run on a signal", SLOW_TEST, () => {
     const key = uniqueId();
     const script = `trap "exit ${status}" TERM; echo up; while :; do sleep 0.05; done`;
     const running = start(process.execPath, MAIN, "run", key, "--", "sh", "-c", script);
-    await vi.waitUntil(() => running.stdout() === "up\n", LONG_WAIT);
+    await eventually(() => running.stdout() === "up\n");
     running.signal("SIGTERM");
     expect(await running.exited).toEqual({ code, signal: null });
     expect(await stateOf(key)).toBe(state);
@@ -93,9 +93,9 @@ it("onceward run and its command are both suspended by Ctrl-Z, and resume togeth
   const running = shell('set -m; run "$1" -- sh -c "$2" & wait -f $!', uniqueId(), script);
   const cliPid = await pidIn(pid);
   const count = () => (existsSync(beats) ? readFileSync(beats).length : 0);
-  await vi.waitUntil(() => count() > 0, LONG_WAIT);
+  await eventually(() => count() > 0);
   process.kill(cliPid, "SIGTSTP");
-  await vi.waitUntil(() => stateOfProcess(cliPid) === "T", LONG_WAIT);
+  await eventually(() => stateOfProcess(cliPid) === "T");
   const command = await pidIn(`${pid}.command`);
   // A shell that was stopped in the middle of a vfork is in state D.
   await expect.poll(() => stateOfProcess(command)).toMatch(/[TD]/);
@@ -103,7 +103,7 @@ it("onceward run and its command are both suspended by Ctrl-Z, and resume togeth
   await sleep(300);
   expect(count()).toBe(before);
   process.kill(cliPid, "SIGCONT");
-  await vi.waitUntil(() => count() > before, LONG_WAIT);
+  await eventually(() => count() > before);
   process.kill(cliPid, "SIGQUIT");
   expect(await running.exited).toEqual({ code: 131, signal: null });
 });
@@ -149,7 +149,7 @@ describe("onceward run in a pipe", SLOW_TEST, () => {
     // More than a pipe's buffer, so output is still pending when the command exits.
     writeFileSync(file, "");
     const running = shell('run "$1" -- seq 20000 | (while [ -e "$2" ]; do sleep 0.05; done; wc -l)', key, file);
-    await vi.waitFor(async () => expect(await stateOf(key)).toBe("SUCCEEDED"), LONG_WAIT);
+    await eventually(async () => expect(await stateOf(key)).toBe("SUCCEEDED"));
     rmSync(file);
     await running.exited;
     expect(running.stdout().trim()).toBe("20000");
@@ -163,7 +163,7 @@ describe("onceward run in a pipe", SLOW_TEST, () => {
     await sleep(6000);
     expect(await stateOf(key)).toBe("IN_PROGRESS");
     process.kill(cliPid, "SIGTERM");
-    await vi.waitUntil(() => /SIGTERM terminated the command/.test(running.stderr()), LONG_WAIT);
+    await eventually(() => /SIGTERM terminated the command/.test(running.stderr()));
     rmSync(pid);
     await running.exited;
   });
@@ -225,7 +225,7 @@ describe("onceward run on a terminal", SLOW_TEST, () => {
     const cliPid = await pidIn(pid);
     await sleep(500);
     process.kill(cliPid, "SIGTERM");
-    await vi.waitFor(async () => expect(await stateOf(key)).toBe("FAILED"), LONG_WAIT);
+    await eventually(async () => expect(await stateOf(key)).toBe("FAILED"));
     rmSync(`${pid}.held`);
     expect(await running.exited).toEqual({ code: 7, signal: null });
   });

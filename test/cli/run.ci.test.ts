@@ -2,17 +2,16 @@ import { execFile } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { uniqueId } from "../../src/base/random.ts";
 import { sleep } from "../../src/base/wait.ts";
+import { eventually } from "../support/eventually.ts";
 import { type Client, openClient } from "../support/grpc.ts";
 import { needsLinux } from "../support/linux.ts";
 import { MAIN } from "../support/program.ts";
 import { freshFolder, killAll, spawnSidecar } from "../support/sidecar.ts";
 import { type Beside, type Ended, onceward, startBeside } from "./process.ts";
 
-/** The timeouts are long because these tests start many processes on a busy machine. */
-const LONG_WAIT = { timeout: 60_000, interval: 5 };
 const SLOW_TEST = { timeout: 120_000 };
 
 /** A running sidecar, with functions that run the CLI against it. */
@@ -104,7 +103,7 @@ describe("onceward run", SLOW_TEST, () => {
     const { code, stdout, stderr } = await run(key, ...args);
     expect({ code, stdout }).toEqual({ code: 137, stdout: "half\n" });
     expect(stderr).toMatch(/^onceward: SIGKILL terminated the command\. Its outcome is unknown: .+resolve.+\n$/);
-    await vi.waitFor(async () => expect(await recordOf(key)).toMatchObject({ state: "UNKNOWN" }), LONG_WAIT);
+    await eventually(async () => expect(await recordOf(key)).toMatchObject({ state: "UNKNOWN" }));
     const next = await run(key, ...args);
     expect(next).toMatchObject({ code: 1, stdout: "", stderr: expect.stringMatching(/^onceward: UNRESOLVED: /) });
   });
@@ -122,7 +121,7 @@ describe("onceward run", SLOW_TEST, () => {
     const args = ["--retry-on", "70,75", "--", "sh", "-c", `test -e ${file} && exit 4; echo 1 > ${file}; exit 75`];
     expect(await run(key, ...args)).toMatchObject({ code: 75, stderr: "" });
     expect(await recordOf(key)).toMatchObject({ state: "RETRYABLE", lastError: "exit status 75" });
-    await vi.waitFor(async () => expect((await run(key, ...args)).code).toBe(4), LONG_WAIT);
+    await eventually(async () => expect((await run(key, ...args)).code).toBe(4));
     expect(await recordOf(key)).toMatchObject({ state: "FAILED", attempts: 2 });
   });
 
@@ -162,7 +161,7 @@ describe("an attempt started by onceward run", SLOW_TEST, () => {
     const key = uniqueId();
     const file = join(folder.path, uniqueId());
     const first = run(key, "--", "sh", "-c", `echo > ${file}; while test -e ${file}; do sleep 0.02; done; echo one`);
-    await vi.waitUntil(() => existsSync(file), LONG_WAIT);
+    await eventually(() => existsSync(file));
     const busy = await run(key, "--", "echo", "two");
     expect(busy).toMatchObject({
       code: 1,
@@ -185,7 +184,7 @@ describe("an attempt started by onceward run", SLOW_TEST, () => {
   it("is renewed for as long as the command runs", async () => {
     const key = uniqueId();
     const running = run(key, "--lease", "4s", "--", "sleep", "8");
-    await vi.waitUntil(async () => (await recordOf(key)) !== null, LONG_WAIT);
+    await eventually(async () => (await recordOf(key)) !== null);
     for (let look = 0; look < 10; look++) {
       expect(await recordOf(key)).toMatchObject({ state: "IN_PROGRESS" });
       await sleep(500);
@@ -197,7 +196,7 @@ describe("an attempt started by onceward run", SLOW_TEST, () => {
     const [key, file] = [uniqueId(), join(folder.path, uniqueId())];
     const script = `trap "echo told >> ${file}; exit 0" TERM; echo up > ${file}; while :; do sleep 0.05; done`;
     const running = run(key, "--lease", "1s", "--", "sh", "-c", script);
-    await vi.waitUntil(() => existsSync(file), LONG_WAIT);
+    await eventually(() => existsSync(file));
     await client.forget({ address: { key }, reason: "a test", actor: "a test" });
     const { code, stderr } = await running;
     expect(code).toBe(1);
@@ -213,7 +212,7 @@ describe("the output of a command under onceward run", SLOW_TEST, () => {
     const script = `echo one; while [ ! -e ${file} ]; do sleep 0.02; done; echo two`;
     const args = ["run", uniqueId(), "--address", beside.address, "--", "sh", "-c", script] as const;
     const running = spawnSidecar({}, [process.execPath, MAIN, ...args]);
-    await vi.waitUntil(() => running.stdout() === "one\n", LONG_WAIT);
+    await eventually(() => running.stdout() === "one\n");
     writeFileSync(file, "");
     expect(await running.exited).toEqual({ code: 0, signal: null });
     expect(running.stdout()).toBe("one\ntwo\n");

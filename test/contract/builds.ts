@@ -1,4 +1,5 @@
 /** Builds of onceward, this one or a released one, each serving a store by its own code, under the test's clock. */
+
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { Redis } from "ioredis";
@@ -15,11 +16,11 @@ import { SIDECAR_INDEX_COUNT } from "../../src/store/redis/scripts/keys.ts";
 import { silentLogger } from "../../src/telemetry/logger.ts";
 import { LANE_CLOCK_SNIPPET } from "../support/cluster-harness.ts";
 import { DAY } from "../support/commands.ts";
+import { eventually } from "../support/eventually.ts";
 import type { Client } from "../support/grpc.ts";
 import { TEST_CLOCK_SQL } from "../support/postgres-harness.ts";
 import { type PostgresServer, ROLE } from "../support/postgres-server.ts";
 import type { RedisCluster } from "../support/redis-cluster.ts";
-import { waitFor } from "../support/redis-group.ts";
 import { CLOCK_KEY, CLOCK_SNIPPET } from "../support/redis-harness.ts";
 import type { RedisServer } from "../support/redis-server.ts";
 
@@ -135,7 +136,7 @@ export async function buildIn(folder: string, encryption?: Encryption) {
       });
       const sweepsAt = () => database && lookUp(database, locationOf(address).id)?.second;
       const before = sweepsAt();
-      await waitFor("the compact tombstone", async () => sweepsAt() !== before).finally(close);
+      await eventually(async () => sweepsAt() !== before).finally(close);
     },
     /** Serves the store of one Redis, whose clock is set to `fromUs`. */
     async redis(server: RedisServer, fromUs: number, format: StoreFormat = DEFAULT_FORMAT): Promise<Serving> {

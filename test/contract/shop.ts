@@ -2,6 +2,7 @@
  * The namespace `shop` of a recorded store has what format 1 releases did not store: history, a compressed result, a
  * compact tombstone, inbox events, the audit log and the indexes.
  */
+
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { createServer, type IncomingHttpHeaders } from "node:http";
@@ -10,7 +11,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import type { Onceward } from "../../clients/typescript/src/index.ts";
 import { HOUR, SECOND } from "../support/commands.ts";
-import { waitFor } from "../support/redis-group.ts";
+import { eventually } from "../support/eventually.ts";
 import { freshFolder } from "../support/sidecar.ts";
 import { SENDER_SECRETS, sendAs } from "../support/webhook-senders.ts";
 import { type Serving, storesOf } from "./builds.ts";
@@ -204,7 +205,7 @@ export async function storeShop(serving: Serving): Promise<void> {
       }
       if (isDone === undefined) return;
       await shop.deliver("dead", "retrying");
-      await waitFor("the deliveries", () => isDone(shop));
+      await eventually(() => isDone(shop));
     });
   const hasTwoRequestsEach = async ({ received }: Shop) => received.length === 2 * SOURCES.length;
   await step(["parked", "delivered", "dead"], hasTwoRequestsEach);

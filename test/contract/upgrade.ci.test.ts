@@ -1,9 +1,11 @@
 /** The whole life of an upgrade, with sidecar processes of each release and of the current code. */
+
 import { join } from "node:path";
 import { afterEach, describe, expect, it, onTestFinished } from "vitest";
 import { DEFAULT_FORMAT } from "../../src/domain/store-format.ts";
 import { onceward } from "../cli/process.ts";
 import { openClient } from "../support/grpc.ts";
+import { untilReady } from "../support/ready.ts";
 import { redisLab, SOON } from "../support/redis-lab.ts";
 import { freshFolder, killAll, spawnSidecar, startProcess } from "../support/sidecar.ts";
 import { RELEASES } from "./releases.ts";
@@ -20,7 +22,7 @@ async function start(tree: string, settings: Readonly<Record<string, string>>) {
   const sidecar = await startProcess({ ...SETTINGS, ...settings }, serve(tree));
   const client = openClient(sidecar.ready.listen);
   onTestFinished(() => client.close());
-  await expect.poll(() => client.get({ address: { key: "ready" } }).catch(() => undefined), SOON).toBeDefined();
+  await untilReady(sidecar.ready.ops);
   const begin = (key: string) => client.begin({ address: { key, stream: "account" } });
   return {
     ...sidecar,

@@ -4,7 +4,7 @@ import { randomUUID } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Redis } from "ioredis";
-import { expect, onTestFinished, vi } from "vitest";
+import { expect, onTestFinished } from "vitest";
 import { openOnceward } from "../../clients/typescript/src/index.ts";
 import { startSidecar } from "../../src/app/sidecar.ts";
 import { systemClock } from "../../src/base/clock.ts";
@@ -13,7 +13,9 @@ import { loadSettings } from "../../src/config/load.ts";
 import { parseYaml } from "../../src/config/yaml.ts";
 import { silentLogger } from "../../src/telemetry/logger.ts";
 import { onceward } from "../cli/process.ts";
+import { eventually } from "../support/eventually.ts";
 import { openClient, refusalOf } from "../support/grpc.ts";
+import { untilReady } from "../support/ready.ts";
 import { RedisServer, type RedisServerOptions } from "../support/redis-server.ts";
 import { freshFolder, LONG_TIMEOUTS } from "../support/sidecar.ts";
 
@@ -82,7 +84,7 @@ export async function sidecarOn(store: string, env: Environment = {}, config?: o
   const call: typeof client.call = (...given) => client.call(...given);
   return {
     ...{ address: sidecar.listen, http: sidecar.http ?? "", ops: sidecar.ops, client, call, stop, readiness },
-    ready: () => expect.poll(readiness, POLL).toMatch(/^200/),
+    ready: () => untilReady(sidecar.ops),
   };
 }
 
@@ -113,11 +115,11 @@ export async function rejection(...args: readonly string[]): Promise<string> {
 /** A sidecar is ready once its first shard or lane serves. Like a client, this retries until the others do too. */
 function beginAll(call: Sidecar["call"], addresses: readonly { readonly key: string }[]) {
   const request = { items: addresses.map((address) => ({ address, attemptId: randomUUID() })) };
-  return vi.waitFor(async () => {
+  return eventually(async () => {
     const { items } = await call("IdempotencyService/BeginBatch", request);
     expect(items.flatMap(({ error }) => error?.message ?? [])).toEqual([]);
     return items;
-  }, POLL);
+  });
 }
 
 /** Runs the effects `prefix` + 0, 1, ... once. Each one's result is its key. */

@@ -1,13 +1,12 @@
 /** Runs a page's quick start, which starts servers in the background. */
+
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { expect, onTestFinished, vi } from "vitest";
+import { expect, onTestFinished } from "vitest";
+import { eventually } from "../support/eventually.ts";
 import { reservePort } from "../support/ports.ts";
 import { freshFolder } from "../support/sidecar.ts";
 import { blocksOf, run, withTestedProgram } from "./followed.ts";
-
-/** Longest that a server of the page takes to start on a busy machine, ms. */
-const BOUND = { timeout: 60_000, interval: 100 };
 
 /**
  * Runs the blocks with this name in an empty folder, on free ports. Empty lines separate the steps. A step is repeated
@@ -37,7 +36,7 @@ export async function followQuickStart(text: string, name: string): Promise<stri
       return output;
     };
     if (command.endsWith("&")) start(command.slice(0, -1), env);
-    else outputs.push(await vi.waitFor(attempt, BOUND));
+    else outputs.push(await eventually(attempt));
   }
   return outputs;
 }

@@ -1,4 +1,5 @@
 /** A setup that does not work is never a pass, and no process outlives the drill. */
+
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { appendFileSync, existsSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
@@ -19,6 +20,7 @@ import { RUN_SCENARIO } from "../../src/drill/scenarios.ts";
 import { readClaim } from "../../src/proxy/webhooks/schemes.ts";
 import { onceward } from "../cli/process.ts";
 import { authority } from "../support/certificates.ts";
+import { eventually } from "../support/eventually.ts";
 import { needsLinux } from "../support/linux.ts";
 import { reservePort } from "../support/ports.ts";
 import { MAIN } from "../support/program.ts";
@@ -246,7 +248,7 @@ it("tests only the first 200 steps, and reports that", async ({ onTestFinished }
 describe("killing a command", () => {
   it("spares a process that was started later with a similar environment", async ({ onTestFinished }) => {
     const tree = new ProcessTree('echo "$DRILL_PROCESS"; exec sleep 600', process.env);
-    const mark = await vi.waitUntil(() => tree.stdout.trim(), POLL);
+    const mark = await eventually(() => tree.stdout.trim() || false);
     const env = { PATH: process.env.PATH, DRILL_PROCESS: `${mark}0`, COPY: `DRILL_PROCESS=${mark}` };
     const other = spawn("sleep", ["600"], { env });
     const exited = once(other, "exit");
@@ -331,7 +333,7 @@ describe.concurrent("no process is left behind", () => {
     const [port, started] = [await reservePort(), join(folder.path, "started")];
     const managed = createServer((request, response) => server.emit("request", request, response));
     const drilled = drill(`http://127.0.0.1:${port}/pay`, { start: `touch "${started}"; sleep 600`, only: ["retry"] });
-    await vi.waitUntil(() => existsSync(started), POLL);
+    await eventually(() => existsSync(started));
     managed.listen(port, "127.0.0.1");
     await expect(drilled.finally(() => managed.close())).rejects.toThrow(/still accepts connections/);
   });
@@ -350,10 +352,10 @@ describe.concurrent("no process is left behind", () => {
     const { args, recorded, pids, running } = await forking(signal !== "SIGKILL");
     const command = [process.execPath, MAIN, "drill", ...args, "--count", recorded] as const;
     const child = spawnSidecar({ PATH: process.env.PATH ?? "" }, command);
-    await vi.waitUntil(() => pids().length === (signal === "SIGKILL" ? 3 : 4), POLL);
+    await eventually(() => pids().length === (signal === "SIGKILL" ? 3 : 4));
     child.signal(signal);
     expect([await child.exited, child.stdout()]).toEqual([exit, ""]);
-    if (signal === "SIGKILL") await vi.waitUntil(() => running().length === 0, POLL);
+    if (signal === "SIGKILL") await eventually(() => running().length === 0);
     expect(running()).toEqual([]);
   });
 });

@@ -1,12 +1,15 @@
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { openRelay } from "../clients/typescript/relay.ts";
+import { endLease } from "../support/end-lease.ts";
 import { freshFolder, killAll, spawnSidecar, startProcess } from "../support/sidecar.ts";
 
 const folder = freshFolder();
+let sidecar: string;
 let relay: Awaited<ReturnType<typeof openRelay>>;
 beforeAll(async () => {
   const store = `embedded:${folder.path}/store`;
-  const { ready } = await startProcess({ ONCEWARD_STORE: store, ONCEWARD_LEASE: "1s" });
+  const { ready } = await startProcess({ ONCEWARD_STORE: store, ONCEWARD_LEASE: "10m" });
+  sidecar = ready.listen;
   relay = await openRelay(ready.listen);
 });
 afterAll(async () => {
@@ -52,6 +55,7 @@ it("charges a payment once: after a double click, a lost answer and a crash", as
   await untilCharged();
   first.signal("SIGKILL");
   expect(await lost).toBe("no answer");
+  await endLease(sidecar, { operation: "charge", key: "3" });
   const second = await startEndpoint();
   expect(await second.charge("3")).toEqual({ payment: "3", left: 700 });
   expect(await second.charge("4")).toEqual({ payment: "4", left: 600 });

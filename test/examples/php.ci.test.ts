@@ -3,9 +3,11 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
 import pg from "pg";
-import { afterAll, beforeAll, beforeEach, expect, it, vi } from "vitest";
+import { afterAll, beforeAll, beforeEach, expect, it } from "vitest";
 import { openOnceward, SCHEMA } from "../../clients/typescript/src/index.ts";
 import { DATABASE, type RunningDatabase, startDatabase } from "../support/database.ts";
+import { endLease } from "../support/end-lease.ts";
+import { eventually } from "../support/eventually.ts";
 import { freshFolder, killAll, spawnSidecar, startProcess } from "../support/sidecar.ts";
 
 const POLL = { timeout: 60_000 };
@@ -38,11 +40,11 @@ beforeAll(async () => {
   const env = {
     ONCEWARD_URL: `http://127.0.0.1:${(relay.address() as AddressInfo).port}`,
     DATABASE: `pgsql:host=${database.place.path};dbname=${DATABASE};user=test`,
-    LEASE_MS: "2000",
+    LEASE_MS: "600000",
     PATH: process.env.PATH ?? "",
   };
   const php = spawnSidecar(env, ["php", "-S", "127.0.0.1:0", "examples/php/pay.php"]);
-  await vi.waitUntil(() => php.stderr().includes("started"), POLL);
+  await eventually(() => php.stderr().includes("started"));
   endpoint = /http:\/\/[\d.:]+/.exec(php.stderr())?.[0] ?? "";
 });
 beforeEach(async () => {
@@ -87,6 +89,7 @@ it("finds the effect's row after a Complete that never arrived", async () => {
   fateOf = (rpc) => (rpc === "Complete" ? "drop" : "pass");
   expect(await pay("crash", 100)).toBe(RECEIPT);
   fateOf = () => "pass";
+  await endLease(sidecar, { operation: "pay", key: "user-1:crash" });
   await expect.poll(() => pay("crash", 100), POLL).toBe(RECEIPT);
   expect(await rows()).toBe(1);
 });

@@ -1,17 +1,19 @@
 /** An operator who follows alerts and errors, and runs each command as it is printed. */
+
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import express from "express";
-import { afterAll, beforeAll, expect, it, vi } from "vitest";
+import { afterAll, beforeAll, expect, it } from "vitest";
 import { idempotencyErrors, idempotencyKey } from "../../clients/typescript/src/express.ts";
 import { type Onceward, openOnceward } from "../../clients/typescript/src/index.ts";
 import { IN_NAMESPACE } from "../../monitoring/source/expressions.ts";
 import { RULES } from "../../monitoring/source/rules.ts";
 import { downstreamKeyOf } from "../../src/reconcile/downstream-key.ts";
 import { follow, labels, onceward, paste } from "../cli/process.ts";
+import { eventually } from "../support/eventually.ts";
 import { startPrometheus } from "../support/prometheus.ts";
 import { RedisServer } from "../support/redis-server.ts";
 import { freshFolder, killAll, startProcess } from "../support/sidecar.ts";
@@ -49,7 +51,7 @@ beforeAll(async () => {
     ONCEWARD_HTTP_NAMESPACE: "guarded",
   }));
   client = started.adopt(openOnceward({ address: sidecar.listen }), (one) => one.close());
-  const middleware = idempotencyKey(client, () => "user-42", { namespace: "payments", leaseMs: 1000 });
+  const middleware = idempotencyKey(client, () => "user-42", { namespace: "payments" });
   app.post("/charges", middleware, () => {
     runs += 1;
     throw new ProviderTimeout("the card 4242 timed out");
@@ -74,9 +76,9 @@ it("leads from the unknown-outcome alert and an Idempotency-Key to the cause and
   const [url, key] = [`${service}/charges?token=secret`, "pay-17"];
   expect((await post(url, key)).status).toBe(500);
   const prometheus = started.adopt(await startPrometheus([sidecar.ops], RULE_FILE), (one) => one.stop());
-  const alert = await vi.waitUntil(async () => {
+  const alert = await eventually(async () => {
     const { alerts } = (await prometheus.get("/api/v1/alerts")) as Alerts; // pending ones are rendered too
-    return alerts.find((one) => one.labels.alertname === "OncewardUnknownRecords")?.annotations.description;
+    return alerts.find((one) => one.labels.alertname === "OncewardUnknownRecords")?.annotations.description ?? false;
   }, POLL);
   expect(await run(alert, "list --state")).toMatchObject({ code: 0, stdout: expect.stringContaining(`:${key} `) });
   const { stdout } = await run(alert.replace("find KEY", `find ${key}`), "find");

@@ -2,7 +2,7 @@ import { randomUUID } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { ruleTests } from "../../monitoring/rule-cases/rule-tests.ts";
 import { ROWS } from "../../monitoring/source/panels.ts";
 import { QUESTIONS } from "../../monitoring/source/questions.ts";
@@ -11,6 +11,7 @@ import { METRICS } from "../../src/telemetry/metrics.ts";
 import { prometheusName } from "../../src/telemetry/prometheus.ts";
 import { keySettings } from "../encryption/keys.ts";
 import { keepBusy, SECRET, type Work } from "../support/busy-sidecar.ts";
+import { eventually } from "../support/eventually.ts";
 import { openClient } from "../support/grpc.ts";
 import { openService } from "../support/guarded.ts";
 import { startLeaseNode } from "../support/lease-nodes.ts";
@@ -87,7 +88,7 @@ beforeAll(async () => {
   prometheus = await untilTheEnd(startPrometheus(scraped, join(MONITORING, "prometheus-rules.yaml")), (one) =>
     one.stop(),
   );
-  await vi.waitUntil(() => work.every(({ rounds }) => rounds() > 10), BOUND);
+  await eventually(() => work.every(({ rounds }) => rounds() > 10), BOUND);
 }, 120_000);
 afterAll(async () => {
   await Promise.all(work.map((one) => one.stop())).finally(() => started.disposeAsync());
@@ -100,7 +101,7 @@ async function valuesOf(expression: string, timeout = 20_000): Promise<readonly 
     values = (await prometheus.query(expression)).map(({ value }) => value[1]);
     return values.some((value) => Number.isFinite(Number(value)));
   };
-  await vi.waitUntil(some, { ...BOUND, timeout }).catch(() => {
+  await eventually(some, { ...BOUND, timeout }).catch(() => {
     throw new Error(`nothing but ${JSON.stringify(values)} is answered to ${expression}`);
   });
   return values;
@@ -148,7 +149,7 @@ describe("the alerts", () => {
     }
     const rules = async () =>
       ((await prometheus.get("/api/v1/rules")) as Groups).groups.flatMap((group) => group.rules);
-    await vi.waitUntil(async () => (await rules()).every(({ health }) => health === "ok"), BOUND);
+    await eventually(async () => (await rules()).every(({ health }) => health === "ok"), BOUND);
     expect((await rules()).map(({ name }) => name).sort()).toEqual(RULES.map(({ name }) => name).sort());
   });
 

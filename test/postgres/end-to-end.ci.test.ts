@@ -10,6 +10,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { folder } from "../copy/lab.ts";
 import { startPooler } from "../support/postgres-server.ts";
 import { MAIN } from "../support/program.ts";
+import { untilReady } from "../support/ready.ts";
 import { killAll, type RunningSidecar, startProcess } from "../support/sidecar.ts";
 import { owned, POLL, server } from "./lab.ts";
 
@@ -42,7 +43,7 @@ it("guards requests, delivers webhooks and grants leases on two sidecars", { tim
     ),
   );
   for (const { ready } of sidecars) {
-    await expect.poll(async () => (await fetch(`http://${ready.ops}/readyz`)).status, POLL).toBe(200);
+    await untilReady(ready.ops);
   }
   const postToBoth = async (path: string, body: string, headers: Record<string, string>) => {
     const responses: string[] = [];

@@ -1,8 +1,10 @@
 /** Stores on the real clock, and effects on them. */
-import { expect, onTestFinished, vi } from "vitest";
+
+import { expect, onTestFinished } from "vitest";
 import type { IdempotencyStore } from "../../src/store/port.ts";
 import { treeOf } from "../contract/tree.ts";
 import { address, beginCommand, completeCommand, HOUR } from "../support/commands.ts";
+import { eventually } from "../support/eventually.ts";
 import { openPostgresAt, type PostgresParts } from "../support/postgres-harness.ts";
 import { PostgresServer, type PostgresServerParts } from "../support/postgres-server.ts";
 import { narrow } from "../support/subject.ts";
@@ -45,7 +47,7 @@ export function effects(store: IdempotencyStore, prefix: string, count: number):
 /** The number of those effects that the store still has. It retries while the store reconnects. */
 export async function countKept(store: IdempotencyStore, prefix: string, count: number): Promise<number> {
   const read = () => Promise.all(Array.from({ length: count }, (_, n) => store.get(at(prefix + n))));
-  const found = await vi.waitFor(read, POLL);
+  const found = await eventually(read);
   return found.filter((one) => one.kind === "found" && one.record.state === "succeeded").length;
 }
 

@@ -1,5 +1,5 @@
 /** What a crash, a failover and a restore lose, and what is reported. */
-import { describe, expect, it, vi } from "vitest";
+import { describe, expect, it } from "vitest";
 import { sleep } from "../../src/base/wait.ts";
 import type { IdempotencyStore } from "../../src/store/port.ts";
 import { checkpointCommand, completeCommand } from "../support/commands.ts";
@@ -26,7 +26,7 @@ import {
 async function settled(db: PostgresServer, database: string, ...stores: IdempotencyStore[]): Promise<void> {
   const sql = "SELECT state NOT LIKE '%recovery%' AND EXISTS (SELECT FROM onceward.run) AS done FROM onceward.meta";
   await expect.poll(async () => (await db.sql(sql, database))[0]?.done, POLL).toBe(true);
-  for (const store of stores) await vi.waitFor(() => store.get(at("any")), POLL);
+  for (const store of stores) await eventually(() => store.get(at("any")), POLL);
 }
 
 describe("nothing is lost or reported", () => {
@@ -39,7 +39,7 @@ describe("nothing is lost or reported", () => {
     await db.stop();
     await db.resume();
     expect(await countKept(store, "k", 50)).toBe(50);
-    await vi.waitFor(() => queue.add("event"), POLL);
+    await eventually(() => queue.add("event"), POLL);
     await db.stop();
     await db.resume();
     await settled(db, database, store);
@@ -160,7 +160,7 @@ describe("without its synchronous replica", () => {
     expect((await primary.sql(`SELECT ${WAITING}`)).length).toBeLessThanOrEqual(3);
     await replica.resume();
     await serving(impatient);
-    expect(await vi.waitFor(() => begin(store, "k", "mine"), POLL)).toMatchObject({ kind: "started" });
+    expect(await eventually(() => begin(store, "k", "mine"), POLL)).toMatchObject({ kind: "started" });
   });
 });
 

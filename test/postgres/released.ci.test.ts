@@ -1,4 +1,5 @@
 /** A store that 0.2.0 has created. */
+
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import type { IdempotencyStore } from "../../src/store/port.ts";
 import { IS_SAMPLED } from "../../src/store/postgres/schema.ts";
@@ -8,6 +9,7 @@ import { treeOf } from "../contract/tree.ts";
 import { TestQueue } from "../support/inbox-queue.ts";
 import { PostgresServer, ROLE } from "../support/postgres-server.ts";
 import { MAIN } from "../support/program.ts";
+import { untilReady } from "../support/ready.ts";
 import { killAll, startProcess } from "../support/sidecar.ts";
 import { countKept, effects, POLL, releasedStoreAt, statementsIn, storeAt } from "./lab.ts";
 
@@ -106,7 +108,7 @@ withRelease(
       ["second", current, old],
     ] as const) {
       for (const { ready } of sidecars) {
-        await expect.poll(async () => (await fetch(`http://${ready.ops}/readyz`)).status, POLL).toBe(200);
+        await untilReady(ready.ops);
         outputs.push((await onceward(["run", key, "--address", ready.listen, "--", "sh", "-c", "echo $$"])).stdout);
       }
     }

@@ -2,12 +2,13 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { connect } from "node:net";
 import { credentials } from "@grpc/grpc-js";
-import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { openOnceward } from "../../clients/typescript/src/index.ts";
 import type { BeginRequest } from "../../src/api/gen/onceward/v1/BeginRequest.ts";
 import type { BeginResponse__Output } from "../../src/api/gen/onceward/v1/BeginResponse.ts";
 import { uniqueId } from "../../src/base/random.ts";
 import { SECOND } from "../support/commands.ts";
+import { eventually } from "../support/eventually.ts";
 import { protos } from "../support/protos.ts";
 import { RedisServer } from "../support/redis-server.ts";
 import { killAll, type RunningSidecar, startProcess } from "../support/sidecar.ts";
@@ -147,7 +148,7 @@ describe.each(NAMES)("under load behind %s", (name) => {
     const load = Promise.all([begin, run].flatMap((act) => Array.from({ length: 8 }, () => repeat(act))));
     const more = async () => {
       const before = { ...done };
-      await vi.waitUntil(() => done.stock > before.stock + 100 && done.runs > before.runs + 100, { timeout: 20_000 });
+      await eventually(() => done.stock > before.stock + 100 && done.runs > before.runs + 100, { timeout: 20_000 });
     };
     await more();
     const [first, second] = sidecars;
@@ -156,7 +157,7 @@ describe.each(NAMES)("under load behind %s", (name) => {
     await more();
     const again = await start(first.ready);
     sidecars = [again, second];
-    await vi.waitUntil(async () => (await startedBy(again)) > 100, { timeout: 30_000, interval: 200 });
+    await eventually(async () => (await startedBy(again)) > 100, { timeout: 30_000, interval: 200 });
     over = true;
     await load;
     close();

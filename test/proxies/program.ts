@@ -1,4 +1,5 @@
 /** Runs nginx, HAProxy and Envoy with the configurations of docs/reference/load-balancers.md. */
+
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -6,6 +7,7 @@ import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { eventually } from "../support/eventually.ts";
 import { reservePort } from "../support/ports.ts";
 
 const PAGE = readFileSync(new URL("../../docs/reference/load-balancers.md", import.meta.url), "utf8");
@@ -95,13 +97,13 @@ export async function startProxy(name: ProxyName, sidecars: readonly Place[]): P
     await end(child);
     rmSync(folder, { recursive: true, force: true });
   };
-  const until = performance.now() + START_MS_MAX;
-  while (!(await connects(port))) {
-    const isOver = child.exitCode !== null || child.signalCode !== null || performance.now() > until;
-    if (isOver) {
-      await stop();
-      throw new Error(`${name} does not serve:\n${output}`);
-    }
+  const hasExited = () => child.exitCode !== null || child.signalCode !== null;
+  if (
+    !(await eventually(() => hasExited() || connects(port), { timeout: START_MS_MAX }).catch(() => false)) ||
+    hasExited()
+  ) {
+    await stop();
+    throw new Error(`${name} does not serve:\n${output}`);
   }
   return { name, address: `${HOST}:${port}`, stop };
 }
@@ -110,7 +112,7 @@ async function connects(port: number): Promise<boolean> {
   const socket = connect(port, HOST);
   const found = await new Promise<boolean>((resolve) => {
     socket.once("connect", () => resolve(true));
-    socket.once("error", () => setTimeout(resolve, 50, false));
+    socket.once("error", () => resolve(false));
   });
   socket.destroy();
   return found;

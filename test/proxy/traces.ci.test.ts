@@ -3,8 +3,9 @@ import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { hostAndPort } from "../../src/server/listen-address.ts";
+import { eventually } from "../support/eventually.ts";
 import { openService, type Service } from "../support/guarded.ts";
 import { type ReceivedSpan, type Receiver, startReceiver } from "../support/otlp-receiver.ts";
 import { freshFolder } from "../support/sidecar.ts";
@@ -77,7 +78,7 @@ function sendRaw(text: string) {
 
 /** Waits until the trace has a server span with exactly these children. */
 function treeOf(traceId: string, ...names: readonly string[]) {
-  return vi.waitFor(() => {
+  return eventually(() => {
     const spans = receiver.spans.filter((span) => span.traceId === traceId);
     const [server, ...others] = spans.filter(({ kind }) => kind === "server");
     if (server === undefined) throw new Error("no server span");
@@ -158,7 +159,7 @@ describe("a proxied request", () => {
     const { traceId, metadata } = trace();
     const headers = `Host: shop\r\ntraceparent: ${metadata.traceparent}\r\nx-respond: never`;
     const socket = sendRaw(`GET http://alice:${SECRET}@shop/slow;id=${SECRET} HTTP/1.1\r\n${headers}\r\n\r\n`);
-    await vi.waitUntil(() => upstreamHeaders().traceparent?.includes(traceId), BOUND);
+    await eventually(() => upstreamHeaders().traceparent?.includes(traceId) === true, BOUND);
     socket.destroy();
     const { server, client } = await treeOf(traceId, "GET");
     expect([statusOf(server), client?.failed]).toEqual([[undefined, "aborted"], true]);
@@ -179,7 +180,7 @@ describe("a proxied request", () => {
     await once(sendRaw("GET / HTTP/1.1\r\nno colon\r\n\r\n"), "close");
     expect(statusOf((await treeOf(traceId)).server)).toEqual([400, false]);
     const unparsed = () => receiver.spans.filter(({ name }) => name === "HTTP").map(statusOf);
-    await vi.waitFor(() => expect(unparsed()).toEqual([[400, false]]), BOUND);
+    await eventually(() => expect(unparsed()).toEqual([[400, false]]), BOUND);
   });
 
   it.each([
@@ -211,8 +212,8 @@ describe("a proxied request", () => {
       expect(upstreamHeaders()).toMatchObject(metadata);
     }
     const spans = () => receiver.spans.filter(({ resource }) => resource["service.name"] === "half");
-    await vi.waitUntil(() => spans().length > 0, BOUND);
-    await vi.waitFor(async () => {
+    await eventually(() => spans().length > 0, BOUND);
+    await eventually(async () => {
       const traceIds = new Set(spans().map(({ traceId }) => traceId));
       expect(traceIds.size).toBeLessThan(requests);
       for (const id of traceIds) expect((await treeOf(id, BEGIN, "POST", COMPLETE)).server.name).toBe(REFUND);

@@ -85,5 +85,5 @@ export async function kill(child: SidecarProcess): Promise<void> {
 /** Retries `connect` until the server accepts it. Rejects with the server's output if it exits first. */
 export function whenReady<T>(server: SidecarProcess, connect: () => Promise<T>): Promise<T> {
   const exited = server.exited.then(() => Promise.reject(new Error(`${server.stdout()}${server.stderr()}`)));
-  return Promise.race([eventually(connect, 240_000), exited]);
+  return Promise.race([eventually(connect, { timeout: 240_000 }), exited]);
 }

@@ -42,7 +42,7 @@ it.concurrent.for([
     onTestFinished(lab.stop);
     const client = openOnceward({ address: lab.address, timeoutMs: 60_000 });
     onTestFinished(() => client.close());
-    const drained = () => eventually(async () => expect(await queue.backlog()).toBe(0), 180_000);
+    const drained = () => eventually(async () => expect(await queue.backlog()).toBe(0), { timeout: 180_000 });
     const restartWith = async (keys: Buffer[]) => {
       await lab.killSidecar();
       await lab.restartSidecar(keySettings(folder.path, keys));

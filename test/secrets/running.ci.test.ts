@@ -1,7 +1,9 @@
 /** Gives a sidecar a valid secret in every setting, breaks each while it runs, and searches all that it emits. */
-import { afterAll, expect, it, onTestFinished, vi } from "vitest";
+
+import { afterAll, expect, it, onTestFinished } from "vitest";
 import { onceward } from "../cli/process.ts";
 import { openReceiver } from "../proxy/inbox/lab.ts";
+import { eventually } from "../support/eventually.ts";
 import { startReceiver } from "../support/otlp-receiver.ts";
 import { RedisServer } from "../support/redis-server.ts";
 import { accessFileText, writeCredentials } from "../support/secured.ts";
@@ -10,7 +12,6 @@ import { hasTool } from "../support/tools.ts";
 import { sendAs } from "../support/webhook-senders.ts";
 import { CA, IDENTITY, leaksIn, PASSWORD, PRIVATE_KEY, TOKEN, WHSEC } from "./markers.ts";
 
-const BOUND = { timeout: 60_000, interval: 100 };
 const folder = freshFolder();
 const { write } = writeCredentials(folder.path);
 afterAll(async () => {
@@ -92,19 +93,16 @@ it("keeps every secret out of logs, errors, commands, metrics and traces", { tim
     outputs.push(await (await fetch(`http://${sidecar.ready.ops}${path}`)).text());
     return outputs.at(-1);
   };
-  const logged = (pattern: RegExp) => vi.waitFor(() => expect(sidecar.stdout()).toMatch(pattern), BOUND);
+  const logged = (pattern: RegExp) => eventually(() => expect(sidecar.stdout()).toMatch(pattern));
 
-  await vi.waitFor(async () => expect(await post(sidecar, "first", WHSEC)).toBe("200 "), BOUND);
+  await eventually(async () => expect(await post(sidecar, "first", WHSEC)).toBe("200 "));
   outputs.push(await post(sidecar, "forged", `${WHSEC}AAAA`));
   for (const [token, status] of Object.entries({ [WHSEC]: 500, [PASSWORD]: 401 })) {
     const response = await fetch(`http://${sidecar.ready.http}/token?token=${token}`, { method: "POST", body: "{}" });
     expect(response.status).toBe(status);
     outputs.push(await response.text());
   }
-  await vi.waitFor(
-    async () => expect((await scrape("/metrics"))?.match(/breaker_open\{.*\} 1/g)).toHaveLength(3),
-    BOUND,
-  );
+  await eventually(async () => expect((await scrape("/metrics"))?.match(/breaker_open\{.*\} 1/g)).toHaveLength(3));
   expect(await run("inbox list --json")).toContain("500");
   expect(await run("inbox show /in first --json")).toContain("bad key ***");
   expect(await run("config --json", env)).toContain("***");

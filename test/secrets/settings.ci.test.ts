@@ -1,4 +1,5 @@
 /** Breaks each setting that can hold a secret, and looks for the secret in all that the sidecar prints. */
+
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { inspect } from "node:util";
@@ -16,6 +17,7 @@ import { hmacFields, tokenFields } from "../../src/config/webhook-custom.ts";
 import { fieldsOfWebhook } from "../../src/config/webhooks.ts";
 import { openLogger } from "../../src/telemetry/logger.ts";
 import { readOtlpSettings } from "../../src/telemetry/otlp/settings.ts";
+import { eventually } from "../support/eventually.ts";
 import { RedisServer } from "../support/redis-server.ts";
 import { freshFolder } from "../support/sidecar.ts";
 import { hasTool } from "../support/tools.ts";
@@ -73,7 +75,7 @@ async function outputOfStart(environment: Environment): Promise<string> {
     const sidecar = await startSidecar((await readSettings(environment)).settings, { logger });
     // Connection errors are logged after the start.
     const hasWarned = () => lines.some((line) => /"level":[45]0/.test(line));
-    if (usesRedis(environment)) await vi.waitUntil(hasWarned, { timeout: 30_000 });
+    if (usesRedis(environment)) await eventually(hasWarned, { timeout: 30_000 });
     for (const path of ["/readyz", "/metrics"]) {
       const response = await fetch(`http://${sidecar.ops}${path}`);
       lines.push(`${path} ${response.status}`, await response.text());

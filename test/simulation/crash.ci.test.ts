@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { beforeAll, describe, expect, it } from "vitest";
 import { sleep } from "../../src/base/wait.ts";
+import { untilReady } from "../support/ready.ts";
 import { AOF_ALWAYS, RedisServer } from "../support/redis-server.ts";
 import { type RunningSidecar, startProcess } from "../support/sidecar.ts";
 import { beginAgain, runCaller, runOrderedCaller, type Standing, standingOf, Told } from "./caller.ts";
@@ -54,7 +55,7 @@ const REDIS_WITH_AOF: Victim = {
     for (const round of LOAD_MS.keys()) {
       await load(sidecar, round, () => redis.kill());
       await redis.restart();
-      await served(sidecar);
+      await untilReady(sidecar.ready.ops);
     }
     await check(sidecar);
     await stopped(sidecar);
@@ -137,9 +138,4 @@ describe.each([SIDECAR_ON_EMBEDDED, REDIS_WITH_AOF])("after $name was killed und
 async function stopped(sidecar: RunningSidecar): Promise<void> {
   sidecar.signal("SIGKILL");
   await sidecar.exited;
-}
-
-/** Bounded by the hook's own time limit. */
-async function served({ ready }: RunningSidecar): Promise<void> {
-  while ((await fetch(`http://${ready.ops}/readyz`)).status !== 200) await sleep(20);
 }

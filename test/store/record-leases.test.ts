@@ -6,6 +6,7 @@ import type { Harness } from "../conformance/harness.ts";
 import { leaseConformance } from "../conformance/lease.cases.ts";
 import { SECOND } from "../support/commands.ts";
 import { openEmbedded } from "../support/embedded-harness.ts";
+import { eventually } from "../support/eventually.ts";
 import { interposed } from "../support/interposed.ts";
 import type { LeaseHarness } from "../support/leased.ts";
 import { openRedis } from "../support/redis-harness.ts";
@@ -49,7 +50,7 @@ describe("resource leases that are stored as records", () => {
       expect((await leases.acquire(AT, command("other"))).kind).toBe("busy");
       if (end === "release") await leases.release(AT, { leaseId, token });
       else await leases.forceRelease(AT);
-      await vi.waitUntil(() => wake.mock.calls.length > 0, { timeout: 20_000, interval: 5 });
+      await eventually(() => wake.mock.calls.length > 0, { timeout: 20_000, interval: 5 });
       watch.close();
       watch.close();
       wake.mockClear();

@@ -1,10 +1,11 @@
 /** Work on a sidecar in which everything that is measured happens, again and again until it is stopped. */
+
 import { setTimeout as pause } from "node:timers/promises";
 import { uniqueId } from "../../src/base/random.ts";
+import { eventually } from "./eventually.ts";
 import type { Client } from "./grpc.ts";
 
 const BETWEEN_ROUNDS_MS = 200;
-const WAITERS_EVERY_MS = 5;
 /** The longest that there is: whoever keeps a sidecar busy may be held up himself, by a program that he runs. */
 const WAIT_MS = 30_000;
 
@@ -42,11 +43,7 @@ export function keepBusy(client: Client, namespace: string): Work {
 
 /** Until the sidecar has taken in a call that waits, for as long as that one would. */
 async function untilOneWaits({ getStats }: Client): Promise<void> {
-  const end = performance.now() + WAIT_MS;
-  while ((await getStats({})).waiters === 0) {
-    if (performance.now() > end) throw new Error("nobody waits");
-    await pause(WAITERS_EVERY_MS);
-  }
+  await eventually(async () => (await getStats({})).waiters > 0, { timeout: WAIT_MS });
 }
 
 /** A start, its duplicates, one that waits, a completion, a replay; a retry; a takeover and its zombie. */

@@ -1,18 +1,33 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
 /** Long enough for a busy machine, and shorter than a test's timeout, so that the check's own error is reported. */
-const LIMIT_MS = 80_000;
+const TIMEOUT_MS = 80_000;
 
-/** Polls until `check` no longer throws, and returns its result. The longer it takes, the less often it polls. */
-export async function eventually<T>(check: () => T | Promise<T>, limitMs = LIMIT_MS): Promise<T> {
+/** The times are in ms, as for `expect.poll`. */
+interface Polling {
+  readonly timeout?: number;
+  /** By default, the longer the wait takes, the less often it polls. */
+  readonly interval?: number;
+  /** Names the condition in the error. By default, the error has the check's source. */
+  readonly what?: string;
+}
+
+/** Polls until `check` neither throws nor returns `false`, and returns its result. */
+export async function eventually<T>(
+  check: () => T | false | Promise<T | false>,
+  { timeout = TIMEOUT_MS, interval, what = String(check) }: Polling = {},
+): Promise<T> {
   const start = performance.now();
   for (;;) {
+    let cause: unknown;
     try {
-      return await check();
+      const result = await check();
+      if (result !== false) return result;
     } catch (error) {
-      const waitedMs = performance.now() - start;
-      if (waitedMs > limitMs) throw error;
-      await sleep(Math.min(10 + waitedMs / 20, 100));
+      cause = error;
     }
+    const waitedMs = performance.now() - start;
+    if (waitedMs > timeout) throw new Error(`timed out waiting for ${what}`, { cause });
+    await sleep(interval ?? Math.min(5 + waitedMs / 20, 100));
   }
 }

@@ -1,9 +1,10 @@
 /** A private single-node Kafka broker: its own folder, reserved ports, stopped by its pid. */
+
 import { writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { jarsClassPath } from "../../scripts/support/maven.ts";
+import { eventually } from "./eventually.ts";
 import { reservePort } from "./ports.ts";
 import { freshFolder, spawnSidecar } from "./sidecar.ts";
 
@@ -70,13 +71,10 @@ export async function startKafka(): Promise<RunningKafka> {
     await broker.exited;
     folder.remove();
   };
-  const deadline = performance.now() + START_MS_MAX;
-  while (!(await isListening(address))) {
-    if (hasExited || performance.now() > deadline) {
-      await stop();
-      throw new Error(`Kafka did not start: ${broker.stdout().slice(-4000)}${broker.stderr()}`);
-    }
-    await sleep(100);
+  const hasStarted = () => hasExited || isListening(address);
+  if (!(await eventually(hasStarted, { timeout: START_MS_MAX }).catch(() => false)) || hasExited) {
+    await stop();
+    throw new Error(`Kafka did not start: ${broker.stdout().slice(-4000)}${broker.stderr()}`);
   }
   return { address, stop };
 }

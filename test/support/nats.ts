@@ -1,6 +1,7 @@
 /** NATS with JetStream, private: its own folder, a port that it picks itself, stopped by its pid. */
-import { vi } from "vitest";
+
 import { toolPath } from "./database.ts";
+import { eventually } from "./eventually.ts";
 import { freshFolder, spawnSidecar } from "./sidecar.ts";
 
 const START_MS_MAX = 30_000;
@@ -29,7 +30,7 @@ export async function startNats(): Promise<RunningNats> {
     return address;
   };
   try {
-    return { url: `nats://${await vi.waitFor(addressOf, START_MS_MAX)}`, stop };
+    return { url: `nats://${await eventually(addressOf, { timeout: START_MS_MAX })}`, stop };
   } catch (error) {
     await stop();
     throw error;

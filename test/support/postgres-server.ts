@@ -1,4 +1,5 @@
 /** A PostgreSQL server of a test's own, which the test can crash, copy and promote, and PgBouncer in front of it. */
+
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import {
@@ -18,9 +19,9 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { Client } from "pg";
-import { sleep } from "../../src/base/wait.ts";
 import type { Host } from "../network/network.ts";
 import { toolPath } from "./database.ts";
+import { eventually } from "./eventually.ts";
 import { SERVER_USER, toolEnvironment } from "./tools.ts";
 
 const ADMIN = "admin";
@@ -46,13 +47,9 @@ function serverFolder(): string {
 
 /** Connects until that works. */
 async function untilAccepting(child: ChildProcess, connect: () => Promise<unknown>, log: () => string): Promise<void> {
-  for (const deadline = Date.now() + START_MS_MAX; ; await sleep(20)) {
-    try {
-      return void (await connect());
-    } catch (cause) {
-      if (child.exitCode !== null || Date.now() > deadline) throw new Error(`did not start: ${log()}`, { cause });
-    }
-  }
+  const connected = async () => (child.exitCode === null ? void (await connect()) : "exited");
+  const fault = await eventually(connected, { timeout: START_MS_MAX }).catch((error: unknown) => error);
+  if (fault !== undefined) throw new Error(`did not start: ${log()}`, { cause: fault });
 }
 
 export interface PostgresServerParts {
@@ -176,7 +173,7 @@ export class PostgresServer {
     const loadedAt = async () => JSON.stringify(await this.sql("SELECT pg_conf_load_time()::text"));
     const before = await loadedAt();
     this.#child?.kill("SIGHUP");
-    while ((await loadedAt()) === before) await sleep(10);
+    await eventually(async () => (await loadedAt()) !== before);
   }
 
   /** Writes a file that only the server can read, and returns its path. */

@@ -1,7 +1,9 @@
 /** A real Redis Cluster on loopback. Kill, restart and freeze its nodes with the methods of `RedisServer`. */
+
 import type { Redis } from "ioredis";
+import { eventually } from "./eventually.ts";
 import { reservePort } from "./ports.ts";
-import { FAIL_AFTER_MS_DEFAULT, type GroupOptions, responsive, ServerGroup, waitFor } from "./redis-group.ts";
+import { FAIL_AFTER_MS_DEFAULT, type GroupOptions, responsive, ServerGroup } from "./redis-group.ts";
 import { type RedisServer, TESTED_VERSION } from "./redis-server.ts";
 
 export interface ClusterOptions extends GroupOptions {
@@ -77,7 +79,7 @@ export class RedisCluster {
 
   /** Waits until all responsive nodes agree on responsive masters, and each master has `replicas` replicas in sync. */
   async settled(replicas = 0): Promise<void> {
-    await waitFor("the cluster to agree on its masters", async () => {
+    await eventually(async () => {
       const nodes = responsive(this.nodes);
       const views = await Promise.all(nodes.map((node) => this.#viewOf(node)));
       const agree = views.every((view) => view !== undefined && view === views[0]);
@@ -89,8 +91,8 @@ export class RedisCluster {
   /** Planned failover (CLUSTER FAILOVER). Returns the new master. */
   async failover(master: RedisServer): Promise<RedisServer> {
     await this.group.replicated(master, 1);
-    const replica = await waitFor("a replica", async () => (await this.replicasOf(master))[0]);
-    await waitFor("the replica's promotion", async () => {
+    const replica = await eventually(async () => (await this.replicasOf(master))[0] ?? false);
+    await eventually(async () => {
       if ((await this.group.info(replica)).role === "master") return true;
       await this.#call(replica, "failover"); // an attempt expires after 5 s
       return becomesMaster(this.group, replica);
@@ -177,7 +179,7 @@ export class RedisCluster {
         await this.#call(node, "meet", "127.0.0.1", String(other.port), String(this.#busPorts.get(other)));
       }
     }
-    await waitFor("all nodes to know each other", async () => {
+    await eventually(async () => {
       const lists = await Promise.all(nodes.map(async (node) => String(await this.#call(node, "nodes"))));
       return lists.every((list) => nodes.every((node) => list.includes(this.#idOf(node))));
     });
@@ -186,7 +188,7 @@ export class RedisCluster {
   /** A replica can only be elected by masters that know its role, so this waits until every node does. */
   async #replicate(node: RedisServer, master: RedisServer): Promise<void> {
     await this.#call(node, "replicate", this.#idOf(master));
-    await waitFor("all nodes to know the new replica", async () => {
+    await eventually(async () => {
       const lists = responsive(this.nodes).map((other) => this.#call(other, "replicas", this.#idOf(master)));
       return (await Promise.all(lists)).every((list) => String(list).includes(`${this.#idOf(node)} `));
     });
@@ -234,6 +236,6 @@ const FAILOVER_ATTEMPT_MS = 6000;
 async function becomesMaster(group: ServerGroup, node: RedisServer): Promise<boolean> {
   const deadline = performance.now() + FAILOVER_ATTEMPT_MS;
   const isMaster = async () => (await group.info(node)).role === "master";
-  await waitFor("a failover attempt", async () => (await isMaster()) || performance.now() > deadline);
+  await eventually(async () => (await isMaster()) || performance.now() > deadline);
   return isMaster();
 }

@@ -1,11 +1,12 @@
 /** What a test Redis Cluster and a test Sentinel group have in common: their servers, credentials and certificates. */
+
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { Redis } from "ioredis";
 import type { RedisVersion } from "../../scripts/support/redis-versions.ts";
 import { authority } from "./certificates.ts";
+import { eventually } from "./eventually.ts";
 import { RedisServer } from "./redis-server.ts";
 
 export interface GroupOptions {
@@ -26,29 +27,6 @@ export interface GroupOptions {
 
 export const ACL_USER = { username: "onceward", password: "acl-user-secret" } as const;
 export const FAIL_AFTER_MS_DEFAULT = 15_000;
-
-const WAIT_MS_MAX = 60_000;
-const POLL_MS = 25;
-
-/** Polls until `check` returns a truthy value, and returns it. Errors count as "not yet". */
-export async function waitFor<T>(
-  what: string,
-  check: () => Promise<T> | T,
-  { limitMs = WAIT_MS_MAX, pollMs = POLL_MS } = {},
-): Promise<NonNullable<T>> {
-  const deadline = performance.now() + limitMs;
-  let cause: unknown;
-  while (performance.now() < deadline) {
-    try {
-      const value = await check();
-      if (value) return value;
-    } catch (error) {
-      cause = error;
-    }
-    await sleep(pollMs);
-  }
-  throw new Error(`timed out waiting for ${what}`, { cause });
-}
 
 /** Starts servers with the same options, and sends them commands as an administrator. */
 export class ServerGroup {
@@ -155,10 +133,13 @@ export class ServerGroup {
   /** Waits until `count` replicas have acknowledged everything that the master has sent so far. */
   async replicated(master: RedisServer, count: number): Promise<void> {
     if (count === 0) return;
-    await waitFor(`${count} replicas of port ${master.port}`, async () => {
-      const online = Object.values(await this.info(master)).filter((value) => value.includes("state=online"));
-      return online.length >= count && (await this.client(master).wait(count, 100)) >= count;
-    });
+    await eventually(
+      async () => {
+        const online = Object.values(await this.info(master)).filter((value) => value.includes("state=online"));
+        return online.length >= count && (await this.client(master).wait(count, 100)) >= count;
+      },
+      { what: `${count} replicas of port ${master.port}` },
+    );
   }
 
   async remove(): Promise<void> {

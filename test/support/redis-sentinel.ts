@@ -1,7 +1,9 @@
 /** A real master with replicas and three sentinels on loopback. Kill, restart and freeze them through `RedisServer`. */
+
 import type { Redis } from "ioredis";
+import { eventually } from "./eventually.ts";
 import { reservePort } from "./ports.ts";
-import { FAIL_AFTER_MS_DEFAULT, type GroupOptions, responsive, ServerGroup, waitFor } from "./redis-group.ts";
+import { FAIL_AFTER_MS_DEFAULT, type GroupOptions, responsive, ServerGroup } from "./redis-group.ts";
 import type { RedisServer } from "./redis-server.ts";
 
 export interface SentinelOptions extends GroupOptions {
@@ -54,18 +56,18 @@ export class RedisSentinel {
 
   /** Waits until all responsive sentinels name the same responsive master, and returns it. */
   master(): Promise<RedisServer> {
-    return waitFor("the sentinels to agree on a master", async () => {
+    return eventually(async () => {
       const asked = responsive(this.sentinels).map((one) => this.#ask(one, "get-master-addr-by-name"));
       const ports = (await Promise.all(asked)).map((address) => Number((address as string[])[1])); // host and port
       const master = responsive(this.nodes).find((node) => ports.every((port) => port === node.port));
-      return master !== undefined && (await this.group.info(master)).role === "master" ? master : undefined;
+      return master !== undefined && (await this.group.info(master)).role === "master" && master;
     });
   }
 
   /** Waits until the master has `replicas` replicas in sync, and every sentinel could promote them. */
   async settled(replicas = 0): Promise<void> {
     await this.group.replicated(await this.master(), replicas);
-    await waitFor("the sentinels to see the replicas", async () => {
+    await eventually(async () => {
       const lists = await Promise.all(responsive(this.sentinels).map((one) => this.#ask(one, "replicas")));
       return lists.every((list) => (list as string[][]).filter(isPromotable).length >= replicas); // field lists
     });
@@ -74,10 +76,10 @@ export class RedisSentinel {
   /** Planned failover (SENTINEL FAILOVER). Returns the new master. */
   async failover(): Promise<RedisServer> {
     const old = await this.master();
-    await waitFor("a sentinel to start the failover", () => this.#ask(responsive(this.sentinels)[0], "failover"));
-    return waitFor("a new master", async () => {
+    await eventually(() => this.#ask(responsive(this.sentinels)[0], "failover"));
+    return eventually(async () => {
       const master = await this.master();
-      return master === old ? undefined : master;
+      return master !== old && master;
     });
   }
 

@@ -1,4 +1,5 @@
 /** A Kubernetes control plane on loopback: etcd, the API server and the controller manager, without a kubelet. */
+
 import { execFile } from "node:child_process";
 import { generateKeyPairSync, randomBytes, randomInt } from "node:crypto";
 import { once } from "node:events";
@@ -6,10 +7,10 @@ import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { Agent, request } from "node:https";
 import { dirname, join } from "node:path";
 import { text } from "node:stream/consumers";
-import { vi } from "vitest";
 import { CONTROL_PLANE_PROGRAMS, HELM_3, HELM_4 } from "../../../scripts/support/kubernetes.ts";
 import { Charts, type Ended, type Manifest } from "../../chart/support/helm.ts";
 import { CERTIFICATE, KEY } from "../../support/certificates.ts";
+import { eventually } from "../../support/eventually.ts";
 import { reservePort } from "../../support/ports.ts";
 import { type SidecarProcess, spawnSidecar } from "../../support/sidecar.ts";
 
@@ -147,10 +148,8 @@ export class Cluster {
   }
 
   async #waitFor(path: string): Promise<void> {
-    await vi
-      .waitFor(() => this.get(path), SOON)
-      .catch((cause) => {
-        throw new Error(this.#processes.map(({ stderr }) => stderr().slice(-2000)).join("\n"), { cause });
-      });
+    await eventually(() => this.get(path)).catch((cause) => {
+      throw new Error(this.#processes.map(({ stderr }) => stderr().slice(-2000)).join("\n"), { cause });
+    });
   }
 }

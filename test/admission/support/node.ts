@@ -2,13 +2,14 @@
  * Stands in for the kubelet and kube-proxy. It runs the onceward containers of the cluster's pods as local processes,
  * reports their status, and forwards each Service's address to a ready pod. It does not run application images.
  */
+
 import { once } from "node:events";
 import { connect, createServer, type Server } from "node:net";
 import { pipeline } from "node:stream";
 import { setTimeout } from "node:timers/promises";
-import { vi } from "vitest";
 import type { Manifest } from "../../chart/support/helm.ts";
 import { LocalPod, type Objects } from "../../chart/support/kubelet.ts";
+import { eventually } from "../../support/eventually.ts";
 import type { RunningSidecar } from "../../support/sidecar.ts";
 import { type Cluster, SOON } from "./cluster.ts";
 
@@ -62,7 +63,7 @@ export class LocalNode {
 
   /** Waits for a pod that runs an injector or a sidecar. */
   pod(namespace: string, labels: Readonly<Record<string, string>>): Promise<RunningPod & { process: RunningSidecar }> {
-    return vi.waitFor(() => {
+    return eventually(() => {
       const pod = this.running(namespace, labels).findLast(({ process }) => process !== undefined);
       if (pod?.process === undefined) throw new Error(`no such pod runs. Errors: ${[...this.#errors].join("\n")}`);
       return { ...pod, process: pod.process };
@@ -94,7 +95,7 @@ export class LocalNode {
     const { metadata, spec } = object;
     // Like the kubelet, this retries until the volumes' Secrets and ConfigMaps exist.
     const mount = async () => new LocalPod(spec, await this.#objectsIn(metadata.namespace), this.#cluster.folder);
-    const local = await vi.waitFor(mount, SOON);
+    const local = await eventually(mount, SOON);
     Object.assign(local, { metadata, addresses: this.addresses, programs: this.programs });
     const name = ["injector", "onceward"].find((one) => local.container(one) !== undefined);
     const process = name === undefined ? undefined : await local.start(name);
@@ -107,7 +108,7 @@ export class LocalNode {
     }
     if (name !== undefined) {
       const url = `http://${process?.ready.ops}${local.container(name).readinessProbe.httpGet.path}`;
-      await vi.waitUntil(async () => (await fetch(url)).ok, SOON);
+      await eventually(async () => (await fetch(url)).ok, SOON);
     }
     await this.#report(object, { phase: "Running", conditions: [{ type: "Ready", status: "True" }] });
   }

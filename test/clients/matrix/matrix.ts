@@ -1,6 +1,8 @@
 /** The faults that a payment endpoint must survive in every framework. README.md specifies the application. */
+
 import { setTimeout as sleep } from "node:timers/promises";
-import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { eventually } from "../../support/eventually.ts";
 import { freshFolder, startProcess } from "../../support/sidecar.ts";
 import { type App, type AppCommand, startApp } from "./app.ts";
 import { type Callbacks, type Step, startCallbacks } from "./callbacks.ts";
@@ -13,7 +15,6 @@ const PREPARE_MS_MAX = 900_000;
 const TEST_MS_MAX = 300_000;
 /** Time for a request or a disconnect to reach the application. A slower machine weakens the fault, but passes. */
 const ARRIVAL_MS = 300;
-const EVENTUALLY = { timeout: 60_000, interval: 100 };
 
 interface Lab {
   app: App;
@@ -66,10 +67,10 @@ async function crash(lab: Lab) {
   for (const payment of before) await sendUntil("after-write", lab, payment);
   for (const { ref } of after) await ledger.setCommitFault(ref, "wait");
   const responses = after.map((payment) => payment.send(lab.app));
-  await vi.waitUntil(async () => (await ledger.waitingCommits()) === after.length, EVENTUALLY);
+  await eventually(async () => (await ledger.waitingCommits()) === after.length);
   await lab.app.kill();
   await Promise.all([ledger.releaseCommits(), ...responses]);
-  for (const { ref } of after) await vi.waitUntil(async () => (await ledger.ids(ref)).length === 1, EVENTUALLY);
+  for (const { ref } of after) await eventually(async () => (await ledger.ids(ref)).length === 1);
   for (const { ref } of before) expect(await ledger.ids(ref)).toEqual([]);
   lab.app = await startApp(lab.command);
   const guarded = before.filter(({ path }) => path !== CONTROL);

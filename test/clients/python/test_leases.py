@@ -18,7 +18,7 @@ HOUR_MS = 3_600_000
 
 def test_a_lease(client: onceward.Client, key: str) -> None:
     """One holder at a time, and the token rises."""
-    with client.lease(key, ttl=5) as first, pytest.raises(onceward.NotRun, match="is held by"):
+    with client.lease(key, ttl=300) as first, pytest.raises(onceward.NotRun, match="is held by"):
         client.lease(key, wait=0).__enter__()
     with client.lease(key, wait=0) as second:
         assert second.token > first.token

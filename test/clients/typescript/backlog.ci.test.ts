@@ -1,4 +1,5 @@
 /** Outages that outlast the lease and every timeout of the caller. */
+
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { status } from "@grpc/grpc-js";
@@ -6,6 +7,7 @@ import { afterAll, afterEach, describe, expect, it, onTestFinished, vi } from "v
 import { Backlog, backlogOf, type Task } from "../../../clients/typescript/src/backlog.ts";
 import { Fatal, OncewardError, openOnceward, Retryable } from "../../../clients/typescript/src/index.ts";
 import { SECOND } from "../../support/commands.ts";
+import { eventually } from "../../support/eventually.ts";
 import { reservePort } from "../../support/ports.ts";
 import { anAddress, openLab, stateOf } from "./lab.ts";
 
@@ -108,10 +110,10 @@ it("keeps no entry for a Begin that had no connection", async () => {
   const add = vi.spyOn(backlogOf(client)!, "add");
   const cause = { message: expect.stringContaining("No connection") };
   // A last try that runs into the deadline does not show whether it was sent.
-  await vi.waitFor(async () => {
+  await eventually(async () => {
     add.mockClear();
     await expect(client.once("charge", "k", () => 1)).rejects.toMatchObject({ cause });
-  }, EVENTUALLY);
+  });
   expect(add).not.toHaveBeenCalled();
 });
 

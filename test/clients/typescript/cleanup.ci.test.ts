@@ -1,20 +1,23 @@
 /** The background cleanup after a real Redis outage. */
+
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from "vitest";
 import { backlogOf } from "../../../clients/typescript/src/backlog.ts";
 import { openOnceward } from "../../../clients/typescript/src/index.ts";
-import { LATEST_RELEASE } from "../../contract/releases.ts";
 import { treeOf } from "../../contract/tree.ts";
+import { eventually } from "../../support/eventually.ts";
 import { MAIN } from "../../support/program.ts";
+import { untilReady } from "../../support/ready.ts";
 import { AOF_ALWAYS, RedisServer } from "../../support/redis-server.ts";
 import { killAll, startProcess } from "../../support/sidecar.ts";
-import { anAddress, started, stateOf } from "./lab.ts";
+import { stateOf } from "./lab.ts";
 
 const POLL = { timeout: 60_000, interval: 100 };
 const SLOW = { timeout: 180_000 };
 const LEASE_MS = 1000;
-const released = LATEST_RELEASE && treeOf(LATEST_RELEASE);
+/** 0.5.0 is the last sidecar that ignores `resume_only`. */
+const released = treeOf({ commit: "472d39de" });
 
 let redis: RedisServer;
 beforeEach(async () => {
@@ -26,7 +29,7 @@ async function startInstance(main = MAIN) {
   const sidecar = await startProcess({ ONCEWARD_STORE: redis.url() }, [process.execPath, main, "serve"]);
   const client = openOnceward({ address: sidecar.ready.listen });
   onTestFinished(() => client.close());
-  await vi.waitFor(() => started(client, anAddress()), POLL);
+  await untilReady(sidecar.ready.ops);
   return { sidecar, client };
 }
 
@@ -50,7 +53,7 @@ it(
     await Promise.all(retries.map((retry) => expect(retry).rejects.toMatchObject({ outcome: "noAnswer" })));
     await sleep(LEASE_MS);
     await redis.restart();
-    await vi.waitFor(() => Promise.all(addresses.map((address) => backlogOf(second.client)?.flush(address))), POLL);
+    await eventually(() => Promise.all(addresses.map((address) => backlogOf(second.client)?.flush(address))));
     first.sidecar.signal("SIGCONT");
     await calls;
 
@@ -61,7 +64,7 @@ it(
 );
 
 it.skipIf(released === undefined)(
-  "releases its attempt through the latest release (needs git's history)",
+  "releases its attempt through a 0.5.0 sidecar (needs git's history)",
   SLOW,
   async () => {
     const { client } = await startInstance(join(released!.path, "src/main.ts"));

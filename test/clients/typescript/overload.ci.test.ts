@@ -3,11 +3,10 @@ import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { BEGIN_WINDOW, BeginWindow } from "../../../clients/typescript/src/begin-window.ts";
 import { NotRun, type Onceward, openOnceward } from "../../../clients/typescript/src/index.ts";
 import { run } from "../../../clients/typescript/src/run.ts";
+import { eventually } from "../../support/eventually.ts";
 import { gated } from "../../support/interposed.ts";
 import { openReference } from "../../support/reference-store.ts";
 import { serveStore } from "../../support/sidecar.ts";
-
-const POLL = { timeout: 60_000 };
 
 async function stalledSidecar() {
   const { store, gate } = gated((await openReference()).store, "beginMany");
@@ -225,12 +224,12 @@ describe("a client whose Completes are slow", { timeout: 120_000 }, () => {
     const start = (key: string, effect: () => Promise<unknown>) =>
       run(slow, { key }, { leaseMs: 600 }, () => effect().then(() => undefined));
     const ended = Array.from({ length: 200 }, (_, n) => start(`ended-${n}`, async () => {}));
-    await vi.waitUntil(() => completing === 200, POLL);
+    await eventually(() => completing === 200);
     const running = start("running", () => recovered.promise);
-    await vi.waitUntil(() => renewed.includes("running"), POLL);
+    await eventually(() => renewed.includes("running"));
     expect(renewed).toHaveLength(65);
     ended.push(run({ ...slow }, { key: "other-client" }, { leaseMs: 600 }, () => undefined));
-    await vi.waitUntil(() => renewed.includes("other-client"), POLL);
+    await eventually(() => renewed.includes("other-client"));
     recovered.resolve();
     for (const { completion } of await Promise.all([...ended, running])) expect(completion?.kind).toBe("stored");
   });

@@ -1,6 +1,8 @@
 /** A Begin that Redis executes after the sidecar has reported it as failed. */
+
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import { type Address, type Onceward, openOnceward } from "../../../clients/typescript/src/index.ts";
+import { eventually } from "../../support/eventually.ts";
 import { type Client, openClient, refusalOf } from "../../support/grpc.ts";
 import { RedisServer } from "../../support/redis-server.ts";
 import { killAll, startProcess } from "../../support/sidecar.ts";
@@ -28,7 +30,7 @@ afterAll(async () => {
 });
 
 async function failedBegin({ operation = "", key }: Address, leaseMs: number): Promise<void> {
-  await vi.waitFor(() => started(first, anAddress()), POLL); // Redis is served, and has the script.
+  await eventually(() => started(first, anAddress())); // Redis is served, and has the script.
   const address = { operation, key };
   redis.hold();
   const begin = withoutRetries.begin({ address, leaseMs, lapsePolicy: "HOLD", attemptId: HOLD.attemptId });

@@ -1,12 +1,13 @@
 /** The tutorial's Express and FastAPI programs, each with a second route that has the default policy, and customers. */
+
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { request } from "node:http";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
-import { vi } from "vitest";
 import { CLIENT, pythonWithTools } from "../../clients/python/python.ts";
 import { page, ROOT } from "../../docs/followed.ts";
+import { eventually } from "../../support/eventually.ts";
 import { reservePort } from "../../support/ports.ts";
 import { type SidecarProcess, spawnSidecar } from "../../support/sidecar.ts";
 
@@ -81,11 +82,9 @@ export async function deploy(
     spawnSidecar(env, [process.execPath, join(folder, `${name}.mjs`)]),
     spawnSidecar(env, [await pythonWithTools(), ...uvicorn]),
   ];
-  await vi
-    .waitUntil(() => isServing({ processes, ports }), POLL)
-    .catch((cause: unknown) => {
-      throw new Error(processes.map(({ stderr }) => stderr()).join("\n"), { cause });
-    });
+  await eventually(() => isServing({ processes, ports }), POLL).catch((cause: unknown) => {
+    throw new Error(processes.map(({ stderr }) => stderr()).join("\n"), { cause });
+  });
   return { processes, ports };
 }
 

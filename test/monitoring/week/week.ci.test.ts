@@ -1,11 +1,13 @@
 /** A week's ordinary events for the tutorial's programs: what stays unknown, what pages, and what the operator does. */
-import { afterAll, beforeAll, expect, it, vi } from "vitest";
+
+import { afterAll, beforeAll, expect, it } from "vitest";
 import { type Onceward, openOnceward } from "../../../clients/typescript/src/index.ts";
 import { IN_NAMESPACE } from "../../../monitoring/source/expressions.ts";
 import { RULES } from "../../../monitoring/source/rules.ts";
 import { follow, paste } from "../../cli/process.ts";
 import { PYTHON_MS_MAX } from "../../clients/python/python.ts";
 import { page } from "../../docs/followed.ts";
+import { eventually } from "../../support/eventually.ts";
 import { reservePort } from "../../support/ports.ts";
 import { PostgresServer, ROLE } from "../../support/postgres-server.ts";
 import { freshFolder, killAll, type RunningSidecar, startProcess } from "../../support/sidecar.ts";
@@ -50,7 +52,7 @@ async function whileHandlersRun(event: string, act: () => Promise<void>, signal?
   await lock.query("BEGIN; LOCK TABLE payments");
   const responses = Promise.all(ROUTES.map((route) => customers.pay(event, route, signal)));
   const blocked = "SELECT FROM pg_locks WHERE relation = 'payments'::regclass AND NOT granted";
-  await vi.waitUntil(async () => (await lock.query(blocked)).rowCount === 2 * ROUTES.length, POLL);
+  await eventually(async () => (await lock.query(blocked)).rowCount === 2 * ROUTES.length, POLL);
   await act().finally(() => lock.end());
   return responses;
 }
@@ -77,7 +79,7 @@ function scrape(namespaces: readonly string[], since = performance.now()): Promi
     const text = await (await fetch(`http://${sidecar.ready.ops}/metrics`)).text();
     return namespaces.every((namespace) => isFresh(text, namespace, sentAt)) && text;
   };
-  return vi.waitUntil(read, { ...POLL, interval: 500 });
+  return eventually(read, { ...POLL, interval: 500 });
 }
 
 /** Starts the new version, moves the traffic to it, and stops the old one. */
@@ -92,7 +94,7 @@ async function untilEachRouteReturns(status: number, count = 1): Promise<void> {
   const before = customers.payments.length;
   const seen = (route: object) =>
     customers.payments.slice(before).filter((one) => one.route === route && one.status === status);
-  await vi.waitUntil(() => ROUTES.every((route) => seen(route).length >= count), POLL);
+  await eventually(() => ROUTES.every((route) => seen(route).length >= count), POLL);
 }
 
 async function stopTogether(): Promise<void> {
@@ -100,8 +102,8 @@ async function stopTogether(): Promise<void> {
   const stopped = sidecar;
   const responses = await whileHandlersRun("stop", async () => {
     for (const one of [stopped, ...customers.deployment.processes]) one.signal("SIGTERM");
-    await vi.waitUntil(async () => (await fetch(`http://${stopped.ready.ops}/readyz`)).status === 503, POLL);
-    await vi.waitUntil(async () => !(await isServing(customers.deployment)), POLL);
+    await eventually(async () => (await fetch(`http://${stopped.ready.ops}/readyz`)).status === 503, POLL);
+    await eventually(async () => !(await isServing(customers.deployment)), POLL);
   });
   expect(responses.map(({ status }) => status)).toEqual([201, 201, 201, 201]);
   expect(await stopped.exited).toEqual({ code: 0, signal: null });

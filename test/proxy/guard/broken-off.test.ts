@@ -3,6 +3,7 @@ import type { ServerResponse } from "node:http";
 import { connect } from "node:net";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { OncewardError } from "../../../src/base/errors.ts";
+import { eventually } from "../../support/eventually.ts";
 import { type Guarded, openGuarded, openService, type Service } from "../../support/guarded.ts";
 
 /** Longest that something is waited for, ms. */
@@ -29,13 +30,13 @@ describe("a guarded request", () => {
   it("goes on when its caller leaves, who finds the answer when it comes back", async () => {
     const leaving = new AbortController();
     const first = guard.post("/charges", "k", { signal: leaving.signal }).catch(() => "left");
-    await vi.waitUntil(() => held.length === 1, BOUND);
+    await eventually(() => held.length === 1, BOUND);
     const closed = vi.fn();
     held[0]?.once("close", closed);
     leaving.abort();
     expect(await first).toBe("left");
     const again = guard.post("/charges", "k");
-    await vi.waitUntil(() => guard.deps.waiting.waiting === 1, BOUND);
+    await eventually(() => guard.deps.waiting.waiting === 1, BOUND);
     expect(closed).not.toHaveBeenCalled();
     held[0]?.end("a receipt");
     expect(await (await again).text()).toBe("a receipt");
@@ -49,7 +50,7 @@ describe("a guarded request", () => {
     socket.write(`${head}Content-Type: text/plain\r\nContent-Length: 8\r\n\r\namou`);
     socket.destroy();
     const again = guard.post("/charges", "k");
-    await vi.waitUntil(() => held.length === 1, BOUND);
+    await eventually(() => held.length === 1, BOUND);
     held[0]?.end("a receipt");
     expect(await (await again).text()).toBe("a receipt");
     expect(service.seen.map(({ body }) => body)).toEqual(["amount=1"]);
@@ -57,7 +58,7 @@ describe("a guarded request", () => {
 
   it("is held when the service is killed in the middle of it", async () => {
     const first = guard.post("/charges", "k");
-    await vi.waitUntil(() => held.length === 1, BOUND);
+    await eventually(() => held.length === 1, BOUND);
     await service.close();
     const answer = await first;
     expect([answer.status, await reasonOf(answer)]).toEqual([502, "service-broke-off"]);
@@ -68,7 +69,7 @@ describe("a guarded request", () => {
 
   it("is held when the answer breaks off, and the caller sees that it does", async () => {
     const first = guard.post("/charges", "k");
-    await vi.waitUntil(() => held.length === 1, BOUND);
+    await eventually(() => held.length === 1, BOUND);
     held[0]?.writeHead(200, { "content-length": 100 }).write("half of a ");
     const answer = await first;
     held[0]?.destroy();
@@ -87,7 +88,7 @@ describe("a guarded request", () => {
     service.server.listen(port, "127.0.0.1");
     await once(service.server, "listening");
     const again = guard.post("/charges", "k");
-    await vi.waitUntil(() => held.length === 1, BOUND);
+    await eventually(() => held.length === 1, BOUND);
     held[0]?.end("a receipt");
     expect(await (await again).text()).toBe("a receipt");
   });
@@ -102,7 +103,7 @@ describe("a guarded request", () => {
     ]);
     begin.mockRestore();
     const again = guard.post("/charges", "k");
-    await vi.waitUntil(() => held.length === 1, BOUND);
+    await eventually(() => held.length === 1, BOUND);
     held[0]?.end("a receipt");
     expect(await (await again).text()).toBe("a receipt");
     expect(service.seen).toHaveLength(1);
@@ -126,7 +127,7 @@ describe("a guarded request", () => {
 
   it("stays held after a store outage if an earlier request may have executed", async () => {
     const first = guard.post("/charges", "k");
-    await vi.waitUntil(() => held.length === 1, BOUND);
+    await eventually(() => held.length === 1, BOUND);
     held[0]?.destroy();
     expect(await reasonOf(await first)).toBe("service-broke-off");
     expect(await reasonOf(await guard.post("/charges", "k"))).toBe("outcome-unknown");
@@ -138,12 +139,12 @@ describe("a guarded request", () => {
 
   it("gets its answer though it cannot be recorded, and the recording is repeated", async () => {
     const first = guard.post("/charges", "k");
-    await vi.waitUntil(() => held.length === 1, BOUND);
+    await eventually(() => held.length === 1, BOUND);
     const complete = vi.spyOn(guard.deps.store, "complete");
     complete.mockRejectedValueOnce(new OncewardError("STORE_UNAVAILABLE", "no answer", { retryAfterMs: 5500 }));
     held[0]?.end("a receipt");
     expect(await (await first).text()).toBe("a receipt");
-    await vi.waitUntil(() => complete.mock.calls.length === 2, BOUND);
+    await eventually(() => complete.mock.calls.length === 2, BOUND);
     expect(await (await guard.post("/charges", "k")).text()).toBe("a receipt");
     expect(service.seen).toHaveLength(1);
   });

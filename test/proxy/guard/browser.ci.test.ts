@@ -1,5 +1,6 @@
 import { type Browser, chromium, type Page } from "playwright-core";
-import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { eventually } from "../../support/eventually.ts";
 import { guardedService, openService, type Service } from "../../support/guarded.ts";
 import { findTool, hasTool } from "../../support/tools.ts";
 
@@ -52,7 +53,7 @@ describe.skipIf(!hasTool("chromium"))("a page of another origin in Chromium", ()
   it("reads the 409 with its Retry-After", async () => {
     const { post, posts } = await openApi({ wait: "0s" });
     post("/slow").catch(() => {});
-    await vi.waitUntil(() => posts() === 1, { timeout: 30_000 });
+    await eventually(() => posts() === 1, { timeout: 30_000 });
     expect(await post("/slow")).toMatchObject({ status: 409, "retry-after": expect.stringMatching(/^\d+$/) });
   });
 

@@ -25,7 +25,7 @@ const openShop = async () => {
 beforeAll(async () => {
   await openShop();
   sidecar = await startProcess({
-    ...{ ONCEWARD_STORE: `embedded:${join(folder.path, "store")}`, ONCEWARD_LEASE: "1s" },
+    ONCEWARD_STORE: `embedded:${join(folder.path, "store")}`,
     ...{ ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM: `127.0.0.1:${port}` },
     ONCEWARD_HTTP_SCOPE: "cookie:session",
   });

@@ -2,6 +2,7 @@ import { once } from "node:events";
 import { request } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, it, vi } from "vitest";
+import { eventually } from "../../support/eventually.ts";
 import { type Guarded, guardedService } from "../../support/guarded.ts";
 
 /** Holds the next request. Resolves once it has arrived. */
@@ -50,7 +51,7 @@ describe("a guarded request that waits in the intake", { timeout: 60_000 }, () =
     const sent = expectingContinue(guard);
     const held = await holding;
     sent.destroy();
-    await vi.waitUntil(() => held.timeLeft() === 0, { timeout: 20_000 });
+    await eventually(() => held.timeLeft() === 0, { timeout: 20_000 });
     held.start();
     expect(await (await guard.post("/charges", "key-1")).json()).toEqual({ id: "1" });
   });

@@ -11,6 +11,7 @@ import {
 import { type AddressInfo, connect } from "node:net";
 import { text } from "node:stream/consumers";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { eventually } from "../../support/eventually.ts";
 import { type Guarded, openGuarded } from "../../support/guarded.ts";
 
 /** Longest that something is waited for, ms. */
@@ -159,7 +160,7 @@ describe("a request that is not guarded", () => {
     const got = await answered(call);
     expect(String((await once(got, "data"))[0])).toBe("data: 1\n\n");
     call.destroy();
-    await vi.waitUntil(() => closed.mock.calls.length === 1, BOUND);
+    await eventually(() => closed.mock.calls.length === 1, BOUND);
   });
 
   it("goes on in the service when its caller leaves, if it may change something", async () => {
@@ -173,11 +174,11 @@ describe("a request that is not guarded", () => {
     const call = open("POST", "/orders", ["Content-Length", "1"]);
     call.on("error", () => {});
     call.end("a");
-    await vi.waitUntil(() => seen.mock.calls.length === 1, BOUND);
+    await eventually(() => seen.mock.calls.length === 1, BOUND);
     call.destroy();
     await new Promise((resolve) => setTimeout(resolve, 100));
     seen.mock.calls[0]?.[0].end("done");
-    await vi.waitUntil(() => closed.mock.calls.length === 1, BOUND);
+    await eventually(() => closed.mock.calls.length === 1, BOUND);
     expect(closed).toHaveBeenCalledWith(true);
   });
 

@@ -3,7 +3,8 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { createServer, request, type ServerResponse } from "node:http";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { eventually } from "../../support/eventually.ts";
 import { openService, type Service } from "../../support/guarded.ts";
 import { freshFolder, killAll, type RunningSidecar, startProcess } from "../../support/sidecar.ts";
 
@@ -54,7 +55,7 @@ describe("a sidecar in front of a service", () => {
   it("holds the key of a request during which it is killed", async () => {
     const first = await start({ ONCEWARD_LEASE: "1s" });
     const lost = post(first, "k").catch(() => "lost");
-    await vi.waitUntil(() => held.length === 1, BOUND);
+    await eventually(() => held.length === 1, BOUND);
     first.signal("SIGKILL");
     expect(await lost).toBe("lost");
     await first.exited;
@@ -68,11 +69,11 @@ describe("a sidecar in front of a service", () => {
     const first = await start({ ONCEWARD_DRAIN: "0s" });
     const leaving = new AbortController();
     const left = post(first, "k", { signal: leaving.signal }).catch(() => "left");
-    await vi.waitUntil(() => held.length === 1, BOUND);
+    await eventually(() => held.length === 1, BOUND);
     leaving.abort();
     expect(await left).toBe("left");
     first.signal("SIGTERM");
-    await vi.waitUntil(() => first.stdout().includes("stopping"), BOUND);
+    await eventually(() => first.stdout().includes("stopping"), BOUND);
     held[0]?.end("a receipt");
     expect(await first.exited).toEqual({ code: 0, signal: null });
     expect(await (await post(await start(), "k")).text()).toBe("a receipt");
@@ -86,16 +87,16 @@ describe("a sidecar in front of a service", () => {
     const answered = async (key: string) => {
       const count = held.length;
       const answer = post(sidecar, key);
-      await vi.waitUntil(() => held.length > count, BOUND);
+      await eventually(() => held.length > count, BOUND);
       held.at(-1)?.end("a receipt");
       return (await answer).text();
     };
     await answered("k");
     writeFileSync(file, `${readFileSync(file, "utf8").replace("guard", "of")}`);
-    await vi.waitUntil(() => sidecar.stdout().includes("is invalid"), BOUND);
+    await eventually(() => sidecar.stdout().includes("is invalid"), BOUND);
     expect(await (await post(sidecar, "k")).text()).toBe("a receipt");
     writeFileSync(file, `${readFileSync(file, "utf8").replace("mode: of", "mode: off")}`);
-    await vi.waitUntil(() => sidecar.stdout().includes("reloaded routes"), BOUND);
+    await eventually(() => sidecar.stdout().includes("reloaded routes"), BOUND);
     await answered("k");
     expect(service.seen).toHaveLength(2);
   });
@@ -109,7 +110,7 @@ describe("a sidecar in front of a service", () => {
     const reload = async (settings: object) => {
       const before = reloads();
       writeFileSync(file, JSON.stringify(settings));
-      await vi.waitUntil(() => reloads() > before, BOUND);
+      await eventually(() => reloads() > before, BOUND);
     };
     const deliver = async (secret: string) => {
       const signature = `sha256=${createHmac("sha256", secret).update("{}").digest("hex")}`;
@@ -133,7 +134,7 @@ describe("a sidecar in front of a service", () => {
     const file = join(folder.path, "onceward.yaml");
     writeFileSync(file, `http: { jwks: ${folder.path}/missing.json }`);
     const sidecar = await start({ ONCEWARD_CONFIG: file, ONCEWARD_HTTP_SCOPE: "jwt:sub" });
-    await vi.waitFor(() => expect(sidecar.stdout()).toContain("http.jwks: cannot read"), BOUND);
+    await eventually(() => expect(sidecar.stdout()).toContain("http.jwks: cannot read"), BOUND);
     expect((await post(sidecar, "k")).status).toBe(401);
   });
 

@@ -1,6 +1,7 @@
 import type { ServerResponse } from "node:http";
 import { gzipSync } from "node:zlib";
-import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { eventually } from "../../support/eventually.ts";
 import { type Guarded, openGuarded, openService, type Seen, type Service } from "../../support/guarded.ts";
 
 /** Longest that something is waited for, ms. */
@@ -54,9 +55,9 @@ describe("a request with an Idempotency-Key", () => {
     const held: ServerResponse[] = [];
     answer = (_, response) => void held.push(response);
     const first = read(guard.post("/charges", "k"));
-    await vi.waitUntil(() => held.length === 1, BOUND);
+    await eventually(() => held.length === 1, BOUND);
     const second = read(guard.post("/charges", "k"));
-    await vi.waitUntil(() => guard.deps.waiting.waiting === 1, BOUND);
+    await eventually(() => guard.deps.waiting.waiting === 1, BOUND);
     held[0]?.end("a receipt");
     expect([(await first).text, (await second).text]).toEqual(["a receipt", "a receipt"]);
     expect(service.seen).toHaveLength(1);
@@ -68,7 +69,7 @@ describe("a request with an Idempotency-Key", () => {
     const held: ServerResponse[] = [];
     answer = (_, response) => void held.push(response);
     const first = read(guard.post("/charges", "k"));
-    await vi.waitUntil(() => held.length === 1, BOUND);
+    await eventually(() => held.length === 1, BOUND);
     const { status, headers, problem } = await read(guard.post("/charges", "k"));
     expect([status, typeOf(problem), problem.retryable]).toEqual([409, "in-progress", true]);
     expect(Number(headers.get("retry-after"))).toBeGreaterThan(0);

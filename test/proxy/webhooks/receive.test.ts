@@ -1,4 +1,5 @@
-import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
+import { eventually } from "../../support/eventually.ts";
 import { openWebhookLab, sendNow, type WebhookLab } from "../../support/webhook-lab.ts";
 import { HMAC_SENDER, SIGNED_SCHEMES } from "../../support/webhook-senders.ts";
 
@@ -108,7 +109,7 @@ describe("an event that the service still works on", () => {
     const sent = sendNow("stripe", { id });
     const end = holdService();
     const first = lab.deliver("/impatient", sent);
-    await vi.waitFor(() => expect(times(id)).toBe(1), BOUND);
+    await eventually(() => expect(times(id)).toBe(1), BOUND);
     const second = await lab.deliver("/impatient", sent);
     expect([second.status, Number(second.headers.get("retry-after"))]).toEqual([503, expect.any(Number)]);
     expect(Number(second.headers.get("retry-after"))).toBeGreaterThanOrEqual(1);
@@ -123,7 +124,7 @@ describe("an event that the service still works on", () => {
     const sent = sendNow("stripe", { id });
     const end = holdService();
     const all = [lab.deliver("/hooks/stripe", sent), lab.deliver("/hooks/stripe", sent)];
-    await vi.waitFor(() => expect(times(id)).toBe(1), BOUND);
+    await eventually(() => expect(times(id)).toBe(1), BOUND);
     end();
     expect((await Promise.all(all)).map(({ status }) => status)).toEqual([200, 200]);
     expect(times(id)).toBe(1);
@@ -135,7 +136,7 @@ describe("an event that the service still works on", () => {
     const end = holdService();
     const gone = new AbortController();
     const first = lab.deliver("/hooks/stripe", sent, { signal: gone.signal });
-    await vi.waitFor(() => expect(times(id)).toBe(1), BOUND);
+    await eventually(() => expect(times(id)).toBe(1), BOUND);
     gone.abort();
     await expect(first).rejects.toMatchObject({ name: "AbortError" });
     end();

@@ -1,6 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, expect, it, vi } from "vitest";
+import { afterAll, expect, it } from "vitest";
+import { eventually } from "../../support/eventually.ts";
 import { freshFolder } from "../../support/sidecar.ts";
 import { openWebhookLab, sendNow } from "../../support/webhook-lab.ts";
 import { SENDER_SECRETS, sendAs } from "../../support/webhook-senders.ts";
@@ -20,7 +21,7 @@ it("a secret in a file changes without a restart, and the old one is of no use t
     const changed = sendAs("stripe", { body: JSON.stringify({ id: "evt_2" }), at }, next);
     expect((await lab.deliver("/hooks", changed)).status).toBe(403);
     writeFileSync(file, `${next}\n`);
-    await vi.waitFor(async () => expect((await lab.deliver("/hooks", changed)).status).toBe(200), { timeout: 20_000 });
+    await eventually(async () => expect((await lab.deliver("/hooks", changed)).status).toBe(200), { timeout: 20_000 });
     expect((await lab.deliver("/hooks", sent)).status).toBe(403);
     writeFileSync(file, "");
     expect((await lab.deliver("/hooks", changed)).status).toBe(200);

@@ -1,4 +1,5 @@
-import { expect, it, vi } from "vitest";
+import { expect, it } from "vitest";
+import { eventually } from "../../support/eventually.ts";
 import { RedisServer } from "../../support/redis-server.ts";
 import { openWebhookLab, sendNow } from "../../support/webhook-lab.ts";
 
@@ -17,7 +18,7 @@ it("an event waits at its sender while nothing can be recorded, and reaches the 
     expect(lab.received).toEqual([]);
     await redis.restart();
     const again = () => lab.deliver("/hooks", sent);
-    await vi.waitFor(async () => expect((await again()).status).toBe(200), { timeout: 60_000, interval: 500 });
+    await eventually(async () => expect((await again()).status).toBe(200), { timeout: 60_000, interval: 500 });
     expect((await again()).headers.get("idempotent-replayed")).toBe("true");
     expect(lab.received).toHaveLength(1);
   } finally {

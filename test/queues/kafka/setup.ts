@@ -67,7 +67,7 @@ export async function setUp(broker: Broker, topic: string, program: Program, mor
           topicOf(name),
           messages.map((message) => ({ ...message, partition })),
         ),
-      drained: () => eventually(async () => expect(await lag()).toBe(0), DRAIN_MS_MAX),
+      drained: () => eventually(async () => expect(await lag()).toBe(0), { timeout: DRAIN_MS_MAX }),
     };
   };
   const startWith = async (other: Program, ...names: string[]) => {

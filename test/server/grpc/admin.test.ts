@@ -1,6 +1,7 @@
-import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import manifest from "../../../package.json" with { type: "json" };
 import { beginCommand, freshNamespace, HOUR, LEASE, SECOND } from "../../support/commands.ts";
+import { eventually } from "../../support/eventually.ts";
 import { fresh, openWire, type Wire } from "../../support/wire.ts";
 
 let wire: Wire;
@@ -272,13 +273,16 @@ describe("GetStats", () => {
     const other = await openWire({ namespaces: { [namespace]: {} } });
     await other.store.begin(fresh({ namespace }), beginCommand());
     other.deps.census.start();
-    await vi.waitFor(async () => {
-      const { namespaces } = await other.client.getStats({});
-      expect(namespaces).toMatchObject([
-        { namespace, outcomes: [], unfinished: [{ state: "IN_PROGRESS", count: "1" }] },
-      ]);
-      expect(namespaces[0]?.censusAt).not.toBeNull();
-    }, 20_000);
+    await eventually(
+      async () => {
+        const { namespaces } = await other.client.getStats({});
+        expect(namespaces).toMatchObject([
+          { namespace, outcomes: [], unfinished: [{ state: "IN_PROGRESS", count: "1" }] },
+        ]);
+        expect(namespaces[0]?.censusAt).not.toBeNull();
+      },
+      { timeout: 20_000 },
+    );
     await other.deps.census.close();
     await other.stop();
   });

@@ -1,6 +1,7 @@
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import type { ServerHttp2Stream } from "node:http2";
-import { expect, it, onTestFinished, vi } from "vitest";
+import { expect, it, onTestFinished } from "vitest";
+import { eventually } from "../../support/eventually.ts";
 import { openReference } from "../../support/reference-store.ts";
 import { serveStore } from "../../support/sidecar.ts";
 import { fresh } from "../../support/wire.ts";
@@ -14,6 +15,6 @@ it("a closed HTTP/2 stream has no data or end listener left that would keep its 
   onTestFinished(() => void unsubscribe("http2.server.stream.created", keep));
   expect((await served.client.begin({ address: fresh() })).outcome).toBe("STARTED");
   expect(streams).toHaveLength(1);
-  await vi.waitUntil(() => streams[0]?.destroyed, { timeout: 20_000 });
+  await eventually(() => streams[0]?.destroyed === true, { timeout: 20_000 });
   expect([streams[0]?.listenerCount("data"), streams[0]?.listenerCount("end")]).toEqual([0, 0]);
 });

@@ -2,9 +2,10 @@ import { once } from "node:events";
 import { connect, createServer, type ServerHttp2Session } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { connectivityState } from "@grpc/grpc-js";
-import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { allowPingWhenClosed } from "../../../src/server/grpc/ping-while-closing.ts";
 import { SECOND } from "../../support/commands.ts";
+import { eventually } from "../../support/eventually.ts";
 import { openKeepAlive } from "../../support/keep-alive.ts";
 import { openSession } from "../../support/session.ts";
 import { fresh, openWire, type Wire } from "../../support/wire.ts";
@@ -22,7 +23,7 @@ describe("a connection that has reached its maximum age", () => {
 
   it("is closed, and the next call uses a new connection", async () => {
     expect(await wire.client.begin({ address: fresh() })).toMatchObject({ outcome: "STARTED" });
-    await vi.waitUntil(isClosing, LONG_WAIT);
+    await eventually(isClosing, LONG_WAIT);
     expect(await wire.client.begin({ address: fresh() })).toMatchObject({ outcome: "STARTED" });
   });
 
@@ -32,11 +33,11 @@ describe("a connection that has reached its maximum age", () => {
     const waiting = session.call({ begin: { address: at, waitMs: 20 * SECOND } });
     const { leaseId, fencingToken } = await wire.client.acquire({ resource: "report", ttlMs: 60 * SECOND });
     const keepAlive = openKeepAlive(wire.client, { resource: "report", leaseId, fencingToken, ttlMs: 60 * SECOND });
-    await vi.waitUntil(() => isClosing() && keepAlive.told.length === 1, LONG_WAIT);
+    await eventually(() => isClosing() && keepAlive.told.length === 1, LONG_WAIT);
     const leases = () => wire.client.leases.getChannel().getConnectivityState(false);
-    await vi.waitUntil(() => leases() !== connectivityState.READY, LONG_WAIT);
+    await eventually(() => leases() !== connectivityState.READY, LONG_WAIT);
     keepAlive.send();
-    await vi.waitUntil(() => keepAlive.told.length === 2, LONG_WAIT);
+    await eventually(() => keepAlive.told.length === 2, LONG_WAIT);
     await wire.client.complete({ address: at, fencingToken: token, kind: "SUCCEEDED" });
     expect((await waiting).begin).toMatchObject({ outcome: "REPLAY" });
     expect([await keepAlive.halfClose(), await session.halfClose()]).toMatchObject([{ code: "OK" }, { code: "OK" }]);
@@ -53,7 +54,7 @@ it("a closing connection can still be pinged while a call runs on it", async () 
   const session: ServerHttp2Session = stream.session;
   allowPingWhenClosed(session);
   session.close();
-  await vi.waitUntil(() => client.closed, LONG_WAIT);
+  await eventually(() => client.closed, LONG_WAIT);
   const answered = new Promise((resolve) => {
     // grpc-js drops the connection unless ping returns true.
     expect(session.ping((error) => resolve(error))).toBe(true);

@@ -1,9 +1,10 @@
 import * as grpc from "@grpc/grpc-js";
 import { loadSync } from "@grpc/proto-loader";
 import { protoPath } from "grpc-health-check";
-import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { IdempotencyStore, StoreStatus } from "../../../src/store/port.ts";
 import { RecordLeases } from "../../../src/store/record-leases.ts";
+import { eventually } from "../../support/eventually.ts";
 import { openReference } from "../../support/reference-store.ts";
 import { type Served, serveStore } from "../../support/sidecar.ts";
 
@@ -77,7 +78,7 @@ describe("the health service", () => {
       UNKNOWN_SERVICES.map(() => "NOT_FOUND"),
     );
     const { told, cancel } = watch("onceward.v1.NoService");
-    await vi.waitUntil(() => told.length === 1, LONG_WAIT);
+    await eventually(() => told.length === 1, LONG_WAIT);
     expect(told).toEqual(["SERVICE_UNKNOWN"]);
     cancel();
   });
@@ -97,10 +98,10 @@ describe("the health service", () => {
 
   it("reports NOT_SERVING while the store is down, and SERVING after it recovers", async () => {
     serving = false;
-    await vi.waitUntil(async () => (await check("")) === "NOT_SERVING", LONG_WAIT);
+    await eventually(async () => (await check("")) === "NOT_SERVING", LONG_WAIT);
     expect(await Promise.all(SERVICES.map((name) => check(name)))).toEqual(SERVICES.map(() => "NOT_SERVING"));
     serving = true;
-    await vi.waitUntil(async () => (await check("")) === "SERVING", LONG_WAIT);
+    await eventually(async () => (await check("")) === "SERVING", LONG_WAIT);
   });
 
   it("reports SERVING for the process and IdempotencyService if the store is down in fail-open mode", async () => {
@@ -129,11 +130,11 @@ describe("the health service", () => {
 
   it("sends a Watch the initial status and every change", async () => {
     const [process, service] = [watch(""), watch("onceward.v1.IdempotencyService")];
-    await vi.waitUntil(() => process.told.length === 1 && service.told.length === 1, LONG_WAIT);
+    await eventually(() => process.told.length === 1 && service.told.length === 1, LONG_WAIT);
     serving = false;
-    await vi.waitUntil(() => process.told.length === 2 && service.told.length === 2, LONG_WAIT);
+    await eventually(() => process.told.length === 2 && service.told.length === 2, LONG_WAIT);
     serving = true;
-    await vi.waitUntil(() => process.told.length === 3 && service.told.length === 3, LONG_WAIT);
+    await eventually(() => process.told.length === 3 && service.told.length === 3, LONG_WAIT);
     for (const { told, cancel } of [process, service]) {
       expect(told).toEqual(["SERVING", "NOT_SERVING", "SERVING"]);
       cancel();
@@ -142,7 +143,7 @@ describe("the health service", () => {
 
   it("reports NOT_SERVING on shutdown and ends the Watch without delaying the shutdown", async () => {
     const watches = ["", "onceward.v1.NoService"].map(watch);
-    await vi.waitUntil(() => watches.every(({ told }) => told.length === 1), LONG_WAIT);
+    await eventually(() => watches.every(({ told }) => told.length === 1), LONG_WAIT);
     await served.stop(ENDLESS_DRAIN_MS);
     expect(await Promise.all(watches.map(({ ended }) => ended))).toEqual(["OK", "OK"]);
     expect(watches.map(({ told }) => told)).toEqual([["SERVING", "NOT_SERVING"], ["SERVICE_UNKNOWN"]]);

@@ -1,8 +1,9 @@
 import { getEventListeners } from "node:events";
 import { setImmediate } from "node:timers/promises";
-import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { sleep } from "../../../src/base/wait.ts";
 import { SECOND } from "../../support/commands.ts";
+import { eventually } from "../../support/eventually.ts";
 import { refusalIn } from "../../support/grpc.ts";
 import { breakable, type Switch, unavailable } from "../../support/interposed.ts";
 import { openKeepAlive } from "../../support/keep-alive.ts";
@@ -37,21 +38,21 @@ async function acquireAndKeepAlive(ttlMs: number, more: { everyMs?: number } = {
 describe("a KeepAlive stream", () => {
   it("renews the lease on every message, and reuses the last TTL if a message sets none", async () => {
     const { told, send, halfClose } = await acquireAndKeepAlive(60 * SECOND);
-    await vi.waitUntil(() => told.length === 1, LONG_WAIT);
+    await eventually(() => told.length === 1, LONG_WAIT);
     send();
-    await vi.waitUntil(() => told.length === 2, LONG_WAIT);
+    await eventually(() => told.length === 2, LONG_WAIT);
     send({ ttlMs: 120 * SECOND });
-    await vi.waitUntil(() => told.length === 3, LONG_WAIT);
+    await eventually(() => told.length === 3, LONG_WAIT);
     expect(Number(told[2]?.validityMs)).toBeGreaterThan(90 * SECOND);
     send();
-    await vi.waitUntil(() => told.length === 4, LONG_WAIT);
+    await eventually(() => told.length === 4, LONG_WAIT);
     expect(Number(told[3]?.validityMs)).toBeGreaterThan(90 * SECOND);
     expect(await halfClose()).toMatchObject({ code: "OK" });
   });
 
   it("reports LOST and ends when the lease is force-released", async () => {
     const { told, send, ended } = await acquireAndKeepAlive(60 * SECOND);
-    await vi.waitUntil(() => told.length === 1, LONG_WAIT);
+    await eventually(() => told.length === 1, LONG_WAIT);
     await served.client.forceRelease({ resource: RESOURCE, reason: "stuck" });
     send();
     expect(await ended).toMatchObject({ code: "OK" });
@@ -87,7 +88,7 @@ describe("a KeepAlive stream", () => {
 
   it.each(["halfClose", "cancel"] as const)("stops renewing after %s, but does not release the lease", async (way) => {
     const kept = await acquireAndKeepAlive(400);
-    await vi.waitUntil(() => kept.told.length >= 1, LONG_WAIT);
+    await eventually(() => kept.told.length >= 1, LONG_WAIT);
     // Each open KeepAlive listens for the shutdown.
     const listeners = () => getEventListeners(served.deps.stopping, "abort").length;
     const before = listeners();
@@ -130,7 +131,7 @@ describe("a KeepAlive stream", () => {
 
   it("counts each outcome that it reports in the call statistics", async () => {
     const { told, send, ended } = await acquireAndKeepAlive(60 * SECOND);
-    await vi.waitUntil(() => told.length === 1, LONG_WAIT);
+    await eventually(() => told.length === 1, LONG_WAIT);
     await served.client.forceRelease({ resource: RESOURCE, reason: "stuck" });
     send();
     await ended;
@@ -143,14 +144,14 @@ describe("a KeepAlive stream", () => {
 
   it("rejects an invalid TTL in a later message, and ends", async () => {
     const { told, send, ended } = await acquireAndKeepAlive(60 * SECOND);
-    await vi.waitUntil(() => told.length === 1, LONG_WAIT);
+    await eventually(() => told.length === 1, LONG_WAIT);
     send({ ttlMs: 1 });
     expect(await ended).toMatchObject({ code: "INVALID_ARGUMENT" });
   });
 
   it("stops reading while the client reads no responses, and resumes when it does", async () => {
     const { stream, told, send, cancel } = await acquireAndKeepAlive(60 * SECOND);
-    await vi.waitUntil(() => told.length === 1, LONG_WAIT);
+    await eventually(() => told.length === 1, LONG_WAIT);
     stream.pause();
     const renewed = () => [...served.deps.counters.calls()].find(({ outcome }) => outcome === "renewed")?.count ?? 0;
     // Send one message at a time until the sidecar stops reading, because unread responses fill the connection.
@@ -164,7 +165,7 @@ describe("a KeepAlive stream", () => {
     await sleep(100);
     expect(renewed() - renewalsAtStall).toBeLessThan(2);
     stream.resume();
-    await vi.waitUntil(() => renewed() > renewalsAtStall + 1 && told.length > 1, LONG_WAIT);
+    await eventually(() => renewed() > renewalsAtStall + 1 && told.length > 1, LONG_WAIT);
     expect(told.every(({ outcome }) => outcome === "RENEWED")).toBe(true);
     expect(Number(told.at(-1)?.validityMs)).toBeGreaterThan(30 * SECOND);
     cancel();
@@ -172,7 +173,7 @@ describe("a KeepAlive stream", () => {
 
   it("ends with UNAVAILABLE when the sidecar shuts down", async () => {
     const { told, ended } = await acquireAndKeepAlive(60 * SECOND);
-    await vi.waitUntil(() => told.length === 1, LONG_WAIT);
+    await eventually(() => told.length === 1, LONG_WAIT);
     await served.stop(10_000);
     expect(await ended).toMatchObject({ code: "UNAVAILABLE", message: expect.stringMatching(/stopping/) });
   });

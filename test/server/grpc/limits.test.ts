@@ -1,5 +1,6 @@
-import { afterEach, describe, expect, it, vi } from "vitest";
+import { afterEach, describe, expect, it } from "vitest";
 import { freshNamespace } from "../../support/commands.ts";
+import { eventually } from "../../support/eventually.ts";
 import { refusalIn, refusalOf } from "../../support/grpc.ts";
 import { breakable, gated, unavailable } from "../../support/interposed.ts";
 import { openReference } from "../../support/reference-store.ts";
@@ -17,7 +18,7 @@ async function startAtLimit() {
   const { store, gate } = gated((await openReference()).store, "begin", "get");
   served = await serveStore(store, { env: { ONCEWARD_IN_FLIGHT: "8" } });
   const calls = Array.from({ length: 7 }, () => served.client.begin({ address: fresh() }));
-  await vi.waitUntil(() => gate.held === 7, LONG_WAIT);
+  await eventually(() => gate.held === 7, LONG_WAIT);
   return { gate, calls };
 }
 
@@ -96,7 +97,7 @@ describe("at the limit of calls in flight", () => {
     expect(refusal.code).toBe("DEADLINE_EXCEEDED");
     expect(served.deps.admission.inFlight).toBe(gate.held);
     gate.open();
-    await vi.waitUntil(() => served.deps.admission.inFlight === 0, LONG_WAIT);
+    await eventually(() => served.deps.admission.inFlight === 0, LONG_WAIT);
   });
 });
 

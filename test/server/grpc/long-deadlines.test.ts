@@ -1,5 +1,6 @@
-import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { removeLongDeadline } from "../../../src/server/grpc/long-deadlines.ts";
+import { eventually } from "../../support/eventually.ts";
 import { fresh, openWire, type Wire } from "../../support/wire.ts";
 
 const DAY = 86_400_000;
@@ -18,7 +19,7 @@ describe("a call with a very long deadline", () => {
     const { outcome, attempt } = await wire.client.begin({ address }, { deadlineMs });
     expect(outcome).toBe("STARTED");
     const waiting = wire.client.begin({ address, waitMs: 20_000 }, { deadlineMs });
-    await vi.waitUntil(() => wire.deps.waiting.waiting > 0, LONG_WAIT);
+    await eventually(() => wire.deps.waiting.waiting > 0, LONG_WAIT);
     const fencingToken = attempt?.fencingToken ?? 0;
     await wire.client.complete({ address, fencingToken, kind: "SUCCEEDED" }, { deadlineMs });
     expect(await waiting).toMatchObject({ outcome: "REPLAY" });

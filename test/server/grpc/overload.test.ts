@@ -1,12 +1,11 @@
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { BeginQueue } from "../../../src/service/overload/begin-queue.ts";
+import { eventually } from "../../support/eventually.ts";
 import { refusalOf } from "../../support/grpc.ts";
 import { gated } from "../../support/interposed.ts";
 import { openReference } from "../../support/reference-store.ts";
 import { serveStore } from "../../support/sidecar.ts";
 import { fresh } from "../../support/wire.ts";
-
-const POLL = { timeout: 60_000 };
 
 describe("a sidecar with a backlog of Begins", { timeout: 120_000 }, () => {
   it("serves all of 400 concurrent unary Begins, although it starts only some per event-loop turn", async () => {
@@ -24,7 +23,7 @@ describe("a sidecar with a backlog of Begins", { timeout: 120_000 }, () => {
     const fencingToken = (await served.client.begin({ address })).attempt?.fencingToken ?? "";
     const batch = () => served.client.beginBatch({ items: Array.from({ length: 400 }, () => ({ address: fresh() })) });
     const batches = Promise.allSettled(Array.from({ length: 5 }, batch));
-    await vi.waitUntil(() => gate.held >= 3, POLL);
+    await eventually(() => gate.held >= 3);
     expect((await served.client.renew({ address, fencingToken })).outcome).toBe("RENEWED");
     expect((await served.client.complete({ address, fencingToken, kind: "SUCCEEDED" })).outcome).toBe("STORED");
     expect(gate.held).toBe(3);

@@ -1,5 +1,6 @@
-import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { beginCommand, LEASE } from "../../support/commands.ts";
+import { eventually } from "../../support/eventually.ts";
 import { refusalIn } from "../../support/grpc.ts";
 import { gated } from "../../support/interposed.ts";
 import { protos } from "../../support/protos.ts";
@@ -108,7 +109,7 @@ describe("a session", () => {
     session.stream.pause();
     for (let id = 1; id <= calls; id++) session.stream.write({ correlationId: id, get: { address: at } });
     let before = -1;
-    await vi.waitFor(
+    await eventually(
       () => {
         const hasStalled = handled() > 0 && handled() === before;
         before = handled();
@@ -128,7 +129,7 @@ describe("a session", () => {
     const session = openSession(served.client);
     const calls = Array.from({ length: 20 }, () => session.call({ begin: { address: fresh() } }));
     const ended = session.halfClose();
-    await vi.waitUntil(() => gate.held === 20, LONG_WAIT);
+    await eventually(() => gate.held === 20, LONG_WAIT);
     gate.open();
     const answers = await Promise.all(calls);
     expect(answers.map(({ begin }) => begin?.outcome)).toEqual(Array(20).fill("STARTED"));
@@ -154,12 +155,12 @@ describe("a session that is cancelled or reaches its deadline", () => {
     expect((await session.call({ begin: { address: mine, attemptId: "mine" } })).begin?.outcome).toBe("STARTED");
     const waiting = [1, 2, 3].map(() => session.call({ begin: { address: at, waitMs: 30_000 } }));
     const broken = Promise.allSettled(waiting);
-    await vi.waitUntil(() => wire.deps.waiting.waiting === 3, LONG_WAIT);
+    await eventually(() => wire.deps.waiting.waiting === 3, LONG_WAIT);
     session.cancel();
     expect((await session.ended).code).toBe("CANCELLED");
     expect((await broken).map(({ status }) => status)).toEqual(Array(3).fill("rejected"));
-    await vi.waitUntil(() => wire.deps.waiting.waiting === 0, LONG_WAIT);
-    await vi.waitUntil(() => wire.deps.admission.inFlight === 0, LONG_WAIT);
+    await eventually(() => wire.deps.waiting.waiting === 0, LONG_WAIT);
+    await eventually(() => wire.deps.admission.inFlight === 0, LONG_WAIT);
     expect((await wire.client.begin({ address: mine })).outcome).toBe("IN_PROGRESS");
     expect((await wire.client.begin({ address: mine, attemptId: "mine" })).attempt?.resumed).toBe(true);
   });
@@ -179,11 +180,11 @@ describe("a session that is cancelled or reaches its deadline", () => {
     const session = openSession(served.client);
     const address = fresh();
     session.call({ begin: { address, attemptId: "mine" } }).catch(() => {});
-    await vi.waitUntil(() => gate.held === 1, LONG_WAIT);
+    await eventually(() => gate.held === 1, LONG_WAIT);
     session.cancel();
     await session.ended;
     gate.open();
-    await vi.waitUntil(() => served.deps.admission.inFlight === 0, LONG_WAIT);
+    await eventually(() => served.deps.admission.inFlight === 0, LONG_WAIT);
     expect((await reference.store.begin(address, beginCommand({ attemptId: "mine" }))).kind).toBe("started");
     expect(await reference.store.begin(address, beginCommand())).toMatchObject({ kind: "in_progress" });
     await served.stop();
@@ -196,7 +197,7 @@ describe("a session during shutdown", () => {
     const session = openSession(wire.client);
     await session.call({ get: { address: at } });
     const waiting = session.call({ begin: { address: at, waitMs: 30_000 } });
-    await vi.waitUntil(() => wire.deps.waiting.waiting === 1, LONG_WAIT);
+    await eventually(() => wire.deps.waiting.waiting === 1, LONG_WAIT);
     const stopped = wire.stop(60_000);
     expect((await waiting).begin?.outcome).toBe("IN_PROGRESS");
     const { code, metadata } = await session.ended;
@@ -224,7 +225,7 @@ describe("a session during shutdown", () => {
     const served = await serveStore(store);
     const session = openSession(served.client);
     const first = session.call({ begin: { address: fresh() } });
-    await vi.waitUntil(() => gate.held === 1, LONG_WAIT);
+    await eventually(() => gate.held === 1, LONG_WAIT);
     served.deps.stop();
     const late = fresh();
     const refused = session.call({ complete: { address: late, fencingToken: Date.now() * 1000, kind: "SUCCEEDED" } });

@@ -1,7 +1,8 @@
 import { readFileSync } from "node:fs";
 import { connect } from "node:http2";
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import type { SessionResponse__Output } from "../../../src/api/gen/onceward/v1/SessionResponse.ts";
+import { eventually } from "../../support/eventually.ts";
 import { type Client, refusalOf } from "../../support/grpc.ts";
 import { needsLinux } from "../../support/linux.ts";
 import { protos } from "../../support/protos.ts";
@@ -69,14 +70,14 @@ describe("the memory of a sidecar", { timeout: TEST_MS_MAX }, () => {
       lastCount = now;
       return now > 0 && now === last;
     };
-    await vi.waitUntil(hasStoppedServing, { ...LONG_WAIT, interval: 300 });
+    await eventually(hasStoppedServing, { ...LONG_WAIT, interval: 300 });
     expect(lastCount).toBeLessThan(sessions.length * calls);
     const drained = sessions.map(async (session) => {
       const answered = new Set<string>();
       session.on("data", ({ correlationId, begin }: SessionResponse__Output) => {
         if (begin?.record?.result?.body.length === RESULT_BYTES) answered.add(correlationId);
       });
-      await vi.waitUntil(() => answered.size === calls, LONG_WAIT);
+      await eventually(() => answered.size === calls, LONG_WAIT);
       session.end();
     });
     await Promise.all(drained);
@@ -126,7 +127,7 @@ describe("while a client does not read its unary responses", () => {
     let rejected = 0;
     // Status 8 is RESOURCE_EXHAUSTED.
     for (const call of calls) call.on("response", (headers) => headers["grpc-status"] === "8" && rejected++);
-    await vi.waitUntil(() => rejected > 0, LONG_WAIT);
+    await eventually(() => rejected > 0, LONG_WAIT);
     const refusal = await refusalOf(wire.client.begin({ address: fresh() }));
     expect(refusal).toMatchObject({ code: "RESOURCE_EXHAUSTED", errorInfo: { reason: "OVERLOADED" } });
     expect((await wire.client.renew({ address: held.at, fencingToken: held.token })).outcome).toBe("RENEWED");

@@ -1,5 +1,6 @@
 import { connect } from "node:http2";
-import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { eventually } from "../../support/eventually.ts";
 import { refusalOf } from "../../support/grpc.ts";
 import { protos } from "../../support/protos.ts";
 import { openWire, type Wire } from "../../support/wire.ts";
@@ -16,7 +17,7 @@ const WAIT = { waitMs: 30_000 };
 
 /** Resolves when that many calls wait. */
 function waiters(count: number): Promise<unknown> {
-  return vi.waitUntil(() => wire.deps.waiting.waiting === count, LONG_WAIT);
+  return eventually(() => wire.deps.waiting.waiting === count, LONG_WAIT);
 }
 
 /** Adds the gRPC frame header: a flag for no compression, and the length. */
@@ -58,7 +59,7 @@ describe("a call that waits for a running attempt", () => {
     const refusal = refusalOf(wire.client.begin({ address: at, ...WAIT }, { deadlineMs: 1 }));
     expect((await refusal).code).toBe("DEADLINE_EXCEEDED");
     await waiters(0);
-    await vi.waitUntil(() => wire.deps.admission.inFlight === 0, LONG_WAIT);
+    await eventually(() => wire.deps.admission.inFlight === 0, LONG_WAIT);
   });
 
   it("stops waiting when it is cancelled, and starts no attempt afterwards", async () => {
@@ -98,7 +99,7 @@ describe("a call that waits for a running attempt", () => {
     void Promise.all(calls).then((all) => {
       answers = all;
     });
-    await vi.waitUntil(() => answers !== undefined, LONG_WAIT);
+    await eventually(() => answers !== undefined, LONG_WAIT);
     expect(answers).toMatchObject([{ outcome: "IN_PROGRESS" }, { found: true }]);
     await stopped;
   });

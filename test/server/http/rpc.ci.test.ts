@@ -6,6 +6,7 @@ import { gzipSync } from "node:zlib";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { OncewardError } from "../../../src/base/errors.ts";
 import { type RpcServer, startRpcServer } from "../../../src/server/http/web.ts";
+import { eventually } from "../../support/eventually.ts";
 import { protos } from "../../support/protos.ts";
 import { fresh, openWire, type Wire } from "../../support/wire.ts";
 
@@ -145,7 +146,7 @@ describe("a call over HTTP", () => {
 });
 
 describe("an HTTP call that waits for a running attempt", () => {
-  const waiting = (count: number) => vi.waitUntil(() => wire.deps.waiting.waiting === count, LONG_WAIT);
+  const waiting = (count: number) => eventually(() => wire.deps.waiting.waiting === count, LONG_WAIT);
 
   it("stops waiting when the client disconnects", async () => {
     const { at } = await wire.begun();

@@ -1,8 +1,9 @@
 /** The drill's settings, and the changes that an operator makes to them while events wait. */
+
 import { renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { openOnceward } from "../../../clients/typescript/src/index.ts";
+import { eventually } from "../../support/eventually.ts";
 import type { RunningSidecar } from "../../support/sidecar.ts";
 import { secretOf, type Target } from "./target.ts";
 
@@ -11,7 +12,6 @@ export const CONCURRENCY = 16;
 /** A round has one step before each of so many kills, so every change has to survive a restart. */
 export const ROUND_STEPS = 5;
 const SOURCE = "/hooks/github";
-const POLL_MS = 50;
 const WAIT_MS_MAX = 60_000;
 
 export class Operator {
@@ -64,7 +64,7 @@ export class Operator {
     } else if (step === 3) {
       const before = this.#audit.counts.misdirected;
       await this.#audit.listen();
-      await until(() => this.#audit.counts.misdirected > before);
+      await eventually(() => this.#audit.counts.misdirected > before, { timeout: WAIT_MS_MAX }).catch(() => {});
       await this.#reload(sidecars);
       this.counts.moves++;
     }
@@ -75,7 +75,8 @@ export class Operator {
     const before = reloads();
     this.#write();
     const isReloaded = () => reloads().every((count, index) => count !== before[index]);
-    if (!(await until(isReloaded))) throw new Error(`no reload: ${sidecars[0]?.stdout().slice(-4000)}`);
+    if (!(await eventually(isReloaded).catch(() => false)))
+      throw new Error(`no reload: ${sidecars[0]?.stdout().slice(-4000)}`);
   }
 
   #write(): void {
@@ -109,9 +110,4 @@ async function callQueue(sidecar: RunningSidecar | undefined, method: "PauseQueu
   } finally {
     client.close();
   }
-}
-
-async function until(isDone: () => boolean): Promise<boolean> {
-  for (let waited = 0; waited < WAIT_MS_MAX && !isDone(); waited += POLL_MS) await sleep(POLL_MS);
-  return isDone();
 }

@@ -1,9 +1,10 @@
 /** Runs the manual's commands in the directory with the deployment's files, and keeps a transcript. */
+
 import { appendFileSync } from "node:fs";
 import { delimiter } from "node:path";
 import { EXIT_CODE } from "../../../src/base/exit-code.ts";
 import { type Ended, execute, OWN_NODE } from "../../package/stranger.ts";
-import { waitFor } from "../../support/redis-group.ts";
+import { eventually } from "../../support/eventually.ts";
 import { type BlockName, commandsOf, type Plant, type Values } from "./manual.ts";
 
 /** Other work on the machine can stall the campaign for minutes. */
@@ -64,7 +65,7 @@ export class Operator {
       if (repeats || ended.code === EXIT_CODE.unavailable) throw error;
       return error;
     };
-    const result = await waitFor(line, attempt, { limitMs: PATIENCE_MS, pollMs: RETRY_MS });
+    const result = await eventually(attempt, { what: line, timeout: PATIENCE_MS, interval: RETRY_MS });
     if (result instanceof Error) throw result;
     return result;
   }

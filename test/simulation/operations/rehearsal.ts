@@ -1,6 +1,7 @@
 /** A running deployment with its traffic, and what the procedures need to observe it. */
+
 import { randomUUID } from "node:crypto";
-import { waitFor } from "../../support/redis-group.ts";
+import { eventually } from "../../support/eventually.ts";
 import { SENDER_SECRETS } from "../../support/webhook-senders.ts";
 import type { Listed } from "../system/campaign.ts";
 import { PATHS, type Path, type Request } from "../system/check.ts";
@@ -55,7 +56,7 @@ export class Rehearsal {
   /** Waits for a condition. Ends early if a process has crashed. */
   async until(what: string, check: () => Promise<boolean> | boolean, pollMs = POLL_MS): Promise<void> {
     const crashes = () => this.site.members.flatMap((member) => member.crashes);
-    await waitFor(what, () => crashes().length > 0 || check(), { limitMs: PATIENCE_MS, pollMs });
+    await eventually(() => crashes().length > 0 || check(), { what, timeout: PATIENCE_MS, interval: pollMs });
     if (crashes().length > 0) throw new Error(crashes().join("\n"));
   }
 

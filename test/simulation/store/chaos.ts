@@ -1,6 +1,7 @@
 /** Runs effects and inbox events through sidecars while faults are injected into their store, and checks them. */
+
 import { seeded } from "../../../examples/webhooks/webhooks.ts";
-import { waitFor } from "../../support/redis-group.ts";
+import { eventually } from "../../support/eventually.ts";
 import { ALL_LANES, type ChaosStore, type Fault, FaultyStore, type StoreKind } from "./faults.ts";
 import type { Loss } from "./ledger.ts";
 import { Load } from "./load.ts";
@@ -96,7 +97,7 @@ function plan(
 /** Waits until all sidecars have served a new call on each of these lanes. */
 async function served({ ledger }: Load, lanes: readonly number[], what: string): Promise<void> {
   const since = Date.now();
-  await waitFor(what, () => ledger.servedSince(lanes, since));
+  await eventually(() => ledger.servedSince(lanes, since), { what });
 }
 
 interface World {
@@ -130,7 +131,7 @@ async function injectFault({ store, sidecars, load }: World, fault: Fault, rando
 async function check(load: Load, { delivered, firstKilledAt }: Sidecars, durability: StoreChaosOptions["durability"]) {
   const { ledger } = load;
   await load.finish();
-  await waitFor("the inboxes to drain", async () => (await load.backlog()) === 0);
+  await eventually(async () => (await load.backlog()) === 0, { what: "the inboxes to drain" });
   for (const event of ledger.events.values()) {
     if (!delivered.has(event.key)) ledger.losses.push({ ...event, what: "event" });
   }

@@ -1,7 +1,8 @@
 /** A PostgreSQL primary with one replica behind a relay, and the faults that can be injected into it. */
+
 import { setTimeout as sleep } from "node:timers/promises";
+import { eventually } from "../../support/eventually.ts";
 import { PASSWORD, PostgresServer, ROLE } from "../../support/postgres-server.ts";
-import { waitFor } from "../../support/redis-group.ts";
 import { Link } from "../system/link.ts";
 import { ALL_LANES, type ChaosStore, type Fault, type FaultContext } from "./faults.ts";
 
@@ -56,7 +57,7 @@ export class FaultyPostgres implements ChaosStore {
   async settled(): Promise<void> {
     const state = this.#isSynchronous ? "sync" : "async";
     const sql = `SELECT FROM pg_stat_replication WHERE state = 'streaming' AND sync_state = '${state}'`;
-    await waitFor("the replica to catch up", async () => (await this.#primary.sql(sql)).length === 1);
+    await eventually(async () => (await this.#primary.sql(sql)).length === 1, { what: "the replica to catch up" });
   }
 
   async inject(fault: Fault, context: FaultContext): Promise<void> {
@@ -88,7 +89,7 @@ export class FaultyPostgres implements ChaosStore {
       else left.delete(text);
       return true;
     };
-    await waitFor("commit responses to be lost", () => left.size === 0);
+    await eventually(() => left.size === 0, { what: "commit responses to be lost" });
     this.link.losesResponseTo = undefined;
   }
 

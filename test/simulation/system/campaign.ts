@@ -1,8 +1,9 @@
 /** Installs and deploys the whole product, injects faults under load, and collects what the check needs. */
+
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { waitFor } from "../../support/redis-group.ts";
+import { eventually } from "../../support/eventually.ts";
 import type { Observed } from "./check.ts";
 import { type Deployment, deploy, LEASE_MS, type Plant, PROXY_NAMESPACE, type SystemStore } from "./deployment.ts";
 import { injectFaults } from "./faults.ts";
@@ -76,7 +77,7 @@ function listUnknown({ onceward }: Deployment, namespace: string): Promise<Liste
 /** Returns a line for each delivery that stays in the inbox. */
 async function drainInbox({ onceward }: Deployment): Promise<string[]> {
   const list = () => onceward<unknown>("inbox", "list", "--namespace", PROXY_NAMESPACE);
-  await waitFor("the inbox to drain", async () => (await list()).length === 0).catch(() => {});
+  await eventually(async () => (await list()).length === 0, { what: "the inbox to drain" }).catch(() => {});
   return (await list()).map((delivery) => `undelivered: ${JSON.stringify(delivery)}`);
 }
 

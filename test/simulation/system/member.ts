@@ -1,6 +1,7 @@
 /** A sidecar, worker or service process that can be killed, restarted, frozen and replaced. */
+
 import { appendFileSync } from "node:fs";
-import { waitFor } from "../../support/redis-group.ts";
+import { eventually } from "../../support/eventually.ts";
 import { type SidecarProcess, spawnSidecar } from "../../support/sidecar.ts";
 import { Link } from "./link.ts";
 
@@ -19,7 +20,7 @@ export interface Successor {
 const HTTP_PORT = /(?:^listening |"http":"127\.0\.0\.1:)(\d+)\D/m;
 const GRPC_PORT = /"listen":"127\.0\.0\.1:(\d+)"/;
 /** Other work on the machine can delay a start by minutes. */
-const START = { limitMs: 300_000 };
+const START = { timeout: 300_000 };
 
 export class Member {
   readonly http = new Link();
@@ -91,7 +92,10 @@ export class Member {
       void this.kill(); // closes the links
     });
     const portOf = (pattern: RegExp) => pattern.exec(started.stdout())?.[1];
-    await waitFor(`the start of ${this.#logFile}`, () => portOf(HTTP_PORT) ?? !this.#running.has(started), START);
+    await eventually(() => portOf(HTTP_PORT) ?? !this.#running.has(started), {
+      what: `the start of ${this.#logFile}`,
+      ...START,
+    });
     const [http, grpc] = [portOf(HTTP_PORT), portOf(GRPC_PORT)];
     if (http === undefined) throw new Error(`a process exited while it started, see ${this.#logFile}`);
     return { started, http: Number(http), grpc: grpc === undefined ? undefined : Number(grpc) };

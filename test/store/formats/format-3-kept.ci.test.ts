@@ -1,4 +1,5 @@
 /** Data in format 3 never ends up in a store or backup of a lower format, which sidecars without keys would serve. */
+
 import { rmSync, symlinkSync } from "node:fs";
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
@@ -15,7 +16,8 @@ import { GENERATION_KEY, HEADER_KEY } from "../../../src/store/redis/scripts/key
 import { backupFile, copy, DEPS, embedded, folder, OPTIONS, POLL, redis } from "../../copy/lab.ts";
 import { begin, countKept, effect, effects, owned, server as postgres } from "../../postgres/lab.ts";
 import { TestQueue } from "../../support/inbox-queue.ts";
-import { open, ready, STORES, serves } from "./lab.ts";
+import { untilReady } from "../../support/ready.ts";
+import { open, ready, STORES } from "./lab.ts";
 
 const NEEDS_KEYS = "set ONCEWARD_ENCRYPTION_KEYS";
 const STRICT = { ONCEWARD_STRICT: "true" };
@@ -140,7 +142,7 @@ describe("a merge of format 3", { timeout: 120_000 }, () => {
     await expect.poll(() => store.lossConfirmation?.waiting(), POLL).toHaveLength(1);
     await expect(begin(store, "k0")).rejects.toThrow("accept-loss");
     await store.lossConfirmation?.accept(["main"]);
-    await serves(store);
+    await untilReady(store);
     expect([store.formats.current(), (await begin(store, "k0")).kind]).toEqual([3, "replay"]);
   });
 
@@ -184,7 +186,7 @@ describe("after a loss", { timeout: 120_000 }, () => {
     expect([upload, others]).toEqual([expect.stringMatching(/:p[\w-]{22}0$/), []]);
     expect(await server.client().pttl(upload)).toBeGreaterThan(0);
 
-    await serves(store);
+    await untilReady(store);
     await effect(store, "new");
     await expect(begin(plain, "new")).rejects.toMatchObject({ code: "SHARD_TABLE_CHANGED" });
   });

@@ -1,10 +1,12 @@
 /** Which sidecar serves which format. The stores see only bytes, so nothing is encrypted here. */
+
 import { describe, expect, it } from "vitest";
 import { StoreOpenError } from "../../../src/store/port.ts";
 import { POLL } from "../../copy/lab.ts";
 import { at, begin, countKept, effects } from "../../postgres/lab.ts";
 import { TestQueue } from "../../support/inbox-queue.ts";
-import { commandLine, isReadyWithFailOpen, open, ready, STORES, serves } from "./lab.ts";
+import { untilReady } from "../../support/ready.ts";
+import { commandLine, isReadyWithFailOpen, open, ready, STORES } from "./lab.ts";
 
 const NEEDS_UPGRADE = { neverFailOpen: true, message: expect.stringContaining("onceward upgrade --format 3") };
 
@@ -43,7 +45,7 @@ describe.each(Object.entries(STORES))("%s", (kind, newStore) => {
 
     expect(await store.formats.check(3)).toEqual({ format: 2, oldSidecars: [] });
     await store.formats.upgrade(3);
-    await serves(store);
+    await untilReady(store);
     expect(await store.get(at("new"))).toMatchObject({ kind: "not_found" });
     await queue.add("event");
     expect([store.formats.current(), await countKept(store, "k", 10)]).toEqual([3, 10]);
@@ -90,5 +92,5 @@ it("onceward upgrade selects format 3 only on request, one format at a time, and
   expect(await output(onceward, "--format", "3")).toMatch(/^1 BLOCKED.*without a key file/);
   await plain.close();
   expect(await output(onceward, "--format", "3")).toMatch(/^0 UPGRADED.*\nformat +3\n/);
-  await serves(store);
+  await untilReady(store);
 });

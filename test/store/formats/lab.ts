@@ -1,5 +1,6 @@
 /** Stores as a sidecar opens them with and without the encryption settings. No payload is encrypted here. */
-import { expect, onTestFinished } from "vitest";
+
+import { onTestFinished } from "vitest";
 import { openStore } from "../../../src/app/stores.ts";
 import { loadSettings } from "../../../src/config/load.ts";
 import { parseYaml } from "../../../src/config/yaml.ts";
@@ -7,8 +8,9 @@ import { canServe } from "../../../src/service/readiness.ts";
 import type { IdempotencyStore } from "../../../src/store/port.ts";
 import { silentLogger } from "../../../src/telemetry/logger.ts";
 import { onceward } from "../../cli/process.ts";
-import { embedded, POLL, redis } from "../../copy/lab.ts";
+import { embedded, redis } from "../../copy/lab.ts";
 import { owned, server } from "../../postgres/lab.ts";
+import { untilReady } from "../../support/ready.ts";
 import { RedisCluster } from "../../support/redis-cluster.ts";
 import { LONG_TIMEOUTS, serveStore } from "../../support/sidecar.ts";
 
@@ -28,12 +30,8 @@ export async function open(url: string, keys: keyof typeof KEYS, env = {}): Prom
 
 export async function ready(...given: Parameters<typeof open>): Promise<IdempotencyStore> {
   const store = await open(...given);
-  await serves(store);
+  await untilReady(store);
   return store;
-}
-
-export async function serves(store: IdempotencyStore): Promise<void> {
-  await expect.poll(() => store.status().shards.filter(({ state }) => state !== "serving"), POLL).toEqual([]);
 }
 
 export const isReadyWithFailOpen = (store: IdempotencyStore) => canServe(store.status(), { fail_open: true });

@@ -3,6 +3,7 @@ import { monotonicMs } from "../../../src/base/clock.ts";
 import { durationMs } from "../../../src/base/units.ts";
 import { sleep } from "../../../src/base/wait.ts";
 import { ReplyTimeout, ReplyTimer } from "../../../src/store/redis-client/reply-timer.ts";
+import { eventually } from "../../support/eventually.ts";
 
 const TIMEOUT = durationMs(80);
 
@@ -21,7 +22,7 @@ describe("the timer that waits for a reply from Redis", () => {
     await expect(timer.wait(answer.promise)).rejects.toThrow(ReplyTimeout);
     expect(monotonicMs() - from).toBeGreaterThanOrEqual(TIMEOUT - 1);
     expect(silent).not.toHaveBeenCalled();
-    await vi.waitUntil(() => silent.mock.calls.length > 0, { timeout: 20_000 });
+    await eventually(() => silent.mock.calls.length > 0, { timeout: 20_000 });
     answer.resolve("late");
   });
 

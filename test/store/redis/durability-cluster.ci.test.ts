@@ -5,6 +5,7 @@ import { DEFAULT_DURABILITY, parseDurability } from "../../../src/config/redis/d
 import type { IdempotencyStore } from "../../../src/store/port.ts";
 import { LANES, type LanePlace } from "../../../src/store/redis/cluster/lanes.ts";
 import { clusterShards } from "../../support/cluster-harness.ts";
+import { untilReady } from "../../support/ready.ts";
 import { documentedAcl } from "../../support/redis-acl.ts";
 import { RedisCluster } from "../../support/redis-cluster.ts";
 import { live, redisLab, SOON } from "../../support/redis-lab.ts";
@@ -27,7 +28,8 @@ afterAll(() => cluster.remove());
 async function open(): Promise<IdempotencyStore> {
   const options = { durability: parseDurability("replicas:1"), commandTimeout: durationMs(3000) };
   const store = await lab.open(clusterShards(cluster.url()), options);
-  await expect.poll(() => store.status().shards.map(({ state }) => state), SOON).toEqual(Array(3).fill("serving"));
+  await untilReady(store);
+  expect(store.status().shards).toHaveLength(3);
   return store;
 }
 

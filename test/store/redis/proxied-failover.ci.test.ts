@@ -9,6 +9,7 @@ import { HEADER_KEY, RUN_KEY, TOKENS_KEY } from "../../../src/store/redis/script
 import { backupFile, copy } from "../../copy/lab.ts";
 import { failoverProxy } from "../../support/failover-proxy.ts";
 import { TestQueue } from "../../support/inbox-queue.ts";
+import { untilReady } from "../../support/ready.ts";
 import { live, main, redisLab, SOON } from "../../support/redis-lab.ts";
 import { AOF_ALWAYS, type RedisServer } from "../../support/redis-server.ts";
 import { beginCall, caller, serviceOver } from "../../support/service.ts";
@@ -58,13 +59,12 @@ async function quiet(server: RedisServer): Promise<void> {
   await expect.poll(othersCommands, { ...SOON, interval: 50 }).toBe(0);
 }
 
-const allServing = (store: IdempotencyStore) => store.status().shards.every(({ state }) => state === "serving");
 const finished = (store: IdempotencyStore) => finishedIn(store, 0);
 
 async function accept(store: IdempotencyStore): Promise<void> {
   await expect.poll(() => store.lossConfirmation?.waiting().length, SOON).toBeGreaterThan(0);
   await store.lossConfirmation?.accept(store.lossConfirmation.waiting().map(({ name }) => name));
-  await expect.poll(() => allServing(store), SOON).toBe(true);
+  await untilReady(store);
 }
 
 async function managedRedis(scheme: string) {
@@ -155,7 +155,7 @@ describe.each(["redis", "redis-cluster"])("a failover behind a proxy, with a %s 
     await accept(store);
     for (let minute = 0; minute < 3; minute++) await passMinute(redis.replica);
     for (const one of [store, other]) {
-      await expect.poll(() => allServing(one), SOON).toBe(true);
+      await untilReady(one);
       await finished(one);
       expect(one.status().gaps).toHaveLength(1);
     }

@@ -5,6 +5,7 @@ import { type IdempotencyStore, StoreOpenError } from "../../../src/store/port.t
 import { GENERATION_KEY, HEADER_KEY } from "../../../src/store/redis/scripts/keys.ts";
 import { shardTable } from "../../../src/store/redis/shards/shard-table.ts";
 import { address } from "../../support/commands.ts";
+import { untilReady } from "../../support/ready.ts";
 import { shardsOn } from "../../support/redis-harness.ts";
 import { live, main, redisLab, SOON } from "../../support/redis-lab.ts";
 import type { RedisServer } from "../../support/redis-server.ts";
@@ -164,7 +165,7 @@ describe("a table with one shard down", () => {
     expect(store.status().reason).toContain("not every shard in the table has been reached yet");
     expect(await lab.stamped(three[0] as RedisServer)).toBe(false);
     await three[2]?.restart();
-    await expect.poll(() => store.status().shards.every(({ state }) => state === "serving"), SOON).toBe(true);
+    await untilReady(store);
     expect(store.status().gaps).toEqual([]);
   });
 

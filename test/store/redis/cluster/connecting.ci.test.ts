@@ -7,11 +7,12 @@ import type { RedisStoreOptions } from "../../../../src/store/redis/open.ts";
 import { silentLogger } from "../../../../src/telemetry/logger.ts";
 import { TestQueue } from "../../../support/inbox-queue.ts";
 import { reservePort } from "../../../support/ports.ts";
+import { untilReady } from "../../../support/ready.ts";
 import { documentedAcl } from "../../../support/redis-acl.ts";
 import type { RedisCluster } from "../../../support/redis-cluster.ts";
 import { redisLab, SOON } from "../../../support/redis-lab.ts";
 import type { RedisServer } from "../../../support/redis-server.ts";
-import { allServed, fillLanes, openStore, startCluster } from "./lab.ts";
+import { fillLanes, openStore, startCluster } from "./lab.ts";
 
 // A "seed" is a node named in the store's URL. The cluster then announces the addresses of its other nodes, which the
 // address map (ONCEWARD_REDIS_ADDRESS_MAP) can rewrite.
@@ -31,7 +32,7 @@ async function expectReason(url: string, reason: string | RegExp, parts: Partial
 
 async function expectWorking(url: string, parts: Partial<RedisStoreOptions> = {}) {
   const store = await openStore(url, parts);
-  await allServed(store);
+  await untilReady(store);
   for (const effect of await fillLanes(store)) expect(await effect.begin()).toMatchObject({ kind: "replay" });
   return store;
 }
@@ -65,7 +66,7 @@ describe("a cluster with authentication", () => {
     await grant("+cluster|slots");
     await expect.poll(() => store.status().reason, SOON).toContain("grant +zadd on ~{ow*");
     await grant("+zadd");
-    await allServed(store);
+    await untilReady(store);
     await expectReason(cluster.url(), "grant +hget +hset +hdel +hrandfield +pttl on ~{ow*", { compacts: true });
   });
 });
@@ -150,7 +151,7 @@ describe("a single server without CLUSTER SLOTS, such as a proxy, that is opened
 
   it("is rejected, and is not written to, if it already holds a standalone store", async () => {
     const proxy = await startProxy();
-    await allServed(await openStore(proxy.tcpUrl()));
+    await untilReady(await openStore(proxy.tcpUrl()));
     await expect(openStore(`redis-cluster://127.0.0.1:${proxy.port}`)).rejects.toThrow(
       /write redis:\/\/ .* onceward copy/,
     );
@@ -190,7 +191,7 @@ describe("a cluster", () => {
     const server = await lab.server({ port, config });
     await expect.poll(() => store.status().reason, SOON).toContain("redis-cli --cluster create");
     await lab.client(server).call("cluster", "addslotsrange", 0, 16_383);
-    await allServed(store);
+    await untilReady(store);
     expect(store.status().warnings).toMatchObject([
       { code: "NO_PERSISTENCE", message: expect.stringMatching(/^lanes 0-63: neither AOF/) },
       { code: "FULL_COVERAGE", message: expect.stringContaining("set it to no") },

@@ -5,11 +5,12 @@ import { newShardSet } from "../../../../src/store/redis/open.ts";
 import { readStoreScripts } from "../../../../src/store/redis/scripts/load.ts";
 import { clusterShards } from "../../../support/cluster-harness.ts";
 import { RedisProxy } from "../../../support/proxy.ts";
+import { untilReady } from "../../../support/ready.ts";
 import { storeOptions } from "../../../support/redis-harness.ts";
 import { SOON } from "../../../support/redis-lab.ts";
 import type { RedisServer } from "../../../support/redis-server.ts";
 import { openTcp } from "../../../support/tcp.ts";
-import { allServed, fillLanes, finishedIn, lane, openStore, recordIn, startCluster } from "./lab.ts";
+import { fillLanes, finishedIn, lane, openStore, recordIn, startCluster } from "./lab.ts";
 
 const address = ({ port }: RedisServer) => `127.0.0.1:${port}`;
 
@@ -46,7 +47,7 @@ it("a planned failover fails no call, and an idle sidecar switches to the new ma
   const cluster = await startCluster({ masters: 1, replicas: 1 });
   const master = cluster.nodes[0] as RedisServer;
   const [busy, idle] = [await openStore(cluster.url()), await openStore(cluster.url())];
-  await allServed(idle);
+  await untilReady(idle);
   const effects = await fillLanes(idle);
   await expect.poll(() => cluster.client(master).pubsub("NUMSUB", "onceward:ended"), SOON).toContain(2);
   const promoted = await cluster.failover(master);
@@ -67,7 +68,7 @@ it("a redirect to an address that is already connected opens a new connection to
   const store = await openStore(cluster.url([second]), { addressMap, firstVerifyTimeout: durationMs(10) });
   await expect.poll(() => proxy.connections, SOON).toBeGreaterThan(0);
   proxy.retarget(first.socket);
-  await allServed(store);
+  await untilReady(store);
   await finishedIn(store, 0);
 });
 
@@ -82,6 +83,6 @@ it("a master that is out of memory completes running attempts, starts no new one
   await running.finish(token);
   await expect.poll(() => store.status().shards[0]?.reason, SOON).toContain("raise its maxmemory");
   await client.config("SET", "maxmemory", "0");
-  await allServed(store);
+  await untilReady(store);
   await finishedIn(store, 2);
 });

@@ -1,4 +1,4 @@
-import { expect, onTestFinished } from "vitest";
+import { onTestFinished } from "vitest";
 import { locationOf } from "../../../../src/domain/address.ts";
 import type { IdempotencyStore } from "../../../../src/store/port.ts";
 import { LANE_TABLE, LANES, type LanePlace } from "../../../../src/store/redis/cluster/lanes.ts";
@@ -6,7 +6,7 @@ import { openRedisStore, type RedisStoreOptions } from "../../../../src/store/re
 import { clusterShards } from "../../../support/cluster-harness.ts";
 import { type ClusterOptions, RedisCluster } from "../../../support/redis-cluster.ts";
 import { storeOptions } from "../../../support/redis-harness.ts";
-import { live, SOON } from "../../../support/redis-lab.ts";
+import { live } from "../../../support/redis-lab.ts";
 import { type Subject, subjectOf } from "../../../support/subject.ts";
 
 /** A cluster that is removed after the test. */
@@ -21,10 +21,6 @@ export async function openStore(url: string, parts: Partial<RedisStoreOptions> =
   const store = await openRedisStore(storeOptions(clusterShards(url), parts));
   onTestFinished(() => store.close());
   return store;
-}
-
-export function allServed(store: IdempotencyStore): Promise<void> {
-  return expect.poll(() => store.status().shards.filter(({ state }) => state !== "serving"), SOON).toEqual([]);
 }
 
 export function lane(index: number): LanePlace {

@@ -6,11 +6,12 @@ import { inboxSlot } from "../../../../src/store/redis/inbox/keys.ts";
 import { emptyCluster, lanePlaces } from "../../../support/cluster-harness.ts";
 import { resultOf } from "../../../support/commands.ts";
 import { TestQueue } from "../../../support/inbox-queue.ts";
+import { untilReady } from "../../../support/ready.ts";
 import { RedisCluster } from "../../../support/redis-cluster.ts";
 import { live, SOON } from "../../../support/redis-lab.ts";
 import { type RedisServer, TESTED_VERSION } from "../../../support/redis-server.ts";
 import { subjectOf } from "../../../support/subject.ts";
-import { allServed, fillLanes, finishedIn, lane, openStore, recordIn } from "./lab.ts";
+import { fillLanes, finishedIn, lane, openStore, recordIn } from "./lab.ts";
 
 // Each lane's keys share one Redis hash tag, and therefore one cluster slot. The "stamp" is a digest of the lane layout
 // that is stored in every lane. A sidecar "claims" an unused lane by writing that stamp. A strict sidecar stops serving
@@ -54,7 +55,7 @@ describe("lanes", () => {
 
   it("are discovered through one node, are spread evenly, use format 2, and are reported per master", async () => {
     const store = await openStore(cluster.url([node(1)]), { format: 1 });
-    await allServed(store);
+    await untilReady(store);
     expect(store.status().shards).toMatchObject([
       { name: address(node(0)), lanes: "0-20", slots: 21 * 64 },
       { name: address(node(1)), lanes: "21-42", slots: 22 * 64 },
@@ -67,7 +68,7 @@ describe("lanes", () => {
 
   it("are claimed once when sidecars start together", async () => {
     const stores = await Promise.all([1, 2, 3].map(() => openStore(cluster.url())));
-    await Promise.all(stores.map(allServed));
+    await Promise.all(stores.map(untilReady));
     const [first, second] = stores;
     for (const { at } of await fillLanes(first ?? expect.unreachable())) {
       expect(await second?.get(at)).toMatchObject({ kind: "found" });
@@ -142,7 +143,7 @@ describe("a lane that moves to another master", () => {
       await finishedIn(store, 4);
       expect(store.status().serving).toBe(true);
       await move();
-      await allServed(store);
+      await untilReady(store);
       expect(await complete()).toMatchObject({ kind: "stored" });
     });
     expect(await running.begin()).toMatchObject({ kind: "replay", record: { result: { body: resultOf(2000).body } } });
@@ -182,7 +183,7 @@ describe("a lane that moves to another master", () => {
   it("is served by a strict sidecar although another sidecar wrote to it and was killed", async () => {
     for (const { client, keys } of await lanePlaces(cluster)) await client.set(keys.acceptLoss, "yes");
     const store = await openStore(cluster.url(), { strict: true });
-    await allServed(store);
+    await untilReady(store);
     const finished = await finishedIn(store, 5);
     const lastWrite = Buffer.alloc(8);
     lastWrite.writeBigUInt64BE(BigInt(Date.now()) * 1000n);
@@ -281,7 +282,7 @@ describe("reconnecting to all masters", () => {
     await expect
       .poll(stats, { ...SOON, interval: 200 })
       .toSatisfy(({ connections }) => connections >= before.connections + 3);
-    await allServed(store);
+    await untilReady(store);
     expect((await stats()).bytes - before.bytes).toBeLessThan(1e6);
     for (const effect of effects) expect(await effect.begin()).toMatchObject({ kind: "replay" });
   });
