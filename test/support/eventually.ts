@@ -8,14 +8,14 @@ interface Polling {
   readonly timeout?: number;
   /** By default, the longer the wait takes, the less often it polls. */
   readonly interval?: number;
-  /** Names the condition in the error. By default, the error has the check's source. */
+  /** Names the condition in the error. By default, it is the check's own error, or has the check's source. */
   readonly what?: string;
 }
 
 /** Polls until `check` neither throws nor returns `false`, and returns its result. */
 export async function eventually<T>(
   check: () => T | false | Promise<T | false>,
-  { timeout = TIMEOUT_MS, interval, what = String(check) }: Polling = {},
+  { timeout = TIMEOUT_MS, interval, what }: Polling = {},
 ): Promise<T> {
   const start = performance.now();
   for (;;) {
@@ -27,7 +27,10 @@ export async function eventually<T>(
       cause = error;
     }
     const waitedMs = performance.now() - start;
-    if (waitedMs > timeout) throw new Error(`timed out waiting for ${what}`, { cause });
+    if (waitedMs > timeout) {
+      if (what === undefined && cause !== undefined) throw cause;
+      throw new Error(`timed out waiting for ${what ?? check}`, { cause });
+    }
     await sleep(interval ?? Math.min(5 + waitedMs / 20, 100));
   }
 }
