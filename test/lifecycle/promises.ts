@@ -1,8 +1,10 @@
 /** What the manual promises, judged by what happened at the target. */
+
 import { epochMs } from "../../src/base/units.ts";
 import type { BeginOutcome } from "../../src/domain/begin.ts";
 import { isFinished, isHeld, type StoredRecord } from "../../src/domain/record.ts";
 import { decideReset } from "../../src/domain/reset.ts";
+import { NOT_COMMITTED } from "./scenarios.ts";
 import { begin, complete, RETENTION, resolve } from "./store.ts";
 import { type Call, NO_TOKEN, newCall, stateOf, type World } from "./world.ts";
 
@@ -68,12 +70,20 @@ export function checkStep(before: World, world: World): void {
     }
     forbid(world, "more runs than maxAttempts", runs > (world.scenario.programs[key]?.maxAttempts ?? Infinity));
     const state = stateOf(world, key);
+    if (state === "succeeded" && stateOf(before, key) !== state) checkCommit(before, world, key);
     forbid(world, "SUCCEEDED, but nothing happened", !happened && state === "succeeded");
     if (!happened) continue;
     forbid(world, "FAILED, but it happened", state === "failed");
     forbid(world, "it happened, and has no record", state === "absent");
     forbid(world, "RETRYABLE without maybe_executed, but it happened", state === "retryable" && !record?.maybeExecuted);
   }
+}
+
+/** No older event can start after a stored success. The exception is one that already has the reservation. */
+function checkCommit(before: World, world: World, key: number): void {
+  const { mode, sequence = 0 } = world.scenario.programs[key] ?? {};
+  if (mode !== "monotonic" || (before.stream?.reservation?.sequence ?? Infinity) < sequence) return;
+  forbid(world, NOT_COMMITTED, (world.stream?.last ?? -1n) < sequence);
 }
 
 /** Once every call and lease has ended: a key blocks the next call only for a reason, and can be freed. */

@@ -48,6 +48,7 @@ const MONOTONIC_LIMITS = [
 const EXACT_LIMITS = ["a replay raised the version", "two writers started from one version"];
 
 export const TWICE = "the effect happened twice";
+export const NOT_COMMITTED = "a stored success did not advance its stream";
 const WRONGLY_FAILED = "FAILED, but it happened";
 const WRONGLY_RESOLVED = [TWICE, WRONGLY_FAILED, "RETRYABLE without maybe_executed, but it happened"];
 
@@ -82,6 +83,7 @@ export const FURTHER: Readonly<Record<string, Scenario>> = {
   "a monotonic stream": { ...stream(ROW, "monotonic", 1, 2), breaks: MONOTONIC_LIMITS },
   "a monotonic stream with holding": { ...stream(HOLD, "monotonic", 1, 2, 3), breaks: MONOTONIC_LIMITS },
   "two writers of one version": { ...stream(HOLD, "exact", 0, 0), breaks: EXACT_LIMITS },
+  "two writers of the next version": stream(HOLD, "strict_next", 1, 1),
 
   // The manual warns against each of these.
   "removing repeatable for earlier work": { programs: [ROW, HOLD], breaks: [TWICE] },

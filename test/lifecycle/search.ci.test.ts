@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { durationMs } from "../../src/base/units.ts";
 import { PRODUCT, type Product } from "./product.ts";
-import { MAIN, TWICE } from "./scenarios.ts";
+import { FURTHER, MAIN, NOT_COMMITTED, TWICE } from "./scenarios.ts";
 import { search, surprisesOf } from "./search.ts";
 import { NO_TOKEN } from "./world.ts";
 
@@ -48,6 +48,15 @@ describe("the search finds a planted fault:", SLOW, () => {
     const decideBegin: Product["decideBegin"] = (record, at, command, context) =>
       PRODUCT.decideBegin(record, at, { ...command, retryWindowMs: durationMs(0) }, context);
     expect(traceOf(TWICE, "a provider's key", { decideBegin })).toContain("time: +23 h");
+  });
+
+  it("a late success that does not advance its stream while a newer event runs", () => {
+    const decideComplete: Product["decideComplete"] = (...given) => {
+      const { stream, ...decision } = PRODUCT.decideComplete(...given);
+      return { ...decision, ...(stream && decision.outcome.kind !== "superseded" && { stream }) };
+    };
+    const options = { fault: { decideComplete }, until: (found: string) => found === NOT_COMMITTED };
+    expect(search(FURTHER["a monotonic stream"]!, options).get(NOT_COMMITTED)?.at(-1)).toMatch(/-> superseded$/);
   });
 
   it("a Resolve that ignores the token", () => {

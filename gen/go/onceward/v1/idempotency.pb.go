@@ -31,8 +31,8 @@ const (
 	// The next Begin starts with `takeover` set, so the effect may run twice. Use it for effects that are idempotent,
 	// or that write a row for the address in their own transaction.
 	BeginRequest_TAKE_OVER BeginRequest_LapsePolicy = 1
-	// The next Begin returns `UNRESOLVED`, until an operator resolves the record or the attempt completes late. Use it
-	// for all other effects.
+	// The next Begin returns `UNRESOLVED`, until an operator resolves the record, the attempt completes late, or the
+	// record expires after `unfinished_retention` (30 days). Use it for all other effects.
 	BeginRequest_HOLD BeginRequest_LapsePolicy = 2
 )
 
@@ -242,8 +242,8 @@ const (
 	// The token is no longer current, because another attempt took over or an operator forgot the record. Nothing was
 	// written. The effect may have run twice; `record` shows what later callers get.
 	CompleteResponse_FENCED CompleteResponse_Outcome = 3
-	// The result is stored and will be replayed, but the attempt had lost its reservation, so the stream did not
-	// advance.
+	// The result is stored and will be replayed, but the attempt had lost its reservation. The stream advances only
+	// for a success in `MONOTONIC` or `LAST_WRITE_WINS` that lies between `last` and the reserved event.
 	CompleteResponse_SUPERSEDED CompleteResponse_Outcome = 4
 	// This address has no attempt with this token, and nothing was written. Check that the address has all the parts
 	// that were passed to Begin. Otherwise the record has expired, the store lost it undetected, or the run was

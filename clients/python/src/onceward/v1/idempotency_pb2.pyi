@@ -39,8 +39,8 @@ class BeginRequest(google.protobuf.message.Message):
         or that write a row for the address in their own transaction.
         """
         HOLD: BeginRequest._LapsePolicy.ValueType  # 2
-        """The next Begin returns `UNRESOLVED`, until an operator resolves the record or the attempt completes late. Use it
-        for all other effects.
+        """The next Begin returns `UNRESOLVED`, until an operator resolves the record, the attempt completes late, or the
+        record expires after `unfinished_retention` (30 days). Use it for all other effects.
         """
 
     class LapsePolicy(_LapsePolicy, metaclass=_LapsePolicyEnumTypeWrapper):
@@ -53,8 +53,8 @@ class BeginRequest(google.protobuf.message.Message):
     or that write a row for the address in their own transaction.
     """
     HOLD: BeginRequest.LapsePolicy.ValueType  # 2
-    """The next Begin returns `UNRESOLVED`, until an operator resolves the record or the attempt completes late. Use it
-    for all other effects.
+    """The next Begin returns `UNRESOLVED`, until an operator resolves the record, the attempt completes late, or the
+    record expires after `unfinished_retention` (30 days). Use it for all other effects.
     """
 
     ADDRESS_FIELD_NUMBER: builtins.int
@@ -410,8 +410,8 @@ class CompleteResponse(google.protobuf.message.Message):
         written. The effect may have run twice; `record` shows what later callers get.
         """
         SUPERSEDED: CompleteResponse._Outcome.ValueType  # 4
-        """The result is stored and will be replayed, but the attempt had lost its reservation, so the stream did not
-        advance.
+        """The result is stored and will be replayed, but the attempt had lost its reservation. The stream advances only
+        for a success in `MONOTONIC` or `LAST_WRITE_WINS` that lies between `last` and the reserved event.
         """
         NOT_FOUND: CompleteResponse._Outcome.ValueType  # 5
         """This address has no attempt with this token, and nothing was written. Check that the address has all the parts
@@ -435,8 +435,8 @@ class CompleteResponse(google.protobuf.message.Message):
     written. The effect may have run twice; `record` shows what later callers get.
     """
     SUPERSEDED: CompleteResponse.Outcome.ValueType  # 4
-    """The result is stored and will be replayed, but the attempt had lost its reservation, so the stream did not
-    advance.
+    """The result is stored and will be replayed, but the attempt had lost its reservation. The stream advances only
+    for a success in `MONOTONIC` or `LAST_WRITE_WINS` that lies between `last` and the reserved event.
     """
     NOT_FOUND: CompleteResponse.Outcome.ValueType  # 5
     """This address has no attempt with this token, and nothing was written. Check that the address has all the parts
