@@ -1,4 +1,4 @@
-/** Runs the two recipes of docs/ordering.md on every store. */
+/** Runs the compare-and-set recipes of docs/ordering.md on every store. */
 import { compileFunction } from "node:vm";
 import pg from "pg";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
@@ -151,6 +151,47 @@ describe.each([
       expect(await row()).toEqual({ settings: "lost", version: 1 });
       await configure("c", "three");
       expect(await row()).toEqual({ settings: "three", version: 2 });
+    });
+  });
+
+  describe("a counter that must lose no update", () => {
+    let counter: number;
+    let stalled: PromiseWithResolvers<void> | undefined;
+    beforeEach(() => {
+      counter = 0;
+    });
+    const device = {
+      async write(value: number) {
+        const stall = stalled;
+        stalled = undefined;
+        await stall?.promise;
+        if (value >= 0) counter = value;
+        return value >= 0;
+      },
+    };
+    const write = async (key: string, change: () => number) => {
+      const scope = { onceward, device, Fatal, DAY };
+      const { readVersion, configure } = recipe("stream-next", "{ readVersion, configure }", scope);
+      const version = await readVersion();
+      return configure(key, change(), version);
+    };
+
+    it("blocks the other writers while one stalls past its lease, despite a replay and a rejected write", async () => {
+      await write("a", () => 1);
+      const stall = Promise.withResolvers<void>();
+      stalled = stall;
+      const slow = write("b", () => counter + 1);
+      await expect.poll(() => stalled).toBeUndefined();
+      await harness.advance(MINUTE);
+      await write("a", () => 1);
+      for (const change of [() => -1, () => counter + 1]) {
+        await expect(write("c", change)).rejects.toMatchObject({ outcome: "conflict" });
+      }
+      stall.resolve();
+      await slow;
+      await expect(write("d", () => -1)).rejects.toThrow(Fatal);
+      await write("c", () => counter + 1);
+      expect(counter).toBe(3);
     });
   });
 

@@ -5,6 +5,7 @@ import type { AddressInfo } from "node:net";
 import { DatabaseSync } from "node:sqlite";
 import { json } from "node:stream/consumers";
 import { expect, it, onTestFinished } from "vitest";
+import { event, openLab } from "../proxy/inbox/lab.ts";
 import { commandsOf } from "../simulation/operations/manual.ts";
 import { reservePort } from "../support/ports.ts";
 import { MAIN } from "../support/program.ts";
@@ -107,4 +108,29 @@ it("processes a repeated event once, and once more per replay run", { timeout: 1
   await poll().toEqual({ acknowledged: 2, balance: 105 });
   await inbox("replay", "credits", "--target", "bank", "--key", "first", "--run", "again", "--reason", "test");
   await poll().toEqual({ acknowledged: 3, balance: 205 });
+});
+
+it("ends on the newest state if the target compares versions, but not if it deduplicates by id", async (context) => {
+  const [, save = ""] = /const SAVE = `(.*?)`/s.exec(page("docs/ordering.md")) ?? [];
+  const database = new DatabaseSync(":memory:");
+  onTestFinished(() => database.close());
+  database.exec("CREATE TABLE orders (id TEXT PRIMARY KEY, status TEXT, version BIGINT NOT NULL DEFAULT -1)");
+  const lab = await openLab(context, undefined, {
+    webhook: { stream: "json:/s", sequence: "json:/n" },
+    targets: { upstream: { backoff_base: "1s", breaker_failures: 0 } },
+  });
+  // It processes every request, but the response to 3 is a timeout until 2 has arrived.
+  lab.upstream.respond = ({ id }) => {
+    database.prepare(save.replaceAll("$", "?")).run("order-17", `state ${id}`, Number(id));
+    return id === "3" && !lab.upstream.ids().includes("2") ? 504 : 200;
+  };
+  await lab.accept(event("1", { s: "order-17", n: 1 }));
+  await lab.settled();
+  await lab.accept(event("3", { s: "order-17", n: 3 }));
+  await expect.poll(() => lab.metrics().deliveries.failed).toBeGreaterThan(0);
+  await lab.accept(event("2", { s: "order-17", n: 2 }));
+  await lab.settled();
+  expect(lab.upstream.ids().join("")).toMatch(/^13+23$/);
+  expect([...new Set(lab.upstream.ids())].at(-1), "the last event that deduplication by id lets through").toBe("2");
+  expect(database.prepare("SELECT status FROM orders").all()).toMatchObject([{ status: "state 3" }]);
 });

@@ -87,8 +87,8 @@ const versionColumn: Recipe = {
   rows: [["9"], ["6"]],
 };
 
-const streamVersion: Recipe = {
-  ...named("stream-version"),
+const onDevice = (name: string): Recipe => ({
+  ...named(name),
   tables: "ALTER TABLE calls ADD version BIGINT",
   callsProvider: true,
   open(code, host, world) {
@@ -96,8 +96,8 @@ const streamVersion: Recipe = {
     const WRITE = `INSERT INTO calls (effect, reference, version) SELECT $1, $2, $3
       WHERE NOT EXISTS (SELECT FROM calls WHERE version >= $3)`;
     return reloading(async (key, { settings }) => {
-      // The device keeps a log with the caller's key, and rejects a version that is not higher than its last.
-      async function write(settings: string, version: bigint) {
+      // The device keeps a log with the caller's key, and rejects a version, if it gets one, that is not higher.
+      async function write(settings: string, version?: bigint) {
         await host.step("write");
         // The trials fail these calls, before and after the write.
         const { sdk } = await world.provider();
@@ -117,6 +117,13 @@ const streamVersion: Recipe = {
   rows: [["bright"], ["bright", "loud"]],
   holds: "always",
   cannotPass: EXPIRES,
-};
+});
 
-export const ORDERING = [changes, state, fetchState, versionColumn, streamVersion];
+export const ORDERING = [
+  changes,
+  state,
+  fetchState,
+  versionColumn,
+  onDevice("stream-version"),
+  onDevice("stream-next"),
+];
