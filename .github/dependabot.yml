@@ -8,6 +8,27 @@ updates:
     groups:
       npm:
         patterns: ["*"]
+  - package-ecosystem: gomod
+    directories: ["/**/*"]
+    schedule:
+      interval: monthly
+    groups:
+      go:
+        patterns: ["*"]
+  - package-ecosystem: maven
+    directories: ["/**/*"]
+    schedule:
+      interval: monthly
+    groups:
+      maven:
+        patterns: ["*"]
+  - package-ecosystem: pip
+    directories: ["/**/*"]
+    schedule:
+      interval: monthly
+    groups:
+      pip:
+        patterns: ["*"]
   - package-ecosystem: github-actions
     directory: /
     schedule:

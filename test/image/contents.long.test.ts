@@ -93,6 +93,7 @@ describe("the image", () => {
     expect(known.filter((name) => isUsed(name) && !listed.includes(name))).toEqual([]);
     const brought = new Set(listed.flatMap(dependenciesOf));
     expect(known.filter((name) => listed.includes(name) && !isUsed(name) && !brought.has(name))).toEqual([]);
+    expect(readInImage("app/LICENSE")).toContain("Apache License");
     const notices = readInImage("app/THIRD-PARTY.txt");
     const untold = bill.components.filter(({ name }: { name: string }) => !notices.includes(`\n${name} `));
     expect(untold).toEqual([]);
