@@ -1,6 +1,9 @@
 /** What a new user reads after everyday mistakes. The commands in the messages must work as they are printed. */
+
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { type Onceward, openOnceward } from "../../clients/typescript/src/index.ts";
+import { uniqueId } from "../../src/base/random.ts";
+import { eventually } from "../support/eventually.ts";
 import { freshFolder, killAll, type RunningSidecar, startProcess } from "../support/sidecar.ts";
 import { labels, onceward, paste } from "./process.ts";
 
@@ -39,6 +42,19 @@ it("holds the key of an effect that was passed as a promise, and names the comma
   const missed = labels((await onceward(["find", "--address", ready.listen, "payment-17"])).stdout);
   const found = labels((await paste(missed["to search"] ?? "", NO_SIDECAR)).stdout);
   expect((await paste(found["if it did not"] ?? "", NO_SIDECAR)).stdout).toContain("RESOLVED");
+});
+
+it.each([
+  ["--result pi_1", true],
+  ["--result pi_1 --content-type application/json", true],
+  [`--result '"pi_1"'`, false],
+  ["--result pi_1 --content-type text/plain", false],
+])("warns after resolve %s only if no client can replay that", async (flags, warns) => {
+  const key = uniqueId();
+  await client.begin({ operation: "pay", key }, { lapsePolicy: "hold", leaseMs: 100 });
+  const resolve = () => paste(`onceward resolve -o pay --succeeded ${flags} --reason paid -- ${key}`, ready.listen);
+  const { stderr } = await eventually(() => resolve().then((ended) => ended.code === 0 && ended));
+  expect(stderr.includes("the result is not JSON")).toBe(warns);
 });
 
 it("explains sequence 0 on a new stream", async () => {
