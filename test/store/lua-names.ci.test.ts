@@ -1,8 +1,9 @@
 // Redis finds a misspelled name only when its branch runs, so luacheck looks for one. It checks whole scripts, because
 // a script's include files share their local variables.
 
+import { ScriptLoader } from "../../src/store/redis-client/script.ts";
 import { spawnSync } from "node:child_process";
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { readNodeScripts } from "../../src/store/quorum/scripts/load.ts";
@@ -38,4 +39,24 @@ it.each([
 it("the check itself detects a misspelled name in a Lua script", () => {
   const text = readStoreScripts().begin.text.replace("pack('>I4', duplicates + 1)", "pack('>I4', duplicats + 1)");
   expect(undefinedNames({ begin: { text } })).toContain("accessing undefined variable 'duplicats'");
+});
+
+const SCRIPTS = new URL("../../src/store/redis/scripts/", import.meta.url);
+/** lib/batch.lua declares these for every script. Constants are left out too. */
+const HELPERS = ["call", "sub", "byte", "format", "pack", "unpack", "band", "bor", "spread"];
+
+it("each include of Begin and Complete lists the outer locals that it reads or changes", () => {
+  const read = (path: string) => readFileSync(new URL(path, SCRIPTS), "utf8");
+  const paths = new Set(["begin.lua", "complete.lua"]);
+  for (const path of paths) for (const [, next = ""] of read(path).matchAll(/@include (\S+)/g)) paths.add(next);
+  const includes = [...paths].slice(2);
+  const loader = new ScriptLoader(SCRIPTS, undefined);
+  const report = undefinedNames(Object.fromEntries(includes.map((path) => [path, { text: loader.composed(path) }])));
+  for (const path of includes) {
+    const lines = report.split("\n").filter((line) => line.includes(path.replace("/", "-")));
+    const used = lines.flatMap((line) => /'([a-z_]+)'/.exec(line)?.[1] ?? []).filter((name) => !HELPERS.includes(name));
+    const lists = read(path).match(/(?<=^-- (Reads|Changes)  ).*(\n-- {4}.*)*/gm) ?? [];
+    const listed = lists.join().replace(/(\w+)_h\/l/g, "$1_h $1_l").match(/\w+/g) ?? [];
+    expect(new Set(listed), path).toEqual(new Set(used));
+  }
 });

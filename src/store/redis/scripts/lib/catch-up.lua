@@ -1,5 +1,8 @@
 -- Advances a stream to the sequence of an effect that has ended already: the twin of `catchUp` in domain/stream.ts.
--- Needs the locals of stream.lua; token: of the record; advances: a record in this state advances its stream
+-- `token` is the record's. `advances` is true if a record in this state advances its stream.
+-- Reads    advances, epoch_h/l, initial_h/l, live, mode, record_id, s_now, seq_h/l, stream_key, tie_h/l, token
+-- Changes  advanced_by, held_h/l, held_tie_h/l, held_token, held_until, holder, last_h/l, reserved, revoked,
+--          s_epoch_h/l, s_tie_h/l, wrote
 if epoch_h > s_epoch_h or (epoch_h == s_epoch_h and epoch_l >= s_epoch_l) then
   local raised = epoch_h ~= s_epoch_h or epoch_l ~= s_epoch_l
   if raised then

@@ -1,6 +1,10 @@
 -- Whether a record may start now, by its sequence in the stream: the twin of `checkOrder` in domain/stream.ts.
--- Needs the locals of stream.lua; count_duplicate: a Begin that starts nothing is counted
--- Returns {why, lease_left_ms, expected, epoch} if it may not, after writing the stream if its epoch was raised.
+-- `count_duplicate` is true if a Begin that starts nothing is counted. If the record may not start, it returns {why,
+-- lease_left_ms, expected, epoch}, after it has written a raised epoch.
+-- Reads    bytes, count_duplicate, duplicates, epoch_h/l, initial_h/l, live, mode, present, record_id, record_key,
+--          s_now, seq_h/l, stream_key, tie_h/l
+-- Changes  advanced_by, held_h/l, held_tie_h/l, held_token, held_until, holder, last_h/l, reserved, revoked,
+--          s_epoch_h/l, s_tie_h/l, wrote
 local below = epoch_h < s_epoch_h or (epoch_h == s_epoch_h and epoch_l < s_epoch_l)
 local raised = not below and (epoch_h ~= s_epoch_h or epoch_l ~= s_epoch_l)
 if raised then

@@ -1,7 +1,7 @@
 -- Whether another record's attempt reserves the next sequence: the end of `rejectionReason` in domain/stream.ts.
--- Needs the locals of stream.lua
--- Sets  held_by_other  another record has the reservation, live or lapsed
---       is_blocked     that reservation may not be passed
+-- Reads    held_h/l, held_tie_h/l, holder, live, mode, record_id, reserved, revoked, seq_h/l, tie_h/l
+-- Declares held_by_other  another record has the reservation, live or lapsed
+--          is_blocked     that reservation may not be passed
 local held_by_other = reserved and not revoked and holder ~= record_id
 local is_blocked = held_by_other
 if held_by_other and not live and mode ~= STRICT_NEXT then

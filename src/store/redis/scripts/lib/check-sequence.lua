@@ -1,6 +1,6 @@
 -- Whether a sequence is next, reserved or not: the middle of `rejectionReason` in domain/stream.ts.
--- Needs the locals of stream.lua
--- Sets  why          nil = it is next
+-- Reads    last_h/l, mode, s_tie_h/l, seq_h/l, tie_h/l
+-- Declares why          nil = it is next
 local why
 local next_h, next_l = last_h, last_l + 1
 if next_l > HALF_MAX then next_h, next_l = next_h + 1, 0 end

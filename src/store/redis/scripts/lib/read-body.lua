@@ -1,4 +1,4 @@
 -- Reads the separate body of a record that is about to be returned.
--- Needs record_key, flags
--- Sets  body         false = there is none, or its retention is over
+-- Reads    body_key_of, flags, record_key
+-- Declares body         false = there is none, or its retention is over
 local body = band(flags, BODY_APART) ~= 0 and call('GET', body_key_of(record_key))

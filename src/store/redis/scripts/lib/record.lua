@@ -1,13 +1,16 @@
 -- Reads a record: the layout of store/format/record.ts again. Sections are copied whole, never parsed.
--- Needs bytes, now_ms, store_format, has_tombstones, record_key, stream_key
--- Sets  one local a field; nil without a record. lease_for of a finished record is its checksum, which no script checks
---       at_…         where a section begins, counted from 1
---       now          the instant the record is judged by, ms: never before its own last change
---       fences       there is a record, and its whole retention is not over: a forgotten one still fences
---       present      it fences, and is not forgotten
---       damaged      there are bytes, but no record of this layout, or its sections do not fit its state
---       history, attempt_trace (nil = that of the first attempt): values of extensions
---       slot_entry, unknown, unknown_if_finished: whole extensions, to be written again; empty = none
+-- `bytes` is the stored record, or false.
+-- Reads    has_tombstones, now_ms, record_key, store_format, stream_key
+-- Changes  bytes
+-- Declares one local for each field of the header, nil without a record. n_… is a section's length. In a finished
+--          record, lease_for is its checksum, which no script checks. Also:
+--          at_…         where a section begins, counted from 1
+--          now          the time for decisions, ms: never before its own last change
+--          fences       there is a record, and it has not expired; a forgotten record still fences
+--          present      it fences, and is not forgotten
+--          damaged      there are bytes, but no record of this layout, or its sections do not fit its state
+--          history, attempt_trace (nil = that of the first attempt): values of extensions
+--          slot_entry, unknown, unknown_if_finished: whole extensions, to be written again; empty = none
 local RUNNING, SUCCEEDED, FAILED, RETRYABLE, DEAD_LETTERED, FORGOTTEN = 1, 2, 3, 4, 5, 6
 local BY_RETRYABLE, BY_RELEASED, BY_RESOLVED, BY_LAPSED = 1, 2, 3, 4
 local MAYBE_EXECUTED, HOLD, WAITED, BODY_APART, RESULT = 1, 2, 4, 8, 16

@@ -1,7 +1,11 @@
 -- Stores the record of an attempt that ended without a result. Its id and its lease are dropped, all else stays.
--- Needs the locals of record.lua, record_key, and
---       ended        state, by, attempts, flags, expires_at; deadline: end of the back-off, or 0; error: '' = unchanged
--- Sets  record
+-- `ended` has state, by, attempts, flags, expires_at, deadline (the end of the backoff, or 0) and error ('' =
+-- unchanged).
+-- Reads    at_attempt, at_checkpoint, at_error, at_fingerprint, at_result, attempt_trace, bytes, created_at,
+--          duplicates, ended, history, instant, n_address, n_checkpoint, n_fingerprint, n_ordering, n_owner, n_trace,
+--          now, now_ms, record_key, retention_for, slot_entry, sweep_after, text_of, token, unknown
+-- Changes  index_entries
+-- Declares record
 local last_error = ended.error
 if last_error == '' then last_error = sub(bytes, at_error, at_checkpoint - 1) end
 -- @include record/pack-extensions.lua

@@ -1,5 +1,6 @@
 -- Writes the stream.
--- Needs the locals of stream.lua
+-- Reads    advanced_by, last_h/l, reserved, s_epoch_h/l, s_now, s_tie_h/l, stream_key
+-- Changes  held_h/l, held_tie_h/l, held_token, held_until, holder, revoked, wrote
 if not reserved then
   revoked, holder, held_token, held_h, held_l, held_tie_h, held_tie_l, held_until = false, NOBODY, 0, 0, 0, 0, 0, 0
 end

@@ -1,5 +1,8 @@
 -- Adds the record's attempt to its history if that is still open: the twin of `withEnded` in domain/history.ts.
--- Needs the locals of record.lua; failure: the error of a retryable attempt, or nil for one that has lapsed
+-- `failure` is the error of a retryable attempt, or nil for an attempt that has lapsed.
+-- Reads    at_address, at_attempt, at_owner, attempt_trace, attempts, bytes, deadline, failure, mark, n_trace, now,
+--          state, store_format, token
+-- Changes  history
 if state == RUNNING and store_format > 1 then
   local function truncated(text, limit)
     if #text <= limit then return text end

@@ -1,6 +1,7 @@
 -- Where the compact tombstone of a record is stored: `ShardKeys.bucket` in keys.ts.
--- Needs record_key, stream_key
--- Sets  bucket, field: the 24 bytes of the record's id; both declared before
+-- `field` becomes the 24 bytes of the record's id.
+-- Reads    record_key, stream_key
+-- Changes  bucket, field
 if not bucket then
   -- @include record/slot.lua
   local id = { byte(record_key, 10, 41) }

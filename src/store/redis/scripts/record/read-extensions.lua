@@ -1,7 +1,7 @@
 -- Reads the extension block of a record of version 2 (store/format/extensions.ts). Returns {"too_new"} if it has a
 -- required extension.
--- Needs the locals of record.lua
--- Sets  at_fingerprint, damaged, history, attempt_trace, unknown, unknown_if_finished, declared before
+-- Reads    bytes
+-- Changes  at_fingerprint, attempt_trace, damaged, history, unknown, unknown_if_finished
 local at, before = HEADER_BYTES + 5, 0
 at_fingerprint = #bytes >= at - 1 and at + unpack('>I4', bytes, HEADER_BYTES + 1) or at
 damaged = at_fingerprint > #bytes + 1

@@ -1,7 +1,7 @@
 -- Replaces a record that is missing, or due for compaction, by its compact tombstone, expanded into a record:
 -- `tombstoneRecord` in store/format/tombstone.ts.
--- Needs record_key, stream_key, now_ms, and the constants of record.lua
--- Sets  bytes, bucket, field, declared before
+-- Reads    now_ms, record_key, stream_key
+-- Changes  bucket, bytes, field
 if not bytes or (#bytes >= HEADER_BYTES and byte(bytes, 2) == SUCCEEDED and byte(bytes, 4) == COMPACTION_PENDING
   and unpack('>I6', bytes, $DEADLINE_OFFSET + 1) <= now_ms) then
   -- @include record/bucket.lua

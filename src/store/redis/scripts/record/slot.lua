@@ -1,7 +1,7 @@
 -- The slot of a record, from its stream's id or else its own: `slotOf` in domain/address.ts. In a cluster, a key's hash
 -- tag does not tell it.
--- Needs record_key, stream_key
--- Sets  slot; sextet(byte): the value of a character of base64url
+-- Reads    record_key, stream_key
+-- Declares slot; sextet(byte): the value of a character of base64url
 local function sextet(c) return c > 96 and c - 71 or c == 95 and 63 or c > 64 and c - 65 or c > 47 and c + 4 or 62 end
 local slot
 do

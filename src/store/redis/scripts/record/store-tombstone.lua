@@ -1,6 +1,8 @@
 -- Stores the compact tombstone of a record that is about to succeed: `packTombstone` in store/format/tombstone.ts.
--- Needs the locals of record.lua and store-finished.lua
--- Sets  compacts     declared before; false if Redis rejected a command, so that the full record has to stay
+-- `compacts` becomes false if Redis rejected a command, so that the full record has to stay.
+-- Reads    at_fingerprint, attempts, bytes, maybe, n_fingerprint, now, now_ms, record_key, record_until, result,
+--          shard_key, stream_key, sweep_after, text_of, token, tombstone
+-- Changes  bucket, compacts, field, has_tombstones
 compacts = pcall(function()
   -- @include record/bucket.lua
   local ttl = call('PTTL', bucket)
