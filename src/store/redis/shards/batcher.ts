@@ -90,12 +90,18 @@ export class Batcher implements Flushable {
       call.fail(new OncewardError("STORE_UNAVAILABLE", `shard ${shard} is closed`, details).asNotStored());
       return;
     }
+    // `recheck` is pending while the monitor checks whether the server has lost data.
     if (monitor.recheck !== undefined) {
       this.#addAfterRecheck(call);
       return;
     }
-    if (!monitor.isServed && lane?.hold(() => this.#addAgain([call]))) return;
-    const fault = monitor.isServed ? (this.#notDurable(call.script) ?? this.#overloaded(call)) : monitor.notServed();
+    if (!monitor.isServed) {
+      // A lane that is following a redirect keeps its calls until it is served again.
+      const isHeld = lane?.hold(() => this.#addAgain([call]));
+      if (!isHeld) call.fail(monitor.notServed().asNotStored());
+      return;
+    }
+    const fault = this.#notDurable(call.script) ?? this.#overloaded(call);
     if (fault !== undefined) {
       call.fail(fault.asNotStored());
       return;
@@ -122,14 +128,16 @@ export class Batcher implements Flushable {
   }
 
   #answered(): void {
-    if (--this.#unanswered === 0) this.#closing?.resolve();
+    this.#unanswered--;
+    if (this.#unanswered === 0) this.#closing?.resolve();
   }
 
   /** The error for a call while too few replicas confirm writes. Calls about a running attempt are still sent. */
   #notDurable(script: TransitionName): OncewardError | undefined {
     const { monitor } = this.#deps;
     const { barrier } = monitor.node.flusher;
-    const error = barrier === undefined || isAboutRunningAttempt(script) ? undefined : barrier.rejection();
+    if (barrier === undefined || isAboutRunningAttempt(script)) return undefined;
+    const error = barrier.rejection();
     if (error !== undefined) monitor.noteRefusal(error);
     return error;
   }
@@ -151,15 +159,17 @@ export class Batcher implements Flushable {
   #send(name: TransitionName, batch: Batch): void {
     const { scripts, monitor, lane } = this.#deps;
     const { node, sidecarIndex } = monitor;
-    const script = (monitor.isFull && allowedWhenFull(name, scripts[name])) || scripts[name];
+    const whenFull = monitor.isFull ? allowedWhenFull(name, scripts[name]) : undefined;
+    const script = whenFull ?? scripts[name];
     const declaresKeys = lane !== undefined || !monitor.connection.allowsUndeclaredKeys;
     const { calls, command } = batch.take(script.sha, {
       shardState: this.#writeShardState(),
       sidecarIndex,
       declaresKeys,
     });
-    if (monitor.recheck !== undefined || (lane !== undefined && !monitor.isServed)) {
-      this.#addAgain(calls); // the shard may be on another server, which is not checked yet
+    const isOnUncheckedServer = monitor.recheck !== undefined || (lane !== undefined && !monitor.isServed);
+    if (isOnUncheckedServer) {
+      this.#addAgain(calls);
       return;
     }
     const notDurable = this.#notDurable(name); // the WAIT behind which these calls were queued may have failed
@@ -175,7 +185,8 @@ export class Batcher implements Flushable {
       command,
       (replies) => {
         this.#answered();
-        if (lane !== undefined && lane.moves !== moves) this.#failAll(calls, laneMoved(this.#deps.name));
+        const hasLaneMoved = lane !== undefined && lane.moves !== moves;
+        if (hasLaneMoved) this.#failAll(calls, laneMoved(this.#deps.name));
         else if (isWrongStamp(replies)) this.#failAll(calls, monitor.noteWrongStamp(replies));
         else if (replies === WRITE_MISSING) this.#writeMissing(calls);
         else if (Buffer.isBuffer(replies)) this.#settleJoined(calls, replies);
@@ -183,11 +194,11 @@ export class Batcher implements Flushable {
       },
       (fault) => {
         this.#answered();
-        if (lane?.noteError(fault, moves)) this.#redirect(calls, fault);
+        const isRedirected = lane?.noteError(fault, moves);
+        if (isRedirected) this.#redirect(calls, fault);
         else this.#failAll(calls, monitor.explain(fault));
-        if (lane === undefined && fault instanceof OncewardError && fault.refusal !== undefined) {
-          monitor.noteRefusal(fault);
-        }
+        const isRejection = fault instanceof OncewardError && fault.refusal !== undefined;
+        if (lane === undefined && isRejection) monitor.noteRefusal(fault);
       },
     );
   }
