@@ -1,3 +1,4 @@
+import { expectShown } from "./shown.ts";
 import { expect, it, onTestFinished } from "vitest";
 import { copy, countReplays, folder, POLL, readySidecar, redis, runEffects } from "../copy/lab.ts";
 import { openReceiver } from "../proxy/inbox/lab.ts";
@@ -42,7 +43,7 @@ it.each([false, true])("recovers from a loss as the page says (strict: %s)", { t
       ONCEWARD_ADDRESS: sidecar.address,
     };
     const printed = await run("bash", ["-c", `cd "$DIRECTORY" && "$NODE" "$MAIN" ${here}`], env);
-    expect(printed, args).toContain(prints);
+    expectShown(printed, prints, args);
     if (args.includes("--merge")) expect(printed).toMatch(isStrict ? /ran again +0\n/ : /ran again +2\n/);
     if (args.endsWith("--pause")) {
       expect(new Set(/^erase, .*/m.exec(printed)?.[0].split(", "))).toEqual(ACTIONS_TO_REPEAT);
@@ -64,7 +65,8 @@ it("backs up, restores and moves a store as the page says", { timeout: 180_000 }
       .replace("redis-cluster://new-host:6379", cluster.url());
     const env = { NODE: process.execPath, MAIN, DIRECTORY: directory, NO_COLOR: "1" };
     const printed = await run("bash", ["-c", `cd "$DIRECTORY" && "$NODE" "$MAIN" ${here}`], env);
-    expect(printed, args).toMatch(new RegExp(`^${prints} .*\nrecords +30\n`));
+    expectShown(printed, prints, args);
+    expect(printed, args).toMatch(/\nrecords +30\n/);
   }
   for (const store of [cluster.url(), server.url(1)])
     expect(await countReplays(await readySidecar(store), 30)).toBe(30);

@@ -13,7 +13,7 @@ const TOKEN = /^token +(\d+)$|"fencingToken":"(\d+)"/m;
 
 export interface Step {
   readonly command: string;
-  /** What the comment below the command says is printed. */
+  /** The lines of output that the page shows for the command. */
   readonly prints: string;
 }
 
@@ -47,8 +47,8 @@ export function blockOf(text: string, name: string): string {
 /** The commands that a page tells people to try, in order. */
 export function stepsOf(text: string, name = "begin"): readonly Step[] {
   return blocksOf(text, name)
-    .flatMap((block) => [...block.matchAll(/^((?:onceward|buf|curl) [\s\S]*?[^\\])\n# (.*)$/gm)])
-    .map(([, command, prints]) => ({ command: command ?? "", prints: prints ?? "" }));
+    .flatMap((block) => [...block.matchAll(/^((?:onceward|buf|curl) [\s\S]*?[^\\])((?:\n# .*)+)$/gm)])
+    .map(([, command, prints]) => ({ command: command ?? "", prints: prints?.replaceAll("\n# ", "\n") ?? "" }));
 }
 
 /** The lines that a page tells people to run, in the block marked with that name. */

@@ -1,3 +1,4 @@
+import { expectShown } from "./shown.ts";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { createServer } from "node:http";
@@ -35,7 +36,7 @@ it("enqueues an event and shows its gap with the page's settings", async () => {
   });
   const steps = stepsOf(PAGE);
   expect(steps).toHaveLength(3);
-  for await (const { asked, printed, prints } of follow(steps, sidecar.ready)) expect(printed, asked).toContain(prints);
+  for await (const { asked, printed, prints } of follow(steps, sidecar.ready)) expectShown(printed, prints, asked);
 });
 
 it("lists the dead letters of every source after a target's outage", { timeout: 180_000 }, async () => {

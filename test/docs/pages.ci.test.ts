@@ -1,3 +1,4 @@
+import { expectShown } from "./shown.ts";
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -41,7 +42,7 @@ describe("a page, followed by a stranger", () => {
     const steps = stepsOf(page(path));
     expect(steps.length).toBeGreaterThanOrEqual(least);
     for await (const { asked, printed, prints } of follow(steps, sidecar.ready)) {
-      expect(printed, asked).toContain(prints);
+      expectShown(printed, prints, asked);
     }
   });
 });

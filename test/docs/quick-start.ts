@@ -1,8 +1,9 @@
 /** Runs a page's quick start, which starts servers in the background. */
 
+import { expectShown } from "./shown.ts";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { expect, onTestFinished } from "vitest";
+import { onTestFinished } from "vitest";
 import { eventually } from "../support/eventually.ts";
 import { reservePort } from "../support/ports.ts";
 import { freshFolder } from "../support/sidecar.ts";
@@ -32,7 +33,7 @@ export async function followQuickStart(text: string, name: string): Promise<stri
     const [command = "", ...prints] = step.split("\n# ");
     const attempt = async () => {
       const output = await run("bash", ["-c", command], env);
-      for (const line of prints) expect(output).toContain(line);
+      for (const line of prints) expectShown(output, line, command);
       return output;
     };
     if (command.endsWith("&")) start(command.slice(0, -1), env);

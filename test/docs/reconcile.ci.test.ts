@@ -1,3 +1,4 @@
+import { expectShown } from "./shown.ts";
 import { expect, it, onTestFinished } from "vitest";
 import { freshFolder, killAll, startProcess } from "../support/sidecar.ts";
 import { follow, page, stepsOf } from "./followed.ts";
@@ -8,5 +9,5 @@ it("reconciles the example export as the page says", async () => {
   const sidecar = await startProcess({ ONCEWARD_STORE: `embedded:${folder.path}` });
   const steps = stepsOf(page("docs/reconcile.md"));
   expect(steps).toHaveLength(4);
-  for await (const { asked, printed, prints } of follow(steps, sidecar.ready)) expect(printed, asked).toContain(prints);
+  for await (const { asked, printed, prints } of follow(steps, sidecar.ready)) expectShown(printed, prints, asked);
 });

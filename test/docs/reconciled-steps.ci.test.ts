@@ -1,4 +1,5 @@
 /** The recipes of docs/once.md, after a charge that timed out has been resolved by the manual's commands. */
+import { expectShown } from "./shown.ts";
 import { writeFileSync } from "node:fs";
 import { Pool } from "pg";
 import { expect, it, onTestFinished, vi } from "vitest";
@@ -71,7 +72,7 @@ it("the runbook recovers a workflow whose step was resolved without a result", S
   const steps = stepsOf(page("docs/runbook.md"), "stranded");
   expect(steps).toHaveLength(3);
   for await (const { asked, printed, prints } of follow(steps, { listen, web: "" }))
-    expect(printed, asked).toContain(prints);
+    expectShown(printed, prints, asked);
   await call();
   expect([charge.mock.calls.length, ship.mock.calls.length]).toEqual([1, 1]);
 });

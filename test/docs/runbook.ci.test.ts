@@ -1,4 +1,6 @@
 /** Follows "Resolving an unknown outcome" in docs/runbook.md, for a request that the guard holds. */
+import { eventually } from "../support/eventually.ts";
+import { expectShown } from "./shown.ts";
 import { expect, it, onTestFinished } from "vitest";
 import { labels } from "../cli/process.ts";
 import { openService } from "../support/guarded.ts";
@@ -10,12 +12,13 @@ const RUNBOOK = page("docs/runbook.md");
 /** The commands in the blocks with this mark, each with the output that its comment shows. */
 function stepsIn(mark: string) {
   const blocks = [...RUNBOOK.matchAll(new RegExp(`<!-- tried: ${mark} -->\\n *\`\`\`sh\\n([^\`]*)`, "g"))];
-  return blocks.flatMap(([, block = ""]) => [...block.matchAll(/([^#]+)# (.*)\n/g)]);
+  return blocks.flatMap(([, block = ""]) => [...block.matchAll(/([^#]+)((?: *# .*\n)+)/g)]);
 }
 
 it.for([
   { mark: "happened", state: "SUCCEEDED", retry: [201, '{"id":17}\n'], runs: 1 },
   { mark: "released", state: "RETRYABLE", retry: [200, "charged"], runs: 2 },
+  { mark: "group", state: "RETRYABLE", retry: [200, "charged"], runs: 2 },
 ])("leads from an Idempotency-Key to a $state record", { timeout: 120_000 }, async ({ mark, ...expected }) => {
   const folder = freshFolder();
   onTestFinished(() => killAll().finally(folder.remove));
@@ -37,18 +40,26 @@ it.for([
   expect(await post()).toEqual([409, expect.stringContaining("outcome-unknown")]);
 
   let found: Record<string, string | undefined> = {};
+  let group = "";
   const shell = (command: string) =>
     run("bash", ["-c", `cd "$FOLDER"\n${command}`], {
       ONCEWARD_ADDRESS: ready.listen,
       FOLDER: folder.path,
       KEY: found.key ?? "",
+      GROUP: group,
       SEEN: found.token ?? "",
     });
   const checks = stepsIn("unknown");
-  for (const [, command = "", prints] of [...checks, ...stepsIn(mark)]) {
-    const printed = await shell(command);
-    expect(printed, command).toContain(prints);
+  for (const [, command = "", prints = ""] of [...checks, ...stepsIn(mark)]) {
+    const attempt = async () => {
+      const output = await shell(command);
+      expectShown(output, prints.replace(/^ *# /gm, ""), command);
+      return output;
+    };
+    // The counts of a namespace are taken in the background.
+    const printed = await (command.includes("onceward namespaces") ? eventually(attempt) : attempt());
     if (command.includes("onceward find")) found = labels(printed);
+    if (command.includes("list --group")) group = /^[0-9a-f]{12}/m.exec(printed)?.[0] ?? "";
   }
   const { state } = labels(await shell(checks.at(-1)?.[1] ?? ""));
   expect({ state, retry: await post(), runs }).toEqual(expected);

@@ -1,3 +1,4 @@
+import { expectShown } from "../docs/shown.ts";
 import { expect, it } from "vitest";
 import { countReplays, folder, readySidecar, runEffects } from "../copy/lab.ts";
 import { page, run } from "../docs/followed.ts";
@@ -49,6 +50,7 @@ it("restores a dump while a sidecar serves, and keeps the effects since the loss
     .replace("postgres://onceward@db-host:5432/restored", db.url("restored"))
     .replace("postgres://onceward@db-host:5432/onceward", db.url(live));
   const env = { ...admin, ...patient, DIRECTORY: directory };
-  expect(await run("bash", ["-ec", `cd "$DIRECTORY"\n${commands}`], env)).toMatch(/^MERGED/m);
+  const printed = await run("bash", ["-ec", `cd "$DIRECTORY"\n${commands}`], env);
+  expectShown(printed, /^# (MERGED .*)/m.exec(commands)?.[1] ?? "MERGED");
   expect([await countReplays(sidecar, 3, "before"), await countReplays(sidecar, 2, "after")]).toEqual([3, 2]);
 });

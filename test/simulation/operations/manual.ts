@@ -105,7 +105,7 @@ export type Plant = keyof typeof PLANTS;
 
 export interface Command {
   readonly line: string;
-  /** What the comment below it says that it prints. Empty without a comment. */
+  /** The start of the output that the page shows, without its queue, names and counts. Empty if it shows none. */
   readonly prints: string;
 }
 
@@ -129,5 +129,9 @@ export function commandsOf(
     text = text.replaceAll(example, () => value);
   }
   const commands = text.replace(/\\\n */g, "").matchAll(/^ *([^#\s].*)(?:\n *# (.*))?/gm);
-  return [...commands].map(([, line = "", prints = ""]) => ({ line, prints }));
+  return [...commands].map(([, line = "", shown = ""]) => ({ line, prints: fixedPartOf(shown) }));
+}
+
+function fixedPartOf(shown: string): string {
+  return shown.replace(/^\S+ to \S+: /, "").replace(/(:| {2}| \d).*/, "");
 }
