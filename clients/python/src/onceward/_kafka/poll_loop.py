@@ -22,7 +22,9 @@ _POLL_TIMEOUT = 0.05
 _POLL_RECORDS_MAX = 500
 _STORE_INTERVAL = 0.2
 _CHECK_INTERVAL = 1.0
-"""How long a topic's id is trusted for starting records, in seconds. Storing offsets always checks it."""
+"""How long a topic's id is trusted for starting records, in seconds. Storing offsets checks it again, except in the
+10 s after a failed check, in which offsets are stored unchecked.
+"""
 _RECOMMIT_FOR = 120.0
 """How long the offsets of a re-created topic are committed explicitly, in seconds. The new topic accepts a late retry
 of a commit for the old one, and librdkafka's auto-commit would never lower that offset.
