@@ -1,10 +1,10 @@
-import { expectShown } from "./shown.ts";
 import { expect, it, onTestFinished } from "vitest";
 import { copy, countReplays, folder, POLL, readySidecar, redis, runEffects } from "../copy/lab.ts";
 import { openReceiver } from "../proxy/inbox/lab.ts";
 import { MAIN } from "../support/program.ts";
 import { RedisCluster } from "../support/redis-cluster.ts";
 import { page, run } from "./followed.ts";
+import { expectShown } from "./shown.ts";
 
 const PAGE = page("docs/backup.md") + page("docs/reference/moving-a-store.md");
 const RECOVERY = PAGE.slice(PAGE.indexOf("\n## Redis has lost its data"), PAGE.indexOf("\n## Move a store in use"));

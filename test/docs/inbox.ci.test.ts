@@ -1,4 +1,3 @@
-import { expectShown } from "./shown.ts";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { createServer } from "node:http";
@@ -14,6 +13,7 @@ import { freshFolder, killAll, startProcess } from "../support/sidecar.ts";
 import { SENDER_SECRETS } from "../support/webhook-senders.ts";
 import { follow, page, run, sqlOf, statementsOf, stepsOf } from "./followed.ts";
 import { followQuickStart } from "./quick-start.ts";
+import { expectShown } from "./shown.ts";
 
 const PAGE = page("docs/inbox.md");
 

@@ -1,4 +1,3 @@
-import { expectShown } from "./shown.ts";
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -11,6 +10,7 @@ import { sleep } from "../../src/base/wait.ts";
 import { effectIdOf } from "../../src/cli/effect-row.ts";
 import { type RunningSidecar, startProcess } from "../support/sidecar.ts";
 import { exampleOf, follow, page, ROOT, run, stepsOf } from "./followed.ts";
+import { expectShown } from "./shown.ts";
 
 const INSTALL_MS = 240_000;
 

@@ -1,6 +1,5 @@
 /** Runs a page's quick start, which starts servers in the background. */
 
-import { expectShown } from "./shown.ts";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { onTestFinished } from "vitest";
@@ -8,6 +7,7 @@ import { eventually } from "../support/eventually.ts";
 import { reservePort } from "../support/ports.ts";
 import { freshFolder } from "../support/sidecar.ts";
 import { blocksOf, run, withTestedProgram } from "./followed.ts";
+import { expectShown } from "./shown.ts";
 
 /**
  * Runs the blocks with this name in an empty folder, on free ports. Empty lines separate the steps. A step is repeated

@@ -1,7 +1,7 @@
-import { expectShown } from "./shown.ts";
 import { expect, it, onTestFinished } from "vitest";
 import { freshFolder, killAll, startProcess } from "../support/sidecar.ts";
 import { follow, page, stepsOf } from "./followed.ts";
+import { expectShown } from "./shown.ts";
 
 it("reconciles the example export as the page says", async () => {
   const folder = freshFolder();

@@ -1,5 +1,5 @@
 /** The recipes of docs/once.md, after a charge that timed out has been resolved by the manual's commands. */
-import { expectShown } from "./shown.ts";
+
 import { writeFileSync } from "node:fs";
 import { Pool } from "pg";
 import { expect, it, onTestFinished, vi } from "vitest";
@@ -10,6 +10,7 @@ import { freshFolder } from "../support/sidecar.ts";
 import { openWire } from "../support/wire.ts";
 import { blockOf, follow, page, run, stepsOf } from "./followed.ts";
 import { evaluate, recipeOf } from "./recipes/blocks.ts";
+import { expectShown } from "./shown.ts";
 
 const SLOW = { timeout: 3 * MINUTE };
 const ORDER = { id: "order-17", card: "card-1", cents: 100, parcels: ["a"] };

@@ -1,11 +1,12 @@
 /** Follows "Resolving an unknown outcome" in docs/runbook.md, for a request that the guard holds. */
-import { eventually } from "../support/eventually.ts";
-import { expectShown } from "./shown.ts";
+
 import { expect, it, onTestFinished } from "vitest";
 import { labels } from "../cli/process.ts";
+import { eventually } from "../support/eventually.ts";
 import { openService } from "../support/guarded.ts";
 import { freshFolder, killAll, startProcess } from "../support/sidecar.ts";
 import { page, run } from "./followed.ts";
+import { expectShown } from "./shown.ts";
 
 const RUNBOOK = page("docs/runbook.md");
 

@@ -1,7 +1,7 @@
-import { expectShown } from "../docs/shown.ts";
 import { expect, it } from "vitest";
 import { countReplays, folder, readySidecar, runEffects } from "../copy/lab.ts";
 import { page, run } from "../docs/followed.ts";
+import { expectShown } from "../docs/shown.ts";
 import { toolPath } from "../support/database.ts";
 import { programFolder, ROLE } from "../support/postgres-server.ts";
 import { server } from "./lab.ts";

@@ -1,7 +1,6 @@
 // Redis finds a misspelled name only when its branch runs, so luacheck looks for one. It checks whole scripts, because
 // a script's include files share their local variables.
 
-import { ScriptLoader } from "../../src/store/redis-client/script.ts";
 import { spawnSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -10,6 +9,7 @@ import { readNodeScripts } from "../../src/store/quorum/scripts/load.ts";
 import { SCRIPTS as COPY_SCRIPTS } from "../../src/store/redis/copy/side.ts";
 import { readInboxScripts } from "../../src/store/redis/inbox/store.ts";
 import { readStoreScripts } from "../../src/store/redis/scripts/load.ts";
+import { ScriptLoader } from "../../src/store/redis-client/script.ts";
 import { freshFolder } from "../support/sidecar.ts";
 
 const REDIS_GLOBALS = ["redis", "struct", "bit", "cjson", "KEYS", "ARGV"];
@@ -55,8 +55,12 @@ it("each include of Begin and Complete lists the outer locals that it reads or c
   for (const path of includes) {
     const lines = report.split("\n").filter((line) => line.includes(path.replace("/", "-")));
     const used = lines.flatMap((line) => /'([a-z_]+)'/.exec(line)?.[1] ?? []).filter((name) => !HELPERS.includes(name));
-    const lists = read(path).match(/(?<=^-- (Reads|Changes)  ).*(\n-- {4}.*)*/gm) ?? [];
-    const listed = lists.join().replace(/(\w+)_h\/l/g, "$1_h $1_l").match(/\w+/g) ?? [];
+    const lists = read(path).match(/(?<=^-- (Reads|Changes) {2}).*(\n-- {4}.*)*/gm) ?? [];
+    const listed =
+      lists
+        .join()
+        .replace(/(\w+)_h\/l/g, "$1_h $1_l")
+        .match(/\w+/g) ?? [];
     expect(new Set(listed), path).toEqual(new Set(used));
   }
 });

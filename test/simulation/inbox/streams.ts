@@ -121,7 +121,7 @@ export async function runRound(context: TestContext, { seed, streams, kills, sto
   const { redrive, backlog } = sidecars.at(-1)!;
   const isDrained = async () => (await redrive()) && (await backlog()) === 0;
   const faults = await eventually(isDrained, { timeout: DRAIN_MS_MAX, interval: 500 }).then(
-    () => [],
+    (): string[] => [],
     async () => [`${await backlog()} events are still queued`],
   );
   for (const plan of plans) {
