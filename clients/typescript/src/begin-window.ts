@@ -2,7 +2,7 @@
 import { AsyncResource } from "node:async_hooks";
 import type { CallOptions } from "./arguments.ts";
 import { OncewardError } from "./errors.ts";
-import { isWithinEffect } from "./inner-runs.ts";
+import { currentParts } from "./parts.ts";
 
 /** Further calls wait while this many Begins are unanswered. */
 const UNANSWERED_MAX = 1000;
@@ -58,7 +58,7 @@ export class BeginWindow {
 
   /** A nested call does not wait, because its failure would leave the outcome of the enclosing effect unknown. */
   mustWait(): boolean {
-    return this.#unanswered >= UNANSWERED_MAX && !isWithinEffect();
+    return this.#unanswered >= UNANSWERED_MAX && currentParts() === undefined;
   }
 
   /**

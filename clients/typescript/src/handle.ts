@@ -4,10 +4,10 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { RetryComplete } from "./complete.ts";
 import { OncewardError } from "./errors.ts";
 import type { IdempotencyCalls } from "./idempotency-calls.ts";
-import { isOfInnerRun } from "./inner-runs.ts";
 import { callEffect, force } from "./lazy.ts";
 import { type OnceCall, type OnceOptions, once } from "./once.ts";
 import { NotRun, NotStored, notStored } from "./once-errors.ts";
+import { isOfOtherPart } from "./parts.ts";
 import { checkReturned } from "./received.ts";
 import { DELAY_MS_MIN, type Handled, handled, type Later, later, ofEffect, ofNotRun, ofStoring } from "./verdict.ts";
 
@@ -45,7 +45,7 @@ export async function handleOnce(client: IdempotencyCalls, call: OnceCall<unknow
     try {
       checkReturned(await force(callEffect(call.effect, attempt)));
     } catch (error) {
-      thrown = { error, isInner: isOfInnerRun(error) };
+      thrown = { error, isInner: isOfOtherPart(error) };
       throw error;
     }
   };

@@ -6,6 +6,7 @@ import urllib.request
 from contextlib import ExitStack, closing
 from functools import partial
 from types import SimpleNamespace
+from typing import Annotated
 from unittest.mock import AsyncMock, MagicMock
 from uuid import uuid4
 
@@ -27,7 +28,7 @@ from django.utils.deprecation import MiddlewareMixin
 from django_project import urlpatterns
 from fastapi.testclient import TestClient
 from provider import serving_stripe
-from support import record_of, serving_grpc
+from support import example, record_of, serving_grpc
 
 import onceward
 from onceward import _errors
@@ -141,7 +142,63 @@ def check_out(request, client, provider):
 def test_a_temporary_status_of_a_provider_holds_the_key(check_out, provider, library, caplog):
     for status in (401, 408, 409, 425, 429):
         assert check_out(partial(RAISING[library], f"{provider.url}/{status}")) == (status, "held", 1, 0)
-    assert caplog.text.count("raise Retryable if nothing has happened, or Fatal") == 1
+    assert caplog.text.count("raise Retryable if nothing has happened, or Fatal") == 2
+    assert caplog.text.count("raise your framework's own exception for 401, or authenticate before") == 1
+
+
+@pytest.mark.parametrize(
+    ("options", "outcome", "warnings"),
+    [
+        ({"ambiguous_on": [429]}, ("held", 1, 0), 0),
+        ({"ambiguous_on": [429], "repeatable": True}, (201, 2, 1), 0),
+        ({}, (201, 2, 1), 1),
+        ({"ambiguous_on": []}, (201, 2, 1), 0),
+        ({"repeatable": True}, (201, 2, 1), 0),
+        ({"ambiguous": "retry"}, (201, 2, 1), 0),
+    ],
+)
+def test_a_429_without_a_response_holds_the_key_only_if_it_is_listed(check_out, caplog, *, options, outcome, warnings):
+    assert check_out(MagicMock(side_effect=OwnError(429)), **options) == (429, *outcome)
+    assert caplog.text.count("the 429 of a raised OwnError lets a retry run") == warnings
+
+
+def test_the_warning_for_a_freed_key_is_logged_once_per_class_and_status(check_out, caplog):
+    for error in (OwnError(429), OwnError(429), OwnError(401), fastapi.HTTPException(429)):
+        check_out(MagicMock(side_effect=error))
+    assert caplog.text.count("lets a retry run the whole handler again") == 2
+
+
+def test_marks_win_over_a_listed_status(check_out):
+    assert check_out(partial(wrapping, 429, onceward.Retryable), True, ambiguous_on=[500]) == (500, 201, 1, 1)
+    assert check_out(partial(wrapping, 429, onceward.Fatal), True, ambiguous_on=[500]) == (500, 409, 1, 0)
+
+
+@pytest.mark.parametrize("serve", [in_flask, in_fastapi, in_django])
+@pytest.mark.parametrize("statuses", [429, "429", ["429"], [200]])
+def test_ambiguous_on_must_list_error_statuses(client, serve, statuses):
+    with ExitStack() as stack, pytest.raises((TypeError, ValueError), match="statuses from 400 to 599, such as 409"):
+        serve(stack, client, pytest.fail, {"ambiguous_on": statuses})
+
+
+def test_the_recipe_lets_a_client_retry_after_an_expired_token(provider, key, caplog):
+    def current_user_id(authorization: Annotated[str, fastapi.Header()]):
+        if authorization == "expired":
+            raise fastapi.HTTPException(401)
+        return "alice"
+
+    def pay():
+        stripe.Charge.create(amount=100)
+        raise OwnError(429)
+
+    app, aclient = fastapi.FastAPI(), onceward.AsyncClient()
+    app.add_exception_handler(OwnError, lambda request, error: fastapi.Response(status_code=error.status_code))
+    names = dict(onceward=onceward, app=app, client=aclient, current_user_id=current_user_id, check_out=pay)
+    exec(example("fastapi", "../../docs/reference/provider-errors.md"), names)
+    with TestClient(app, headers={"Idempotency-Key": key}) as http:
+        responses = [http.post("/orders", headers={"Authorization": token}) for token in ("expired", "new", "new")]
+        http.portal.call(aclient.close)
+    assert [response.status_code for response in responses] == [401, 429, 409]
+    assert (len(provider.payments), "is unknown" in responses[2].text, caplog.text) == (1, True, "")
 
 
 @pytest.mark.parametrize(

@@ -8,11 +8,16 @@ import { SQS, type SQSServiceException } from "@aws-sdk/client-sqs";
 import { status as grpcStatus } from "@grpc/grpc-js";
 import { HttpException } from "@nestjs/common";
 import axios from "axios";
+import express, { type RequestHandler } from "express";
 import { HTTPException } from "hono/http-exception";
 import OpenAI from "openai";
+import twilio from "twilio";
 import { afterAll, afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
+import * as forExpress from "../../../clients/typescript/src/express.ts";
 import * as forFetch from "../../../clients/typescript/src/fetch.ts";
 import { Fatal, type OnceAttempt, openOnceward, Retryable, SCHEMA } from "../../../clients/typescript/src/index.ts";
+import { blockOf, page } from "../../docs/followed.ts";
+import { evaluate } from "../../docs/recipes/blocks.ts";
 import { MINUTE } from "../../support/commands.ts";
 import { reservePort } from "../../support/ports.ts";
 import { type StripeStandIn, startStripe } from "../../support/stripe.ts";
@@ -51,6 +56,13 @@ const THROWING = {
   openai: () => new OpenAI({ apiKey: "dummy", baseURL: provider.url, maxRetries: 0 }).models.retrieve("m"),
 };
 
+/** Twilio's error has a status, but no response and no headers. */
+function fetchSms() {
+  const sdk = twilio("ACdummy", "dummy");
+  sdk.api.baseUrl = provider.url;
+  return sdk.messages("SMdummy").fetch();
+}
+
 /** Returns a function that sends the same request, and resolves to its status, "replayed STATUS" or "held". */
 async function serve(name: string, handler: Handler, options: Options = {}, client = lab.client) {
   const server = await FRAMEWORKS[name]!.listen(client, handler, { waitMs: 0, ...options });
@@ -60,9 +72,9 @@ async function serve(name: string, handler: Handler, options: Options = {}, clie
 
 function poster(send: (request: Request) => Promise<Response>, url = "http://127.0.0.1/") {
   const headers = { "content-type": "application/json", "idempotency-key": randomUUID(), "x-user": "u1" };
-  return async () => {
+  return async (more = {}) => {
     await lab.advance(MINUTE);
-    const response = await send(new Request(url, { method: "POST", body: "{}", headers }));
+    const response = await send(new Request(url, { method: "POST", body: "{}", headers: { ...headers, ...more } }));
     if (/outcome.* is unknown/.test(await response.text())) return "held";
     return response.headers.has("idempotent-replayed") ? `replayed ${response.status}` : response.status;
   };
@@ -95,7 +107,27 @@ describe.each(Object.keys(FRAMEWORKS).filter((name) => name !== "fetch"))("a pro
       expect([await post(), await post()]).toEqual([status, "held"]);
     }
     expect([provider.payments, orders()]).toEqual([5, 0]);
-    expect(warningsWith(/"POST".*outcome is unknown.*Retryable.*Fatal/)).toHaveLength(1);
+    expect(warningsWith(/"POST".*outcome is unknown.*Retryable.*Fatal/)).toHaveLength(2);
+    expect(warningsWith(/the 401 of another.*framework's own exception.*authenticate before/)).toHaveLength(1);
+  });
+
+  it("holds the key after Twilio's 429 only if the status is listed, and otherwise warns", async () => {
+    const listed = await serve(name, checkOut(429, fetchSms), { ambiguousOn: [429] });
+    expect([await listed(), await listed(), provider.payments, orders()]).toEqual([429, "held", 1, 0]);
+    const unlisted = await serve(name, checkOut(429, fetchSms));
+    expect([await unlisted(), await unlisted(), provider.payments, orders()]).toEqual([429, 201, 3, 1]);
+    expect(warningsWith(/the 429 of a thrown RestException.*set ambiguousOn: \[429\]/)).toHaveLength(1);
+  });
+
+  it.each([
+    [Retryable, 429, 201],
+    [Retryable, 409, 201],
+    [Fatal, 409, "replayed 409"],
+    [Fatal, 429, 409],
+  ])("follows the handler's %o with the listed status %i", async (Mark, status, retry) => {
+    const call = () => fetchSms().catch(() => Promise.reject(Object.assign(new Mark("classified"), { status })));
+    const post = await serve(name, checkOut(429, call, true), { ambiguousOn: [409, 429] });
+    expect([await post(), await post(), provider.payments]).toEqual([status, retry, 1]);
   });
 
   it.each([
@@ -136,6 +168,65 @@ describe.each(Object.keys(FRAMEWORKS).filter((name) => name !== "fetch"))("a pro
     const call = () => THROWING.stripe().catch((cause) => Promise.reject(new Ending("classified", { cause })));
     const post = await serve(name, checkOut(429, call, true));
     expect([await post(), await post(), provider.payments]).toEqual([500, retry, 1]);
+  });
+});
+
+describe("ambiguousOn", () => {
+  it("lets a repeatable route finish after Twilio's 409", async () => {
+    const post = await serve("Express", checkOut(409, fetchSms, true), { ambiguousOn: [409], repeatable: true });
+    expect([await post(), await post(), provider.payments, orders()]).toEqual([409, 201, 1, 1]);
+  });
+
+  it("holds the key of a fetch handler", async () => {
+    const post = await serve("fetch", () => Promise.reject(new AppError(429)), { ambiguousOn: [429] });
+    expect([await post(), await post()]).toEqual([429, "held"]);
+  });
+
+  it.each([
+    [429, "must be an array of statuses from 400 to 599, such as 409 and 429, but is 429"],
+    [["429"], "but has '429'"],
+    [[429.5], "but has 429.5"],
+  ])("rejects %j in every framework", async (ambiguousOn, message) => {
+    for (const name of Object.keys(FRAMEWORKS)) {
+      await expect(serve(name, order, { ambiguousOn } as never)).rejects.toThrow(message);
+    }
+  });
+
+  it.each<[string, Options, object, number]>([
+    ["Unlisted", {}, {}, 1],
+    ["Stored", { ambiguous: "store" }, {}, 1],
+    ["Silenced", { ambiguousOn: [] }, {}, 0],
+    ["Repeated", { repeatable: true }, {}, 0],
+    ["Retried", { ambiguous: "retry" }, {}, 0],
+    ["OfFramework", {}, { expose: true }, 0],
+  ])("is suggested once per status for the error %s, if at all", async (name, options, fields, count) => {
+    for (const status of [429, 401]) {
+      const post = await serve("Express", () => Promise.reject(Object.assign(new Error(), { name, status }, fields)), options);
+      expect([await post(), await post()]).toEqual([status, status]);
+    }
+    expect(warningsWith(new RegExp(`of a thrown ${name} `))).toHaveLength(2 * count);
+  });
+
+  it("in the manual's recipe lets a client retry after an expired token, and holds a provider's 429", async () => {
+    const authenticate: RequestHandler = (request, response, next) => {
+      if (request.get("authorization") === "expired") return void response.sendStatus(401);
+      Object.assign(request, { user: { id: "u1" } });
+      next();
+    };
+    const pay: RequestHandler = async (request, response) => {
+      await checkOut(429, fetchSms)(forExpress.attemptOf(request)!, undefined);
+      response.sendStatus(201);
+    };
+    const app = express();
+    const code = blockOf(page("docs/reference/provider-errors.md"), "express");
+    evaluate(code, "app", { ...forExpress, app, authenticate, checkOut: pay, onceward: lab.client });
+    const server = app.listen(0, "127.0.0.1");
+    onTestFinished(() => server.close().closeAllConnections());
+    await once(server, "listening");
+    const post = poster(fetch, `http://127.0.0.1:${(server.address() as AddressInfo).port}/orders`);
+    const before = warnings.length;
+    expect([await post({ authorization: "expired" }), await post(), await post()]).toEqual([401, 429, "held"]);
+    expect([provider.payments, warnings.slice(before)]).toEqual([1, []]);
   });
 });
 

@@ -54,6 +54,7 @@ export const ELSEWHERE: Readonly<Record<string, readonly [test: string, blocks: 
   "clients/python/frameworks.md#django": ["test/clients/python/test_django.py", 3],
   "clients/python/frameworks.md#fastapi": ["test/clients/python/test_frameworks.py", 1],
   "clients/python/frameworks.md#flask": ["test/clients/python/test_stored_responses.py", 1],
+  "docs/reference/provider-errors.md#listing-statuses": ["test/clients/typescript/providers.ci.test.ts", 1],
 
   // A fragment that needs a JVM and a broker. No test runs its text: the Kafka tests make the same calls.
   "docs/kafka.md#java": ["test/queues/kafka/java-cases.ts", 1],

@@ -159,7 +159,7 @@ class GuardedCall:
             raise without_backoff(classified)
         # The status may be due to an inner call or a database failure, and must not be stored.
         has_failed = failure.code not in _AMBIGUOUS and bool(attempt()._transactions.failed_rows)
-        is_blocked = has_failed or bool(attempt()._blocked_on)
+        is_blocked = has_failed or bool(attempt()._parts.blocked)
         is_ambiguous = is_blocked or failure.code in _AMBIGUOUS
         if failure.code in _RETRYABLE or (is_ambiguous and self._method.ambiguous == "retry"):
             raise Retryable(failure.text, after=_MIN_BACKOFF)

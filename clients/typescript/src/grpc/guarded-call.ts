@@ -6,7 +6,6 @@ import {
   status,
 } from "@grpc/grpc-js";
 import { OncewardError } from "../errors.ts";
-import { resetFailedRows } from "../inner-runs.ts";
 import { giveUpLater } from "../leaving.ts";
 import type { Maybe } from "../maybe.ts";
 import { onceStored } from "../once.ts";
@@ -14,6 +13,7 @@ import type { OnceAttempt } from "../once-attempt.ts";
 import { notRun, RowMismatch } from "../once-errors.ts";
 import type { Onceward } from "../onceward.ts";
 import { warnOfOutage } from "../outage-warning.ts";
+import { resetFailedRows } from "../parts.ts";
 import { shared } from "../shared.ts";
 import { RolledBack } from "../sql/ledger.ts";
 import { type Answer, BadCall, type GuardedMethod, isFailure, judged, onceOf, repeated } from "./method.ts";

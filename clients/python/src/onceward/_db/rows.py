@@ -64,6 +64,8 @@ class Row:
         """Distinguishes a row that `insert` found from the same effect's row in another database."""
         self.is_mismatch = False
         """The row that `insert` found was written for a request with another fingerprint."""
+        self.is_failure = False
+        """The row stores a `Fatal`, which the attempt may get again."""
         self._digest = None if fingerprint is None else hashlib.sha256(number.encode() + fingerprint).hexdigest()
         self._style = style_of(self.tx)
         self._is_mysql = False

@@ -8,11 +8,12 @@ from functools import partial
 from typing import Any, NamedTuple
 from urllib.parse import unquote, urljoin, urlsplit
 
-from .._attempt import FINAL_OUTCOMES, Attempt, attempt
+from .._attempt import Attempt, attempt
 from .._client import AsyncClient, Client
 from .._errors import NotRun, Outcome, Retryable, ending_of, without_backoff
 from .._once import run_attempt, start
 from .._options import Settings, settings_of
+from .._parts import FINAL_OUTCOMES
 from .._pending import is_rolled_back
 from .._received import RETRY_STATUSES
 from .._results.codec import codec_for
@@ -119,7 +120,7 @@ def result_of(answer: Answer | None, error: BaseException | None, ambiguity: Amb
     current, status = attempt(), 500 if answer is None else answer.status
     ambiguous = ambiguity.policy
     has_failed = 400 <= status < 500 and bool(current._transactions.failed_rows)
-    is_blocked = has_failed or (status >= 400 and bool(current._blocked_on))
+    is_blocked = has_failed or current._parts.may_change(status)
     is_doubtful = check_status(current, status, error, ambiguity)
     if (status >= 500 or is_blocked or is_doubtful) and current._transactions.is_undone_by(error):
         raise Retryable(str(error or f"the application responded with {status}"), after=0) from error

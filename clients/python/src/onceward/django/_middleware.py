@@ -17,6 +17,7 @@ from django.urls import get_resolver
 from django.utils.module_loading import import_string
 
 from .._attempt import CURRENT, Attempt
+from .._call_groups import InnerCalls
 from .._errors import NotRun
 from .._http.answers import ANSWER_MAX, METHODS, Ambiguous, Answer, BadRequest, missing_key, record_key, refusal
 from .._http.bodies import BODY_MEMORY, BodyMemory
@@ -166,6 +167,7 @@ class IdempotencyKey:
         if isinstance(started, Answer):
             return _response_of(started)
         call.attempt, call.ambiguity = started, chosen.ambiguity
+        started._inner_calls = InnerCalls()
         started.keep_alive(lambda: None)
         CURRENT.set(started)
         return None
