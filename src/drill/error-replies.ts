@@ -8,15 +8,21 @@ import { checkFirstRejections } from "./rejections.ts";
 import { describeRequest } from "./step-faults.ts";
 import { deliver, newTrial, type Trial } from "./trial.ts";
 
-const ERRORS: readonly ErrorReply[] = [
+interface Failure extends ErrorReply {
+  /** Only the first request fails, so the service's own retry loop succeeds, with whatever it has repeated. */
+  readonly isBrief?: boolean;
+}
+
+const ERRORS: readonly Failure[] = [
   { status: 429, isForwarded: false },
   { status: 503, isForwarded: false },
   { status: 500, isForwarded: true },
+  { status: 429, isForwarded: false, isBrief: true },
 ];
 /** An asynchronous service's response does not show when its SDK has stopped retrying. */
 const BACKGROUND_RETRIES_MS = 3000;
 
-interface Fault extends ErrorReply {
+interface Fault extends Failure {
   readonly relay: HttpRelay;
   readonly target: Step;
 }
@@ -52,14 +58,16 @@ export async function replyWithErrors(harness: Harness, baseline: Baseline): Pro
 }
 
 /**
- * The SDK's retries of the request fail too. Any other request, such as a status query or a refund, passes. The key is
- * retried only when it is judged, so that the calls of a slow retry are not counted as those of the next case.
+ * The SDK's retries of the request fail too, unless the fault is brief. Any other request, such as a status query or a
+ * refund, passes. The key is retried only when it is judged, so that the calls of a slow retry are not counted as those
+ * of the next case.
  */
 async function inject(harness: Harness, baseline: Baseline, fault: Fault): Promise<Trial> {
-  const { relay, target, status, isForwarded } = fault;
+  const { relay, target, status, isForwarded, isBrief } = fault;
   const step = baseline.steps.indexOf(target) + 1;
   const how = isForwarded ? `after ${target.dependency} had executed it` : `instead of ${target.dependency}`;
-  const action = `Responded ${status} to ${describeRequest(target)} ${how} (step ${step} of ${baseline.steps.length}).`;
+  const what = isBrief ? `${status} only once` : status;
+  const action = `Responded ${what} to ${describeRequest(target)} ${how} (step ${step} of ${baseline.steps.length}).`;
   const trial = newTrial("error-reply", action, { step, withheld: isForwarded ? "reply" : "request" });
   const isAlike = ({ dependency, word }: Step) => dependency === target.dependency && word === target.word;
   let callsLeft = baseline.steps.slice(0, step).filter(isAlike).length;
@@ -71,7 +79,8 @@ async function inject(harness: Harness, baseline: Baseline, fault: Fault): Promi
       failing = call;
       injected.abort();
     }
-    return isDeepStrictEqual(call, failing) ? fault : undefined;
+    const fails = isBrief ? call === failing : isDeepStrictEqual(call, failing);
+    return fails ? fault : undefined;
   };
   await deliver(harness, trial);
   await harness.pause(stepsMs(baseline), injected.signal);

@@ -23,7 +23,7 @@ describe.each([
 
   it("loses a charge if it ignores the provider's status", async () => {
     const { code, cases } = await drillShop(start, "/ignores-status", "error-reply", "1s");
-    expect([code, cases.map(({ verdict }) => verdict)]).toEqual([1, ["lost", "lost", "once"]]);
+    expect([code, cases.map(({ verdict }) => verdict)]).toEqual([1, ["lost", "lost", "once", "once"]]);
   });
 
   it("passes if it sends a key and responds with 502", async () => {
@@ -43,17 +43,26 @@ describe.each([
 
 describe("error-reply", { timeout: DRILL_MS_MAX }, () => {
   it.each([
-    ["reports every error as a decline", "/declines", ["held 0", "held 0", "wrong 1"]],
-    ["reports a decline, but accepts its retry", "/forgets-decline", ["once 1", "once 1", "wrong 1"]],
-    ["refunds before it reports a decline", "/refunds", ["held 0", "held 0", "held 0"]],
-    ["ignores an error in the background", "/background", ["lost 0", "lost 0", "once 1"]],
-    ["gives 422 only after the effect", "/rejects/unknown", ["once 1", "once 1", "wrong 1"]],
-    ["gives 422 to a plain duplicate too", "/rejects/finished", ["once 1", "once 1", "held 1"]],
-    ["gives 422 to a duplicate of a stalled request too", "/rejects/running", ["once 1", "once 1", "held 1"]],
-    ["gives 422 to the retries of a key without an effect too", "/rejects/unavailable", ["held 0", "held 0", "held 1"]],
+    ["reports every error as a decline", "/declines", ["held 0", "held 0", "wrong 1", "once 1"]],
+    ["reports a decline, but accepts its retry", "/forgets-decline", ["once 1", "once 1", "wrong 1", "once 1"]],
+    ["refunds before it reports a decline", "/refunds", ["held 0", "held 0", "held 0", "once 1"]],
+    ["ignores an error in the background", "/background", ["lost 0", "lost 0", "once 1", "once 1"]],
+    ["gives 422 only after the effect", "/rejects/unknown", ["once 1", "once 1", "wrong 1", "once 1"]],
+    ["gives 422 to a plain duplicate too", "/rejects/finished", ["once 1", "once 1", "held 1", "once 1"]],
+    ["gives 422 to a duplicate of a stalled request too", "/rejects/running", ["once 1", "once 1", "held 1", "once 1"]],
+    [
+      "gives 422 to the retries of a key without an effect too",
+      "/rejects/unavailable",
+      ["held 0", "held 0", "held 1", "once 1"],
+    ],
   ])("judges a service that %s", async (_, path, expected) => {
     const { cases } = await drillShop(NODE_SHOP, path, "error-reply", "1s");
     expect(cases.map(({ verdict, effects }) => `${verdict} ${effects}`)).toEqual(expected);
+  });
+
+  it("passes a retry loop around the transaction", async () => {
+    const result = await drillShop(NODE_SHOP, "/orders/retries-outside", "error-reply");
+    expect(result).toMatchObject({ code: 0, findings: [] });
   });
 
   it("gives no verdict without an HTTP step", async () => {

@@ -25,12 +25,13 @@ await once(provider.listen(0, "127.0.0.1"), "listening");
 afterAll(() => provider.close().closeAllConnections());
 const address = `127.0.0.1:${(provider.address() as AddressInfo).port}`;
 
-/** The routes under /db/ write to PostgreSQL, and the others call the provider. */
+/** The routes under /db/ write to PostgreSQL, and the others call the provider. Those under /orders/ do both. */
 export async function drillShop(start: string, path: string, only: string, settle = "120s") {
   const port = await reservePort();
-  const [dependency, count] = path.startsWith("/db/")
-    ? [`db=127.0.0.1:${env.PGPORT}`, `"${import.meta.dirname}/../../examples/drill/count.sh"`]
-    : [`provider=${address}`, `curl --silent --noproxy '*' --data "$DRILL_KEY" http://${address}/count`];
+  const dependency = path.startsWith("/db/") ? `db=127.0.0.1:${env.PGPORT}` : `provider=${address}`;
+  const count = /^\/(db|orders)\//.test(path)
+    ? `"${import.meta.dirname}/../../examples/drill/count.sh"`
+    : `curl --silent --noproxy '*' --data "$DRILL_KEY" http://${address}/count`;
   const args = ["--start", start, "--dependency", dependency, "--count", count, "--only", only, "--settle", settle];
   const variables = { ...env, PORT: String(port), ONCEWARD_ADDRESS: sidecar.address };
   const result = await drillJson([`http://127.0.0.1:${port}${path}`, "-d", '{"order":"{key}"}', ...args], variables);

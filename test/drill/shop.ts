@@ -62,6 +62,24 @@ app.post("/db/corrected", repeatable, async (request, response) => {
 
 // The remaining routes are not in shop.py.
 
+/** Saves an order and charges. The provider's SDK does not retry, so the application does. */
+async function saveAndCharge(db: Pick<pg.Pool, "query">, request: Request): Promise<void> {
+  await debit(db, request);
+  if ((await call("/charges", request, request.body.order, 0)) !== 200) throw new Error("the provider failed");
+}
+
+const retryOnce = (work: () => Promise<unknown>) => work().catch(work);
+
+app.post("/orders/retries-inside", repeatable, async (request, response) => {
+  await attemptOf(request)?.inTx(pool, (tx) => retryOnce(() => saveAndCharge(tx, request)));
+  response.sendStatus(200);
+});
+
+app.post("/orders/retries-outside", repeatable, async (request, response) => {
+  await retryOnce(async () => attemptOf(request)?.inTx(pool, (tx) => saveAndCharge(tx, request)));
+  response.sendStatus(200);
+});
+
 app.post("/declines", holding, async (request, response) => {
   response.sendStatus((await call("/charges", request)) === 200 ? 200 : 402);
 });

@@ -50,6 +50,7 @@ const DUPLICATE_FIXES: Readonly<Partial<Record<Scenario, string>>> = {
   "error-reply": [
     "Send the provider the same idempotency key in every retry: a call that got a 500 may have taken effect.",
     "Respond to a provider's error with 502, not its status, and keep the key.",
+    "Put a retry loop around the transaction, not inside it, where each try adds its writes.",
   ].join("\n"),
 };
 const REJECTED_AFTER_EFFECT: Advice = {
