@@ -167,7 +167,7 @@ function decideBegin(stored: Stored | undefined, options: BeginOptions): BeginOu
   }
   const isLate = options.retryWindowMs && stored.attempts > 0 && now() - stored.createdAt > options.retryWindowMs;
   if (isLate) return deadLetter(stored);
-  return leftOf(stored) > 0 ? { kind: "backingOff", retryAfterMs: leftOf(stored) } : undefined;
+  return backoffOf(stored) > 0 ? { kind: "backingOff", retryAfterMs: backoffOf(stored) } : undefined;
 }
 
 function deadLetter(stored: Stored): BeginOutcome {
@@ -238,7 +238,7 @@ function complete(stored: Stored | undefined, options: CompleteOptions): Complet
     return {
       record,
       resultOmitted: record.resultOmitted,
-      retryAfterMs: record.state === "retryable" ? leftOf(stored) : 0,
+      retryAfterMs: record.state === "retryable" ? backoffOf(stored) : 0,
     };
   };
   const { state } = stored;
@@ -283,8 +283,15 @@ function extend(stored: Stored, { leaseMs }: RenewOptions): number {
   return leftOf(stored);
 }
 
-function leftOf({ until }: Stored): number {
-  return Math.max(0, until - now());
+/** A fake clock that moves back does not extend a lease or a backoff. */
+function leftOf({ until, retainedFrom }: Stored): number {
+  return Math.max(0, Math.min(until - now(), retainedFrom - controls.advancedMs));
+}
+
+/** A frozen clock would never end the 1 ms that follows a 429 or `ask`. */
+function backoffOf(stored: Stored): number {
+  const leftMs = leftOf(stored);
+  return leftMs > 1 ? leftMs : 0;
 }
 
 function isRunning(stored: Stored | undefined): boolean {

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { ROOT } from "../../../scripts/support/run.ts";
 import { type RunningNats, startNats } from "../../support/nats.ts";
 import { freshFolder, killAll, startProcess } from "../../support/sidecar.ts";
-import { CLIENT, execute, PYTHON_MS_MAX, pythonWithTools } from "./python.ts";
+import { CLIENT, execute, PYTHON_MS_MAX, pythonFor, pythonWithTools } from "./python.ts";
 
 const folder = freshFolder();
 let address: string;
@@ -32,5 +32,11 @@ describe("Python's client", () => {
     const env = { ...CLIENT, ONCEWARD_ADDRESS: address, TEST_NATS: nats.url };
     const printed = await execute({ env }, python, ...PYTEST, join(ROOT, "test/clients/python", file));
     expect(printed).toMatch(/^\d+ passed/m);
+  });
+
+  it("tests under freezegun", { timeout: PYTHON_MS_MAX }, async () => {
+    const python = await pythonFor("freezegun==1.5.5", "pytest==9.2.0");
+    const file = join(ROOT, "test/clients/python/test_freezegun.py");
+    expect(await execute({ env: CLIENT }, python, ...PYTEST, "--noconftest", file)).toMatch(/^\d+ passed/m);
   });
 });

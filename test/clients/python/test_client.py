@@ -1,11 +1,13 @@
 """The decorator, invalid arguments, nested calls, ordering and workflows."""
 
+import math
 import pickle
 from typing import Any
 
 import pytest
 
 import onceward
+from onceward.v1.types_pb2 import Ordering
 
 
 def test_the_decorator(client: onceward.Client, key: str) -> None:
@@ -122,3 +124,24 @@ def test_a_workflow(client: onceward.Client, key: str) -> None:
         flow = client.workflow("checkout", key)
         assert [flow.step("pay", step, "paid"), flow.step("ship", step, "sent")] == ["paid", "sent"]
     assert runs == ["paid", "sent"]
+
+
+def test_handle_stops_retrying_its_complete_when_the_client_is_closed(key):
+    client = onceward.Client()
+    verdict = client.handle("message", key, client.close, retry_for=math.inf)
+    assert (verdict.action, "the client was closed" in str(verdict.error)) == ("later", True)
+
+
+async def test_the_asyncio_client_stops_retrying_it_too(key):
+    client = onceward.AsyncClient()
+    verdict = await client.handle("message", key, client.close, retry_for=math.inf)
+    assert (verdict.action, "the client was closed" in str(verdict.error)) == ("later", True)
+
+
+def test_the_error_for_sequence_number_0_names_an_option_that_works(client, key):
+    with pytest.raises(
+        onceward.NotRun, match=r"pass ordering=Ordering\(mode=Ordering.STRICT_NEXT, sequence=n, initial=0"
+    ):
+        client.once("apply", key, lambda: "first", stream=key, place=0)
+    ordering = Ordering(mode=Ordering.STRICT_NEXT, sequence=0, initial=0)
+    assert client.once("apply", key, lambda: "first", stream=key, ordering=ordering) == "first"

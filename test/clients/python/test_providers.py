@@ -276,6 +276,15 @@ def test_a_returned_failure_is_not_committed(client, provider, key, method):
         assert db.execute("SELECT * FROM orders").fetchall() == []
 
 
+class Document:
+    """An application's own result, whose fields have the names of a response's."""
+
+    status, version, headers = 500, 1, ("Title",)
+
+    def close(self):
+        pass
+
+
 def test_other_values_stay_results(client, provider):
     fields = {"status_code": 503, "url": provider.url, "headers": {"Date": "today"}}
     home_made = requests.Response()
@@ -283,7 +292,7 @@ def test_other_values_stay_results(client, provider):
     values = [
         *(fields, SimpleNamespace(**fields), MagicMock(**fields), MagicMock(requests.Response, **fields)),
         *(home_made, httpx.Response(503, request=httpx.Request("GET", provider.url)), urllib3.HTTPResponse(status=503)),
-        *(flask.Response(status=503), HttpResponse(status=503)),
+        *(flask.Response(status=503), HttpResponse(status=503), Document()),
         *(requests.get(f"{provider.url}/{status}") for status in (402, 404, 409)),
     ]
     for value in values:

@@ -185,3 +185,11 @@ async def test_resume_only_finds_its_own_attempt_and_starts_none() -> None:
     assert await begin("b") == BeginResponse(outcome=BeginResponse.UNRESOLVED)
     own = await begin("a")
     assert (own.own_attempt, own.record.fencing_token) == (True, token)
+
+
+def test_a_result_over_256_kib_is_not_replayed(onceward_client):
+    large = "x" * 300_000
+    assert onceward_client.once("report", "1", lambda: large) == large
+    with pytest.raises(onceward.NotRun) as raised:
+        onceward_client.once("report", "1", pytest.fail)
+    assert raised.value.outcome == "RESULT_GONE"

@@ -201,7 +201,11 @@ describe("ambiguousOn", () => {
     ["OfFramework", {}, { expose: true }, 0],
   ])("is suggested once per status for the error %s, if at all", async (name, options, fields, count) => {
     for (const status of [429, 401]) {
-      const post = await serve("Express", () => Promise.reject(Object.assign(new Error(), { name, status }, fields)), options);
+      const post = await serve(
+        "Express",
+        () => Promise.reject(Object.assign(new Error(), { name, status }, fields)),
+        options,
+      );
       expect([await post(), await post()]).toEqual([status, status]);
     }
     expect(warningsWith(new RegExp(`of a thrown ${name} `))).toHaveLength(2 * count);
@@ -250,6 +254,18 @@ it.each([
 ])("holds the key after a 429 in %s", async (_, call) => {
   const post = await serve("Express", checkOut(429, call));
   expect([await post(), await post(), provider.payments, orders()]).toEqual([429, "held", 1, 0]);
+});
+
+it("frees the key after the handler's own 401, whose response getter throws", async () => {
+  class Unauthorized extends Error {
+    readonly status = 401;
+
+    get response(): never {
+      throw new Error("there is no response yet");
+    }
+  }
+  const post = await serve("Express", vi.fn(order).mockRejectedValueOnce(new Unauthorized()));
+  expect([await post(), await post(), orders()]).toEqual([401, 201, 1]);
 });
 
 it("finishes the order after a charge has outlasted the SDK's timeout", async () => {

@@ -4,6 +4,7 @@ import { afterAll, beforeEach, describe, expect, it, onTestFinished, vi } from "
 import { play } from "../../../clients/conformance/src/play.ts";
 import { KINDS, readScenarios, type Step } from "../../../clients/conformance/src/scenario.ts";
 import { openOnceward as openReal } from "../../../clients/typescript/src/client.ts";
+import { idempotencyKey } from "../../../clients/typescript/src/fetch.ts";
 import type { Address, Onceward } from "../../../clients/typescript/src/index.ts";
 import {
   advanceTime,
@@ -64,6 +65,37 @@ it("crashes under fake timers, which expire no record", async () => {
   await expect(client.once("charge", "k", () => 1)).rejects.toMatchObject({ name: "NotStored", outcome: "noAnswer" });
   vi.advanceTimersByTime(100 * 86_400_000);
   await expect(client.once("charge", "k", () => 2)).rejects.toMatchObject({ outcome: "unresolved" });
+});
+
+it.each([[["Date" as const]], [undefined]])("runs the retry of a 429 when the timers %j are faked", async (toFake) => {
+  vi.useFakeTimers(toFake && { toFake });
+  onTestFinished(() => void vi.useRealTimers());
+  const handler = vi.fn(() => new Response(null, { status: 429 }));
+  const guarded = idempotencyKey(openOnceward(), () => "alice")(handler);
+  const post = () => guarded(new Request("http://127.0.0.1/", { method: "POST", headers: { "Idempotency-Key": "k" } }));
+  expect([(await post()).status, (await post()).status, handler.mock.calls.length]).toEqual([429, 429, 2]);
+});
+
+it.each([
+  [{ happened: true, result: 1 } as const, 1],
+  [{ happened: false } as const, 2],
+])("follows the report %j of ask under fake timers", async (fate, result) => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const client = openOnceward();
+  crashAfterEffect();
+  await expect(client.once("charge", "k", () => 1)).rejects.toMatchObject({ name: "NotStored" });
+  expect(await client.once("charge", "k", () => 2, { ask: () => fate })).toBe(result);
+});
+
+it("retries an effect that failed under a fake clock in the future", async () => {
+  vi.useFakeTimers({ toFake: ["Date"], now: Date.now() + 86_400_000 });
+  onTestFinished(() => void vi.useRealTimers());
+  const client = openOnceward();
+  const charge = (effect: () => unknown) => client.once("charge", "k", effect, { repeatable: true, waitMs: 0 });
+  await expect(charge(() => Promise.reject(new Error("timeout")))).rejects.toThrow("timeout");
+  vi.useRealTimers();
+  expect(await charge(() => 1)).toBe(1);
 });
 
 it.each([-1, Number.NaN, Number.POSITIVE_INFINITY])("does not advance the time by %d", (ms) => {

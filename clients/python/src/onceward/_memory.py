@@ -6,14 +6,13 @@ import hashlib
 import threading
 from copy import deepcopy
 from dataclasses import dataclass, field
-from time import monotonic_ns, time_ns
+from time import time_ns
 from typing import TYPE_CHECKING, Any
 
 import grpc
 
 from ._attempt import _CAUSE_PREFIX
-from ._transport.crash import SimulatedCrashError
-from ._transport.status import CallError
+from ._transport.status import CallError, ClosedError
 from .v1.idempotency_pb2 import (
     BeginRequest,
     BeginResponse,
@@ -42,6 +41,9 @@ _RESULT_MS = 86_400_000
 _TOMBSTONE_MS = 7 * _RESULT_MS
 _UNFINISHED_MS = 30 * _RESULT_MS
 _KEY_BYTES_MAX = 512
+_RESULT_BYTES_MAX = 256 << 10
+_CRASHED = "crash_after_effect simulated a crash"
+"""It fails as a closed client does, so that the call is not retried."""
 _POLL_MS = 20
 """How often a duplicate polls while another attempt is running."""
 
@@ -81,7 +83,7 @@ class _Kept:
     result: Result = field(default_factory=Result)
     error: str = ""
     until: int = 0
-    """When the lease expires or the backoff ends, in monotonic time. All times are in ms."""
+    """When the lease expires or the backoff ends, in Unix time. All times are in ms."""
     retained_from: int = 0
     """The same moment in advanced time. Retentions count from it, so that a fake clock expires no record."""
     retention: int = _RESULT_MS
@@ -134,7 +136,7 @@ class Memory:
         call = getattr(request, name)
         with self._lock:
             if 0 < getattr(call, "fencing_token", 0) <= self._crashed_token:
-                raise SimulatedCrashError
+                raise ClosedError(_CRASHED)
             kept = self._kept.get(call.address.SerializeToString(deterministic=True))
             answer = getattr(self, f"_{name}")(call, kept)
             return deepcopy(SessionResponse(**{name: answer}))
@@ -161,7 +163,7 @@ class Memory:
                 if age >= kept.expires_after:
                     del self._kept[address]
                 elif age >= kept.retention and kept.result.body:
-                    kept.result.body_size, kept.result.body = len(kept.result.body), b""
+                    kept.result = _without_body(kept.result)
 
     def plan_crash(self, operation: str | None) -> Crash:
         """Plans a crash for the next attempt of the operation, or of any operation."""
@@ -192,11 +194,12 @@ class Memory:
         return time_ns() // 1_000_000 + self._advanced
 
     def _left(self, kept: _Kept) -> int:
-        return max(kept.until - monotonic_ns() // 1_000_000 - self._advanced, 0)
+        """A fake clock that moves back does not extend a lease or a backoff."""
+        return max(min(kept.until - self._unix_time(), kept.retained_from - self._advanced), 0)
 
     def _end_in(self, kept: _Kept, ms: int) -> None:
         kept.retained_from = self._advanced + ms
-        kept.until = monotonic_ns() // 1_000_000 + kept.retained_from
+        kept.until = self._unix_time() + ms
 
     def _extend(self, kept: _Kept, lease_ms: int) -> int:
         """Never shortens the lease. Returns what is left of it."""
@@ -280,12 +283,13 @@ class Memory:
         if kept.crash is not None:
             kept.crash.happened = True
             self._crash()
-            raise SimulatedCrashError
+            raise ClosedError(_CRASHED)
+        result = _without_body(request.result) if len(request.result.body) > _RESULT_BYTES_MAX else request.result
         is_late_result = kept.state == Record.DEAD_LETTERED and request.kind != CompleteRequest.RETRYABLE
         if kept.state != Record.IN_PROGRESS and not is_late_result:
-            differs = kept.result != request.result
+            differs = kept.result != result
             return CompleteResponse(outcome=CompleteResponse.ALREADY_STORED, result_differs=differs)
-        kept.result, kept.error = request.result, request.error
+        kept.result, kept.error = result, request.error
         kept.state = {CompleteRequest.SUCCEEDED: Record.SUCCEEDED, CompleteRequest.FAILED: Record.FAILED}.get(
             request.kind, Record.RETRYABLE
         )
@@ -331,6 +335,10 @@ def _find_own_attempt(request: BeginRequest, kept: _Kept | None) -> BeginRespons
         response.own_attempt = True
         response.record.state, response.record.fencing_token = kept.state, kept.attempt.fencing_token
     return response
+
+
+def _without_body(result: Result) -> Result:
+    return Result(body_size=len(result.body), content_type=result.content_type, metadata=result.metadata)
 
 
 def _is_running(kept: _Kept, token: int) -> bool:

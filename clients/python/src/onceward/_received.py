@@ -57,7 +57,7 @@ def _status_of(holder: object) -> int | None:
 
 def _is_received(response: Any) -> bool:
     """Whether the response has the protocol version of a status line. A proxy's 5xx may lack a Date header."""
-    if type(response.headers) is dict:
+    if type(response.headers) is dict or not hasattr(response.headers, "get"):
         return False
     version = getattr(getattr(response, "raw", response), "version", None)
     return bool(version) or "http_version" in getattr(response, "extensions", ())

@@ -18,7 +18,7 @@ from .credentials import Tls
 from .endpoint import Credentials, Endpoint
 from .mailbox import Call, Mailbox
 from .runtime import Work
-from .status import CallError, closed_error, error_of_call
+from .status import CallError, ClosedError, error_of_call
 
 _UNLIMITED = 1 << 30
 _UNARY_RENEWALS_MAX = 128
@@ -65,7 +65,7 @@ class AioConnection:
 
     async def _send(self, send: Callable[..., Awaitable[Any]], *args: Any, may_resend: bool = True) -> Any:
         if self._is_closed:
-            raise closed_error()
+            raise ClosedError()
         link, sent = self._link, self._endpoint.credentials()
         if sent.tls is not link.tls:
             self._link = _Link(self._endpoint.target, sent.tls)

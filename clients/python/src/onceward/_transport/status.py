@@ -105,9 +105,11 @@ def _find(kind: type[_Detail], details: Iterable[AnyMessage]) -> _Detail | None:
     return None
 
 
-def closed_error() -> CallError:
-    """For a call of a client that is closed."""
-    return CallError(grpc.StatusCode.FAILED_PRECONDITION, "the client was closed before its effects finished")
+class ClosedError(CallError):
+    """The client was closed, so no retry of the call can succeed."""
+
+    def __init__(self, text: str = "the client was closed before its effects finished") -> None:
+        super().__init__(grpc.StatusCode.FAILED_PRECONDITION, text)
 
 
 def error_of(status: status_pb2.Status) -> CallError:

@@ -23,7 +23,7 @@ from .credentials import Tls
 from .endpoint import Credentials, Endpoint
 from .mailbox import Call, Mailbox
 from .runtime import CLOSE_TIMEOUT, Work
-from .status import CallError, closed_error, error_of_call
+from .status import CallError, ClosedError, error_of_call
 
 _UNDER_WAY_MAX = 2
 
@@ -60,7 +60,7 @@ class ThreadConnection:
         """Counts a call. Opens a channel for the first one, after a fork, and when the TLS files have changed."""
         with self._lock:
             if self._is_closed:
-                raise closed_error()
+                raise ClosedError()
             tls = self._endpoint.credentials().tls
             if self._link is None or self._link.tls is not tls:
                 self.disconnect_if_idle()  # Otherwise its last call closes it.
