@@ -31,6 +31,11 @@ it.each([
   ["user-7_None_2", 1],
   ["null:user-7", 1],
   ["user-7/%!s(<nil>)", 1],
+  ["user-7/[object Object]", 1],
+  ["user-7/[object Promise]", 1],
+  ["user-7/<shop.Order object at 0x7f3a5c1d2e50>", 1],
+  ["user-7/[object 17]", 0],
+  ["user-7/paid at 0x52908400", 0],
   ["user-7/annulled", 0],
   ["user-7/Nonesuch", 0],
 ])("logs for the replays of the key %s %i warnings, without the key", async (key, count) => {
