@@ -71,7 +71,7 @@ func interrupted(ctx context.Context, response *oncewardv1.BeginResponse) error 
 // it may have started is given up rather than left to lapse.
 func (c *Client) beginOnce(ctx context.Context, begin *oncewardv1.BeginRequest) (*oncewardv1.BeginResponse, error) {
 	if ctx.Err() != nil {
-		return nil, &NotRun{Outcome: NoAnswer, Err: context.Cause(ctx)}
+		return nil, contextEnded(ctx)
 	}
 	deadline := time.Now().Add(callTimeout + milliseconds(begin.WaitMs))
 	// A Begin that waits for another attempt takes no slot, because it would hold it for that whole wait.
@@ -114,7 +114,7 @@ func (c *Client) beginOnce(ctx context.Context, begin *oncewardv1.BeginRequest) 
 				c.release(background, begin.Address, unusedToken(got.response))
 			}
 		})
-		return nil, &NotRun{Outcome: NoAnswer, Err: context.Cause(ctx)}
+		return nil, contextEnded(ctx)
 	}
 }
 

@@ -69,7 +69,7 @@ func (w *beginWindow) enter(ctx context.Context, isNested bool) error {
 	case err := <-call.ended:
 		return err
 	case <-ctx.Done():
-		cancelled := &NotRun{Outcome: NoAnswer, Err: context.Cause(ctx)}
+		cancelled := contextEnded(ctx)
 		w.mu.Lock()
 		w.noteFailure(call, 0)
 		w.end(call, cancelled)

@@ -22,6 +22,9 @@ type Client struct {
 	backlog  backlog
 	defaults []Option
 	close    func() error
+	// closed is closed by Close, which ends the retries of Handle.
+	closed    chan struct{}
+	closeOnce sync.Once
 	// cleaning is read-locked while an outcome is being stored, or an abandoned attempt or lease is being released.
 	cleaning sync.RWMutex
 }
@@ -39,6 +42,7 @@ func New(conn grpc.ClientConnInterface, defaults ...Option) *Client {
 		inbox:     oncewardv1.NewInboxServiceClient(conn),
 		outages:   outageLog{conn: conn},
 		defaults:  defaults,
+		closed:    make(chan struct{}),
 		close:     func() error { return nil },
 	}
 }
@@ -47,6 +51,7 @@ func New(conn grpc.ClientConnInterface, defaults ...Option) *Client {
 // release attempts that may have started after their caller stopped waiting. Let all effects finish first: an effect
 // whose result is not stored has an unknown outcome.
 func (c *Client) Close() error {
+	c.closeOnce.Do(func() { close(c.closed) })
 	c.calls.begins.close()
 	ctx, cleaned := context.WithTimeout(context.Background(), callTimeout)
 	go func() {

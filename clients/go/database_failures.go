@@ -41,5 +41,5 @@ func explainAborted(err error) error {
 
 // noteTransaction records whether the last transaction for a row met a temporary failure or could not commit.
 func (a *Attempt) noteTransaction(id string, hasFailed bool) {
-	a.setPending([2]string{"", id}, hasFailed)
+	a.parts.setPending([2]string{"", id}, hasFailed)
 }

@@ -80,7 +80,7 @@ func (c *Client) acquire(
 		switch {
 		case ctx.Err() != nil:
 			c.afterwards(func() { c.abandonAcquire(context.WithoutCancel(ctx), request) })
-			return nil, time.Time{}, &NotRun{Outcome: NoAnswer, Err: context.Cause(ctx)}
+			return nil, time.Time{}, contextEnded(ctx)
 		case err != nil && (!isPassing(err) || time.Now().Add(pause).After(retryDeadline)):
 			outcome, err := failureOf(err)
 			return nil, time.Time{}, &NotRun{Outcome: outcome, Err: err}

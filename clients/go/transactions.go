@@ -9,6 +9,13 @@ import (
 	"sync"
 )
 
+const (
+	openWarning = "the effect returned while its transaction was still open, so its outcome is unknown: begin and " +
+		"commit the transaction inside Once, for example with InTx"
+	nestedOpenWarning = openWarning + "; the enclosing Once may still store its success, and then a rollback loses " +
+		"this effect"
+)
+
 // transactions tracks the database work of one attempt.
 type transactions struct {
 	mu   sync.Mutex
@@ -67,8 +74,11 @@ func (a *Attempt) mayBeUncommitted(ctx context.Context) bool {
 	a.transactions.mu.Unlock()
 	for _, tx := range borrowed {
 		if isOpen(ctx, tx) {
-			a.warn("the effect returned while its transaction was still open, so its outcome is unknown: begin and " +
-				"commit the transaction inside Once, for example with InTx")
+			warning := openWarning
+			if a.parts.outer != nil {
+				warning = nestedOpenWarning
+			}
+			a.warn(warning)
 			return !a.ordered
 		}
 		// database/sql rolls back when a transaction's context ends, and that looks the same as a commit. A detached

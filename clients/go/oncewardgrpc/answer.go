@@ -44,7 +44,7 @@ func (c *call) run(ctx context.Context, attempt *onceward.Attempt) (onceward.Res
 	// InTx marks every error, so only the handler's own Retryable overrides the status.
 	if marked := shared.Classified(nil); errors.As(c.err, &marked) {
 		if class := marked.Classification(); !class.Fatal && !class.Automatic {
-			return onceward.Result{}, onceward.RetryableAfter(c.err, max(class.Pause, atOnce))
+			return onceward.Result{}, onceward.RetryableAfter(shared.HandlerError{Err: c.err}, max(class.Pause, atOnce))
 		}
 	}
 	// The error for an inner call or a transaction that can still succeed must not be replayed.

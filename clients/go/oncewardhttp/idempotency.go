@@ -39,6 +39,20 @@ func Required() Option { return func(g *guard) { g.required = true } }
 // OnAmbiguous sets what happens when a handler's outcome is unknown. The default is [Hold].
 func OnAmbiguous(mode Ambiguous) Option { return func(g *guard) { g.ambiguous = mode } }
 
+// AmbiguousOn lists statuses that leave the outcome unknown, such as a 429 that may be a provider's. They are never
+// stored, and hold the key unless the mode is [Retry]. Do not list a status that the route sends itself. The handler's
+// own [onceward.Retryable] or [onceward.Fatal] still applies. It panics unless every status is from 400 to 599.
+func AmbiguousOn(statuses ...int) Option {
+	for _, status := range statuses {
+		if status < 400 || status > 599 {
+			panic(fmt.Sprint("oncewardhttp: AmbiguousOn must list statuses from 400 to 599, such as 409 and 429, but has ",
+				status))
+		}
+	}
+	listed := append([]int{}, statuses...)
+	return func(g *guard) { g.ambiguousOn = listed }
+}
+
 // With passes options to every call to the sidecar, such as [onceward.Repeatable] for handlers that use
 // onceward.AttemptFrom(r.Context()).FirstTime.
 func With(options ...onceward.Option) Option {
@@ -59,9 +73,11 @@ func BodyTimeout(timeout time.Duration) Option {
 }
 
 type guard struct {
-	client      *onceward.Client
-	required    bool
-	ambiguous   Ambiguous
+	client    *onceward.Client
+	required  bool
+	ambiguous Ambiguous
+	// ambiguousOn is nil without the option.
+	ambiguousOn []int
 	options     []onceward.Option
 	bodyMemory  int64
 	bodyTimeout time.Duration

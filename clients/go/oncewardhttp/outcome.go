@@ -1,11 +1,14 @@
 package oncewardhttp
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"reflect"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/onceward/onceward/clients/go"
@@ -18,15 +21,41 @@ const atOnce = time.Millisecond
 // pathMax leaves room for the failure in the name of a checkpoint.
 const pathMax = 128
 
+// retryStatuses mean that nothing has happened.
+var retryStatuses = []int{
+	http.StatusUnauthorized, http.StatusRequestTimeout, http.StatusTooEarly, http.StatusTooManyRequests,
+}
+
+type setErrorKey struct{}
+
+// SetError gives the middleware the error behind a handler's response, whose status must be 400 or above. After a
+// [onceward.Retryable] error a retry runs the handler again, and after a [onceward.Fatal] error the response is stored,
+// whatever its status. Any other error leaves the decision to the status. It does nothing if the request is not guarded.
+func SetError(r *http.Request, err error) {
+	if set, found := r.Context().Value(setErrorKey{}).(*atomic.Pointer[error]); found {
+		set.Store(&err)
+	}
+}
+
 // run calls the handler, and decides the outcome by its status and its error.
 func (g *guard) run(r *recorder, request *http.Request, next Handler) (onceward.Result, error) {
 	r.ran = true
-	err := g.call(r, request, next)
-	if marked := shared.Classified(nil); errors.As(err, &marked) {
-		// InTx marks every error. If the application turned it into a 4xx, that response is the result.
+	var set atomic.Pointer[error]
+	err := g.call(r, request.WithContext(context.WithValue(request.Context(), setErrorKey{}, &set)), next)
+	isSet := set.Load() != nil && *set.Load() != nil && r.status >= 400 && r.panicked == nil
+	if isSet {
+		err = *set.Load()
+	}
+	isListed := slices.Contains(g.ambiguousOn, r.status)
+	marked := shared.Classified(nil)
+	if errors.As(err, &marked) {
 		class := marked.Classification()
-		if !class.Fatal && (r.status == 0 || r.status >= 500 || r.status >= 400 && !class.Automatic) {
-			return onceward.Result{}, onceward.RetryableAfter(err, max(class.Pause, atOnce))
+		if class.Fatal && (isSet || isListed) {
+			return r.result(), nil
+		}
+		// InTx marks every error. If the application turned it into a 4xx, that response is the result.
+		if !class.Fatal && (r.status == 0 || r.status >= 500 || isListed || r.status >= 400 && !class.Automatic) {
+			return onceward.Result{}, onceward.RetryableAfter(shared.HandlerError{Err: err}, max(class.Pause, atOnce))
 		}
 	}
 	if r.status == 0 && (err != nil || isFrameworkWriter(r.to)) {
@@ -38,17 +67,33 @@ func (g *guard) run(r *recorder, request *http.Request, next Handler) (onceward.
 	}
 	r.WriteHeader(http.StatusOK)
 	failed := fmt.Errorf("the handler responded with %d %s", r.status, http.StatusText(r.status))
+	attempt := onceward.AttemptFrom(request.Context())
 	// The error response for an inner call or a transaction that can still succeed must not be replayed.
-	ambiguous := r.status >= 500 || r.status >= 400 && onceward.AttemptFrom(request.Context()).HasPendingCall()
+	ambiguous := isListed || r.status >= 500 || r.status >= 400 && attempt.HasPendingCall()
 	switch {
-	case r.status == http.StatusUnauthorized, r.status == http.StatusRequestTimeout, r.status == http.StatusTooEarly,
-		r.status == http.StatusTooManyRequests, ambiguous && g.ambiguous == Retry:
+	case ambiguous && g.ambiguous == Retry:
 		return onceward.Result{}, onceward.RetryableAfter(failed, atOnce)
-	case ambiguous && (g.ambiguous == Hold || r.status < 500):
+	case !isListed && slices.Contains(retryStatuses, r.status):
+		if marked == nil && !attempt.IsRepeatable() {
+			g.warnOfFreedKey(r.status, err)
+		}
+		return onceward.Result{}, onceward.RetryableAfter(failed, atOnce)
+	case isListed, ambiguous && (g.ambiguous == Hold || r.status < 500):
 		saveCause(request, fmt.Sprint("status ", r.status, typeSuffix(err)))
 		return onceward.Result{}, failed
 	}
 	return r.result(), nil
+}
+
+// warnOfFreedKey warns if the status that lets a retry run came with an error that may be a provider's.
+func (g *guard) warnOfFreedKey(status int, err error) {
+	if err == nil || g.ambiguousOn != nil || g.ambiguous == Retry {
+		return
+	}
+	if name := shared.TypeName(err); !strings.HasPrefix(name, "*echo.") {
+		g.warnings.Warn("", fmt.Sprintf("the %d of a %s lets a retry run the whole handler again: if a provider can "+
+			"cause it, respond with 502 or pass oncewardhttp.AmbiguousOn(%[1]d); otherwise pass AmbiguousOn()", status, name))
+	}
 }
 
 // call treats a panic as a 500 response. Under Hold nothing is stored, so the panic continues with its stack.

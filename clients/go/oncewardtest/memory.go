@@ -87,7 +87,7 @@ func keyOf(address *oncewardv1.RecordAddress) string {
 // Begin waits as long as it is asked to while another attempt runs.
 func (m *memory) Begin(ctx context.Context, request *oncewardv1.BeginRequest) (*oncewardv1.BeginResponse, error) {
 	if request.Ordering != nil {
-		return nil, status.Error(codes.FailedPrecondition, "oncewardtest does not support ordering: use a real sidecar")
+		return nil, status.Error(codes.InvalidArgument, "oncewardtest does not support ordering: use a real sidecar")
 	}
 	wait := time.After(time.Duration(request.WaitMs) * time.Millisecond)
 	for {

@@ -64,3 +64,16 @@ func TestTheFailureOfAnInnerCallIsAnUnknownOutcomeOfTheMessage(t *testing.T) {
 		}
 	})
 }
+
+func TestAClosedClientStopsRetrying(t *testing.T) {
+	for name, outcome := range map[string]error{"Begin": onceward.RetryableAfter(errBroken, time.Hour), "Complete": nil} {
+		t.Run(name, func(t *testing.T) {
+			client := dial(t)
+			verdict := onceward.Handle(t.Context(), client, "pay", keyOf(t), func(context.Context, attempt) error {
+				must(client.Close())
+				return outcome
+			}, onceward.RetryFor(onceward.Forever))
+			equal(t, verdict.Action, onceward.Later)
+		})
+	}
+}

@@ -32,6 +32,12 @@ type Classification struct {
 // Classified is an error marked by Retryable or Fatal.
 type Classified interface{ Classification() Classification }
 
+// HandlerError is a handler's marked error, which a middleware marks again to set the backoff.
+type HandlerError struct{ Err error }
+
+func (e HandlerError) Error() string { return e.Err.Error() }
+func (e HandlerError) Unwrap() error { return e.Err }
+
 // warningsMax bounds memory and log volume in programs that generate operation names.
 const warningsMax = 1024
 
