@@ -1,4 +1,4 @@
-package main
+package driver
 
 import (
 	"crypto/sha256"
@@ -16,13 +16,19 @@ import (
 	"github.com/onceward/onceward/clients/go/oncewardhttp"
 )
 
+// Middleware creates the HTTP middleware under test, as [oncewardhttp.IdempotencyKey] does.
+type Middleware func(
+	*onceward.Client, func(*http.Request) string, ...oncewardhttp.Option,
+) func(http.Handler) http.Handler
+
 type httpCall struct {
 	Method, Path, Scope, Body, Ambiguous string
 	ContentType                          string `json:"content_type"`
 	Key                                  *string
 	Wire                                 [][]byte
 	Required                             bool
-	WaitMs                               *int `json:"wait_ms"`
+	AmbiguousOn                          []int `json:"ambiguous_on"`
+	WaitMs                               *int  `json:"wait_ms"`
 	Handler                              struct {
 		Status      int
 		Headers     map[string]any // A text, or a list of them.
@@ -32,7 +38,7 @@ type httpCall struct {
 	}
 }
 
-func (c *httpCall) run(client *onceward.Client) result {
+func (c *httpCall) run(client *onceward.Client, middleware Middleware) result {
 	runs := 0
 	handler := func(w http.ResponseWriter, r *http.Request) {
 		runs++
@@ -66,8 +72,14 @@ func (c *httpCall) run(client *onceward.Client) result {
 	if c.Required {
 		options = append(options, oncewardhttp.Required())
 	}
+	if c.AmbiguousOn != nil {
+		add := func() { options = append(options, oncewardhttp.AmbiguousOn(c.AmbiguousOn...)) }
+		if rejection := panicOf(add); rejection != nil {
+			return result{"rejected": rejection, "handler_runs": 0}
+		}
+	}
 	scope := func(*http.Request) string { return c.Scope }
-	guarded := oncewardhttp.IdempotencyKey(client, scope, options...)(http.HandlerFunc(handler))
+	guarded := middleware(client, scope, options...)(http.HandlerFunc(handler))
 	if c.Wire != nil {
 		response := sendRaw(guarded, c.Wire)
 		return result{"response": response, "handler_runs": runs}
@@ -78,10 +90,7 @@ func (c *httpCall) run(client *onceward.Client) result {
 		request.Header.Set("Idempotency-Key", *c.Key)
 	}
 	answer := httptest.NewRecorder()
-	func() {
-		defer func() { _ = recover() }() // As a server does.
-		guarded.ServeHTTP(answer, request)
-	}()
+	_ = panicOf(func() { guarded.ServeHTTP(answer, request) }) // A server recovers too.
 	headers := map[string]string{}
 	for name, values := range answer.Header() {
 		headers[strings.ToLower(name)] = strings.Join(values, ", ")
@@ -91,6 +100,12 @@ func (c *httpCall) run(client *onceward.Client) result {
 		"status": answer.Code, "headers": headers, "body": answer.Body.String(), "body_base64": answer.Body.Bytes(),
 		"replayed": headers["idempotent-replayed"] == "true", "retry_after": retryAfter, "handler_runs": runs,
 	}
+}
+
+func panicOf(run func()) (value any) {
+	defer func() { value = recover() }()
+	run()
+	return nil
 }
 
 // sendRaw serves the handler, writes the pieces to one connection, and returns the response.
