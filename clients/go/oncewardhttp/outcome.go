@@ -60,7 +60,7 @@ func (g *guard) run(r *recorder, request *http.Request, next Handler) (onceward.
 	}
 	if r.status == 0 && (err != nil || isFrameworkWriter(r.to)) {
 		g.warnings.Warn(request.Method, "the handler wrote no response inside the middleware, so the outcome is unknown: "+
-			"use oncewardecho or oncewardgin, and register middlewares that render errors after it; "+
+			"use oncewardecho, oncewardecho5 or oncewardgin, and register middlewares that render errors after it; "+
 			"in Fiber, wrap the handler instead of using adaptor.HTTPMiddleware")
 		saveCause(request, "no response"+typeSuffix(err))
 		return onceward.Result{}, errors.New("the handler wrote no response")

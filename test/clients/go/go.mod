@@ -7,6 +7,7 @@ require (
 	github.com/gofiber/fiber/v3 v3.7.0
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/jmoiron/sqlx v1.4.0
+	github.com/labstack/echo/v5 v5.4.7
 	github.com/nats-io/nats.go v1.56.0
 	github.com/onceward/onceward/clients/go v0.7.0
 	github.com/onceward/onceward/gen/go v0.7.0
@@ -68,6 +69,7 @@ require (
 	github.com/nats-io/nuid v1.0.1 // indirect
 	github.com/ncruces/go-strftime v1.1.0 // indirect
 	github.com/onceward/onceward/clients/go/oncewardecho v0.7.0
+	github.com/onceward/onceward/clients/go/oncewardecho5 v0.7.0
 	github.com/onceward/onceward/clients/go/oncewardgin v0.7.0
 	github.com/onceward/onceward/clients/go/oncewardgorm v0.7.0
 	github.com/onceward/onceward/clients/go/oncewardpgx v0.7.0
@@ -113,3 +115,5 @@ replace github.com/onceward/onceward/clients/go/oncewardgin => ../../../clients/
 replace github.com/onceward/onceward/clients/go/oncewardpgx => ../../../clients/go/oncewardpgx
 
 replace github.com/onceward/onceward/clients/go/oncewardgorm => ../../../clients/go/oncewardgorm
+
+replace github.com/onceward/onceward/clients/go/oncewardecho5 => ../../../clients/go/oncewardecho5

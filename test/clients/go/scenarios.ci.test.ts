@@ -18,6 +18,16 @@ describe.skipIf(!HAS_GO)("Go's client (skipped where Go is not installed)", () =
     expect(await play(scenario, [driver])).toEqual([]);
   });
 
+  describe("with echo 5", () => {
+    const echo = join(folder.path, "echo");
+    const place = { folder: "clients/go/oncewardecho5" };
+    beforeAll(() => execute(place, "go", "build", "-o", echo, "./internal/conformance"), GO_MS_MAX);
+
+    it.each(readScenarios(["http"], "go"))("$name", async (scenario) => {
+      expect(await play(scenario, [echo])).toEqual([]);
+    });
+  });
+
   stallCases(() => commandDriver(driver));
   cleanupCases(() => commandDriver(driver));
 });

@@ -1,0 +1,72 @@
+package client_test
+
+import (
+	"context"
+	"database/sql"
+	"log/slog"
+	"net/http"
+	"testing"
+
+	"github.com/labstack/echo/v5"
+	"github.com/labstack/echo/v5/middleware"
+	"github.com/onceward/onceward/clients/go"
+	"github.com/onceward/onceward/clients/go/oncewardecho5"
+	"github.com/onceward/onceward/clients/go/oncewardhttp"
+)
+
+// rateLimited is an SDK's error. Echo 5 responds with the status of any error that has this method.
+type rateLimited struct{}
+
+func (rateLimited) Error() string   { return "the provider's rate limit" }
+func (rateLimited) StatusCode() int { return http.StatusTooManyRequests }
+
+func TestEcho5ReplaysWhatItsErrorHandlerSends(t *testing.T) {
+	e, client, db, logged := echo.New(), dial(t, onceward.Wait(0)), databases[0].open(t), captureLogs(t)
+	e.Logger = slog.New(slog.DiscardHandler)
+	var seen error
+	e.Use(middleware.Recover(), middleware.Gzip(), func(next echo.HandlerFunc) echo.HandlerFunc {
+		return func(c *echo.Context) error {
+			seen = next(c)
+			return seen
+		}
+	})
+	s, once := serve(t, e), oncewardecho5.IdempotencyKey(client, oneUser)
+	route := func(path string, handler echo.HandlerFunc, guards ...echo.MiddlewareFunc) string {
+		e.POST(path, func(c *echo.Context) error {
+			s.charges.Add(1)
+			return handler(c)
+		}, guards...)
+		return path
+	}
+	fails := func(err error) echo.HandlerFunc { return func(*echo.Context) error { return err } }
+	decline := echo.NewHTTPError(402, "declined")
+	const declined, failed = "402 {\"message\":\"declined\"}\n", "500 {\"message\":\"Internal Server Error\"}\n"
+	const limited = "429 {\"message\":\"Too Many Requests\"}\n"
+	s.expectRetry(t, route("/declined", fails(decline), once), declined, isReplayed)
+	s.expectRetry(t, route("/twice", fails(decline), once, once), declined, isReplayed)
+	s.expectRetry(t, route("/json", func(c *echo.Context) error { return c.JSON(201, 1) }, once), "201 1\n", isReplayed)
+	s.expectRetry(t, route("/empty", fails(nil), once), "200 ", isReplayed)
+	s.expectRetry(t, route("/error", fails(errBroken), once), failed, isHeld)
+	s.expectRetry(t, route("/panic", func(*echo.Context) error { panic(errBroken) }, once), failed, isHeld)
+	s.expectRetry(t, route("/retryable", fails(onceward.Retryable(errBroken)), once), failed, runsAgain)
+	s.expectRetry(t, route("/retryable-402", fails(onceward.Retryable(decline)), once), declined, runsAgain)
+	s.expectRetry(t, route("/transaction", func(c *echo.Context) error {
+		_, err := onceward.InTx(c.Request().Context(), oncewardecho5.Attempt(c), db,
+			func(context.Context, *sql.Tx) (int, error) { return 0, decline })
+		return err
+	}, oncewardecho5.IdempotencyKey(client, oneUser, oncewardhttp.With(onceward.Repeatable()))), declined, isReplayed)
+	withoutKey, _ := s.post(t, "/declined", "user", "", "")
+	equal(t, withoutKey, declined)
+
+	s.expectRetry(t, route("/own-limit", fails(echo.ErrTooManyRequests), once), limited, runsAgain)
+	equal(t, seen, error(echo.ErrTooManyRequests))
+	listing := oncewardecho5.IdempotencyKey(client, oneUser, oncewardhttp.AmbiguousOn(429))
+	s.expectRetry(t, route("/listed", fails(rateLimited{}), listing), limited, isHeld)
+	equal(t, logged.count("AmbiguousOn"), 0)
+	s.expectRetry(t, route("/provider", fails(rateLimited{}), once), limited, runsAgain)
+	equal(t, logged.count("the 429 of a client_test.rateLimited"), 1)
+
+	s.Client().Transport.(*http.Transport).DisableCompression = true
+	e.HTTPErrorHandler = func(c *echo.Context, _ error) { _ = c.String(418, "ignores Committed") }
+	s.expectRetry(t, route("/custom", fails(errBroken), once), "418 ignores Committed", isReplayed)
+}
