@@ -16,9 +16,7 @@ import java.sql.Connection;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicLong;
 import javax.sql.DataSource;
@@ -36,11 +34,9 @@ public final class Attempt {
   private final RecordAddress address;
   private final com.onceward.v1.Attempt given;
   private final String traceparent;
+  private final boolean isRepeatable;
   final Transactions transactions;
-
-  /** The calls inside this attempt that have not succeeded but still can. */
-  final Set<RecordAddress> pendingCalls = ConcurrentHashMap.newKeySet();
-
+  final Parts parts;
   final InnerCalls innerCalls = new InnerCalls(this);
 
   /** Set by {@link #saveCause}. */
@@ -61,7 +57,9 @@ public final class Attempt {
     this.address = address;
     this.given = given;
     this.traceparent = traceparent;
-    this.transactions = new Transactions(settings);
+    this.isRepeatable = settings.isRepeatable();
+    this.parts = new Parts(settings);
+    this.transactions = new Transactions(settings, parts);
     this.step = new AtomicLong(given.getCheckpoint().getStep());
   }
 
@@ -103,6 +101,19 @@ public final class Attempt {
     return given.getUnguarded();
   }
 
+  /** Whether the call is {@link CallOptions#repeatable}: a retry runs after an unknown outcome. */
+  public boolean isRepeatable() {
+    return isRepeatable;
+  }
+
+  /**
+   * Whether the exception would decide the outcome if an effect threw it: it is a {@link
+   * RetryableException} or a {@link FatalException}, and no inner call has thrown it.
+   */
+  public static boolean decidesOutcome(Throwable thrown) {
+    return EndingException.of(thrown) != null;
+  }
+
   /** The last checkpoint of an earlier attempt, or null. */
   public Checkpoint reached() {
     com.onceward.v1.Checkpoint saved = given.getCheckpoint();
@@ -117,7 +128,7 @@ public final class Attempt {
    * commit. A middleware must not store an error response then.
    */
   public boolean hasPendingCall() {
-    return !pendingCalls.isEmpty() || transactions.hasFailed();
+    return !parts.pendingCalls.isEmpty() || transactions.hasFailed();
   }
 
   /**
@@ -301,6 +312,14 @@ public final class Attempt {
           return null;
         };
     transactions.onceIn(tx, Void.class, returning, downstreamKeyOf(address, part));
+  }
+
+  /**
+   * Inserts the effect's row in the caller's transaction, or finds it. It is for integrations that
+   * cannot pass the effect to {@link #onceIn(Connection, Type, TxEffect, String...)} as a callback.
+   */
+  public <T> OpenRow<T> openRow(Connection tx, Type type, String... part) {
+    return transactions.open(tx, type, downstreamKeyOf(address, part));
   }
 
   /**

@@ -198,8 +198,8 @@ final class Begin {
   private static String conflictOf(Ordering ordering, BeginResponse response) {
     if (ordering.getMode() != Ordering.Mode.EXACT) {
       if (ordering.getSequence() == 0) {
-        return "streams start at 1, and this client does not send `initial`:"
-            + " add 1 to every sequence number of new streams";
+        return "streams start at 1: add 1 to every sequence number of new streams,"
+            + " or call ordered with an Ordering whose initial is 0";
       }
       return "its sequence number belongs to another key";
     }

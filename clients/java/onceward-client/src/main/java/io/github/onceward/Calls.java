@@ -40,6 +40,8 @@ final class Calls {
   final Set<Lease> held = ConcurrentHashMap.newKeySet();
 
   private final Set<CompletableFuture<?>> unfinished = ConcurrentHashMap.newKeySet();
+  private final Set<CompletableFuture<Boolean>> pauses = ConcurrentHashMap.newKeySet();
+  private volatile boolean isClosing;
   private final AtomicBoolean isClosed = new AtomicBoolean();
 
   Calls(Transport transport, LockFreeTimer timer, String address) {
@@ -62,8 +64,21 @@ final class Calls {
     return work;
   }
 
+  /** Completes with true after the duration, or with false as soon as the client is closing. */
+  CompletableFuture<Boolean> pause(Duration duration) {
+    CompletableFuture<Boolean> pause = new CompletableFuture<>();
+    pauses.add(pause);
+    pause.whenComplete((isOpen, error) -> pauses.remove(pause));
+    if (isClosing) {
+      pause.complete(false);
+    }
+    return pause.completeOnTimeout(true, duration.toNanos(), TimeUnit.NANOSECONDS);
+  }
+
   /** Waits for what is on its way, {@link #CALL_TIMEOUT} at most. */
   void close() {
+    isClosing = true;
+    pauses.forEach(pause -> pause.complete(false));
     begins.close();
     beforeClose(backlog.flush());
     CompletableFuture<Void> finished =

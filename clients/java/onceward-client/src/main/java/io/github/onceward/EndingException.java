@@ -11,6 +11,9 @@ abstract sealed class EndingException extends OncewardException implements Clone
    */
   private transient volatile boolean told;
 
+  /** Set if the client created it after a rollback, and not the application. */
+  transient boolean isOfRollback;
+
   EndingException(String message, Throwable cause) {
     super(message, cause);
   }

@@ -20,6 +20,9 @@ final class Execution {
   private final Attempt attempt;
   private final Heartbeat heartbeat;
 
+  /** The attempt whose effect made this call, or null. */
+  private final Attempt outer;
+
   /** Whether the transaction around the call has committed; null if there is none. */
   private CompletableFuture<Boolean> committed;
 
@@ -28,11 +31,13 @@ final class Execution {
       Settings settings,
       BeginRequest begun,
       com.onceward.v1.Attempt given,
-      String traceparent) {
+      String traceparent,
+      Attempt outer) {
     this.calls = calls;
     this.settings = settings;
     this.begun = begun;
     this.traceparent = traceparent;
+    this.outer = outer;
     attempt = new Attempt(calls, begun.getAddress(), given, traceparent, settings);
     heartbeat =
         new Heartbeat(
@@ -72,6 +77,7 @@ final class Execution {
     Context caller = Context.current();
     Context running =
         (settings.isDetached ? caller.fork() : caller).withValue(Attempt.CURRENT, attempt);
+    attempt.parts.effectStarted(running);
     Context before = running.attach();
     try {
       return effect.run(attempt);
@@ -99,11 +105,30 @@ final class Execution {
             },
             pending.isDone() ? Runnable::run : Calls.WORKERS);
     calls.beforeClose(recorded);
-    return settings.returnsFuture ? recorded.copy() : future;
+    if (!settings.returnsFuture) {
+      return future;
+    }
+    return (outer == null ? recorded : reportToOuter(recorded)).copy();
+  }
+
+  /** The call stays a part of the outer attempt until its future has completed. */
+  private CompletableFuture<Object> reportToOuter(CompletableFuture<Object> recorded) {
+    outer.parts.partStarted();
+    return recorded.whenComplete(
+        (value, error) -> {
+          boolean canStillSucceed =
+              LazyResults.unwrap(error) instanceof RetryableException
+                  || error != null && attempt.hasPendingCall();
+          if (canStillSucceed && outer.isRepeatable()) {
+            outer.parts.pendingCalls.add(begun.getAddress());
+          }
+          outer.parts.partEnded();
+        });
   }
 
   private void succeed(Object value, Type type) {
     attempt.innerCalls.close();
+    attempt.parts.effectEnded(null);
     if (LazyResults.isPublisher(value)) {
       heartbeat.stop();
       Warnings.once(
@@ -145,7 +170,11 @@ final class Execution {
         settings.address.getOperation(),
         "open transaction",
         "the effect returned while its transaction was still open, so its outcome is unknown."
-            + " Begin and commit the transaction inside once, for example with inTx");
+            + " Begin and commit the transaction inside once, for example with inTx"
+            + (outer == null
+                ? ""
+                : ". The enclosing once may still store its success, and then a rollback loses this"
+                    + " effect"));
     return begun.hasOrdering(); // An unknown outcome would block the stream.
   }
 
@@ -176,6 +205,7 @@ final class Execution {
   /** Records a failure. Returns what to throw instead, or null to rethrow the exception. */
   private RuntimeException fail(Throwable thrown) {
     attempt.innerCalls.close();
+    attempt.parts.effectEnded(thrown);
     if (attempt.transactions.mismatch() != null) {
       releaseAfterMismatch();
       return attempt.transactions.mismatch();

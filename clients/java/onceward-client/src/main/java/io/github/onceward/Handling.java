@@ -1,6 +1,5 @@
 package io.github.onceward;
 
-import com.onceward.v1.BeginRequest;
 import com.onceward.v1.CompleteRequest;
 import com.onceward.v1.CompleteResponse;
 import java.time.Duration;
@@ -43,9 +42,9 @@ public final class Handling extends CallOptions<Handling> {
 
   /**
    * Keeps the message and retries in process instead of returning {@link Verdict.Action#LATER}, for
-   * this long or until the thread is interrupted. The default is zero, for no retries. {@link
-   * Verdict.Outcome#GAP} is returned immediately, because the missing message may be behind this
-   * one.
+   * this long or until the thread is interrupted or the client is closed. The default is zero, for
+   * no retries. {@link Verdict.Outcome#GAP} is returned immediately, because the missing message
+   * may be behind this one.
    *
    * <p>After an exception with an unknown outcome, the delay doubles from 1 s to 1 min. Without
    * {@link #repeatable} no retry can help, so the verdict is {@link Verdict.Action#DEAD}.
@@ -74,7 +73,7 @@ public final class Handling extends CallOptions<Handling> {
         Caller caller = new Caller();
         caller.check();
         if (isUnclassifiedError(verdict)) {
-          if (settings.begin.getLapsePolicy() != BeginRequest.LapsePolicy.TAKE_OVER) {
+          if (!settings.isRepeatable()) {
             return new Verdict(Verdict.Action.DEAD, Duration.ZERO, verdict.error());
           }
           verdict = later(backoff, verdict.error());
@@ -84,11 +83,13 @@ public final class Handling extends CallOptions<Handling> {
           break;
         }
         // The pause is capped, because an operator may end a long backoff early.
-        caller.sleep(Collections.min(List.of(verdict.delay(), BACKOFF_MAX)));
+        if (!caller.await(calls.pause(Collections.min(List.of(verdict.delay(), BACKOFF_MAX))))) {
+          break;
+        }
         Verdict completed = completeAgain(verdict);
         verdict = completed == null ? runOnce(effect) : completed;
       }
-    } catch (Caller.LeftException cancelled) {
+    } catch (Caller.LeftException | ExecutionException cancelled) {
       // The last verdict applies.
     }
     return verdict;

@@ -111,7 +111,7 @@ final class Run {
         notRun.outcome() == Outcome.MISMATCH || notRun.outcome() == Outcome.RESULT_GONE;
     if (isMissing && owner != null && owner.number() > 1) {
       notRun.leavesOuterUnfinished = true;
-      outer().pendingCalls.add(settings.address.build());
+      outer().parts.pendingCalls.add(settings.address.build());
     }
   }
 
@@ -128,27 +128,30 @@ final class Run {
       return attempt(effect);
     }
     RecordAddress address = settings.address.build();
-    outer.pendingCalls.remove(address);
+    outer.parts.pendingCalls.remove(address);
     Effect<Object, X> reporting =
         inner -> {
           try {
             return effect.run(inner);
           } catch (Throwable thrown) {
             if (inner.hasPendingCall()) {
-              outer.pendingCalls.add(address);
+              outer.parts.pendingCalls.add(address);
             }
             throw thrown;
           }
         };
+    outer.parts.partStarted();
     try {
       return attempt(reporting);
     } catch (OncewardNotRunException | RetryableException e) {
       if (!(e instanceof OncewardNotRunException notRun) || PENDING.contains(notRun.outcome())) {
-        outer.pendingCalls.add(address);
+        outer.parts.pendingCalls.add(address);
       } else {
         noteMissingResult(notRun);
       }
       throw e;
+    } finally {
+      outer.parts.partEnded();
     }
   }
 
@@ -172,7 +175,7 @@ final class Run {
       return new Ended(null, Begin.replay(request, response));
     }
     Execution execution =
-        new Execution(calls, settings, request, response.getAttempt(), traceparent);
+        new Execution(calls, settings, request, response.getAttempt(), traceparent, outer());
     return new Ended(execution.run(effect, type), null);
   }
 

@@ -200,4 +200,8 @@ final class Settings {
       return System.getenv().getOrDefault("COMPUTERNAME", "");
     }
   }
+
+  boolean isRepeatable() {
+    return begin.getLapsePolicy() == BeginRequest.LapsePolicy.TAKE_OVER;
+  }
 }

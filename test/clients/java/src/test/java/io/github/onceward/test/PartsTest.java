@@ -1,0 +1,302 @@
+package io.github.onceward.test;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertSame;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import com.onceward.v1.Ordering;
+import io.github.onceward.Attempt;
+import io.github.onceward.Effect;
+import io.github.onceward.FatalException;
+import io.github.onceward.Once;
+import io.github.onceward.Onceward;
+import io.github.onceward.Outcome;
+import io.github.onceward.RetryableException;
+import io.github.onceward.Verdict;
+import io.grpc.Context;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import javax.sql.DataSource;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** The transactions, inner calls and parallel branches of one effect. */
+class PartsTest extends ClientTestBase {
+  private static final DataSource POSTGRES = Servers.databases().get(0);
+
+  private final ExecutorService pool = Executors.newCachedThreadPool();
+  private final AtomicInteger charges = new AtomicInteger();
+  private final CompletableFuture<String> started = new CompletableFuture<>();
+  private final CompletableFuture<String> released = new CompletableFuture<>();
+
+  private static final class SoldOut extends FatalException {
+    private static final long serialVersionUID = 1;
+
+    SoldOut() {
+      super("sold out");
+    }
+  }
+
+  @AfterEach
+  void awaitParts() throws InterruptedException {
+    released.complete("done");
+    pool.shutdown();
+    pool.awaitTermination(1, TimeUnit.MINUTES);
+  }
+
+  private Once<String> inner(Attempt outer) {
+    return CLIENT
+        .once(id + " inner", outer.downstreamKey("inner"), String.class)
+        .waitAtMost(Duration.ZERO);
+  }
+
+  private String write(Connection tx) throws SQLException {
+    try (var insert = tx.prepareStatement("INSERT INTO mails VALUES (?)")) {
+      insert.setString(1, id + " " + System.nanoTime());
+      insert.execute();
+    }
+    return "written";
+  }
+
+  private int rows() throws SQLException {
+    try (Connection connection = POSTGRES.getConnection();
+        var count = connection.prepareStatement("SELECT count(*) FROM mails WHERE id LIKE ?")) {
+      count.setString(1, id + "%");
+      var result = count.executeQuery();
+      result.next();
+      return result.getInt(1);
+    }
+  }
+
+  private String failInTx(Attempt attempt, Exception failure) {
+    return attempt.inTx(
+        POSTGRES,
+        String.class,
+        tx -> {
+          write(tx);
+          throw failure;
+        });
+  }
+
+  private String block() {
+    started.complete("");
+    return released.join();
+  }
+
+  private void expectWarning(String text) {
+    assertEquals(text.isEmpty() ? 0 : 1, warnings.size(), warnings.toString());
+    expectText(text, warnings);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aChargeThatIsCancelledAfterASiblingsFailureIsUnknown(boolean isFatal) throws Exception {
+    Exception failure = isFatal ? new FatalException("sold out") : new SQLException("broken");
+    once()
+        .repeatable()
+        .run(
+            attempt -> {
+              CompletableFuture<String> response = new CompletableFuture<>();
+              CompletableFuture<String> charge =
+                  inner(attempt)
+                      .runAsync(
+                          own -> {
+                            charges.incrementAndGet();
+                            return response;
+                          });
+              CompletableFuture<String> order =
+                  CompletableFuture.supplyAsync(() -> failInTx(attempt, failure), pool);
+              order.whenComplete((value, error) -> response.cancel(true));
+              assertThrows(CompletionException.class, CompletableFuture.allOf(order, charge)::join);
+              return notRun(
+                  Outcome.IN_PROGRESS,
+                  () -> inner(attempt).run(own -> "charge " + charges.incrementAndGet()));
+            });
+    assertEquals(List.of(1, 0), List.of(charges.get(), rows()));
+    expectWarning("");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void anInnerCallOnAnExecutorDoesNotFreeTheKey(boolean returnsFuture) {
+    Effect<CompletableFuture<String>, RuntimeException> checkout =
+        attempt -> {
+          charges.incrementAndGet();
+          Once<String> mail = inner(attempt);
+          return CompletableFuture.supplyAsync(
+              () ->
+                  mail.run(
+                      own -> {
+                        throw new RetryableException("busy");
+                      }),
+              pool);
+        };
+    assertThrows(
+        CompletionException.class,
+        () -> {
+          if (returnsFuture) {
+            once().runAsync(checkout).join();
+          } else {
+            once().run(attempt -> checkout.run(attempt).join());
+          }
+        });
+    expectNoRetry();
+    assertEquals(1, charges.get());
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aFutureThatFailsAsRetryableIsPendingUntilItsNextCall(boolean isRepeatable) {
+    (isRepeatable ? once().repeatable() : once())
+        .run(
+            attempt -> {
+              var busy = new RetryableException("busy", null, Duration.ofMillis(1));
+              CompletableFuture<String> call = inner(attempt).runAsync(own -> released);
+              released.completeExceptionally(busy);
+              assertThrows(CompletionException.class, call::join);
+              assertEquals(isRepeatable, attempt.hasPendingCall());
+              Verdict verdict =
+                  CLIENT
+                      .handle(id + " inner", attempt.downstreamKey("inner"))
+                      .retryFor(Duration.ofMinutes(1))
+                      .run(
+                          own -> {
+                            throw new FatalException("declined");
+                          });
+              assertEquals(Verdict.Outcome.FAILED, verdict.outcome());
+              assertFalse(attempt.hasPendingCall());
+              return "declined";
+            });
+    expectWarning("");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aRetryLoopGetsTheSameFatalAgainAndASubclassWarns(boolean isSubclass) throws Exception {
+    FatalException soldOut = isSubclass ? new SoldOut() : new FatalException("sold out");
+    once()
+        .repeatable()
+        .run(
+            attempt -> {
+              for (int count = 0; count < 3; count++) {
+                assertSame(
+                    soldOut, assertThrows(FatalException.class, () -> failInTx(attempt, soldOut)));
+              }
+              return "sold out";
+            });
+    assertEquals(0, rows());
+    expectWarning(isSubclass ? "without its class" : "");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aNestedCallInTheCallersTransactionWarnsOfARollback(boolean commits) throws Exception {
+    try (Connection tx = POSTGRES.getConnection()) {
+      tx.setAutoCommit(false);
+      once().run(attempt -> inner(attempt).run(own -> own.onceIn(tx, String.class, this::write)));
+      if (commits) {
+        tx.commit();
+      } else {
+        tx.rollback();
+      }
+    }
+    assertEquals("written", once().run(attempt -> "again"));
+    assertEquals(commits ? 1 : 0, rows());
+    expectWarning("a rollback loses this effect");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aHoldingEffectWithTheMarkOfAnotherAttemptWarns(boolean isHolding) {
+    once()
+        .repeatable()
+        .run(
+            attempt -> {
+              Once<String> charge = isHolding ? inner(attempt) : inner(attempt).repeatable();
+              return assertThrows(
+                      RetryableException.class,
+                      () -> charge.run(own -> failInTx(attempt, new SQLException("broken"))))
+                  .getMessage();
+            });
+    expectWarning(isHolding ? "another attempt's inTx" : "");
+  }
+
+  @Test
+  void aHoldingEffectWithTheCauseOfItsContextWarns() {
+    RetryableException shutdown = new RetryableException("shutting down");
+    try (Context.CancellableContext context = Context.current().withCancellation()) {
+      Runnable call =
+          () ->
+              once()
+                  .run(
+                      attempt -> {
+                        context.cancel(shutdown);
+                        throw shutdown;
+                      });
+      assertThrows(RetryableException.class, () -> context.run(call));
+    }
+    expectWarning("its cancelled context");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"inTx", "call", "future", "awaited inTx", "awaited future"})
+  void anEffectThatEndsBeforeAPartWarns(String way) {
+    boolean awaits = way.startsWith("awaited");
+    once()
+        .run(
+            attempt -> {
+              Once<String> call = inner(attempt);
+              CompletableFuture<String> part =
+                  way.endsWith("future")
+                      ? call.runAsync(own -> CompletableFuture.supplyAsync(this::block, pool))
+                      : CompletableFuture.supplyAsync(
+                          () ->
+                              way.equals("call")
+                                  ? call.run(own -> block())
+                                  : attempt.inTx(POSTGRES, String.class, tx -> block()),
+                          pool);
+              started.join();
+              return awaits && released.complete("done") ? part.join() : "done";
+            });
+    assertEquals("done", once().run(attempt -> "again"));
+    expectWarning(awaits ? "" : "was running");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aClosedClientStopsRetrying(boolean succeeds) {
+    Onceward client = Onceward.builder().build();
+    Verdict verdict =
+        client
+            .handle(id, "order")
+            .retryFor(Duration.ofDays(1))
+            .run(
+                attempt -> {
+                  client.close();
+                  if (!succeeds) {
+                    throw new RetryableException("busy");
+                  }
+                });
+    assertEquals(Verdict.Action.LATER, verdict.action());
+  }
+
+  @Test
+  void aStreamThatStartsAtZeroIsToldTheOption() {
+    expectText(
+        "call ordered", notRun(Outcome.CONFLICT, () -> once().inOrder(id, 0).run(attempt -> "")));
+    Ordering fromZero =
+        Ordering.newBuilder().setMode(Ordering.Mode.STRICT_NEXT).setInitial(0).build();
+    assertEquals("first", once().ordered(id, fromZero).run(attempt -> "first"));
+  }
+}
