@@ -45,6 +45,7 @@ public final class IdempotencyKeyFilter implements Filter {
   private final Function<HttpServletRequest, String> scope;
   private final boolean isRequired;
   private final Ambiguous ambiguous;
+  private final AmbiguousStatuses ambiguousOn;
   private final Consumer<Once<Result>> options;
   private final Predicate<HttpServletRequest> repeatable;
   private final AtomicLong bodyMemory;
@@ -55,6 +56,7 @@ public final class IdempotencyKeyFilter implements Filter {
     scope = builder.scope;
     isRequired = builder.isRequired;
     ambiguous = builder.ambiguous;
+    ambiguousOn = new AmbiguousStatuses(builder.ambiguousOn);
     options = builder.options;
     repeatable = builder.repeatable;
     bodyMemory = new AtomicLong(builder.bodyMemory);
@@ -79,6 +81,17 @@ public final class IdempotencyKeyFilter implements Filter {
     Refusal.ofInnerCall(notRun).send(response);
   }
 
+  /**
+   * Gives the filter the exception behind a servlet's response, whose status must be 400 or above.
+   * After a {@link io.github.onceward.RetryableException} a retry runs the servlet again, and after
+   * a {@link io.github.onceward.FatalException} the response is stored, whatever its status. Any
+   * other exception leaves the decision to the status. Call it before an asynchronous request
+   * completes. It does nothing if the request is not guarded.
+   */
+  public static void setError(ServletRequest request, Throwable error) {
+    request.setAttribute(ServletCall.SET_ERROR, error);
+  }
+
   @Override
   public void doFilter(ServletRequest request, ServletResponse response, FilterChain chain)
       throws IOException, ServletException {
@@ -100,7 +113,7 @@ public final class IdempotencyKeyFilter implements Filter {
       byte[] bytes = body.read(asked);
       asked.setAttribute(GUARDED, true);
       HttpServletRequest readable = bytes == null ? asked : new GuardedRequest(asked, bytes);
-      call = new ServletCall(readable, answer, chain, ambiguous);
+      call = new ServletCall(readable, answer, chain, ambiguous, ambiguousOn);
       Result stored = serveOnce(key, readable, fingerprintOf(asked, bytes), call);
       if (stored == null) {
         call.finish();
@@ -179,6 +192,7 @@ public final class IdempotencyKeyFilter implements Filter {
     private final Function<HttpServletRequest, String> scope;
     private boolean isRequired;
     private Ambiguous ambiguous = Ambiguous.HOLD;
+    private Set<Integer> ambiguousOn;
     private Consumer<Once<Result>> options = once -> {};
     private Predicate<HttpServletRequest> repeatable = request -> false;
     private long bodyMemory = 32 << 20;
@@ -197,6 +211,19 @@ public final class IdempotencyKeyFilter implements Filter {
     /** Sets what happens after an unknown outcome. The default is {@link Ambiguous#HOLD}. */
     public Builder onAmbiguous(Ambiguous mode) {
       ambiguous = Objects.requireNonNull(mode);
+      return this;
+    }
+
+    /**
+     * Lists statuses that leave the outcome unknown, such as a 429 that may be a provider's. They
+     * are never stored, and hold the key unless the mode is {@link Ambiguous#RETRY}. Do not list a
+     * status that the servlet sends itself. Its own RetryableException or FatalException still
+     * applies.
+     *
+     * @throws IllegalArgumentException unless every status is from 400 to 599
+     */
+    public Builder ambiguousOn(int... statuses) {
+      ambiguousOn = AmbiguousStatuses.checked(statuses);
       return this;
     }
 

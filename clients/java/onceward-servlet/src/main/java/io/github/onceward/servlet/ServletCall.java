@@ -13,7 +13,6 @@ import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
@@ -25,6 +24,12 @@ final class ServletCall {
    * all.
    */
   private static final Duration AT_ONCE = Duration.ofMillis(1);
+
+  /** They mean that nothing has happened. */
+  private static final Set<Integer> RETRY_STATUSES = Set.of(401, 408, 425, 429);
+
+  /** Where {@link IdempotencyKeyFilter#setError} leaves its exception. */
+  static final String SET_ERROR = IdempotencyKeyFilter.class.getName() + ".ERROR";
 
   /** Where Spring MVC leaves an exception that it has turned into a response. */
   private static final String HANDLED =
@@ -44,6 +49,7 @@ final class ServletCall {
   private final RecordedResponse response;
   private final FilterChain chain;
   private final Ambiguous ambiguous;
+  private final AmbiguousStatuses ambiguousOn;
   private boolean hasRun;
   private Exception thrown;
 
@@ -51,13 +57,15 @@ final class ServletCall {
       HttpServletRequest request,
       HttpServletResponse response,
       FilterChain chain,
-      Ambiguous ambiguous) {
+      Ambiguous ambiguous,
+      AmbiguousStatuses ambiguousOn) {
     String path = request.getRequestURI().replaceFirst(";.*", "");
     this.route = request.getMethod() + " " + path.substring(0, Math.min(path.length(), PATH_MAX));
     this.response = new RecordedResponse(response);
     this.request = new AsyncRequest(request, this.response);
     this.chain = chain;
     this.ambiguous = ambiguous;
+    this.ambiguousOn = ambiguousOn;
   }
 
   boolean hasRun() {
@@ -105,34 +113,50 @@ final class ServletCall {
           ? retryable.withDefaultPause(AT_ONCE)
           : (FatalException) cause;
     }
-    if (isAccessDenied(cause)) {
-      return StoredAnswer.ofError(HttpServletResponse.SC_FORBIDDEN);
+    boolean isDenied = cause != null && isA(cause.getClass(), ACCESS_DENIED);
+    int status = isDenied ? 403 : error == null ? response.getStatus() : 500;
+    boolean isListed = ambiguousOn.contains(status);
+    if (isDenied && !isListed) {
+      return StoredAnswer.ofError(status);
     }
-    int status =
-        error == null ? response.getStatus() : HttpServletResponse.SC_INTERNAL_SERVER_ERROR;
-    Object handled = status == 409 || status >= 500 ? request.getAttribute(HANDLED) : null;
-    if (handled instanceof RetryableException retryable && ambiguous != Ambiguous.RETRY) {
+    Throwable set = error == null && status >= 400 ? errorIn(SET_ERROR) : null;
+    Throwable handled = set == null ? errorIn(HANDLED) : set;
+    if (error == null && (set != null || isListed) && Attempt.decidesOutcome(handled)) {
+      if (handled instanceof RetryableException retryable) {
+        throw retryable.withDefaultPause(AT_ONCE);
+      }
+      return StoredAnswer.of(response);
+    }
+    Throwable failure = status == 409 || status >= 500 ? handled : null;
+    if (failure instanceof RetryableException retryable && ambiguous != Ambiguous.RETRY) {
       throw retryable.withDefaultPause(AT_ONCE);
     }
     String failed = "the servlet responded with " + status;
     // A 409 for a busy inner call or a database failure must not become the stored response.
     boolean isAmbiguous =
-        status >= 500
+        isListed
+            || status >= 500
             || status >= 400 && attempt.hasPendingCall()
-            || handled instanceof RetryableException
-            || handled instanceof OncewardNotRunException inner && isPending(inner.outcome());
-    if (status == 401
-        || status == 408
-        || status == 425
-        || status == 429
-        || (isAmbiguous && ambiguous == Ambiguous.RETRY)) {
+            || failure instanceof RetryableException
+            || failure instanceof OncewardNotRunException inner && isPending(inner.outcome());
+    if (isAmbiguous && ambiguous == Ambiguous.RETRY) {
       throw new RetryableException(failed, error, AT_ONCE);
     }
-    if (isAmbiguous && (ambiguous == Ambiguous.HOLD || status < 500)) {
-      saveCause(attempt, "status " + status, error == null ? handled : error);
+    if (!isListed && RETRY_STATUSES.contains(status)) {
+      if (ambiguous != Ambiguous.RETRY && !attempt.isRepeatable()) {
+        ambiguousOn.warnOfFreedKey(status, handled);
+      }
+      throw new RetryableException(failed, error, AT_ONCE);
+    }
+    if (isListed || isAmbiguous && (ambiguous == Ambiguous.HOLD || status < 500)) {
+      saveCause(attempt, "status " + status, error != null ? error : isListed ? handled : failure);
       throw new HeldException(failed);
     }
     return error == null ? StoredAnswer.of(response) : StoredAnswer.ofStatus(status);
+  }
+
+  private Throwable errorIn(String attribute) {
+    return request.getAttribute(attribute) instanceof Throwable error ? error : null;
   }
 
   /** Stores the exception's type, but never its message. */
@@ -147,10 +171,12 @@ final class ServletCall {
         : error;
   }
 
-  private static boolean isAccessDenied(Throwable error) {
-    return error != null
-        && Stream.<Class<?>>iterate(error.getClass(), Objects::nonNull, Class::getSuperclass)
-            .anyMatch(type -> type.getName().equals(ACCESS_DENIED));
+  /** Compares names, because this module does not depend on Spring. */
+  static boolean isA(Class<?> type, String name) {
+    return type != null
+        && (type.getName().equals(name)
+            || isA(type.getSuperclass(), name)
+            || Stream.of(type.getInterfaces()).anyMatch(each -> isA(each, name)));
   }
 
   private static boolean isPending(Outcome outcome) {

@@ -2,6 +2,7 @@ package io.github.onceward.test;
 
 import static io.github.onceward.test.ScriptedEffect.textOf;
 
+import com.google.gson.Gson;
 import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
@@ -43,6 +44,14 @@ final class HttpCall {
     }
     if (call.has("required") && call.get("required").getAsBoolean()) {
       filter.required();
+    }
+    if (call.has("ambiguous_on")) {
+      try {
+        filter.ambiguousOn(new Gson().fromJson(call.get("ambiguous_on"), int[].class));
+      } catch (IllegalArgumentException e) {
+        result.addProperty("rejected", e.getMessage());
+        return;
+      }
     }
     try (ServletServer server =
         new ServletServer(new Charges(client, call, result), filter.build())) {

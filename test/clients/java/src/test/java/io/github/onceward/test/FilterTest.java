@@ -1,8 +1,10 @@
 package io.github.onceward.test;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import io.github.onceward.Attempt;
+import io.github.onceward.FatalException;
 import io.github.onceward.Once;
 import io.github.onceward.RetryableException;
 import io.github.onceward.servlet.Ambiguous;
@@ -27,6 +29,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The filter on Jetty: request bodies, other filters and asynchronous servlets. */
@@ -80,6 +83,65 @@ class FilterTest extends ClientTestBase {
         },
         storing);
     assertEquals(List.of("423 ", "200 paid"), List.of(post("/", "k", ""), post("/", "k", "")));
+  }
+
+  /** The status of a retry, and how often the servlet ran. */
+  private String retryOf(String key) throws Exception {
+    runs.set(0);
+    post("/", key, "");
+    Thread.sleep(5); // A released key has a backoff of 1 ms.
+    return post("/", key, "").substring(0, 3) + " after " + runs.get();
+  }
+
+  @Test
+  void theRecipeHoldsAProvidersStatusAndRunsTheRetryOfAnExpiredToken() throws Exception {
+    Filter recipe =
+        IdempotencyKeyFilter.builder(CLIENT, request -> id)
+            .ambiguousOn(401, 408, 409, 425, 429)
+            .build();
+    Filter authentication =
+        (request, response, chain) -> {
+          if (((HttpServletRequest) request).getQueryString() != null) {
+            ((HttpServletResponse) response).setStatus(401);
+          } else {
+            chain.doFilter(request, response);
+          }
+        };
+    start((request, response) -> response.setStatus(401), authentication, recipe);
+    assertEquals("401 ", post("/?expired", "k", ""));
+    assertEquals("409 after 1", retryOf("k"));
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "429, retryable, 429 after 2", "503, retryable, 503 after 2", "201, retryable, 201 after 1",
+    "429, fatal, 429 after 1", "502, fatal, 502 after 1", "429, inner, 409 after 1",
+    "429, plain, 409 after 1", "402, plain, 402 after 1", "401, plain, 401 after 2"
+  })
+  void setErrorMarksOneResponse(int status, String kind, String retry) throws Exception {
+    Exception error =
+        switch (kind) {
+          case "retryable" -> new RetryableException("busy");
+          case "fatal" -> new FatalException("declined");
+          case "plain" -> new IOException("the provider failed");
+          default ->
+              assertThrows(
+                  FatalException.class,
+                  () ->
+                      once()
+                          .run(
+                              attempt -> {
+                                throw new FatalException("no such address");
+                              }));
+        };
+    start(
+        (request, response) -> {
+          IdempotencyKeyFilter.setError(request, error);
+          response.setStatus(status);
+        },
+        IdempotencyKeyFilter.builder(CLIENT, request -> id).ambiguousOn(429).build());
+    assertEquals(retry, retryOf("k"));
+    assertEquals(List.of(), warnings);
   }
 
   /** Sends the beginning of a body, and returns the head of the response. */
