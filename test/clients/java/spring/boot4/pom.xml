@@ -10,6 +10,7 @@
 
   <properties>
     <spring-boot.version>4.2.0</spring-boot.version>
+    <resilience4j.starter>resilience4j-spring-boot4</resilience4j.starter>
     <kotlin.version>2.4.21</kotlin.version>
     <!-- The daemon would outlive the test. -->
     <kotlin.compiler.daemon>false</kotlin.compiler.daemon>
@@ -28,6 +29,26 @@
       <scope>test</scope>
     </dependency>
   </dependencies>
+
+  <build>
+    <plugins>
+      <plugin>
+        <artifactId>maven-compiler-plugin</artifactId>
+        <executions>
+          <!-- The second folder has the tests that need Spring Framework 7. -->
+          <execution>
+            <id>default-testCompile</id>
+            <configuration>
+              <compileSourceRoots>
+                <root>${project.build.testSourceDirectory}</root>
+                <root>${project.basedir}/src/test/java</root>
+              </compileSourceRoots>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+    </plugins>
+  </build>
 
   <profiles>
     <profile>

@@ -2,8 +2,11 @@ package io.github.onceward.spring;
 
 import java.lang.reflect.Method;
 
-/** A method that uses the request's Idempotency-Key was called without one. */
-final class MissingKeyException extends IllegalStateException {
+/**
+ * A method that uses the request's Idempotency-Key was called without one. The starter responds
+ * with 400, unless an exception handler of the application matches it.
+ */
+public final class MissingKeyException extends IllegalStateException {
   private static final long serialVersionUID = 1;
 
   MissingKeyException(Method method) {

@@ -44,6 +44,9 @@ public class OncewardWebAutoConfiguration {
     if (options.retryWindow() != null) {
       filter.options(once -> once.retryWindow(options.retryWindow()));
     }
+    if (options.ambiguousOn() != null) {
+      filter.ambiguousOn(options.ambiguousOn().stream().mapToInt(Integer::intValue).toArray());
+    }
     if (options.required()) {
       filter.required();
     }

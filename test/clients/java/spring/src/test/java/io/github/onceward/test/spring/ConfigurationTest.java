@@ -91,6 +91,34 @@ class ConfigurationTest {
     }
   }
 
+  private static AnnotationConfigWebApplicationContext startWith(String... properties) {
+    var context = new AnnotationConfigWebApplicationContext();
+    TestPropertyValues.of(properties).applyTo(context);
+    context.register(OncewardAutoConfiguration.class, OncewardWebAutoConfiguration.class);
+    context.refresh();
+    return context;
+  }
+
+  @ParameterizedTest
+  @CsvSource({"'429,503', 409", "'', 503"})
+  void aListedStatusIsNotStored(String statuses, int retryStatus) throws Exception {
+    try (var context =
+        startWith("onceward.filter.ambiguous=store", "onceward.filter.ambiguous-on=" + statuses)) {
+      Filter filter = context.getBean(FilterRegistrationBean.class).getFilter();
+      assertEquals(503, postToFailingServlet(filter));
+      assertEquals(retryStatus, postToFailingServlet(filter));
+    }
+  }
+
+  @Test
+  void aListedSuccessFailsTheStartup() {
+    String message =
+        assertThrows(
+                BeanCreationException.class, () -> startWith("onceward.filter.ambiguous-on=200"))
+            .getMessage();
+    assertTrue(message.contains("from 400 to 599"), message);
+  }
+
   @ParameterizedTest
   @CsvSource({
     "onceward.retry-window=1ms, 409",

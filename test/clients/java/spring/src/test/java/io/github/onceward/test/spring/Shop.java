@@ -1,12 +1,17 @@
 package io.github.onceward.test.spring;
 
+import com.onceward.v1.AdminServiceGrpc;
+import com.onceward.v1.ForgetRequest;
 import io.github.onceward.Onceward;
+import io.grpc.ManagedChannel;
+import io.grpc.ManagedChannelBuilder;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Import;
 import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.retry.annotation.EnableRetry;
 import org.springframework.security.config.Customizer;
 import org.springframework.security.config.annotation.method.configuration.EnableMethodSecurity;
 import org.springframework.security.config.annotation.web.builders.HttpSecurity;
@@ -18,11 +23,26 @@ import org.springframework.web.cors.CorsConfiguration;
 /** One application for all tests: Tomcat, Spring Security, JPA and the starter. */
 @EnableAutoConfiguration
 @EnableMethodSecurity
-@Import({ShopController.class, Billing.class})
+@EnableRetry
+@Import({
+  ShopController.class,
+  Billing.class,
+  Listeners.class,
+  Retried.OnMethod.class,
+  Retried.OnClass.class,
+  Retried.Recovering.class,
+  Retried.Resilient.class,
+  Retried.Advised.class,
+  Retried.OwnAspect.class
+})
 class Shop {
   private static ApplicationContext context;
 
   static <T> T bean(Class<T> type) {
+    return context().getBean(type);
+  }
+
+  static ApplicationContext context() {
     if (context == null) {
       context =
           SpringApplication.run(
@@ -35,6 +55,7 @@ class Shop {
               "--spring.main.banner-mode=off",
               "--spring.datasource.url=" + System.getenv("TEST_DATABASES").split(" ")[0],
               "--spring.jackson.property-naming-strategy=SNAKE_CASE",
+              "--resilience4j.retry.instances.provider.wait-duration=1ms",
               "--onceward.lease-time=1h",
               "--onceward.wait-at-most=0s",
               "--onceward.filter.repeatable-paths=/payments,/repeatable/**");
@@ -47,7 +68,17 @@ class Shop {
               "CREATE TABLE IF NOT EXISTS versioned_accounts"
                   + " (id TEXT PRIMARY KEY, cents INT, version BIGINT, created TIMESTAMPTZ)");
     }
-    return context.getBean(type);
+    return context;
+  }
+
+  /** As if the record's tombstone had expired. */
+  static void forget(String operation, String key) {
+    ManagedChannel channel =
+        ManagedChannelBuilder.forTarget(System.getenv("ONCEWARD_ADDRESS")).usePlaintext().build();
+    ForgetRequest.Builder forget = ForgetRequest.newBuilder().setReason("expired");
+    forget.getAddressBuilder().setOperation(operation).setKey(key);
+    AdminServiceGrpc.newBlockingStub(channel).forget(forget.build());
+    channel.shutdownNow();
   }
 
   static int rows(String ref) {

@@ -15,6 +15,7 @@ import org.springframework.web.bind.annotation.PostMapping;
 import org.springframework.web.bind.annotation.RequestBody;
 import org.springframework.web.bind.annotation.RequestParam;
 import org.springframework.web.bind.annotation.RestController;
+import org.springframework.web.client.HttpClientErrorException;
 import org.springframework.web.multipart.MultipartFile;
 
 @RestController
@@ -45,6 +46,11 @@ class ShopController {
   })
   ResponseEntity<String> conflict() {
     return ResponseEntity.status(409).body("try again");
+  }
+
+  @ExceptionHandler
+  ResponseEntity<String> forward(HttpClientErrorException error) {
+    return ResponseEntity.status(error.getStatusCode()).build();
   }
 
   @GetMapping("/token")

@@ -2,10 +2,6 @@ package io.github.onceward.test.spring;
 
 import static io.github.onceward.test.spring.Shop.bean;
 
-import com.onceward.v1.AdminServiceGrpc;
-import com.onceward.v1.ForgetRequest;
-import io.grpc.ManagedChannel;
-import io.grpc.ManagedChannelBuilder;
 import java.net.CookieManager;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -76,19 +72,10 @@ abstract class WebCase {
     return last.statusCode();
   }
 
-  /** As if its tombstone had expired. */
   void forgetTheRecord() throws Exception {
     byte[] user =
         MessageDigest.getInstance("SHA-256").digest("u1".getBytes(StandardCharsets.UTF_8));
-    ManagedChannel channel =
-        ManagedChannelBuilder.forTarget(System.getenv("ONCEWARD_ADDRESS")).usePlaintext().build();
-    ForgetRequest.Builder forget = ForgetRequest.newBuilder().setReason("expired");
-    forget
-        .getAddressBuilder()
-        .setOperation("POST")
-        .setKey(HexFormat.of().formatHex(user, 0, 16) + ":" + ref);
-    AdminServiceGrpc.newBlockingStub(channel).forget(forget.build());
-    channel.shutdownNow();
+    Shop.forget("POST", HexFormat.of().formatHex(user, 0, 16) + ":" + ref);
   }
 
   static Object fail(boolean isAsync, RuntimeException error) {

@@ -1,0 +1,71 @@
+package io.github.onceward.test.spring;
+
+import static io.github.onceward.test.spring.Shop.bean;
+import static io.github.onceward.test.spring.Shop.rows;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import io.github.onceward.Onceward;
+import io.github.onceward.spring.Once;
+import io.github.onceward.spring.OncewardAutoConfiguration;
+import java.util.List;
+import java.util.UUID;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Supplier;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.context.annotation.AnnotationConfigApplicationContext;
+import org.springframework.resilience.annotation.EnableResilientMethods;
+import org.springframework.resilience.annotation.Retryable;
+import org.springframework.transaction.annotation.EnableTransactionManagement;
+import org.springframework.transaction.annotation.Transactional;
+
+/** Spring Framework 7's own retry, which runs outside {@code @Once}. */
+class FrameworkRetryTest {
+  @EnableResilientMethods
+  @EnableTransactionManagement
+  static class Configuration {}
+
+  static class Checkout {
+    @Once(operation = "framework", key = "#key", inTx = true)
+    @Retryable(delay = 1)
+    public String keyed(String key, Supplier<String> work) {
+      return work.get();
+    }
+
+    @Once(inTx = true)
+    @Retryable(delay = 1)
+    @Transactional
+    public String inAttempt(Supplier<String> work) {
+      return work.get();
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aFailedTryIsRolledBack(boolean isKeyed) {
+    String ref = UUID.randomUUID().toString();
+    AtomicInteger tries = new AtomicInteger();
+    Supplier<String> work =
+        () -> {
+          bean(Payments.class).save(new Payment(new Order(ref, 100)));
+          if (tries.incrementAndGet() == 1) {
+            throw new IllegalStateException("the provider is unavailable");
+          }
+          return "receipt";
+        };
+    try (var context = new AnnotationConfigApplicationContext()) {
+      context.setParent(Shop.context());
+      context.register(Configuration.class, Checkout.class, OncewardAutoConfiguration.class);
+      context.refresh();
+      Checkout checkout = context.getBean(Checkout.class);
+      for (int count = 0; count < 2; count++) {
+        var request = bean(Onceward.class).once("framework", ref, String.class).repeatable();
+        assertEquals(
+            "receipt",
+            isKeyed ? checkout.keyed(ref, work) : request.run(attempt -> checkout.inAttempt(work)));
+        Shop.forget("framework", ref);
+      }
+    }
+    assertEquals(List.of(1, 2), List.of(rows(ref), tries.get()));
+  }
+}

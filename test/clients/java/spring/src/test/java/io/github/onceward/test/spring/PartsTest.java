@@ -1,0 +1,289 @@
+package io.github.onceward.test.spring;
+
+import static io.github.onceward.test.spring.Shop.bean;
+import static io.github.onceward.test.spring.Shop.rows;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import io.github.onceward.Attempt;
+import io.github.onceward.Onceward;
+import io.github.onceward.spring.Once;
+import io.github.onceward.spring.OncewardAutoConfiguration;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import java.util.logging.Level;
+import java.util.logging.Logger;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.context.annotation.AnnotationConfigApplicationContext;
+import org.springframework.dao.DataAccessException;
+import org.springframework.http.HttpStatus;
+import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.retry.annotation.Retryable;
+import org.springframework.web.client.HttpClientErrorException;
+import org.springframework.web.server.ResponseStatusException;
+
+/** Retries, fallbacks and event listeners around the transaction of {@code @Once}. */
+class PartsTest extends WebCase {
+  private static final Logger LOGGER = Logger.getLogger("io.github.onceward");
+
+  private final JdbcTemplate jdbc = bean(JdbcTemplate.class);
+  private final Billing billing = bean(Billing.class);
+  private final List<String> warnings = new CopyOnWriteArrayList<>();
+  private final AtomicInteger tries = new AtomicInteger();
+  private final AtomicInteger charges = new AtomicInteger();
+  private final Set<Long> tokens = new HashSet<>();
+  private final Set<Long> transactions = new HashSet<>();
+
+  @BeforeEach
+  void captureWarnings() {
+    LOGGER.setLevel(Level.WARNING);
+    LOGGER.setFilter(record -> !warnings.add(record.getMessage()));
+  }
+
+  @AfterEach
+  void releaseWarnings() {
+    LOGGER.setFilter(null);
+    LOGGER.setLevel(null);
+  }
+
+  private String save(String name) {
+    tokens.add(Attempt.current().token());
+    transactions.add(jdbc.queryForObject("SELECT txid_current()", Long.class));
+    bean(Payments.class).save(new Payment(new Order(name, 100)));
+    return "saved";
+  }
+
+  /** Saves an order, and calls a provider that fails this often. */
+  private Supplier<String> checkout(int failures) {
+    return () -> {
+      save(ref);
+      if (tries.incrementAndGet() <= failures) {
+        throw new IllegalStateException("the provider is unavailable");
+      }
+      return "charge " + charges.incrementAndGet();
+    };
+  }
+
+  private static String retryOnce(Supplier<String> method) {
+    try {
+      return method.get();
+    } catch (RuntimeException e) {
+      return method.get();
+    }
+  }
+
+  private String retried(String way, Supplier<String> work) {
+    return switch (way) {
+      case "method" -> bean(Retried.OnMethod.class).springRetry(ref, work);
+      case "transactional" -> bean(Retried.OnMethod.class).springRetryTransactional(ref, work);
+      case "class" -> bean(Retried.OnClass.class).springRetryOnClass(ref, work);
+      case "resilience4j" -> bean(Retried.Resilient.class).resilience4j(ref, work);
+      default -> bean(Retried.Advised.class).advised(ref, work, PartsTest::retryOnce);
+    };
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"method", "transactional", "class", "resilience4j", "own aspect"})
+  void eachTryHasItsOwnTransactionInOneAttempt(String way) {
+    assertEquals("charge 1", retried(way, checkout(1)));
+    Shop.forget("retried", ref);
+    assertEquals("charge 1", retried(way, checkout(1)));
+    assertEquals(List.of(1, 1), List.of(rows(ref), charges.get()));
+    assertEquals(List.of(1, 2), List.of(tokens.size(), transactions.size()));
+    assertEquals(List.of(), warnings);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"method", "transactional", "resilience4j"})
+  void exhaustedTriesWriteNothingAndTheNextAttemptRuns(String way) {
+    assertThrows(IllegalStateException.class, () -> retried(way, checkout(3)));
+    assertEquals(0, rows(ref));
+    assertEquals("charge 1", retried(way, checkout(3)));
+    assertEquals(1, rows(ref));
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"SELECT 1 / 0", "SELECT pg_terminate_backend(pg_backend_pid())"})
+  void aTryAfterADatabaseErrorSucceeds(String statement) {
+    Supplier<String> work =
+        () -> {
+          save(ref);
+          jdbc.execute(tries.incrementAndGet() == 1 ? statement : "SELECT 1");
+          return "receipt";
+        };
+    assertEquals("receipt", retried("method", work));
+    assertEquals(List.of(1, 2), List.of(rows(ref), tries.get()));
+  }
+
+  @Test
+  void aRetriedRequestSavesOneOrder() throws Exception {
+    for (int count = 0; count < 2; count++) {
+      assertEquals(
+          200, run("/repeatable/run", () -> bean(Retried.OnMethod.class).inRequest(checkout(1))));
+      forgetTheRecord();
+    }
+    assertEquals(List.of(1, 1), List.of(rows(ref), charges.get()));
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aFallbackCommitsWithTheRow(boolean isSpringRetry) {
+    String queued = ref + " queued";
+    Function<Supplier<String>, String> call =
+        fallback ->
+            isSpringRetry
+                ? bean(Retried.Recovering.class).recovered(ref, checkout(99), fallback)
+                : bean(Retried.Resilient.class).recovered(ref, checkout(99), fallback);
+    assertThrows(
+        DataAccessException.class,
+        () -> call.apply(() -> save(queued) + jdbc.queryForObject("SELECT 1 / 0", String.class)));
+    assertEquals(0, rows(queued));
+    for (int count = 0; count < 2; count++) {
+      assertEquals("saved", call.apply(() -> save(queued)));
+      Shop.forget("retried", ref);
+    }
+    assertEquals(List.of(0, 1, 6), List.of(rows(ref), rows(queued), tries.get()));
+  }
+
+  @Test
+  void aRetryInTheCallersTransactionJoinsItAndWarns() throws Exception {
+    Supplier<String> failsBeforeWriting =
+        () -> {
+          if (tries.incrementAndGet() == 1) {
+            throw new IllegalStateException("the provider is unavailable");
+          }
+          return save(ref);
+        };
+    assertThrows(
+        CancellationException.class,
+        () ->
+            billing.transactional(
+                () -> {
+                  throw new CancellationException(retried("method", failsBeforeWriting));
+                }));
+    assertEquals(0, rows(ref));
+    tries.set(0);
+    assertEquals("saved", billing.transactional(() -> retried("method", failsBeforeWriting)));
+    assertEquals(1, rows(ref));
+    assertEquals(1, warnings.size());
+    assertTrue(warnings.get(0).contains("inside its caller's transaction"), warnings.get(0));
+  }
+
+  @Test
+  void adviceThatIsNoRetryKeepsOneTransaction() {
+    Retried.Advice auditsAndCatches =
+        method -> {
+          save(ref + " audit");
+          assertThrows(IllegalStateException.class, method::get);
+          return "pending";
+        };
+    Retried.Advised advised = bean(Retried.Advised.class);
+    assertEquals("pending", advised.advised(ref, checkout(1), auditsAndCatches));
+    assertEquals(List.of(1, 1, 1), List.of(rows(ref), rows(ref + " audit"), transactions.size()));
+
+    String chunks = ref + " chunks";
+    advised.advised(chunks, () -> save(chunks), method -> method.get() + method.get());
+    assertEquals(2, rows(chunks));
+  }
+
+  static class Mailer {
+    @Once(operation = "mail", key = "#p0")
+    @Retryable
+    public void holding(String key) {}
+
+    @Once(operation = "refund", key = "#p0", repeatable = true)
+    @Retryable
+    public void repeatable(String key) {}
+  }
+
+  @Test
+  void aHoldingMethodWithARetryWarnsAtStartup() {
+    new AnnotationConfigApplicationContext(Mailer.class, OncewardAutoConfiguration.class).close();
+    assertEquals(1, warnings.size(), warnings.toString());
+    assertTrue(warnings.get(0).matches(".*Mailer.holding.*to the calling bean"), warnings.get(0));
+  }
+
+  private void publish(boolean commits, Object... events) throws Exception {
+    try {
+      billing.transactional(
+          () -> {
+            transactions.add(jdbc.queryForObject("SELECT txid_current()", Long.class));
+            List.of(events).forEach(Shop.context()::publishEvent);
+            return commits ? null : fail(false, new CancellationException());
+          });
+    } catch (CancellationException e) {
+      // The transaction is rolled back.
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void listenersAfterATransactionOpenTheirOwn(boolean commits) throws Exception {
+    Object[] events =
+        List.of(ref, ref + " second").stream()
+            .map(
+                key ->
+                    commits
+                        ? new Listeners.Committed(key, () -> save(key))
+                        : new Listeners.RolledBack(key, () -> save(key)))
+            .toArray();
+    publish(commits, events);
+    assertEquals(3, transactions.size());
+    Shop.forget("listen", ref);
+    publish(commits, events);
+    assertEquals(List.of(1, 1), List.of(rows(ref), rows(ref + " second")));
+  }
+
+  @Test
+  void aListenerBeforeTheCommitAndADirectCallJoin() throws Exception {
+    publish(true, new Listeners.Committing(ref, () -> save(ref)));
+    assertEquals(List.of(1, 1), List.of(rows(ref), transactions.size()));
+    String direct = ref + " direct";
+    assertThrows(
+        CancellationException.class,
+        () ->
+            billing.transactional(
+                () -> {
+                  bean(Listeners.class)
+                      .committed(new Listeners.Committed(direct, () -> save(direct)));
+                  throw new CancellationException();
+                }));
+    assertEquals(0, rows(direct));
+    assertEquals(Optional.empty(), bean(Onceward.class).once("listen", direct, Void.class).peek());
+  }
+
+  @Test
+  void twoMethodsWithoutAKeyAreToldToSetOperation() throws Exception {
+    run(
+        "/repeatable/run",
+        () -> {
+          billing.inRequest(() -> save(ref));
+          return assertThrows(RuntimeException.class, () -> billing.inRequest(() -> save(ref)))
+              .getMessage();
+        });
+    assertTrue(last.body().contains("set operation on each @Once(inTx = true)"), last.body());
+  }
+
+  @Test
+  void aProvidersExceptionThatFreesAHoldingKeyWarnsOnce() throws Exception {
+    HttpStatus limited = HttpStatus.TOO_MANY_REQUESTS;
+    assertEquals(429, run("/run", () -> fail(false, new ResponseStatusException(limited))));
+    RuntimeException provider = new HttpClientErrorException(limited);
+    assertEquals(429, retry("/run", () -> fail(false, provider)));
+    assertEquals(429, retry("/run", () -> fail(false, provider)));
+    assertEquals(1, warnings.size(), warnings.toString());
+    assertTrue(warnings.get(0).contains("429 of a thrown " + provider.getClass().getName()));
+  }
+}
