@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import io.github.onceward.Attempt;
 import io.github.onceward.Onceward;
+import io.github.onceward.OncewardNotRunException;
 import io.github.onceward.spring.Once;
 import io.github.onceward.spring.OncewardAutoConfiguration;
 import java.util.HashSet;
@@ -125,6 +126,19 @@ class PartsTest extends WebCase {
         };
     assertEquals("receipt", retried("method", work));
     assertEquals(List.of(1, 2), List.of(rows(ref), tries.get()));
+  }
+
+  @Test
+  void anInnerCallOfAFailedTryIsHeld() {
+    Supplier<String> work =
+        () -> {
+          bean(Onceward.class)
+              .once("retried charge", ref, Integer.class)
+              .run(attempt -> charges.incrementAndGet());
+          return checkout(1).get();
+        };
+    assertThrows(OncewardNotRunException.class, () -> retried("method", work));
+    assertEquals(List.of(0, 1), List.of(rows(ref), charges.get()));
   }
 
   @Test
