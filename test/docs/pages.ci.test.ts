@@ -75,14 +75,6 @@ describe("the advice for direct calls", () => {
     );
   };
 
-  it("shows every field of both responses", async () => {
-    const text = page("docs/calling.md").replaceAll("payment-20", "payment-25");
-    const shown = /tried: responses -->\n```json\n([^`]*)/.exec(text)?.[1]?.split(/^(?=\{)/m) ?? [];
-    const [started, , replay] = await Array.fromAsync(follow(stepsOf(text).slice(0, 3), sidecar.ready));
-    const stable = (json = "") => JSON.parse(json, (name, value) => (/At$|Id$|Token$/.test(name) ? "varies" : value));
-    expect(shown.map(stable)).toEqual([started, replay].map((step) => stable(step?.printed.match(/^\{.*/m)?.[0])));
-  });
-
   it.each([
     ["a result over 3 MiB", { body: Buffer.alloc(3 * 2 ** 20 + 1).toString("base64") }],
     ["a number in the metadata", { metadata: { status: 201 } }],

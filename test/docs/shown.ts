@@ -4,7 +4,7 @@ import { expect } from "vitest";
 /** What differs from one run to the next, each with its replacement. */
 const VARYING: readonly (readonly [RegExp, string])[] = [
   [/\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d)/g, "<time>"],
-  [/(\b[\d.]+(ms|s|m|h|d) ?)+ago\b|\bin ([\d.]+(ms|s|m|h|d)\b ?)+|\bnow\b/g, "<relative time> "],
+  [/(\b[\d.]+(ms|s|m|h|d) ?)+ago\b|\bin ([\d.]+(ms|s|m|h|d)\b ?)+|\bnow\b|an unknown time/g, "<relative time> "],
   [/(\b[\d.]+(ms|s|m|h|d)\b ?)+/g, "<duration> "],
   [/\b\d{16}\b/g, "<token>"],
   [/\b(file|embedded|redis|redis-cluster|postgres):[^\s]*[^\s,]/g, "<$1 store>"],

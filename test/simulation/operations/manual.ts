@@ -93,7 +93,7 @@ export const PLANTS = {
   discard: {
     effect: "the outage ends with discard instead of redrive, so events are lost",
     block: "resumeAndRedrive",
-    edits: { "inbox redrive": "inbox discard", "# redrove": "# discarded" },
+    edits: { "inbox redrive": "inbox discard", ": redrove": ": discarded" },
   },
   "drop-secret": {
     effect: "the new fingerprint secret replaces the old one, so retries are rejected",
