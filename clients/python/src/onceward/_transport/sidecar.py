@@ -1,4 +1,4 @@
-"""Calls that are repeated until the sidecar has answered them."""
+"""Sends calls to the sidecar, and decides which failures are retried, and for how long."""
 
 from __future__ import annotations
 
@@ -20,9 +20,9 @@ from .runtime import Runtime, T, Work
 from .status import CallError
 
 CALL_TIMEOUT = 5.0
-"""How long a call is repeated, besides what it waits, in seconds."""
+"""How long a call is retried, not counting its `wait_ms`, in seconds."""
 _FIRST_TIMEOUT = 10.0
-"""The same for as long as nothing has been answered: the sidecar may start together with its service."""
+"""The same before the first response, because the sidecar may start together with its service."""
 _PAUSE_FIRST, _PAUSE_MAX = 0.05, 0.5
 """Bounds of the doubling pause before a retry, in seconds. A call must notice the end of an outage in time."""
 _LOG_PAUSE = 60.0
@@ -36,14 +36,14 @@ class PendingResult(Protocol):
 
 
 class Sidecar:
-    """The sidecar as the rest of the client sees it."""
+    """A client's connection, with its retries. `recovery` continues in the background what a caller gives up."""
 
     def __init__(self, runtime: Runtime) -> None:
         self.runtime = runtime
         self.recovery = Recovery(runtime)
         self.begins = BeginWindow(runtime)
         self._has_answered = False
-        self._quiet_until = 0.0
+        self._denial_quiet_until = 0.0
         self._outage_quiet_until = 0.0
         self.pending: WeakValueDictionary[bytes, PendingResult] = WeakValueDictionary()
         """Results that wait for a commit, by serialized address."""
@@ -62,10 +62,13 @@ class Sidecar:
         within: float = CALL_TIMEOUT,
         one_try: float | None = None,
     ) -> T:
-        """Sends a call until it gets a response or a permanent error. After `within` seconds, `recovery` takes over."""
+        """Sends a call until it gets a response or a permanent error. After `within` seconds, `recovery` takes over.
+
+        `one_try` limits each single try, in seconds.
+        """
         end = monotonic() + within
         ceiling = _PAUSE_FIRST
-        before: CallError | None = None
+        previous_error: CallError | None = None
         was_sent = False
         while True:
             left = end - monotonic()
@@ -77,11 +80,12 @@ class Sidecar:
                 was_sent = was_sent or not error.is_unsent
                 pause = error.retry_delay + random() * ceiling
                 if monotonic() + pause >= end:
+                    # A Begin that was never sent has started no attempt, so it needs no cleanup.
                     if isinstance(request, SessionRequest) and (was_sent or not request.HasField("begin")):
                         self.recovery.add(request)
-                    # What was said before says more than that the time is over.
-                    raise (before if before and monotonic() >= end else error) from None
-                before = error
+                    # A try that the deadline has cut off only reports a timeout. The previous error has the cause.
+                    raise (previous_error if previous_error and monotonic() >= end else error) from None
+                previous_error = error
             else:
                 self._has_answered = self.recovery.has_response = True
                 return response
@@ -89,13 +93,14 @@ class Sidecar:
             ceiling = min(2 * ceiling, _PAUSE_MAX)
 
     def _may_retry(self, request: Any, error: CallError) -> bool:
-        if error.is_passing:  # At startup, a failed handshake is a wrong setting rather than a rotation.
+        if error.is_passing:
+            # A temporary failure. But a TLS handshake that has never worked is a wrong setting, not a rotation.
             return self._has_answered or not error.handshake_advice
         self._has_answered = True
-        if error.outcome is Outcome.DENIED and monotonic() >= self._quiet_until:
-            self._quiet_until = monotonic() + _LOG_PAUSE
+        if error.outcome is Outcome.DENIED and monotonic() >= self._denial_quiet_until:
+            self._denial_quiet_until = monotonic() + _LOG_PAUSE
             logging.getLogger("onceward").warning("the sidecar denied access: %s", error)
-        # The effect has run, and a rotated token may not have arrived on both sides yet.
+        # Complete is retried: its effect has run, and a rotated token may not have reached both sides yet.
         return error.is_unauthenticated and isinstance(request, SessionRequest) and request.HasField("complete")
 
     def warn_of_outage(self, error: NotRun) -> None:
@@ -113,9 +118,10 @@ class Sidecar:
     async def begin(
         self, begin: BeginRequest, traceparent: str, is_nested: bool, slot_timeout: float | None = None
     ) -> BeginResponse:
-        """Asks whether an effect may run. An attempt whose caller has left in the meantime is released.
+        """Sends Begin. If the caller is cancelled meanwhile, any attempt that it has started is released.
 
-        With `slot_timeout`, the caller already has a slot of the window, and hands it over.
+        `self.begins` limits the concurrent Begins. With `slot_timeout`, the caller already has a slot there, and this
+        call frees it.
         """
         if slot_timeout is not None:
             within = slot_timeout
@@ -125,7 +131,7 @@ class Sidecar:
             within = await self.begins.enter(self.call_timeout, is_nested)
         work = self.ask(SessionRequest(begin=begin), traceparent, within)
         leave = None if begin.wait_ms else self.begins.leave
-        return (await self.runtime.cancellable(work, partial(self._give_back, begin), leave)).begin
+        return (await self.runtime.cancellable(work, partial(self._release_abandoned, begin), leave)).begin
 
     async def close(self) -> None:
         """Fails the waiting calls, and waits for results that are being stored."""
@@ -136,8 +142,8 @@ class Sidecar:
         """Releases an attempt that the Begin started."""
         await self.ask(SessionRequest(release=ReleaseRequest(address=begin.address, fencing_token=token)), traceparent)
 
-    async def _give_back(self, begin: BeginRequest, response: SessionResponse | None) -> None:
-        """Releases, in the background, what a Begin started for a caller that has left. None: the response is lost."""
+    async def _release_abandoned(self, begin: BeginRequest, response: SessionResponse | None) -> None:
+        """Releases the attempt of a cancelled Begin in the background. `response` is None if it was lost."""
         if response is None:
             self.recovery.add(SessionRequest(begin=begin))
         elif token := own_token(response.begin):

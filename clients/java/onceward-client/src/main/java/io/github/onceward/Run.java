@@ -14,7 +14,13 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 
-/** One call of an effect: sends Begin, and runs the effect if the sidecar starts an attempt. */
+/**
+ * One call of an effect: sends Begin, and runs the effect if the sidecar starts an attempt.
+ *
+ * <p>{@link #run} has three layers. The first two matter only for a workflow's step or an inner
+ * call: {@link #runInGroup} notices two effects with one address, and {@link #runAsPart} reports to
+ * the enclosing attempt. {@link #beginAndExecute} makes the calls.
+ */
 final class Run {
   /** The outcomes after which the same call can still run. */
   private static final Set<Outcome> PENDING =
@@ -31,7 +37,7 @@ final class Run {
   private final String traceparent;
 
   /** The running attempt whose downstream key is this call's key, or null. */
-  private final Attempt owner;
+  private final Attempt keyIssuer;
 
   /** The type is that of the stored value: for a future, the type that it completes with. */
   Run(Calls calls, Settings settings, Type type) {
@@ -39,18 +45,15 @@ final class Run {
     this.settings = settings;
     this.type = type;
     this.traceparent = settings.tracedBy();
-    this.owner = InnerCalls.ownerOf(settings.address.getKey());
+    this.keyIssuer = InnerCalls.ownerOf(settings.address.getKey());
   }
 
-  /** What a call came to: a value, or the record to read it from. */
+  /** Either the value that the effect returned, or the record of an earlier success to replay. */
   record Ended(Object value, com.onceward.v1.Record record) {}
 
-  /**
-   * Returns what the effect returned, or the record of the effect that had happened before, to be
-   * read.
-   */
+  /** Runs the effect, unless an earlier call has succeeded. */
   <X extends Exception> Ended run(Effect<?, X> effect) throws X {
-    if (owner != null && settings.inheritsRepeatable) {
+    if (keyIssuer != null && settings.inheritsRepeatable) {
       Warnings.once(
           settings.address.getOperation(),
           "inherited",
@@ -59,13 +62,14 @@ final class Run {
               + " target prevents a duplicate. Spring's @Once has attributes with these names");
     }
     // The attempt's group comes first, because it also sees the steps of its other workflows.
-    CallGroup inner = owner == null ? null : owner.innerCalls.group();
+    CallGroup inner = keyIssuer == null ? null : keyIssuer.innerCalls.group();
     CallGroup group = inner == null ? settings.steps : inner;
     return group == null
-        ? runReporting(effect)
+        ? runAsPart(effect)
         : runInGroup(group.join(settings.address.build()), effect);
   }
 
+  /** Tells the group whether this call ran, failed or was replayed. */
   private <X extends Exception> Ended runInGroup(CallGroup.Member member, Effect<?, X> effect)
       throws X {
     AtomicBoolean hasRun = new AtomicBoolean();
@@ -77,7 +81,7 @@ final class Run {
         };
     Ended ended;
     try {
-      ended = runReporting(noting);
+      ended = runAsPart(noting);
     } catch (Throwable thrown) {
       member.failed();
       throw thrown;
@@ -105,27 +109,30 @@ final class Run {
     }
   }
 
-  /** Keeps the owner unfinished if it cannot get the result of a call that it may have made. */
+  /**
+   * An earlier attempt of the enclosing effect may have made this call. A retry that cannot get its
+   * result is half done, so its error must not be stored as final.
+   */
   private void noteMissingResult(OncewardNotRunException notRun) {
     boolean isMissing =
         notRun.outcome() == Outcome.MISMATCH || notRun.outcome() == Outcome.RESULT_GONE;
-    if (isMissing && owner != null && owner.number() > 1) {
+    if (isMissing && keyIssuer != null && keyIssuer.number() > 1) {
       notRun.leavesOuterUnfinished = true;
       outer().parts.pendingCalls.add(settings.address.build());
     }
   }
 
-  /** The enclosing attempt, or null. */
+  /** The enclosing attempt, or null. On another thread, only the key identifies it. */
   private Attempt outer() {
     Attempt current = Attempt.current();
-    return current == null ? owner : current;
+    return current == null ? keyIssuer : current;
   }
 
   /** Reports to the enclosing attempt whether this call has failed but can still succeed. */
-  private <X extends Exception> Ended runReporting(Effect<?, X> effect) throws X {
+  private <X extends Exception> Ended runAsPart(Effect<?, X> effect) throws X {
     Attempt outer = outer();
     if (outer == null) {
-      return attempt(effect);
+      return beginAndExecute(effect);
     }
     RecordAddress address = settings.address.build();
     outer.parts.pendingCalls.remove(address);
@@ -142,7 +149,7 @@ final class Run {
         };
     outer.parts.partStarted();
     try {
-      return attempt(reporting);
+      return beginAndExecute(reporting);
     } catch (OncewardNotRunException | RetryableException e) {
       if (!(e instanceof OncewardNotRunException notRun) || PENDING.contains(notRun.outcome())) {
         outer.parts.pendingCalls.add(address);
@@ -155,10 +162,11 @@ final class Run {
     }
   }
 
-  private <X extends Exception> Ended attempt(Effect<?, X> effect) throws X {
+  private <X extends Exception> Ended beginAndExecute(Effect<?, X> effect) throws X {
     BeginRequest request = settings.request();
     warnOfLateRetries(request);
     if (Spring.isInTransaction()) {
+      // An earlier call in this transaction may have run the effect, which is not committed yet.
       Ended earlier = SpringTransaction.current().beforeBegin(calls, request);
       if (earlier != null) {
         return earlier;
@@ -166,6 +174,7 @@ final class Run {
     }
     BeginResponse response = begin(request);
     if (response.getOutcome() == BeginResponse.Outcome.MISMATCH) {
+      // An earlier version of this client may have stored the request with another fingerprint.
       Fingerprint previous = settings.previousFingerprint.get();
       if (previous != null && !previous.equals(request.getFingerprint())) {
         response = begin(request.toBuilder().setFingerprint(previous).build());
@@ -179,19 +188,20 @@ final class Run {
     return new Ended(execution.run(effect, type), null);
   }
 
+  /** Sends Begin, and again after it has freed a key that was held needlessly. */
   private BeginResponse begin(BeginRequest request) {
-    BeginResponse response = beginInWindow(request);
+    BeginResponse response = beginWithinRetryWindow(request);
     if (response.getOwnAttempt()) {
       // An earlier try of this Begin started an attempt, whose lease lapsed during an outage.
       calls.release(request.getAddress(), response).join();
       BeginRequest renewed = request.toBuilder().setAttemptId(Settings.newAttemptId()).build();
-      response = beginInWindow(renewed);
+      response = beginWithinRetryWindow(renewed);
     }
     boolean isUnresolved = response.getOutcome() == BeginResponse.Outcome.UNRESOLVED;
-    // A sidecar of an earlier version does not say which attempt it is.
+    // `ask` needs the held attempt's token, which the oldest sidecars do not return.
     if (isUnresolved && settings.question != null && response.getRecord().getFencingToken() != 0) {
       new Settlement(calls, settings, traceparent).settle(request, response.getRecord(), type);
-      return beginInWindow(request);
+      return beginWithinRetryWindow(request);
     }
     return response;
   }
@@ -201,7 +211,7 @@ final class Run {
    * field. It releases a late attempt, and begins again with no attempts left, which dead-letters
    * the record.
    */
-  private BeginResponse beginInWindow(BeginRequest request) {
+  private BeginResponse beginWithinRetryWindow(BeginRequest request) {
     BeginResponse response = new Begin(calls, request, traceparent).ask(settings.wait);
     int number = response.getAttempt().getNumber();
     if (number <= 1 || !RetryWindow.hasPassed(request, response.getRecord())) {
@@ -210,7 +220,7 @@ final class Run {
     calls.release(request.getAddress(), response).join();
     // With the same id, this Begin would resume the attempt if the Release has not arrived yet.
     BeginRequest.Builder last = request.toBuilder().setAttemptId(Settings.newAttemptId());
-    return beginInWindow(last.setMaxAttempts(number - 1).build());
+    return beginWithinRetryWindow(last.setMaxAttempts(number - 1).build());
   }
 
   private void warnOfLateRetries(BeginRequest request) {
