@@ -61,7 +61,7 @@ func Namespace(name string) Option {
 
 // Repeatable allows the effect to run again after a crash. Use it only if an effect row or the target prevents a
 // duplicate. If you rely on [Attempt.DownstreamKey], also set [RetryWindow]. By default, a crash blocks the key until
-// an operator or [Ask] resolves it.
+// an operator or [Ask] resolves it, for at most 30 days.
 func Repeatable() Option {
 	return func(s *settings) {
 		s.begin.LapsePolicy, s.inheritsRepeatable = oncewardv1.BeginRequest_TAKE_OVER, false
@@ -127,7 +127,7 @@ func Tombstone(duration time.Duration) Option {
 }
 
 // MaxAttempts limits the number of attempts. After the last one, calls fail with [Unresolved] until an operator
-// resolves the record. The default is 0, which is unlimited.
+// resolves the record, for at most 30 days. The default is 0, which is unlimited.
 func MaxAttempts(count uint32) Option {
 	return func(s *settings) { s.begin.MaxAttempts = count }
 }

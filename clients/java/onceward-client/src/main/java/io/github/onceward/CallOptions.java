@@ -32,7 +32,7 @@ public abstract class CallOptions<S extends CallOptions<S>> {
   /**
    * Allows the effect to run again after a crash. Use it only if an effect row or the target
    * prevents a duplicate. If you rely on {@link Attempt#downstreamKey}, also set {@link
-   * #retryWindow}. By default, a crash blocks the key until it is resolved.
+   * #retryWindow}. By default, a crash blocks the key until it is resolved, for at most 30 days.
    */
   public S repeatable() {
     settings.begin.setLapsePolicy(BeginRequest.LapsePolicy.TAKE_OVER);
@@ -122,7 +122,8 @@ public abstract class CallOptions<S extends CallOptions<S>> {
 
   /**
    * Limits the number of attempts. After the last one, calls fail with {@link Outcome#UNRESOLVED}
-   * until an operator resolves the record. The default is 0, which is unlimited.
+   * until an operator resolves the record, for at most 30 days. The default is 0, which is
+   * unlimited.
    */
   public S maxAttempts(int count) {
     settings.begin.setMaxAttempts((int) settings.notNegative("maxAttempts", count));

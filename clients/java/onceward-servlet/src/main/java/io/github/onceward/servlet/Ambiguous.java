@@ -6,7 +6,8 @@ package io.github.onceward.servlet;
  */
 public enum Ambiguous {
   /**
-   * Blocks the key until an operator resolves it. The default, and the safe choice for payments.
+   * Blocks the key until an operator resolves it, for at most 30 days. The default, and the safe
+   * choice for payments.
    */
   HOLD,
   /** Stores the response and replays it to retries. */
