@@ -11,10 +11,11 @@ const PYTHON_SHOP = `PYTHONPATH="${CLIENT.PYTHONPATH}" "${python}" "${ROOT}/test
 
 beforeAll(async () => void (await pool.query(SCHEMA)));
 
+// Only the shop in Node retries a 429, as an SDK does.
 describe.each([
-  { language: "Node", start: NODE_SHOP, faults: ["crash", "lost-reply"] },
-  { language: "Python", start: PYTHON_SHOP, faults: ["lost-reply"] },
-])("a shop in $language", { timeout: DRILL_MS_MAX }, ({ start, faults }) => {
+  { language: "Node", start: NODE_SHOP, faults: ["crash", "lost-reply"], afterOne429: "once" },
+  { language: "Python", start: PYTHON_SHOP, faults: ["lost-reply"], afterOne429: "lost" },
+])("a shop in $language", { timeout: DRILL_MS_MAX }, ({ start, faults, afterOne429 }) => {
   it("duplicates a charge if it responds with the provider's status", async () => {
     const { code, findings } = await drillShop(start, "/copies-status", "error-reply", "5s");
     expect(findings).toContainEqual(expect.stringMatching(/^duplicated: Responded 429 to the 2nd request/));
@@ -23,7 +24,7 @@ describe.each([
 
   it("loses a charge if it ignores the provider's status", async () => {
     const { code, cases } = await drillShop(start, "/ignores-status", "error-reply", "1s");
-    expect([code, cases.map(({ verdict }) => verdict)]).toEqual([1, ["lost", "lost", "once", "once"]]);
+    expect([code, cases.map(({ verdict }) => verdict)]).toEqual([1, ["lost", "lost", "once", afterOne429]]);
   });
 
   it("passes if it sends a key and responds with 502", async () => {
