@@ -7,8 +7,8 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import io.github.onceward.Attempt;
+import io.github.onceward.EffectException;
 import io.github.onceward.Onceward;
-import io.github.onceward.OncewardNotRunException;
 import io.github.onceward.spring.Once;
 import io.github.onceward.spring.OncewardAutoConfiguration;
 import java.util.HashSet;
@@ -137,7 +137,7 @@ class PartsTest extends WebCase {
               .run(attempt -> charges.incrementAndGet());
           return checkout(1).get();
         };
-    assertThrows(OncewardNotRunException.class, () -> retried("method", work));
+    assertThrows(EffectException.class, () -> retried("method", work));
     assertEquals(List.of(0, 1), List.of(rows(ref), charges.get()));
   }
 
