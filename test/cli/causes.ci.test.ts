@@ -85,6 +85,7 @@ it("shows a dead letter's attempts and age, and that it may have happened", SLOW
     attempts: "1",
     age: expect.stringMatching(/^\d/),
     "if it did not": expect.stringContaining("onceward resolve --retry"),
+    "if it must not": expect.stringContaining("onceward resolve --failed"),
   });
 });
 
