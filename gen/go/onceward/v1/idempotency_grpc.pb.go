@@ -74,7 +74,8 @@ type IdempotencyServiceClient interface {
 	//   - `STARTED`: run the effect, renew the lease while it runs, then call Complete. Call Release if you did not run it.
 	//     If `attempt.maybe_executed` or `attempt.takeover` is set, the effect may already have happened. Check for the row
 	//     that its transaction writes, query the target, or resume from `attempt.checkpoint`.
-	//   - `REPLAY`: do not run it. Return the result in `record`.
+	//   - `REPLAY`: do not run it. Check `record.state`: `FAILED` is a stored failure, and `SUCCEEDED` has the result in
+	//     `record.result`, unless `record.result_omitted` is set.
 	//   - `MISMATCH`: do not run it. The key was used for a different request, which is a client error.
 	//   - `IN_PROGRESS`: do not run it. Retry Begin after `retry_after_ms`, or wait with Get.
 	//   - `BACKING_OFF`: do not run it. Retry Begin after `retry_after_ms`.
@@ -275,7 +276,8 @@ type IdempotencyServiceServer interface {
 	//   - `STARTED`: run the effect, renew the lease while it runs, then call Complete. Call Release if you did not run it.
 	//     If `attempt.maybe_executed` or `attempt.takeover` is set, the effect may already have happened. Check for the row
 	//     that its transaction writes, query the target, or resume from `attempt.checkpoint`.
-	//   - `REPLAY`: do not run it. Return the result in `record`.
+	//   - `REPLAY`: do not run it. Check `record.state`: `FAILED` is a stored failure, and `SUCCEEDED` has the result in
+	//     `record.result`, unless `record.result_omitted` is set.
 	//   - `MISMATCH`: do not run it. The key was used for a different request, which is a client error.
 	//   - `IN_PROGRESS`: do not run it. Retry Begin after `retry_after_ms`, or wait with Get.
 	//   - `BACKING_OFF`: do not run it. Retry Begin after `retry_after_ms`.
