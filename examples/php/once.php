@@ -1,6 +1,11 @@
 <?php
 
-/** Runs a PostgreSQL transaction once per key, through onceward's JSON API. See docs/calling.md. */
+/**
+ * Runs a PostgreSQL transaction once per key, through onceward's JSON API. See docs/calling.md.
+ *
+ * Do not use it for an effect outside the database, such as a provider's charge: it retries after any exception, even
+ * with HOLD, and so could charge twice. Follow examples/ruby/once.rb for that.
+ */
 
 declare(strict_types=1);
 
@@ -42,7 +47,7 @@ function once(\PDO $db, string $operation, string $key, string $fingerprint, cal
         'address' => $address,
         'fingerprint' => ['payload' => base64_encode($fingerprint)],
         'attemptId' => bin2hex(random_bytes(16)),
-        'lapsePolicy' => 'TAKE_OVER', // Safe only because of the effect row. Without one, use HOLD.
+        'lapsePolicy' => 'TAKE_OVER', // Safe only because of the effect row, and so is RETRYABLE below.
         'leaseMs' => (int) (getenv('LEASE_MS') ?: 60_000), // PHP cannot renew, so this must outlast the effect.
     ]);
     if (($begun['outcome'] ?? '') !== 'STARTED') {

@@ -127,6 +127,22 @@ export function hasPhp(): boolean {
   return outputOf("php", "--ri", "pdo_pgsql").status === 0 && onPath("phpcs") !== undefined;
 }
 
+/** `libprotobuf-dev` has the well-known .proto files, which Debian's protoc does not bundle. */
+export const RUBY_PACKAGES = [
+  "ruby",
+  "ruby-grpc",
+  "ruby-grpc-tools",
+  "ruby-googleapis-common-protos-types",
+  "libprotobuf-dev",
+  "rubocop",
+];
+
+export function hasRuby(): boolean {
+  const hasGems = outputOf("ruby", "-r", "grpc", "-r", "google/rpc/status_pb", "-e", "").status === 0;
+  const compiled = outputOf("grpc_tools_ruby_protoc", "-o/dev/null", "google/protobuf/timestamp.proto");
+  return hasGems && compiled.status === 0 && onPath("rubocop") !== undefined;
+}
+
 /** The package is only unpacked, because installing it would start a service on port 9090. */
 export function ensurePrometheus(): void {
   const folder = join(ROOT, "node_modules", ".cache", "prometheus");

@@ -1,0 +1,21 @@
+# frozen_string_literal: true
+
+# Calls examples/ruby/once.rb with a key, a request and an action for the effect.
+require_relative '../../examples/ruby/once'
+
+key, request, action = ARGV
+$stdout.sync = true
+# A sidecar's restart can take longer on a busy machine.
+Once.send(:remove_const, :RETRY_SECONDS)
+Once::RETRY_SECONDS = 80
+begin
+  result = Once.run('charge', key, request, lease_ms: action == 'crash' ? 100 : 600_000) do
+    puts 'effect'
+    Process.kill('KILL', Process.pid) if action == 'crash'
+    $stdin.read if action == 'pause'
+    action == 'large' ? 'x' * 300_000 : "paid #{Process.pid} €"
+  end
+  puts result[0, 40]
+rescue Once::NotRun, GRPC::BadStatus => e
+  puts e.is_a?(Once::NotRun) ? e.message : e.class
+end
