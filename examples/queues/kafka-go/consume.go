@@ -19,7 +19,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-const keyHeader = "idempotency-key"
+const (
+	keyHeader = "idempotency-key"
+	// applyTimeout limits each attempt, which a shutdown does not interrupt. Keep it below your grace period.
+	applyTimeout = 25 * time.Second
+)
 
 type handler func(context.Context, *onceward.Attempt, *kgo.Record) error
 
@@ -83,8 +87,12 @@ func process(
 	}
 	reason, recordKey := "BAD_MESSAGE: the key must have 1 to 512 bytes", ""
 	if key != "" && len(key) <= 512 {
-		verdict := onceward.Handle(ctx, client, operation, key,
-			func(ctx context.Context, attempt *onceward.Attempt) error { return apply(ctx, attempt, record) },
+		effect := func(ctx context.Context, attempt *onceward.Attempt) error {
+			ctx, cancel := context.WithTimeout(ctx, applyTimeout)
+			defer cancel()
+			return apply(ctx, attempt, record)
+		}
+		verdict := onceward.Handle(ctx, client, operation, key, effect, onceward.Detached(),
 			onceward.Repeatable(), onceward.RetryFor(onceward.Forever), onceward.MaxAttempts(10),
 			onceward.Tombstone(30*24*time.Hour), onceward.Fingerprint(record.Value),
 			onceward.Traceparent(func(context.Context) string { return headers["traceparent"] }))
