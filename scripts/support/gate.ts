@@ -1,5 +1,7 @@
 /** What the gate runs, and how its shards divide that. */
+import { globSync } from "node:fs";
 import { availableParallelism } from "node:os";
+import { ROOT } from "./run.ts";
 
 export interface Step {
   readonly name: string;
@@ -15,7 +17,11 @@ export const DOCKERFILE: Step = {
   args: ["scripts/lint-dockerfile.ts"],
 };
 
-const SHELL: Step = { name: "lint of shell scripts", command: "shellcheck", args: [".ci/run", "test/cluster/node.sh"] };
+const SHELL: Step = {
+  name: "lint of shell scripts",
+  command: "shellcheck",
+  args: [".ci/run", "test/cluster/node.sh", ...globSync("examples/checkout/*/start", { cwd: ROOT })],
+};
 
 export const STATIC: readonly Step[] = [
   {

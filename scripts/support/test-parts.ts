@@ -17,6 +17,7 @@ export const LONG_PARTS: Readonly<Record<string, LongPart>> = {
   kubernetes: { tools: ["redis", "kubernetes", "kube-apiserver", "images"], paths: ["test/admission/", "test/image/"] },
   cluster: { tools: ["postgres", "image"], paths: ["test/cluster/"] },
   clients: { tools: [...DATABASES, "java"], paths: ["test/clients/", "test/package/"] },
+  checkout: { tools: ["postgres", "java"], paths: ["test/checkout/"] },
   brokers: { tools: [...DATABASES, "java", "kafka", "rabbitmq", "elasticmq"], paths: ["test/queues/"] },
   versions: {
     tools: [...DATABASES, "java", "kubernetes"],

@@ -13,19 +13,26 @@ import { DAY } from "./commands.ts";
 interface Reply {
   readonly status: number;
   readonly body: object;
+  readonly isReplay?: boolean;
 }
 
 interface Options {
   /** Runs for each payment, and returns its id. */
-  readonly onPayment?: (parameters: URLSearchParams, key: string) => Promise<unknown>;
+  readonly onPayment?: (parameters: URLSearchParams, key: string, request: IncomingMessage) => Promise<unknown>;
+  /** Like `faults`, but by the request's parameters. */
+  readonly faultOf?: (parameters: URLSearchParams) => Promise<number | undefined>;
   readonly nowMs?: () => number;
 }
 
 const ERRORS: Readonly<Record<number, object>> = {
+  400: { code: "resource_missing", param: "payment_method" },
   402: { type: "card_error", code: "card_declined", decline_code: "insufficient_funds" },
   409: { code: "idempotency_key_in_use" },
   429: { code: "rate_limit" },
 };
+
+/** The payment methods that never pay, with their statuses. `pm_processing` pays, but only a later GET says so. */
+const FAILING_METHODS: Readonly<Record<string, number>> = { pm_missing: 400, pm_declined: 402, pm_broken: 500 };
 
 function failure(status: number, fields = ERRORS[status]): Reply {
   const type = status >= 500 ? "api_error" : "invalid_request_error";
@@ -34,7 +41,7 @@ function failure(status: number, fields = ERRORS[status]): Reply {
 
 export type StripeStandIn = Awaited<ReturnType<typeof startStripe>>;
 
-export async function startStripe({ onPayment, nowMs = () => 0 }: Options = {}) {
+export async function startStripe({ onPayment, faultOf, nowMs = () => 0 }: Options = {}) {
   const state = {
     requests: 0,
     payments: 0,
@@ -48,35 +55,46 @@ export async function startStripe({ onPayment, nowMs = () => 0 }: Options = {}) 
   };
   const keys = new Map<string, { readonly body: string; readonly atMs: number; reply: Reply }>();
 
-  async function pay(parameters: URLSearchParams, key: string): Promise<Reply> {
+  async function pay(parameters: URLSearchParams, key: string, request: IncomingMessage): Promise<Reply> {
     const amount = Number(parameters.get("amount"));
+    const method = parameters.get("payment_method") ?? "";
+    const rejection = FAILING_METHODS[method];
+    if (rejection !== undefined) return failure(rejection);
     if (parameters.get("charge") === "refunded") return failure(400, { code: "charge_already_refunded" });
     if (parameters.get("charge") === "disputed") return failure(400, { code: "charge_disputed" });
     if (amount > state.balance) return failure(402);
     state.balance -= amount;
     const number = ++state.payments;
-    return { status: 200, body: { id: (await onPayment?.(parameters, key)) ?? number, status: "succeeded" } };
+    const id = (await onPayment?.(parameters, key, request)) ?? number;
+    return { status: 200, body: { id, status: method === "pm_processing" ? "processing" : "succeeded" } };
   }
 
   async function replyTo(request: IncomingMessage): Promise<Reply> {
-    const fault = state.faults.get(++state.requests);
-    const key = String(request.headers["idempotency-key"] ?? state.requests);
+    const number = ++state.requests;
+    const key = String(request.headers["idempotency-key"] ?? number);
     const body = await text(request);
-    if (request.method === "GET") return fault ? failure(fault) : { status: 200, body: {} };
+    const parameters = new URLSearchParams(body);
+    const fault = state.faults.get(number) ?? (await faultOf?.(parameters));
+    if (request.method === "GET") {
+      const id = /^\/v1\/payment_intents\/(\w+)/.exec(request.url ?? "")?.[1];
+      return fault ? failure(fault) : { status: 200, body: id ? { id, status: "succeeded" } : {} };
+    }
     if (fault !== undefined && fault !== 409 && fault !== 500) return failure(fault);
     const known = keys.get(key);
     if (known !== undefined && known.atMs > nowMs() - DAY) {
-      return known.body === body ? known.reply : failure(400, { type: "idempotency_error" });
+      if (known.body !== body) return failure(400, { type: "idempotency_error" });
+      return { ...known.reply, isReplay: known.reply.status !== 409 };
     }
     const entry = { body, atMs: nowMs(), reply: failure(409) };
     keys.set(key, entry);
-    const paid = await pay(new URLSearchParams(body), key);
+    const paid = await pay(parameters, key, request);
     entry.reply = fault === 500 ? failure(500) : paid;
     return fault === 409 ? failure(409) : entry.reply;
   }
 
   const server = createServer(async (request, response) => {
-    const { status, body } = await replyTo(request).catch(() => failure(500));
+    const { status, body, isReplay } = await replyTo(request).catch(() => failure(500));
+    if (isReplay) response.setHeader("Idempotent-Replayed", "true");
     const json = Buffer.from(JSON.stringify(body));
     response.writeHead(status, { "content-type": "application/json", "content-length": json.length }).end(json);
   });

@@ -1,0 +1,195 @@
+package shop;
+
+import com.stripe.Stripe;
+import com.stripe.StripeClient;
+import com.stripe.exception.CardException;
+import com.stripe.exception.InvalidRequestException;
+import com.stripe.exception.StripeException;
+import com.stripe.model.PaymentIntent;
+import com.stripe.net.RequestOptions;
+import com.stripe.param.PaymentIntentCreateParams;
+import com.stripe.param.PaymentIntentCreateParams.AutomaticPaymentMethods;
+import com.stripe.param.PaymentIntentCreateParams.AutomaticPaymentMethods.AllowRedirects;
+import com.stripe.service.PaymentIntentService;
+import io.github.onceward.Attempt;
+import io.github.onceward.FatalException;
+import io.github.onceward.Onceward;
+import io.github.onceward.OncewardNotRunException;
+import io.github.onceward.Outcome;
+import io.github.onceward.RetryableException;
+import java.io.IOException;
+import java.net.ConnectException;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpConnectTimeoutException;
+import java.net.http.HttpRequest;
+import java.net.http.HttpRequest.BodyPublishers;
+import java.net.http.HttpResponse.BodyHandlers;
+import java.time.Duration;
+import java.util.Map;
+import org.springframework.beans.factory.annotation.Value;
+import org.springframework.stereotype.Component;
+import shop.Orders.Order;
+import tools.jackson.databind.json.JsonMapper;
+
+/**
+ * The two calls that no transaction can undo. Neither writes to the database, so an operator can
+ * resolve either.
+ */
+@Component
+class Effects implements AutoCloseable {
+  static final String DECLINED = "declined";
+
+  // Results must outlast the sweep. There is no maxAttempts, because an outage would use the
+  // attempts up.
+  private final Onceward onceward =
+      Onceward.builder().retention(Duration.ofDays(90)).waitAtMost(Duration.ZERO).build();
+  private final PaymentIntentService intents;
+  private final HttpClient mailer;
+  private final URI mailUrl;
+
+  /** A step makes up to two calls, and must finish within the 20 s of a shutdown. */
+  private final Duration timeout;
+
+  Effects(
+      @Value("${STRIPE_URL}") String stripeUrl,
+      @Value("${STRIPE_KEY:sk_test_dummy}") String stripeKey,
+      @Value("${MAIL_URL}") String mailUrl,
+      @Value("${TIMEOUT_MS:8000}") int timeoutMs) {
+    Stripe.enableTelemetry = false;
+    StripeClient stripe =
+        StripeClient.builder()
+            .setApiBase(stripeUrl)
+            .setApiKey(stripeKey)
+            .setConnectTimeout(timeoutMs)
+            .setReadTimeout(timeoutMs)
+            .setMaxNetworkRetries(0) // The sweep retries.
+            .build();
+    this.intents = stripe.v1().paymentIntents();
+    this.timeout = Duration.ofMillis(timeoutMs);
+    this.mailer = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
+    this.mailUrl = URI.create(mailUrl + "/send");
+  }
+
+  /**
+   * Returns the payment's id, which is empty if it was not stored, or {@link #DECLINED}. Throws
+   * while that is undecided.
+   */
+  String charge(Order order) throws StripeException {
+    try {
+      String payment =
+          onceward
+              .once("charge", order.id(), String.class)
+              .repeatable()
+              .retryWindow(Duration.ofHours(23)) // Stripe remembers a key for 24 hours.
+              .run(attempt -> callStripe(order, attempt));
+      return payment == null ? "" : payment; // An operator can resolve the charge without a result.
+    } catch (OncewardNotRunException notRun) {
+      // An operator found no payment, or the charge succeeded and its result is gone.
+      return switch (notRun.outcome()) {
+        case FAILED -> DECLINED;
+        case RESULT_GONE -> "";
+        default -> throw notRun;
+      };
+    }
+  }
+
+  private String callStripe(Order order, Attempt attempt) throws StripeException {
+    // Every attempt must send the same parameters, so use only constants and the saved order.
+    var parameters =
+        PaymentIntentCreateParams.builder()
+            .setAmount(order.cents())
+            .setCurrency("usd")
+            .setPaymentMethod(order.paymentMethod())
+            .setConfirm(true)
+            .setErrorOnRequiresAction(true)
+            .setAutomaticPaymentMethods(
+                AutomaticPaymentMethods.builder()
+                    .setEnabled(true)
+                    .setAllowRedirects(AllowRedirects.NEVER)
+                    .build())
+            .putMetadata("order", order.id())
+            .build();
+    var key = RequestOptions.builder().setIdempotencyKey(attempt.downstreamKey("charge")).build();
+    PaymentIntent intent;
+    try {
+      intent = intents.create(parameters, key);
+    } catch (StripeException error) {
+      if (isDecline(error, attempt)) {
+        return DECLINED;
+      }
+      throw error; // This attempt or an earlier one may have paid.
+    }
+    // A replayed response has the status of the first request, so read the current one.
+    if (!intent.getStatus().equals("succeeded")) {
+      intent = intents.retrieve(intent.getId());
+    }
+    return switch (intent.getStatus()) {
+      case "succeeded" -> intent.getId();
+      case "requires_payment_method", "canceled" -> DECLINED;
+      default -> throw new IllegalStateException("the payment is " + intent.getStatus());
+    };
+  }
+
+  private static boolean isDecline(StripeException error, Attempt attempt) {
+    if (error instanceof InvalidRequestException invalid
+        && "payment_method".equals(invalid.getParam())) {
+      // Stripe can reject a request before it looks up the key, although an earlier attempt has
+      // paid.
+      var headers = invalid.getStripeError().getLastResponse().headers();
+      return !attempt.maybeExecuted() || headers.allValues("Idempotent-Replayed").contains("true");
+    }
+    return error instanceof CardException;
+  }
+
+  /**
+   * The mail API accepts no key, so this is not repeatable: an unknown outcome is held for an
+   * operator.
+   */
+  void sendReceipt(Order order) throws Exception {
+    try {
+      onceward
+          .once("receipt", order.id(), Void.class)
+          .run(
+              attempt -> {
+                callMailer(order);
+                return null;
+              });
+    } catch (OncewardNotRunException notRun) {
+      if (notRun.outcome() != Outcome.FAILED && notRun.outcome() != Outcome.RESULT_GONE) {
+        throw notRun;
+      }
+    }
+  }
+
+  private void callMailer(Order order) throws IOException, InterruptedException {
+    var mail = Map.of("to", order.customer(), "order", order.id());
+    var request =
+        HttpRequest.newBuilder(mailUrl)
+            .timeout(timeout)
+            .header("Content-Type", "application/json")
+            .POST(BodyPublishers.ofString(JsonMapper.shared().writeValueAsString(mail)))
+            .build();
+    int status;
+    try {
+      status = mailer.send(request, BodyHandlers.discarding()).statusCode();
+    } catch (ConnectException | HttpConnectTimeoutException error) {
+      throw new RetryableException("the mail API is unreachable", error);
+    }
+    if (status / 100 == 2) {
+      return;
+    }
+    if (status == 422) {
+      throw new FatalException("the mail API rejected the address");
+    }
+    if (status / 100 == 4 || status == 503) {
+      throw new RetryableException("the mail API rejected the request with " + status);
+    }
+    throw new IOException("the mail API failed with " + status + ", and may have sent the mail");
+  }
+
+  @Override
+  public void close() {
+    onceward.close();
+  }
+}
