@@ -4,12 +4,21 @@ import { blockOf, page } from "../docs/followed.ts";
 
 const withoutIndents = (code: string) => code.replace(/^[\t ]+/gm, "");
 
+const JAVA = "test/clients/java/src/test/java/io/github/onceward/test";
+const SPRING = "test/clients/java/spring/src/test/java/io/github/onceward/test/spring";
+const EFFECTS = ["transaction", "provider", "workflow"];
+const ORDERING = ["state", "stream-version"];
+
 it.each([
-  ["clients/go/recovery.md", "test/clients/go/recipes_test.go"],
-  ["clients/java/README.md", "test/clients/java/src/test/java/io/github/onceward/test/RecipesTest.java"],
-])("the recipes of %s are the tested ones", (shown, tested) => {
-  const recipes = [...page(shown).matchAll(/<!-- trials: (\w+) -->\n```\w+\n(.*?)```/gs)];
-  expect(recipes.map(([, name]) => name)).toEqual(["transaction", "provider", "workflow"]);
+  ["clients/go/recovery.md", "test/clients/go/recipes_test.go", EFFECTS],
+  ["clients/go/ordering.md", "test/clients/go/ordering_recipes_test.go", ORDERING],
+  ["clients/go/servers.md", "test/clients/go/provider_route_test.go", ["route"]],
+  ["clients/java/spring.md", `${SPRING}/ChargeRouteTest.java`, ["route", "advice"]],
+  ["clients/java/README.md", `${JAVA}/RecipesTest.java`, EFFECTS],
+  ["clients/java/ordering.md", `${JAVA}/OrderingRecipesTest.java`, ORDERING],
+])("the recipes of %s are the tested ones", (shown, tested, names) => {
+  const recipes = [...page(shown).matchAll(/<!-- trials: ([\w-]+) -->\n```\w+\n(.*?)```/gs)];
+  expect(recipes.map(([, name]) => name)).toEqual(names);
   for (const [, , code = ""] of recipes) expect(withoutIndents(page(tested))).toContain(withoutIndents(code));
 });
 

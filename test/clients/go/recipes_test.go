@@ -34,12 +34,14 @@ func debit(ctx context.Context, client *onceward.Client, db *sql.DB, payment Deb
 
 func sendRefund(ctx context.Context, client *onceward.Client, provider Provider, refund Refund) (string, error) {
 	send := func(ctx context.Context, attempt *onceward.Attempt) (string, error) {
+		ctx, cancel := context.WithTimeout(ctx, 20*time.Second) // Detached removes the caller's deadline.
+		defer cancel()
 		return provider.Refund(ctx, refund.Charge, refund.Cents, attempt.DownstreamKey("refund"))
 	}
 	fingerprint := onceward.Fingerprint([]any{refund.Charge, refund.Cents})
 	return onceward.Once(ctx, client, "refund", refund.ID, send, fingerprint, onceward.Repeatable(),
 		onceward.RetryWindow(23*time.Hour), // The provider remembers a key for 24 hours.
-		onceward.Retention(90*24*time.Hour))
+		onceward.Retention(90*24*time.Hour), onceward.Detached())
 }
 
 func checkOut(ctx context.Context, client *onceward.Client, provider Provider, checkout Checkout) error {
@@ -86,7 +88,10 @@ type Provider struct {
 	executes bool   // Whether it fails after executing, as with a 500, or before, as with a 429 or 503.
 }
 
-var errProvider = errors.New("the provider failed")
+var (
+	errProvider = errors.New("the provider failed")
+	errDeclined = errors.New("the card was declined")
+)
 
 func (p Provider) request(ctx context.Context, kind, reference string) (string, error) {
 	if kind == p.failing && !p.executes {
@@ -104,6 +109,9 @@ func (p Provider) Refund(ctx context.Context, _ string, _ int64, key string) (st
 }
 
 func (p Provider) Charge(ctx context.Context, _ string, _ int64, reference string) (string, error) {
+	if p.failing == "card" {
+		return "", errDeclined
+	}
 	return p.request(ctx, "charge", reference)
 }
 

@@ -8,6 +8,7 @@ export const NO_EFFECT = "";
 
 const GO = "test/clients/go/recipes_test.go";
 const JAVA = "test/clients/java/src/test/java/io/github/onceward/test/RecipesTest.java";
+const JAVA_ORDERING = "test/clients/java/src/test/java/io/github/onceward/test/OrderingRecipesTest.java";
 const PYTHON = "test/clients/python/test_recipes.py";
 
 export const ELSEWHERE: Readonly<Record<string, readonly [test: string, blocks: number]>> = {
@@ -22,6 +23,7 @@ export const ELSEWHERE: Readonly<Record<string, readonly [test: string, blocks: 
   "clients/typescript/api.md#leases": [NO_EFFECT, 1],
   "clients/typescript/api.md#low-level-calls": [NO_EFFECT, 1],
   "clients/typescript/api.md#queues": [NO_EFFECT, 1],
+  "docs/calling.md#any-other-language": [NO_EFFECT, 1],
   "docs/install.md#sidecar": [NO_EFFECT, 1],
   "docs/leases.md#example": [NO_EFFECT, 1],
   "docs/run.md#shell-commands": [NO_EFFECT, 1],
@@ -46,15 +48,28 @@ export const ELSEWHERE: Readonly<Record<string, readonly [test: string, blocks: 
   "clients/python/README.md#in-your-database": [PYTHON, 1],
   "clients/python/README.md#queues-workflows-leases-and-sequences": [PYTHON, 1],
 
+  // Another client's spelling of an ordering recipe. Its test sends a duplicate and a stale write.
+  "clients/go/ordering.md#compare-and-set": ["test/clients/go/ordering_recipes_test.go", 1],
+  "clients/go/ordering.md#complete-states": ["test/clients/go/ordering_recipes_test.go", 1],
+  "clients/java/ordering.md#compare-and-set": [JAVA_ORDERING, 1],
+  "clients/java/ordering.md#complete-states": [JAVA_ORDERING, 1],
+  "clients/python/ordering.md#compare-and-set": ["test/clients/python/test_ordering_recipes.py", 1],
+  "clients/python/ordering.md#complete-states": ["test/clients/python/test_ordering_recipes.py", 1],
+
   // A fragment that needs a whole application of its framework, which is too slow to start for each step. Its test
   // runs the block's text in one, without the trials.
   "clients/go/README.md#payment-endpoints": ["test/clients/go/endpoints_test.go", 2],
+  "clients/go/servers.md#a-route-that-calls-a-provider": ["test/clients/go/provider_route_test.go", 1],
+  "clients/java/spring.md#a-route-that-calls-a-provider": ["test/clients/recipes.test.ts", 1],
   "clients/java/spring.md#a-payment-endpoint": ["test/clients/java/program.ci.test.ts", 1],
   "clients/python/frameworks.md#celery": ["test/clients/python/test_workers.py", 1],
   "clients/python/frameworks.md#django": ["test/clients/python/test_django.py", 3],
   "clients/python/frameworks.md#fastapi": ["test/clients/python/test_frameworks.py", 1],
   "clients/python/frameworks.md#flask": ["test/clients/python/test_stored_responses.py", 1],
   "docs/reference/provider-errors.md#listing-statuses": ["test/clients/typescript/providers.ci.test.ts", 1],
+
+  // An excerpt of an example, which has its own trial.
+  "docs/checkout.md#the-charge-step": ["test/checkout/trial.ci.test.ts", 4],
 
   // A fragment that needs a JVM and a broker. No test runs its text: the Kafka tests make the same calls.
   "docs/kafka.md#java": ["test/queues/kafka/java-cases.ts", 1],

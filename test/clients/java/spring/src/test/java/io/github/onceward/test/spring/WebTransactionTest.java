@@ -92,6 +92,24 @@ class WebTransactionTest extends WebCase {
         });
   }
 
+  @Test
+  void aVersionConflictInAPlainTransactionIsStored() throws Exception {
+    JdbcTemplate jdbc = bean(JdbcTemplate.class);
+    jdbc.update("INSERT INTO versioned_accounts VALUES (?, 0, 0, now())", ref);
+    Callable<Object> conflicting =
+        () -> {
+          bean(EntityManager.class).find(Account.class, ref).cents += 100;
+          CompletableFuture.runAsync(
+                  () -> jdbc.update("UPDATE versioned_accounts SET version = 1 WHERE id = ?", ref))
+              .join();
+          return "paid";
+        };
+    assertEquals(409, run("/repeatable/run", () -> bean(Billing.class).transactional(conflicting)));
+    assertEquals(409, run("/repeatable/run", () -> "retried"));
+    assertEquals("try again", last.body());
+    assertEquals(1, runs.get());
+  }
+
   private Object raise(String state) {
     insert();
     bean(JdbcTemplate.class).execute("DO $$ BEGIN RAISE SQLSTATE '" + state + "'; END $$");

@@ -1,0 +1,62 @@
+"""Runs the recipes of ordering.md from the page's text."""
+
+from datetime import timedelta
+from types import SimpleNamespace as Given
+
+import psycopg
+import pytest
+from support import example
+
+import onceward
+
+
+@pytest.fixture
+def page(client, postgres, key):
+    url = f"host={postgres} user=test dbname=postgres client_encoding=utf8 options=-csearch_path=ordering_{key}"
+    names = dict.fromkeys(("OrderState", "Device"), Given)
+    names.update(onceward=onceward, client=client, psycopg=psycopg, timedelta=timedelta, DATABASE_URL=url)
+    for name in ("state", "stream-version"):
+        exec(example(name, "ordering.md", "trials"), names)
+    return Given(**names)
+
+
+def outcome_of(call, *arguments):
+    with pytest.raises(onceward.NotRun) as raised:
+        call(*arguments)
+    return raised.value.outcome
+
+
+def test_a_complete_state_keeps_the_newest_version(page, key):
+    def apply(status, version):
+        page.mirror(Given(id=status, order=key, status=status, version=version))
+
+    with psycopg.connect(page.DATABASE_URL, autocommit=True) as db:
+        db.execute(f"CREATE SCHEMA ordering_{key}")
+        db.execute("CREATE TABLE orders (id TEXT PRIMARY KEY, status TEXT, version BIGINT NOT NULL)")
+        for status, version in (("paid", 1), ("shipped", 3), ("shipped", 3)):
+            apply(status, version)
+        assert outcome_of(apply, "packed", 2) is onceward.Outcome.STALE
+        assert db.execute("SELECT status FROM orders").fetchall() == [("shipped",)]
+        # The target rejects a write that a newer one has overtaken.
+        db.execute("UPDATE orders SET status = 'returned', version = 5")
+        apply("delivered", 4)
+        assert db.execute("SELECT status FROM orders").fetchall() == [("returned",)]
+
+
+def test_a_compare_and_set_rejects_a_stale_writer(page, key):
+    writes = []
+
+    def write(settings, version):
+        if settings != "invalid":
+            writes.append((version, settings))
+        return settings != "invalid"
+
+    device = Given(id=key, write=write)
+    first = page.read_version(device)
+    page.configure(device, "a", "eco", first)
+    page.configure(device, "a", "eco", page.read_version(device))
+    assert outcome_of(page.configure, device, "b", "turbo", first) is onceward.Outcome.CONFLICT
+    page.configure(device, "c", "turbo", page.read_version(device))
+    with pytest.raises(onceward.Fatal, match="rejected the write"):
+        page.configure(device, "d", "invalid", page.read_version(device))
+    assert writes == [(1, "eco"), (3, "turbo")]  # The replay has also raised the version.
