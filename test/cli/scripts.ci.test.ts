@@ -83,6 +83,17 @@ describe.each(["run", "lease run"] as const)("a script under %s", (command) => {
     expect(running.stderr()).toContain("LOST");
   });
 
+  it("has the command of a nested run ended when it loses its lease, but not that command's daemon", async () => {
+    writeFileSync(file("inner"), `setsid ${worker("daemon")} &\ntrap '' TERM\n${worker()}; true`);
+    const nested = `'${process.execPath}' '${MAIN}' run inner-${key} --lease 5m -- bash inner >/dev/null 2>&1; true`;
+    const running = start(command, nested, { lease: "10s" });
+    const [daemon, pid] = [await pidIn("daemon"), await pidIn()];
+    if (command === "run") await client.forget({ address: { key }, reason: "test" });
+    else await client.forceRelease({ resource: key, reason: "test" });
+    expect((await running.exited).code).toBe(1);
+    await expect.poll(() => [pid, daemon].map(isAlive)).toEqual([false, true]);
+  });
+
   it("may trap SIGTERM and finish its step under timeout", async () => {
     const step = `timeout 600 sh -c 'echo $$ > pid; ${awaiting("go")}; echo booked'`;
     const running = start(command, `trap 'echo > told' TERM\n${step} &\nwait; wait`);
@@ -167,8 +178,8 @@ describe("a job that stops halfway", () => {
     });
   });
 
-  it("has an unknown outcome with --unknown-on", async () => {
-    const { code, stderr } = await run("run", KILLED, { flags: "--unknown-on 124,137,143", lease: "1s" });
+  it.each(["--unknown-on 124,137,143", "--unknown-on 137 --unknown-on 143"])("is unknown with %s", async (flags) => {
+    const { code, stderr } = await run("run", KILLED, { flags, lease: "1s" });
     expect([code, stderr]).toEqual([137, expect.stringContaining("exited with 137. Its outcome is unknown")]);
     await expect.poll(stateOf).toBe("UNKNOWN");
   });
