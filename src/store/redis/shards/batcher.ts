@@ -167,6 +167,7 @@ export class Batcher implements Flushable {
       sidecarIndex,
       declaresKeys,
     });
+    // The server may have changed since these calls were queued. `add` then keeps them until it has been checked.
     const isOnUncheckedServer = monitor.recheck !== undefined || (lane !== undefined && !monitor.isServed);
     if (isOnUncheckedServer) {
       this.#addAgain(calls);
@@ -177,6 +178,7 @@ export class Batcher implements Flushable {
       this.#failAll(calls, notDurable.asNotStored());
       return;
     }
+    // `moves` counts the lane's changes of server. A reply from before a change is not trusted.
     const moves = lane?.moves ?? 0;
     this.#unanswered++;
     node.flusher.send(
