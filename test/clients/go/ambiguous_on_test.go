@@ -107,6 +107,7 @@ func TestSetErrorMarksOneResponse(t *testing.T) {
 }
 
 func TestTheRecipeRunsTheRetryOfAnExpiredToken(t *testing.T) {
+	expectNoWarning(t)
 	type userKey struct{}
 	client, mux := dial(t, onceward.Wait(0)), http.NewServeMux()
 	s := serve(t, mux)

@@ -66,6 +66,7 @@ func echoEndpoint(client *onceward.Client, pool *pgxpool.Pool) http.Handler {
 }
 
 func TestTheDocumentedEndpointsPayOnce(t *testing.T) {
+	expectNoWarning(t)
 	for name, endpoint := range map[string]func(*onceward.Client, ledger) http.Handler{
 		"gin":  func(client *onceward.Client, l ledger) http.Handler { return ginEndpoint(client, l.gorm(false)) },
 		"echo": func(client *onceward.Client, _ ledger) http.Handler { return echoEndpoint(client, openPool(t)) },

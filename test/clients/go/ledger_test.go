@@ -63,6 +63,12 @@ func captureLogs(t *testing.T) *logs {
 	return captured
 }
 
+// expectNoWarning fails the test if a client warns about an operation before it ends.
+func expectNoWarning(t *testing.T) {
+	logged := captureLogs(t)
+	t.Cleanup(func() { equal(t, logged.count("operation="), 0) })
+}
+
 func (l *logs) Write(line []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

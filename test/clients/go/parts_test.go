@@ -110,6 +110,38 @@ func TestAChargeThatASiblingInterruptsIsUnknown(t *testing.T) {
 	}
 }
 
+func TestASiblingsOwnMarkLeavesAChargeUnknown(t *testing.T) {
+	for way, state := range map[string]oncewardv1.Record_State{
+		"sibling POST /body": oncewardv1.Record_IN_PROGRESS, "sibling GET /": oncewardv1.Record_RETRYABLE,
+		"caller GET /body": oncewardv1.Record_RETRYABLE,
+	} {
+		t.Run(way, func(t *testing.T) {
+			client, provider, words, key := dial(t), openSlowProvider(t), strings.Fields(way), ""
+			ctx, cancel := context.WithCancelCause(t.Context())
+			defer cancel(nil)
+			_, _ = onceward.Once(ctx, client, "pay", keyOf(t), func(ctx context.Context, a attempt) (int, error) {
+				key = a.DownstreamKey("charge")
+				group, ctx := errgroup.WithContext(ctx)
+				group.Go(func() error {
+					<-provider.received
+					busy := onceward.Retryable(errors.New("the warehouse is busy"))
+					if words[0] == "caller" {
+						cancel(busy)
+					}
+					return busy
+				})
+				group.Go(func() error {
+					return errorOf(onceward.Once(ctx, client, "charge", key, func(ctx context.Context, _ attempt) (int, error) {
+						return 1, provider.request(ctx, words[1], words[2])
+					}))
+				})
+				return 1, group.Wait()
+			}, onceward.Repeatable())
+			equal(t, stateOf(t, "charge", key), state)
+		})
+	}
+}
+
 func TestTheCallersOwnCauseFreesTheKeyUnlessItInterruptsAWrite(t *testing.T) {
 	for way, state := range map[string]oncewardv1.Record_State{
 		"before the request": oncewardv1.Record_RETRYABLE, "marked again": oncewardv1.Record_RETRYABLE,

@@ -148,8 +148,8 @@ func recipeTables(t *testing.T) *sql.DB {
 }
 
 func TestTheDocumentedRecipesRunEachEffectOnce(t *testing.T) {
-	ctx, client, logged := t.Context(), dial(t), captureLogs(t)
-	db := recipeTables(t)
+	expectNoWarning(t)
+	ctx, client, db := t.Context(), dial(t), recipeTables(t)
 	provider, parcels, id := Provider{DB: db}, []string{"a", "b", "c"}, ""
 	for number := 1; number <= 2; number++ {
 		id = fmt.Sprint(keyOf(t), " ", number)
@@ -174,13 +174,13 @@ func TestTheDocumentedRecipesRunEachEffectOnce(t *testing.T) {
 	}
 	missing := errorOf(debit(ctx, client, db, Debit{id + " missing", 3, 100}))
 	equal(t, onceward.Verdict{Err: missing}.Outcome(), onceward.Failed)
-	equal(t, logged.count("operation="), 0)
 }
 
 func TestTheDocumentedRecipesSurviveAFailingProvider(t *testing.T) {
 	for executed, executes := range []bool{false, true} {
 		for _, kind := range []string{"refund", "charge", "ship"} {
 			t.Run(fmt.Sprint(kind, " ", executes), func(t *testing.T) {
+				expectNoWarning(t)
 				client, provider := oncewardtest.New(t), Provider{DB: recipeTables(t)}
 				run := func(provider Provider) error {
 					if kind == "refund" {
@@ -204,6 +204,7 @@ func TestTheDocumentedRecipesSurviveAFailingProvider(t *testing.T) {
 }
 
 func TestTheDocumentedDebitSurvivesACrashWithAnExactBalance(t *testing.T) {
+	expectNoWarning(t)
 	client, db := oncewardtest.New(t), recipeTables(t)
 	pay := func(id string) error { return errorOf(debit(t.Context(), client, db, Debit{id, 1, 1000})) }
 	crash := oncewardtest.CrashAfterEffect(client)
