@@ -172,6 +172,20 @@ describe("an aborted POST", () => {
     expect([verdict.outcome, await call(() => charge()), charges]).toEqual(["unknown", "unresolved", 1]);
   });
 
+  it("does not affect a later effect that ends with the same mark", async () => {
+    const [controller, busy] = [stalled(), new Retryable("busy")];
+    void received.promise.then(() => controller.abort(busy));
+    const send = () => charge({ signal: controller.signal });
+    expect([await call(send), await call(send, {}, "later")]).toEqual(["Retryable", "Retryable"]);
+    expect([await call(() => 1), await call(() => 1, {}, "later"), charges]).toEqual(["unresolved", "done", 1]);
+
+    const again = new AbortController();
+    received = Promise.withResolvers();
+    void received.promise.then(() => again.abort(busy));
+    await call(() => charge({ signal: again.signal }), {}, "third");
+    expect([await call(() => 1, {}, "third"), charges]).toEqual(["unresolved", 2]);
+  });
+
   it("follows a mark that the effect has created itself", async () => {
     const controller = stalled();
     const effect = () => {

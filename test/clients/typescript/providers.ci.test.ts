@@ -124,11 +124,16 @@ describe.each(Object.keys(FRAMEWORKS).filter((name) => name !== "fetch"))("a pro
     [Retryable, 409, 201],
     [Fatal, 409, "replayed 409"],
     [Fatal, 429, 409],
-  ])("follows the handler's %o with the listed status %i", async (Mark, status, retry) => {
-    const call = () => fetchSms().catch(() => Promise.reject(Object.assign(new Mark("classified"), { status })));
-    const post = await serve(name, checkOut(429, call, true), { ambiguousOn: [409, 429] });
-    expect([await post(), await post(), provider.payments]).toEqual([status, retry, 1]);
-  });
+    [Fatal, 503, 409],
+    [Fatal, 401, 201],
+  ])(
+    "follows the handler's %o with the status %i, unless an unlisted one frees the key",
+    async (Mark, status, retry) => {
+      const call = () => fetchSms().catch(() => Promise.reject(Object.assign(new Mark("classified"), { status })));
+      const post = await serve(name, checkOut(429, call, true), { ambiguousOn: [409, 429, 503] });
+      expect([await post(), await post(), provider.payments]).toEqual([status, retry, 1]);
+    },
+  );
 
   it.each([
     [409, { ambiguous: "store" }, "held", 0],
