@@ -32,6 +32,10 @@ import org.springframework.dao.DataAccessException;
 import org.springframework.http.HttpStatus;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.retry.annotation.Retryable;
+import org.springframework.transaction.CannotCreateTransactionException;
+import org.springframework.transaction.TransactionExecution;
+import org.springframework.transaction.TransactionExecutionListener;
+import org.springframework.transaction.support.AbstractPlatformTransactionManager;
 import org.springframework.web.client.HttpClientErrorException;
 import org.springframework.web.server.ResponseStatusException;
 
@@ -142,6 +146,14 @@ class PartsTest extends WebCase {
   }
 
   @Test
+  void theDocumentedEndpointCausesNoWarning() throws Exception {
+    assertEquals(List.of(200, 200), List.of(pay(), pay()));
+    forgetTheRecord();
+    assertEquals(List.of(200, 1), List.of(pay(), rows(ref)));
+    assertEquals(List.of(), warnings);
+  }
+
+  @Test
   void aRetriedRequestSavesOneOrder() throws Exception {
     for (int count = 0; count < 2; count++) {
       assertEquals(
@@ -169,6 +181,39 @@ class PartsTest extends WebCase {
       Shop.forget("retried", ref);
     }
     assertEquals(List.of(0, 1, 6), List.of(rows(ref), rows(queued), tries.get()));
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aFallbackWritesNothingIfItsTransactionCannotBegin(boolean usesJpa) {
+    Thread thread = Thread.currentThread();
+    TransactionExecutionListener outage =
+        new TransactionExecutionListener() {
+          private int begun;
+
+          @Override
+          public void beforeBegin(TransactionExecution transaction) {
+            // The second try and the fallback get no transaction.
+            if (Thread.currentThread() == thread && Set.of(2, 3, 5).contains(++begun)) {
+              throw new CannotCreateTransactionException("the pool is exhausted");
+            }
+          }
+        };
+    String insert = "INSERT INTO payments (ref, cents) VALUES (?, 100)";
+    Supplier<String> fallback = () -> usesJpa ? save(ref) : "saved " + jdbc.update(insert, ref);
+    Supplier<String> call =
+        () -> bean(Retried.Recovering.class).recovered(ref, checkout(2), fallback);
+    var listeners =
+        bean(AbstractPlatformTransactionManager.class).getTransactionExecutionListeners();
+    listeners.add(outage);
+    try {
+      assertThrows(RuntimeException.class, call::get);
+    } finally {
+      listeners.remove(outage);
+    }
+    assertEquals(List.of(0, 2), List.of(rows(ref), tries.get()));
+    assertEquals("charge 1", call.get());
+    assertEquals(1, rows(ref));
   }
 
   @Test
