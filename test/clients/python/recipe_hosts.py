@@ -180,7 +180,14 @@ class Server(socketserver.ForkingMixIn, socketserver.UnixStreamServer):
     pass
 
 
-logging.getLogger("onceward").setLevel(logging.ERROR)  # Dead letters and lost leases are expected.
+def report(record):
+    """Prints the warnings about a recipe, which fail the trial. Dead letters and lost leases are expected."""
+    if record.funcName == "log_once":
+        print(record.getMessage(), flush=True)
+    return record.levelno >= logging.ERROR
+
+
+logging.getLogger("onceward").addFilter(report)
 gc.freeze()  # A collection in a forked process would copy every page.
 with Server(sys.argv[1], Host) as server:
     print("listening", flush=True)

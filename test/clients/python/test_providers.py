@@ -171,6 +171,9 @@ def test_the_warning_for_a_freed_key_is_logged_once_per_class_and_status(check_o
 def test_marks_win_over_a_listed_status(check_out):
     assert check_out(partial(wrapping, 429, onceward.Retryable), True, ambiguous_on=[500]) == (500, 201, 1, 1)
     assert check_out(partial(wrapping, 429, onceward.Fatal), True, ambiguous_on=[500]) == (500, 409, 1, 0)
+    limited = onceward.Fatal("the daily limit is reached")
+    limited.status_code = 429
+    assert check_out(MagicMock(side_effect=limited), ambiguous_on=[429]) == (429, 409, 1, 0)
 
 
 @pytest.mark.parametrize("serve", [in_flask, in_fastapi, in_django])

@@ -16,12 +16,15 @@ import type { Database, Recipe, Trial } from "./recipe.ts";
 
 const socketOf = ({ folder }: Database) => join(folder, "python");
 
-/** The caller kills the process. */
+/** The caller kills the process. The warnings of its clients become warnings of this process. */
 export async function startPython(database: Database): Promise<ChildProcess> {
   const args = [join(ROOT, "test/clients/python/recipe_hosts.py"), socketOf(database)];
   const env = { ...process.env, ...CLIENT };
   const child = spawn(await pythonWithTools(), args, { env, stdio: ["ignore", "pipe", "inherit"] });
-  if ((await child.stdout[Symbol.asyncIterator]().next()).done) throw new Error("recipe_hosts.py did not start");
+  const lines = createInterface(child.stdout);
+  const [first] = await Promise.race([once(lines, "line"), once(lines, "close")]);
+  if (first === undefined) throw new Error("recipe_hosts.py did not start");
+  lines.on("line", (warning) => process.emitWarning(warning));
   return child;
 }
 
