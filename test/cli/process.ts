@@ -24,6 +24,9 @@ interface Given {
 /** A fixed environment, so that runs are the same on every machine. `CI` makes some programs use color in a pipe. */
 const ENVIRONMENT = { PATH: process.env.PATH ?? "", HOME: tmpdir(), TZ: "Etc/GMT-2", CI: "1", ...COMPILE_CACHE };
 
+/** A command prints these lines if it takes over a second, which depends on the machine. */
+const PROGRESS = /^onceward: .* so far\n/gm;
+
 /** Runs one command until it exits. */
 export function onceward(args: readonly string[], given: Given = {}): Promise<Ended> {
   return execute(process.execPath, [MAIN, ...args], given);
@@ -54,7 +57,7 @@ function execute(program: string, args: readonly string[], { env = {}, stdin = "
   const text = (chunks: readonly Buffer[]) => Buffer.concat(chunks).toString();
   return new Promise((resolve, reject) => {
     child.on("error", reject);
-    child.on("close", (code) => resolve({ code, stdout: text(out), stderr: text(err) }));
+    child.on("close", (code) => resolve({ code, stdout: text(out), stderr: text(err).replace(PROGRESS, "") }));
   });
 }
 
