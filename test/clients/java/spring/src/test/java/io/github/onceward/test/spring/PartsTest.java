@@ -132,16 +132,31 @@ class PartsTest extends WebCase {
     assertEquals(List.of(1, 2), List.of(rows(ref), tries.get()));
   }
 
+  /** Charges in a holding inner call, fails on the first try, and then saves the order. */
+  private Supplier<String> chargeThenSave() {
+    return () -> {
+      bean(Onceward.class)
+          .once("retried charge", ref, Integer.class)
+          .run(attempt -> charges.incrementAndGet());
+      if (tries.incrementAndGet() == 1) {
+        throw new IllegalStateException("the warehouse is unavailable");
+      }
+      save(ref);
+      return "saved";
+    };
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"method", "resilience4j", "own aspect"})
+  void theNextTryGetsTheResultOfAHoldingInnerCall(String way) {
+    assertEquals("saved", retried(way, chargeThenSave()));
+    assertEquals(List.of(1, 1, 1), List.of(rows(ref), charges.get(), transactions.size()));
+    assertTrue(warnings.toString().contains("whose key a rollback would hold"), "" + warnings);
+  }
+
   @Test
-  void anInnerCallOfAFailedTryIsHeld() {
-    Supplier<String> work =
-        () -> {
-          bean(Onceward.class)
-              .once("retried charge", ref, Integer.class)
-              .run(attempt -> charges.incrementAndGet());
-          return checkout(1).get();
-        };
-    assertThrows(EffectException.class, () -> retried("method", work));
+  void aHoldingInnerCallIsHeldIfTransactionalRollsItsTryBack() {
+    assertThrows(EffectException.class, () -> retried("transactional", chargeThenSave()));
     assertEquals(List.of(0, 1), List.of(rows(ref), charges.get()));
   }
 
