@@ -83,7 +83,10 @@ export const FURTHER: Readonly<Record<string, Scenario>> = {
   "a monotonic stream": { ...stream(ROW, "monotonic", 1, 2), breaks: MONOTONIC_LIMITS },
   "a monotonic stream with holding": { ...stream(HOLD, "monotonic", 1, 2, 3), breaks: MONOTONIC_LIMITS },
   "two writers of one version": { ...stream(HOLD, "exact", 0, 0), breaks: EXACT_LIMITS },
-  "two writers of the next version": stream(HOLD, "strict_next", 1, 1),
+  "two writers of the next version": {
+    ...stream(HOLD, "strict_next", 1, 1),
+    breaks: ["an overtaken event stays unfinished"],
+  },
 
   // The manual warns against each of these.
   "removing repeatable for earlier work": { programs: [ROW, HOLD], breaks: [TWICE] },
