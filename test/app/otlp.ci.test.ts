@@ -161,7 +161,7 @@ describe("OpenTelemetry's SDK", () => {
     const logLine = (msg: string, name: string) =>
       lines()
         .map((line) => JSON.parse(line))
-        .find((line) => line.msg === msg && line.name === name);
+        .find((line) => line.msg === msg && line.name === name) ?? false;
     expect(await eventually(() => logLine("a span", `${SERVICE}/Begin`), LONG_WAIT)).toMatchObject({
       ...{ kind: "server", failed: false, attributes: { "onceward.outcome": "started" } },
     });

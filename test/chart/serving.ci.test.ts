@@ -44,7 +44,7 @@ const lines = (injector: RunningSidecar) =>
     .slice(0, -1) // what stands behind the last end of a line is not whole
     .map((line) => JSON.parse(line));
 const said = (injector: RunningSidecar, msg: string) =>
-  eventually(() => lines(injector).find((one) => one.msg === msg), BOUND);
+  eventually(() => lines(injector).find((one) => one.msg === msg) ?? false, BOUND);
 const ops = async ({ ready }: RunningSidecar, path: string) => {
   const response = await fetch(`http://${ready.ops}${path}`);
   return { status: response.status, text: await response.text() };
