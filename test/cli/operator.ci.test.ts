@@ -41,10 +41,10 @@ describe("the operator CLI", { timeout: COMMANDS_MS_MAX }, () => {
 
     const settle = ["resolve", "stuck", "-o", "charge", "--succeeded", "--reason", "seen at the bank"];
     expect(await beside.json(...settle, "--token", "1")).toMatchObject({ code: 1, value: { outcome: "FENCED" } });
-    const resolved = await beside.onceward(...settle, "--token", token, "--result", "paid", "--actor", "kim");
+    const resolved = await beside.onceward(...settle, "--token", token, "--result", '"paid"', "--actor", "kim");
     expect(resolved).toMatchObject({ code: 0, stderr: "", stdout: expect.stringMatching(/^RESOLVED: /) });
     const replay = await beside.json("begin", "stuck", "-o", "charge");
-    expect(replay.value).toMatchObject({ outcome: "REPLAY", record: { result: { body: "paid" } } });
+    expect(replay.value).toMatchObject({ outcome: "REPLAY", record: { result: { body: '"paid"' } } });
     expect(await beside.onceward(...settle)).toMatchObject({ code: 1, stdout: expect.stringMatching(/^FINISHED: /) });
   });
 
