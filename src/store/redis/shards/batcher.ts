@@ -80,7 +80,7 @@ export class Batcher implements Flushable {
 
   /**
    * Sends a call with the next batch of its script. The call fails without any effect while the shard is not serving
-   * (STORE_UNAVAILABLE), or if the shard has another table's stamp (SHARD_TABLE_CHANGED).
+   * (STORE_UNAVAILABLE), unless its lane holds it, or if the shard has another table's stamp (SHARD_TABLE_CHANGED).
    * @throws what the call throws while it is encoded; it is then not sent.
    */
   add(call: BatchedCall): void {
