@@ -10,8 +10,7 @@ import { commandsOf } from "../simulation/operations/manual.ts";
 import { reservePort } from "../support/ports.ts";
 import { MAIN } from "../support/program.ts";
 import { freshFolder, killAll, startProcess } from "../support/sidecar.ts";
-import { SENDER_SECRETS } from "../support/webhook-senders.ts";
-import { follow, page, run, sqlOf, statementsOf, stepsOf } from "./followed.ts";
+import { blockOf, follow, page, run, sqlOf, statementsOf, stepsOf, withTestedProgram } from "./followed.ts";
 import { followQuickStart } from "./quick-start.ts";
 import { expectShown } from "./shown.ts";
 
@@ -24,16 +23,14 @@ it("leads from nothing to a redriven dead letter", { timeout: 180_000 }, async (
 });
 
 it("enqueues an event and shows its gap with the page's settings", async () => {
-  const [, settings = ""] = /<!-- tried: settings -->\n```yaml\n([\s\S]*?)```/.exec(PAGE) ?? [];
   const folder = freshFolder();
   onTestFinished(() => killAll().finally(folder.remove));
-  const unused = `127.0.0.1:${await reservePort()}`;
-  writeFileSync(`${folder.path}/inbox.yaml`, settings.replace("audit.example", unused));
-  const sidecar = await startProcess({
-    ...{ ONCEWARD_CONFIG: `${folder.path}/inbox.yaml`, ONCEWARD_STORE: `embedded:${folder.path}/store` },
-    ...{ ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM: unused, ONCEWARD_WEB_LISTEN: "127.0.0.1:0" },
-    ...{ STRIPE_SECRET: SENDER_SECRETS.stripe, AUDIT_SECRET: SENDER_SECRETS.standard },
-  });
+  const settings = blockOf(PAGE, "settings")
+    .replace(/:(8080|7602)\b/g, ":0")
+    .replace(/audit\.example|127\.0\.0\.1:3000/g, `127.0.0.1:${await reservePort()}`);
+  writeFileSync(`${folder.path}/inbox.yaml`, settings);
+  const serve = withTestedProgram(blockOf(PAGE, "serve"));
+  const sidecar = await startProcess({}, ["bash", "-c", `cd "${folder.path}" && exec env ${serve}`]);
   const steps = stepsOf(PAGE);
   expect(steps).toHaveLength(3);
   for await (const { asked, printed, prints } of follow(steps, sidecar.ready)) expectShown(printed, prints, asked);
