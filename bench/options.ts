@@ -22,6 +22,7 @@ const SUITES = [
 type SuiteName = (typeof SUITES)[number] | "against";
 
 export const INBOX_STORES = ["redis", "embedded"] as const;
+export const INBOX_PARTS = [...INBOX_STORES, "calls"] as const;
 
 export const POSTGRES_PARTS = ["cpu", "scale", "disk", "memory", "inbox"] as const;
 
@@ -87,7 +88,8 @@ npm run bench -- --against DIR [options]
   latency         latency and throughput of the client, gRPC and the guard on each store
   guard           the guard's added latency and CPU, beside a plain proxy and node-idempotency in the service
   inbox           the inbox's CPU per event and its memory with a large backlog;
-                  --only accepts stores: ${INBOX_STORES.join(", ")}
+                  its calls to Redis, also of the build of --against;
+                  --only accepts parts: ${INBOX_PARTS.join(", ")}
   encryption      the sidecar's CPU with and without encryption
   postgres        the PostgreSQL store's CPU beside INSERT … ON CONFLICT and UPDATE, and with the two largest record
                   counts; its disk use; the sidecar's memory; the inbox's latency;
@@ -131,7 +133,7 @@ function minutes({ secondsMax }: RunSize): number {
 
 /** What `--only` chooses from. */
 function namesOf(suite: SuiteName): readonly string[] {
-  if (suite === "inbox") return INBOX_STORES;
+  if (suite === "inbox") return INBOX_PARTS;
   if (suite === "postgres") return POSTGRES_PARTS;
   if (suite === "growth") return GROWTH_PARTS;
   if (suite === "soak") return SOAK_STORES;
@@ -147,7 +149,7 @@ export function readOptions(args: readonly string[]): Options | undefined {
   if (values.help || (name === undefined && against === undefined)) return undefined;
   const suite = name === undefined ? "against" : SUITES.find((one) => one === name);
   if (suite === undefined || more.length > 0) throw new UsageError(`there is no suite ${positionals.join(" ")}`);
-  const size = sizeOf(suite, against !== undefined, values.quick);
+  const size = sizeOf(suite, against !== undefined && suite !== "inbox", values.quick);
   const only = values.only?.split(",").map((one) => one.trim());
   const unknown = only?.filter((one) => !namesOf(suite).includes(one)) ?? [];
   if (unknown.length > 0) throw new UsageError(`there is no variant ${unknown.join(", ")}`);
@@ -160,8 +162,8 @@ export function readOptions(args: readonly string[]): Options | undefined {
   const memoryLimitMiB = integer("limit-mib", values["limit-mib"]);
   if (memoryLimitMiB !== undefined && suite !== "overload") throw new UsageError("--limit-mib is only for overload");
   if (against === "") throw new UsageError("--against needs the folder of a checkout");
-  if (against !== undefined && suite !== "growth" && suite !== "against")
-    throw new UsageError(`--against works alone or with growth, and not with ${suite}`);
+  if (against !== undefined && suite !== "growth" && suite !== "inbox" && suite !== "against")
+    throw new UsageError(`--against works alone or with growth or inbox, and not with ${suite}`);
   if (suite === "against" && sets < SETS_MIN)
     throw new UsageError(`--against needs at least ${SETS_MIN} sets of processes (--sets)`);
   return {
