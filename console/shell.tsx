@@ -10,11 +10,11 @@ import { useStore } from "./lib/store.ts";
 import { isDark, toggleTheme } from "./lib/theme.ts";
 import { AuditPage } from "./pages/audit.tsx";
 import { CausesPage } from "./pages/causes.tsx";
-import { DeliveredPage } from "./pages/delivered.tsx";
 import { EventPage } from "./pages/event.tsx";
 import { FindPage } from "./pages/find.tsx";
 import { HealthPage } from "./pages/health.tsx";
 import { InboxPage } from "./pages/inbox.tsx";
+import { DeliveredPage, StalePage } from "./pages/kept.tsx";
 import { LeasesPage } from "./pages/leases.tsx";
 import { OverviewPage } from "./pages/overview.tsx";
 import { QueuePage } from "./pages/queue.tsx";
@@ -43,6 +43,7 @@ const PAGES = new Map<string, readonly [view: View, section: string]>([
   ["inbox", [InboxPage, "inbox"]],
   ["queue", [QueuePage, "inbox"]],
   ["delivered", [DeliveredPage, "inbox"]],
+  ["stale", [StalePage, "inbox"]],
   ["event", [EventPage, "inbox"]],
   ["streams", [StreamsPage, "streams"]],
   ["leases", [LeasesPage, "leases"]],

@@ -1,4 +1,5 @@
 /** Redrive, discard and replay, each previewed by a dry run; and pause and resume. */
+import { STALE_RUN } from "../../src/domain/inbox/advice.ts";
 import { allPages, call } from "../lib/api.ts";
 import { counted, formatCount } from "../lib/format.ts";
 import { AGES, ageMs } from "../lib/record-filter.ts";
@@ -15,6 +16,8 @@ export interface Selection {
   readonly key?: string | undefined;
   /** Narrows Redrive to one event. The equivalent command uses `key` and `stream`. */
   readonly eventId?: string | undefined;
+  /** The name of a replay run, if the operator does not choose it. */
+  readonly run?: string;
 }
 
 const KINDS = {
@@ -95,6 +98,17 @@ export function pauseAction(kind: keyof typeof PAUSES, selection: Selection): Ac
   };
 }
 
+/** Sends one stale event. The selection must have its key and stream, or delivered events would be sent again. */
+export function sendStaleAction(selection: Selection & Record<"key" | "stream", string>, risks: string): Action {
+  return {
+    ...inboxAction("Replay", { ...selection, run: STALE_RUN }),
+    title: "Send a stale event",
+    effect: `${risks} The event is sent once, and stays in the list of stale events.`,
+    confirm: "Send",
+    inputs: [],
+  };
+}
+
 /** @param state which deliveries Discard or Redrive selects */
 export function inboxAction(
   kind: keyof typeof KINDS,
@@ -108,7 +122,7 @@ export function inboxAction(
     kind === "Discard" || isRetryNow
       ? counted(count, `${state.toLowerCase()} delivery`, `${state.toLowerCase()} deliveries`)
       : counted(count, noun);
-  const requestOf = ({ from, run }: Values) => ({
+  const requestOf = ({ from, run = selection.run }: Values) => ({
     ...selection,
     state,
     run,
@@ -138,8 +152,10 @@ export function inboxAction(
     async preview(values, { signal, partial }) {
       const request = requestOf(values);
       let total = 0;
-      for await (const { count } of pages({ ...request, dryRun: true }, signal)) {
-        total += count;
+      let stale = 0;
+      for await (const page of pages({ ...request, dryRun: true }, signal)) {
+        total += page.count;
+        if ("stale" in page) stale += Number(page.stale);
         partial({ content: <Loading>Found {things(total)} so far…</Loading> });
       }
       const run = async ({ audit, signal: stop, progress }: RunContext) => {
@@ -160,10 +176,12 @@ export function inboxAction(
       };
       return {
         content: (
-          <Notice tone="info">
+          <Notice tone={stale > 0 ? "warn" : "info"}>
             <strong>
               {things(total)} will be {done}.
             </strong>
+            {stale > 0 &&
+              ` ${counted(stale, "is", "are")} stale, and will be dropped again. Open each in the list of stale events.`}
           </Notice>
         ),
         run: total > 0 ? run : undefined,

@@ -56,6 +56,7 @@ const QUEUE_COLUMNS: readonly Column<Queue>[] = [
   ["Waiting", "number", ({ waiting }) => formatCount(waiting)],
   ["Parked", "number", ({ parked }) => formatCount(parked)],
   ["Dead letters", "number", ({ dead }) => formatCount(dead)],
+  ["Stale", "number", ({ stale }) => formatCount(stale)],
 ];
 
 const SOURCE_COLUMNS: readonly Column<Messages["InboxSource"]>[] = [
@@ -90,7 +91,7 @@ export function InboxPage(): VNode {
             </Card>
           ) : (
             <>
-              <Card title="Queues">
+              <Card title="Queues" about="Stale counts the events that this sidecar has dropped since it started.">
                 <Table
                   label="Queues"
                   rows={queues}

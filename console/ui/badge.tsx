@@ -14,6 +14,7 @@ const STATES: Readonly<Record<string, readonly [label: string, tone: Tone, icon:
   WAITING: ["Waiting", "info", "clock"],
   PARKED: ["Parked", "warn", "pause"],
   DEAD: ["Dead letter", "bad", "stop"],
+  STALE: ["Dropped as stale", "warn", "warning"],
   SERVING: ["Serving", "good", "ok"],
   VOTING: ["Voting", "good", "ok"],
   JOINING: ["Joining", "warn", "clock"],

@@ -63,7 +63,14 @@ export const INBOX: readonly Panel[] = [
     title: "Held queues",
     meaning: "1 while a queue is paused, is not in the settings or has a failed delivery.",
     unit: "short",
-    width: 24,
+    width: 12,
     queries: [highest(`${SOURCE}, ${TARGET}, onceward_inbox_cause`, "inboxHeld", HERE)],
+  },
+  {
+    title: "Unexpected drops",
+    meaning: "Acknowledged events that were dropped although they look neither late nor repeated.",
+    unit: "reqps",
+    width: 12,
+    queries: [perSecond(`${SOURCE}, onceward_inbox_reason`, "inboxDropped", HERE)],
   },
 ];

@@ -58,6 +58,7 @@ function targetSection(target: TargetSettings): Section {
     concurrency: target.concurrency,
     ...(rate > 0 && { rate: Number.isInteger(rate) ? `${rate}/s` : `${Math.round(rate * 60)}/m` }),
     max_attempts: target.max_attempts,
+    ...(target.max_age > 0 && { max_age: showDuration(target.max_age) }),
     breaker_failures: target.breaker_failures,
     unknown_streams: target.unknown_streams,
     ...Object.fromEntries(durations.map((name) => [name, showDuration(target[name])])),

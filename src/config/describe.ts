@@ -192,7 +192,8 @@ same name, and is never stored, logged or shown. Headers that the sidecar needs 
 
 An event that is filtered out is still acknowledged and kept, and leaves no gap in its stream. A changed filter also
 applies to waiting events. After you widen it, \`onceward inbox replay\` sends the kept events that the target missed.
-Those that were already in its queue, as under \`order: next\`, need \`replay --run\`.
+Those that were already in its queue, as under \`order: next\`, need \`replay --run\` with their \`--key\` and
+\`--stream\`.
 
 ### Topics
 

@@ -16,8 +16,9 @@ import { type FieldValues, readFields, readList, readMapping, setting } from "./
 import { didYouMean, suggestSetting } from "./suggest-setting.ts";
 import { parseFixedHeaders, readHeaderValue } from "./target-headers.ts";
 import { duration, integer, oneOf, path, showDuration, size } from "./values.ts";
+import { type EventFields, eventHeaders } from "./webhook-lists.ts";
 import { parseSecretSources, readSecret, type SecretSource, type WebhookSecret } from "./webhook-secret.ts";
-import { SENDERS, type Sender, senderHeaders } from "./webhook-senders.ts";
+import { SENDERS } from "./webhook-senders.ts";
 
 const KIB = 1024;
 const HOUR = 3_600_000;
@@ -77,6 +78,11 @@ export function targetFields() {
     concurrency: setting(integer({ min: 1, max: 1000 }), "16", "Concurrent requests per sidecar."),
     rate: setting(plainInputSchema(parseRate), "", "Limit for all sidecars together, such as `20/s` or `100/m`."),
     max_attempts: setting(integer({ min: 0, max: 1e6 }), "60", "Attempts before a dead letter; 0 for no limit."),
+    max_age: setting(
+      duration({ min: 0, max: TOMBSTONE_MS_MAX }),
+      "0s",
+      "An event that was accepted longer ago becomes a dead letter instead of being sent; 0s for no limit.",
+    ),
     backoff_base: setting(time(RETRY_AFTER_MS_MAX), "5s", "Longest delay before the first retry. It doubles."),
     backoff_cap: setting(time(RETRY_AFTER_MS_MAX), "1h", "Longest delay before any retry, also for `Retry-After`."),
     breaker_failures: setting(
@@ -133,7 +139,7 @@ export function readLimits(content: unknown, remember: DurationMs, label: string
 /** Reads `topics` and `targets`. If it adds to `problems`, the result must not be used. */
 export function readInbox(
   file: Readonly<Record<string, unknown>>,
-  webhooks: ReadonlyArray<{ readonly sender: Sender; readonly path: string; readonly targets: readonly string[] }>,
+  webhooks: ReadonlyArray<EventFields & { readonly path: string; readonly targets: readonly string[] }>,
   environment: Environment,
   problems: string[],
 ): InboxSettings {
@@ -155,7 +161,7 @@ export function readInbox(
         );
       }
       for (const { name } of targets.get(target)?.headers ?? []) {
-        if (!senderHeaders(webhook.sender).includes(name.toLowerCase())) continue;
+        if (!eventHeaders(webhook).includes(name.toLowerCase())) continue;
         problems.push(
           `targets.${target}.headers: ${name} signs or identifies the events of ${webhook.path}. Remove it`,
         );

@@ -1,8 +1,12 @@
 /** Parsers for the webhook settings that point into a request. */
-import { type JsonPointer, parseJsonPointer } from "../base/json-pointer.ts";
+import { formatJsonPointer, type JsonPointer, parseJsonPointer } from "../base/json-pointer.ts";
+import type { EventIdSource } from "./webhook-senders.ts";
 
 /** Parses `json:/POINTER`. The error suggests the pointer for a path such as `issue.id`. */
 export function parsePayloadField(text: string): JsonPointer {
+  if (/,\s*(json:\/|header:)/i.test(text)) {
+    throw new Error("must be one field. For id and stream, write a list in brackets: [json:/id, header:X-Shop]");
+  }
   const pointer = parseJsonPointer(/^json:\s*(.*)$/is.exec(text)?.[1] ?? "");
   if (pointer !== undefined) return pointer;
   if (/^header:/i.test(text)) throw new Error("must be json:/POINTER, because only the body is signed");
@@ -16,4 +20,10 @@ export function parseHeaderField(text: string): string {
   const [, name] = /^header:\s*([!#$%&'*+.^`|~\w-]+)$/i.exec(text) ?? [];
   if (name !== undefined) return name;
   throw new Error("must be header: followed by a header name");
+}
+
+/** Formats a field as it is written in the settings file. */
+export function showSource(source: EventIdSource): string {
+  if (source.kind === "json") return `json:${formatJsonPointer(source.names)}`;
+  return source.kind === "header" ? `header:${source.names[0]}` : source.kind;
 }

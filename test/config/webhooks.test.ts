@@ -187,3 +187,30 @@ describe("a secret of a webhook that cannot be used", () => {
     expect(said).toEqual([expect.stringMatching(/cannot read file:\/nowhere\/secret: there is no such file$/)]);
   });
 });
+
+describe("lists of fields and sequences", () => {
+  const ordered = { stream: "json:/id", sequence: "json:/at" };
+
+  it.each([
+    [hmac({ id: ["json:/id", "header:Authorization"] }), "id: header:authorization may authenticate"],
+    [hmac({ signature: "header:X-Mac", ...ordered, stream: ["json:/id", "header:x-MAC"] }), "stream: header:x-mac may"],
+    [token({ token: "header:X-Door", ...ordered, sequence: "header:X-Door" }), "sequence: header:x-door may"],
+    [hmac({ id: [] }), "id: must start with a field"],
+    [hmac({ ...ordered, stream: ["", "json:/shop"] }), "stream: must start with a field"],
+    [hmac({ id: ["json:/id", "shop.id"] }), "id[1]: must be json: followed by a JSON pointer: use json:/shop/id"],
+    [hmac({ id: ["none", "header:X-Shop"] }), "id: none cannot have further fields"],
+    [hmac({ id: "json:/id, header:X-Shop" }), "write a list in brackets"],
+    [github("id: [json:/id, header:X-Shop]"), "id: must start with the sender's own id, header:X-GitHub-Delivery"],
+    [hmac({ sequence_format: "utc" }), "sequence_format: needs stream"],
+    [hmac({ ...ordered, sequence_format: "ms" }), "seconds"],
+    [hmac({ ...ordered, sequence_format: "seconds", order: "next" }), "need order: newer"],
+  ])("reject %s", (text, problem) => {
+    expect(problemsOf(text)[0]).toContain(problem);
+  });
+
+  it("read a list of one field like that field", () => {
+    expect(load(hmac({ ...ordered, id: ["json:/id"], stream: ["json:/id"] }))).toEqual(
+      load(hmac({ ...ordered, id: "json:/id" })),
+    );
+  });
+});

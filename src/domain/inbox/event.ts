@@ -45,15 +45,6 @@ export interface EventRequest {
   readonly headers: readonly string[];
 }
 
-/** Headers that may hold a credential or signature, or repeat a URL whose query may hold one. */
-const CREDENTIAL =
-  /auth|cookie|token|secret|key|pass|credential|session|jwt|oidc|assertion|cert|sig|hmac|hash|ur[il]|path|referer/i;
-
-/** Such a header is neither shown to operators nor sent to a `url` target. */
-export function isCredentialHeader(name: string): boolean {
-  return CREDENTIAL.test(name);
-}
-
 /** An event to store. */
 export interface NewEvent extends Omit<Position, "arrival"> {
   readonly details: EventDetails;

@@ -71,3 +71,10 @@ export function withoutValues(text: string, values: readonly string[]): string {
   }
   return shown;
 }
+
+/** Describes a redirect's `Location` by its origin alone, because any other part of a URL can be a secret. */
+export function redirectNote(location: string, requested: string): string {
+  const url = URL.parse(location, requested);
+  if (url === null || !/^https?:$/.test(url.protocol)) return "(redirect to an invalid URL)";
+  return `(redirect to ${url.origin}, with ${url.pathname === URL.parse(requested)?.pathname ? "the same" : "another"} path)`;
+}

@@ -58,6 +58,12 @@ export function secretParts({ location }: TokenLayout, secrets: readonly Webhook
   );
 }
 
+/** Whether `text` contains the token of a verified request. */
+export function repeatsToken(layout: TokenLayout, delivery: Delivery, text: string): boolean {
+  const key = presentedToken(layout, delivery);
+  return key !== undefined && patternOf(secretParts(layout, [{ kind: "shared", key }])).test(text);
+}
+
 /** A query, with its `?`, without the parameter that carries the token and without any that `copies` matches. */
 export function queryWithoutToken({ location, name }: TokenLayout, query: string, copies?: RegExp): string {
   const isSecret = (parameter: string) =>

@@ -20,8 +20,6 @@ interface Deps {
   readonly clock: Clock;
 }
 
-const INVALID_ACCESS_FILE = "ONCEWARD_ACCESS is invalid: see the sidecar's log; the last valid version stays in use";
-
 /** Decides who may call what, for every protocol, and counts and logs the rejections. */
 export class Access {
   /** False if every caller has all rights. */
@@ -33,6 +31,8 @@ export class Access {
   readonly #warn: ThrottledWarn;
   readonly #rejections = new Map<RejectionReason, number>();
   readonly #openWarnings: readonly Warning[];
+  /** Has an entry while the settings file is watched. */
+  readonly #settingsFailure = new Map<"config", Warning | undefined>();
 
   constructor({ settings, files, logger, clock }: Deps) {
     this.files = files;
@@ -88,12 +88,26 @@ export class Access {
     return this.#rejections.get(reason) ?? 0;
   }
 
-  /** An error in the access file can name other callers and namespaces, so only an operator of all of them sees it. */
+  /** Each watched file, with the warning about its last reload if that failed. */
+  get reloadFailures(): readonly (readonly [file: string, warning: Warning | undefined])[] {
+    return [...(this.files?.failures ?? []), ...this.#settingsFailure];
+  }
+
+  /** @param problem why the settings file was rejected; undefined if it was loaded */
+  noteSettingsFile(problem: string | undefined): void {
+    const since = this.#settingsFailure.get("config")?.since ?? this.#clock.now();
+    const warning =
+      problem === undefined ? undefined : { code: "RELOAD_FAILED", message: invalidFile("config", problem), since };
+    this.#settingsFailure.set("config", warning);
+  }
+
+  /** An error in the access or settings file can name any namespace, so only an operator of all of them sees it. */
   warnings(reader: Identity = ANYONE): readonly Warning[] {
     const seesAll = hasRole(reader, "operator") && reader.namespaces === "*";
-    const failures = [...(this.files?.failures ?? [])].flatMap(([file, warning]) => {
+    const failures = this.reloadFailures.flatMap(([file, warning]) => {
       if (warning === undefined) return [];
-      return file === "access" && !seesAll ? { ...warning, message: INVALID_ACCESS_FILE } : warning;
+      const isHidden = (file === "access" || file === "config") && !seesAll;
+      return isHidden ? { ...warning, message: invalidFile(file, "see the sidecar's log") } : warning;
     });
     const expired = [...(this.files?.expiries() ?? [])]
       .filter(([, at]) => at <= this.#clock.now())
@@ -103,6 +117,10 @@ export class Access {
       });
     return [...this.#openWarnings, ...failures, ...expired];
   }
+}
+
+function invalidFile(file: "access" | "config", problem: string): string {
+  return `${variableName(file)} is invalid: ${problem.replaceAll("\n", "; ")}; the last valid version stays in use`;
 }
 
 function isExposed(listen: string): boolean {

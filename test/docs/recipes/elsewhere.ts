@@ -68,6 +68,9 @@ export const ELSEWHERE: Readonly<Record<string, readonly [test: string, blocks: 
   "clients/python/frameworks.md#flask": ["test/clients/python/test_stored_responses.py", 1],
   "docs/reference/provider-errors.md#listing-statuses": ["test/clients/typescript/providers.ci.test.ts", 1],
 
+  // A handler whose retries come from the inbox. Its test runs the block's text behind one, up to day 40.
+  "docs/inbox.md#a-handler-that-calls-once": ["test/docs/inbox-handler.ci.test.ts", 1],
+
   // An excerpt of an example, which has its own trial.
   "docs/checkout.md#the-charge-step": ["test/checkout/trial.ci.test.ts", 4],
 

@@ -20,7 +20,11 @@ it("applies changed settings once the files that they name exist, and logs each 
   const applied: Reloaded[] = [];
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
-  onTestFinished(watchSettingsFile({ environment, settings, logger }, (reloaded) => applied.push(reloaded)));
+  onTestFinished(
+    watchSettingsFile({ environment, settings, logger, access: { noteSettingsFile() {} } }, (reloaded) =>
+      applied.push(reloaded),
+    ),
+  );
   const wait = async () => {
     for (let second = 0; second < 10; second++) {
       await vi.advanceTimersByTimeAsync(1000);

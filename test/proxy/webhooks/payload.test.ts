@@ -62,3 +62,22 @@ describe("a place in a stream", () => {
     expect(sequenceIn(text)).toBeUndefined();
   });
 });
+
+it.each(["15:09:25 UTC", "15:09:25 GMT", "08:09:25 -0700", "17:09:25+02", "20:39:25 +0530 IST", "18:09:25 +0300 +03"])(
+  "reads the zone of %s",
+  (time) => {
+    for (const format of ["auto", "seconds", "utc"] as const)
+      expect(sequenceIn(`2026-07-28 ${time}`, format)).toBe(1_785_251_365_000_000_000n);
+  },
+);
+
+it.each([
+  ["2026-07-28 15:09:25", "auto", undefined],
+  ["2026-07-28 15:09:25", "utc", 1_785_251_365_000_000_000n],
+  ["2026-07-28 15:09:25 IST", "utc", undefined],
+  ["1785251365", "utc", 1_785_251_365n],
+  ["1785251365", "seconds", 1_785_251_365_000_000_000n],
+  ["1785251365000", "seconds", undefined],
+] as const)("reads %s in the format %s", (text, format, sequence) => {
+  expect(sequenceIn(text, format)).toBe(sequence);
+});

@@ -8,8 +8,11 @@ import { startSidecar } from "../../../src/app/sidecar.ts";
 import { loadSettings } from "../../../src/config/load.ts";
 import { parseYaml } from "../../../src/config/yaml.ts";
 import { openLogger } from "../../../src/telemetry/logger.ts";
+import { keySettings } from "../../encryption/keys.ts";
 import { openReceiver } from "../../proxy/inbox/lab.ts";
+import { untilReady } from "../../support/ready.ts";
 import { RedisServer } from "../../support/redis-server.ts";
+import { accessFileText, ENTRIES, TOKENS } from "../../support/secured.ts";
 import { freshFolder, LONG_TIMEOUTS } from "../../support/sidecar.ts";
 import { SENDER_SECRETS, type Sent } from "../../support/webhook-senders.ts";
 
@@ -25,6 +28,10 @@ export interface InboxConfig {
   readonly webhook?: Fields;
   /** Settings of the targets `a`, `b` and `upstream`. */
   readonly target?: Fields;
+  /** The URL of a store. */
+  readonly store?: string | undefined;
+  /** Turns on encryption and access control. The lab's client is then an operator of its own namespace only. */
+  readonly isSecured?: boolean;
 }
 
 interface Received {
@@ -62,7 +69,11 @@ export async function openLab(config: InboxConfig = {}, redis?: RedisServer) {
   const folder = freshFolder();
   const targets = await startTargets();
   const logged: Fields[] = [];
-  const place = { namespace, folder: folder.path, store: redis?.url() ?? `embedded:${folder.path}/store` };
+  const place = {
+    namespace,
+    folder: folder.path,
+    store: config.store ?? redis?.url() ?? `embedded:${folder.path}/store`,
+  };
   let running = await start(config, { ...place, service: targets.address, logged });
   onTestFinished(async () => {
     await running.stop();
@@ -73,7 +84,7 @@ export async function openLab(config: InboxConfig = {}, redis?: RedisServer) {
     return running.client.call(rpc, { namespace, ...request }) as Promise<RpcResponse<`InboxService/${Name}`>>;
   };
   return Object.assign(targets, {
-    ...{ namespace, logged, redis, call },
+    ...{ namespace, logged, redis, call, file: join(folder.path, "onceward.yaml") },
     client: () => running.client,
     sidecar: () => running.sidecar,
     /** The body is the key, so that a target can tell events apart. */
@@ -96,7 +107,10 @@ export async function openLab(config: InboxConfig = {}, redis?: RedisServer) {
     },
     async restart(changed = config) {
       await running.stop();
-      running = await start(changed, { ...place, service: targets.address, logged });
+      running = await start(
+        { ...changed, store: config.store, isSecured: config.isSecured ?? false },
+        { ...place, service: targets.address, logged },
+      );
     },
   });
 }
@@ -113,6 +127,7 @@ async function startTargets() {
   };
   const targets = {
     address: receiver.address,
+    receiver,
     /** The requests that got a 200. */
     accepted,
     bodies: (target = "a") => accepted.filter((one) => one.target === target).map(({ body }) => body.toString()),
@@ -148,15 +163,30 @@ async function start(config: InboxConfig, { namespace, folder, store, service, l
     ...{ ONCEWARD_LISTEN: "127.0.0.1:0", ONCEWARD_OPS_LISTEN: "127.0.0.1:0", ONCEWARD_WEB_LISTEN: "127.0.0.1:0" },
     ...(webhook && { ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM: service }),
     SENDER_SECRET: SENDER_SECRETS[webhook?.scheme as keyof typeof SENDER_SECRETS] ?? "",
+    GITHUB_SECRET: SENDER_SECRETS.github,
+    ...(config.isSecured && securedSettings(folder, namespace)),
   };
   const logger = openLogger({ level: "info", out: { write: (line) => void logged.push(JSON.parse(line)) } });
   const sidecar = await startSidecar(loadSettings(environment, parseYaml).settings, { logger, environment });
-  const client = openOnceward({ address: sidecar.listen, timeoutMs: POLL.timeout });
+  if (config.store) await untilReady(sidecar.ops);
+  const client = openOnceward({
+    address: sidecar.listen,
+    timeoutMs: POLL.timeout,
+    ...(config.isSecured && { token: TOKENS.operator }),
+  });
   const stop = async () => {
     client.close();
     await sidecar.close();
   };
   return { sidecar, client, stop };
+}
+
+function securedSettings(folder: string, namespace: string) {
+  const entries = ENTRIES.filter(({ tokens }) => tokens).map((one) =>
+    one.name === "operator" ? { ...one, namespaces: [namespace] } : one,
+  );
+  writeFileSync(join(folder, "access.yaml"), accessFileText(entries));
+  return { ...keySettings(folder), ONCEWARD_ACCESS: join(folder, "access.yaml") };
 }
 
 /** Reads every page of a call. */

@@ -90,10 +90,13 @@ const (
 	Delivery_WAITING Delivery_State = 1
 	// First in its stream, and waiting for an earlier sequence number. See ListGaps.
 	Delivery_PARKED Delivery_State = 2
-	// A dead letter: it reached the target's `max_attempts`. Waits for Redrive or Discard.
+	// A dead letter: it reached the target's `max_attempts` or `max_age`. Waits for Redrive or Discard.
 	Delivery_DEAD Delivery_State = 3
 	// The target has received the event, which is still stored. Only ListDeliveries accepts this state.
 	Delivery_DELIVERED Delivery_State = 4
+	// The event was dropped: it is still stored, but is neither recorded as delivered nor queued, and its stream has
+	// moved past it. Replay runs do not change this. Only ListDeliveries accepts this state.
+	Delivery_STALE Delivery_State = 5
 )
 
 // Enum value maps for Delivery_State.
@@ -104,6 +107,7 @@ var (
 		2: "PARKED",
 		3: "DEAD",
 		4: "DELIVERED",
+		5: "STALE",
 	}
 	Delivery_State_value = map[string]int32{
 		"STATE_UNSPECIFIED": 0,
@@ -111,6 +115,7 @@ var (
 		"PARKED":            2,
 		"DEAD":              3,
 		"DELIVERED":         4,
+		"STALE":             5,
 	}
 )
 
@@ -597,7 +602,9 @@ type InboxQueue struct {
 	LagMs *uint64 `protobuf:"varint,9,opt,name=lag_ms,json=lagMs,proto3,oneof" json:"lag_ms,omitempty"`
 	// This sidecar's latest failure in the queue, or else that of the oldest waiting delivery or of a dead letter,
 	// truncated to 1 KiB. Empty = none.
-	LastError     string `protobuf:"bytes,10,opt,name=last_error,json=lastError,proto3" json:"last_error,omitempty"`
+	LastError string `protobuf:"bytes,10,opt,name=last_error,json=lastError,proto3" json:"last_error,omitempty"`
+	// Events that this sidecar has dropped as stale since it started. Each sidecar has its own count.
+	Stale         uint64 `protobuf:"varint,11,opt,name=stale,proto3" json:"stale,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -700,6 +707,13 @@ func (x *InboxQueue) GetLastError() string {
 		return x.LastError
 	}
 	return ""
+}
+
+func (x *InboxQueue) GetStale() uint64 {
+	if x != nil {
+		return x.Stale
+	}
+	return 0
 }
 
 // The delivery of an event to one target.
@@ -1273,7 +1287,9 @@ type StoredEvent struct {
 	// AdminService.Erase has removed the method, headers and body. The event cannot be replayed.
 	Erased bool `protobuf:"varint,14,opt,name=erased,proto3" json:"erased,omitempty"`
 	// The address to pass to AdminService.Erase.
-	Address       *RecordAddress `protobuf:"bytes,15,opt,name=address,proto3" json:"address,omitempty"`
+	Address *RecordAddress `protobuf:"bytes,15,opt,name=address,proto3" json:"address,omitempty"`
+	// The source's `order` when the event was accepted: `next` or `newer`. Empty = the event has no sequence number.
+	Order         string `protobuf:"bytes,16,opt,name=order,proto3" json:"order,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1413,6 +1429,13 @@ func (x *StoredEvent) GetAddress() *RecordAddress {
 	return nil
 }
 
+func (x *StoredEvent) GetOrder() string {
+	if x != nil {
+		return x.Order
+	}
+	return ""
+}
+
 // One HTTP header.
 type EventHeader struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1481,7 +1504,9 @@ type TargetRecord struct {
 	// When the backoff after the latest attempt ends. Not set = the delivery is not backing off.
 	RetryAt *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=retry_at,json=retryAt,proto3" json:"retry_at,omitempty"`
 	// The event is not sent to this target, because its type is not in the target's `events`.
-	Filtered      bool `protobuf:"varint,5,opt,name=filtered,proto3" json:"filtered,omitempty"`
+	Filtered bool `protobuf:"varint,5,opt,name=filtered,proto3" json:"filtered,omitempty"`
+	// The event is in the state `Delivery.STALE` for this target.
+	Stale         bool `protobuf:"varint,6,opt,name=stale,proto3" json:"stale,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1547,6 +1572,13 @@ func (x *TargetRecord) GetRetryAt() *timestamppb.Timestamp {
 func (x *TargetRecord) GetFiltered() bool {
 	if x != nil {
 		return x.Filtered
+	}
+	return false
+}
+
+func (x *TargetRecord) GetStale() bool {
+	if x != nil {
+		return x.Stale
 	}
 	return false
 }
@@ -2564,6 +2596,8 @@ type ReplayResponse struct {
 	Count uint32 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
 	// As in RedriveResponse.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	// How many of the events in `count` are stale, and will be dropped again. Always 0 with a `run`.
+	Stale         uint32 `protobuf:"varint,3,opt,name=stale,proto3" json:"stale,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2610,6 +2644,13 @@ func (x *ReplayResponse) GetNextPageToken() string {
 		return x.NextPageToken
 	}
 	return ""
+}
+
+func (x *ReplayResponse) GetStale() uint32 {
+	if x != nil {
+		return x.Stale
+	}
+	return 0
 }
 
 // Which queue to pause.
@@ -2904,7 +2945,7 @@ const file_onceward_v1_inbox_proto_rawDesc = "" +
 	"\n" +
 	"kept_bytes\x18\x06 \x01(\x04R\tkeptBytes\x12@\n" +
 	"\x0eoldest_kept_at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\foldestKeptAt\x12\x1a\n" +
-	"\bshortage\x18\b \x01(\tR\bshortage\"\xa3\x02\n" +
+	"\bshortage\x18\b \x01(\tR\bshortage\"\xb9\x02\n" +
 	"\n" +
 	"InboxQueue\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x16\n" +
@@ -2920,8 +2961,9 @@ const file_onceward_v1_inbox_proto_rawDesc = "" +
 	"\x06lag_ms\x18\t \x01(\x04H\x00R\x05lagMs\x88\x01\x01\x12\x1d\n" +
 	"\n" +
 	"last_error\x18\n" +
-	" \x01(\tR\tlastErrorB\t\n" +
-	"\a_lag_ms\"\xb9\x04\n" +
+	" \x01(\tR\tlastError\x12\x14\n" +
+	"\x05stale\x18\v \x01(\x04R\x05staleB\t\n" +
+	"\a_lag_ms\"\xc4\x04\n" +
 	"\bDelivery\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n" +
 	"\x06stream\x18\x02 \x01(\tR\x06stream\x12\x1f\n" +
@@ -2938,14 +2980,15 @@ const file_onceward_v1_inbox_proto_rawDesc = "" +
 	" \x01(\tR\x03run\x12\"\n" +
 	"\fsubscription\x18\v \x01(\tR\fsubscription\x12=\n" +
 	"\fdelivered_at\x18\f \x01(\v2\x1a.google.protobuf.TimestampR\vdeliveredAt\x12\x12\n" +
-	"\x04type\x18\r \x01(\tR\x04type\"P\n" +
+	"\x04type\x18\r \x01(\tR\x04type\"[\n" +
 	"\x05State\x12\x15\n" +
 	"\x11STATE_UNSPECIFIED\x10\x00\x12\v\n" +
 	"\aWAITING\x10\x01\x12\n" +
 	"\n" +
 	"\x06PARKED\x10\x02\x12\b\n" +
 	"\x04DEAD\x10\x03\x12\r\n" +
-	"\tDELIVERED\x10\x04B\v\n" +
+	"\tDELIVERED\x10\x04\x12\t\n" +
+	"\x05STALE\x10\x05B\v\n" +
 	"\t_sequence\"\xac\x02\n" +
 	"\x15ListDeliveriesRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x16\n" +
@@ -2982,7 +3025,7 @@ const file_onceward_v1_inbox_proto_rawDesc = "" +
 	"\x05event\x18\x01 \x01(\v2\x18.onceward.v1.StoredEventR\x05event\x123\n" +
 	"\atargets\x18\x02 \x03(\v2\x19.onceward.v1.TargetRecordR\atargets\x12\x12\n" +
 	"\x04body\x18\x03 \x01(\fR\x04body\x12&\n" +
-	"\x0fnext_page_token\x18\x04 \x01(\tR\rnextPageToken\"\xa9\x04\n" +
+	"\x0fnext_page_token\x18\x04 \x01(\tR\rnextPageToken\"\xbf\x04\n" +
 	"\vStoredEvent\x12\x19\n" +
 	"\bevent_id\x18\x01 \x01(\tR\aeventId\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x16\n" +
@@ -3001,17 +3044,19 @@ const file_onceward_v1_inbox_proto_rawDesc = "" +
 	"\vtraceparent\x18\f \x01(\tR\vtraceparent\x12#\n" +
 	"\rpayload_error\x18\r \x01(\tR\fpayloadError\x12\x16\n" +
 	"\x06erased\x18\x0e \x01(\bR\x06erased\x124\n" +
-	"\aaddress\x18\x0f \x01(\v2\x1a.onceward.v1.RecordAddressR\aaddressB\v\n" +
+	"\aaddress\x18\x0f \x01(\v2\x1a.onceward.v1.RecordAddressR\aaddress\x12\x14\n" +
+	"\x05order\x18\x10 \x01(\tR\x05orderB\v\n" +
 	"\t_sequence\"7\n" +
 	"\vEventHeader\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\xe9\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\xff\x01\n" +
 	"\fTargetRecord\x12\x16\n" +
 	"\x06target\x18\x01 \x01(\tR\x06target\x12+\n" +
 	"\x06record\x18\x02 \x01(\v2\x13.onceward.v1.RecordR\x06record\x12A\n" +
 	"\rlast_attempts\x18\x03 \x03(\v2\x1c.onceward.v1.DeliveryAttemptR\flastAttempts\x125\n" +
 	"\bretry_at\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\aretryAt\x12\x1a\n" +
-	"\bfiltered\x18\x05 \x01(\bR\bfiltered\"\x8b\x03\n" +
+	"\bfiltered\x18\x05 \x01(\bR\bfiltered\x12\x14\n" +
+	"\x05stale\x18\x06 \x01(\bR\x05stale\"\x8b\x03\n" +
 	"\x0fDeliveryAttempt\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\rR\x06number\x12>\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2$.onceward.v1.DeliveryAttempt.OutcomeR\aoutcome\x129\n" +
@@ -3110,10 +3155,11 @@ const file_onceward_v1_inbox_proto_rawDesc = "" +
 	" \x01(\tR\x06reason\x12\x14\n" +
 	"\x05actor\x18\v \x01(\tR\x05actor\x12\x17\n" +
 	"\adry_run\x18\f \x01(\bR\x06dryRun\x12\x10\n" +
-	"\x03run\x18\r \x01(\tR\x03run\"N\n" +
+	"\x03run\x18\r \x01(\tR\x03run\"d\n" +
 	"\x0eReplayResponse\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\rR\x05count\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x8f\x01\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x14\n" +
+	"\x05stale\x18\x03 \x01(\rR\x05stale\"\x8f\x01\n" +
 	"\x11PauseQueueRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x16\n" +
 	"\x06source\x18\x02 \x01(\tR\x06source\x12\x16\n" +

@@ -225,6 +225,7 @@ class InboxQueue(google.protobuf.message.Message):
     PAUSED_FIELD_NUMBER: builtins.int
     LAG_MS_FIELD_NUMBER: builtins.int
     LAST_ERROR_FIELD_NUMBER: builtins.int
+    STALE_FIELD_NUMBER: builtins.int
     source: builtins.str
     """The path or the topic's name."""
     target: builtins.str
@@ -249,6 +250,8 @@ class InboxQueue(google.protobuf.message.Message):
     """This sidecar's latest failure in the queue, or else that of the oldest waiting delivery or of a dead letter,
     truncated to 1 KiB. Empty = none.
     """
+    stale: builtins.int
+    """Events that this sidecar has dropped as stale since it started. Each sidecar has its own count."""
     def __init__(
         self,
         *,
@@ -262,9 +265,10 @@ class InboxQueue(google.protobuf.message.Message):
         paused: builtins.bool = ...,
         lag_ms: builtins.int | None = ...,
         last_error: builtins.str = ...,
+        stale: builtins.int = ...,
     ) -> None: ...
     def HasField(self, field_name: typing_extensions.Literal["_lag_ms", b"_lag_ms", "lag_ms", b"lag_ms"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing_extensions.Literal["_lag_ms", b"_lag_ms", "breaker_open", b"breaker_open", "configured", b"configured", "dead", b"dead", "lag_ms", b"lag_ms", "last_error", b"last_error", "parked", b"parked", "paused", b"paused", "source", b"source", "target", b"target", "waiting", b"waiting"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["_lag_ms", b"_lag_ms", "breaker_open", b"breaker_open", "configured", b"configured", "dead", b"dead", "lag_ms", b"lag_ms", "last_error", b"last_error", "parked", b"parked", "paused", b"paused", "source", b"source", "stale", b"stale", "target", b"target", "waiting", b"waiting"]) -> None: ...
     def WhichOneof(self, oneof_group: typing_extensions.Literal["_lag_ms", b"_lag_ms"]) -> typing_extensions.Literal["lag_ms"] | None: ...
 
 global___InboxQueue = InboxQueue
@@ -288,9 +292,13 @@ class Delivery(google.protobuf.message.Message):
         PARKED: Delivery._State.ValueType  # 2
         """First in its stream, and waiting for an earlier sequence number. See ListGaps."""
         DEAD: Delivery._State.ValueType  # 3
-        """A dead letter: it reached the target's `max_attempts`. Waits for Redrive or Discard."""
+        """A dead letter: it reached the target's `max_attempts` or `max_age`. Waits for Redrive or Discard."""
         DELIVERED: Delivery._State.ValueType  # 4
         """The target has received the event, which is still stored. Only ListDeliveries accepts this state."""
+        STALE: Delivery._State.ValueType  # 5
+        """The event was dropped: it is still stored, but is neither recorded as delivered nor queued, and its stream has
+        moved past it. Replay runs do not change this. Only ListDeliveries accepts this state.
+        """
 
     class State(_State, metaclass=_StateEnumTypeWrapper):
         """Why the delivery is unfinished, or that it is finished."""
@@ -302,9 +310,13 @@ class Delivery(google.protobuf.message.Message):
     PARKED: Delivery.State.ValueType  # 2
     """First in its stream, and waiting for an earlier sequence number. See ListGaps."""
     DEAD: Delivery.State.ValueType  # 3
-    """A dead letter: it reached the target's `max_attempts`. Waits for Redrive or Discard."""
+    """A dead letter: it reached the target's `max_attempts` or `max_age`. Waits for Redrive or Discard."""
     DELIVERED: Delivery.State.ValueType  # 4
     """The target has received the event, which is still stored. Only ListDeliveries accepts this state."""
+    STALE: Delivery.State.ValueType  # 5
+    """The event was dropped: it is still stored, but is neither recorded as delivered nor queued, and its stream has
+    moved past it. Replay runs do not change this. Only ListDeliveries accepts this state.
+    """
 
     KEY_FIELD_NUMBER: builtins.int
     STREAM_FIELD_NUMBER: builtins.int
@@ -562,6 +574,7 @@ class StoredEvent(google.protobuf.message.Message):
     PAYLOAD_ERROR_FIELD_NUMBER: builtins.int
     ERASED_FIELD_NUMBER: builtins.int
     ADDRESS_FIELD_NUMBER: builtins.int
+    ORDER_FIELD_NUMBER: builtins.int
     event_id: builtins.str
     """Identifies the event."""
     key: builtins.str
@@ -595,6 +608,8 @@ class StoredEvent(google.protobuf.message.Message):
     @property
     def address(self) -> onceward.v1.types_pb2.RecordAddress:
         """The address to pass to AdminService.Erase."""
+    order: builtins.str
+    """The source's `order` when the event was accepted: `next` or `newer`. Empty = the event has no sequence number."""
     def __init__(
         self,
         *,
@@ -613,9 +628,10 @@ class StoredEvent(google.protobuf.message.Message):
         payload_error: builtins.str = ...,
         erased: builtins.bool = ...,
         address: onceward.v1.types_pb2.RecordAddress | None = ...,
+        order: builtins.str = ...,
     ) -> None: ...
     def HasField(self, field_name: typing_extensions.Literal["_sequence", b"_sequence", "accepted_at", b"accepted_at", "address", b"address", "sequence", b"sequence"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing_extensions.Literal["_sequence", b"_sequence", "accepted_at", b"accepted_at", "address", b"address", "body_chunks", b"body_chunks", "body_size", b"body_size", "erased", b"erased", "event_id", b"event_id", "headers", b"headers", "key", b"key", "method", b"method", "open_deliveries", b"open_deliveries", "payload_error", b"payload_error", "sequence", b"sequence", "stream", b"stream", "subscription", b"subscription", "traceparent", b"traceparent"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["_sequence", b"_sequence", "accepted_at", b"accepted_at", "address", b"address", "body_chunks", b"body_chunks", "body_size", b"body_size", "erased", b"erased", "event_id", b"event_id", "headers", b"headers", "key", b"key", "method", b"method", "open_deliveries", b"open_deliveries", "order", b"order", "payload_error", b"payload_error", "sequence", b"sequence", "stream", b"stream", "subscription", b"subscription", "traceparent", b"traceparent"]) -> None: ...
     def WhichOneof(self, oneof_group: typing_extensions.Literal["_sequence", b"_sequence"]) -> typing_extensions.Literal["sequence"] | None: ...
 
 global___StoredEvent = StoredEvent
@@ -653,6 +669,7 @@ class TargetRecord(google.protobuf.message.Message):
     LAST_ATTEMPTS_FIELD_NUMBER: builtins.int
     RETRY_AT_FIELD_NUMBER: builtins.int
     FILTERED_FIELD_NUMBER: builtins.int
+    STALE_FIELD_NUMBER: builtins.int
     target: builtins.str
     """The target's name."""
     @property
@@ -668,6 +685,8 @@ class TargetRecord(google.protobuf.message.Message):
         """When the backoff after the latest attempt ends. Not set = the delivery is not backing off."""
     filtered: builtins.bool
     """The event is not sent to this target, because its type is not in the target's `events`."""
+    stale: builtins.bool
+    """The event is in the state `Delivery.STALE` for this target."""
     def __init__(
         self,
         *,
@@ -676,9 +695,10 @@ class TargetRecord(google.protobuf.message.Message):
         last_attempts: collections.abc.Iterable[global___DeliveryAttempt] | None = ...,
         retry_at: google.protobuf.timestamp_pb2.Timestamp | None = ...,
         filtered: builtins.bool = ...,
+        stale: builtins.bool = ...,
     ) -> None: ...
     def HasField(self, field_name: typing_extensions.Literal["record", b"record", "retry_at", b"retry_at"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing_extensions.Literal["filtered", b"filtered", "last_attempts", b"last_attempts", "record", b"record", "retry_at", b"retry_at", "target", b"target"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["filtered", b"filtered", "last_attempts", b"last_attempts", "record", b"record", "retry_at", b"retry_at", "stale", b"stale", "target", b"target"]) -> None: ...
 
 global___TargetRecord = TargetRecord
 
@@ -1163,19 +1183,23 @@ class ReplayResponse(google.protobuf.message.Message):
 
     COUNT_FIELD_NUMBER: builtins.int
     NEXT_PAGE_TOKEN_FIELD_NUMBER: builtins.int
+    STALE_FIELD_NUMBER: builtins.int
     count: builtins.int
     """Events that were queued, or would be in a dry run. Those that the target has finished, or has in its queue,
     are not counted.
     """
     next_page_token: builtins.str
     """As in RedriveResponse."""
+    stale: builtins.int
+    """How many of the events in `count` are stale, and will be dropped again. Always 0 with a `run`."""
     def __init__(
         self,
         *,
         count: builtins.int = ...,
         next_page_token: builtins.str = ...,
+        stale: builtins.int = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing_extensions.Literal["count", b"count", "next_page_token", b"next_page_token"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["count", b"count", "next_page_token", b"next_page_token", "stale", b"stale"]) -> None: ...
 
 global___ReplayResponse = ReplayResponse
 

@@ -1,4 +1,4 @@
-/** The stored events that one target has received. */
+/** The stored events that have left one queue: those that were delivered, and those that were dropped as stale. */
 import type { VNode } from "preact";
 import { call, type Messages, readPage } from "../lib/api.ts";
 import { useQuery } from "../lib/query.ts";
@@ -15,6 +15,14 @@ const FILTERS: readonly Input[] = [
   { name: "from", label: "Accepted since", type: "time" },
 ];
 
+const LISTS = {
+  DELIVERED: { title: "Delivered events", about: "By stream, and oldest first." },
+  STALE: {
+    title: "Stale events",
+    about: "Dropped, because their streams have moved past them. Open an event to send it anyway.",
+  },
+} as const;
+
 export function DeliveredLink({ of: { source, target, key, stream } }: { readonly of: Params }): VNode {
   return (
     <a class="button" href={href("delivered", { source, target, key, stream })}>
@@ -24,17 +32,18 @@ export function DeliveredLink({ of: { source, target, key, stream } }: { readonl
 }
 
 export function DeliveredPage({ params }: { readonly params: Params }): VNode {
+  return <KeptEvents params={params} state="DELIVERED" />;
+}
+
+export function StalePage({ params }: { readonly params: Params }): VNode {
+  return <KeptEvents params={params} state="STALE" />;
+}
+
+function KeptEvents({ params, state }: { readonly params: Params; readonly state: keyof typeof LISTS }): VNode {
+  const { title, about } = LISTS[state];
   const { namespace, isOperator } = useSession();
   const { source = "", target = "", stream, key, from = "", after = "" } = params;
-  const request = {
-    namespace,
-    source,
-    target,
-    stream,
-    key,
-    fromMs: Date.parse(from) || 0,
-    state: "DELIVERED",
-  } as const;
+  const request = { namespace, source, target, stream, key, fromMs: Date.parse(from) || 0, state };
   const query = useQuery(
     params,
     ({ signal }) =>
@@ -58,7 +67,7 @@ export function DeliveredPage({ params }: { readonly params: Params }): VNode {
     ["Stream", "wide", (row) => <Text of={row.sequence ? `#${row.sequence} in ${row.stream}` : row.stream} short />],
     ["Attempts", "number", ({ attempts }) => attempts],
     ["Accepted", "fit", ({ acceptedAt }) => <Time at={acceptedAt} ago />],
-    ["Delivered", "fit", ({ deliveredAt }) => <Time at={deliveredAt} ago />],
+    state === "DELIVERED" && ["Delivered", "fit", ({ deliveredAt }) => <Time at={deliveredAt} ago />],
   ];
   const heading = (
     <span>
@@ -66,24 +75,16 @@ export function DeliveredPage({ params }: { readonly params: Params }): VNode {
     </span>
   );
   const empty = (
-    <Empty icon="search" title="No delivered event matches">
+    <Empty icon="search" title={`No ${state.toLowerCase()} event matches`}>
       Events are kept only within the source's <code>inbox.keep</code> and <code>inbox.keep_bytes</code>.
     </Empty>
   );
   return (
-    <Page title="Delivered events" heading={heading} parent={["Queue", href("queue", { source, target })]}>
-      <Card title="Delivered events" about="By stream, and oldest first.">
+    <Page title={title} heading={heading} parent={["Queue", href("queue", { source, target })]}>
+      <Card title={title} about={about}>
         <Filters inputs={FILTERS} />
         <Loaded query={query}>
-          {(page) => (
-            <PagedTable
-              label="Delivered events"
-              page={page}
-              columns={columns}
-              id={(row) => row.eventId}
-              empty={empty}
-            />
-          )}
+          {(page) => <PagedTable label={title} page={page} columns={columns} id={(row) => row.eventId} empty={empty} />}
         </Loaded>
       </Card>
     </Page>

@@ -1,0 +1,34 @@
+/** The commands that `inbox show` offers for one target of an event. */
+import type { Messages } from "../../../../clients/typescript/src/index.ts";
+import { systemClock } from "../../../base/clock.ts";
+import { LATE_REDRIVE_ADVICE, STALE_RUN, staleRisks } from "../../../domain/inbox/advice.ts";
+import type { InboxSource } from "../../../domain/inbox/entry.ts";
+import { isTooOldError } from "../../../domain/inbox/max-age.ts";
+import { printable, relative, timestampToMs } from "../../format.ts";
+import { shellWord } from "../../shell-word.ts";
+
+/** How to send the event now, if it is stale, is a dead letter or waits for a retry. */
+export function sendHint(
+  { namespace, source }: InboxSource,
+  { key, subscription, stream, order, erased }: Messages["StoredEvent"],
+  { target, record, retryAt, stale }: Messages["TargetRecord"],
+): string | undefined {
+  const selection = { namespace, target, stream, key: subscription === "" ? key : `${key} ${subscription}` };
+  const options = Object.entries(selection).filter(([, value]) => value !== "");
+  // No argument can contain NUL.
+  if (erased || options.some(([, value]) => value.includes("\0"))) return undefined;
+  const words = [shellWord(source), ...options.map(([name, value]) => `--${name}=${shellWord(value)}`)].join(" ");
+  if (stale) {
+    return [
+      `The event was dropped for ${printable(target)}, because its stream has moved past it.`,
+      `${staleRisks(order, record !== undefined)} To send it anyway:`,
+      `  onceward inbox replay ${words} --run=${STALE_RUN} --reason="send a stale event"`,
+    ].join("\n");
+  }
+  if (record?.state !== "DEAD_LETTERED" && record?.state !== "RETRYABLE") return undefined;
+  const warning = isTooOldError(record.lastError) ? `The event is too old. ${LATE_REDRIVE_ADVICE}.\n` : "";
+  const due = retryAt === undefined ? "" : ` (its backoff ends ${relative(timestampToMs(retryAt), systemClock.now())})`;
+  const state = record.state === "RETRYABLE" ? " --state=waiting" : "";
+  const command = `onceward inbox redrive ${words}${state} --reason="retry now"`;
+  return `${warning}To retry ${printable(target)} now${due}:\n  ${command}`;
+}

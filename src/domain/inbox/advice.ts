@@ -1,0 +1,13 @@
+/** What an operator must know before sending an event again. The CLI and the console both show it. */
+
+/** The run that sends a stale event. With a fixed name, repeating the command does not repeat the event. */
+export const STALE_RUN = "stale";
+
+export const LATE_REDRIVE_ADVICE =
+  "A redrive sends it once, and repeats any step whose hold has expired in the handler, so check those steps first";
+
+/** @param hasRecord whether the delivery has a record, which only an attempt creates */
+export function staleRisks(order: string, hasRecord: boolean): string {
+  const risk = order === "newer" ? "Sending it can overwrite newer state." : "It would arrive out of order.";
+  return hasRecord ? `${risk} An earlier attempt may have reached the target.` : risk;
+}
