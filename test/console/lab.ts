@@ -122,6 +122,7 @@ export function pagesOf(text: (text: string, bytesMax: number) => string = (same
     resolved: ["record", { operation: text("payout", 128), key: text("payout-4", 512) }],
     queue: ["queue", { source: "balances", target: "ledger" }],
     delivered: ["delivered", { source: "orders", target: "ledger" }],
+    stale: ["stale", { source: "balances", target: "ledger" }],
     event: ["event", { source: "orders", key: text("evt-4", 512) }],
     streams: ["streams", { stream: text("account-42", 256) }],
   };

@@ -3,6 +3,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { openOnceward } from "../../clients/typescript/src/index.ts";
 import { ruleTests } from "../../monitoring/rule-cases/rule-tests.ts";
 import { ROWS } from "../../monitoring/source/panels.ts";
 import { QUESTIONS } from "../../monitoring/source/questions.ts";
@@ -63,7 +64,9 @@ beforeAll(async () => {
     openService((_, response) => void response.end()),
     (one) => one.close(),
   );
-  writeFileSync(join(folder.path, "onceward.yaml"), `namespaces: { payments: {} }\nwebhooks: [${webhook}]\n`);
+  const topic = `topics: [{ name: devices, order: next, targets: [log] }]
+targets: { log: { url: "http://${service.address}/", sign: none } }`;
+  writeFileSync(join(folder.path, "onceward.yaml"), `namespaces: { payments: {} }\nwebhooks: [${webhook}]\n${topic}\n`);
   const env = {
     ...{ ONCEWARD_CONFIG: join(folder.path, "onceward.yaml"), GITHUB_SECRET: SENDER_SECRETS.github },
     ...{ ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM: service.address },
@@ -205,4 +208,14 @@ describe("what is scraped", () => {
       expect(value(`onceward_wait_duration_seconds_count{${waited}}`)).toBe(rounds);
     }
   });
+});
+
+it("fires OncewardEventsDropped when a sender's counter restarts", async () => {
+  const { ready } = sidecars[0]!;
+  const client = openOnceward({ address: ready.listen, timeoutMs: BOUND.timeout });
+  onTestFinished(() => void client.close());
+  expect(await valuesOf(`onceward_inbox_unexpected_drops_total{instance="${ready.ops}"}`)).toEqual(["0"]);
+  for (const key of ["before", "after"]) await client.enqueue("devices", key, key, { stream: "d", sequence: 1 });
+  const alert = 'ALERTS{alertname="OncewardEventsDropped",alertstate="firing",onceward_inbox_source="devices"}';
+  expect(await valuesOf(alert, BOUND.timeout)).toEqual(["1"]);
 });

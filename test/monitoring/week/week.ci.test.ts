@@ -1,5 +1,6 @@
 /** A week's ordinary events for the tutorial's programs: what stays unknown, what pages, and what the operator does. */
 
+import { writeFileSync } from "node:fs";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { type Onceward, openOnceward } from "../../../clients/typescript/src/index.ts";
 import { IN_NAMESPACE } from "../../../monitoring/source/expressions.ts";
@@ -8,6 +9,7 @@ import { follow, paste } from "../../cli/process.ts";
 import { PYTHON_MS_MAX } from "../../clients/python/python.ts";
 import { page } from "../../docs/followed.ts";
 import { eventually } from "../../support/eventually.ts";
+import { openService } from "../../support/guarded.ts";
 import { reservePort } from "../../support/ports.ts";
 import { PostgresServer, ROLE } from "../../support/postgres-server.ts";
 import { freshFolder, killAll, type RunningSidecar, startProcess } from "../../support/sidecar.ts";
@@ -30,7 +32,11 @@ let client: Onceward;
 let customers: Customers;
 
 async function startSidecar(): Promise<void> {
-  sidecar = await startProcess({ ONCEWARD_STORE: env.DATABASE_URL, ONCEWARD_LISTEN: env.ONCEWARD_ADDRESS });
+  sidecar = await startProcess({
+    ONCEWARD_STORE: env.DATABASE_URL,
+    ONCEWARD_LISTEN: env.ONCEWARD_ADDRESS,
+    ONCEWARD_CONFIG: `${folder}/onceward.yaml`,
+  });
 }
 
 beforeAll(async () => {
@@ -40,6 +46,10 @@ beforeAll(async () => {
   env = { DATABASE_URL: database.url(databaseName), ONCEWARD_ADDRESS: `127.0.0.1:${await reservePort()}` };
   await database.sql(`SET ROLE ${ROLE}; ${TABLES}`, databaseName);
   installPackages(folder);
+  const target = started.adopt(await openService((_, response) => void response.end()), (one) => one.close());
+  const topics = ["next", "newer"].map((order) => ({ name: order, order, targets: ["log"] }));
+  const targets = { log: { url: `http://${target.address}/`, sign: "none" } };
+  writeFileSync(`${folder}/onceward.yaml`, JSON.stringify({ topics, targets }));
   await startSidecar();
   client = started.adopt(openOnceward({ address: env.ONCEWARD_ADDRESS }), (one) => one.close());
   customers = new Customers(await deploy(folder, env));
@@ -151,6 +161,23 @@ async function deadLetterAJob(): Promise<void> {
   await client.call("IdempotencyService/Begin", begin);
 }
 
+/** Reordered and repeated events, and a sender's retries after an outage of some hours. */
+async function sendLateEvents(): Promise<void> {
+  const times = [0, 3, 2, 1].map((hours) => Date.now() - hours * 3_600_000);
+  const queues = async () => (await client.call("InboxService/ListQueues", {})).queues;
+  for (const [topic, stream, sequences] of [
+    ["next", "s", [2, 1, 1, 3]],
+    ["newer", "s", [900, 700]],
+    ["newer", "t", times],
+  ] as const) {
+    for (const sequence of sequences) {
+      await client.enqueue(topic, `e${sequence}`, "", { stream, sequence });
+      await expect.poll(queues, POLL).toMatchObject([{ waiting: "0" }, { waiting: "0" }]);
+    }
+  }
+  expect(await queues()).toMatchObject([{ stale: "4" }, { stale: "0" }]);
+}
+
 /** Follows the alert to the groups, and the runbook to release one of them. */
 async function releaseOneGroup(): Promise<void> {
   const run = (text: string, words: string) => follow(text, words, env.ONCEWARD_ADDRESS);
@@ -183,6 +210,7 @@ it("holds only uncertain payments, and pages only while someone must decide", { 
   await customers.during("disconnect", disconnect);
   expect(await unknownAfter("disconnect")).toEqual([]);
   await deadLetterAJob();
+  await sendLateEvents();
   // Half of the customers retry, which succeeds on the repeatable routes.
   await unknownAfter("");
   const failed = customers.payments.filter(({ route, status }) => route.path === "/payments" && status !== 201);

@@ -19,7 +19,7 @@ export function drainCases(size: Pick<Round, "streams" | "kills">): void {
     ["PostgreSQL", "two sidecars", [MAIN, MAIN]],
     ["Redis", "two sidecars, one of them 0.6.0", [RELEASED ?? MAIN, MAIN]],
   ] as const)(
-    `every stream drains after crashes on the %s store, with %s (seed ${SEED})`,
+    `every event is accounted for and every stream drains after crashes on the %s store, with %s (seed ${SEED})`,
     { timeout: 900_000 },
     async ([name, , programs], context) => {
       const server = await SERVERS[name]?.start();

@@ -1,9 +1,13 @@
-/** Short streams in every order, a target that hangs and fails, and `kill -9`. Once it heals, all must drain. */
+/**
+ * Short streams in every order, with duplicates and restarted counters, a target that hangs and fails, and `kill -9`.
+ * Every event must have arrived or be listed, and once the target heals, all streams must drain.
+ */
 import { writeFileSync } from "node:fs";
 import fc from "fast-check";
 import type { TestContext } from "vitest";
 import { openOnceward } from "../../../clients/typescript/src/index.ts";
 import { openReceiver, QUICK } from "../../proxy/inbox/lab.ts";
+import { allPages } from "../../service/inbox/lab.ts";
 import { eventually } from "../../support/eventually.ts";
 import { untilReady } from "../../support/ready.ts";
 import { freshFolder, startProcess } from "../../support/sidecar.ts";
@@ -50,6 +54,15 @@ export async function openSite(context: TestContext, store?: string) {
         return client.call("InboxService/Enqueue", { topic, key: id, body: Buffer.from(`{"id":"${id}"}`), ...place });
       },
       redrive: () => Promise.all(ORDERS.map((source) => client.call("InboxService/Redrive", { source, ...TO_SHOP }))),
+      /** The keys that an operator finds in this state. */
+      async listed(state: "STATE_UNSPECIFIED" | "STALE") {
+        const read = (source: string) =>
+          allPages((pageToken) =>
+            client.call("InboxService/ListDeliveries", { source, target: "shop", state, pageToken }),
+          );
+        const deliveries = (await Promise.all(ORDERS.map(read))).flat().flatMap((page) => page.deliveries);
+        return deliveries.filter(({ run }) => run === "").map(({ key }) => key);
+      },
       async backlog() {
         const { queues } = await client.call("InboxService/ListQueues", {});
         return queues.reduce(
@@ -70,6 +83,8 @@ const SEQUENCES = fc.integer({ min: 2, max: 4 }).chain((count) => {
     return fc.shuffledSubarray(numbers, { minLength: numbers.length });
   });
 });
+/** In some streams, the counter then restarts. */
+const RESTART = fc.constantFrom([], [], [1], [1, 2, 3]);
 const FATE = fc.constantFrom("accepts", "accepts", "fails", "hangs");
 
 export interface Round {
@@ -83,9 +98,9 @@ export interface Round {
 
 /** Returns a line for each stream that did not get what its order promises. */
 export async function runRound(context: TestContext, { seed, streams, kills, store, programs }: Round) {
-  const plans = fc.sample(SEQUENCES, { seed, numRuns: streams }).map((sequences, n) => {
+  const plans = fc.sample(fc.tuple(SEQUENCES, RESTART), { seed, numRuns: streams }).map((sequences, n) => {
     const common = { topic: ORDERS[n % ORDERS.length]!, stream: `s${n}` };
-    return sequences.map((sequence, index): Event => ({ ...common, id: `s${n}-${index}`, sequence }));
+    return sequences.flat().map((sequence, index): Event => ({ ...common, id: `s${n}-${index}`, sequence }));
   });
   const events = new Map(plans.flat().map((event) => [event.id, event]));
   const fates = fc.sample(FATE, { seed, numRuns: 1000 });
@@ -99,7 +114,8 @@ export async function runRound(context: TestContext, { seed, streams, kills, sto
   };
 
   const sidecars = await Promise.all(programs.map(start));
-  const unsent = plans.map((plan) => [...plan]);
+  // The sender repeats one event of each stream.
+  const unsent = plans.map((plan, n) => plan.toSpliced((n % plan.length) + 2, 0, plan[n % plan.length]!));
   const sendNext = (turn: number) =>
     Promise.all(unsent.flatMap((plan) => plan.splice(0, 1)).map(sidecars[turn]!.enqueue));
   for (let kill = 0; kill < kills; kill++) {
@@ -116,14 +132,23 @@ export async function runRound(context: TestContext, { seed, streams, kills, sto
   }
   while (unsent.flat().length > 0) await sendNext(0);
 
+  const { redrive, backlog, listed } = sidecars.at(-1)!;
+  const unaccounted = async () => {
+    const known = [...(await listed("STATE_UNSPECIFIED")), ...(await listed("STALE")), ...accepted.map(({ id }) => id)];
+    return [...events.keys()].filter((id) => !known.includes(id));
+  };
+  // An event can move between two lists while they are read.
+  await context.expect.poll(unaccounted).toEqual([]);
+
   isHealed = true;
   target.server.closeAllConnections();
-  const { redrive, backlog } = sidecars.at(-1)!;
   const isDrained = async () => (await redrive()) && (await backlog()) === 0;
   const faults = await eventually(isDrained, { timeout: DRAIN_MS_MAX, interval: 500 }).then(
     (): string[] => [],
     async () => [`${await backlog()} events are still queued`],
   );
+  faults.push(...(await unaccounted()).map((id) => `${id} has vanished`));
+  if ((await listed("STALE")).length === 0) faults.push("no event is listed as stale");
   for (const plan of plans) {
     const got = accepted.filter(({ stream }) => stream === plan[0]?.stream);
     if (!isComplete(plan, got)) faults.push(`${plan[0]?.topic}: sent ${describe(plan)}, accepted ${describe(got)}`);

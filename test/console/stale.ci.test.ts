@@ -1,0 +1,55 @@
+/** An operator finds dropped events, and does what the screen says. */
+import { expect, it, onTestFinished } from "vitest";
+import { paste } from "../cli/process.ts";
+import { enqueueInTurn } from "../service/inbox/dropped/steps.ts";
+import { openLab } from "../service/inbox/lab.ts";
+import { flaws, launchChromium, openTab } from "./lab.ts";
+import { User } from "./user.ts";
+
+async function restartedCounter() {
+  const lab = await openLab({ topic: { order: "newer" } });
+  await enqueueInTurn(lab, "old-500", "new-1", "new-2");
+  return lab;
+}
+
+it("sends only the chosen stale event from the console, and only once", { timeout: 300_000 }, async () => {
+  const lab = await restartedCounter();
+  const browser = await launchChromium();
+  onTestFinished(() => browser.close());
+  const { page, problems } = await openTab(browser, `http://${lab.sidecar().web}/#/?ns=${lab.namespace}`);
+  const user = new User(page);
+  await user.follow(/events dropped/i);
+  await user.sees("If the sender's counter restarted");
+  await user.open("Inbox");
+  await user.follow("orders");
+  await user.press("Replay…");
+  await user.sees("2 are stale, and will be dropped again", user.dialog);
+  await page.keyboard.press("Escape");
+  await user.follow(/Stale events\s*2/);
+  await user.sees("#2 in s");
+  expect(await flaws(page)).toEqual([]);
+  await user.follow("new-2");
+  await user.sees("Dropped as stale");
+  await user.press("Send anyway…");
+  await user.sees("can overwrite newer state", user.dialog);
+  await user.confirm("Send", "test");
+  await user.close("1 event queued");
+  await lab.settle();
+  expect((await paste(user.commands[0] ?? "", lab.sidecar().listen)).stdout).toContain("queued 0 events");
+  expect([lab.bodies(), problems]).toEqual([["old-500", "new-2"], []]);
+});
+
+it("shows stale events in each command, and prints one that sends only the chosen event", async () => {
+  const lab = await restartedCounter();
+  const run = async (line = "") => (await paste(line, lab.sidecar().listen)).stdout;
+  const inbox = (words: string) => run(`onceward inbox ${words} --namespace ${lab.namespace}`);
+  expect(await inbox("status")).toContain("this sidecar has dropped 2 as stale");
+  const list = /onceward inbox list .*--namespace \S+/.exec(await run("onceward info"))?.[0];
+  expect(await run(list)).toMatch(/new-1 .* STALE .*\nnew-2 .* STALE /);
+  expect(await inbox("replay orders --target a --dry-run")).toMatch(/2 stale, .*again: see inbox list --state stale/);
+  const shown = await inbox("show orders new-2");
+  expect(shown).toMatch(/^a +STALE.*can overwrite newer state/ms);
+  await run(/onceward inbox replay .*/.exec(shown)?.[0]);
+  await lab.settle();
+  expect(lab.bodies()).toEqual(["old-500", "new-2"]);
+});
