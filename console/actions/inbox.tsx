@@ -180,8 +180,7 @@ export function inboxAction(
             <strong>
               {things(total)} will be {done}.
             </strong>
-            {stale > 0 &&
-              ` ${counted(stale, "is", "are")} stale, and will be dropped again. Open each in the list of stale events.`}
+            {stale > 0 && ` ${counted(stale, "is", "are")} stale, and will be dropped again. See the stale events.`}
           </Notice>
         ),
         run: total > 0 ? run : undefined,

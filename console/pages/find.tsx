@@ -113,7 +113,14 @@ const EVENT_COLUMNS: readonly Column<Messages["FoundEvent"]>[] = [
   ],
   ["Source", "wide", ({ source }) => <Text of={source} code short />],
   ["Stream", "wide", ({ stream }) => <Text of={stream} code short />],
-  ["Deliveries", "fit", ({ openDeliveries: open }) => (open > 0 ? `${open} unfinished` : "All finished")],
+  [
+    "Deliveries",
+    "fit",
+    ({ openDeliveries: open, sequence }) => {
+      if (open > 0) return `${open} unfinished`;
+      return sequence === undefined ? "All finished" : "Finished or stale";
+    },
+  ],
   ["Accepted", "fit", ({ acceptedAt }) => <Time at={acceptedAt} ago />],
 ];
 

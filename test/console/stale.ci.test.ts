@@ -47,6 +47,7 @@ it("shows stale events in each command, and prints one that sends only the chose
   const list = /onceward inbox list .*--namespace \S+/.exec(await run("onceward info"))?.[0];
   expect(await run(list)).toMatch(/new-1 .* STALE .*\nnew-2 .* STALE /);
   expect(await inbox("replay orders --target a --dry-run")).toMatch(/2 stale, .*again: see inbox list --state stale/);
+  expect(await run(`onceward find new-2 --stream s --namespace ${lab.namespace}`)).toContain("or dropped as stale");
   const shown = await inbox("show orders new-2");
   expect(shown).toMatch(/^a +STALE.*can overwrite newer state/ms);
   await run(/onceward inbox replay .*/.exec(shown)?.[0]);

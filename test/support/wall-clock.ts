@@ -1,6 +1,6 @@
 import { onTestFinished } from "vitest";
 
-/** Returns a function that sets this process's `Date.now` so many ms ahead, until the test ends. The clock keeps running. */
+/** Returns a function that sets this process's `Date.now` so many ms ahead, until the test ends. */
 export function shiftWallClock(): (aheadMs: number) => void {
   const { now } = Date;
   onTestFinished(() => {

@@ -108,6 +108,7 @@ function describeEvent(event: Messages["FoundEvent"] & { readonly namespace?: st
   const accepted = timestampToMs(event.acceptedAt ?? "");
   const list = commandLine("inbox", "list", "--namespace", namespace, ...addressWords(options));
   const pending = `${open} waiting, parked or dead: see ${list}`;
+  const finished = event.sequence === undefined ? "all finished" : "finished or dropped as stale: see inbox show";
   return formatFields([
     textField("inbox event", event.key),
     textField("namespace", event.namespace),
@@ -117,7 +118,7 @@ function describeEvent(event: Messages["FoundEvent"] & { readonly namespace?: st
     textField("stream", event.stream),
     textField("sequence", event.sequence),
     ["accepted", `${localTime(accepted)} (${relative(accepted, systemClock.now())})`],
-    ["deliveries", open > 0 ? pending : "all finished"],
+    ["deliveries", open > 0 ? pending : finished],
     ["body", erased ? "erased" : `stored: read it with ${showEventLine(namespace, event, options)}`],
   ]);
 }

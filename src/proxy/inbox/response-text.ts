@@ -76,5 +76,6 @@ export function withoutValues(text: string, values: readonly string[]): string {
 export function redirectNote(location: string, requested: string): string {
   const url = URL.parse(location, requested);
   if (url === null || !/^https?:$/.test(url.protocol)) return "(redirect to an invalid URL)";
-  return `(redirect to ${url.origin}, with ${url.pathname === URL.parse(requested)?.pathname ? "the same" : "another"} path)`;
+  const isSamePath = url.pathname === URL.parse(requested)?.pathname;
+  return `(redirect to ${url.origin}, with ${isSamePath ? "the same" : "another"} path)`;
 }

@@ -54,7 +54,7 @@ export function staleCases(open: OpenLab): void {
     expect(await staleKeys(lab)).toEqual(["e1"]);
   });
 
-  it("does not list a waiting event, a dead letter or a filtered event, although its stream has passed it", async () => {
+  it("does not list a waiting event, a dead letter or a filtered event that its stream has passed", async () => {
     const lab = await open({ topic: { order: "newer", targets: ["a", "b"] }, target: { events: ["paid"] } });
     lab.respond = ({ body }) => (String(body) === "dead" ? 422 : 200);
     await lab.enqueue("dead", "s", 1);

@@ -20,7 +20,7 @@ export function warningCases(open: OpenLab): void {
     expect(await warningOf(clientWith(lab, TOKENS.observer), "EVENTS_DROPPED")).toBeUndefined();
   });
 
-  it("reports a rejected settings file until it is valid, in detail only to an operator of all namespaces", async () => {
+  it("reports a rejected settings file, in detail only to an operator of all namespaces", async () => {
     const lab = await open();
     const root = clientWith(lab, TOKENS.root);
     const failed = () => metric(lab, 'access_reload_failed.*"config"');
