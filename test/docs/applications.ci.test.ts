@@ -4,6 +4,7 @@ import { event, eventually, openLab, PATH, QUICK } from "../proxy/inbox/lab.ts";
 import { guardedService } from "../support/guarded.ts";
 import { sendNow } from "../support/webhook-lab.ts";
 import { HMAC_SENDER } from "../support/webhook-senders.ts";
+import { page } from "./followed.ts";
 
 describe("the guard", () => {
   it.each([
@@ -18,6 +19,17 @@ describe("the guard", () => {
     expect((await post("old")).status).toBe(403);
     await guard.advance(1);
     expect((await post("new")).status).toBe(expected);
+  });
+
+  it.each([401, 408, 409, 425, 429])("with the guide's ambiguous_on, holds the key after a %i", async (status) => {
+    const [, listed = ""] = /`ambiguous_on: (.*?)`/.exec(page("docs/guard.md")) ?? [];
+    let charges = 0;
+    const http = { routes: [{ ambiguous_on: JSON.parse(listed) }] };
+    const { guard } = await guardedService({ http }, (_, response) => response.writeHead(status).end(`${++charges}`));
+    await guard.post("/", "k");
+    await guard.advance(60_000);
+    const retry = await guard.post("/", "k");
+    expect([charges, await retry.text()]).toEqual([1, expect.stringContaining("outcome-unknown")]);
   });
 
   it("tells a client whose retry has a new JSON-RPC id that a new key would execute again", async () => {
