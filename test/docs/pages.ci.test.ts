@@ -41,6 +41,9 @@ describe("a page, followed by a stranger", () => {
   it.each(PAGES)("prints at each command what %s says", { timeout: 120_000 }, async (path, least) => {
     const steps = stepsOf(page(path));
     expect(steps.length).toBeGreaterThanOrEqual(least);
+    // The pages share one sidecar, whose JSON listener is off by default.
+    if (steps.some(({ command }) => command.includes(":7602")))
+      expect(page(path)).toContain("ONCEWARD_WEB_LISTEN=127.0.0.1:7602 onceward serve");
     for await (const { asked, printed, prints } of follow(steps, sidecar.ready)) {
       expectShown(printed, prints, asked);
     }
