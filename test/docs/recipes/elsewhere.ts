@@ -71,6 +71,9 @@ export const ELSEWHERE: Readonly<Record<string, readonly [test: string, blocks: 
   // A handler whose retries come from the inbox. Its test runs the block's text behind one, up to day 40.
   "docs/inbox.md#a-handler-that-calls-once": ["test/docs/inbox-handler.ci.test.ts", 1],
 
+  // The nightly job as a CronJob. Its test kills the worker of the block's command.
+  "docs/kubernetes.md#jobs": ["test/docs/jobs.ci.test.ts", 1],
+
   // An excerpt of an example, which has its own trial.
   "docs/checkout.md#the-charge-step": ["test/checkout/trial.ci.test.ts", 4],
 

@@ -7,8 +7,8 @@ import { RECIPES } from "./all.ts";
 import { BLOCKS, type Block, blocksOf } from "./blocks.ts";
 import { ELSEWHERE, NO_EFFECT } from "./elsewhere.ts";
 
-/** Settings, output and diagrams. Any other language is code. */
-const NOT_CODE = new Set(["yaml", "json", "text", "mermaid", "ini", "xml", "properties"]);
+/** Settings, output and diagrams. */
+const NOT_CODE = new Set(["json", "text", "mermaid", "ini", "xml", "properties"]);
 /** A call that runs or guards an effect, in any client's spelling, or a statement that writes. */
 const CODE_WRITES = [
   /\b(once|once_?in|(run_?|consume_)?in_?tx|first_?time|handle|step|consume|enqueue) *[(<[]/i,
@@ -18,8 +18,11 @@ const CODE_WRITES = [
 ];
 /** The shell commands that run an effect, or let many run again. */
 const SHELL_WRITES = /onceward (lease )?run |onceward (resolve|forget) .*--all|\b(INSERT|UPDATE|DELETE) /;
+/** `onceward run` as the command of a container. */
+const POD_RUNS = /\bonceward\W+(lease\W+)?run\b/;
 
 function writes({ language, code }: Block): boolean {
+  if (language === "yaml") return POD_RUNS.test(code);
   const patterns = language === "sh" ? [SHELL_WRITES] : CODE_WRITES;
   return !NOT_CODE.has(language) && patterns.some((pattern) => pattern.test(code));
 }
@@ -54,6 +57,7 @@ it.each([
   ["ruby", 'db.exec("update accounts set cents = 0")'],
   ["sql", "UPDATE orders SET place = :place WHERE place < :place;"],
   ["sh", "onceward run report -- ./report.sh"],
+  ["yaml", "command: [onceward, run, report, --, /report]"],
 ])("notices a new recipe in %s", (language, code) => {
   const text = `## New recipe\n\n<!-- tried -->\n\`\`\`${language}\n${code}\n\`\`\`\n`;
   expect(unmarked(blocksOf("docs/new.md", text))).toEqual({ "docs/new.md#new-recipe": 1 });
