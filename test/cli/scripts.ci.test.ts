@@ -1,6 +1,6 @@
 /** Ordinary shell scripts under `run` and `lease run`. Files order the steps, so that no case depends on timing. */
 import { execFileSync } from "node:child_process";
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { sendSignal, statusOf } from "../../src/base/process-table.ts";
@@ -64,6 +64,33 @@ async function run(...given: Parameters<typeof start>) {
   return { code: (await running.exited).code, stdout: running.stdout(), stderr: running.stderr() };
 }
 
+describe("a script that loses its lease", () => {
+  const DIRECT = `'${process.execPath}' '${MAIN}'`;
+  const LINKED = `'${process.execPath}' ./link`;
+  const WRAPPED = `'${process.execPath}' ./wrapper.mjs`;
+  const TITLED = `perl -e '$0 = "worker" x 10000; $SIG{TERM} = "IGNORE"; system "bash inner"'`;
+
+  it.each([
+    ["has an empty environment", "lease run", `${DIRECT} lease run -r "$KEY" --ttl 5m -- env -i bash inner`],
+    ["sets its title", "lease run", `${LINKED} lease run -r "$KEY" --ttl 5m -- ${TITLED}`],
+    ["runs under another installation", "run", `${WRAPPED} run "$KEY" --lease 5m -- bash inner`],
+  ] as const)("ends a nested command that %s, but no daemon", async (_, command, nested) => {
+    symlinkSync(MAIN, file("link"));
+    writeFileSync(file("wrapper.mjs"), `import ${JSON.stringify(MAIN)};`);
+    writeFileSync(file("inner"), `setsid ${worker("daemon")} &\ntrap '' TERM\n${worker()}; true`);
+    // Another Node program with the argument `run` starts a daemon too.
+    const detach = `require("child_process").spawn("sh", ["-c", process.argv[3]], { detached: true })`;
+    writeFileSync(file("other.cjs"), detach);
+    const other = `'${process.execPath}' other.cjs run 'echo $$ > detached; exec env -i sleep 600' &`;
+    const running = start(command, `KEY=inner-${key}\n${other}\n${nested} >/dev/null 2>&1; true`, { lease: "10s" });
+    const pids = [await pidIn(), await pidIn("daemon"), await pidIn("detached")];
+    if (command === "run") await client.forget({ address: { key }, reason: "test" });
+    else await client.forceRelease({ resource: key, reason: "test" });
+    expect((await running.exited).code).toBe(1);
+    await expect.poll(() => pids.map(isAlive)).toEqual([false, true, true]);
+  });
+});
+
 describe.each(["run", "lease run"] as const)("a script under %s", (command) => {
   it("has its worker under timeout ended after SIGTERM, but no daemon and no unrelated process", async () => {
     const unrelated = spawnSidecar({}, ["sleep", "600"]);
@@ -81,17 +108,6 @@ describe.each(["run", "lease run"] as const)("a script under %s", (command) => {
     else await client.forceRelease({ resource: key, reason: "test" });
     expect([(await running.exited).code, isAlive(pid)]).toEqual([1, false]);
     expect(running.stderr()).toContain("LOST");
-  });
-
-  it("has the command of a nested run ended when it loses its lease, but not that command's daemon", async () => {
-    writeFileSync(file("inner"), `setsid ${worker("daemon")} &\ntrap '' TERM\n${worker()}; true`);
-    const nested = `'${process.execPath}' '${MAIN}' run inner-${key} --lease 5m -- bash inner >/dev/null 2>&1; true`;
-    const running = start(command, nested, { lease: "10s" });
-    const [daemon, pid] = [await pidIn("daemon"), await pidIn()];
-    if (command === "run") await client.forget({ address: { key }, reason: "test" });
-    else await client.forceRelease({ resource: key, reason: "test" });
-    expect((await running.exited).code).toBe(1);
-    await expect.poll(() => [pid, daemon].map(isAlive)).toEqual([false, true]);
   });
 
   it("may trap SIGTERM and finish its step under timeout", async () => {

@@ -2,6 +2,8 @@
  * A script can call `run` or `lease run` itself, which starts its command in another session. If that inner onceward is
  * killed or stopped with the script, its command must not keep working.
  */
+import { realpathSync } from "node:fs";
+import { isAbsolute } from "node:path";
 import { type ProcessStatus, readProc } from "../../base/process-table.ts";
 
 const TOKEN_VARIABLE = "ONCEWARD_FENCING_TOKEN=";
@@ -36,12 +38,31 @@ export class NestedRuns {
   }
 }
 
-/** A nested run gives its command a new fencing token, whereas a `setsid` daemon inherits its parent's. */
+/**
+ * Tells the command of a nested run from a `setsid` daemon. Another installation of onceward is recognized by the new
+ * fencing token that it gives its command, unless the command has cleared or overwritten its environment.
+ */
 function isStartedByRun({ pid, parent }: ProcessStatus): boolean {
-  if (!readProc(parent, "cmdline").split("\0").includes("run")) return false;
+  const args = Buffer.from(readProc(parent, "cmdline"), "latin1").toString().split("\0");
+  if (!args.includes("run")) return false;
+  if (isThisProgram(parent, args[1] ?? "")) return true;
   const own = tokenOf(pid);
   const inherited = tokenOf(parent);
   return own !== undefined && inherited !== undefined && own !== inherited;
+}
+
+/** The executable must match too, because the first argument of `setsid /usr/bin/onceward run` is also this script. */
+function isThisProgram(pid: number, script: string): boolean {
+  const path = isAbsolute(script) ? script : `/proc/${pid}/cwd/${script}`;
+  return isSameFile(`/proc/${pid}/exe`, process.execPath) && isSameFile(path, process.argv[1] ?? "");
+}
+
+function isSameFile(one: string, other: string): boolean {
+  try {
+    return realpathSync.native(one) === realpathSync.native(other);
+  } catch {
+    return false;
+  }
 }
 
 function tokenOf(pid: number): string | undefined {
