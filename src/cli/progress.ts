@@ -3,7 +3,7 @@ import { monotonicMs } from "../base/clock.ts";
 /** Work that ends sooner shows no progress, ms. */
 const QUIET_MS = 1000;
 const TERMINAL_EVERY_MS = 200;
-/** In a file or pipe each update is a line of its own. */
+/** In a file or pipe each update is a line of its own. It ends with " ...", unlike a warning or an error. */
 const LOG_EVERY_MS = 5000;
 const CLEAR_LINE = "\r\u001b[K";
 
@@ -28,7 +28,7 @@ export function openProgressLine(output: Output = process.stderr, now: () => num
       if (now() < dueAt) return;
       isShown = output.isTTY === true;
       dueAt = now() + (isShown ? TERMINAL_EVERY_MS : LOG_EVERY_MS);
-      output.write(isShown ? `${CLEAR_LINE}onceward: ${text()}` : `onceward: ${text()}\n`);
+      output.write(isShown ? `${CLEAR_LINE}onceward: ${text()}` : `onceward: ${text()} ...\n`);
     },
     clear() {
       if (isShown) output.write(CLEAR_LINE);

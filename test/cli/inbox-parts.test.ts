@@ -60,6 +60,6 @@ describe("the progress line", () => {
   });
 
   it("is printed as a new line every five seconds if the output is not a terminal", () => {
-    expect(written(false)).toEqual(["onceward: at 1000\n", "onceward: at 6000\n"]);
+    expect(written(false)).toEqual(["onceward: at 1000 ...\n", "onceward: at 6000 ...\n"]);
   });
 });

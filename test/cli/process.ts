@@ -25,7 +25,7 @@ interface Given {
 const ENVIRONMENT = { PATH: process.env.PATH ?? "", HOME: tmpdir(), TZ: "Etc/GMT-2", CI: "1", ...COMPILE_CACHE };
 
 /** A command prints these lines if it takes over a second, which depends on the machine. */
-const PROGRESS = /^onceward: .* so far\n/gm;
+const PROGRESS = /^onceward: .* \.\.\.\n/gm;
 
 /** Runs one command until it exits. */
 export function onceward(args: readonly string[], given: Given = {}): Promise<Ended> {
