@@ -20,6 +20,7 @@ await pool.query(`${SCHEMA}; CREATE TABLE orders (ref TEXT)`);
 /** Charges for each POST, and responds when `delay` has ended. At /slow-body, the headers are sent first. */
 const provider = createServer(async (request, response) => {
   if (request.method === "POST") charges++;
+  if (request.url === "/see-other") return void response.writeHead(303, { location: "/" }).end();
   if (request.url === "/slow-body") response.write("{");
   received.resolve();
   await delay;
@@ -94,6 +95,12 @@ describe("a retry loop around inTx", () => {
   });
 });
 
+it("a retry loop inside inTx commits the writes of every try, which is a limit of G17", async () => {
+  const flaky = vi.fn(() => charge()).mockRejectedValueOnce(new Error("429"));
+  const result = await repeat((attempt) => attempt.inTx(pool, (tx) => withRetries(() => order(tx).then(flaky))));
+  expect([result, await orders()]).toEqual(["done", 2]);
+});
+
 describe("a transaction that fails beside a charge, and aborts it with its error", () => {
   /** The first attempt's transaction fails when `failAfter` resolves. */
   function checkOut(send: (signal: AbortSignal) => Promise<unknown>, failAfter: Promise<unknown>, fail = brokenQuery) {
@@ -141,6 +148,18 @@ describe("a transaction that fails beside a charge, and aborts it with its error
     await lab.advance(MINUTE);
     const state = await stateOf(lab.client, { operation: `${operation}/inner`, key });
     expect([result, state, charges]).toEqual(["Fatal", "unknown", 1]);
+  });
+
+  it.each<[string, (signal: AbortSignal) => Promise<unknown>]>([
+    ["follows a 303", (signal) => fetch(`${url}/see-other`, { method: "POST", signal }).then((reply) => reply.json())],
+    [
+      "reaches a wrapper instead of fetch",
+      (signal) => Promise.race([charge(), event(signal, "abort").then(() => signal.throwIfAborted())]),
+    ],
+  ])("charges twice and warns, as parts.md says, if the abort %s", async (_, send) => {
+    const effect = checkOut(send, received.promise);
+    expect([await repeat(effect), await repeat(effect), charges]).toEqual(["Retryable", "done", 2]);
+    expect(warnings).toEqual([expect.stringContaining("call abort() without a reason")]);
   });
 
   it("frees the key of an interrupted GET", async () => {
@@ -367,6 +386,19 @@ describe("a holding effect", () => {
     };
     const results = [await call(effect, { signal: controller.signal }), await call(() => 1)];
     expect([results, warnings]).toEqual([["Retryable", "done"], FOREIGN]);
+  });
+
+  it.each([
+    ["passes on the error", (error: unknown) => Promise.reject(error), FOREIGN],
+    ["throws its own Retryable", (cause: unknown) => Promise.reject(new Retryable("no token", { cause })), []],
+  ])("can run again if it shares a failed token refresh and %s", async (_, onFailure, expected) => {
+    let refresh: Promise<never> | undefined;
+    const effect = () => {
+      refresh ??= refuse();
+      return refresh.catch(onFailure);
+    };
+    const results = [await call(effect), await call(effect, {}, "2"), await call(() => 1, {}, "2")];
+    expect([results, warnings]).toEqual([["Retryable", "Retryable", "done"], expected]);
   });
 
   it("causes no warning if it reuses one Retryable", async () => {
