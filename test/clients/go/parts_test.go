@@ -261,6 +261,37 @@ func TestARefundThatDependsOnASentinelSurvivesARetry(t *testing.T) {
 	equal(t, [3]int{charges, refunds, l.rows()}, [3]int{1, 1, 0})
 }
 
+func TestAFatalWarnsIfARetryWillNotMatchItsSentinel(t *testing.T) {
+	inSentence := fmt.Errorf("%w for sku 17", errSoldOut)
+	for name, given := range map[string]struct {
+		failure           error
+		matches, warnings int
+	}{
+		"bare":                  {errSoldOut, 2, 0},
+		"between colons":        {fmt.Errorf("reserve: %w: sku 17", errSoldOut), 2, 0},
+		"joined":                {errors.Join(errBroken, errSoldOut), 2, 0},
+		"not wrapped":           {fmt.Errorf("%v for sku 17", errSoldOut), 0, 0},
+		"in a sentence":         {inSentence, 1, 1},
+		"joined, in a sentence": {errors.Join(errBroken, inSentence), 1, 1},
+		"in parentheses":        {fmt.Errorf("%w (%w)", errBroken, errSoldOut), 1, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l, client, logged, matches := postgresLedger(t), dial(t), captureLogs(t), 0
+			reserve := func(context.Context, *sql.Tx) (int, error) { return 0, onceward.Fatal(given.failure) }
+			for range 2 {
+				_, _ = call(t, client, func(ctx context.Context, a attempt) (int, error) {
+					if errors.Is(errorOf(onceward.InTx(ctx, a, l.DB, reserve)), errSoldOut) {
+						matches++
+					}
+					return 0, errProvider
+				}, onceward.Repeatable())
+				equal(t, logged.count("errors.Is will not match"), given.warnings)
+			}
+			equal(t, matches, given.matches)
+		})
+	}
+}
+
 func TestACallerThatRefundsOnASentinelRefundsOnce(t *testing.T) {
 	for _, way := range []string{"expired record", "lost Complete"} {
 		t.Run(way, func(t *testing.T) {
