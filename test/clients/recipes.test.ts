@@ -7,7 +7,7 @@ const withoutIndents = (code: string) => code.replace(/^[\t ]+/gm, "");
 const JAVA = "test/clients/java/src/test/java/io/github/onceward/test";
 const SPRING = "test/clients/java/spring/src/test/java/io/github/onceward/test/spring";
 const EFFECTS = ["transaction", "provider", "workflow"];
-const ORDERING = ["state", "stream-version"];
+const ORDERING = ["state", "stream-next"];
 
 it.each([
   ["clients/go/recovery.md", "test/clients/go/recipes_test.go", EFFECTS],

@@ -155,6 +155,8 @@ describe.each([
   });
 
   describe("a counter that must lose no update", () => {
+    // Readers copy the first recipe that fits.
+    const [, firstForDevice = ""] = /<!-- recipe: (stream-\w+)/.exec(page("docs/ordering.md")) ?? [];
     let counter: number;
     let stalled: PromiseWithResolvers<void> | undefined;
     beforeEach(() => {
@@ -171,7 +173,7 @@ describe.each([
     };
     const write = async (key: string, change: () => number) => {
       const scope = { onceward, device, Fatal, DAY };
-      const { readVersion, configure } = recipe("stream-next", "{ readVersion, configure }", scope);
+      const { readVersion, configure } = recipe(firstForDevice, "{ readVersion, configure }", scope);
       const version = await readVersion();
       return configure(key, change(), version);
     };

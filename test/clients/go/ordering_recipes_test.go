@@ -35,14 +35,16 @@ func configure(ctx context.Context, client *onceward.Client, device Device, key,
 	write := func(ctx context.Context, _ *onceward.Attempt) (any, error) {
 		ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 		defer cancel()
-		accepted, err := device.Write(ctx, settings, version+1)
+		accepted, err := device.Write(ctx, settings)
 		if err == nil && !accepted {
 			err = onceward.Fatal(errors.New("the device rejected the write"))
 		}
 		return nil, err
 	}
-	exact := &oncewardv1.Ordering{Mode: oncewardv1.Ordering_EXACT, Sequence: version}
-	_, err := onceward.Once(ctx, client, "configure", key, write, onceward.Ordered("configure/"+device.ID, exact),
+	next := &oncewardv1.Ordering{
+		Mode: oncewardv1.Ordering_STRICT_NEXT, Sequence: version + 1, OnTerminalFailure: oncewardv1.Ordering_SKIP,
+	}
+	_, err := onceward.Once(ctx, client, "configure", key, write, onceward.Ordered("configure/"+device.ID, next),
 		onceward.Fingerprint(settings), onceward.Retention(90*24*time.Hour), onceward.Detached())
 	return err
 }
@@ -57,11 +59,14 @@ type Device struct {
 	writes *[]string
 }
 
-func (d Device) Write(_ context.Context, settings string, version uint64) (bool, error) {
+func (d Device) Write(_ context.Context, settings string) (bool, error) {
+	if settings == "slow" {
+		return false, context.DeadlineExceeded
+	}
 	if settings == "invalid" {
 		return false, nil
 	}
-	*d.writes = append(*d.writes, fmt.Sprint(version, " ", settings))
+	*d.writes = append(*d.writes, settings)
 	return true, nil
 }
 
@@ -92,8 +97,20 @@ func TestTheDocumentedCompareAndSetRejectsAStaleWriter(t *testing.T) {
 	current := func() uint64 { return need(readVersion(ctx, client, device)) }
 	first := current()
 	equal(t, errors.Join(write("eco", first), write("eco", current())), nil)
-	equal(t, onceward.Verdict{Err: write("turbo", first)}.Outcome(), onceward.Conflict)
+	equal(t, onceward.Verdict{Err: write("turbo", first)}.Outcome(), onceward.Stale)
 	equal(t, write("turbo", current()), nil)
 	equal(t, onceward.Verdict{Err: write("invalid", current())}.Outcome(), onceward.Failed)
-	equal(t, fmt.Sprint(*device.writes), "[1 eco 3 turbo]") // The replay has also raised the version.
+	equal(t, write("quiet", current()), nil)
+	equal(t, fmt.Sprint(*device.writes), "[eco turbo quiet]")
+}
+
+func TestTheDocumentedCompareAndSetBlocksOtherWritersAfterAnUnknownOutcome(t *testing.T) {
+	ctx, client, device := t.Context(), dial(t), Device{keyOf(t), &[]string{}}
+	shortLease := dial(t, onceward.LeaseTime(200*time.Millisecond))
+	eventually(t, "the key is held", func() bool {
+		return onceward.Verdict{Err: configure(ctx, shortLease, device, "a", "slow", 0)}.Outcome() == onceward.Unresolved
+	})
+	err := configure(ctx, client, device, "b", "turbo", need(readVersion(ctx, client, device)))
+	equal(t, onceward.Verdict{Err: err}.Outcome(), onceward.Conflict)
+	equal(t, len(*device.writes), 0)
 }

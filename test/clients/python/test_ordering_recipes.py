@@ -2,10 +2,11 @@
 
 from datetime import timedelta
 from types import SimpleNamespace as Given
+from unittest.mock import Mock, patch
 
 import psycopg
 import pytest
-from support import example
+from support import example, until
 
 import onceward
 
@@ -15,7 +16,7 @@ def page(client, postgres, key):
     url = f"host={postgres} user=test dbname=postgres client_encoding=utf8 options=-csearch_path=ordering_{key}"
     names = dict.fromkeys(("OrderState", "Device"), Given)
     names.update(onceward=onceward, client=client, psycopg=psycopg, timedelta=timedelta, DATABASE_URL=url)
-    for name in ("state", "stream-version"):
+    for name in ("state", "stream-next"):
         exec(example(name, "ordering.md", "trials"), names)
     return Given(**names)
 
@@ -46,17 +47,31 @@ def test_a_complete_state_keeps_the_newest_version(page, key):
 def test_a_compare_and_set_rejects_a_stale_writer(page, key):
     writes = []
 
-    def write(settings, version):
+    def write(settings):
         if settings != "invalid":
-            writes.append((version, settings))
+            writes.append(settings)
         return settings != "invalid"
 
     device = Given(id=key, write=write)
     first = page.read_version(device)
     page.configure(device, "a", "eco", first)
     page.configure(device, "a", "eco", page.read_version(device))
-    assert outcome_of(page.configure, device, "b", "turbo", first) is onceward.Outcome.CONFLICT
-    page.configure(device, "c", "turbo", page.read_version(device))
+    assert outcome_of(page.configure, device, "b", "turbo", first) is onceward.Outcome.STALE
+    page.configure(device, "b", "turbo", page.read_version(device))
     with pytest.raises(onceward.Fatal, match="rejected the write"):
         page.configure(device, "d", "invalid", page.read_version(device))
-    assert writes == [(1, "eco"), (3, "turbo")]  # The replay has also raised the version.
+    page.configure(device, "e", "quiet", page.read_version(device))
+    assert writes == ["eco", "turbo", "quiet"]
+
+
+def test_a_compare_and_set_blocks_other_writers_after_an_unknown_outcome(page, key):
+    def is_held():
+        with pytest.raises((TimeoutError, onceward.NotRun)) as raised:
+            page.configure(Given(id=key, write=Mock(side_effect=TimeoutError)), "a", "slow", 0)
+        return getattr(raised.value, "outcome", None) is onceward.Outcome.UNRESOLVED
+
+    with onceward.Client(lease_time=0.2) as short_lease, patch.dict(page.configure.__globals__, client=short_lease):
+        until(is_held)
+    device = Given(id=key, write=Mock())
+    assert outcome_of(page.configure, device, "b", "turbo", page.read_version(device)) is onceward.Outcome.CONFLICT
+    device.write.assert_not_called()

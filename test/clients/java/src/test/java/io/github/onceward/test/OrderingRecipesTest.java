@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import com.onceward.v1.Ordering;
 import io.github.onceward.FatalException;
 import io.github.onceward.Onceward;
+import io.github.onceward.OncewardNotRunException;
 import io.github.onceward.Outcome;
 import java.sql.SQLException;
 import java.time.Duration;
@@ -16,7 +17,7 @@ import org.junit.jupiter.api.Test;
 
 /** ordering.md shows the first three methods; test/clients/recipes.test.ts checks that it does. */
 class OrderingRecipesTest extends ClientTestBase {
-  private final Onceward onceward = CLIENT;
+  private Onceward onceward = CLIENT;
   private DataSource dataSource;
 
   void mirror(OrderState event) throws SQLException {
@@ -48,15 +49,20 @@ class OrderingRecipesTest extends ClientTestBase {
   }
 
   void configure(Device device, String key, String settings, long version) {
-    var exact = Ordering.newBuilder().setMode(Ordering.Mode.EXACT).setSequence(version).build();
+    var next =
+        Ordering.newBuilder()
+            .setMode(Ordering.Mode.STRICT_NEXT)
+            .setSequence(version + 1)
+            .setOnTerminalFailure(Ordering.TerminalFailure.SKIP)
+            .build();
     onceward
         .once("configure", key, Void.class)
-        .ordered("configure/" + device.id(), exact)
+        .ordered("configure/" + device.id(), next)
         .fingerprint(settings)
         .retention(Duration.ofDays(90))
         .run(
             attempt -> {
-              if (!device.write(settings, version + 1)) {
+              if (!device.write(settings)) {
                 throw new FatalException("the device rejected the write");
               }
               return null;
@@ -66,8 +72,11 @@ class OrderingRecipesTest extends ClientTestBase {
   record OrderState(String id, String order, String status, long version) {}
 
   record Device(String id, List<String> writes) {
-    boolean write(String settings, long version) {
-      return !settings.equals("invalid") && writes.add(version + " " + settings);
+    boolean write(String settings) {
+      if (settings.equals("slow")) {
+        throw new IllegalStateException("timeout");
+      }
+      return !settings.equals("invalid") && writes.add(settings);
     }
   }
 
@@ -104,11 +113,27 @@ class OrderingRecipesTest extends ClientTestBase {
     long first = readVersion(device);
     configure(device, "a", "eco", first);
     configure(device, "a", "eco", readVersion(device));
-    notRun(Outcome.CONFLICT, () -> configure(device, "b", "turbo", first));
-    configure(device, "c", "turbo", readVersion(device));
+    notRun(Outcome.STALE, () -> configure(device, "b", "turbo", first));
+    configure(device, "b", "turbo", readVersion(device));
     long last = readVersion(device);
     assertThrows(FatalException.class, () -> configure(device, "d", "invalid", last));
-    // The replay has also raised the version.
-    assertEquals(List.of("1 eco", "3 turbo"), device.writes());
+    configure(device, "e", "quiet", readVersion(device));
+    assertEquals(List.of("eco", "turbo", "quiet"), device.writes());
+  }
+
+  @Test
+  void aCompareAndSetBlocksOtherWritersAfterAnUnknownOutcome() throws Exception {
+    Device device = new Device(id, new ArrayList<>());
+    try (var shortLease = Onceward.builder().leaseTime(Duration.ofMillis(200)).build()) {
+      onceward = shortLease;
+      await(
+          () -> {
+            var thrown = assertThrows(Exception.class, () -> configure(device, "a", "slow", 0));
+            return thrown instanceof OncewardNotRunException e && e.outcome() == Outcome.UNRESOLVED;
+          });
+    }
+    onceward = CLIENT;
+    notRun(Outcome.CONFLICT, () -> configure(device, "b", "turbo", readVersion(device)));
+    assertEquals(List.of(), device.writes());
   }
 }
