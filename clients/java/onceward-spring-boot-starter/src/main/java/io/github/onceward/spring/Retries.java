@@ -22,10 +22,8 @@ final class Retries {
         .anyMatch(annotations -> ANNOTATIONS.stream().anyMatch(annotations::isPresent));
   }
 
-  static void warn(Method method, String problem) {
+  static void warn(Method method, String message) {
     System.getLogger("io.github.onceward")
-        .log(
-            System.Logger.Level.WARNING,
-            "@Once on " + method + ": " + problem + ". Move the retry to the calling bean");
+        .log(System.Logger.Level.WARNING, "@Once on " + method + ": " + message);
   }
 }

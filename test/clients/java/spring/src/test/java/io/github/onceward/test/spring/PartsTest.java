@@ -151,7 +151,7 @@ class PartsTest extends WebCase {
   void theNextTryGetsTheResultOfAHoldingInnerCall(String way) {
     assertEquals("saved", retried(way, chargeThenSave()));
     assertEquals(List.of(1, 1, 1), List.of(rows(ref), charges.get(), transactions.size()));
-    assertTrue(warnings.toString().contains("whose key a rollback would hold"), "" + warnings);
+    assertTrue(warnings.toString().contains("Make the holding call first"), "" + warnings);
   }
 
   @Test
