@@ -16,15 +16,11 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CancellationException;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import java.util.function.Supplier;
-import java.util.logging.Level;
-import java.util.logging.Logger;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
@@ -41,27 +37,15 @@ import org.springframework.web.server.ResponseStatusException;
 
 /** Retries, fallbacks and event listeners around the transaction of {@code @Once}. */
 class PartsTest extends WebCase {
-  private static final Logger LOGGER = Logger.getLogger("io.github.onceward");
+  @RegisterExtension final Warnings log = new Warnings();
 
   private final JdbcTemplate jdbc = bean(JdbcTemplate.class);
   private final Billing billing = bean(Billing.class);
-  private final List<String> warnings = new CopyOnWriteArrayList<>();
+  private final List<String> warnings = log.messages;
   private final AtomicInteger tries = new AtomicInteger();
   private final AtomicInteger charges = new AtomicInteger();
   private final Set<Long> tokens = new HashSet<>();
   private final Set<Long> transactions = new HashSet<>();
-
-  @BeforeEach
-  void captureWarnings() {
-    LOGGER.setLevel(Level.WARNING);
-    LOGGER.setFilter(record -> !warnings.add(record.getMessage()));
-  }
-
-  @AfterEach
-  void releaseWarnings() {
-    LOGGER.setFilter(null);
-    LOGGER.setLevel(null);
-  }
 
   private String save(String name) {
     tokens.add(Attempt.current().token());

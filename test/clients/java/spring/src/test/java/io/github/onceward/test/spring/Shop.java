@@ -28,6 +28,7 @@ import org.springframework.web.cors.CorsConfiguration;
   ShopController.class,
   Billing.class,
   Listeners.class,
+  EntityCase.Checkout.class,
   Retried.OnMethod.class,
   Retried.OnClass.class,
   Retried.Recovering.class,
@@ -60,6 +61,7 @@ class Shop {
               "--onceward.wait-at-most=0s",
               "--onceward.filter.repeatable-paths=/payments,/repeatable/**");
       bean(JdbcTemplate.class).execute(Onceward.SCHEMA);
+      bean(JdbcTemplate.class).execute(Invoice.SCHEMA);
       bean(JdbcTemplate.class)
           .execute(
               "CREATE TABLE IF NOT EXISTS payments (id BIGSERIAL, ref TEXT, cents INT CHECK (cents > 0))");

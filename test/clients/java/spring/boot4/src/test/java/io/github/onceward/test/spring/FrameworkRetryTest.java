@@ -8,7 +8,6 @@ import io.github.onceward.Onceward;
 import io.github.onceward.spring.Once;
 import io.github.onceward.spring.OncewardAutoConfiguration;
 import java.util.List;
-import java.util.UUID;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -20,7 +19,7 @@ import org.springframework.transaction.annotation.EnableTransactionManagement;
 import org.springframework.transaction.annotation.Transactional;
 
 /** Spring Framework 7's own retry, which runs outside {@code @Once}. */
-class FrameworkRetryTest {
+class FrameworkRetryTest extends EntityCase {
   @EnableResilientMethods
   @EnableTransactionManagement
   static class Configuration {}
@@ -40,10 +39,37 @@ class FrameworkRetryTest {
     }
   }
 
+  private static AnnotationConfigApplicationContext start() {
+    var context = new AnnotationConfigApplicationContext();
+    context.setParent(Shop.context());
+    context.register(Configuration.class, Checkout.class, OncewardAutoConfiguration.class);
+    context.refresh();
+    return context;
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void theNextTryGetsTheCallersEntity(boolean isKeyed) throws Exception {
+    try (var context = start()) {
+      Checkout checkout = context.getBean(Checkout.class);
+      Runnable controller =
+          () -> {
+            Invoice invoice = load();
+            Supplier<String> work =
+                () -> {
+                  invoice.addCent();
+                  chargeAndMarkPaid(invoice);
+                  return "paid";
+                };
+            assertEquals("paid", isKeyed ? checkout.keyed(ref, work) : checkout.inAttempt(work));
+          };
+      assertEquals("200 charges=1 [paid cents=1 items=1]", request(controller));
+    }
+  }
+
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void aFailedTryIsRolledBack(boolean isKeyed) {
-    String ref = UUID.randomUUID().toString();
     AtomicInteger tries = new AtomicInteger();
     Supplier<String> work =
         () -> {
@@ -53,10 +79,7 @@ class FrameworkRetryTest {
           }
           return "receipt";
         };
-    try (var context = new AnnotationConfigApplicationContext()) {
-      context.setParent(Shop.context());
-      context.register(Configuration.class, Checkout.class, OncewardAutoConfiguration.class);
-      context.refresh();
+    try (var context = start()) {
       Checkout checkout = context.getBean(Checkout.class);
       for (int count = 0; count < 2; count++) {
         var request = bean(Onceward.class).once("framework", ref, String.class).repeatable();

@@ -1,0 +1,306 @@
+package io.github.onceward.spring;
+
+import jakarta.persistence.EntityManager;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Deque;
+import java.util.HashSet;
+import java.util.IdentityHashMap;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import java.util.function.IntPredicate;
+import java.util.function.Supplier;
+import org.hibernate.Hibernate;
+import org.hibernate.collection.spi.PersistentCollection;
+import org.hibernate.engine.spi.CollectionEntry;
+import org.hibernate.engine.spi.EntityEntry;
+import org.hibernate.engine.spi.SessionImplementor;
+import org.hibernate.proxy.HibernateProxy;
+import org.hibernate.proxy.LazyInitializer;
+
+/**
+ * Reloads each row into the caller's own object, and applies the caller's unsaved changes again.
+ * With a copy from {@code merge} or {@code find}, the caller could later save its stale object.
+ */
+final class HibernateEntities implements CallerEntities {
+  /** Each costs two queries. Further entities stay detached, unless they are required. */
+  private static final int RELOADS_MAX = 1000;
+
+  private record Managed(List<Integer> callerChanges, boolean isReadOnly, boolean isLoadedByTry) {}
+
+  private final Supplier<EntityManager> manager;
+  private final List<Object> passed;
+  private final Map<Object, EntitySnapshot> snapshots = new IdentityHashMap<>();
+  private final Map<EntitySnapshot, Managed> managed = new LinkedHashMap<>();
+
+  /** Passed or changed by the caller. No try starts without them. */
+  private final Set<EntitySnapshot> required = new LinkedHashSet<>();
+
+  /**
+   * Whether each argument that a reload replaces in its entity, such as an embeddable, is intact.
+   */
+  private final List<BooleanSupplier> passedParts = new ArrayList<>();
+
+  private final Set<Object> proxies = Collections.newSetFromMap(new IdentityHashMap<>());
+  private final Set<EntitySnapshot> attached = new HashSet<>();
+  private final List<Runnable> undo = new ArrayList<>();
+  private final boolean hasLazyArgument;
+  private SessionImplementor session;
+  private boolean hasUnsavedRows;
+  private boolean isRestored;
+  private boolean hasUndoneChange;
+
+  HibernateEntities(Supplier<EntityManager> manager, List<Object> passed, Set<Object> others) {
+    this.passed = passed;
+    this.manager = manager;
+    session = (SessionImplementor) manager.get().getDelegate();
+    hasLazyArgument =
+        others.stream()
+            .anyMatch(
+                other ->
+                    other instanceof PersistentCollection<?> lazy
+                        && !lazy.wasInitialized()
+                        && session.getPersistenceContext().getCollectionEntry(lazy) != null);
+    Deque<Object> pending = new ArrayDeque<>(passed);
+    for (var entry : session.getPersistenceContext().reentrantSafeEntityEntries()) {
+      pending.add(entry.getKey());
+    }
+    while (!pending.isEmpty()) {
+      Object next = pending.remove();
+      LazyInitializer lazy = HibernateProxy.extractLazyInitializer(next);
+      if (lazy != null && lazy.getSession() == session) {
+        proxies.add(next);
+      }
+      if (Hibernate.isInitialized(next) && snapshotOf(next) == null) {
+        capture(Hibernate.unproxy(next)).references().forEach(pending::add);
+      }
+    }
+    for (EntitySnapshot snapshot : managed.keySet()) {
+      for (int index : snapshot.properties().toArray()) {
+        Object part = snapshot.persister.getValue(snapshot.entity, index);
+        if (others.contains(part)) {
+          passedParts.add(() -> snapshot.has(index, part));
+        }
+      }
+    }
+    session
+        .getPersistenceContext()
+        .forEachCollectionEntry(
+            (collection, entry) -> hasUnsavedRows |= isDirty(collection, entry), true);
+  }
+
+  private EntitySnapshot capture(Object entity) {
+    EntitySnapshot snapshot = new EntitySnapshot(entity, session);
+    snapshots.put(entity, snapshot);
+    EntityEntry entry = session.getPersistenceContext().getEntry(entity);
+    if (entry != null) {
+      Object[] loaded = entry.getLoadedState(); // Null for a read-only entity.
+      List<Integer> changes =
+          snapshot
+              .properties()
+              .filter(index -> loaded != null && !snapshot.has(index, loaded[index]))
+              .boxed()
+              .toList();
+      managed.put(snapshot, new Managed(changes, loaded == null, false));
+      if (!changes.isEmpty()) {
+        required.add(snapshot);
+      }
+      hasUnsavedRows |=
+          !entry.isExistsInDatabase()
+              || !session.contains(entity)
+              || changes.stream().anyMatch(snapshot::isCollection);
+    }
+    return snapshot;
+  }
+
+  private static boolean isDirty(PersistentCollection<?> collection, CollectionEntry entry) {
+    return collection.isDirty()
+        || collection.wasInitialized()
+            && entry.getSnapshot() != null
+            && entry.getLoadedPersister() != null
+            && !collection.equalsSnapshot(entry.getLoadedPersister());
+  }
+
+  private EntitySnapshot snapshotOf(Object entity) {
+    return Hibernate.isInitialized(entity) ? snapshots.get(Hibernate.unproxy(entity)) : null;
+  }
+
+  @Override
+  public void restore() {
+    if (hasLazyArgument) {
+      throw new DetachedException("an argument is a collection that was not loaded");
+    }
+    if (hasUnsavedRows) {
+      throw new DetachedException("the caller has an unsaved collection, insert or delete");
+    }
+    session = (SessionImplementor) manager.get().getDelegate();
+    checkPassedParts();
+    isRestored = true;
+    hasUndoneChange |= snapshots.values().stream().anyMatch(EntitySnapshot::isChanged);
+    List<EntitySnapshot> failed =
+        snapshots.keySet().stream().map(entity -> new EntitySnapshot(entity, session)).toList();
+    try {
+      reload();
+    } catch (DetachedException e) {
+      throw e;
+    } catch (RuntimeException | LinkageError e) {
+      throw new DetachedException("they could not be reloaded", e);
+    } finally {
+      undo.clear();
+      for (EntitySnapshot before : failed) {
+        EntitySnapshot after = new EntitySnapshot(before.entity, session);
+        // A fallback may have set a newer value.
+        undo.add(
+            () ->
+                after.properties().filter(index -> !after.isChanged(index)).forEach(before::reset));
+      }
+    }
+  }
+
+  @Override
+  public void refresh() {
+    // Clearing a dirty session could drop the writes of a retry listener.
+    if (!attached.isEmpty() && !session.isDirty()) {
+      restore();
+    }
+  }
+
+  private void reload() {
+    session.clear(); // Not every transaction manager does so after a rollback.
+    attached.clear();
+    for (Object proxy : proxies) {
+      if (Hibernate.isInitialized(proxy) && snapshotOf(proxy) == null) {
+        EntitySnapshot loadedByTry = capture(Hibernate.unproxy(proxy));
+        managed.put(loadedByTry, new Managed(List.of(), false, true));
+      }
+    }
+    snapshots.values().forEach(snapshot -> snapshot.resetIdentity(session));
+    // After the ids, on which the hash codes of a set's elements may depend.
+    snapshots.values().forEach(snapshot -> snapshot.properties().forEach(snapshot::reset));
+    passed.stream().map(this::snapshotOf).filter(managed::containsKey).forEach(required::add);
+    Set<EntitySnapshot> visited = new HashSet<>();
+    required.forEach(snapshot -> attach(snapshot, visited));
+    managed.keySet().stream().limit(RELOADS_MAX).forEach(snapshot -> attach(snapshot, visited));
+    for (Object proxy : proxies) {
+      if (!Hibernate.isInitialized(proxy) || attached.contains(snapshotOf(proxy))) {
+        Object id = HibernateProxy.extractLazyInitializer(proxy).getInternalIdentifier();
+        session.getPersistenceContext().reassociateProxy(proxy, id);
+      }
+    }
+  }
+
+  private void attach(EntitySnapshot snapshot, Set<EntitySnapshot> visited) {
+    if (!visited.add(snapshot)) {
+      return;
+    }
+    // An eager association would load a copy of its target, so the target comes first.
+    snapshot
+        .properties()
+        .filter(index -> !snapshot.isCollection(index))
+        .boxed()
+        .flatMap(snapshot::references)
+        .map(this::snapshotOf)
+        .filter(managed::containsKey)
+        .filter(
+            target ->
+                required.contains(target)
+                    || target.references().noneMatch(back -> snapshotOf(back) == snapshot))
+        .forEach(target -> attach(target, visited));
+    String name = snapshot.persister.getEntityName();
+    if (managedCopyOf(snapshot) != null || !isCurrent(snapshot)) {
+      if (required.contains(snapshot)) {
+        throw new DetachedException(
+            name + " has changed in the database, or an eager association has loaded a copy");
+      }
+      return;
+    }
+    session.load(snapshot.entity, snapshot.id);
+    if (managedCopyOf(snapshot) != snapshot.entity
+        || !accepts(snapshot, snapshot.persister.getVersion(snapshot.entity))) {
+      throw new DetachedException(name + " could not be reloaded");
+    }
+    attached.add(snapshot);
+    if (managed.get(snapshot).isReadOnly()) {
+      session.setReadOnly(snapshot.entity, true);
+    }
+    managed.get(snapshot).callerChanges().forEach(snapshot::reset);
+  }
+
+  private boolean isCurrent(EntitySnapshot snapshot) {
+    Object version = snapshot.persister.getCurrentVersion(snapshot.id, session);
+    return version != null && accepts(snapshot, version);
+  }
+
+  /** Reloading a newer version than the caller has seen would bypass its optimistic lock. */
+  private boolean accepts(EntitySnapshot snapshot, Object version) {
+    return managed.get(snapshot).isLoadedByTry() || snapshot.hasVersion(version);
+  }
+
+  private Object managedCopyOf(EntitySnapshot snapshot) {
+    return session
+        .getPersistenceContext()
+        .getEntity(session.generateEntityKey(snapshot.id, snapshot.persister));
+  }
+
+  @Override
+  public void undoRestore() {
+    undo.forEach(Runnable::run);
+    undo.clear();
+  }
+
+  @Override
+  public void checkSaved(Consumer<String> warn) {
+    for (EntitySnapshot snapshot : isRestored ? managed.keySet() : Set.<EntitySnapshot>of()) {
+      Object copy = managedCopyOf(snapshot);
+      IntPredicate isLost =
+          attached.contains(snapshot)
+              ? snapshot::hasOtherElements
+              : index ->
+                  snapshot.isChanged(index)
+                      && (copy == null || !snapshot.isMergedInto(copy, index));
+      if (snapshot.properties().anyMatch(isLost)) {
+        throw new DetachedException(
+            "a change to " + snapshot.persister.getEntityName() + " would be lost");
+      }
+    }
+    if (isRestored) {
+      checkPassedParts();
+    }
+    if (hasUndoneChange) {
+      warn.accept(
+          "a failed try's changes to the caller's entities were undone, so a field cannot keep the"
+              + " next try from repeating an effect. Pass an id, and send the provider a"
+              + " downstreamKey");
+    }
+    // A retry in the calling bean passes a detached entity, but so does a correct program.
+    if (snapshots.values().stream().anyMatch(this::isChangedWhileDetached)) {
+      warn.accept(
+          "it has changed a detached entity, which JPA does not save. Pass an id, and load the"
+              + " entity in the method");
+    }
+  }
+
+  private void checkPassedParts() {
+    if (!passedParts.stream().allMatch(BooleanSupplier::getAsBoolean)) {
+      throw new DetachedException("the method has changed an argument that is part of one");
+    }
+  }
+
+  private boolean isChangedWhileDetached(EntitySnapshot snapshot) {
+    try {
+      return !managed.containsKey(snapshot)
+          && snapshot.id != null
+          && !session.contains(snapshot.entity)
+          && snapshot.isChanged()
+          && managedCopyOf(snapshot) == null;
+    } catch (RuntimeException e) {
+      return false; // The application's equals has failed, and a warning must not fail the call.
+    }
+  }
+}
