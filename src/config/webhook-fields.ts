@@ -4,8 +4,10 @@ import type { EventIdSource } from "./webhook-senders.ts";
 
 /** Parses `json:/POINTER`. The error suggests the pointer for a path such as `issue.id`. */
 export function parsePayloadField(text: string): JsonPointer {
-  if (/,\s*(json:\/|header:)/i.test(text)) {
-    throw new Error("must be one field. For id and stream, write a list in brackets: [json:/id, header:X-Shop]");
+  if (/[,\s](json:\/|header:)|,\s+\//i.test(text)) {
+    throw new Error(
+      "must be one field. For id and stream, write a list in brackets, with commas: [json:/id, header:X-Shop]",
+    );
   }
   const pointer = parseJsonPointer(/^json:\s*(.*)$/is.exec(text)?.[1] ?? "");
   if (pointer !== undefined) return pointer;

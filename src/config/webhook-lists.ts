@@ -1,7 +1,7 @@
 /** The webhook settings `id` and `stream` as lists. Their further fields separate events that share the first one. */
 
 import { isCredentialHeader } from "../base/credential-header.ts";
-import { inputSchema, trimInput } from "./input-schema.ts";
+import { rawSchema, trimInput } from "./input-schema.ts";
 import { checkValue, setting } from "./setting.ts";
 import { parseEventField } from "./webhook-custom.ts";
 import { showSource } from "./webhook-fields.ts";
@@ -25,7 +25,7 @@ export function splitLists(
   problems: string[],
 ): Pick<EventFields, "further"> & { readonly given: Section } {
   const given = { ...entry };
-  const field = setting(inputSchema(parseEventField), "", "");
+  const field = setting(rawSchema(parseFurtherField), "", "");
   const split = (name: "id" | "stream"): EventField[] => {
     const list = entry[name];
     if (!Array.isArray(list)) return [];
@@ -34,6 +34,12 @@ export function splitLists(
     return list.slice(1).flatMap((one, n) => checkValue(field, one, `${label}.${name}[${n + 1}]`, problems) ?? []);
   };
   return { further: { id: split("id"), stream: split("stream") }, given };
+}
+
+function parseFurtherField(given: unknown): EventField {
+  const text = typeof given === "string" ? trimInput(given) : "";
+  if (/^(json|header):/i.test(text)) return parseEventField(text);
+  throw new Error("must be json:/POINTER or header:NAME, without a space after the colon");
 }
 
 /** Lowercase names of the headers that sign, identify or order an event. */

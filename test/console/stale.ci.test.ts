@@ -1,8 +1,10 @@
 /** An operator finds dropped events, and does what the screen says. */
 import { expect, it, onTestFinished } from "vitest";
 import { paste } from "../cli/process.ts";
+import { linesOf, page as textOf } from "../docs/followed.ts";
 import { enqueueInTurn } from "../service/inbox/dropped/steps.ts";
 import { openLab } from "../service/inbox/lab.ts";
+import { DAY } from "../support/commands.ts";
 import { flaws, launchChromium, openTab } from "./lab.ts";
 import { User } from "./user.ts";
 
@@ -53,4 +55,16 @@ it("shows stale events in each command, and prints one that sends only the chose
   await run(/onceward inbox replay .*/.exec(shown)?.[0]);
   await lab.settle();
   expect(lab.bodies()).toEqual(["old-500", "new-2"]);
+});
+
+it("delivers the events behind a time in the future with the runbook's commands", async () => {
+  const lab = await openLab({ topic: { order: "newer" } });
+  const now = Date.now();
+  const keys = [now, now + DAY, now + 1, now + 2].map((time) => `at-${time}`);
+  await enqueueInTurn(lab, ...keys);
+  const lines = linesOf(textOf("docs/runbook.md"), "stream-reset").join("\n");
+  const own = lines.replaceAll("audit", "a").replaceAll("device-7", "s").replaceAll("payments", lab.namespace);
+  await paste(`LAST=${now + DAY}; CORRECT=${now}; ${own}`, lab.sidecar().listen);
+  await lab.settle();
+  expect(lab.bodies()).toEqual(keys);
 });

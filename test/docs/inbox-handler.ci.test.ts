@@ -87,6 +87,8 @@ async function failOnce(fault: "timeout" | "lost response", { settings = SETTING
     counts: async () => ({ credits: (await pool.query("SELECT FROM credits")).rowCount, mails }),
     /** Lets the inbox retry on this day, and waits until the queue is in that state. */
     async retryOn(day: number, state: object) {
+      // This write follows the last delivery's result, whose backoff must not count from the new day.
+      await onceward.call("InboxService/PauseQueue", QUEUE);
       shift(day * DAY);
       await onceward.call("InboxService/ResumeQueue", QUEUE);
       await expect

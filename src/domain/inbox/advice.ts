@@ -9,5 +9,6 @@ export const LATE_REDRIVE_ADVICE =
 /** @param hasRecord whether the delivery has a record, which only an attempt creates */
 export function staleRisks(order: string, hasRecord: boolean): string {
   const risk = order === "newer" ? "Sending it can overwrite newer state." : "It would arrive out of order.";
-  return hasRecord ? `${risk} An earlier attempt may have reached the target.` : risk;
+  const attempted = hasRecord ? " An earlier attempt may have reached the target." : "";
+  return `${risk}${attempted} If an operator discarded it, the audit log says why.`;
 }

@@ -15,7 +15,11 @@ export function isTooOldError(error: string): boolean {
   return error.startsWith(TOO_OLD);
 }
 
-/** True if an operator has allowed a retry since the deadline, and no attempt has started since. */
+/**
+ * True if an operator has redriven the dead letter since the deadline, and no attempt has started since. A redrive of a
+ * delivery with any other error does not count, because its operator has seen no warning.
+ */
 export function isRedrivenAfter(record: StoredRecord, deadlineMs: number): boolean {
-  return record.state === "retryable" && record.endedBy === "resolved" && record.updatedAt >= deadlineMs;
+  const isRedriven = record.state === "retryable" && record.endedBy === "resolved";
+  return isRedriven && isTooOldError(record.lastError) && record.updatedAt >= deadlineMs;
 }

@@ -26,7 +26,7 @@ it.each([
   [NOW - 86_400n, NOW, "late"],
   [NOW, NOW + 3600n, "late"],
   ...[1n, 1000n, 1_000_000n, NANOS].map((unit) => [NOW * unit, (NOW + 3601n) * unit, "in the future"] as const),
-  [NOW, NOW * 1000n, "in the future"],
+  [NOW, NOW * 1000n, "in another unit"],
   [NOW - 31n * 86_400n, NOW + 7200n, "late"],
   [NOW + 7200n, NOW + 7201n, "late"],
   [NOW, NOW * NANOS - 1n, "sequence_format: seconds"],

@@ -20,8 +20,9 @@ export function sendHint(
   const words = [shellWord(source), ...options.map(([name, value]) => `--${name}=${shellWord(value)}`)].join(" ");
   if (stale) {
     return [
-      `The event was dropped for ${printable(target)}, because its stream has moved past it.`,
-      `${staleRisks(order, record !== undefined)} To send it anyway:`,
+      `No delivery to ${printable(target)} is recorded, apart from replay runs, and the stream has moved on.`,
+      staleRisks(order, record !== undefined),
+      "To send it anyway:",
       `  onceward inbox replay ${words} --run=${STALE_RUN} --reason="send a stale event"`,
     ].join("\n");
   }

@@ -108,15 +108,16 @@ export function identityCases(open: OpenLab): void {
   });
 
   it("forwards a named header to a url target, and keeps a copy of the token out of the key", async () => {
-    const id = ["json:/id", "header:X-Shop", "json:/tenant"];
+    const id = ["json:/id", "header:X-Shop", "json:/tenant", "header:Host"];
     const lab = await open({
       webhook: { scheme: "token", secrets: "env:GITHUB_SECRET", token: "header:X-Door", id, targets: ["a"] },
     });
     const token = SENDER_SECRETS.github;
     for (const _ of [1, 2])
       await send(lab, { id: 1, tenant: token }, { "x-door": token, "x-shop": "north", "x-other": "1" });
-    expect(await deliveredKeys(lab, "a")).toEqual([expect.stringMatching(/^1,north,sha256:[0-9a-f]{64}$/)]);
+    expect(await deliveredKeys(lab, "a")).toEqual([expect.stringMatching(/^1,north,sha256:[0-9a-f]{64},127/)]);
     expect(lab.accepted.map(({ headers }) => [headers["x-shop"], headers["x-other"]])).toEqual([["north", undefined]]);
+    expect(lab.accepted[0]?.headers.host).toBe(lab.address);
     expect(JSON.stringify(lab.logged)).not.toContain(token);
     expect(await drops(lab, "differing_duplicate")).toBe(0);
   });

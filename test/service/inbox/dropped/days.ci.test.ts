@@ -27,16 +27,16 @@ it("does not list a delivered event that another target's backlog has kept for l
   expect([lab.bodies(), await staleKeys(lab)]).toEqual([["e1", "e2"], []]);
 });
 
-it("does not send an old event because of a redrive before max_age", async () => {
+it.for(["DEAD", "WAITING"] as const)("warns before it sends an old %s delivery that is redriven", async (state) => {
   const shift = shiftWallClock();
-  const lab = await openLab({ target: { max_age: "2d" } });
-  lab.respond = () => 409;
+  const lab = await openLab({ target: { max_age: "2d", max_attempts: state === "DEAD" ? 1 : 0 } });
+  lab.respond = async () => (state === "DEAD" ? 409 : lab.call("PauseQueue", ORDERS).then(() => 409));
   await lab.enqueue("e");
-  await lab.settle({ dead: 1 });
-  await lab.call("PauseQueue", ORDERS);
-  await lab.call("Redrive", ORDERS);
+  const listed = async () => (await lab.call("ListDeliveries", ORDERS)).deliveries;
+  await expect.poll(listed).toMatchObject([{ state, lastError: "the target returned 409" }]);
   shift(3 * DAY);
+  expect(await lab.call("Redrive", { ...ORDERS, state })).toMatchObject({ count: 1 });
   await lab.call("ResumeQueue", ORDERS);
-  await lab.settle({ dead: 1 });
-  expect(lab.receiver.received).toHaveLength(2);
+  await expect.poll(listed).toMatchObject([{ state: "DEAD", lastError: expect.stringContaining("max_age") }]);
+  expect(lab.receiver.received).toHaveLength(1);
 });
