@@ -11,6 +11,11 @@
   <artifactId>checkout</artifactId>
   <version>1</version>
 
+  <properties>
+    <!-- Spring Boot would otherwise downgrade the client's gRPC. -->
+    <grpc-java.version>1.85.1</grpc-java.version>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.github.onceward</groupId>
