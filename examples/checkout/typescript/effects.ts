@@ -2,6 +2,7 @@
 import { Fatal, NotRun, type OnceAttempt, openOnceward, Retryable } from "@onceward/client";
 import Stripe from "stripe";
 import type { Order } from "./orders.ts";
+import { post } from "./post.ts";
 
 export const DECLINED = "declined";
 
@@ -10,10 +11,13 @@ const HOUR = 3_600_000;
 const SWEPT = { retentionMs: 90 * 24 * HOUR, waitMs: 0 };
 /** A step makes up to two calls, and must finish within the 20 s of a shutdown. */
 const TIMEOUT_MS = Number(process.env.TIMEOUT_MS ?? 8000);
+/** A bad deploy gets the same 400 as a spent payment method. This is the time to roll it back. */
+const DECLINE_AFTER_MS = 15 * 60_000;
 
 const { STRIPE_URL, STRIPE_KEY = "sk_test_dummy", MAIL_URL } = process.env;
 if (!STRIPE_URL || !MAIL_URL) throw new Error("set STRIPE_URL and MAIL_URL");
 
+const mailUrl = new URL(`${MAIL_URL}/send`);
 const { protocol, hostname, port } = new URL(STRIPE_URL);
 const stripe = new Stripe(STRIPE_KEY, {
   protocol: protocol === "http:" ? "http" : "https",
@@ -21,6 +25,8 @@ const stripe = new Stripe(STRIPE_KEY, {
   port: port || (protocol === "http:" ? 80 : 443),
   timeout: TIMEOUT_MS,
   maxNetworkRetries: 0, // the sweep retries
+  // The default client still resends a request after a reset, which `maybeExecuted` would not show.
+  httpClient: Stripe.createFetchHttpClient(),
   telemetry: false,
 });
 export const onceward = openOnceward();
@@ -54,8 +60,11 @@ async function callStripe(order: Order, attempt: OnceAttempt): Promise<string> {
   try {
     intent = await stripe.paymentIntents.create(parameters, { idempotencyKey: attempt.downstreamKeyOf("charge") });
   } catch (error) {
-    if (isDecline(error, attempt)) return DECLINED;
-    throw error; // this attempt or an earlier one may have paid
+    if (error instanceof Stripe.errors.StripeCardError) return DECLINED;
+    if (!provesUnpaid(error, attempt)) throw error; // this attempt or an earlier one may have paid
+    const isOld = Date.now() - order.created_at.getTime() >= DECLINE_AFTER_MS;
+    if (error.param === "payment_method" || isOld) return DECLINED;
+    throw new Retryable(`Stripe rejected the request: ${error.message}`, { cause: error });
   }
   // A replayed response has the status of the first request, so read the current one.
   if (intent.status !== "succeeded") intent = await stripe.paymentIntents.retrieve(intent.id);
@@ -64,9 +73,8 @@ async function callStripe(order: Order, attempt: OnceAttempt): Promise<string> {
   throw new Error(`the payment is ${intent.status}`);
 }
 
-function isDecline(error: unknown, attempt: OnceAttempt): boolean {
-  if (error instanceof Stripe.errors.StripeCardError) return true;
-  if (!(error instanceof Stripe.errors.StripeInvalidRequestError) || error.param !== "payment_method") return false;
+function provesUnpaid(error: unknown, attempt: OnceAttempt): error is Stripe.errors.StripeInvalidRequestError {
+  if (!(error instanceof Stripe.errors.StripeInvalidRequestError) || error.statusCode !== 400) return false;
   // Stripe can reject a request before it looks up the key, although an earlier attempt has paid.
   return !attempt.maybeExecuted || error.headers?.["idempotent-replayed"] === "true";
 }
@@ -82,17 +90,8 @@ export async function sendReceipt(order: Order): Promise<void> {
 }
 
 async function callMailer(order: Order): Promise<void> {
-  const { ok, status, body } = await fetch(`${MAIL_URL}/send`, {
-    method: "POST",
-    headers: { "content-type": "application/json" },
-    body: JSON.stringify({ to: order.customer, order: order.id }),
-    signal: AbortSignal.timeout(TIMEOUT_MS),
-  }).catch((error) => {
-    const neverConnected = ["ECONNREFUSED", "ENOTFOUND", "EAI_AGAIN"].includes(error.cause?.code);
-    throw neverConnected ? new Retryable("the mail API is unreachable", { cause: error }) : error;
-  });
-  await body?.cancel();
-  if (ok) return;
+  const status = await post(mailUrl, { to: order.customer, order: order.id }, TIMEOUT_MS);
+  if (status >= 200 && status < 300) return;
   if (status === 422) throw new Fatal("the mail API rejected the address");
   const isRejected = (status >= 400 && status < 500) || status === 503;
   if (isRejected) throw new Retryable(`the mail API rejected the request with ${status}`);

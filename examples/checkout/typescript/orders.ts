@@ -12,7 +12,9 @@ export interface Purchase {
 export interface Order extends Purchase {
   id: string;
   cents: number;
-  status: "pending" | "paid" | "declined" | "sold_out";
+  /** pending, paid, declined or sold_out. A later version may add others. */
+  status: string;
+  created_at: Date;
 }
 
 /**
@@ -20,6 +22,8 @@ export interface Order extends Purchase {
  * that setting at its default of 30 days, or higher.
  */
 const SWEEP_DAYS = 29;
+/** Stripe rejects a lower total. */
+const MIN_CENTS = 50;
 
 if (!process.env.DATABASE_URL) throw new Error("set DATABASE_URL");
 export const pool = new pg.Pool({ connectionString: process.env.DATABASE_URL });
@@ -32,9 +36,9 @@ export function reserve({ customer, request_key, sku, quantity, payment_method }
   return transaction(async (tx) => {
     const { rows } = await tx.query<Order>(
       `INSERT INTO orders (customer, request_key, sku, quantity, payment_method, cents)
-       SELECT $1, $2, sku, $4, $5, cents * $4::integer FROM products WHERE sku = $3
+       SELECT $1, $2, sku, $4, $5, cents * $4::integer FROM products WHERE sku = $3 AND cents * $4::integer >= $6
        ON CONFLICT (customer, request_key) DO NOTHING RETURNING *`,
-      [customer, request_key, sku, quantity, payment_method],
+      [customer, request_key, sku, quantity, payment_method, MIN_CENTS],
     );
     const [order] = rows;
     if (order === undefined) return undefined;

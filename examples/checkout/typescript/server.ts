@@ -5,7 +5,7 @@ import express, { type NextFunction, type Request, type Response } from "express
 import { charge, DECLINED, onceward, sendReceipt } from "./effects.ts";
 import * as orders from "./orders.ts";
 
-const HTTP_STATUS = { paid: 201, pending: 202, declined: 402, sold_out: 409 };
+const HTTP_STATUS: Record<string, number> = { paid: 201, pending: 202, declined: 402, sold_out: 409 };
 const INVALID = "send the headers Customer and Idempotency-Key, and a sku, a payment_method and a quantity of 1 to 100";
 const WORKERS = 4; // a crash can hold one mail per worker
 const SHUTDOWN_MS = 20_000;
@@ -52,11 +52,11 @@ async function checkOut(request: Request, response: Response): Promise<Response>
   if (reserved) await advance(reserved);
 
   const order = await orders.find(purchase);
-  if (!order) return reject("no such product");
+  if (!order) return reject("no such product, or the total is under 50 cents");
   if ((["sku", "quantity", "payment_method"] as const).some((field) => order[field] !== purchase[field])) {
     return reject("the key belongs to another order");
   }
-  return response.status(HTTP_STATUS[order.status]).json({ id: order.id, status: order.status });
+  return response.status(HTTP_STATUS[order.status] ?? 200).json({ id: order.id, status: order.status });
 }
 
 function handleError(error: Error & { status?: number }, _request: Request, response: Response, _next: NextFunction) {
