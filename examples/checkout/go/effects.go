@@ -17,6 +17,9 @@ import (
 // declined is the result of a charge that did not pay.
 const declined = "declined"
 
+// declineAfter is the time to roll back a bad deploy, which gets the same 400 as a spent payment method.
+const declineAfter = 15 * time.Minute
+
 // Effects has the two calls that no transaction can undo. Neither writes to the database, so an operator can resolve
 // either.
 type Effects struct {
@@ -34,7 +37,19 @@ func OpenEffects(ctx context.Context, config Config) (*Effects, error) {
 	if err != nil {
 		return nil, err
 	}
-	provider := &http.Client{Timeout: config.Timeout}
+	provider := &http.Client{
+		Timeout: config.Timeout,
+		// The status of a redirect's target does not show whether the effect happened.
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		Transport: &http.Transport{
+			Proxy: http.ProxyFromEnvironment,
+			// Unlike the overall timeout, a connect timeout proves that nothing was sent, so it must fire first.
+			DialContext: (&net.Dialer{Timeout: config.Timeout / 2}).DialContext,
+			// If a reused connection breaks, net/http resends a request that has an Idempotency-Key, which
+			// MaybeExecuted would not show.
+			DisableKeepAlives: true,
+		},
+	}
 	backends := stripe.NewBackendsWithConfig(&stripe.BackendConfig{
 		URL:               stripe.String(config.StripeURL),
 		HTTPClient:        provider,
@@ -85,8 +100,8 @@ func (e *Effects) callStripe(ctx context.Context, order *Order, attempt *oncewar
 	}
 	params.SetIdempotencyKey(attempt.DownstreamKey("charge"))
 	intent, err := e.stripe.V1PaymentIntents.Create(ctx, params)
-	if isDecline(err, attempt) {
-		return declined, nil
+	if rejection, ok := errors.AsType[*stripe.Error](err); ok {
+		return declineOrFail(rejection, order, attempt)
 	}
 	// A replayed response has the status of the first request, so read the current one.
 	if err == nil && intent.Status != stripe.PaymentIntentStatusSucceeded {
@@ -104,15 +119,20 @@ func (e *Effects) callStripe(ctx context.Context, order *Order, attempt *oncewar
 	return "", fmt.Errorf("the payment is %s", intent.Status)
 }
 
-func isDecline(err error, attempt *onceward.Attempt) bool {
-	rejection, ok := errors.AsType[*stripe.Error](err)
-	if !ok {
-		return false
+func declineOrFail(rejection *stripe.Error, order *Order, attempt *onceward.Attempt) (string, error) {
+	switch {
+	case rejection.HTTPStatusCode == http.StatusPaymentRequired:
+		return declined, nil
+	case !provesUnpaid(rejection, attempt):
+		return "", rejection
+	case rejection.Param == "payment_method" || time.Since(order.CreatedAt) >= declineAfter:
+		return declined, nil
 	}
-	if rejection.Type == stripe.ErrorTypeCard {
-		return true
-	}
-	if rejection.Type != stripe.ErrorTypeInvalidRequest || rejection.Param != "payment_method" {
+	return "", onceward.Retryable(rejection)
+}
+
+func provesUnpaid(rejection *stripe.Error, attempt *onceward.Attempt) bool {
+	if rejection.Type != stripe.ErrorTypeInvalidRequest || rejection.HTTPStatusCode != http.StatusBadRequest {
 		return false
 	}
 	// Stripe can reject a request before it looks up the key, although an earlier attempt has paid.

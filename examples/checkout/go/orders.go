@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -11,6 +12,9 @@ import (
 // sweepDays is how long an order is swept. onceward forgets a held key after its unfinished_retention, and the sweep
 // would then run the effect again. Keep that setting at its default of 30 days, or higher.
 const sweepDays = 29
+
+// minCents is the lowest total that Stripe accepts.
+const minCents = 50
 
 // A Purchase is what a customer requests.
 type Purchase struct {
@@ -24,13 +28,14 @@ type Purchase struct {
 // An Order is a saved purchase.
 type Order struct {
 	Purchase
-	ID     string
-	Cents  int64
-	Status string // pending, paid, declined or sold_out
+	ID        string
+	Cents     int64
+	Status    string // pending, paid, declined or sold_out. A later version may add others.
+	CreatedAt time.Time
 }
 
 // columns are the fields of an Order.
-const columns = "customer, request_key, sku, quantity, payment_method, id, cents, status"
+const columns = "customer, request_key, sku, quantity, payment_method, id, cents, status, created_at"
 
 // Orders is the shop's database. An order's row says what is left to do, and each write is safe to repeat.
 type Orders struct{ pool *pgxpool.Pool }
@@ -41,9 +46,9 @@ func (o Orders) Reserve(ctx context.Context, p Purchase) (*Order, error) {
 	err := pgx.BeginFunc(ctx, o.pool, func(tx pgx.Tx) error {
 		order, err := scanOrder(tx.Query(ctx, `
 			INSERT INTO orders (customer, request_key, sku, quantity, payment_method, cents)
-			SELECT $1, $2, sku, $4, $5, cents * $4::integer FROM products WHERE sku = $3
+			SELECT $1, $2, sku, $4, $5, cents * $4::integer FROM products WHERE sku = $3 AND cents * $4::integer >= $6
 			ON CONFLICT (customer, request_key) DO NOTHING RETURNING `+columns,
-			p.Customer, p.RequestKey, p.SKU, p.Quantity, p.PaymentMethod))
+			p.Customer, p.RequestKey, p.SKU, p.Quantity, p.PaymentMethod, minCents))
 		if order == nil {
 			return err
 		}

@@ -104,11 +104,12 @@ func (s Shop) checkOut(w http.ResponseWriter, r *http.Request) {
 	case err != nil:
 		fail(w, err)
 	case order == nil:
-		reject(w, "no such product")
+		reject(w, "no such product, or the total is under 50 cents")
 	case order.Purchase != purchase:
 		reject(w, "the key belongs to another order")
 	default:
-		respond(w, httpStatus[order.Status], map[string]string{"id": order.ID, "status": order.Status})
+		status := cmp.Or(httpStatus[order.Status], http.StatusOK)
+		respond(w, status, map[string]string{"id": order.ID, "status": order.Status})
 	}
 }
 
@@ -188,7 +189,12 @@ func run() error {
 
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /orders", shop.checkOut)
-	server := &http.Server{Addr: "127.0.0.1:" + config.Port, Handler: mux, ReadHeaderTimeout: 10 * time.Second}
+	server := &http.Server{
+		Addr:        "127.0.0.1:" + config.Port,
+		Handler:     mux,
+		ReadTimeout: 10 * time.Second,
+		IdleTimeout: 2 * time.Minute,
+	}
 	failed := make(chan error, 1)
 	go func() { failed <- server.ListenAndServe() }()
 	select {
