@@ -1,16 +1,18 @@
 """The shop's database. An order's row says what is left to do, and each write is safe to repeat."""
 
 import os
-from typing import Annotated, Literal
+from datetime import datetime
+from typing import Annotated
 
 from psycopg import Connection
-from psycopg.rows import class_row
+from psycopg.rows import kwargs_row
 from psycopg_pool import ConnectionPool
 from pydantic import BaseModel, Field, StringConstraints
 
 # onceward forgets a held key after its `unfinished_retention`, and the sweep would then run the effect again. Keep
 # that setting at its default of 30 days, or higher.
 SWEEP_DAYS = 29
+MIN_CENTS = 50  # Stripe rejects a lower total
 
 Text = Annotated[str, StringConstraints(pattern=r"^[ -~]{1,255}$")]
 
@@ -25,23 +27,25 @@ class Order(Purchase):
     id: str
     customer: str
     cents: int
-    status: Literal["pending", "paid", "declined", "sold_out"]
+    status: str  # pending, paid, declined or sold_out. A later version may add others
+    created_at: datetime
 
 
-# Each `with pool.connection()` is one transaction.
+# Each `with pool.connection()` is one transaction. Rows are not validated: an error would roll `take_due` back, and
+# that order would block the sweep.
 pool: ConnectionPool[Connection[Order]] = ConnectionPool(
-    os.environ["DATABASE_URL"], kwargs={"row_factory": class_row(Order)}, max_size=10, open=False
+    os.environ["DATABASE_URL"], kwargs={"row_factory": kwargs_row(Order.model_construct)}, max_size=10, open=False
 )
 
 
 def reserve(customer: str, key: str, purchase: Purchase) -> Order | None:
     """Saves the order and takes its stock. Returns it only if it is new and in stock."""
-    values = {"customer": customer, "key": key, **purchase.model_dump()}
+    values = {"customer": customer, "key": key, "min_cents": MIN_CENTS, **purchase.model_dump()}
     with pool.connection() as tx:
         order = tx.execute(
             """INSERT INTO orders (customer, request_key, sku, quantity, payment_method, cents)
                SELECT %(customer)s, %(key)s, sku, %(quantity)s, %(payment_method)s, cents * %(quantity)s
-               FROM products WHERE sku = %(sku)s
+               FROM products WHERE sku = %(sku)s AND cents * %(quantity)s >= %(min_cents)s
                ON CONFLICT (customer, request_key) DO NOTHING RETURNING *""",
             values,
         ).fetchone()

@@ -75,10 +75,10 @@ def check_out(
 
     order = orders.find(customer, idempotency_key)
     if order is None:
-        raise HTTPException(422, "no such product")
+        raise HTTPException(422, "no such product, or the total is under 50 cents")
     if (order.sku, order.quantity, order.payment_method) != (purchase.sku, purchase.quantity, purchase.payment_method):
         raise HTTPException(422, "the key belongs to another order")
-    return JSONResponse({"id": order.id, "status": order.status}, HTTP_STATUS[order.status])
+    return JSONResponse({"id": order.id, "status": order.status}, HTTP_STATUS.get(order.status, 200))
 
 
 port = int(os.environ.get("PORT", "8080"))
