@@ -26,6 +26,7 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.time.Duration;
+import java.time.OffsetDateTime;
 import java.util.Map;
 import org.springframework.beans.factory.annotation.Value;
 import org.springframework.stereotype.Component;
@@ -39,6 +40,9 @@ import tools.jackson.databind.json.JsonMapper;
 @Component
 class Effects implements AutoCloseable {
   static final String DECLINED = "declined";
+
+  /** A bad deploy gets the same 400 as a spent payment method. This is the time to roll it back. */
+  private static final Duration DECLINE_AFTER = Duration.ofMinutes(15);
 
   // Results must outlast the sweep. There is no maxAttempts, because an outage would use the
   // attempts up.
@@ -63,11 +67,15 @@ class Effects implements AutoCloseable {
             .setApiKey(stripeKey)
             .setConnectTimeout(timeoutMs)
             .setReadTimeout(timeoutMs)
-            .setMaxNetworkRetries(0) // The sweep retries.
+            .setMaxNetworkRetries(0) // The sweep retries. This also needs retryPost: see Shop.main.
             .build();
     this.intents = stripe.v1().paymentIntents();
     this.timeout = Duration.ofMillis(timeoutMs);
-    this.mailer = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
+    this.mailer =
+        HttpClient.newBuilder()
+            .version(HttpClient.Version.HTTP_1_1)
+            .connectTimeout(timeout.dividedBy(2))
+            .build();
     this.mailUrl = URI.create(mailUrl + "/send");
   }
 
@@ -114,11 +122,17 @@ class Effects implements AutoCloseable {
     PaymentIntent intent;
     try {
       intent = intents.create(parameters, key);
-    } catch (StripeException error) {
-      if (isDecline(error, attempt)) {
+    } catch (CardException error) {
+      return DECLINED;
+    } catch (InvalidRequestException error) {
+      if (!provesUnpaid(error, attempt)) {
+        throw error; // As after any other error, this attempt or an earlier one may have paid.
+      }
+      boolean isOld = order.createdAt().plus(DECLINE_AFTER).isBefore(OffsetDateTime.now());
+      if ("payment_method".equals(error.getParam()) || isOld) {
         return DECLINED;
       }
-      throw error; // This attempt or an earlier one may have paid.
+      throw new RetryableException("Stripe rejected the request: " + error.getMessage(), error);
     }
     // A replayed response has the status of the first request, so read the current one.
     if (!intent.getStatus().equals("succeeded")) {
@@ -131,15 +145,13 @@ class Effects implements AutoCloseable {
     };
   }
 
-  private static boolean isDecline(StripeException error, Attempt attempt) {
-    if (error instanceof InvalidRequestException invalid
-        && "payment_method".equals(invalid.getParam())) {
-      // Stripe can reject a request before it looks up the key, although an earlier attempt has
-      // paid.
-      var headers = invalid.getStripeError().getLastResponse().headers();
-      return !attempt.maybeExecuted() || headers.allValues("Idempotent-Replayed").contains("true");
+  private static boolean provesUnpaid(InvalidRequestException error, Attempt attempt) {
+    if (error.getStatusCode() != 400) {
+      return false;
     }
-    return error instanceof CardException;
+    // Stripe can reject a request before it looks up the key, although an earlier attempt has paid.
+    var headers = error.getStripeError().getLastResponse().headers();
+    return !attempt.maybeExecuted() || headers.allValues("Idempotent-Replayed").contains("true");
   }
 
   /**
@@ -172,7 +184,9 @@ class Effects implements AutoCloseable {
             .build();
     int status;
     try {
-      status = mailer.send(request, BodyHandlers.discarding()).statusCode();
+      var response = mailer.send(request, BodyHandlers.ofInputStream());
+      response.body().close(); // The timeout ends at the headers, and the body may never end.
+      status = response.statusCode();
     } catch (ConnectException | HttpConnectTimeoutException error) {
       throw new RetryableException("the mail API is unreachable", error);
     }

@@ -1,5 +1,6 @@
 package shop;
 
+import java.time.OffsetDateTime;
 import java.util.Optional;
 import org.springframework.jdbc.core.simple.JdbcClient;
 import org.springframework.stereotype.Repository;
@@ -16,9 +17,12 @@ class Orders {
    */
   private static final int SWEEP_DAYS = 29;
 
+  /** Stripe rejects a lower total. */
+  private static final int MIN_CENTS = 50;
+
   record Purchase(String sku, int quantity, String paymentMethod) {}
 
-  /** The status is pending, paid, declined or sold_out. */
+  /** The status is pending, paid, declined or sold_out. A later version may add others. */
   record Order(
       String id,
       String customer,
@@ -26,7 +30,8 @@ class Orders {
       int quantity,
       String paymentMethod,
       long cents,
-      String status) {
+      String status,
+      OffsetDateTime createdAt) {
     Purchase purchase() {
       return new Purchase(sku, quantity, paymentMethod);
     }
@@ -45,7 +50,7 @@ class Orders {
         """
         INSERT INTO orders (customer, request_key, sku, quantity, payment_method, cents)
         SELECT :customer, :key, sku, :quantity, :method, cents * :quantity
-        FROM products WHERE sku = :sku
+        FROM products WHERE sku = :sku AND cents * :quantity >= :minCents
         ON CONFLICT (customer, request_key) DO NOTHING RETURNING *
         """;
     Optional<Order> order =
@@ -56,6 +61,7 @@ class Orders {
             .param("sku", purchase.sku())
             .param("quantity", purchase.quantity())
             .param("method", purchase.paymentMethod())
+            .param("minCents", MIN_CENTS)
             .query(Order.class)
             .optional();
     String take =
