@@ -10,8 +10,8 @@ interface Order {
   readonly body: string;
 }
 
-function orderOf({ customer, body }: Story, changes: object = {}): Order {
-  return { headers: { customer, "idempotency-key": KEY }, body: JSON.stringify({ ...body, ...changes }) };
+function orderOf({ customer, body, scenario: { accept = "*/*" } }: Story, changes: object = {}): Order {
+  return { headers: { accept, customer, "idempotency-key": KEY }, body: JSON.stringify({ ...body, ...changes }) };
 }
 
 /** Retries on the other replica until it gets a response that is no 5xx. Returns undefined after `signal`. */
@@ -33,7 +33,7 @@ async function send(urls: readonly string[], first: number, { headers, body }: O
 async function order(urls: readonly string[], story: Story, replica: number, signal: AbortSignal): Promise<void> {
   const response = await send(urls, replica, orderOf(story), signal);
   if (response === undefined) return;
-  const { id, status } = JSON.parse(response.text);
+  const { id, status } = JSON.parse(response.text.trimStart().startsWith("{") ? response.text : "{}");
   story.responses.push({ code: response.code, id, status });
 }
 
@@ -67,6 +67,7 @@ export async function sendInvalidOrders(urls: readonly string[], placed: Story, 
     "a key that is reused for another quantity": orderOf(placed, { quantity: 99 }),
     "a key that is reused for another payment method": orderOf(placed, { payment_method: "pm_other" }),
     "an unknown product": orderOf(stranger, { sku: "unknown" }),
+    "a total under 50 cents": orderOf(stranger, { sku: "sticker", quantity: 1 }),
     "a quantity of 0": orderOf(stranger, { quantity: 0 }),
     "a quantity of 101": orderOf(stranger, { quantity: 101 }),
     "a fractional quantity": orderOf(stranger, { quantity: 1.5 }),

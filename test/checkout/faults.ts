@@ -2,9 +2,11 @@
 import type { IncomingMessage } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
 import { startStripe } from "../support/stripe.ts";
+import { type MailResponse, openMailApi } from "./mail-api.ts";
+import { startMailOutage } from "./mail-outage.ts";
 import type { Replica } from "./replica.ts";
 import type { Incident, Story } from "./scenarios.ts";
-import { type Database, openMailApi, type Sidecar } from "./services.ts";
+import type { Database, Sidecar } from "./services.ts";
 
 /** A process was killed at `fromMs`. It was gone, or the sidecar was back, at `untilMs`. */
 export interface Crash {
@@ -24,6 +26,7 @@ interface Parts {
 
 /** Time for a replica to act on a signal or a disconnect. A slower one still passes. */
 const REACTION_MS = 1000;
+const AFTER_SENDING: readonly MailResponse[] = [200, 303, 500, "endless body"];
 
 export async function startProviders(cleanup: AsyncDisposableStack, parts: Parts) {
   const { stories, replicas, database, sidecar, report, onFailure } = parts;
@@ -44,6 +47,8 @@ export async function startProviders(cleanup: AsyncDisposableStack, parts: Parts
     switch (incident) {
       case "timeout":
         return socket.destroyed || (await new Promise((resolve) => socket.once("close", resolve)));
+      case "reset":
+        return socket.destroyed || socket.resetAndDestroy();
       case "customer leaves":
         story.leaving.abort();
         return await sleep(REACTION_MS);
@@ -72,10 +77,13 @@ export async function startProviders(cleanup: AsyncDisposableStack, parts: Parts
 
   const stripe = await startStripe({
     async faultOf(parameters) {
+      if (parameters.has("amount") && Number(parameters.get("amount")) < 50) return "400 without param";
       const story = await storyOf(parameters);
       if (story === undefined) return undefined;
+      const { ageMinutes, isAlwaysInvalid, stripe: faults } = story.scenario;
+      if (ageMinutes !== undefined) await database.setOrderAge(story.customer, ageMinutes);
       story.stripeRequests++;
-      return story.scenario.stripe?.[story.stripeRequests - 1];
+      return isAlwaysInvalid ? "400 without param" : faults?.[story.stripeRequests - 1];
     },
     async onPayment(parameters, _key, request) {
       const story = await storyOf(parameters);
@@ -94,7 +102,7 @@ export async function startProviders(cleanup: AsyncDisposableStack, parts: Parts
     if (story === undefined) return 422;
     const status = story.scenario.mail?.[story.mailRequests] ?? 200;
     story.mailRequests++;
-    if (status !== 200 && status !== 500) return status;
+    if (!AFTER_SENDING.includes(status)) return status;
     story.mailedBy = Number(request.url?.split("/")[1]);
     const isFirst = ++story.mailsSent === 1;
     if (isFirst && story.scenario.afterMail) await cause(story.scenario.afterMail, story, story.mailedBy, request);
@@ -104,7 +112,7 @@ export async function startProviders(cleanup: AsyncDisposableStack, parts: Parts
   return {
     crashes,
     incidents,
-    startMailApi: mail.listen,
+    mailOutage: await startMailOutage(cleanup, mail),
     /** The key and the path identify the replica that sends a request. */
     envOf: (replica: number) => ({
       STRIPE_URL: stripe.url,

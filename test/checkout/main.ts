@@ -9,8 +9,9 @@ import { hasJava, linkPostgres } from "../../scripts/support/system-programs.ts"
 import { freshFolder } from "../support/sidecar.ts";
 import { startStripe } from "../support/stripe.ts";
 import { POSTGRES_MAJOR_MIN } from "../support/tools.ts";
+import { openMailApi } from "./mail-api.ts";
 import { SCENARIOS } from "./scenarios.ts";
-import { openMailApi, startShopDatabase, startSidecar } from "./services.ts";
+import { startShopDatabase, startSidecar } from "./services.ts";
 import { runTrial } from "./trial.ts";
 
 const USAGE = `Usage: npm run example:checkout -- [typescript | python | go | java | FOLDER] [options]

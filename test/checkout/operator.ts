@@ -5,6 +5,7 @@
 import type { Onceward } from "../../clients/typescript/src/index.ts";
 import type { Crash } from "./faults.ts";
 import type { Story } from "./scenarios.ts";
+import type { Database } from "./services.ts";
 
 /** The timeout of a provider's call. The lease must be shorter, so that a lease's end shows how long an attempt ran. */
 export const TIMEOUT_MS = 5000;
@@ -14,11 +15,11 @@ const ROUNDS_BEFORE_RESOLVING = 6;
 
 /** Whether the attempt's process could not know, or could not report, what became of its mail. */
 function isReallyUnknown(
-  { scenario, mailedBy }: Pick<Story, "scenario" | "mailedBy">,
+  { scenario, mailedBy, mailRequests }: Story,
   attempt: { readonly startedMs: number; readonly leaseEndMs: number; readonly hasThrown: boolean },
   crashes: readonly Crash[],
 ): boolean {
-  if (mailedBy !== undefined && scenario.mail?.includes(500)) return true;
+  if (mailRequests > 0 && [302, 303, 500].some((status) => scenario.mail?.includes(status))) return true;
   // On a busy machine, any mail can time out.
   if (attempt.leaseEndMs - attempt.startedMs >= TIMEOUT_MS) return true;
   // There, a Begin can also arrive late, and a lease can expire before its process is killed.
@@ -32,11 +33,13 @@ export class Operator {
   readonly resolved = { charge: 0, receipt: 0 };
   readonly #onceward: Onceward;
   readonly #crashes: readonly Crash[];
+  readonly #database: Database;
   readonly #roundsHeld = new Map<string, number>();
 
-  constructor(onceward: Onceward, crashes: readonly Crash[]) {
+  constructor(onceward: Onceward, crashes: readonly Crash[], database: Database) {
     this.#onceward = onceward;
     this.#crashes = crashes;
+    this.#database = database;
   }
 
   /** Rejects while the sidecar restarts. */
@@ -44,6 +47,12 @@ export class Operator {
     for await (const { address, token } of this.#onceward.admin.list({ states: ["unknown"] })) {
       const story = storyOf(address.key);
       if (story === undefined) continue;
+      if (story.scenario.isAlwaysInvalid) {
+        // Another order's crash can make this charge unknown. It starts over, so the shop must still decline it itself.
+        await this.#database.setOrderAge(story.customer, 0);
+        await this.#onceward.admin.resolve(address, { resolution: "retry", token, reason: "nothing was paid" });
+        continue;
+      }
       const operation = address.operation === "charge" ? "charge" : "receipt";
       const decision = operation === "charge" ? decideCharge(story) : await this.#decideMail(story, address.key, token);
       if (decision === undefined) continue;

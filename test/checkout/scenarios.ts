@@ -1,8 +1,17 @@
 /** What happens to each order of the trial. The same seed gives the same orders. */
 import { seeded, shuffled } from "../../examples/webhooks/webhooks.ts";
+import type { Fault } from "../support/stripe.ts";
+import type { MailResponse } from "./mail-api.ts";
 
 /** What happens after a provider has done its work, and before it responds. */
-export type Incident = "timeout" | "customer leaves" | "kill -9" | "SIGTERM" | "sidecar restart" | "database cut";
+export type Incident =
+  | "timeout"
+  | "reset"
+  | "customer leaves"
+  | "kill -9"
+  | "SIGTERM"
+  | "sidecar restart"
+  | "database cut";
 
 export interface Scenario {
   readonly name: string;
@@ -14,13 +23,23 @@ export interface Scenario {
   readonly isDeclined?: true;
   /** The order competes for the last items, and may end as sold out. */
   readonly isScarce?: true;
+  /** A crash could hide its fault, so one such order is placed after the last crash. */
+  readonly needsCalm?: true;
   /** The customer sends this many identical requests concurrently. */
   readonly copies?: number;
-  /** The statuses of Stripe's first responses. It pays for 409 and 500. */
-  readonly stripe?: readonly number[];
+  /** The order's total is the lowest that Stripe accepts. */
+  readonly isCheapest?: true;
+  /** The customer's `Accept` header. */
+  readonly accept?: string;
+  /** The faults of Stripe's first responses. It pays for 409 and 500. */
+  readonly stripe?: readonly (Fault | undefined)[];
+  /** Stripe rejects every request before it looks up the key, so it never replays a response. */
+  readonly isAlwaysInvalid?: true;
+  /** Each request to Stripe makes the order this old for its next attempt. */
+  readonly ageMinutes?: number;
   readonly afterPayment?: Incident;
-  /** The statuses of the mail API's first responses. It sends the mail for 200 and 500. */
-  readonly mail?: readonly number[];
+  /** The mail API's first responses. It sends the mail for 200, 303, 500 and an endless body. */
+  readonly mail?: readonly MailResponse[];
   readonly afterMail?: Incident;
   /** What the operator stores after Stripe has replayed a 500. */
   readonly resolution?: "the id" | "no result" | "an omitted result" | "failed";
@@ -29,6 +48,8 @@ export interface Scenario {
 export const SCENARIOS: readonly Scenario[] = [
   { name: "no fault", weight: 60 },
   { name: "duplicate requests", weight: 12, copies: 3 },
+  { name: "a customer who accepts only HTML", weight: 2, accept: "text/html" },
+  { name: "a total of 50 cents", weight: 1, isCheapest: true },
   { name: "the last items", weight: 4, isScarce: true },
   { name: "the last items, with duplicates", weight: 4, isScarce: true, copies: 3 },
   { name: "a declined card", weight: 8, paymentMethod: "pm_declined", isDeclined: true, copies: 2 },
@@ -40,11 +61,42 @@ export const SCENARIOS: readonly Scenario[] = [
     isDeclined: true,
     stripe: [429],
   },
+  { name: "a 402 that is not a card error", weight: 1, paymentMethod: "pm_failed", isDeclined: true },
+  { name: "a spent payment method", weight: 2, isAlwaysInvalid: true, ageMinutes: 16, isDeclined: true },
+  {
+    name: "a spent payment method, replayed after a 429",
+    weight: 1,
+    paymentMethod: "pm_spent",
+    stripe: [429],
+    ageMinutes: 16,
+    isDeclined: true,
+  },
+  { name: "a bad deploy", weight: 2, stripe: ["400 without param", "400 without param"], ageMinutes: 2 },
+  {
+    name: "an old order's idempotency error",
+    weight: 1,
+    stripe: ["400 without param", "idempotency error"],
+    ageMinutes: 16,
+  },
   { name: "a payment that is still processing", weight: 2, paymentMethod: "pm_processing" },
   { name: "Stripe's 429", weight: 6, stripe: [429, 429] },
   { name: "Stripe's 409", weight: 4, stripe: [409] },
   { name: "a 429 after paying", weight: 4, stripe: [409, 429] },
   { name: "a rejected payment method after paying", weight: 2, stripe: [409, 400] },
+  {
+    name: "a reset after paying, then a rejected payment method",
+    weight: 4,
+    afterPayment: "reset",
+    stripe: [undefined, 400],
+    needsCalm: true,
+  },
+  {
+    name: "a reset after paying, then a long bad deploy",
+    weight: 2,
+    afterPayment: "reset",
+    stripe: [undefined, "400 without param", "400 without param"],
+    ageMinutes: 16,
+  },
   { name: "a timeout after paying", weight: 4, afterPayment: "timeout" },
   { name: "a replayed 500 after paying", weight: 2, stripe: [500], resolution: "the id" },
   { name: "a replayed 500, resolved without the id", weight: 1, stripe: [500], resolution: "no result" },
@@ -63,6 +115,9 @@ export const SCENARIOS: readonly Scenario[] = [
   { name: "a rejected mail", weight: 6, mail: [503, 429] },
   { name: "an invalid address", weight: 2, mail: [422] },
   { name: "a 500 after the mail", weight: 1, mail: [500] },
+  { name: "a redirect to a 404 after the mail", weight: 1, mail: [303], needsCalm: true },
+  { name: "a redirect to a login page instead of the mail", weight: 1, mail: [302], needsCalm: true },
+  { name: "an endless body after the mail", weight: 6, mail: ["endless body"], needsCalm: true },
   { name: "a timeout after the mail", weight: 2, afterMail: "timeout" },
   { name: "kill -9 after the mail", weight: 1, afterMail: "kill -9" },
   { name: "SIGTERM during the mail", weight: 1, afterMail: "SIGTERM" },
@@ -73,6 +128,7 @@ export const SCENARIOS: readonly Scenario[] = [
 export const PRODUCTS = [
   { sku: "book", cents: 1200, stock: 1_000_000 },
   { sku: "poster", cents: 500, stock: 3 },
+  { sku: "sticker", cents: 25, stock: 1_000_000 },
 ] as const;
 
 /** An order of the trial, and what the customer, the providers and the operator have seen of it. */
@@ -95,22 +151,27 @@ export interface Story {
   isMailAbandoned?: true;
 }
 
-/** Every scenario occurs at least once. The last order is a graceful deploy. */
+/** The reset comes last, because Go resends a request only on a connection that an earlier order has used. */
+export const CALM = SCENARIOS.filter(({ needsCalm }) => needsCalm).reverse();
+
+/** Every scenario occurs at least once. The last orders are those of `CALM`, and a graceful deploy. */
 export function planStories(orders: number, seed: number): Story[] {
   const random = seeded(seed);
   const below = (limit: number) => Math.floor(random() * limit);
   const weighted = SCENARIOS.flatMap((scenario) => Array<Scenario>(scenario.weight).fill(scenario));
   const others = Array.from({ length: orders - SCENARIOS.length }, () => weighted[below(weighted.length)]!);
   const deploy = SCENARIOS.find(({ afterMail }) => afterMail === "SIGTERM")!;
-  const earlier = shuffled([...SCENARIOS.filter((scenario) => scenario !== deploy), ...others], random);
-  return [...earlier, deploy].map((scenario, index) => ({
+  const last = [...CALM, deploy];
+  const earlier = shuffled([...SCENARIOS.filter((scenario) => !last.includes(scenario)), ...others], random);
+  return [...earlier, ...last].map((scenario, index) => ({
     scenario,
     customer: `customer-${index + 1}@example.com`,
     body: {
       ...(scenario.isScarce ? { sku: "poster", quantity: 2 } : { sku: "book", quantity: 1 + below(3) }),
+      ...(scenario.isCheapest && { sku: "sticker", quantity: 2 }),
       payment_method: scenario.paymentMethod ?? "pm_card_visa",
     },
-    replica: below(2),
+    replica: scenario.needsCalm ? 0 : below(2),
     leaving: new AbortController(),
     responses: [],
     payments: [],

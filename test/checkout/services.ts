@@ -1,8 +1,5 @@
-/** What a checkout needs: PostgreSQL with the shop's tables, a sidecar, and a mail API. */
-import { once } from "node:events";
+/** What a checkout needs: PostgreSQL with the shop's tables, and a sidecar. */
 import { readFileSync } from "node:fs";
-import { createServer, type IncomingMessage } from "node:http";
-import { json } from "node:stream/consumers";
 import pg from "pg";
 import { reservePort } from "../support/ports.ts";
 import { PASSWORD, PostgresServer, ROLE } from "../support/postgres-server.ts";
@@ -24,7 +21,16 @@ export async function startShopDatabase(cleanup: AsyncDisposableStack, schemaFil
   }
   const cut =
     "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = $1 AND application_name <> 'trial'";
-  return { url, pool, cutConnections: () => pool.query(cut, [ROLE]) };
+  const escapedLogin = `${ROLE}:${PASSWORD.replace("-", "%2D")}`;
+  const age = "UPDATE orders SET created_at = now() - make_interval(mins => $2) WHERE customer = $1";
+  return {
+    url,
+    /** It has an escaped password, and a host with an underscore. The `host` parameter saves a DNS entry for that. */
+    unusualUrl: `postgres://${escapedLogin}@shop_db.localhost:${server.port}/${name}?host=127.0.0.1`,
+    pool,
+    cutConnections: () => pool.query(cut, [ROLE]),
+    setOrderAge: (customer: string, minutes: number) => pool.query(age, [customer, minutes]),
+  };
 }
 
 export type Sidecar = Awaited<ReturnType<typeof startSidecar>>;
@@ -51,29 +57,5 @@ export async function startSidecar(cleanup: AsyncDisposableStack, settings: Read
       running = killed.then(start);
       return { killed, ready: running };
     },
-  };
-}
-
-export interface Mail {
-  readonly to: string;
-  readonly order: string;
-}
-
-/** It rejects connections until `listen` is called. `respond` returns the status. */
-export async function openMailApi(
-  cleanup: AsyncDisposableStack,
-  respond: (mail: Mail, request: IncomingMessage) => Promise<number>,
-) {
-  const port = await reservePort();
-  // Closing an idle connection could race with a request, whose outcome would then be unknown.
-  const server = createServer({ keepAliveTimeout: 0 }, async (request, response) => {
-    const mail = await json(request).catch(() => undefined);
-    const isMail = request.method === "POST" && request.url?.endsWith("/send") && mail instanceof Object;
-    response.writeHead(isMail ? await respond(mail as Mail, request) : 400).end();
-  });
-  cleanup.defer(() => server.close().closeAllConnections());
-  return {
-    url: `http://127.0.0.1:${port}`,
-    listen: async () => void (server.listening || (await once(server.listen(port, "127.0.0.1"), "listening"))),
   };
 }

@@ -39,6 +39,24 @@ it.each([
     violation: /is declined, but was charged/,
   },
   {
+    mistake: "an HTTP client that resends a request",
+    file: "effects.ts",
+    edit: ["httpClient: Stripe.createFetchHttpClient(),", ""],
+    violation: /\(a reset after paying.*\) is declined, but was charged/,
+  },
+  {
+    mistake: "a 400 that declines immediately",
+    file: "effects.ts",
+    edit: ["DECLINE_AFTER_MS = 15", "DECLINE_AFTER_MS = 0"],
+    violation: /(bad deploy|idempotency error)\) is declined instead of paid/,
+  },
+  {
+    mistake: "a connect timeout that holds the mail",
+    file: "post.ts",
+    edit: ["new Retryable(", 'new (cause.name === "AbortError" ? Error : Retryable)('],
+    violation: /no receipt is retried while the mail host drops packets/,
+  },
+  {
     mistake: "a shutdown that interrupts a mail",
     file: "server.ts",
     edit: ["stopping.abort();", "process.exit();"],

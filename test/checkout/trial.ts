@@ -8,9 +8,10 @@ import { toolEnvironment } from "../support/tools.ts";
 import { checkOrder, checkStock, type OrderRow } from "./checks.ts";
 import { placeOrders, repeatOrders, sendInvalidOrders } from "./customers.ts";
 import { startProviders } from "./faults.ts";
+import { checkNewStatus } from "./new-status.ts";
 import { LEASE_MS, Operator, TIMEOUT_MS } from "./operator.ts";
 import { Replica } from "./replica.ts";
-import { planStories, type Story } from "./scenarios.ts";
+import { CALM, planStories, type Story } from "./scenarios.ts";
 import { startShopDatabase, startSidecar } from "./services.ts";
 
 export interface TrialOptions {
@@ -56,7 +57,7 @@ async function startSystem(cleanup: AsyncDisposableStack, options: TrialOptions)
       ...providers.envOf(index),
       ONCEWARD_REPO: process.env.ONCEWARD_REPO ?? ROOT,
       ONCEWARD_ADDRESS: sidecar.address,
-      DATABASE_URL: database.url,
+      DATABASE_URL: database.unusualUrl,
       TIMEOUT_MS: String(TIMEOUT_MS),
     };
     const log = join(logs, `replica-${index}.log`);
@@ -68,7 +69,7 @@ async function startSystem(cleanup: AsyncDisposableStack, options: TrialOptions)
     await replica.start();
   }
   cleanup.defer(() => ending.abort());
-  const operator = new Operator(onceward, providers.crashes);
+  const operator = new Operator(onceward, providers.crashes, database);
   return { stories, replicas, pool: database.pool, providers, onceward, operator, signal, onFailure };
 }
 
@@ -103,15 +104,15 @@ async function watchOrders(system: System, stories: Story[], { patienceMs, repor
     const state = `${rows.length} ${unfinished}`;
     if (state !== last.state || replicas.some(({ isStarting }) => isStarting))
       last = { state, atMs: Date.now(), finished };
+    const mailFault = providers.mailOutage.fault();
     if (Date.now() - last.atMs > patienceMs) {
-      return [...unfinished, ...draining.map(() => "a replica did not exit after SIGTERM")];
+      const outage = mailFault ? [`no receipt is retried while the mail host ${mailFault}`] : [];
+      return [...unfinished, ...outage, ...draining.map(() => "a replica did not exit after SIGTERM")];
     }
 
     try {
-      // The mail API is down until a shop has taken that for a retryable failure.
-      const failed = await onceward.admin.groups({ operation: "receipt", states: ["retryable"] });
-      if (failed.length > 0) await providers.startMailApi();
-      await operator.work(storyOf);
+      // The operator waits for the mail API, or it would excuse a receipt that was held after a connect timeout.
+      await (mailFault ? providers.mailOutage.advance(onceward) : operator.work(storyOf));
     } catch (error) {
       report(`The operator will retry: ${error}`);
     }
@@ -119,9 +120,8 @@ async function watchOrders(system: System, stories: Story[], { patienceMs, repor
   }
 }
 
-async function checkEnd(system: System, urls: readonly string[], patienceMs: number): Promise<string[]> {
+async function checkEnd(system: System, urls: readonly string[], within: () => AbortSignal): Promise<string[]> {
   const { stories, pool } = system;
-  const within = () => AbortSignal.any([system.signal, AbortSignal.timeout(patienceMs)]);
   for (const story of stories) story.responses.length = 0;
   await repeatOrders(urls, stories, within());
   const invalid = await sendInvalidOrders(urls, stories[0]!, within());
@@ -157,18 +157,27 @@ export async function runTrial(options: TrialOptions): Promise<{ summary: string
   await using cleanup = new AsyncDisposableStack();
   const system = await startSystem(cleanup, options);
   const urls = system.replicas.map(({ url }) => url);
-  const play = async (stories: Story[]) => {
-    const placing = placeOrders(urls, stories, system.signal).catch(system.onFailure);
-    const violations = await watchOrders(system, stories, options);
+  const within = () => AbortSignal.any([system.signal, AbortSignal.timeout(options.patienceMs)]);
+  const place = async (batches: Story[][]) => {
+    for (const batch of batches) await placeOrders(urls, batch, system.signal);
+  };
+  const play = async (...batches: Story[][]) => {
+    const placing = place(batches).catch(system.onFailure);
+    const violations = await watchOrders(system, batches.flat(), options);
     if (violations.length > 0) return violations;
     await placing;
     return (await readOrders(system)).violations;
   };
-  let violations = await play(system.stories.slice(0, -1));
-  // The graceful deploy runs alone, so that no crash can excuse a mail that it holds.
+  const firstCalm = -CALM.length - 1;
+  let violations = await play(system.stories.slice(0, firstCalm));
+  // No crash can excuse a mail that the remaining orders hold. The last one is the graceful deploy.
   system.providers.crashes.length = 0;
+  const calm = system.stories.slice(firstCalm, -1).map((story) => [story]);
+  if (violations.length === 0) violations = await play(...calm);
   if (violations.length === 0) violations = await play(system.stories.slice(-1));
-  if (violations.length === 0) violations = await checkEnd(system, urls, options.patienceMs);
+  if (violations.length === 0) violations = await checkEnd(system, urls, within);
+  const summary = await summarize(system);
+  if (violations.length === 0) violations = await checkNewStatus(system, urls, within);
   system.signal.throwIfAborted();
-  return { summary: await summarize(system), violations };
+  return { summary, violations };
 }

@@ -20,7 +20,7 @@ interface Options {
   /** Runs for each payment, and returns its id. */
   readonly onPayment?: (parameters: URLSearchParams, key: string, request: IncomingMessage) => Promise<unknown>;
   /** Like `faults`, but by the request's parameters. */
-  readonly faultOf?: (parameters: URLSearchParams) => Promise<number | undefined>;
+  readonly faultOf?: (parameters: URLSearchParams) => Promise<Fault | undefined>;
   readonly nowMs?: () => number;
 }
 
@@ -38,6 +38,14 @@ function failure(status: number, fields = ERRORS[status]): Reply {
   const type = status >= 500 ? "api_error" : "invalid_request_error";
   return { status, body: { error: { type, message: `the provider responded with ${status}`, ...fields } } };
 }
+
+/** Errors that their status does not identify. */
+const REJECTIONS = {
+  "400 without param": failure(400, {}),
+  "idempotency error": failure(400, { type: "idempotency_error" }),
+};
+
+export type Fault = number | keyof typeof REJECTIONS;
 
 export type StripeStandIn = Awaited<ReturnType<typeof startStripe>>;
 
@@ -60,6 +68,8 @@ export async function startStripe({ onPayment, faultOf, nowMs = () => 0 }: Optio
     const method = parameters.get("payment_method") ?? "";
     const rejection = FAILING_METHODS[method];
     if (rejection !== undefined) return failure(rejection);
+    if (method === "pm_spent") return failure(400, {});
+    if (method === "pm_failed") return failure(402, { code: "payment_intent_payment_attempt_failed" });
     if (parameters.get("charge") === "refunded") return failure(400, { code: "charge_already_refunded" });
     if (parameters.get("charge") === "disputed") return failure(400, { code: "charge_disputed" });
     if (amount > state.balance) return failure(402);
@@ -75,6 +85,7 @@ export async function startStripe({ onPayment, faultOf, nowMs = () => 0 }: Optio
     const body = await text(request);
     const parameters = new URLSearchParams(body);
     const fault = state.faults.get(number) ?? (await faultOf?.(parameters));
+    if (typeof fault === "string") return REJECTIONS[fault];
     if (request.method === "GET") {
       const id = /^\/v1\/payment_intents\/(\w+)/.exec(request.url ?? "")?.[1];
       return fault ? failure(fault) : { status: 200, body: id ? { id, status: "succeeded" } : {} };
@@ -82,7 +93,7 @@ export async function startStripe({ onPayment, faultOf, nowMs = () => 0 }: Optio
     if (fault !== undefined && fault !== 409 && fault !== 500) return failure(fault);
     const known = keys.get(key);
     if (known !== undefined && known.atMs > nowMs() - DAY) {
-      if (known.body !== body) return failure(400, { type: "idempotency_error" });
+      if (known.body !== body) return REJECTIONS["idempotency error"];
       return { ...known.reply, isReplay: known.reply.status !== 409 };
     }
     const entry = { body, atMs: nowMs(), reply: failure(409) };
