@@ -14,7 +14,10 @@ export interface OnceAttempt extends Transactions {
   readonly number: number;
   /** The fencing token. It increases with each attempt of the key, and does not show whether the effect happened. */
   readonly token: bigint;
-  /** An earlier attempt was lost, so the effect may have happened. Check with `firstTime`, or query the target. */
+  /**
+   * An earlier attempt was lost, so the effect may have happened. Check with `firstTime`, or query the target.
+   * It does not cover a request that your HTTP client resends within this attempt, as some do even with retries off.
+   */
   readonly maybeExecuted: boolean;
   /** The sidecar's store is unavailable and `fail_open` applies, so duplicates are not detected. */
   readonly unguarded: boolean;

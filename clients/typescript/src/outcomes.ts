@@ -48,7 +48,10 @@ export interface Attempt {
   readonly takeover: boolean;
   /** A retried Begin returned the attempt that already has this `attemptId`. */
   readonly resumed: boolean;
-  /** An earlier attempt was taken over. Check with the target whether the effect has happened before you run it. */
+  /**
+   * An earlier attempt was taken over. Check with the target whether the effect has happened before you run it.
+   * It does not cover a request that your HTTP client resends within this attempt, as some do even with retries off.
+   */
   readonly maybeExecuted: boolean;
   /** The store is unavailable and `fail_open` applies. Duplicates are not detected, and no Complete is needed. */
   readonly unguarded: boolean;

@@ -88,6 +88,9 @@ public final class Attempt {
   /**
    * Whether an earlier attempt was lost, so that the effect may have happened. Use {@link
    * #firstTime}, or query the target.
+   *
+   * <p>It does not cover a request that your HTTP client resends within this attempt, as {@code
+   * HttpURLConnection} does after a connection reset.
    */
   public boolean maybeExecuted() {
     return given.getMaybeExecuted() || given.getTakeover();
