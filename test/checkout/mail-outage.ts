@@ -28,10 +28,10 @@ export async function startMailOutage(
   cleanup: AsyncDisposableStack,
   mail: { readonly port: number; listen(): Promise<void> },
 ) {
-  const freePort = await dropPackets(mail.port);
-  cleanup.defer(freePort);
+  const stopDropping = await dropPackets(mail.port);
+  cleanup.defer(stopDropping);
   const stages = [
-    { fault: "drops packets", end: freePort },
+    { fault: "drops packets", end: stopDropping },
     { fault: "rejects connections", end: mail.listen },
   ];
   let sinceMs = 0;
