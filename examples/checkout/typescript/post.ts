@@ -18,7 +18,7 @@ export async function post(url: URL, body: object, timeoutMs: number): Promise<n
     const [socket] = await once(request, "socket");
     const signal = AbortSignal.timeout(Math.ceil(timeoutMs / 2));
     await once(socket, isSecure ? "secureConnect" : "connect", { signal }).catch((cause) => {
-      throw new Retryable(`${url.host} is unreachable`, { cause });
+      throw new Retryable(`${url.host} is unreachable: ${cause.message}`, { cause });
     });
     const [response] = await once(request.end(JSON.stringify(body)), "response");
     return response.statusCode;
