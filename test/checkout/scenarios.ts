@@ -71,11 +71,18 @@ export const SCENARIOS: readonly Scenario[] = [
     ageMinutes: 16,
     isDeclined: true,
   },
-  { name: "a bad deploy", weight: 2, stripe: ["400 without param", "400 without param"], ageMinutes: 2 },
+  {
+    name: "a bad deploy",
+    weight: 2,
+    stripe: ["400 without param", "400 without param"],
+    ageMinutes: 2,
+    needsCalm: true,
+  },
   {
     name: "an old order's idempotency error",
     weight: 1,
     stripe: ["400 without param", "idempotency error"],
+    needsCalm: true,
     ageMinutes: 16,
   },
   { name: "a payment that is still processing", weight: 2, paymentMethod: "pm_processing" },
@@ -151,7 +158,7 @@ export interface Story {
   isMailAbandoned?: true;
 }
 
-/** The reset comes last, because Go resends a request only on a connection that an earlier order has used. */
+/** The reset must not come first: Go resends a request only on a connection that an earlier order has used. */
 export const CALM = SCENARIOS.filter(({ needsCalm }) => needsCalm).reverse();
 
 /** Every scenario occurs at least once. The last orders are those of `CALM`, and a graceful deploy. */
