@@ -13,16 +13,45 @@ import java.util.Objects;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.hibernate.Hibernate;
+import org.hibernate.engine.FetchTiming;
 import org.hibernate.engine.spi.SelfDirtinessTracker;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.persister.entity.EntityPersister;
+import org.hibernate.type.BasicType;
 import org.hibernate.type.CollectionType;
+import org.hibernate.type.CompositeType;
 import org.hibernate.type.Type;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
 
 /** A copy of one entity's persistent properties. It never loads anything from the database. */
 final class EntitySnapshot {
+  static final class EnhancedException extends IllegalStateException {
+    private static final long serialVersionUID = 1;
+
+    EnhancedException(String entityName) {
+      super(entityName + " has enhanced bytecode");
+    }
+  }
+
+  /** A loaded collection and a copy of its elements. */
+  private record Content(int property, Object collection, Object elements) {
+    boolean isChanged() {
+      return !elements.equals(contentOf(collection));
+    }
+
+    @SuppressWarnings("unchecked") // A collection gets its own elements back.
+    void reset() {
+      if (collection instanceof Map<?, ?> map) {
+        map.clear();
+        ((Map<Object, Object>) map).putAll((Map<?, ?>) elements);
+      } else if (collection instanceof Collection<?> all) {
+        all.clear();
+        ((Collection<Object>) all).addAll((Collection<?>) elements);
+      }
+    }
+  }
+
   final Object entity;
   final EntityPersister persister;
   final Object id;
@@ -30,8 +59,8 @@ final class EntitySnapshot {
   private final Type[] types;
   private final Object[] values;
 
-  /** The elements of each loaded collection, and null for any other property. */
-  private final Object[] contents;
+  /** Includes the collections in embeddables, which Hibernate does not copy. */
+  private final List<Content> contents = new ArrayList<>();
 
   /** Spring Data's {@code Persistable.isNew} usually reads a flag that is not persistent. */
   private final Map<Field, Object> flags = new LinkedHashMap<>();
@@ -41,16 +70,15 @@ final class EntitySnapshot {
     persister = session.getEntityPersister(null, entity);
     if (persister.isInstrumented() || entity instanceof SelfDirtinessTracker) {
       // Its dirty tracking would miss the values that are set here.
-      throw new IllegalStateException(persister.getEntityName() + " has enhanced bytecode");
+      throw new EnhancedException(persister.getEntityName());
     }
     id = persister.getIdentifier(entity, session);
     types = persister.getPropertyTypes();
     version = persister.isVersioned() ? persister.getVersion(entity) : null;
     values = new Object[types.length];
-    contents = new Object[types.length];
     for (int property : properties().toArray()) {
       values[property] = copy(property, valueOf(entity, property));
-      contents[property] = contentOf(property, values[property]);
+      captureCollections(property, types[property], values[property]);
     }
     if (ReflectionUtils.findMethod(entity.getClass(), "isNew") != null) {
       ReflectionUtils.doWithFields(
@@ -61,6 +89,29 @@ final class EntitySnapshot {
                   && ReflectionUtils.COPYABLE_FIELDS.matches(field)
                   && field.trySetAccessible());
     }
+  }
+
+  private void captureCollections(int property, Type type, Object value) {
+    if (type.isCollectionType() && Hibernate.isInitialized(value)) {
+      contents.add(new Content(property, value, contentOf(value)));
+    } else if (value != null && type instanceof CompositeType embeddable && hasCollection(type)) {
+      Object[] parts = embeddable.getPropertyValues(value);
+      for (int index = 0; index < embeddable.getSubtypes().length; index++) {
+        captureCollections(property, embeddable.getSubtypes()[index], parts[index]);
+      }
+    }
+  }
+
+  private Stream<Content> contents(int property) {
+    return contents.stream().filter(content -> content.property() == property);
+  }
+
+  /** Whether a failed try has inserted the entity in a separate transaction that committed. */
+  boolean isInsertedElsewhere(SessionImplementor session) {
+    Object current = persister.getIdentifier(entity, session);
+    return current != null
+        && !persister.getIdentifierType().isEqual(id, current)
+        && persister.getCurrentVersion(current, session) != null;
   }
 
   /** Makes an entity that a failed try has inserted new again. */
@@ -84,8 +135,36 @@ final class EntitySnapshot {
     return types[property].isCollectionType();
   }
 
+  /** Whether the property is a collection, or an embeddable with one. */
+  boolean hasCollection(int property) {
+    return hasCollection(types[property]);
+  }
+
+  private static boolean hasCollection(Type type) {
+    return type.isCollectionType()
+        || type instanceof CompositeType embeddable
+            && Stream.of(embeddable.getSubtypes()).anyMatch(EntitySnapshot::hasCollection);
+  }
+
+  boolean isLazyCollection(int property) {
+    return isCollection(property)
+        && persister.getAttributeMapping(property).getMappedFetchOptions().getTiming()
+            == FetchTiming.DELAYED;
+  }
+
   boolean has(int property, Object value) {
-    return types[property].isSame(values[property], value);
+    return types[property].isSame(values[property], value)
+        || hasSameColumn(property, values[property], value);
+  }
+
+  /** Without {@code equals}, a converted value differs from its own copy. */
+  private boolean hasSameColumn(int property, Object one, Object other) {
+    return one != null
+        && other != null
+        && types[property] instanceof BasicType<?> type
+        && type.getValueConverter() != null
+        && Objects.deepEquals(
+            type.convertToRelationalValue(one), type.convertToRelationalValue(other));
   }
 
   boolean hasVersion(Object version) {
@@ -102,8 +181,7 @@ final class EntitySnapshot {
 
   /** Whether the original collection has changed, even if the entity now has another. */
   boolean hasOtherElements(int property) {
-    return contents[property] != null
-        && !contents[property].equals(contentOf(property, values[property]));
+    return contents(property).anyMatch(Content::isChanged);
   }
 
   /** Whether a managed copy has the entity's current value, as it does after {@code merge}. */
@@ -114,9 +192,9 @@ final class EntitySnapshot {
       return own == other;
     }
     return isCollection(property)
-        ? elementsOf(contentOf(property, own)).size()
-            == elementsOf(contentOf(property, other)).size()
-        : types[property].isEqual(own, other, persister.getFactory());
+        ? elementsOf(contentOf(own)).size() == elementsOf(contentOf(other)).size()
+        : types[property].isEqual(own, other, persister.getFactory())
+            || hasSameColumn(property, own, other);
   }
 
   /** The entities and proxies that a property referred to. */
@@ -126,7 +204,7 @@ final class EntitySnapshot {
       all = Collections.singleton(values[property]);
     } else if (types[property] instanceof CollectionType type
         && type.getElementType(persister.getFactory()).isEntityType()) {
-      all = elementsOf(contents[property]);
+      all = elementsOf(contents(property).map(Content::elements).findAny().orElse(null));
     }
     return all.stream().filter(Objects::nonNull).map(Object.class::cast);
   }
@@ -135,19 +213,10 @@ final class EntitySnapshot {
     return properties().boxed().flatMap(this::references);
   }
 
-  @SuppressWarnings("unchecked") // A collection gets its own elements back.
   void reset(int property) {
-    if (hasOtherElements(property)) {
-      if (values[property] instanceof Map<?, ?> map) {
-        map.clear();
-        ((Map<Object, Object>) map).putAll((Map<?, ?>) contents[property]);
-      } else if (values[property] instanceof Collection<?> collection) {
-        collection.clear();
-        ((Collection<Object>) collection).addAll((Collection<?>) contents[property]);
-      }
-    }
+    contents(property).filter(Content::isChanged).forEach(Content::reset);
     // Hibernate treats its wrapper of a collection as the same value, but rejects a used wrapper.
-    if (isCollection(property)
+    if (hasCollection(property)
         ? valueOf(entity, property) != values[property]
         : isChanged(property)) {
       persister.setValue(entity, property, copy(property, values[property]));
@@ -162,8 +231,8 @@ final class EntitySnapshot {
     return types[property].deepCopy(value, persister.getFactory());
   }
 
-  private Object contentOf(int property, Object value) {
-    if (!isCollection(property) || !Hibernate.isInitialized(value)) {
+  private static Object contentOf(Object value) {
+    if (!Hibernate.isInitialized(value)) {
       return null;
     }
     return value instanceof Map<?, ?> map

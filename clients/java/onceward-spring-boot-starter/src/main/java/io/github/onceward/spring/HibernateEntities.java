@@ -1,6 +1,7 @@
 package io.github.onceward.spring;
 
 import jakarta.persistence.EntityManager;
+import java.io.Serializable;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -29,8 +30,16 @@ import org.hibernate.proxy.LazyInitializer;
  * With a copy from {@code merge} or {@code find}, the caller could later save its stale object.
  */
 final class HibernateEntities implements CallerEntities {
-  /** Each costs two queries. Further entities stay detached, unless they are required. */
-  private static final int RELOADS_MAX = 1000;
+  /**
+   * Tells later calls which entities a rollback has left detached. It is a property of the
+   * EntityManager, and Hibernate ignores properties that are not serializable.
+   */
+  private static final class LeftDetached implements Serializable {
+    private static final long serialVersionUID = 1;
+    static final String PROPERTY = LeftDetached.class.getName();
+
+    final transient Set<Object> entities = Collections.newSetFromMap(new IdentityHashMap<>());
+  }
 
   private record Managed(List<Integer> callerChanges, boolean isReadOnly, boolean isLoadedByTry) {}
 
@@ -52,6 +61,7 @@ final class HibernateEntities implements CallerEntities {
   private final List<Runnable> undo = new ArrayList<>();
   private final boolean hasLazyArgument;
   private SessionImplementor session;
+  private RuntimeException notCopied;
   private boolean hasUnsavedRows;
   private boolean isRestored;
   private boolean hasUndoneChange;
@@ -78,7 +88,16 @@ final class HibernateEntities implements CallerEntities {
         proxies.add(next);
       }
       if (Hibernate.isInitialized(next) && snapshotOf(next) == null) {
-        capture(Hibernate.unproxy(next)).references().forEach(pending::add);
+        try {
+          capture(Hibernate.unproxy(next)).references().forEach(pending::add);
+        } catch (RuntimeException e) {
+          if (e instanceof EntitySnapshot.EnhancedException
+              || session.getStatistics().getEntityCount() == 0) {
+            throw e;
+          }
+          notCopied = e; // A converter may reject an entity that is still incomplete.
+          return;
+        }
       }
     }
     for (EntitySnapshot snapshot : managed.keySet()) {
@@ -114,7 +133,7 @@ final class HibernateEntities implements CallerEntities {
       hasUnsavedRows |=
           !entry.isExistsInDatabase()
               || !session.contains(entity)
-              || changes.stream().anyMatch(snapshot::isCollection);
+              || changes.stream().anyMatch(snapshot::hasCollection);
     }
     return snapshot;
   }
@@ -133,6 +152,9 @@ final class HibernateEntities implements CallerEntities {
 
   @Override
   public void restore() {
+    if (notCopied != null) {
+      throw new DetachedException("one could not be copied", notCopied);
+    }
     if (hasLazyArgument) {
       throw new DetachedException("an argument is a collection that was not loaded");
     }
@@ -166,7 +188,10 @@ final class HibernateEntities implements CallerEntities {
   @Override
   public void refresh() {
     // Clearing a dirty session could drop the writes of a retry listener.
-    if (!attached.isEmpty() && !session.isDirty()) {
+    // Hibernate 6's isDirty calls @PreUpdate, so avoid it if the answer is known.
+    if (!attached.isEmpty()
+        && managed.values().stream().allMatch(each -> each.callerChanges().isEmpty())
+        && !session.isDirty()) {
       restore();
     }
   }
@@ -174,6 +199,12 @@ final class HibernateEntities implements CallerEntities {
   private void reload() {
     session.clear(); // Not every transaction manager does so after a rollback.
     attached.clear();
+    // Without its id, the next try would insert such an entity again.
+    snapshots.replaceAll(
+        (entity, snapshot) ->
+            !managed.containsKey(snapshot) && snapshot.isInsertedElsewhere(session)
+                ? new EntitySnapshot(entity, session)
+                : snapshot);
     for (Object proxy : proxies) {
       if (Hibernate.isInitialized(proxy) && snapshotOf(proxy) == null) {
         EntitySnapshot loadedByTry = capture(Hibernate.unproxy(proxy));
@@ -186,7 +217,7 @@ final class HibernateEntities implements CallerEntities {
     passed.stream().map(this::snapshotOf).filter(managed::containsKey).forEach(required::add);
     Set<EntitySnapshot> visited = new HashSet<>();
     required.forEach(snapshot -> attach(snapshot, visited));
-    managed.keySet().stream().limit(RELOADS_MAX).forEach(snapshot -> attach(snapshot, visited));
+    managed.keySet().forEach(snapshot -> attach(snapshot, visited));
     for (Object proxy : proxies) {
       if (!Hibernate.isInitialized(proxy) || attached.contains(snapshotOf(proxy))) {
         Object id = HibernateProxy.extractLazyInitializer(proxy).getInternalIdentifier();
@@ -207,10 +238,7 @@ final class HibernateEntities implements CallerEntities {
         .flatMap(snapshot::references)
         .map(this::snapshotOf)
         .filter(managed::containsKey)
-        .filter(
-            target ->
-                required.contains(target)
-                    || target.references().noneMatch(back -> snapshotOf(back) == snapshot))
+        .filter(target -> required.contains(target) || !mayLoad(target, snapshot))
         .forEach(target -> attach(target, visited));
     String name = snapshot.persister.getEntityName();
     if (managedCopyOf(snapshot) != null || !isCurrent(snapshot)) {
@@ -230,6 +258,15 @@ final class HibernateEntities implements CallerEntities {
       session.setReadOnly(snapshot.entity, true);
     }
     managed.get(snapshot).callerChanges().forEach(snapshot::reset);
+  }
+
+  private boolean mayLoad(EntitySnapshot owner, EntitySnapshot target) {
+    return owner
+        .properties()
+        .filter(index -> !owner.isLazyCollection(index))
+        .boxed()
+        .flatMap(owner::references)
+        .anyMatch(reference -> snapshotOf(reference) == target);
   }
 
   private boolean isCurrent(EntitySnapshot snapshot) {
@@ -256,7 +293,16 @@ final class HibernateEntities implements CallerEntities {
 
   @Override
   public void checkSaved(Consumer<String> warn) {
-    for (EntitySnapshot snapshot : isRestored ? managed.keySet() : Set.<EntitySnapshot>of()) {
+    LeftDetached left =
+        session.getProperties().get(LeftDetached.PROPERTY) instanceof LeftDetached earlier
+            ? earlier
+            : new LeftDetached();
+    for (EntitySnapshot snapshot : snapshots.values()) {
+      boolean wasDetached =
+          managed.containsKey(snapshot) ? isRestored : left.entities.contains(snapshot.entity);
+      if (!wasDetached) {
+        continue;
+      }
       Object copy = managedCopyOf(snapshot);
       IntPredicate isLost =
           attached.contains(snapshot)
@@ -271,6 +317,10 @@ final class HibernateEntities implements CallerEntities {
     }
     if (isRestored) {
       checkPassedParts();
+      managed.keySet().stream()
+          .filter(snapshot -> !attached.contains(snapshot))
+          .forEach(snapshot -> left.entities.add(snapshot.entity));
+      session.setProperty(LeftDetached.PROPERTY, left);
     }
     if (hasUndoneChange) {
       warn.accept(
