@@ -32,6 +32,7 @@ export async function openMailApi(
   const server = createServer({ keepAliveTimeout: 0 }, async (request, response) => {
     if (request.method === "GET") return write(response, request.url === "/login" ? 200 : 404);
     const mail = await json(request).catch(() => undefined);
+    if (!request.headers["user-agent"]) return write(response, 403); // as Resend does
     const isMail = request.method === "POST" && request.url?.endsWith("/send") && mail instanceof Object;
     write(response, isMail ? await respond(mail as Mail, request) : 400);
   });

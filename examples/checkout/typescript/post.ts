@@ -9,7 +9,8 @@ export async function post(url: URL, body: object, timeoutMs: number): Promise<n
   const isSecure = url.protocol === "https:";
   const request = (isSecure ? https : http).request(url, {
     method: "POST",
-    headers: { "content-type": "application/json" },
+    // Unlike `fetch`, node:http sends no Accept or User-Agent, and some mail APIs require them.
+    headers: { "content-type": "application/json", accept: "*/*", "user-agent": "checkout" },
     agent: false, // a new connection
     signal: AbortSignal.timeout(timeoutMs),
   });
