@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/http/httptrace"
+	"sync/atomic"
 	"time"
 
 	"github.com/onceward/onceward/clients/go"
@@ -43,8 +45,9 @@ func OpenEffects(ctx context.Context, config Config) (*Effects, error) {
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		Transport: &http.Transport{
 			Proxy: http.ProxyFromEnvironment,
-			// Unlike the overall timeout, a connect timeout proves that nothing was sent, so it must fire first.
-			DialContext: (&net.Dialer{Timeout: config.Timeout / 2}).DialContext,
+			// A slow connection must leave time for the response, because a timeout after connecting holds a mail.
+			DialContext:         (&net.Dialer{Timeout: config.Timeout / 2}).DialContext,
+			TLSHandshakeTimeout: config.Timeout / 2,
 			// If a reused connection breaks, net/http resends a request that has an Idempotency-Key, which
 			// MaybeExecuted would not show.
 			DisableKeepAlives: true,
@@ -154,13 +157,16 @@ func (e *Effects) callMailer(ctx context.Context, order *Order) error {
 	if err != nil {
 		return onceward.Retryable(err)
 	}
+	var connected atomic.Bool // This includes a proxy's tunnel and the TLS handshake.
+	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }}
+	ctx = httptrace.WithClientTrace(ctx, trace)
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, e.mailURL+"/send", bytes.NewReader(body))
 	if err != nil {
 		return onceward.Retryable(err)
 	}
 	request.Header.Set("Content-Type", "application/json")
 	response, err := e.mailer.Do(request)
-	if failure, ok := errors.AsType[*net.OpError](err); ok && failure.Op == "dial" {
+	if err != nil && !connected.Load() {
 		return onceward.Retryable(fmt.Errorf("the mail API is unreachable: %w", err))
 	}
 	if err != nil {
