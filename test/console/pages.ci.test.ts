@@ -5,6 +5,7 @@ import { promisify } from "node:util";
 import type { Browser } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { stageIncident } from "../../examples/webhooks/incident.ts";
+import { eventually } from "../support/eventually.ts";
 import { MAIN } from "../support/program.ts";
 import { RedisServer } from "../support/redis-server.ts";
 import { awkward, flaws, type Lab, launchChromium, openTab, pagesOf, settled, startLab } from "./lab.ts";
@@ -52,6 +53,13 @@ async function addRecord(key: string, result?: { readonly body: Uint8Array }, op
 }
 
 describe("with the longest texts, HTML and right-to-left text in every field", () => {
+  beforeAll(async () => {
+    const reused = { key: awkward("restarted", 512), stream: awkward("wallet-9", 256), sequence: 1 };
+    await lab.call("InboxService/Enqueue", { namespace, topic: "balances", ...reused });
+    const stale = { namespace, source: "balances", target: "ledger", state: "STALE" } as const;
+    await eventually(async () => (await lab.call("InboxService/ListDeliveries", stale)).deliveries.length === 1);
+  });
+
   it.each([
     { width: 1280, colorScheme: "light" },
     { width: 390, colorScheme: "dark" },
