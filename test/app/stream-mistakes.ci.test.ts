@@ -72,7 +72,7 @@ describe.each(Object.entries(STORES))("on the %s store", (_, store) => {
     expect([
       await run("invoice", "event-1", first),
       await run("invoice", "event-1", first),
-      await run("invoice", "old-epoch", { sequence: "0", epoch: "1" }),
+      await run("invoice", "old-epoch", { sequence: "0", epoch: "1", mode: "MONOTONIC" }),
       await run("invoice", "late", { sequence: "0", epoch: "2", mode: "MONOTONIC" }),
     ]).toEqual(["STARTED", "REPLAY", "STALE", "STALE"]);
     expect(warningsOf(sidecar)).toEqual([]);
@@ -84,6 +84,8 @@ describe.each(Object.entries(STORES))("on the %s store", (_, store) => {
     expect(warningsOf(sidecar)).toEqual([warning("ship", "give each its own stream")]);
     // A new stream name would run an old event again.
     expect(warningsOf(sidecar)).toEqual([warning("ship", "harmless if the event was skipped, or is a redelivery")]);
+    expect(await run("invoice", "dropped", { sequence: "0", epoch: "1" })).toBe("STALE");
+    expect(warningsOf(sidecar).slice(1)).toEqual([warning("invoice", "a higher epoch")]);
   });
 
   it.for([
