@@ -7,6 +7,7 @@ import { begin } from "../../../src/service/idempotency/begin.ts";
 import type { IdempotencyStore } from "../../../src/store/port.ts";
 import { RecordLeases } from "../../../src/store/record-leases.ts";
 import { recordKey } from "../../../src/store/redis/scripts/keys.ts";
+import { HOUR } from "../../support/commands.ts";
 import { TestQueue } from "../../support/inbox-queue.ts";
 import { ADDRESS, leaseOf } from "../../support/lease-lab.ts";
 import { documentedAcl } from "../../support/redis-acl.ts";
@@ -90,7 +91,7 @@ describe.for(VERSIONS)("replicas:1 on %s", (version) => {
 
     const failingOpen = () => begin(deps, beginCall({ address: effectOn(store).at }), caller());
     const sent = Promise.all([
-      expect(written.begin({ attemptId: "first" })).rejects.toMatchObject(TOO_FEW),
+      expect(written.begin({ attemptId: "first", leaseMs: HOUR })).rejects.toMatchObject(TOO_FEW),
       expect(failingOpen()).rejects.toMatchObject(TOO_FEW),
     ]);
     await expect.poll(() => effectOn(plain, written.at).state(), SOON).toBe("in_progress");
