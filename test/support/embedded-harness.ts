@@ -66,6 +66,8 @@ export interface EmbeddedHarness extends Harness {
   beforeRead: (key: Buffer) => void;
   /** Runs between a preload and the reads that it prepares. */
   afterPreload: (keys: readonly Buffer[]) => Promise<void>;
+  /** Runs after a snapshot was read, before its reader continues. */
+  afterSnapshot: () => Promise<void>;
   /** What opening the database again goes through first. */
   beforeOpen: () => Promise<void>;
   /** How often the store has had LevelDB put what is in memory into files. */
@@ -120,7 +122,11 @@ export async function openEmbedded(parts: EmbeddedParts = {}): Promise<EmbeddedH
       await disk.preload(keys, adjacent);
       await harness?.afterPreload(keys);
     };
-    return { ...disk, read, write, flush, preload };
+    const snapshot = () => {
+      const taken = disk.snapshot();
+      return { ...taken, close: () => taken.close().then(() => harness?.afterSnapshot()) };
+    };
+    return { ...disk, read, write, flush, preload, snapshot };
   };
   /** Leaves what lists the record. A count of duplicates on its way to the disk would bring it back: tries again. */
   const lose = async (id: string): Promise<void> => {
@@ -152,6 +158,7 @@ export async function openEmbedded(parts: EmbeddedParts = {}): Promise<EmbeddedH
     beforeWrite: async () => {},
     beforeRead: () => {},
     afterPreload: async () => {},
+    afterSnapshot: async () => {},
     beforeOpen: async () => {},
     nowUs: () => nowUs,
     advance: async (ms) => {

@@ -48,11 +48,12 @@ export async function listUnfinished(query: ListQuery, deps: ListDeps): Promise<
 /** Reads the records of index entries. An entry is undefined if its record was lost. */
 async function readRecords(entries: readonly Buffer[], now: EpochMs, { disk, counts }: ListDeps) {
   const ids = entries.map(keys.unfinishedIdOf);
+  const wanted = ids.map((id) => ({ id, addCount: counts.addToSnapshot(id) }));
   const found = await lookUpMany(disk.database(), ids);
-  return ids.map((id, i): RecordAsOf<UnfinishedRecord> | undefined => {
+  return wanted.map(({ id, addCount }, i): RecordAsOf<UnfinishedRecord> | undefined => {
     const entry = tryUnpack(found[i], id);
     if (entry === undefined) return undefined;
-    const record = counts.addTo(id, entry.record);
+    const record = addCount(entry.record);
     const at = latestOf(record.updatedAt, now);
     if (!isPresent(record, at) || isFinished(record)) return undefined;
     const ownKey = keys.unfinishedKey(record.address.namespace, record.createdAt, id);
