@@ -12,9 +12,9 @@ import {
   readFileSync,
   realpathSync,
   rmSync,
-  statSync,
   writeFileSync,
 } from "node:fs";
+import { createConnection } from "node:net";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
@@ -278,11 +278,12 @@ export async function startPooler(first: PostgresServer) {
   const child = spawn(toolPath("pgbouncer"), ["-q", ...user, config], { cwd: folder, stdio: "ignore" });
   const kill = () => void child.kill("SIGKILL");
   process.once("exit", kill);
-  await untilAccepting(
-    child,
-    async () => statSync(join(folder, ".s.PGSQL.6432")),
-    () => "PgBouncer",
-  );
+  // The socket's file exists before PgBouncer listens on it.
+  const connect = () => {
+    const socket = createConnection(join(folder, ".s.PGSQL.6432"));
+    return once(socket, "connect").finally(() => socket.destroy());
+  };
+  await untilAccepting(child, connect, () => "PgBouncer");
   return {
     url: (database: string) =>
       `postgres://${ROLE}:${PASSWORD}@${encodeURIComponent(folder)}:6432/${database}?pgbouncer=true`,
