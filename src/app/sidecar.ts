@@ -139,7 +139,7 @@ async function startProxy(deps: ServiceDeps, environment: Environment, started: 
   return guard;
 }
 
-/** Its code is loaded only for a proxy, a topic, or events whose source was removed from the settings. */
+/** Its code is loaded only for a proxy, a topic, a settings file, or events whose source was removed. */
 async function startBackgroundIfNeeded(
   deps: ServiceDeps,
   environment: NonNullable<SidecarDeps["environment"]>,
@@ -149,7 +149,8 @@ async function startBackgroundIfNeeded(
     deps.logger.warn({ err: error }, "cannot check the inbox for undelivered events");
     return [];
   });
-  if (guard === undefined && deps.settings.topics.length + backlogs.length === 0) return undefined;
+  const hasInbox = deps.settings.topics.length + backlogs.length > 0;
+  if (guard === undefined && !hasInbox && !environment.ONCEWARD_CONFIG) return undefined;
   const { startBackground } = await import("../proxy/background.ts");
   return startBackground(deps, environment, guard, backlogs);
 }

@@ -91,8 +91,9 @@ namespaces:
 \`\`\`
 
 Changes to \`http.routes\`, \`webhooks\`, \`topics\` and \`targets\`, and to their secret files, apply within seconds.
-Other settings need a restart, and the sidecar names them in a warning. An invalid file is logged and ignored. If it
-only names a secret file that is missing or invalid, it applies as soon as that file is in place.
+Other settings need a restart, and the sidecar names them in a warning. An invalid file is ignored, and
+\`onceward info\` shows the error. If it only names a secret file that is missing or invalid, it applies as soon as that
+file is in place.
 
 ## The guard
 
@@ -158,8 +159,7 @@ ${fieldsTable({ token: tokenFields().token })}
 
 ## The inbox
 
-These fields exist only in the file. A webhook uses the inbox if it lists \`targets\`. Changes apply without a restart,
-unless the sidecar started with neither an HTTP listener nor a topic.
+These fields exist only in the file. A webhook uses the inbox if it lists \`targets\`. Changes apply without a restart.
 
 ### Targets
 

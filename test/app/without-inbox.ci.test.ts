@@ -1,4 +1,4 @@
-import { existsSync } from "node:fs";
+import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
@@ -22,8 +22,15 @@ const MAIN = fileURLToPath(new URL("../../src/main.ts", import.meta.url));
 /** Longer than the inbox's slowest timer, ms. */
 const WATCH_MS = 1500;
 
-const start = (store: string) =>
-  startProcess({ ONCEWARD_STORE: store }, [process.execPath, "--import", SPY, MAIN, "serve"]);
+/** With a settings file, to which a topic could be added later. */
+function start(store: string) {
+  const { path, remove } = freshFolder();
+  onTestFinished(remove);
+  const file = join(path, "onceward.yaml");
+  writeFileSync(file, "topics: []");
+  const settings = { ONCEWARD_STORE: store, ONCEWARD_CONFIG: file };
+  return startProcess(settings, [process.execPath, "--import", SPY, MAIN, "serve"]);
+}
 
 it("a sidecar without an inbox loads no inbox code and creates no inbox directory", async () => {
   const { path, remove } = freshFolder();

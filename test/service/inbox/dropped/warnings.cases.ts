@@ -37,4 +37,22 @@ export function warningCases(open: OpenLab): void {
     await expect.poll(failed).toBe(0);
     expect(await warningOf(root, "RELOAD_FAILED")).toBeUndefined();
   });
+
+  it("reports a rejected first topic, and serves a valid one without a restart", async () => {
+    const lab = await open({ topic: null });
+    const settings = JSON.parse(readFileSync(lab.file, "utf8"));
+    const addTopic = (target: string) => {
+      const topics = [{ name: "orders", namespace: lab.namespace, targets: [target] }];
+      writeFileSync(lab.file, JSON.stringify({ ...settings, topics }));
+    };
+    const failed = () => metric(lab, 'access_reload_failed.*"config"');
+    expect(await failed()).toBe(0);
+    addTopic("unknown");
+    await expect.poll(failed).toBe(1);
+    addTopic("a");
+    await expect.poll(failed).toBe(0);
+    await lab.enqueue("first");
+    await lab.settle();
+    expect(lab.bodies()).toEqual(["first"]);
+  });
 }
