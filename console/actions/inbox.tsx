@@ -1,5 +1,5 @@
 /** Redrive, discard and replay, each previewed by a dry run; and pause and resume. */
-import { STALE_RUN } from "../../src/domain/inbox/advice.ts";
+import { mayBeTruncated, STALE_RUN, TRUNCATED_STREAM_ADVICE } from "../../src/domain/inbox/advice.ts";
 import { allPages, call } from "../lib/api.ts";
 import { counted, formatCount } from "../lib/format.ts";
 import { AGES, ageMs } from "../lib/record-filter.ts";
@@ -181,6 +181,7 @@ export function inboxAction(
               {things(total)} will be {done}.
             </strong>
             {stale > 0 && ` ${counted(stale, "is", "are")} stale, and will be dropped again. See the stale events.`}
+            {total === 0 && mayBeTruncated(selection.stream ?? "") && ` ${TRUNCATED_STREAM_ADVICE}`}
           </Notice>
         ),
         run: total > 0 ? run : undefined,

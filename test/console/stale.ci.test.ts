@@ -2,7 +2,7 @@
 import { expect, it, onTestFinished } from "vitest";
 import { paste } from "../cli/process.ts";
 import { linesOf, page as textOf } from "../docs/followed.ts";
-import { enqueueInTurn } from "../service/inbox/dropped/steps.ts";
+import { enqueueInTurn, HMAC, send } from "../service/inbox/dropped/steps.ts";
 import { openLab } from "../service/inbox/lab.ts";
 import { DAY } from "../support/commands.ts";
 import { flaws, launchChromium, openTab } from "./lab.ts";
@@ -55,6 +55,28 @@ it("shows stale events in each command, and prints one that sends only the chose
   await run(/onceward inbox replay .*/.exec(shown)?.[0]);
   await lab.settle();
   expect(lab.bodies()).toEqual(["old-500", "new-2"]);
+});
+
+it("says how to send an event whose stream is shown truncated", { timeout: 300_000 }, async () => {
+  const lab = await openLab({ webhook: { ...HMAC, stream: "json:/stream", sequence: "json:/id" } });
+  const stream = `s${"🎉".repeat(80)}`;
+  for (const id of [2, 1]) await send(lab, { id, stream }).finally(lab.settle);
+  const run = async (line = "") => (await paste(line, lab.sidecar().listen)).stdout;
+  const show = `onceward inbox show /hook 1 --namespace ${lab.namespace}`;
+  expect(await run(`${show} --stream s${"🎉".repeat(63)} 2>&1 || true`)).toContain("try without --stream");
+  const shown = await run(show);
+  expect(shown).toContain("The stream may be truncated");
+
+  const browser = await launchChromium();
+  onTestFinished(() => browser.close());
+  const url = `http://${lab.sidecar().web}/#/event?ns=${lab.namespace}&source=/hook&key=1`;
+  const user = new User((await openTab(browser, url)).page);
+  await user.press("Send anyway…");
+  await user.sees("The stream may be truncated", user.dialog);
+
+  await run(/onceward inbox replay .*/.exec(shown)?.[0].replace(/--stream=\S+/, `--stream=${stream}`));
+  await lab.settle();
+  expect(lab.bodies("hook").map((body) => JSON.parse(body).id)).toEqual([2, 1]);
 });
 
 it("delivers the events behind a time in the future with the runbook's commands", async () => {

@@ -1,10 +1,19 @@
 /** What an operator must know before sending an event again. The CLI and the console both show it. */
+import { STREAM_BYTES_MAX } from "../../base/limits.ts";
 
 /** The run that sends a stale event. With a fixed name, repeating the command does not repeat the event. */
 export const STALE_RUN = "stale";
 
 export const LATE_REDRIVE_ADVICE =
   "A redrive sends it once, and repeats any step whose hold has expired in the handler, so check those steps first";
+
+export const TRUNCATED_STREAM_ADVICE =
+  "The stream may be truncated. If no event is selected, run the command with the sender's whole value in --stream.";
+
+/** A long stream is stored truncated, at the end of a character of up to four bytes. That value selects nothing. */
+export function mayBeTruncated(stream: string): boolean {
+  return new TextEncoder().encode(stream).length > STREAM_BYTES_MAX - 4;
+}
 
 /** @param hasRecord whether the delivery has a record, which only an attempt creates */
 export function staleRisks(order: string, hasRecord: boolean): string {

@@ -1,7 +1,7 @@
 import { Command } from "commander";
 import type { Messages } from "../../../../clients/typescript/src/index.ts";
 import { EXIT_CODE } from "../../../base/exit-code.ts";
-import { STREAM_BYTES_MAX } from "../../../base/limits.ts";
+import { mayBeTruncated } from "../../../domain/inbox/advice.ts";
 import { printError, withExitCode } from "../../exit.ts";
 import { printable } from "../../format.ts";
 import { withExample } from "../../options.ts";
@@ -80,8 +80,7 @@ async function* gapsOf(call: CallSidecar, selection: object, onPage: () => void)
 function unblockingWords({ source, target }: QueueName, gap: Gap): string[] | undefined {
   const next = String(BigInt(gap.last ?? 0) + 1n);
   if (gap.dead[0] === next) {
-    // The value may have been cut, by up to a whole character, and would then select nothing.
-    if (Buffer.byteLength(gap.stream) > STREAM_BYTES_MAX - 4) return undefined;
+    if (mayBeTruncated(gap.stream)) return undefined;
     return ["inbox", "redrive", source, "--target", target, "--stream", gap.stream, "--reason", "fixed"];
   }
   const [first] = gap.missing;

@@ -1,7 +1,13 @@
 /** The commands that `inbox show` offers for one target of an event. */
 import type { Messages } from "../../../../clients/typescript/src/index.ts";
 import { systemClock } from "../../../base/clock.ts";
-import { LATE_REDRIVE_ADVICE, STALE_RUN, staleRisks } from "../../../domain/inbox/advice.ts";
+import {
+  LATE_REDRIVE_ADVICE,
+  mayBeTruncated,
+  STALE_RUN,
+  staleRisks,
+  TRUNCATED_STREAM_ADVICE,
+} from "../../../domain/inbox/advice.ts";
 import type { InboxSource } from "../../../domain/inbox/entry.ts";
 import { isTooOldError } from "../../../domain/inbox/max-age.ts";
 import { printable, relative, timestampToMs } from "../../format.ts";
@@ -18,12 +24,13 @@ export function sendHint(
   // No argument can contain NUL.
   if (erased || options.some(([, value]) => value.includes("\0"))) return undefined;
   const words = [shellWord(source), ...options.map(([name, value]) => `--${name}=${shellWord(value)}`)].join(" ");
+  const note = mayBeTruncated(stream) ? `\n${TRUNCATED_STREAM_ADVICE}` : "";
   if (stale) {
     return [
       `No delivery to ${printable(target)} is recorded, apart from replay runs, and the stream has moved on.`,
       staleRisks(order, record !== undefined),
       "To send it anyway:",
-      `  onceward inbox replay ${words} --run=${STALE_RUN} --reason="send a stale event"`,
+      `  onceward inbox replay ${words} --run=${STALE_RUN} --reason="send a stale event"${note}`,
     ].join("\n");
   }
   if (record?.state !== "DEAD_LETTERED" && record?.state !== "RETRYABLE") return undefined;
@@ -31,5 +38,5 @@ export function sendHint(
   const due = retryAt === undefined ? "" : ` (its backoff ends ${relative(timestampToMs(retryAt), systemClock.now())})`;
   const state = record.state === "RETRYABLE" ? " --state=waiting" : "";
   const command = `onceward inbox redrive ${words}${state} --reason="retry now"`;
-  return `${warning}To retry ${printable(target)} now${due}:\n  ${command}`;
+  return `${warning}To retry ${printable(target)} now${due}:\n  ${command}${note}`;
 }
