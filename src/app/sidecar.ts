@@ -134,12 +134,12 @@ async function startProxy(deps: ServiceDeps, environment: Environment, started: 
     started.listener = guard;
     setSocketMode(deps.settings.http_listen, deps.settings.socket_mode);
   }
-  const background = await startBackgroundIfNeeded(deps, environment, guard);
+  const background = (await startBackgroundIfNeeded(deps, environment, guard)) ?? (await checkEdits(deps, environment));
   if (background !== undefined) started.deliveries = background;
   return guard;
 }
 
-/** Its code is loaded only for a proxy, a topic, a settings file, or events whose source was removed. */
+/** Its code is loaded only for a proxy, a topic, or events whose source was removed from the settings. */
 async function startBackgroundIfNeeded(
   deps: ServiceDeps,
   environment: NonNullable<SidecarDeps["environment"]>,
@@ -149,10 +149,20 @@ async function startBackgroundIfNeeded(
     deps.logger.warn({ err: error }, "cannot check the inbox for undelivered events");
     return [];
   });
-  const hasInbox = deps.settings.topics.length + backlogs.length > 0;
-  if (guard === undefined && !hasInbox && !environment.ONCEWARD_CONFIG) return undefined;
+  if (guard === undefined && deps.settings.topics.length + backlogs.length === 0) return undefined;
   const { startBackground } = await import("../proxy/background.ts");
   return startBackground(deps, environment, guard, backlogs);
+}
+
+/**
+ * Reports a settings file that would fail the next start. It applies nothing, because a first topic often comes with
+ * another store, and its events must not go into the old one.
+ */
+async function checkEdits({ settings, logger, access }: ServiceDeps, environment: Environment) {
+  if (!environment.ONCEWARD_CONFIG) return undefined;
+  const { watchSettingsFile } = await import("../proxy/reload.ts");
+  const stopWatching = watchSettingsFile({ environment, settings, logger, access });
+  return { stop: async () => stopWatching() };
 }
 
 /** Starts the server for calls as JSON where one is asked for. Its code is loaded only then. */

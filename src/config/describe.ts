@@ -159,7 +159,8 @@ ${fieldsTable({ token: tokenFields().token })}
 
 ## The inbox
 
-These fields exist only in the file. A webhook uses the inbox if it lists \`targets\`. Changes apply without a restart.
+These fields exist only in the file. A webhook uses the inbox if it lists \`targets\`. Changes apply without a restart,
+unless the sidecar started with neither an HTTP listener nor a topic.
 
 ### Targets
 

@@ -38,7 +38,7 @@ export function warningCases(open: OpenLab): void {
     expect(await warningOf(root, "RELOAD_FAILED")).toBeUndefined();
   });
 
-  it("reports a rejected first topic, and serves a valid one without a restart", async () => {
+  it("reports a rejected first topic, and asks for a restart for a valid one", async () => {
     const lab = await open({ topic: null });
     const settings = JSON.parse(readFileSync(lab.file, "utf8"));
     const addTopic = (target: string) => {
@@ -51,8 +51,7 @@ export function warningCases(open: OpenLab): void {
     await expect.poll(failed).toBe(1);
     addTopic("a");
     await expect.poll(failed).toBe(0);
-    await lab.enqueue("first");
-    await lab.settle();
-    expect(lab.bodies()).toEqual(["first"]);
+    expect(lab.logged.map(({ msg }) => msg)).toContain("restart the sidecar to apply changes to: topics");
+    await expect(lab.enqueue("first")).rejects.toThrow("is not configured");
   });
 }
