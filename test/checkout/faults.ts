@@ -41,7 +41,7 @@ export async function startProviders(cleanup: AsyncDisposableStack, parts: Parts
     crash.untilMs = Date.now();
   }
 
-  async function cause(incident: Incident, story: Story, replica: number, { socket }: IncomingMessage) {
+  async function cause(incident: Incident, story: Story, replica: number, { socket, url }: IncomingMessage) {
     incidents.set(incident, (incidents.get(incident) ?? 0) + 1);
     report(`${story.customer}: ${story.scenario.name}`);
     switch (incident) {
@@ -49,6 +49,8 @@ export async function startProviders(cleanup: AsyncDisposableStack, parts: Parts
         return socket.destroyed || (await new Promise((resolve) => socket.once("close", resolve)));
       case "reset":
         return socket.destroyed || socket.resetAndDestroy();
+      case "redirect":
+        return socket.end(`HTTP/1.1 307 Moved\r\nLocation: ${url}\r\nContent-Length: 0\r\nConnection: close\r\n\r\n`);
       case "customer leaves":
         story.leaving.abort();
         return await sleep(REACTION_MS);

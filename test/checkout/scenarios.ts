@@ -7,6 +7,7 @@ import type { MailResponse } from "./mail-api.ts";
 export type Incident =
   | "timeout"
   | "reset"
+  | "redirect"
   | "customer leaves"
   | "kill -9"
   | "SIGTERM"
@@ -90,6 +91,13 @@ export const SCENARIOS: readonly Scenario[] = [
   { name: "Stripe's 409", weight: 4, stripe: [409] },
   { name: "a 429 after paying", weight: 4, stripe: [409, 429] },
   { name: "a rejected payment method after paying", weight: 2, stripe: [409, 400] },
+  {
+    name: "a proxy's 307 after paying, then a rejected payment method",
+    weight: 1,
+    afterPayment: "redirect",
+    stripe: [undefined, 400],
+    needsCalm: true,
+  },
   {
     name: "a reset after paying, then a rejected payment method",
     weight: 4,

@@ -41,7 +41,7 @@ it.each([
   {
     mistake: "an HTTP client that resends a request",
     file: "effects.ts",
-    edit: ["httpClient: Stripe.createFetchHttpClient(),", ""],
+    edit: ["httpClient:", "// httpClient:"],
     violation: /\(a reset after paying.*\) is declined, but was charged/,
   },
   {

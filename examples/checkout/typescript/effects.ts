@@ -25,8 +25,8 @@ const stripe = new Stripe(STRIPE_KEY, {
   port: port || (protocol === "http:" ? 80 : 443),
   timeout: TIMEOUT_MS,
   maxNetworkRetries: 0, // the sweep retries
-  // The default client still resends a request after a reset, which `maybeExecuted` would not show.
-  httpClient: Stripe.createFetchHttpClient(),
+  // The default client resends a request after a reset, and `fetch` after a 307. `maybeExecuted` would show neither.
+  httpClient: Stripe.createFetchHttpClient((url, init) => fetch(url, { ...init, redirect: "error" })),
   telemetry: false,
 });
 export const onceward = openOnceward();

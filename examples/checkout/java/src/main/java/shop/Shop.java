@@ -1,5 +1,6 @@
 package shop;
 
+import java.net.HttpURLConnection;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.SpringBootApplication;
 
@@ -10,6 +11,7 @@ class Shop {
     // Stripe's SDK uses HttpURLConnection, which resends a POST after a reset, and maybeExecuted
     // would not show that. The JDK reads this once, so pass it with -D if an agent uses HTTP first.
     System.setProperty("sun.net.http.retryPost", "false");
+    HttpURLConnection.setFollowRedirects(false); // It also resends a POST after a 307.
     SpringApplication.run(Shop.class, arguments);
   }
 }
