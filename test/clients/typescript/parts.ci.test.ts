@@ -162,6 +162,15 @@ describe("a transaction that fails beside a charge, and aborts it with its error
     expect(warnings).toEqual([expect.stringContaining("call abort() without a reason")]);
   });
 
+  it("charges twice without a warning, as parts.md says, if a plain branch aborts a wrapper", async () => {
+    const effect: Effect = (attempt) => {
+      const controller = new AbortController();
+      if (attempt.number === 1) received.promise.then(refuse).catch((error) => controller.abort(error));
+      return inner(attempt, () => charge().then(() => controller.signal.throwIfAborted()));
+    };
+    expect([await repeat(effect), await repeat(effect), charges, warnings]).toEqual(["Retryable", "done", 2, []]);
+  });
+
   it("frees the key of an interrupted GET", async () => {
     const effect = checkOut((signal) => fetch(url, { signal }).then(() => charge()), received.promise);
     expect([await repeat(effect), await repeat(effect), charges, await orders()]).toEqual(["Retryable", "done", 1, 1]);
