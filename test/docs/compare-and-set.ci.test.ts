@@ -1,8 +1,8 @@
 /** Runs the compare-and-set recipes of docs/ordering.md on every store. */
 import { compileFunction } from "node:vm";
 import pg from "pg";
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { Fatal, type Onceward, openOnceward, SCHEMA } from "../../clients/typescript/src/index.ts";
+import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
+import { Fatal, type Onceward, openOnceward, Retryable, SCHEMA } from "../../clients/typescript/src/index.ts";
 import type { Harness } from "../conformance/harness.ts";
 import { DAY, freshNamespace, MINUTE } from "../support/commands.ts";
 import { DATABASE, type RunningDatabase, startDatabase } from "../support/database.ts";
@@ -194,6 +194,19 @@ describe.each([
       await expect(write("d", () => -1)).rejects.toThrow(Fatal);
       await write("c", () => counter + 1);
       expect(counter).toBe(3);
+    });
+
+    it("needs a new key after a reload, if another writer has passed a failed attempt", async () => {
+      vi.spyOn(device, "write").mockRejectedValueOnce(new Retryable("the device is busy"));
+      const scope = { onceward, device, Fatal, DAY };
+      const configure = recipe(firstForDevice, "configure", scope);
+      await expect(configure("a", 1, 0n)).rejects.toThrow(Retryable);
+      await harness.advance(MINUTE);
+      await write("b", () => counter + 1);
+      await expect(configure("a", 1, 0n)).rejects.toMatchObject({ outcome: "stale" });
+      await expect(write("a", () => counter + 1)).rejects.toMatchObject({ outcome: "mismatch" });
+      await write("a2", () => counter + 1);
+      expect(counter).toBe(2);
     });
   });
 
