@@ -66,6 +66,7 @@ async function run(...given: Parameters<typeof start>) {
 
 describe("a script that loses its lease", () => {
   const DIRECT = `'${process.execPath}' '${MAIN}'`;
+  const WITH_OPTION = `'${process.execPath}' --no-warnings '${MAIN}'`;
   const LINKED = `'${process.execPath}' ./link`;
   const WRAPPED = `'${process.execPath}' ./wrapper.mjs`;
   const TITLED = `perl -e '$0 = "worker" x 10000; $SIG{TERM} = "IGNORE"; system "bash inner"'`;
@@ -73,6 +74,7 @@ describe("a script that loses its lease", () => {
   it.each([
     ["has an empty environment", "lease run", `${DIRECT} lease run -r "$KEY" --ttl 5m -- env -i bash inner`],
     ["sets its title", "lease run", `${LINKED} lease run -r "$KEY" --ttl 5m -- ${TITLED}`],
+    ["runs under Node with an option", "run", `${WITH_OPTION} run "$KEY" --lease 5m -- env -i bash inner`],
     ["runs under another installation", "run", `${WRAPPED} run "$KEY" --lease 5m -- bash inner`],
   ] as const)("ends a nested command that %s, but no daemon", async (_, command, nested) => {
     symlinkSync(MAIN, file("link"));

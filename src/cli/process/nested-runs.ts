@@ -45,7 +45,8 @@ export class NestedRuns {
 function isStartedByRun({ pid, parent }: ProcessStatus): boolean {
   const args = Buffer.from(readProc(parent, "cmdline"), "latin1").toString().split("\0");
   if (!args.includes("run")) return false;
-  if (isThisProgram(parent, args[1] ?? "")) return true;
+  const script = args.slice(1).find((arg) => !arg.startsWith("-"));
+  if (isThisProgram(parent, script ?? "")) return true;
   const own = tokenOf(pid);
   const inherited = tokenOf(parent);
   return own !== undefined && inherited !== undefined && own !== inherited;
