@@ -10,6 +10,8 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.hibernate.Hibernate;
@@ -19,8 +21,10 @@ import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.persister.entity.EntityPersister;
 import org.hibernate.type.BasicType;
 import org.hibernate.type.CollectionType;
+import org.hibernate.type.ComponentType;
 import org.hibernate.type.CompositeType;
 import org.hibernate.type.Type;
+import org.hibernate.type.descriptor.java.spi.FormatMapperBasedJavaType;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
 
@@ -153,18 +157,67 @@ final class EntitySnapshot {
   }
 
   boolean has(int property, Object value) {
-    return types[property].isSame(values[property], value)
-        || hasSameColumn(property, values[property], value);
+    return isSame(types[property], values[property], value);
   }
 
-  /** Without {@code equals}, a converted value differs from its own copy. */
-  private boolean hasSameColumn(int property, Object one, Object other) {
-    return one != null
-        && other != null
-        && types[property] instanceof BasicType<?> type
-        && type.getValueConverter() != null
-        && Objects.deepEquals(
-            type.convertToRelationalValue(one), type.convertToRelationalValue(other));
+  private static boolean isSame(Type type, Object one, Object other) {
+    return type.isSame(one, other) || hasSameColumns(type, one, other);
+  }
+
+  /** Without {@code equals}, a converted or JSON value differs from its own copy. */
+  @SuppressWarnings("unchecked") // Both values have the property's type.
+  private static boolean hasSameColumns(Type type, Object one, Object other) {
+    if (one == null || other == null) {
+      return false;
+    }
+    if (type instanceof ComponentType embeddable) {
+      Type[] parts = embeddable.getSubtypes();
+      Object[] ones = embeddable.getPropertyValues(one);
+      Object[] others = embeddable.getPropertyValues(other);
+      return one.getClass() == other.getClass()
+          && IntStream.range(0, parts.length)
+              .allMatch(index -> isSame(parts[index], ones[index], others[index]));
+    }
+    if (!(type instanceof BasicType<?> basic)) {
+      return false;
+    }
+    if (basic.getValueConverter() != null) {
+      return Objects.deepEquals(
+          basic.convertToRelationalValue(one), basic.convertToRelationalValue(other));
+    }
+    return ((BasicType<Object>) basic).getJavaTypeDescriptor()
+            instanceof FormatMapperBasedJavaType<Object> format
+        && format.toString(one).equals(format.toString(other));
+  }
+
+  /** One check per value that is also an argument. It is true while that value is unchanged. */
+  Stream<BooleanSupplier> watch(Predicate<Object> isPassed) {
+    return properties()
+        .boxed()
+        .flatMap(index -> watch(types[index], valueOf(entity, index), isPassed));
+  }
+
+  private Stream<BooleanSupplier> watch(Type type, Object value, Predicate<Object> isPassed) {
+    if (value == null || type.isEntityType() || !Hibernate.isInitialized(value)) {
+      return Stream.empty();
+    }
+    if (type instanceof CollectionType collection) {
+      Type element = collection.getElementType(persister.getFactory());
+      Predicate<Object> isElementPassed = isPassed.test(value) ? any -> true : isPassed;
+      return elementsOf(contentOf(value)).stream()
+          .flatMap(each -> watch(element, each, isElementPassed));
+    }
+    if (isPassed.test(value)) {
+      Object copy = type.deepCopy(value, persister.getFactory());
+      return Stream.of(() -> isSame(type, copy, value));
+    }
+    if (type instanceof ComponentType embeddable) {
+      Object[] parts = embeddable.getPropertyValues(value);
+      return IntStream.range(0, embeddable.getSubtypes().length)
+          .boxed()
+          .flatMap(index -> watch(embeddable.getSubtypes()[index], parts[index], isPassed));
+    }
+    return Stream.empty();
   }
 
   boolean hasVersion(Object version) {
@@ -194,7 +247,7 @@ final class EntitySnapshot {
     return isCollection(property)
         ? elementsOf(contentOf(own)).size() == elementsOf(contentOf(other)).size()
         : types[property].isEqual(own, other, persister.getFactory())
-            || hasSameColumn(property, own, other);
+            || hasSameColumns(types[property], own, other);
   }
 
   /** The entities and proxies that a property referred to. */

@@ -89,7 +89,11 @@ final class HibernateEntities implements CallerEntities {
       }
       if (Hibernate.isInitialized(next) && snapshotOf(next) == null) {
         try {
-          capture(Hibernate.unproxy(next)).references().forEach(pending::add);
+          EntitySnapshot snapshot = capture(Hibernate.unproxy(next));
+          snapshot.references().forEach(pending::add);
+          if (managed.containsKey(snapshot)) {
+            snapshot.watch(others::contains).forEach(passedParts::add);
+          }
         } catch (RuntimeException e) {
           if (e instanceof EntitySnapshot.EnhancedException
               || session.getStatistics().getEntityCount() == 0) {
@@ -97,14 +101,6 @@ final class HibernateEntities implements CallerEntities {
           }
           notCopied = e; // A converter may reject an entity that is still incomplete.
           return;
-        }
-      }
-    }
-    for (EntitySnapshot snapshot : managed.keySet()) {
-      for (int index : snapshot.properties().toArray()) {
-        Object part = snapshot.persister.getValue(snapshot.entity, index);
-        if (others.contains(part)) {
-          passedParts.add(() -> snapshot.has(index, part));
         }
       }
     }

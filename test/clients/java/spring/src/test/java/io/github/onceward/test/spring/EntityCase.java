@@ -102,15 +102,17 @@ abstract class EntityCase extends WebCase {
   }
 
   String effects() {
-    List<String> rows =
-        jdbc.queryForList(
-            """
+    return "charges=" + charges + " " + describeRows();
+  }
+
+  List<String> describeRows() {
+    return jdbc.queryForList(
+        """
             SELECT format('%s cents=%s items=%s', status, cents,
               (SELECT sum(quantity) FROM line WHERE invoice_id = invoice.id))
             FROM invoice WHERE ref = ? ORDER BY id
             """,
-            String.class, ref);
-    return "charges=" + charges + " " + rows;
+        String.class, ref);
   }
 
   int balance() {
