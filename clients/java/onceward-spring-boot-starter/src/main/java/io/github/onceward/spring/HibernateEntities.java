@@ -184,12 +184,20 @@ final class HibernateEntities implements CallerEntities {
   @Override
   public void refresh() {
     // Clearing a dirty session could drop the writes of a retry listener.
-    // Hibernate 6's isDirty calls @PreUpdate, so avoid it if the answer is known.
     if (!attached.isEmpty()
         && managed.values().stream().allMatch(each -> each.callerChanges().isEmpty())
-        && !session.isDirty()) {
+        && !hasUnsavedChanges()) {
       restore();
     }
+  }
+
+  /** Hibernate's isDirty is true for any value without equals, and can call update listeners. */
+  private boolean hasUnsavedChanges() {
+    HibernateEntities current = new HibernateEntities(manager, List.of(), Set.of());
+    return current.notCopied != null
+        || current.hasUnsavedRows
+        || !current.required.isEmpty()
+        || session.getActionQueue().hasAnyQueuedActions();
   }
 
   private void reload() {

@@ -3,9 +3,11 @@ package io.github.onceward.test.spring;
 import static io.github.onceward.test.spring.Shop.bean;
 
 import io.github.onceward.spring.Once;
+import io.github.resilience4j.retry.RetryRegistry;
 import io.github.resilience4j.retry.annotation.Retry;
 import jakarta.persistence.EntityManager;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import org.springframework.jdbc.core.JdbcTemplate;
@@ -81,6 +83,20 @@ abstract class EntityCase extends WebCase {
 
   static <T> void call(T argument, Consumer<T> body) {
     call("spring retry", argument, body);
+  }
+
+  /** Runs before Resilience4j's next backoff, and only then: a listener cannot be removed. */
+  static void onNextRetry(Runnable listener) {
+    AtomicBoolean hasRun = new AtomicBoolean();
+    bean(RetryRegistry.class)
+        .retry("provider")
+        .getEventPublisher()
+        .onRetry(
+            event -> {
+              if (!hasRun.getAndSet(true)) {
+                listener.run();
+              }
+            });
   }
 
   /** Sends the request, and describes its status and all charges and rows so far. */

@@ -4,7 +4,6 @@ import static io.github.onceward.test.spring.Shop.bean;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import io.github.resilience4j.retry.RetryRegistry;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -59,14 +58,24 @@ class EntityConflictTest extends EntityCase {
   @Test
   void anUpdateDuringTheBackoffIsNotOverwritten() throws Exception {
     Runnable update = () -> jdbc.update("UPDATE invoice SET cents = 10 WHERE id = ?", id);
-    // A listener cannot be removed, but this one changes only this test's row.
-    bean(RetryRegistry.class)
-        .retry("provider")
-        .getEventPublisher()
-        .onRetry(event -> CompletableFuture.runAsync(update).join());
+    onNextRetry(() -> CompletableFuture.runAsync(update).join());
     Runnable controller =
         () -> call("resilience4j", load().id, unused -> chargeAndMarkPaid(load()));
     assertEquals("200 charges=1 [paid cents=10 items=1]", request(controller));
+  }
+
+  @Test
+  void aRetryListenersChangeIsSaved() throws Exception {
+    onNextRetry(() -> load().addCent());
+    Runnable controller = () -> call("resilience4j", load(), this::chargeAndMarkPaid);
+    assertEquals("200 charges=1 [paid cents=1 items=1]", request(controller));
+  }
+
+  @Test
+  void aRetryListenersNewElementIsSaved() throws Exception {
+    onNextRetry(() -> load().lines.add(new Invoice.Line()));
+    Runnable controller = () -> call("resilience4j", load(), this::chargeAndMarkPaid);
+    assertEquals("200 charges=1 [paid cents=0 items=2]", request(controller));
   }
 
   @Test

@@ -73,6 +73,25 @@ class EntityMappingTest extends EntityCase {
   }
 
   @Test
+  void aValueWithoutEqualsDoesNotHideAnUpdateDuringTheBackoff() throws Exception {
+    jdbc.update("UPDATE plan SET memo = 'a' WHERE id = ?", ref);
+    Runnable update =
+        () -> jdbc.update("UPDATE plan SET memo = 'b', version = 1 WHERE id = ?", ref);
+    onNextRetry(() -> CompletableFuture.runAsync(update).join());
+    assertRequest(
+        "200 charges=1",
+        () ->
+            call(
+                "resilience4j",
+                plan().id,
+                unused -> {
+                  charge();
+                  plan().cents++;
+                }));
+    assertRow("b1", "SELECT memo || cents FROM plan WHERE id = ?");
+  }
+
+  @Test
   void aConvertedValueWithoutEqualsIsNotTheCallersChange() throws Exception {
     jdbc.update("UPDATE plan SET memo = 'a' WHERE id = ?", ref);
     Runnable update =
