@@ -39,7 +39,7 @@ final class EntitySnapshot {
   }
 
   /** A loaded collection and a copy of its elements. */
-  private record Content(int property, Object collection, Object elements) {
+  private record Content(int property, Type elementType, Object collection, Object elements) {
     boolean isChanged() {
       return !elements.equals(contentOf(collection));
     }
@@ -96,8 +96,9 @@ final class EntitySnapshot {
   }
 
   private void captureCollections(int property, Type type, Object value) {
-    if (type.isCollectionType() && Hibernate.isInitialized(value)) {
-      contents.add(new Content(property, value, contentOf(value)));
+    if (type instanceof CollectionType collection && Hibernate.isInitialized(value)) {
+      Type element = collection.getElementType(persister.getFactory());
+      contents.add(new Content(property, element, value, contentOf(value)));
     } else if (value != null && type instanceof CompositeType embeddable && hasCollection(type)) {
       Object[] parts = embeddable.getPropertyValues(value);
       for (int index = 0; index < embeddable.getSubtypes().length; index++) {
@@ -158,6 +159,22 @@ final class EntitySnapshot {
 
   boolean has(int property, Object value) {
     return isSame(types[property], values[property], value);
+  }
+
+  /** Whether one of the entity's sets has exactly these elements, compared by their columns. */
+  boolean hasElements(Collection<?> set, Collection<?> elements) {
+    Content own = contents.stream().filter(each -> each.collection() == set).findAny().orElse(null);
+    if (own == null || set.size() != elements.size()) {
+      return false;
+    }
+    List<?> unmatched = new ArrayList<>(elements);
+    for (Object element : set) {
+      IntStream.range(0, unmatched.size())
+          .filter(index -> isSame(own.elementType(), unmatched.get(index), element))
+          .findFirst()
+          .ifPresent(unmatched::remove);
+    }
+    return unmatched.isEmpty();
   }
 
   private static boolean isSame(Type type, Object one, Object other) {

@@ -134,12 +134,22 @@ final class HibernateEntities implements CallerEntities {
     return snapshot;
   }
 
-  private static boolean isDirty(PersistentCollection<?> collection, CollectionEntry entry) {
+  private boolean isDirty(PersistentCollection<?> collection, CollectionEntry entry) {
     return collection.isDirty()
         || collection.wasInitialized()
             && entry.getSnapshot() != null
             && entry.getLoadedPersister() != null
-            && !collection.equalsSnapshot(entry.getLoadedPersister());
+            && !collection.equalsSnapshot(entry.getLoadedPersister())
+            && !isUnchangedSet(collection, entry);
+  }
+
+  /** Hibernate finds a set's elements by {@code equals}, so without that it sees a change. */
+  private boolean isUnchangedSet(PersistentCollection<?> collection, CollectionEntry entry) {
+    EntitySnapshot owner = snapshots.get(collection.getOwner());
+    return owner != null
+        && collection instanceof Set<?> set
+        && entry.getSnapshot() instanceof Map<?, ?> loaded
+        && owner.hasElements(set, loaded.values());
   }
 
   private EntitySnapshot snapshotOf(Object entity) {

@@ -66,6 +66,28 @@ class EntityValueTest extends EntityCase {
 
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
+  void aLoadedSetWithoutEqualsStopsTheTriesOnlyIfChanged(boolean isChanged) throws Exception {
+    jdbc.update("INSERT INTO quote_extras VALUES (?, 1), (?, 2)", ref, ref);
+    Runnable controller =
+        () -> {
+          quote().extras.forEach(item -> item.quantity = isChanged ? 2 : item.quantity);
+          call(
+              ref,
+              unused -> {
+                quote().extras.forEach(item -> item.quantity += 10);
+                charge();
+              });
+        };
+    if (isChanged) {
+      assertEquals("500 charges=0 [days=0 memo=a items=0]", request(controller));
+    }
+    assertEquals("200 charges=1 [days=0 memo=a items=0]", request(controller));
+    String extras = "SELECT quantity FROM quote_extras WHERE quote_id = ? ORDER BY 1";
+    assertEquals(List.of(isChanged ? 12 : 11, 12), jdbc.queryForList(extras, Integer.class, ref));
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
   void aChangeToAPassedElementStopsTheTries(boolean passesCollection) throws Exception {
     Runnable controller =
         () -> {

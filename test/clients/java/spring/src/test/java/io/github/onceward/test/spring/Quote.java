@@ -7,6 +7,7 @@ import jakarta.persistence.Embedded;
 import jakarta.persistence.Entity;
 import jakarta.persistence.Id;
 import java.util.List;
+import java.util.Set;
 import org.hibernate.annotations.JdbcTypeCode;
 import org.hibernate.type.SqlTypes;
 
@@ -16,7 +17,8 @@ class Quote {
   static final String SCHEMA =
       """
       CREATE TABLE IF NOT EXISTS quote (id TEXT PRIMARY KEY, terms JSONB, memo TEXT);
-      CREATE TABLE IF NOT EXISTS quote_items (quote_id TEXT, quantity INT)
+      CREATE TABLE IF NOT EXISTS quote_items (quote_id TEXT, quantity INT);
+      CREATE TABLE IF NOT EXISTS quote_extras (quote_id TEXT, quantity INT)
       """;
 
   static class Terms {
@@ -41,4 +43,5 @@ class Quote {
 
   @Embedded Footer footer;
   @ElementCollection List<Item> items;
+  @ElementCollection Set<Item> extras;
 }
