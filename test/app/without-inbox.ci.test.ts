@@ -22,7 +22,7 @@ const MAIN = fileURLToPath(new URL("../../src/main.ts", import.meta.url));
 /** Longer than the inbox's slowest timer, ms. */
 const WATCH_MS = 1500;
 
-/** With a settings file, to which a topic could be added later. */
+/** With a settings file, whose watcher must not load the inbox either. */
 function start(store: string) {
   const { path, remove } = freshFolder();
   onTestFinished(remove);

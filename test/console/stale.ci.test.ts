@@ -62,9 +62,11 @@ it("says how to send an event whose stream is shown truncated", { timeout: 300_0
   const stream = `s${"🎉".repeat(80)}`;
   for (const id of [2, 1]) await send(lab, { id, stream }).finally(lab.settle);
   const run = async (line = "") => (await paste(line, lab.sidecar().listen)).stdout;
-  const show = `onceward inbox show /hook 1 --namespace ${lab.namespace}`;
-  expect(await run(`${show} --stream s${"🎉".repeat(63)} 2>&1 || true`)).toContain("try without --stream");
-  const shown = await run(show);
+  const show = `onceward inbox show /hook --namespace ${lab.namespace}`;
+  const missed = await run(`${show} 1 --stream s${"🎉".repeat(63)} 2>&1 || true`);
+  expect(missed).toContain("pass --id with the eventId from inbox list --json");
+  const listed = await run(`onceward inbox list --json --state stale --namespace ${lab.namespace}`);
+  const shown = await run(`${show} --id=${/"eventId": ?"([^"]+)"/.exec(listed)?.[1]}`);
   expect(shown).toContain("The stream may be truncated");
 
   const browser = await launchChromium();

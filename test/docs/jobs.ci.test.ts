@@ -22,15 +22,17 @@ it.each(COMMANDS)("holds the key after a timeout, SIGKILL or SIGTERM under %s", 
   const [beside, folder] = [await startBeside(), freshFolder()];
   onTestFinished(() => beside.stop().finally(folder.remove));
   const workers = ["timeout 0.01 sleep 600", "sh -c 'kill -KILL $$'", "sh -c 'kill -TERM $$'"];
+  const runJob = (index: number) =>
+    paste(command.replace(/run \S+/, `run job-${index}`).replace(/ -- .*/, " -- sh job"), beside.address, folder.path);
   const statuses = [];
   for (const [index, worker] of workers.entries()) {
     writeFileSync(join(folder.path, "job"), `echo paid >> ledger\n${worker}\nexit $?\n`);
-    const line = command.replace(/run \S+/, `run job-${index}`).replace(/ -- .*/, " -- sh job");
-    statuses.push((await paste(line, beside.address, folder.path)).code);
+    statuses.push((await runJob(index)).code);
   }
   expect(statuses).toEqual([124, 137, 143]);
-  expect(readFileSync(join(folder.path, "ledger"), "utf8")).toBe("paid\n".repeat(3));
   // The record reads UNKNOWN only after its lease has expired.
   const { stdout } = await beside.onceward("list");
   expect(stdout.match(/job-\d .*(IN_PROGRESS|UNKNOWN)/g) ?? [], stdout).toHaveLength(3);
+  for (const index of workers.keys()) expect((await runJob(index)).stderr).toMatch(/IN_PROGRESS|DEAD_LETTERED/);
+  expect(readFileSync(join(folder.path, "ledger"), "utf8")).toBe("paid\n".repeat(3));
 });
