@@ -32,8 +32,8 @@ export function storeFindings({ topology, gapWindows, leases }: Messages["GetSer
 }
 
 export function warningFindings(info: Messages["GetServerInfoResponse"]): Finding[] {
-  // Queues have findings of their own.
-  const warnings = info.warnings.filter(({ code }) => !code.startsWith("INBOX_QUEUE_"));
+  // Queues and the outbox's topics have findings of their own.
+  const warnings = info.warnings.filter(({ code }) => !/^(INBOX_QUEUE_|OUTBOX_(?!TOPIC_UNKNOWN))/.test(code));
   if (warnings.length === 0) return [];
   const detail = warnings.map(({ code }) => code.toLowerCase().replaceAll("_", " ")).join(", ");
   return [
@@ -76,7 +76,7 @@ export function recordFindings(summary: Messages["NamespaceSummary"]): Finding[]
 }
 
 /** The sidecar warns about a queue from the same lag on. */
-export function isLagging({ lagMs }: Messages["InboxQueue"]): boolean {
+export function isLagging({ lagMs }: Messages["InboxQueue" | "OutboxTopic"]): boolean {
   return Number(lagMs) >= 60_000;
 }
 
@@ -112,7 +112,20 @@ export function inboxFindings(ns: string, { queues, sources }: Messages["ListQue
     if (parked !== "0")
       add("warn", `${counted(parked, "delivery waits", "deliveries wait")} for a missing event`, "parked");
   }
+  findings.push(...sources.flatMap((source) => outboxFindings(ns, source)));
   return findings.map((finding) => ({ ...finding, namespace: ns }));
+}
+
+function outboxFindings(ns: string, { source, outbox }: Messages["InboxSource"]): Finding[] {
+  if (outbox === undefined) return [];
+  const { table, available, rejected, error } = outbox;
+  const about = { detail: `${source} in ${table}${error && `: ${error}`}`, url: href("inbox", { ns }) };
+  if (!available) return [{ ...about, tone: "bad", title: "The outbox is unavailable" }];
+  const titles = [
+    isLagging(outbox) && "Outbox rows are delayed",
+    rejected !== "0" && `${counted(rejected, "outbox row was", "outbox rows were")} rejected`,
+  ];
+  return titles.flatMap((title) => (title ? [{ ...about, tone: "warn", title }] : []));
 }
 
 export function retryFindings({ anomalies, operations }: Messages["GetRetryStatsResponse"]): Finding[] {

@@ -10,6 +10,7 @@ import { Badge } from "../ui/badge.tsx";
 import { Card, Empty, Loaded, Page } from "../ui/layout.tsx";
 import { type Column, Table } from "../ui/table.tsx";
 import { Text, Time } from "../ui/text.tsx";
+import { OutboxCard } from "./outbox.tsx";
 
 type Queue = Messages["InboxQueue"];
 
@@ -99,6 +100,7 @@ export function InboxPage(): VNode {
                   id={({ source, target }) => [source, target]}
                 />
               </Card>
+              <OutboxCard sources={sources} />
               <Card title="Storage" about="A source rejects new events when its backlog is full.">
                 <Table label="Sources" rows={sources} columns={SOURCE_COLUMNS} id={({ source }) => source} />
               </Card>

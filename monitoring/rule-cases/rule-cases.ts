@@ -4,6 +4,7 @@ import { ACCESS_CASES } from "./access-cases.ts";
 import { EFFECTS } from "./effect-cases.ts";
 import { HTTP_CASES } from "./http-cases.ts";
 import { INBOX_CASES } from "./inbox-cases.ts";
+import { OUTBOX_CASES } from "./outbox-cases.ts";
 import { RECORD_CASES } from "./record-cases.ts";
 import { REPLICATION_CASES } from "./replication-cases.ts";
 import { RETRY_CASES } from "./retry-cases.ts";
@@ -316,6 +317,7 @@ export const RULE_CASES: readonly RuleCase[] = [
   ...REST,
   ...HTTP_CASES,
   ...INBOX_CASES,
+  ...OUTBOX_CASES,
   ...ACCESS_CASES,
   ...REPLICATION_CASES,
   ...RETRY_CASES,

@@ -74,3 +74,28 @@ export const INBOX: readonly Panel[] = [
     queries: [perSecond(`${SOURCE}, onceward_inbox_reason`, "inboxDropped", HERE)],
   },
 ];
+
+export const OUTBOX: readonly Panel[] = [
+  {
+    title: "Outbox rows",
+    meaning: "Rows that were moved into the inbox or rejected. `restored` means that the store had lost the event.",
+    unit: "reqps",
+    queries: [perSecond(`${SOURCE}, ${RESULT}`, "outboxRows", HERE)],
+  },
+  {
+    title: "Outbox lag",
+    meaning: "How long the next row has waited in the table.",
+    unit: "s",
+    queries: [highest(SOURCE, "outboxLag", HERE)],
+  },
+  {
+    title: "Outbox problems",
+    meaning: "Each of these needs an operator.",
+    unit: "short",
+    queries: [
+      query(`max by (${SOURCE}) (${select("outboxRejected", HERE)})`, `{{${SOURCE}}} rejected rows`),
+      query(`max(${select("outboxUnknownTopics", HERE)})`, "unknown topics"),
+      query(`sum(1 - ${select("outboxUp", HERE)})`, "sidecars that cannot use the table"),
+    ],
+  },
+];

@@ -134,6 +134,7 @@ ${rows(HTTP_ANSWERS)}
 * Each inbox delivery starts a trace, linked to the span that accepted the event: \`${SPANS.accept}\` or Enqueue.
   It is sampled like that span. Without a span of its own, it forwards the event's \`traceparent\` to the target, unless
   \`OTEL_PROPAGATORS\` is \`none\`.
+* In a topic of the outbox, one trace has the row's \`traceparent\`, \`${SPANS.relay}\` and each delivery.
 * Only server errors mark an RPC's span as failed. Client errors just set \`rpc.status_code\` and \`error.type\`.
 * \`OTEL_RESOURCE_ATTRIBUTES\` identifies the workload. The charts set \`k8s.pod.name\` and
   \`k8s.namespace.name\` in it.

@@ -14,7 +14,7 @@ import {
   select,
   unfinished,
 } from "./expressions.ts";
-import { INBOX } from "./inbox-panels.ts";
+import { INBOX, OUTBOX } from "./inbox-panels.ts";
 import { HERE, type Panel, perSecond, query } from "./panel.ts";
 import { RETRIES } from "./retry-panels.ts";
 
@@ -312,6 +312,7 @@ export const ROWS: ReadonlyArray<{ readonly title: string; readonly panels: read
   { title: "Crashes and retries", panels: CRASHES },
   { title: "Waiting, leases, order", panels: WAITING },
   { title: "Inbox", panels: INBOX },
+  { title: "Outbox", panels: OUTBOX },
   { title: "Access control", panels: ACCESS },
   { title: "Store and process", panels: [...STORE, ...HTTP] },
 ];

@@ -22,6 +22,7 @@ import {
 } from "./expressions.ts";
 import { HTTP } from "./http-rules.ts";
 import { INBOX } from "./inbox-rules.ts";
+import { OUTBOX } from "./outbox-rules.ts";
 import { RECORDS } from "./record-rules.ts";
 import { REPLICATION } from "./replication-rules.ts";
 import { RETRIES } from "./retry-rules.ts";
@@ -325,6 +326,7 @@ const GROUPS = {
   "onceward replication": REPLICATION,
   "onceward http": HTTP,
   "onceward inbox": INBOX,
+  "onceward outbox": OUTBOX,
   "onceward access": ACCESS,
   "onceward retries": RETRIES,
 } as const;

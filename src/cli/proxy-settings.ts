@@ -1,9 +1,12 @@
 /** The proxy's and the inbox's sections for `onceward config`, in the file's notation and with defaults filled in. */
 import { valueAtPointer } from "../base/json-pointer.ts";
+import { showSecretPath } from "../base/pasted-secret.ts";
 import { type HttpRoute, showField } from "../config/http-routes.ts";
 import { type HttpScope, showScope } from "../config/http-scope.ts";
 import type { InboxLimits, TargetSettings } from "../config/inbox.ts";
 import type { Loaded } from "../config/load.ts";
+import type { OutboxSettings } from "../config/outbox.ts";
+import { describePostgresUrl } from "../config/postgres/url.ts";
 import { showDuration, showSize } from "../config/values.ts";
 import type { WebhookSettings } from "../config/webhooks.ts";
 import type { Json } from "./json.ts";
@@ -25,11 +28,22 @@ export function proxySections({ settings, proxyInFile }: Loaded): Section {
 }
 
 /** Empty without an inbox. */
-function inboxSections({ webhooks, topics, targets }: Loaded["settings"]): Section {
+function inboxSections({ webhooks, topics, targets, outbox }: Loaded["settings"]): Section {
   if (topics.length === 0 && webhooks.every((webhook) => webhook.targets.length === 0)) return {};
   return {
     topics: topics.map((one) => ({ ...one, remember: showDuration(one.remember), inbox: limitsSection(one.inbox) })),
     targets: Object.fromEntries([...targets].map(([name, target]) => [name, targetSection(target)])),
+    ...(outbox && { outbox: outboxSection(outbox) }),
+  };
+}
+
+function outboxSection({ url, password_file: passwordFile, table, topics, poll }: OutboxSettings): Section {
+  return {
+    url: describePostgresUrl(url),
+    password_file: showSecretPath(passwordFile),
+    table,
+    topics,
+    poll: showDuration(poll),
   };
 }
 

@@ -3,6 +3,7 @@ import { HTTP_PRESETS, type HttpRoute, httpFields, matchFields, PRESET_DEFAULTS,
 import { limitFields, targetFields, topicFields } from "./inbox.ts";
 import { INJECTOR_SETTINGS, injectorVariable } from "./injector-settings.ts";
 import { variableName } from "./load.ts";
+import { outboxFields } from "./outbox.ts";
 import type { Setting } from "./setting.ts";
 import { POLICIES, SETTINGS } from "./settings.ts";
 import { showDuration } from "./values.ts";
@@ -207,6 +208,12 @@ ${fieldsTable(topicFields())}
 The \`inbox\` field of a webhook or topic limits what is stored for it.
 
 ${fieldsTable(limitFields())}
+
+## The outbox
+
+These fields of \`outbox\` in the file configure the [outbox](../outbox.md). Changes need a restart.
+
+${fieldsTable(outboxFields())}
 
 ## The injector
 

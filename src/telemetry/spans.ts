@@ -6,6 +6,7 @@ export const SPANS = {
   store: "onceward.store",
   accept: "onceward.inbox.accept",
   deliver: "onceward.inbox.deliver",
+  relay: "onceward.outbox.relay",
   review: "onceward.inject",
 } as const;
 

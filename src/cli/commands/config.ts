@@ -75,6 +75,7 @@ async function unreadableFiles(settings: Settings): Promise<string[]> {
   const files = [
     ...REDIS_FILES.map((name) => [variableName(name), settings[name]] as const),
     [variableName("postgres_password_file"), postgresPassword] as const,
+    ["outbox.password_file", settings.outbox?.password_file ?? ""] as const,
     [variableName("encryption_keys"), settings.encryption_keys] as const,
     ...Object.entries({ sslrootcert, sslcert, sslkey }),
   ];

@@ -1,4 +1,4 @@
-/** Stores an event for all targets of its source. Webhooks and Enqueue both use it. */
+/** Stores an event for all targets of its source. Webhooks, Enqueue and the outbox use it. */
 import { UPSTREAM } from "../../base/limits.ts";
 import { truncateUtf8 } from "../../base/text.ts";
 import { showSize } from "../../config/values.ts";
@@ -26,34 +26,42 @@ export interface IncomingEvent extends Pick<NewEvent, "digest" | "request" | "bo
   readonly sequence: bigint | undefined;
 }
 
-/**
- * Resolves once the event is stored, counts the outcome and wakes the dispatcher.
- * @throws {OncewardError} STORE_UNAVAILABLE if the outcome is unknown. Repeating the call is safe.
- */
-export async function acceptEvent(
-  deps: Deps,
-  source: SourceSettings,
-  incoming: IncomingEvent,
-): Promise<{ readonly eventId: string; readonly outcome: AddOutcome }> {
-  const event = newEvent(source, incoming);
-  const counters = deps.inboxCounters.source(source.source);
-  const { events } = counters;
+export interface Accepted {
+  readonly eventId: string;
+  readonly outcome: AddOutcome;
+  /** The targets that no filter excludes. */
+  readonly queuedFor: readonly string[];
+}
+
+/** Like {@link storeEvent}, and counts the outcome. */
+export async function acceptEvent(deps: Deps, source: SourceSettings, incoming: IncomingEvent): Promise<Accepted> {
+  const { events } = deps.inboxCounters.source(source.source);
   try {
-    const wanted = source.targets.filter((name) => needsQueueing(deps.inbox.target(name), event.details));
-    const withoutEntries = wanted.length === 0;
-    const { targets, limits, order } = source;
-    const options = { targets: withoutEntries ? targets : wanted, limits, order, withoutEntries };
-    const outcome = await addUnlessReused(deps, source, event, options);
-    events[outcome.kind]++;
-    for (const name of outcome.kind === "accepted" ? targets : []) {
-      if (!wanted.includes(name)) counters.queue(name).deliveries.filtered++;
-    }
-    if (outcome.kind === "accepted" || outcome.kind === "duplicate") deps.inbox.nudge(source);
-    return { eventId: event.eventId, outcome };
+    const accepted = await storeEvent(deps, source, incoming);
+    events[accepted.outcome.kind]++;
+    return accepted;
   } catch (error) {
     events.unavailable++;
     throw error;
   }
+}
+
+/**
+ * Resolves once the event is stored, and wakes the dispatcher.
+ * @throws {OncewardError} STORE_UNAVAILABLE if the outcome is unknown. Repeating the call is safe.
+ */
+export async function storeEvent(deps: Deps, source: SourceSettings, incoming: IncomingEvent): Promise<Accepted> {
+  const event = newEvent(source, incoming);
+  const { targets, limits, order } = source;
+  const queuedFor = targets.filter((name) => needsQueueing(deps.inbox.target(name), event.details));
+  const withoutEntries = queuedFor.length === 0;
+  const options = { targets: withoutEntries ? targets : queuedFor, limits, order, withoutEntries };
+  const outcome = await addUnlessReused(deps, source, event, options);
+  for (const name of outcome.kind === "accepted" ? targets : []) {
+    if (!queuedFor.includes(name)) deps.inboxCounters.source(source.source).queue(name).deliveries.filtered++;
+  }
+  if (outcome.kind === "accepted" || outcome.kind === "duplicate") deps.inbox.nudge(source);
+  return { eventId: event.eventId, outcome, queuedFor };
 }
 
 /** An id that comes again with another event type is a mismatch, not a duplicate. */

@@ -129,9 +129,10 @@ export function needsCheck(error: unknown): boolean {
   return codes.includes(codeOf(error));
 }
 
-const PASSWORD = "correct the password in the URL or in ONCEWARD_POSTGRES_PASSWORD_FILE";
+export const PASSWORD_FILE = "ONCEWARD_POSTGRES_PASSWORD_FILE";
+const PASSWORD = `correct the password in the URL or in ${PASSWORD_FILE}`;
 const INCOMPLETE = 'the schema onceward is incomplete: create what is missing, as "onceward schema" prints it';
-const TIMEOUT = "ONCEWARD_POSTGRES_TIMEOUT";
+export const TIMEOUT = "ONCEWARD_POSTGRES_TIMEOUT";
 
 /** Failures of a login whose fix is not that of a statement with the same code. */
 function fixForLogin({ code }: LoginRejected, { user, database }: PostgresUrl): string {

@@ -8,7 +8,16 @@ import { showSecretPath } from "../../base/pasted-secret.ts";
 import { runAfter } from "../../base/wait.ts";
 import type { PostgresHost, PostgresUrl } from "../../config/postgres/url.ts";
 import { BYTEA, parseBytea } from "./bytea.ts";
-import { CODE, codeOf, connectTimedOut, isOutage, LoginRejected, OnReplica, Rejection } from "./errors.ts";
+import {
+  CODE,
+  codeOf,
+  connectTimedOut,
+  isOutage,
+  LoginRejected,
+  OnReplica,
+  PASSWORD_FILE,
+  Rejection,
+} from "./errors.ts";
 import { NoTls, openSocket, requireChannelBinding } from "./socket.ts";
 
 export interface Login {
@@ -18,7 +27,6 @@ export interface Login {
   readonly timeoutMs: number;
 }
 
-const PASSWORD_FILE = "ONCEWARD_POSTGRES_PASSWORD_FILE";
 /** NAT gateways forget an idle connection after a few minutes, and the system's default is two hours. */
 const KEEP_ALIVE_MS = 30_000;
 
