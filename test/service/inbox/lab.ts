@@ -28,6 +28,10 @@ export interface InboxConfig {
   readonly webhook?: Fields;
   /** Settings of the targets `a`, `b` and `upstream`. */
   readonly target?: Fields;
+  /** Settings of the target `b` alone. */
+  readonly targetB?: Fields;
+  readonly outbox?: Fields;
+  readonly environment?: Readonly<Record<string, string>>;
   /** The URL of a store. */
   readonly store?: string | undefined;
   /** Turns on encryption and access control. The lab's client is then an operator of its own namespace only. */
@@ -154,7 +158,12 @@ async function start(config: InboxConfig, { namespace, folder, store, service, l
   const settings = {
     topics: topic === null ? [] : [{ name: "orders", namespace, targets: ["a"], ...topic }, ...others],
     ...(webhook && { webhooks: [{ path: "/hook", namespace, secrets, targets: ["upstream"], ...webhook }] }),
-    targets: { a: url("a"), b: url("b"), ...(webhook && { upstream: { ...TARGET, ...target } }) },
+    targets: {
+      a: url("a"),
+      b: { ...url("b"), ...config.targetB },
+      ...(webhook && { upstream: { ...TARGET, ...target } }),
+    },
+    outbox: config.outbox,
   };
   writeFileSync(file, JSON.stringify(settings));
   const environment = {
@@ -165,6 +174,7 @@ async function start(config: InboxConfig, { namespace, folder, store, service, l
     SENDER_SECRET: SENDER_SECRETS[webhook?.scheme as keyof typeof SENDER_SECRETS] ?? "",
     GITHUB_SECRET: SENDER_SECRETS.github,
     ...(config.isSecured && securedSettings(folder, namespace)),
+    ...config.environment,
   };
   const logger = openLogger({ level: "info", out: { write: (line) => void logged.push(JSON.parse(line)) } });
   const sidecar = await startSidecar(loadSettings(environment, parseYaml).settings, { logger, environment });

@@ -143,7 +143,7 @@ func (x Delivery_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Delivery_State.Descriptor instead.
 func (Delivery_State) EnumDescriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{6, 0}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{7, 0}
 }
 
 // How the attempt ended.
@@ -209,7 +209,7 @@ func (x DeliveryAttempt_Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use DeliveryAttempt_Outcome.Descriptor instead.
 func (DeliveryAttempt_Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{14, 0}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{15, 0}
 }
 
 // An event for a topic.
@@ -487,7 +487,9 @@ type InboxSource struct {
 	// When the oldest kept event was accepted. Not set = none is kept.
 	OldestKeptAt *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=oldest_kept_at,json=oldestKeptAt,proto3" json:"oldest_kept_at,omitempty"`
 	// `memory` or `disk` while the store rejects new events for lack of space. Empty otherwise.
-	Shortage      string `protobuf:"bytes,8,opt,name=shortage,proto3" json:"shortage,omitempty"`
+	Shortage string `protobuf:"bytes,8,opt,name=shortage,proto3" json:"shortage,omitempty"`
+	// The topic's rows in the outbox table. Not set = this sidecar does not relay the topic.
+	Outbox        *OutboxTopic `protobuf:"bytes,9,opt,name=outbox,proto3" json:"outbox,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -578,6 +580,95 @@ func (x *InboxSource) GetShortage() string {
 	return ""
 }
 
+func (x *InboxSource) GetOutbox() *OutboxTopic {
+	if x != nil {
+		return x.Outbox
+	}
+	return nil
+}
+
+// A topic's rows in the outbox table. The sidecar reads the numbers about every 5 seconds.
+type OutboxTopic struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The table's name.
+	Table string `protobuf:"bytes,1,opt,name=table,proto3" json:"table,omitempty"`
+	// False = the table cannot be used, so the numbers are out of date.
+	Available bool `protobuf:"varint,2,opt,name=available,proto3" json:"available,omitempty"`
+	// How long the next row has waited to be relayed or checked, in milliseconds; 0 = none is due.
+	LagMs uint64 `protobuf:"varint,3,opt,name=lag_ms,json=lagMs,proto3" json:"lag_ms,omitempty"`
+	// Rows that have an `error`, and wait for an operator.
+	Rejected uint64 `protobuf:"varint,4,opt,name=rejected,proto3" json:"rejected,omitempty"`
+	// Why the table cannot be used, or why the inbox does not accept its rows. Empty = neither is the case.
+	Error         string `protobuf:"bytes,5,opt,name=error,proto3" json:"error,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OutboxTopic) Reset() {
+	*x = OutboxTopic{}
+	mi := &file_onceward_v1_inbox_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OutboxTopic) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OutboxTopic) ProtoMessage() {}
+
+func (x *OutboxTopic) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_inbox_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OutboxTopic.ProtoReflect.Descriptor instead.
+func (*OutboxTopic) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *OutboxTopic) GetTable() string {
+	if x != nil {
+		return x.Table
+	}
+	return ""
+}
+
+func (x *OutboxTopic) GetAvailable() bool {
+	if x != nil {
+		return x.Available
+	}
+	return false
+}
+
+func (x *OutboxTopic) GetLagMs() uint64 {
+	if x != nil {
+		return x.LagMs
+	}
+	return 0
+}
+
+func (x *OutboxTopic) GetRejected() uint64 {
+	if x != nil {
+		return x.Rejected
+	}
+	return 0
+}
+
+func (x *OutboxTopic) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
 // The deliveries of one source to one target.
 type InboxQueue struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -611,7 +702,7 @@ type InboxQueue struct {
 
 func (x *InboxQueue) Reset() {
 	*x = InboxQueue{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[5]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -623,7 +714,7 @@ func (x *InboxQueue) String() string {
 func (*InboxQueue) ProtoMessage() {}
 
 func (x *InboxQueue) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[5]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -636,7 +727,7 @@ func (x *InboxQueue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InboxQueue.ProtoReflect.Descriptor instead.
 func (*InboxQueue) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{5}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *InboxQueue) GetSource() string {
@@ -753,7 +844,7 @@ type Delivery struct {
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[6]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -765,7 +856,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[6]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -778,7 +869,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{6}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Delivery) GetKey() string {
@@ -901,7 +992,7 @@ type ListDeliveriesRequest struct {
 
 func (x *ListDeliveriesRequest) Reset() {
 	*x = ListDeliveriesRequest{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[7]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -913,7 +1004,7 @@ func (x *ListDeliveriesRequest) String() string {
 func (*ListDeliveriesRequest) ProtoMessage() {}
 
 func (x *ListDeliveriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[7]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -926,7 +1017,7 @@ func (x *ListDeliveriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeliveriesRequest.ProtoReflect.Descriptor instead.
 func (*ListDeliveriesRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{7}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ListDeliveriesRequest) GetNamespace() string {
@@ -1012,7 +1103,7 @@ type ListDeliveriesResponse struct {
 
 func (x *ListDeliveriesResponse) Reset() {
 	*x = ListDeliveriesResponse{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[8]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1024,7 +1115,7 @@ func (x *ListDeliveriesResponse) String() string {
 func (*ListDeliveriesResponse) ProtoMessage() {}
 
 func (x *ListDeliveriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[8]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1037,7 +1128,7 @@ func (x *ListDeliveriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeliveriesResponse.ProtoReflect.Descriptor instead.
 func (*ListDeliveriesResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{8}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ListDeliveriesResponse) GetDeliveries() []*Delivery {
@@ -1084,7 +1175,7 @@ type GetEventRequest struct {
 
 func (x *GetEventRequest) Reset() {
 	*x = GetEventRequest{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[9]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1096,7 +1187,7 @@ func (x *GetEventRequest) String() string {
 func (*GetEventRequest) ProtoMessage() {}
 
 func (x *GetEventRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[9]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1109,7 +1200,7 @@ func (x *GetEventRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetEventRequest.ProtoReflect.Descriptor instead.
 func (*GetEventRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{9}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *GetEventRequest) GetNamespace() string {
@@ -1199,7 +1290,7 @@ type GetEventResponse struct {
 
 func (x *GetEventResponse) Reset() {
 	*x = GetEventResponse{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[10]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1211,7 +1302,7 @@ func (x *GetEventResponse) String() string {
 func (*GetEventResponse) ProtoMessage() {}
 
 func (x *GetEventResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[10]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1224,7 +1315,7 @@ func (x *GetEventResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetEventResponse.ProtoReflect.Descriptor instead.
 func (*GetEventResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{10}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *GetEventResponse) GetEvent() *StoredEvent {
@@ -1296,7 +1387,7 @@ type StoredEvent struct {
 
 func (x *StoredEvent) Reset() {
 	*x = StoredEvent{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[11]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1308,7 +1399,7 @@ func (x *StoredEvent) String() string {
 func (*StoredEvent) ProtoMessage() {}
 
 func (x *StoredEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[11]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1321,7 +1412,7 @@ func (x *StoredEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoredEvent.ProtoReflect.Descriptor instead.
 func (*StoredEvent) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{11}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *StoredEvent) GetEventId() string {
@@ -1449,7 +1540,7 @@ type EventHeader struct {
 
 func (x *EventHeader) Reset() {
 	*x = EventHeader{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[12]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1461,7 +1552,7 @@ func (x *EventHeader) String() string {
 func (*EventHeader) ProtoMessage() {}
 
 func (x *EventHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[12]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1474,7 +1565,7 @@ func (x *EventHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventHeader.ProtoReflect.Descriptor instead.
 func (*EventHeader) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{12}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *EventHeader) GetName() string {
@@ -1513,7 +1604,7 @@ type TargetRecord struct {
 
 func (x *TargetRecord) Reset() {
 	*x = TargetRecord{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[13]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1525,7 +1616,7 @@ func (x *TargetRecord) String() string {
 func (*TargetRecord) ProtoMessage() {}
 
 func (x *TargetRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[13]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1538,7 +1629,7 @@ func (x *TargetRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TargetRecord.ProtoReflect.Descriptor instead.
 func (*TargetRecord) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{13}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *TargetRecord) GetTarget() string {
@@ -1607,7 +1698,7 @@ type DeliveryAttempt struct {
 
 func (x *DeliveryAttempt) Reset() {
 	*x = DeliveryAttempt{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[14]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1619,7 +1710,7 @@ func (x *DeliveryAttempt) String() string {
 func (*DeliveryAttempt) ProtoMessage() {}
 
 func (x *DeliveryAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[14]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1632,7 +1723,7 @@ func (x *DeliveryAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeliveryAttempt.ProtoReflect.Descriptor instead.
 func (*DeliveryAttempt) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{14}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *DeliveryAttempt) GetNumber() uint32 {
@@ -1711,7 +1802,7 @@ type ListGapsRequest struct {
 
 func (x *ListGapsRequest) Reset() {
 	*x = ListGapsRequest{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[15]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1723,7 +1814,7 @@ func (x *ListGapsRequest) String() string {
 func (*ListGapsRequest) ProtoMessage() {}
 
 func (x *ListGapsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[15]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1736,7 +1827,7 @@ func (x *ListGapsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGapsRequest.ProtoReflect.Descriptor instead.
 func (*ListGapsRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{15}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ListGapsRequest) GetNamespace() string {
@@ -1815,7 +1906,7 @@ type ListGapsResponse struct {
 
 func (x *ListGapsResponse) Reset() {
 	*x = ListGapsResponse{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[16]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1827,7 +1918,7 @@ func (x *ListGapsResponse) String() string {
 func (*ListGapsResponse) ProtoMessage() {}
 
 func (x *ListGapsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[16]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1840,7 +1931,7 @@ func (x *ListGapsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGapsResponse.ProtoReflect.Descriptor instead.
 func (*ListGapsResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{16}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ListGapsResponse) GetGaps() []*StreamGap {
@@ -1877,7 +1968,7 @@ type StreamGap struct {
 
 func (x *StreamGap) Reset() {
 	*x = StreamGap{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[17]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1889,7 +1980,7 @@ func (x *StreamGap) String() string {
 func (*StreamGap) ProtoMessage() {}
 
 func (x *StreamGap) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[17]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1902,7 +1993,7 @@ func (x *StreamGap) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamGap.ProtoReflect.Descriptor instead.
 func (*StreamGap) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{17}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *StreamGap) GetStream() string {
@@ -1953,7 +2044,7 @@ type SequenceRange struct {
 
 func (x *SequenceRange) Reset() {
 	*x = SequenceRange{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[18]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1965,7 +2056,7 @@ func (x *SequenceRange) String() string {
 func (*SequenceRange) ProtoMessage() {}
 
 func (x *SequenceRange) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[18]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1978,7 +2069,7 @@ func (x *SequenceRange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SequenceRange.ProtoReflect.Descriptor instead.
 func (*SequenceRange) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{18}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *SequenceRange) GetFrom() uint64 {
@@ -2033,7 +2124,7 @@ type RedriveRequest struct {
 
 func (x *RedriveRequest) Reset() {
 	*x = RedriveRequest{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[19]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2045,7 +2136,7 @@ func (x *RedriveRequest) String() string {
 func (*RedriveRequest) ProtoMessage() {}
 
 func (x *RedriveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[19]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2058,7 +2149,7 @@ func (x *RedriveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedriveRequest.ProtoReflect.Descriptor instead.
 func (*RedriveRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{19}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *RedriveRequest) GetNamespace() string {
@@ -2172,7 +2263,7 @@ type RedriveResponse struct {
 
 func (x *RedriveResponse) Reset() {
 	*x = RedriveResponse{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[20]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2184,7 +2275,7 @@ func (x *RedriveResponse) String() string {
 func (*RedriveResponse) ProtoMessage() {}
 
 func (x *RedriveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[20]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2197,7 +2288,7 @@ func (x *RedriveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedriveResponse.ProtoReflect.Descriptor instead.
 func (*RedriveResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{20}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *RedriveResponse) GetCount() uint32 {
@@ -2249,7 +2340,7 @@ type DiscardRequest struct {
 
 func (x *DiscardRequest) Reset() {
 	*x = DiscardRequest{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[21]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2261,7 +2352,7 @@ func (x *DiscardRequest) String() string {
 func (*DiscardRequest) ProtoMessage() {}
 
 func (x *DiscardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[21]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2274,7 +2365,7 @@ func (x *DiscardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardRequest.ProtoReflect.Descriptor instead.
 func (*DiscardRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{21}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *DiscardRequest) GetNamespace() string {
@@ -2383,7 +2474,7 @@ type DiscardResponse struct {
 
 func (x *DiscardResponse) Reset() {
 	*x = DiscardResponse{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[22]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2395,7 +2486,7 @@ func (x *DiscardResponse) String() string {
 func (*DiscardResponse) ProtoMessage() {}
 
 func (x *DiscardResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[22]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2408,7 +2499,7 @@ func (x *DiscardResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardResponse.ProtoReflect.Descriptor instead.
 func (*DiscardResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{22}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *DiscardResponse) GetCount() uint32 {
@@ -2469,7 +2560,7 @@ type ReplayRequest struct {
 
 func (x *ReplayRequest) Reset() {
 	*x = ReplayRequest{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[23]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2481,7 +2572,7 @@ func (x *ReplayRequest) String() string {
 func (*ReplayRequest) ProtoMessage() {}
 
 func (x *ReplayRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[23]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2494,7 +2585,7 @@ func (x *ReplayRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayRequest.ProtoReflect.Descriptor instead.
 func (*ReplayRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{23}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ReplayRequest) GetNamespace() string {
@@ -2604,7 +2695,7 @@ type ReplayResponse struct {
 
 func (x *ReplayResponse) Reset() {
 	*x = ReplayResponse{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[24]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2616,7 +2707,7 @@ func (x *ReplayResponse) String() string {
 func (*ReplayResponse) ProtoMessage() {}
 
 func (x *ReplayResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[24]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2629,7 +2720,7 @@ func (x *ReplayResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayResponse.ProtoReflect.Descriptor instead.
 func (*ReplayResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{24}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ReplayResponse) GetCount() uint32 {
@@ -2672,7 +2763,7 @@ type PauseQueueRequest struct {
 
 func (x *PauseQueueRequest) Reset() {
 	*x = PauseQueueRequest{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[25]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2684,7 +2775,7 @@ func (x *PauseQueueRequest) String() string {
 func (*PauseQueueRequest) ProtoMessage() {}
 
 func (x *PauseQueueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[25]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2697,7 +2788,7 @@ func (x *PauseQueueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseQueueRequest.ProtoReflect.Descriptor instead.
 func (*PauseQueueRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{25}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *PauseQueueRequest) GetNamespace() string {
@@ -2746,7 +2837,7 @@ type PauseQueueResponse struct {
 
 func (x *PauseQueueResponse) Reset() {
 	*x = PauseQueueResponse{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[26]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2758,7 +2849,7 @@ func (x *PauseQueueResponse) String() string {
 func (*PauseQueueResponse) ProtoMessage() {}
 
 func (x *PauseQueueResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[26]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2771,7 +2862,7 @@ func (x *PauseQueueResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseQueueResponse.ProtoReflect.Descriptor instead.
 func (*PauseQueueResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{26}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *PauseQueueResponse) GetChanged() bool {
@@ -2800,7 +2891,7 @@ type ResumeQueueRequest struct {
 
 func (x *ResumeQueueRequest) Reset() {
 	*x = ResumeQueueRequest{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[27]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2812,7 +2903,7 @@ func (x *ResumeQueueRequest) String() string {
 func (*ResumeQueueRequest) ProtoMessage() {}
 
 func (x *ResumeQueueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[27]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2825,7 +2916,7 @@ func (x *ResumeQueueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeQueueRequest.ProtoReflect.Descriptor instead.
 func (*ResumeQueueRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{27}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ResumeQueueRequest) GetNamespace() string {
@@ -2874,7 +2965,7 @@ type ResumeQueueResponse struct {
 
 func (x *ResumeQueueResponse) Reset() {
 	*x = ResumeQueueResponse{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[28]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2886,7 +2977,7 @@ func (x *ResumeQueueResponse) String() string {
 func (*ResumeQueueResponse) ProtoMessage() {}
 
 func (x *ResumeQueueResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[28]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2899,7 +2990,7 @@ func (x *ResumeQueueResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeQueueResponse.ProtoReflect.Descriptor instead.
 func (*ResumeQueueResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{28}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ResumeQueueResponse) GetChanged() bool {
@@ -2935,7 +3026,7 @@ const file_onceward_v1_inbox_proto_rawDesc = "" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\"y\n" +
 	"\x12ListQueuesResponse\x12/\n" +
 	"\x06queues\x18\x01 \x03(\v2\x17.onceward.v1.InboxQueueR\x06queues\x122\n" +
-	"\asources\x18\x02 \x03(\v2\x18.onceward.v1.InboxSourceR\asources\"\xcc\x02\n" +
+	"\asources\x18\x02 \x03(\v2\x18.onceward.v1.InboxSourceR\asources\"\xfe\x02\n" +
 	"\vInboxSource\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12#\n" +
 	"\rbacklog_bytes\x18\x02 \x01(\x04R\fbacklogBytes\x12*\n" +
@@ -2945,7 +3036,14 @@ const file_onceward_v1_inbox_proto_rawDesc = "" +
 	"\n" +
 	"kept_bytes\x18\x06 \x01(\x04R\tkeptBytes\x12@\n" +
 	"\x0eoldest_kept_at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\foldestKeptAt\x12\x1a\n" +
-	"\bshortage\x18\b \x01(\tR\bshortage\"\xb9\x02\n" +
+	"\bshortage\x18\b \x01(\tR\bshortage\x120\n" +
+	"\x06outbox\x18\t \x01(\v2\x18.onceward.v1.OutboxTopicR\x06outbox\"\x8a\x01\n" +
+	"\vOutboxTopic\x12\x14\n" +
+	"\x05table\x18\x01 \x01(\tR\x05table\x12\x1c\n" +
+	"\tavailable\x18\x02 \x01(\bR\tavailable\x12\x15\n" +
+	"\x06lag_ms\x18\x03 \x01(\x04R\x05lagMs\x12\x1a\n" +
+	"\brejected\x18\x04 \x01(\x04R\brejected\x12\x14\n" +
+	"\x05error\x18\x05 \x01(\tR\x05error\"\xb9\x02\n" +
 	"\n" +
 	"InboxQueue\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x16\n" +
@@ -3204,7 +3302,7 @@ func file_onceward_v1_inbox_proto_rawDescGZIP() []byte {
 }
 
 var file_onceward_v1_inbox_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_onceward_v1_inbox_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
+var file_onceward_v1_inbox_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
 var file_onceward_v1_inbox_proto_goTypes = []any{
 	(EnqueueResponse_Outcome)(0),   // 0: onceward.v1.EnqueueResponse.Outcome
 	(Delivery_State)(0),            // 1: onceward.v1.Delivery.State
@@ -3214,84 +3312,86 @@ var file_onceward_v1_inbox_proto_goTypes = []any{
 	(*ListQueuesRequest)(nil),      // 5: onceward.v1.ListQueuesRequest
 	(*ListQueuesResponse)(nil),     // 6: onceward.v1.ListQueuesResponse
 	(*InboxSource)(nil),            // 7: onceward.v1.InboxSource
-	(*InboxQueue)(nil),             // 8: onceward.v1.InboxQueue
-	(*Delivery)(nil),               // 9: onceward.v1.Delivery
-	(*ListDeliveriesRequest)(nil),  // 10: onceward.v1.ListDeliveriesRequest
-	(*ListDeliveriesResponse)(nil), // 11: onceward.v1.ListDeliveriesResponse
-	(*GetEventRequest)(nil),        // 12: onceward.v1.GetEventRequest
-	(*GetEventResponse)(nil),       // 13: onceward.v1.GetEventResponse
-	(*StoredEvent)(nil),            // 14: onceward.v1.StoredEvent
-	(*EventHeader)(nil),            // 15: onceward.v1.EventHeader
-	(*TargetRecord)(nil),           // 16: onceward.v1.TargetRecord
-	(*DeliveryAttempt)(nil),        // 17: onceward.v1.DeliveryAttempt
-	(*ListGapsRequest)(nil),        // 18: onceward.v1.ListGapsRequest
-	(*ListGapsResponse)(nil),       // 19: onceward.v1.ListGapsResponse
-	(*StreamGap)(nil),              // 20: onceward.v1.StreamGap
-	(*SequenceRange)(nil),          // 21: onceward.v1.SequenceRange
-	(*RedriveRequest)(nil),         // 22: onceward.v1.RedriveRequest
-	(*RedriveResponse)(nil),        // 23: onceward.v1.RedriveResponse
-	(*DiscardRequest)(nil),         // 24: onceward.v1.DiscardRequest
-	(*DiscardResponse)(nil),        // 25: onceward.v1.DiscardResponse
-	(*ReplayRequest)(nil),          // 26: onceward.v1.ReplayRequest
-	(*ReplayResponse)(nil),         // 27: onceward.v1.ReplayResponse
-	(*PauseQueueRequest)(nil),      // 28: onceward.v1.PauseQueueRequest
-	(*PauseQueueResponse)(nil),     // 29: onceward.v1.PauseQueueResponse
-	(*ResumeQueueRequest)(nil),     // 30: onceward.v1.ResumeQueueRequest
-	(*ResumeQueueResponse)(nil),    // 31: onceward.v1.ResumeQueueResponse
-	(*timestamppb.Timestamp)(nil),  // 32: google.protobuf.Timestamp
-	(*RecordAddress)(nil),          // 33: onceward.v1.RecordAddress
-	(*Record)(nil),                 // 34: onceward.v1.Record
+	(*OutboxTopic)(nil),            // 8: onceward.v1.OutboxTopic
+	(*InboxQueue)(nil),             // 9: onceward.v1.InboxQueue
+	(*Delivery)(nil),               // 10: onceward.v1.Delivery
+	(*ListDeliveriesRequest)(nil),  // 11: onceward.v1.ListDeliveriesRequest
+	(*ListDeliveriesResponse)(nil), // 12: onceward.v1.ListDeliveriesResponse
+	(*GetEventRequest)(nil),        // 13: onceward.v1.GetEventRequest
+	(*GetEventResponse)(nil),       // 14: onceward.v1.GetEventResponse
+	(*StoredEvent)(nil),            // 15: onceward.v1.StoredEvent
+	(*EventHeader)(nil),            // 16: onceward.v1.EventHeader
+	(*TargetRecord)(nil),           // 17: onceward.v1.TargetRecord
+	(*DeliveryAttempt)(nil),        // 18: onceward.v1.DeliveryAttempt
+	(*ListGapsRequest)(nil),        // 19: onceward.v1.ListGapsRequest
+	(*ListGapsResponse)(nil),       // 20: onceward.v1.ListGapsResponse
+	(*StreamGap)(nil),              // 21: onceward.v1.StreamGap
+	(*SequenceRange)(nil),          // 22: onceward.v1.SequenceRange
+	(*RedriveRequest)(nil),         // 23: onceward.v1.RedriveRequest
+	(*RedriveResponse)(nil),        // 24: onceward.v1.RedriveResponse
+	(*DiscardRequest)(nil),         // 25: onceward.v1.DiscardRequest
+	(*DiscardResponse)(nil),        // 26: onceward.v1.DiscardResponse
+	(*ReplayRequest)(nil),          // 27: onceward.v1.ReplayRequest
+	(*ReplayResponse)(nil),         // 28: onceward.v1.ReplayResponse
+	(*PauseQueueRequest)(nil),      // 29: onceward.v1.PauseQueueRequest
+	(*PauseQueueResponse)(nil),     // 30: onceward.v1.PauseQueueResponse
+	(*ResumeQueueRequest)(nil),     // 31: onceward.v1.ResumeQueueRequest
+	(*ResumeQueueResponse)(nil),    // 32: onceward.v1.ResumeQueueResponse
+	(*timestamppb.Timestamp)(nil),  // 33: google.protobuf.Timestamp
+	(*RecordAddress)(nil),          // 34: onceward.v1.RecordAddress
+	(*Record)(nil),                 // 35: onceward.v1.Record
 }
 var file_onceward_v1_inbox_proto_depIdxs = []int32{
 	0,  // 0: onceward.v1.EnqueueResponse.outcome:type_name -> onceward.v1.EnqueueResponse.Outcome
-	8,  // 1: onceward.v1.ListQueuesResponse.queues:type_name -> onceward.v1.InboxQueue
+	9,  // 1: onceward.v1.ListQueuesResponse.queues:type_name -> onceward.v1.InboxQueue
 	7,  // 2: onceward.v1.ListQueuesResponse.sources:type_name -> onceward.v1.InboxSource
-	32, // 3: onceward.v1.InboxSource.oldest_kept_at:type_name -> google.protobuf.Timestamp
-	33, // 4: onceward.v1.Delivery.address:type_name -> onceward.v1.RecordAddress
-	1,  // 5: onceward.v1.Delivery.state:type_name -> onceward.v1.Delivery.State
-	32, // 6: onceward.v1.Delivery.accepted_at:type_name -> google.protobuf.Timestamp
-	32, // 7: onceward.v1.Delivery.delivered_at:type_name -> google.protobuf.Timestamp
-	1,  // 8: onceward.v1.ListDeliveriesRequest.state:type_name -> onceward.v1.Delivery.State
-	9,  // 9: onceward.v1.ListDeliveriesResponse.deliveries:type_name -> onceward.v1.Delivery
-	14, // 10: onceward.v1.GetEventResponse.event:type_name -> onceward.v1.StoredEvent
-	16, // 11: onceward.v1.GetEventResponse.targets:type_name -> onceward.v1.TargetRecord
-	32, // 12: onceward.v1.StoredEvent.accepted_at:type_name -> google.protobuf.Timestamp
-	15, // 13: onceward.v1.StoredEvent.headers:type_name -> onceward.v1.EventHeader
-	33, // 14: onceward.v1.StoredEvent.address:type_name -> onceward.v1.RecordAddress
-	34, // 15: onceward.v1.TargetRecord.record:type_name -> onceward.v1.Record
-	17, // 16: onceward.v1.TargetRecord.last_attempts:type_name -> onceward.v1.DeliveryAttempt
-	32, // 17: onceward.v1.TargetRecord.retry_at:type_name -> google.protobuf.Timestamp
-	2,  // 18: onceward.v1.DeliveryAttempt.outcome:type_name -> onceward.v1.DeliveryAttempt.Outcome
-	32, // 19: onceward.v1.DeliveryAttempt.started_at:type_name -> google.protobuf.Timestamp
-	20, // 20: onceward.v1.ListGapsResponse.gaps:type_name -> onceward.v1.StreamGap
-	21, // 21: onceward.v1.StreamGap.missing:type_name -> onceward.v1.SequenceRange
-	1,  // 22: onceward.v1.RedriveRequest.state:type_name -> onceward.v1.Delivery.State
-	1,  // 23: onceward.v1.DiscardRequest.state:type_name -> onceward.v1.Delivery.State
-	3,  // 24: onceward.v1.InboxService.Enqueue:input_type -> onceward.v1.EnqueueRequest
-	5,  // 25: onceward.v1.InboxService.ListQueues:input_type -> onceward.v1.ListQueuesRequest
-	10, // 26: onceward.v1.InboxService.ListDeliveries:input_type -> onceward.v1.ListDeliveriesRequest
-	12, // 27: onceward.v1.InboxService.GetEvent:input_type -> onceward.v1.GetEventRequest
-	18, // 28: onceward.v1.InboxService.ListGaps:input_type -> onceward.v1.ListGapsRequest
-	22, // 29: onceward.v1.InboxService.Redrive:input_type -> onceward.v1.RedriveRequest
-	24, // 30: onceward.v1.InboxService.Discard:input_type -> onceward.v1.DiscardRequest
-	26, // 31: onceward.v1.InboxService.Replay:input_type -> onceward.v1.ReplayRequest
-	28, // 32: onceward.v1.InboxService.PauseQueue:input_type -> onceward.v1.PauseQueueRequest
-	30, // 33: onceward.v1.InboxService.ResumeQueue:input_type -> onceward.v1.ResumeQueueRequest
-	4,  // 34: onceward.v1.InboxService.Enqueue:output_type -> onceward.v1.EnqueueResponse
-	6,  // 35: onceward.v1.InboxService.ListQueues:output_type -> onceward.v1.ListQueuesResponse
-	11, // 36: onceward.v1.InboxService.ListDeliveries:output_type -> onceward.v1.ListDeliveriesResponse
-	13, // 37: onceward.v1.InboxService.GetEvent:output_type -> onceward.v1.GetEventResponse
-	19, // 38: onceward.v1.InboxService.ListGaps:output_type -> onceward.v1.ListGapsResponse
-	23, // 39: onceward.v1.InboxService.Redrive:output_type -> onceward.v1.RedriveResponse
-	25, // 40: onceward.v1.InboxService.Discard:output_type -> onceward.v1.DiscardResponse
-	27, // 41: onceward.v1.InboxService.Replay:output_type -> onceward.v1.ReplayResponse
-	29, // 42: onceward.v1.InboxService.PauseQueue:output_type -> onceward.v1.PauseQueueResponse
-	31, // 43: onceward.v1.InboxService.ResumeQueue:output_type -> onceward.v1.ResumeQueueResponse
-	34, // [34:44] is the sub-list for method output_type
-	24, // [24:34] is the sub-list for method input_type
-	24, // [24:24] is the sub-list for extension type_name
-	24, // [24:24] is the sub-list for extension extendee
-	0,  // [0:24] is the sub-list for field type_name
+	33, // 3: onceward.v1.InboxSource.oldest_kept_at:type_name -> google.protobuf.Timestamp
+	8,  // 4: onceward.v1.InboxSource.outbox:type_name -> onceward.v1.OutboxTopic
+	34, // 5: onceward.v1.Delivery.address:type_name -> onceward.v1.RecordAddress
+	1,  // 6: onceward.v1.Delivery.state:type_name -> onceward.v1.Delivery.State
+	33, // 7: onceward.v1.Delivery.accepted_at:type_name -> google.protobuf.Timestamp
+	33, // 8: onceward.v1.Delivery.delivered_at:type_name -> google.protobuf.Timestamp
+	1,  // 9: onceward.v1.ListDeliveriesRequest.state:type_name -> onceward.v1.Delivery.State
+	10, // 10: onceward.v1.ListDeliveriesResponse.deliveries:type_name -> onceward.v1.Delivery
+	15, // 11: onceward.v1.GetEventResponse.event:type_name -> onceward.v1.StoredEvent
+	17, // 12: onceward.v1.GetEventResponse.targets:type_name -> onceward.v1.TargetRecord
+	33, // 13: onceward.v1.StoredEvent.accepted_at:type_name -> google.protobuf.Timestamp
+	16, // 14: onceward.v1.StoredEvent.headers:type_name -> onceward.v1.EventHeader
+	34, // 15: onceward.v1.StoredEvent.address:type_name -> onceward.v1.RecordAddress
+	35, // 16: onceward.v1.TargetRecord.record:type_name -> onceward.v1.Record
+	18, // 17: onceward.v1.TargetRecord.last_attempts:type_name -> onceward.v1.DeliveryAttempt
+	33, // 18: onceward.v1.TargetRecord.retry_at:type_name -> google.protobuf.Timestamp
+	2,  // 19: onceward.v1.DeliveryAttempt.outcome:type_name -> onceward.v1.DeliveryAttempt.Outcome
+	33, // 20: onceward.v1.DeliveryAttempt.started_at:type_name -> google.protobuf.Timestamp
+	21, // 21: onceward.v1.ListGapsResponse.gaps:type_name -> onceward.v1.StreamGap
+	22, // 22: onceward.v1.StreamGap.missing:type_name -> onceward.v1.SequenceRange
+	1,  // 23: onceward.v1.RedriveRequest.state:type_name -> onceward.v1.Delivery.State
+	1,  // 24: onceward.v1.DiscardRequest.state:type_name -> onceward.v1.Delivery.State
+	3,  // 25: onceward.v1.InboxService.Enqueue:input_type -> onceward.v1.EnqueueRequest
+	5,  // 26: onceward.v1.InboxService.ListQueues:input_type -> onceward.v1.ListQueuesRequest
+	11, // 27: onceward.v1.InboxService.ListDeliveries:input_type -> onceward.v1.ListDeliveriesRequest
+	13, // 28: onceward.v1.InboxService.GetEvent:input_type -> onceward.v1.GetEventRequest
+	19, // 29: onceward.v1.InboxService.ListGaps:input_type -> onceward.v1.ListGapsRequest
+	23, // 30: onceward.v1.InboxService.Redrive:input_type -> onceward.v1.RedriveRequest
+	25, // 31: onceward.v1.InboxService.Discard:input_type -> onceward.v1.DiscardRequest
+	27, // 32: onceward.v1.InboxService.Replay:input_type -> onceward.v1.ReplayRequest
+	29, // 33: onceward.v1.InboxService.PauseQueue:input_type -> onceward.v1.PauseQueueRequest
+	31, // 34: onceward.v1.InboxService.ResumeQueue:input_type -> onceward.v1.ResumeQueueRequest
+	4,  // 35: onceward.v1.InboxService.Enqueue:output_type -> onceward.v1.EnqueueResponse
+	6,  // 36: onceward.v1.InboxService.ListQueues:output_type -> onceward.v1.ListQueuesResponse
+	12, // 37: onceward.v1.InboxService.ListDeliveries:output_type -> onceward.v1.ListDeliveriesResponse
+	14, // 38: onceward.v1.InboxService.GetEvent:output_type -> onceward.v1.GetEventResponse
+	20, // 39: onceward.v1.InboxService.ListGaps:output_type -> onceward.v1.ListGapsResponse
+	24, // 40: onceward.v1.InboxService.Redrive:output_type -> onceward.v1.RedriveResponse
+	26, // 41: onceward.v1.InboxService.Discard:output_type -> onceward.v1.DiscardResponse
+	28, // 42: onceward.v1.InboxService.Replay:output_type -> onceward.v1.ReplayResponse
+	30, // 43: onceward.v1.InboxService.PauseQueue:output_type -> onceward.v1.PauseQueueResponse
+	32, // 44: onceward.v1.InboxService.ResumeQueue:output_type -> onceward.v1.ResumeQueueResponse
+	35, // [35:45] is the sub-list for method output_type
+	25, // [25:35] is the sub-list for method input_type
+	25, // [25:25] is the sub-list for extension type_name
+	25, // [25:25] is the sub-list for extension extendee
+	0,  // [0:25] is the sub-list for field type_name
 }
 
 func init() { file_onceward_v1_inbox_proto_init() }
@@ -3301,18 +3401,18 @@ func file_onceward_v1_inbox_proto_init() {
 	}
 	file_onceward_v1_types_proto_init()
 	file_onceward_v1_inbox_proto_msgTypes[0].OneofWrappers = []any{}
-	file_onceward_v1_inbox_proto_msgTypes[5].OneofWrappers = []any{}
 	file_onceward_v1_inbox_proto_msgTypes[6].OneofWrappers = []any{}
-	file_onceward_v1_inbox_proto_msgTypes[11].OneofWrappers = []any{}
-	file_onceward_v1_inbox_proto_msgTypes[14].OneofWrappers = []any{}
-	file_onceward_v1_inbox_proto_msgTypes[17].OneofWrappers = []any{}
+	file_onceward_v1_inbox_proto_msgTypes[7].OneofWrappers = []any{}
+	file_onceward_v1_inbox_proto_msgTypes[12].OneofWrappers = []any{}
+	file_onceward_v1_inbox_proto_msgTypes[15].OneofWrappers = []any{}
+	file_onceward_v1_inbox_proto_msgTypes[18].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_onceward_v1_inbox_proto_rawDesc), len(file_onceward_v1_inbox_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   29,
+			NumMessages:   30,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

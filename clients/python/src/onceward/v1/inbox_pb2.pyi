@@ -175,6 +175,7 @@ class InboxSource(google.protobuf.message.Message):
     KEPT_BYTES_FIELD_NUMBER: builtins.int
     OLDEST_KEPT_AT_FIELD_NUMBER: builtins.int
     SHORTAGE_FIELD_NUMBER: builtins.int
+    OUTBOX_FIELD_NUMBER: builtins.int
     source: builtins.str
     """The path or the topic's name."""
     backlog_bytes: builtins.int
@@ -192,6 +193,9 @@ class InboxSource(google.protobuf.message.Message):
         """When the oldest kept event was accepted. Not set = none is kept."""
     shortage: builtins.str
     """`memory` or `disk` while the store rejects new events for lack of space. Empty otherwise."""
+    @property
+    def outbox(self) -> global___OutboxTopic:
+        """The topic's rows in the outbox table. Not set = this sidecar does not relay the topic."""
     def __init__(
         self,
         *,
@@ -203,11 +207,46 @@ class InboxSource(google.protobuf.message.Message):
         kept_bytes: builtins.int = ...,
         oldest_kept_at: google.protobuf.timestamp_pb2.Timestamp | None = ...,
         shortage: builtins.str = ...,
+        outbox: global___OutboxTopic | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing_extensions.Literal["oldest_kept_at", b"oldest_kept_at"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing_extensions.Literal["backlog_bytes", b"backlog_bytes", "backlog_bytes_max", b"backlog_bytes_max", "backlog_entries", b"backlog_entries", "backlog_entries_max", b"backlog_entries_max", "kept_bytes", b"kept_bytes", "oldest_kept_at", b"oldest_kept_at", "shortage", b"shortage", "source", b"source"]) -> None: ...
+    def HasField(self, field_name: typing_extensions.Literal["oldest_kept_at", b"oldest_kept_at", "outbox", b"outbox"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing_extensions.Literal["backlog_bytes", b"backlog_bytes", "backlog_bytes_max", b"backlog_bytes_max", "backlog_entries", b"backlog_entries", "backlog_entries_max", b"backlog_entries_max", "kept_bytes", b"kept_bytes", "oldest_kept_at", b"oldest_kept_at", "outbox", b"outbox", "shortage", b"shortage", "source", b"source"]) -> None: ...
 
 global___InboxSource = InboxSource
+
+@typing_extensions.final
+class OutboxTopic(google.protobuf.message.Message):
+    """A topic's rows in the outbox table. The sidecar reads the numbers about every 5 seconds."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    TABLE_FIELD_NUMBER: builtins.int
+    AVAILABLE_FIELD_NUMBER: builtins.int
+    LAG_MS_FIELD_NUMBER: builtins.int
+    REJECTED_FIELD_NUMBER: builtins.int
+    ERROR_FIELD_NUMBER: builtins.int
+    table: builtins.str
+    """The table's name."""
+    available: builtins.bool
+    """False = the table cannot be used, so the numbers are out of date."""
+    lag_ms: builtins.int
+    """How long the next row has waited to be relayed or checked, in milliseconds; 0 = none is due."""
+    rejected: builtins.int
+    """Rows that have an `error`, and wait for an operator."""
+    error: builtins.str
+    """Why the table cannot be used, or why the inbox does not accept its rows. Empty = neither is the case."""
+    def __init__(
+        self,
+        *,
+        table: builtins.str = ...,
+        available: builtins.bool = ...,
+        lag_ms: builtins.int = ...,
+        rejected: builtins.int = ...,
+        error: builtins.str = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["available", b"available", "error", b"error", "lag_ms", b"lag_ms", "rejected", b"rejected", "table", b"table"]) -> None: ...
+
+global___OutboxTopic = OutboxTopic
 
 @typing_extensions.final
 class InboxQueue(google.protobuf.message.Message):

@@ -1,0 +1,95 @@
+/** A database that cannot be used leaves the sidecar ready, and the warning names the fix. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, it, onTestFinished } from "vitest";
+import { onceward } from "../cli/process.ts";
+import { POLL } from "../service/inbox/lab.ts";
+import { PASSWORD, ROLE } from "../support/postgres-server.ts";
+import { freshFolder } from "../support/sidecar.ts";
+import { insertOf, type OutboxLab, openOutbox, SCRIPT, usePostgres } from "./lab.ts";
+
+const server = usePostgres();
+const WITH_ROW = `${SCRIPT} ${insertOf("1")};`;
+
+async function expectWarning(lab: OutboxLab, fix: string) {
+  await expect.poll(() => lab.warnings(), POLL).toEqual({ OUTBOX_UNAVAILABLE: expect.stringContaining(fix) });
+  const { OUTBOX_UNAVAILABLE: message = "" } = await lab.warnings();
+  expect((await fetch(`http://${lab.sidecar().ops}/readyz`)).status).toBe(200);
+  expect([await lab.metric("outbox_up"), await lab.metric("outbox_rows")]).toEqual([0, 0]);
+  expect(JSON.stringify([message, lab.logged, await lab.status()])).not.toContain(PASSWORD);
+  expect(message).not.toContain("ONCEWARD_");
+  return message;
+}
+
+async function expectRecovery(lab: OutboxLab) {
+  await lab.receives(["1"]);
+  await expect.poll(() => lab.warnings(), POLL).toEqual({});
+  expect(await lab.metric("outbox_up")).toBe(1);
+}
+
+it.for(["SELECT", "DELETE", "UPDATE (pending)"])("prints the GRANT that restores %s", async (privilege) => {
+  const lab = await openOutbox(server(), { script: `${WITH_ROW} REVOKE ${privilege} ON onceward_outbox FROM ${ROLE}` });
+  await lab.sql(/GRANT.*/.exec(await expectWarning(lab, "permission denied"))?.[0] ?? "");
+  await expectRecovery(lab);
+});
+
+it.for([
+  ["RENAME TO other", "onceward schema --outbox"],
+  ["DROP pending CASCADE", "onceward schema --outbox"],
+  ["DROP CONSTRAINT onceward_outbox_body_check, ALTER body TYPE jsonb USING body::jsonb", "onceward schema --outbox"],
+  ["ENABLE ROW LEVEL SECURITY", "grant BYPASSRLS"],
+])("names the fix after %s", async ([change, fix = ""]) => {
+  const lab = await openOutbox(server(), { script: `${WITH_ROW} ALTER TABLE onceward_outbox ${change}` });
+  await expectWarning(lab, fix);
+  await lab.sql(`DROP TABLE IF EXISTS onceward_outbox; ${WITH_ROW}`);
+  await expectRecovery(lab);
+});
+
+it.for([
+  ["ascii", "ENCODING SQL_ASCII LOCALE 'C' TEMPLATE template0", "off", "use UTF8"],
+  ["readonly", "", "on", "use the primary's address"],
+])("rejects the database %s", async ([name, options, readOnly, fix = ""]) => {
+  await server().sql(`CREATE DATABASE ${name} ${options}`);
+  await server().sql(`${WITH_ROW} ALTER DATABASE ${name} SET default_transaction_read_only = ${readOnly}`, name);
+  await expectWarning(await openOutbox(server(), { environment: { SHOP_URL: server().url(name) } }), fix);
+});
+
+it("starts while the database is down", async () => {
+  const lab = await openOutbox(server());
+  await server().stop("SIGINT");
+  await lab.deploy({});
+  await expectWarning(lab, "check that the database is up").finally(() => server().resume());
+  await lab.insert("1");
+  await expectRecovery(lab);
+});
+
+it("stops waiting for a migration's lock, so that its connections do not pile up", async () => {
+  const lab = await openOutbox(server());
+  const migration = await lab.connect();
+  await migration.query(`BEGIN; LOCK onceward_outbox; ${insertOf("1")}`);
+  await expectWarning(lab, "pg_locks");
+  await migration.query("COMMIT");
+  await expectRecovery(lab);
+});
+
+it("reads the password file again for each connection", async () => {
+  const folder = freshFolder();
+  onTestFinished(folder.remove);
+  const file = join(folder.path, "password");
+  await server().sql(WITH_ROW);
+  const environment = { SHOP_URL: server().url().replace(`:${PASSWORD}`, "") };
+  const lab = await openOutbox(server(), { environment, outbox: { password_file: file } });
+  await expectWarning(lab, "outbox.password_file: cannot read");
+  writeFileSync(file, `${PASSWORD}-old`);
+  await expectWarning(lab, "correct the password in the URL or in outbox.password_file");
+  writeFileSync(file, `\uFEFF${PASSWORD}\r\n`);
+  await expectRecovery(lab);
+});
+
+it("shows the settings without the password", async () => {
+  const env = { ONCEWARD_CONFIG: (await openOutbox(server())).file, SHOP_URL: server().url() };
+  const [text, json] = await Promise.all([onceward(["config"], { env }), onceward(["config", "--json"], { env })]);
+  expect(text.stdout).toMatch(/outbox.table +onceward_outbox +default\noutbox.topics +orders +file/);
+  expect(JSON.parse(json.stdout).outbox).toMatchObject({ url: expect.stringMatching(/^postgres:/), poll: "10ms" });
+  expect(JSON.stringify([text, json])).not.toContain(PASSWORD);
+});
