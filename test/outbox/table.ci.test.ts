@@ -1,0 +1,72 @@
+/** The table's locks, its batches, and the number of rows that its statements read. */
+import { expect, it, onTestFinished } from "vitest";
+import { parsePostgresUrl } from "../../src/config/postgres/url.ts";
+import type { OutboxRow, RowSet, Verdict } from "../../src/store/outbox-port.ts";
+import { PostgresOutbox } from "../../src/store/postgres/outbox/table.ts";
+import { POLL } from "../service/inbox/lab.ts";
+import { SCRIPT, usePostgres } from "./lab.ts";
+
+const server = usePostgres();
+const ORDERS = { topic: "orders", state: "new" } as const;
+const rowsOf = (topic: string, count: number, body = "'{}'") =>
+  `INSERT INTO onceward_outbox (topic, body) SELECT '${topic}', ${body} FROM generate_series(1, ${count});`;
+
+async function openDatabase(script: string) {
+  const database = await server().newDatabase();
+  const sql = (text: string) => server().sql(text, database);
+  await sql(`${SCRIPT} ALTER TABLE onceward_outbox SET (autovacuum_enabled = false)`);
+  await sql("VACUUM ANALYZE onceward_outbox");
+  await sql(script);
+  const open = () => {
+    const login = { url: parsePostgresUrl(server().url(database)), passwordFile: "", timeoutMs: POLL.timeout };
+    const table = new PostgresOutbox(login, "onceward_outbox");
+    onTestFinished(() => table.close());
+    return table;
+  };
+  return { sql, open };
+}
+
+function take(table: PostgresOutbox, set: RowSet, verdict: Verdict = { kind: "delete" }) {
+  return table.process(set, async (rows: readonly OutboxRow[]) => new Map(rows.map(({ id }) => [id, verdict])));
+}
+
+it("gives a topic to one sidecar at a time", async () => {
+  const { open } = await openDatabase(rowsOf("orders", 201) + rowsOf("mails", 1));
+  const [first, second] = [open(), open()];
+  const taken: number[] = [];
+  await first.process(ORDERS, async () => {
+    taken.push(await take(second, ORDERS), await take(second, { ...ORDERS, topic: "mails" }));
+    return new Map();
+  });
+  expect([...taken, await take(second, ORDERS)]).toEqual([0, 1, 200]);
+});
+
+it("ends a batch with the row that reaches 4 MiB", async () => {
+  const table = (await openDatabase(rowsOf("orders", 5, "repeat('x', 1500000)"))).open();
+  expect([await take(table, ORDERS), await take(table, ORDERS)]).toEqual([3, 2]);
+});
+
+it("reports its own topics, however many others there are", async () => {
+  const others = "INSERT INTO onceward_outbox (topic, body) SELECT 'a' || n, '' FROM generate_series(1, 500) n;";
+  const { open } = await openDatabase(`${rowsOf("orders", 2)} UPDATE onceward_outbox SET error = 'bad'; ${others}`);
+  const backlogs = await open().backlogs(["orders"]);
+  expect(backlogs).toHaveLength(102);
+  expect(backlogs).toContainEqual({ topic: "orders", lagMs: 0, rejected: 2 });
+});
+
+it.for(["", "ANALYZE onceward_outbox"])("reads only about a batch of a large backlog: %s", async (analyze) => {
+  const kept = `INSERT INTO onceward_outbox (topic, body, pending, check_at)
+    SELECT 'orders', '{}', '{a}', now() FROM generate_series(1, 20000);`;
+  const { sql, open } = await openDatabase(kept + rowsOf("mails", 20_000) + rowsOf("orders", 20_000) + analyze);
+  const table = open();
+  await table.verify();
+  await table.backlogs(["orders", "empty"]);
+  expect(await table.due(["orders", "empty"])).toEqual([{ ...ORDERS, state: "kept" }, ORDERS]);
+  await take(table, ORDERS, { kind: "keep", pending: ["a"] });
+  await take(table, { ...ORDERS, state: "kept" });
+  table.close();
+  await expect.poll(() => sql("SELECT n_tup_del::int FROM pg_stat_user_tables"), POLL).toEqual([{ n_tup_del: 200 }]);
+  const [{ read } = {}] = await sql(`SELECT (seq_tup_read + (SELECT sum(idx_tup_read) FROM pg_stat_user_indexes))::int
+    AS read FROM pg_stat_user_tables`);
+  expect(read).toBeLessThan(1000);
+});
