@@ -20,7 +20,7 @@ it("shows a rejected row, lag and an outage in the CLI and the console", { timeo
   await expect.poll(codes, POLL).toEqual(["OUTBOX_LAGGING", "OUTBOX_ROWS_REJECTED"]);
   expect([Math.round((await lab.metric("outbox_lag")) / 3600), await lab.metric("outbox_rejected")]).toEqual([48, 1]);
   const shown = await status();
-  expect(shown).toMatch(/orders +onceward_outbox +2 d +0 +The backlog of orders would exceed/);
+  expect(shown).toMatch(/orders +onceward_outbox +2d +0 +The backlog of orders would exceed/);
   const [, select = ""] = /mails +onceward_outbox .* 1 +(SELECT.*)/.exec(shown) ?? [];
   expect(await lab.sql(select)).toEqual([{ id: "3", error: expect.stringContaining("sequence") }]);
 
