@@ -65,11 +65,14 @@ beforeAll(async () => {
     (one) => one.close(),
   );
   const topic = `topics: [{ name: devices, order: next, targets: [log] }]
-targets: { log: { url: "http://${service.address}/", sign: none } }`;
+targets: { log: { url: "http://${service.address}/", sign: none } }
+outbox: { url: env:SHOP_URL, topics: [devices] }`;
   writeFileSync(join(folder.path, "onceward.yaml"), `namespaces: { payments: {} }\nwebhooks: [${webhook}]\n${topic}\n`);
   const env = {
     ...{ ONCEWARD_CONFIG: join(folder.path, "onceward.yaml"), GITHUB_SECRET: SENDER_SECRETS.github },
     ...{ ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM: service.address },
+    // The outbox has all of its series while its database is down.
+    SHOP_URL: `postgres://relay@/shop?host=${folder.path}`,
   };
   started.defer(killAll);
   const leaseNodes = nodes.map((node) => node.url()).join();

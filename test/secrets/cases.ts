@@ -61,7 +61,7 @@ function redisUrlCases({ redis: [strict, echoing] }: Place, make: (value: string
   return { ...each(invalid, make), ...each(rejected, starting(make)) };
 }
 
-function postgresUrlCases() {
+function postgresUrlCases(make: (value: string) => Broken) {
   const invalid = {
     "PostgreSQL without a host": `postgres://app:${PASSWORD}`,
     "a PostgreSQL connection string": `host=db password=${PASSWORD} user=app`,
@@ -72,7 +72,6 @@ function postgresUrlCases() {
   };
   const key = encodeURIComponent(PRIVATE_KEY);
   const pastedKey = `${NO_POSTGRES}&sslcert=${key}&sslkey=${key}`;
-  const make = variable("ONCEWARD_STORE");
   return { ...each(invalid, make), ...each({ "a key as sslkey": pastedKey }, starting(make)) };
 }
 
@@ -105,6 +104,10 @@ const target = (fields: object) => ({
   topics: [{ name: "orders", targets: ["audit"] }],
   targets: { audit: { url: "https://localhost/in", sign: "none", ...fields } },
 });
+const outbox = (url: string, fields = {}): Broken => ({
+  env: { SHOP_URL: url },
+  file: { ...target({}), outbox: { url: "env:SHOP_URL", topics: ["orders"], ...fields } },
+});
 const entry = (field: string) => `callers:\n  - name: app\n    role: caller\n    namespaces: "*"\n    ${field}\n`;
 
 /** By the setting's name. Fields of the settings file have their section as a prefix. */
@@ -131,7 +134,7 @@ export const CASES: Readonly<Record<string, Cases>> = {
       },
       variable("ONCEWARD_STORE"),
     ),
-    ...postgresUrlCases(),
+    ...postgresUrlCases(variable("ONCEWARD_STORE")),
     "a comma in a shard's password": { env: { ONCEWARD_STORE: `a=redis://:x,${PASSWORD}=@${place.redis[0]}` } },
     "invalid YAML": { env: { ONCEWARD_CONFIG: place.file(`store: "redis://:${PASSWORD}@localhost\n\tlease: 1s`) } },
     "a misspelt variable": { env: { ONCEWARD_STOER: `redis://:${PASSWORD}@localhost` } },
@@ -222,6 +225,12 @@ export const CASES: Readonly<Record<string, Cases>> = {
     };
     return Object.fromEntries(Object.entries(headers).map(([name, one]) => [name, { file: target({ headers: one }) }]));
   },
+  "outbox.url": () => postgresUrlCases(outbox),
+  "outbox.password_file": () =>
+    each(
+      { "the password instead of its path": PASSWORD },
+      starting((path) => outbox(NO_POSTGRES, { password_file: path })),
+    ),
   "targets.ca": (place) => pemCases(place, (ca) => ({ file: target({ ca }) })),
   "targets.url": () =>
     each(
@@ -245,5 +254,5 @@ export const NOT_SECRET: readonly string[] = [
   ...["signature", "prefix", "signed", "timestamp", "id", "type", "ack", "handshakes"].map(
     (name) => `webhooks.${name}`,
   ),
-  ...["topics.name", "topics.targets", "topics.namespace", "targets.events"],
+  ...["topics.name", "topics.targets", "topics.namespace", "targets.events", "outbox.table", "outbox.topics"],
 ];

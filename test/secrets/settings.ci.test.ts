@@ -11,6 +11,7 @@ import { httpFields } from "../../src/config/http-routes.ts";
 import { limitFields, targetFields, topicFields } from "../../src/config/inbox.ts";
 import { INJECTOR_SETTINGS, injectorVariable, loadInjectorSettings } from "../../src/config/injector-settings.ts";
 import { ConfigError, type Environment, readSettings } from "../../src/config/load.ts";
+import { outboxFields } from "../../src/config/outbox.ts";
 import type { Setting } from "../../src/config/setting.ts";
 import { SETTINGS } from "../../src/config/settings.ts";
 import { hmacFields, tokenFields } from "../../src/config/webhook-custom.ts";
@@ -94,7 +95,7 @@ it("has cases for every setting that can hold a secret", () => {
       "http.": httpFields(),
       "webhooks.": { ...fieldsOfWebhook(), ...hmacFields(), ...tokenFields() },
     },
-    ...{ "topics.": topicFields(), "targets.": targetFields(), "inbox.": limitFields() },
+    ...{ "topics.": topicFields(), "targets.": targetFields(), "inbox.": limitFields(), "outbox.": outboxFields() },
   };
   const takesText = ({ schema, default: fallback }: Setting<unknown>) => {
     const isChoice = /^must be [\w-]+(, [\w-]+)* or [\w-]+(\. |$)/.test(
