@@ -171,8 +171,8 @@ describe("an inbox", () => {
     targets: { t: { url: "http://localhost", sign: "none" } },
   };
   const CONFIGURED = { ...EMBEDDED, config: { configMaps: ["settings"] } };
-  const check = (spec: Manifest) =>
-    local(spec, { settings: { "onceward.yaml": JSON.stringify(file) } }).run("onceward", ["config", "--check"]);
+  const check = (spec: Manifest, settings: object = file) =>
+    local(spec, { settings: { "onceward.yaml": JSON.stringify(settings) } }).run("onceward", ["config", "--check"]);
   const onVolume = (source: object) =>
     injected(CONFIGURED, { "onceward.dev/data-volume": "data" }, { volumes: [{ name: "data", ...source }] });
   /** A pod with the library's container, as in a policy or an application's own chart. */
@@ -230,5 +230,40 @@ spec:
     const objects = charts.render({ values: { ...values, sidecar: { ...EMBEDDED, egress } } });
     const rule = { ports: [{ port: 8443, protocol: "TCP" }], to: egress.targets };
     expect(only(objects, "NetworkPolicy").spec.egress).toContainEqual(rule);
+  });
+
+  describe("with an outbox", () => {
+    const withOutbox = { ...file, outbox: { url: "env:SHOP_URL", topics: ["orders"] } };
+    const withUrl = { extraEnv: [{ name: "SHOP_URL", value: "postgres://relay@db.example/shop" }] };
+    const claims = [{ name: "data", persistentVolumeClaim: { claimName: "data" } }];
+    const byInjector = (annotations: Record<string, string>) =>
+      injected({ ...CONFIGURED, ...withUrl }, annotations, { volumes: claims });
+
+    it.each([
+      ["injector", () => byInjector({ "onceward.dev/data-volume": "data" })],
+      ["library", () => byLibrary({ data: { volume: "data" } }, { ...withUrl, extraVolumes: claims })],
+    ])("is allowed on the %s's persistent claim", async (_chart, spec) => {
+      expect(await check(spec(), withOutbox)).toMatchObject({ code: 0 });
+    });
+
+    it.each([
+      ["injector", () => byInjector({ "onceward.dev/acknowledge-event-loss": "true" })],
+      ["library", () => byLibrary({ acknowledgeEventLoss: true }, withUrl)],
+    ])("is rejected on the %s's emptyDir, even if the loss is acknowledged", async (_chart, spec) => {
+      const output = expect.stringMatching(/outbox.*deleted with the pod/);
+      expect(await check(spec(), withOutbox)).toEqual({ code: 78, output });
+    });
+
+    it("needs the port of its database if there is a NetworkPolicy", () => {
+      const valuesWith = (postgresPorts: readonly number[]) => ({
+        mode: "none",
+        sidecar: { ...EMBEDDED, egress: { targetPorts: [8443], postgresPorts } },
+        shared: { enabled: true, replicas: 1, config: { file: withOutbox } },
+        networkPolicy: { enabled: true },
+      });
+      expect(charts.template({ values: valuesWith([]) }).stderr).toContain("sidecar.egress.postgresPorts");
+      const { egress } = only(charts.render({ values: valuesWith([6432]) }), "NetworkPolicy").spec;
+      expect(egress).toContainEqual({ ports: [{ port: 6432, protocol: "TCP" }] });
+    });
   });
 });

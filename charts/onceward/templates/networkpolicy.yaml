@@ -39,6 +39,9 @@ spec:
 {{- if and ((.Values.shared.config).file).targets (not (.Values.sidecar.egress).targetPorts) }}
 {{- fail "onceward: the NetworkPolicy would block deliveries to the targets in shared.config.file: list their ports in sidecar.egress.targetPorts" }}
 {{- end }}
+{{- if and ((.Values.shared.config).file).outbox (not (.Values.sidecar.egress).postgresPorts) }}
+{{- fail "onceward: the NetworkPolicy must allow the database of the outbox in shared.config.file: list its port in sidecar.egress.postgresPorts" }}
+{{- end }}
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
