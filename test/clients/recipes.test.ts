@@ -26,3 +26,10 @@ it("the Go functions for JetStream's dead letters are the tested ones", () => {
   const shown = blockOf(page("docs/reference/consumers.md"), "nats-go");
   expect(withoutIndents(page("test/clients/go/nats_redrive_test.go"))).toContain(withoutIndents(shown));
 });
+
+it.each([
+  ["publish-go", "test/clients/go/publishing/main.go"],
+  ["publish-java", "test/clients/java/src/main/java/io/github/onceward/test/Publishing.java"],
+])("the recipe %s is the tested one", (name, tested) => {
+  expect(withoutIndents(page(tested))).toContain(withoutIndents(blockOf(page("docs/once.md"), name)));
+});

@@ -14,7 +14,11 @@ import { expectShown } from "./shown.ts";
  * until it prints what its comments say, as a reader would while the servers start.
  * @returns what each step printed, except for the servers
  */
-export async function followQuickStart(text: string, name: string): Promise<string[]> {
+export async function followQuickStart(
+  text: string,
+  name: string,
+  variables: Readonly<Record<string, string>> = {},
+): Promise<string[]> {
   const folder = freshFolder();
   onTestFinished(folder.remove);
   const ports: Record<string, number> = { 3000: await reservePort(), 8080: await reservePort() };
@@ -24,6 +28,7 @@ export async function followQuickStart(text: string, name: string): Promise<stri
     ONCEWARD_ADDRESS: address,
     ONCEWARD_OPS_LISTEN: "127.0.0.1:0",
     OTEL_SDK_DISABLED: "true",
+    ...variables,
   };
   const steps = blocksOf(text, name)
     .flatMap((block) => block.trim().split("\n\n"))

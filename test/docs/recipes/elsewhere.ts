@@ -71,6 +71,10 @@ export const ELSEWHERE: Readonly<Record<string, readonly [test: string, blocks: 
   // A handler whose retries come from the inbox. Its test runs the block's text behind one, up to day 40.
   "docs/inbox.md#a-handler-that-calls-once": ["test/docs/inbox-handler.ci.test.ts", 1],
 
+  // An insert into the outbox. Its test runs the block's text, and counts rows and deliveries.
+  "docs/once.md#publishing-an-event": ["test/docs/outbox.ci.test.ts", 3],
+  "docs/outbox.md#quick-start": ["test/docs/outbox.ci.test.ts", 1],
+
   // The nightly job as a CronJob. Its test kills the worker of the block's command.
   "docs/kubernetes.md#jobs": ["test/docs/jobs.ci.test.ts", 1],
 
