@@ -76,7 +76,7 @@ async function publish(signal: AbortSignal): Promise<number[]> {
 it("delivers each committed row once and in order during a rollout", async () => {
   const printed = await node.sh(`SHOP_URL=postgres://${ROLE}:${PASSWORD}@shipping.staging/postgres
     SHIPPING_SECRET=${SENDER_SECRETS.standard}\n${block("outbox")}`);
-  expect(printed).not.toContain("OUTBOX_UNAVAILABLE");
+  expect(printed).toMatch(/^orders +onceward_outbox/m);
   const stop = new AbortController();
   const publishing = publish(stop.signal);
   try {
