@@ -3,6 +3,7 @@ import { chmodSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import { outboxScript } from "../../src/store/postgres/outbox/schema.ts";
+import { reservePort } from "../support/ports.ts";
 import { PASSWORD, PostgresServer, ROLE } from "../support/postgres-server.ts";
 import { SENDER_SECRETS } from "../support/webhook-senders.ts";
 import { block } from "./guide.ts";
@@ -13,13 +14,16 @@ import { PATIENT } from "./services.ts";
 vi.setConfig({ testTimeout: 600_000, hookTimeout: 1_200_000 });
 
 const STREAMS = 8;
+const PORTS = { http: await reservePort(), db: await reservePort() };
 /** The target, which logs each event. It also forwards a port to the database, which is outside the node's network. */
 const SHIPPING = `
-  net.createServer((socket) => stream.pipeline(socket, net.connect("/db/.s.PGSQL.5432"), socket, () => {})).listen(5432);
+  net.createServer((socket) => {
+    stream.pipeline(socket, net.connect("/db/.s.PGSQL.5432"), socket, () => {});
+  }).listen(${PORTS.db});
   http.createServer(async (request, response) => {
     console.log(String(Buffer.concat(await request.toArray())));
     setTimeout(() => response.end(), 100);
-  }).listen(8080);`;
+  }).listen(${PORTS.http});`;
 
 const node = new KubernetesNode();
 const database = await PostgresServer.start();
@@ -37,13 +41,13 @@ beforeAll(async () => {
     name: "app",
     image: CURRENT_IMAGE,
     command: ["/nodejs/bin/node", "-e", SHIPPING],
-    readinessProbe: { tcpSocket: { port: 8080 }, periodSeconds: 1 },
+    readinessProbe: { tcpSocket: { port: PORTS.http }, periodSeconds: 1 },
     volumeMounts: [{ name: "db", mountPath: "/db" }],
   };
   const volumes = [{ name: "db", hostPath: { path: database.folder } }];
   const ports = [
-    { name: "http", port: 80, targetPort: 8080 },
-    { name: "db", port: 5432 },
+    { name: "http", port: 80, targetPort: PORTS.http },
+    { name: "db", port: 5432, targetPort: PORTS.db },
   ];
   await node.sh("kubectl wait serviceaccount default -n staging --for=create --timeout=3m");
   await node.apply(
