@@ -146,3 +146,13 @@ it("continues the row's trace up to the target, and ignores a malformed context"
   expect([relay?.parentId, deliver?.parentId]).toEqual([CALLER_SPAN, relay?.spanId]);
   expect(lab.accepted[0]?.headers.traceparent).toBe(`00-${traceId}-${deliver?.spanId}-01`);
 });
+
+it("delivers a row and an Enqueue with the same key as one event, in either order", async () => {
+  const lab = await openOutbox(server());
+  await lab.enqueue("1");
+  await lab.insert("1", "2");
+  await lab.rows([]);
+  await lab.enqueue("2");
+  await lab.settle();
+  expect(lab.bodies().sort()).toEqual(["1", "2"]);
+});
