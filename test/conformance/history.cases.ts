@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { attemptTraceparent } from "../../src/domain/history.ts";
-import { HOUR, SECOND } from "../support/commands.ts";
+import { address, HOUR, SECOND } from "../support/commands.ts";
 import { narrow, subjectOf } from "../support/subject.ts";
 import type { Harness } from "./harness.ts";
 
@@ -12,6 +12,35 @@ const trace = (digit: number) => `00-${String(digit).repeat(32)}-${String(digit)
 /** In format 1 the same steps must leave no extension, because the first releases could not read the record. */
 export function historyCases(on: () => Harness): void {
   const inFormat2 = <T>(value: T) => (on().store.formats.current() !== 1 ? value : undefined);
+
+  describe("an inner call's parent", () => {
+    it.each(["", "account-1"])("is kept until the record finishes, in the stream '%s'", async (stream) => {
+      const effect = subjectOf(on(), { stream });
+      const parent = address({ stream: "ü".repeat(128), key: "é".repeat(256) });
+      const stored = async () => (await effect.read()).extensions?.parent;
+      const { token } = (await effect.start({ parent, attemptId: "first" })).record;
+      expect(await stored()).toEqual(inFormat2(parent));
+      expect(await effect.start({ parent, attemptId: "first" })).toMatchObject({ resumed: true });
+      await effect.checkpoint(token);
+      await effect.fail(token);
+      await on().advance(HOUR);
+      await effect.start({ parent: address() });
+      await on().advance(HOUR);
+      narrow("unresolved", await effect.begin({ maxAttempts: 1 }));
+      await effect.resolve({ resolution: "retry" });
+      await on().advance(HOUR);
+      const last = (await effect.start()).record;
+      expect(await stored()).toEqual(inFormat2(parent));
+      await effect.finish(last.token);
+      expect(await stored()).toBeUndefined();
+    });
+
+    it("leaves no extension after a first attempt that succeeds", async () => {
+      const effect = subjectOf(on());
+      await effect.finish((await effect.start({ parent: address() })).record.token);
+      expect((await effect.read()).extensions).toBeUndefined();
+    });
+  });
 
   describe("a record's history", () => {
     it("is absent after a first attempt that succeeds", async () => {

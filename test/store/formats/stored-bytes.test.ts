@@ -104,7 +104,7 @@ describe.each(Object.entries({ embedded, redis }))("in the %s store", (_name, op
   });
 
   it("unknown extensions survive every change, but those with bit 0x40 are dropped at Complete", async () => {
-    const unknown = [9, 0x3f, 0x41].map((type) => ({ type, value: Buffer.from(`value of ${type}`) }));
+    const unknown = [9, 0x3f, 0x42].map((type) => ({ type, value: Buffer.from(`value of ${type}`) }));
     const effect = await extended(unknown);
     await effect.release((await effect.start()).record.token);
     await effect.start();

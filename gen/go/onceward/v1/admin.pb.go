@@ -617,7 +617,9 @@ type ListRecordsRequest struct {
 	ExcludeInbox bool `protobuf:"varint,12,opt,name=exclude_inbox,json=excludeInbox,proto3" json:"exclude_inbox,omitempty"`
 	// `error_contains` also searches causes: what the HTTP guard or a middleware saved about the failure of a record's
 	// latest attempt. It always does if `states` has `UNKNOWN`.
-	MatchCauses   bool `protobuf:"varint,13,opt,name=match_causes,json=matchCauses,proto3" json:"match_causes,omitempty"`
+	MatchCauses bool `protobuf:"varint,13,opt,name=match_causes,json=matchCauses,proto3" json:"match_causes,omitempty"`
+	// Only records whose `Record.parent` has exactly this key. They have no checkpoint data. 0..512 bytes. Empty = all.
+	ParentKey     string `protobuf:"bytes,14,opt,name=parent_key,json=parentKey,proto3" json:"parent_key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -743,6 +745,13 @@ func (x *ListRecordsRequest) GetMatchCauses() bool {
 	return false
 }
 
+func (x *ListRecordsRequest) GetParentKey() string {
+	if x != nil {
+		return x.ParentKey
+	}
+	return ""
+}
+
 // One page of unfinished records.
 type ListRecordsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -759,8 +768,10 @@ type ListRecordsResponse struct {
 	SupportsSearch bool `protobuf:"varint,4,opt,name=supports_search,json=supportsSearch,proto3" json:"supports_search,omitempty"`
 	// True if the sidecar sets `Record.maybe_executed`, and groups by it.
 	SupportsMaybeExecuted bool `protobuf:"varint,5,opt,name=supports_maybe_executed,json=supportsMaybeExecuted,proto3" json:"supports_maybe_executed,omitempty"`
-	unknownFields         protoimpl.UnknownFields
-	sizeCache             protoimpl.SizeCache
+	// True if the sidecar supports `parent_key`.
+	SupportsParent bool `protobuf:"varint,6,opt,name=supports_parent,json=supportsParent,proto3" json:"supports_parent,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ListRecordsResponse) Reset() {
@@ -824,6 +835,13 @@ func (x *ListRecordsResponse) GetSupportsSearch() bool {
 func (x *ListRecordsResponse) GetSupportsMaybeExecuted() bool {
 	if x != nil {
 		return x.SupportsMaybeExecuted
+	}
+	return false
+}
+
+func (x *ListRecordsResponse) GetSupportsParent() bool {
+	if x != nil {
+		return x.SupportsParent
 	}
 	return false
 }
@@ -6163,7 +6181,7 @@ var File_onceward_v1_admin_proto protoreflect.FileDescriptor
 
 const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\n" +
-	"\x17onceward/v1/admin.proto\x12\vonceward.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x17google/rpc/status.proto\x1a\x17onceward/v1/types.proto\"\xf4\x03\n" +
+	"\x17onceward/v1/admin.proto\x12\vonceward.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x17google/rpc/status.proto\x1a\x17onceward/v1/types.proto\"\x93\x04\n" +
 	"\x12ListRecordsRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x121\n" +
 	"\x06states\x18\x02 \x03(\x0e2\x19.onceward.v1.Record.StateR\x06states\x12\"\n" +
@@ -6179,15 +6197,18 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	" \x01(\x04R\x0estartedAfterMs\x12*\n" +
 	"\x11started_before_ms\x18\v \x01(\x04R\x0fstartedBeforeMs\x12#\n" +
 	"\rexclude_inbox\x18\f \x01(\bR\fexcludeInbox\x12!\n" +
-	"\fmatch_causes\x18\r \x01(\bR\vmatchCausesB\f\n" +
+	"\fmatch_causes\x18\r \x01(\bR\vmatchCauses\x12\x1d\n" +
 	"\n" +
-	"_operation\"\xf8\x01\n" +
+	"parent_key\x18\x0e \x01(\tR\tparentKeyB\f\n" +
+	"\n" +
+	"_operation\"\xa1\x02\n" +
 	"\x13ListRecordsResponse\x12-\n" +
 	"\arecords\x18\x01 \x03(\v2\x13.onceward.v1.RecordR\arecords\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12)\n" +
 	"\x10supports_filters\x18\x03 \x01(\bR\x0fsupportsFilters\x12'\n" +
 	"\x0fsupports_search\x18\x04 \x01(\bR\x0esupportsSearch\x126\n" +
-	"\x17supports_maybe_executed\x18\x05 \x01(\bR\x15supportsMaybeExecuted\"\xc2\x03\n" +
+	"\x17supports_maybe_executed\x18\x05 \x01(\bR\x15supportsMaybeExecuted\x12'\n" +
+	"\x0fsupports_parent\x18\x06 \x01(\bR\x0esupportsParent\"\xc2\x03\n" +
 	"\x13GroupRecordsRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x121\n" +
 	"\x06states\x18\x02 \x03(\x0e2\x19.onceward.v1.Record.StateR\x06states\x12\"\n" +

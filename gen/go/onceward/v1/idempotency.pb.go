@@ -545,7 +545,11 @@ type BeginRequest struct {
 	//
 	// Sidecars before 0.6.0 ignore this field. So keep the other fields of the earlier Begin, and also release an attempt
 	// that is returned as `STARTED`.
-	ResumeOnly    bool `protobuf:"varint,12,opt,name=resume_only,json=resumeOnly,proto3" json:"resume_only,omitempty"`
+	ResumeOnly bool `protobuf:"varint,12,opt,name=resume_only,json=resumeOnly,proto3" json:"resume_only,omitempty"`
+	// The effect that makes this call, if `address.key` is one of its downstream keys. It is only shown to operators, and
+	// affects no outcome. It is ignored if it is invalid or in another namespace, if the record exists, in store format
+	// 1, and by sidecars before 0.8.0.
+	Parent        *RecordAddress `protobuf:"bytes,13,opt,name=parent,proto3" json:"parent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -662,6 +666,13 @@ func (x *BeginRequest) GetResumeOnly() bool {
 		return x.ResumeOnly
 	}
 	return false
+}
+
+func (x *BeginRequest) GetParent() *RecordAddress {
+	if x != nil {
+		return x.Parent
+	}
+	return nil
 }
 
 // Whether the caller may run the effect.
@@ -2270,7 +2281,7 @@ var File_onceward_v1_idempotency_proto protoreflect.FileDescriptor
 
 const file_onceward_v1_idempotency_proto_rawDesc = "" +
 	"\n" +
-	"\x1donceward/v1/idempotency.proto\x12\vonceward.v1\x1a\x17google/rpc/status.proto\x1a\x17onceward/v1/types.proto\"\xbb\x04\n" +
+	"\x1donceward/v1/idempotency.proto\x12\vonceward.v1\x1a\x17google/rpc/status.proto\x1a\x17onceward/v1/types.proto\"\xef\x04\n" +
 	"\fBeginRequest\x124\n" +
 	"\aaddress\x18\x01 \x01(\v2\x1a.onceward.v1.RecordAddressR\aaddress\x12:\n" +
 	"\vfingerprint\x18\x02 \x01(\v2\x18.onceward.v1.FingerprintR\vfingerprint\x12\x1d\n" +
@@ -2286,7 +2297,8 @@ const file_onceward_v1_idempotency_proto_rawDesc = "" +
 	" \x01(\v2\x15.onceward.v1.OrderingR\bordering\x12&\n" +
 	"\x0fretry_window_ms\x18\v \x01(\x04R\rretryWindowMs\x12\x1f\n" +
 	"\vresume_only\x18\f \x01(\bR\n" +
-	"resumeOnly\"D\n" +
+	"resumeOnly\x122\n" +
+	"\x06parent\x18\r \x01(\v2\x1a.onceward.v1.RecordAddressR\x06parent\"D\n" +
 	"\vLapsePolicy\x12\x1c\n" +
 	"\x18LAPSE_POLICY_UNSPECIFIED\x10\x00\x12\r\n" +
 	"\tTAKE_OVER\x10\x01\x12\b\n" +
@@ -2514,70 +2526,71 @@ var file_onceward_v1_idempotency_proto_depIdxs = []int32{
 	28, // 1: onceward.v1.BeginRequest.fingerprint:type_name -> onceward.v1.Fingerprint
 	0,  // 2: onceward.v1.BeginRequest.lapse_policy:type_name -> onceward.v1.BeginRequest.LapsePolicy
 	29, // 3: onceward.v1.BeginRequest.ordering:type_name -> onceward.v1.Ordering
-	1,  // 4: onceward.v1.BeginResponse.outcome:type_name -> onceward.v1.BeginResponse.Outcome
-	30, // 5: onceward.v1.BeginResponse.attempt:type_name -> onceward.v1.Attempt
-	31, // 6: onceward.v1.BeginResponse.record:type_name -> onceward.v1.Record
-	27, // 7: onceward.v1.CompleteRequest.address:type_name -> onceward.v1.RecordAddress
-	2,  // 8: onceward.v1.CompleteRequest.kind:type_name -> onceward.v1.CompleteRequest.Kind
-	32, // 9: onceward.v1.CompleteRequest.result:type_name -> onceward.v1.Result
-	3,  // 10: onceward.v1.CompleteResponse.outcome:type_name -> onceward.v1.CompleteResponse.Outcome
-	31, // 11: onceward.v1.CompleteResponse.record:type_name -> onceward.v1.Record
-	27, // 12: onceward.v1.GetRequest.address:type_name -> onceward.v1.RecordAddress
-	31, // 13: onceward.v1.GetResponse.record:type_name -> onceward.v1.Record
-	27, // 14: onceward.v1.RenewRequest.address:type_name -> onceward.v1.RecordAddress
-	4,  // 15: onceward.v1.RenewResponse.outcome:type_name -> onceward.v1.RenewResponse.Outcome
-	27, // 16: onceward.v1.CheckpointRequest.address:type_name -> onceward.v1.RecordAddress
-	5,  // 17: onceward.v1.CheckpointResponse.outcome:type_name -> onceward.v1.CheckpointResponse.Outcome
-	27, // 18: onceward.v1.ReleaseRequest.address:type_name -> onceward.v1.RecordAddress
-	6,  // 19: onceward.v1.ReleaseResponse.outcome:type_name -> onceward.v1.ReleaseResponse.Outcome
-	7,  // 20: onceward.v1.BeginBatchRequest.items:type_name -> onceward.v1.BeginRequest
-	21, // 21: onceward.v1.BeginBatchResponse.items:type_name -> onceward.v1.BeginBatchItem
-	8,  // 22: onceward.v1.BeginBatchItem.response:type_name -> onceward.v1.BeginResponse
-	33, // 23: onceward.v1.BeginBatchItem.error:type_name -> google.rpc.Status
-	9,  // 24: onceward.v1.CompleteBatchRequest.items:type_name -> onceward.v1.CompleteRequest
-	24, // 25: onceward.v1.CompleteBatchResponse.items:type_name -> onceward.v1.CompleteBatchItem
-	10, // 26: onceward.v1.CompleteBatchItem.response:type_name -> onceward.v1.CompleteResponse
-	33, // 27: onceward.v1.CompleteBatchItem.error:type_name -> google.rpc.Status
-	7,  // 28: onceward.v1.SessionRequest.begin:type_name -> onceward.v1.BeginRequest
-	9,  // 29: onceward.v1.SessionRequest.complete:type_name -> onceward.v1.CompleteRequest
-	13, // 30: onceward.v1.SessionRequest.renew:type_name -> onceward.v1.RenewRequest
-	15, // 31: onceward.v1.SessionRequest.checkpoint:type_name -> onceward.v1.CheckpointRequest
-	11, // 32: onceward.v1.SessionRequest.get:type_name -> onceward.v1.GetRequest
-	17, // 33: onceward.v1.SessionRequest.release:type_name -> onceward.v1.ReleaseRequest
-	19, // 34: onceward.v1.SessionRequest.begin_batch:type_name -> onceward.v1.BeginBatchRequest
-	22, // 35: onceward.v1.SessionRequest.complete_batch:type_name -> onceward.v1.CompleteBatchRequest
-	8,  // 36: onceward.v1.SessionResponse.begin:type_name -> onceward.v1.BeginResponse
-	10, // 37: onceward.v1.SessionResponse.complete:type_name -> onceward.v1.CompleteResponse
-	14, // 38: onceward.v1.SessionResponse.renew:type_name -> onceward.v1.RenewResponse
-	16, // 39: onceward.v1.SessionResponse.checkpoint:type_name -> onceward.v1.CheckpointResponse
-	12, // 40: onceward.v1.SessionResponse.get:type_name -> onceward.v1.GetResponse
-	18, // 41: onceward.v1.SessionResponse.release:type_name -> onceward.v1.ReleaseResponse
-	33, // 42: onceward.v1.SessionResponse.error:type_name -> google.rpc.Status
-	20, // 43: onceward.v1.SessionResponse.begin_batch:type_name -> onceward.v1.BeginBatchResponse
-	23, // 44: onceward.v1.SessionResponse.complete_batch:type_name -> onceward.v1.CompleteBatchResponse
-	7,  // 45: onceward.v1.IdempotencyService.Begin:input_type -> onceward.v1.BeginRequest
-	9,  // 46: onceward.v1.IdempotencyService.Complete:input_type -> onceward.v1.CompleteRequest
-	11, // 47: onceward.v1.IdempotencyService.Get:input_type -> onceward.v1.GetRequest
-	13, // 48: onceward.v1.IdempotencyService.Renew:input_type -> onceward.v1.RenewRequest
-	15, // 49: onceward.v1.IdempotencyService.Checkpoint:input_type -> onceward.v1.CheckpointRequest
-	17, // 50: onceward.v1.IdempotencyService.Release:input_type -> onceward.v1.ReleaseRequest
-	19, // 51: onceward.v1.IdempotencyService.BeginBatch:input_type -> onceward.v1.BeginBatchRequest
-	22, // 52: onceward.v1.IdempotencyService.CompleteBatch:input_type -> onceward.v1.CompleteBatchRequest
-	25, // 53: onceward.v1.IdempotencyService.Session:input_type -> onceward.v1.SessionRequest
-	8,  // 54: onceward.v1.IdempotencyService.Begin:output_type -> onceward.v1.BeginResponse
-	10, // 55: onceward.v1.IdempotencyService.Complete:output_type -> onceward.v1.CompleteResponse
-	12, // 56: onceward.v1.IdempotencyService.Get:output_type -> onceward.v1.GetResponse
-	14, // 57: onceward.v1.IdempotencyService.Renew:output_type -> onceward.v1.RenewResponse
-	16, // 58: onceward.v1.IdempotencyService.Checkpoint:output_type -> onceward.v1.CheckpointResponse
-	18, // 59: onceward.v1.IdempotencyService.Release:output_type -> onceward.v1.ReleaseResponse
-	20, // 60: onceward.v1.IdempotencyService.BeginBatch:output_type -> onceward.v1.BeginBatchResponse
-	23, // 61: onceward.v1.IdempotencyService.CompleteBatch:output_type -> onceward.v1.CompleteBatchResponse
-	26, // 62: onceward.v1.IdempotencyService.Session:output_type -> onceward.v1.SessionResponse
-	54, // [54:63] is the sub-list for method output_type
-	45, // [45:54] is the sub-list for method input_type
-	45, // [45:45] is the sub-list for extension type_name
-	45, // [45:45] is the sub-list for extension extendee
-	0,  // [0:45] is the sub-list for field type_name
+	27, // 4: onceward.v1.BeginRequest.parent:type_name -> onceward.v1.RecordAddress
+	1,  // 5: onceward.v1.BeginResponse.outcome:type_name -> onceward.v1.BeginResponse.Outcome
+	30, // 6: onceward.v1.BeginResponse.attempt:type_name -> onceward.v1.Attempt
+	31, // 7: onceward.v1.BeginResponse.record:type_name -> onceward.v1.Record
+	27, // 8: onceward.v1.CompleteRequest.address:type_name -> onceward.v1.RecordAddress
+	2,  // 9: onceward.v1.CompleteRequest.kind:type_name -> onceward.v1.CompleteRequest.Kind
+	32, // 10: onceward.v1.CompleteRequest.result:type_name -> onceward.v1.Result
+	3,  // 11: onceward.v1.CompleteResponse.outcome:type_name -> onceward.v1.CompleteResponse.Outcome
+	31, // 12: onceward.v1.CompleteResponse.record:type_name -> onceward.v1.Record
+	27, // 13: onceward.v1.GetRequest.address:type_name -> onceward.v1.RecordAddress
+	31, // 14: onceward.v1.GetResponse.record:type_name -> onceward.v1.Record
+	27, // 15: onceward.v1.RenewRequest.address:type_name -> onceward.v1.RecordAddress
+	4,  // 16: onceward.v1.RenewResponse.outcome:type_name -> onceward.v1.RenewResponse.Outcome
+	27, // 17: onceward.v1.CheckpointRequest.address:type_name -> onceward.v1.RecordAddress
+	5,  // 18: onceward.v1.CheckpointResponse.outcome:type_name -> onceward.v1.CheckpointResponse.Outcome
+	27, // 19: onceward.v1.ReleaseRequest.address:type_name -> onceward.v1.RecordAddress
+	6,  // 20: onceward.v1.ReleaseResponse.outcome:type_name -> onceward.v1.ReleaseResponse.Outcome
+	7,  // 21: onceward.v1.BeginBatchRequest.items:type_name -> onceward.v1.BeginRequest
+	21, // 22: onceward.v1.BeginBatchResponse.items:type_name -> onceward.v1.BeginBatchItem
+	8,  // 23: onceward.v1.BeginBatchItem.response:type_name -> onceward.v1.BeginResponse
+	33, // 24: onceward.v1.BeginBatchItem.error:type_name -> google.rpc.Status
+	9,  // 25: onceward.v1.CompleteBatchRequest.items:type_name -> onceward.v1.CompleteRequest
+	24, // 26: onceward.v1.CompleteBatchResponse.items:type_name -> onceward.v1.CompleteBatchItem
+	10, // 27: onceward.v1.CompleteBatchItem.response:type_name -> onceward.v1.CompleteResponse
+	33, // 28: onceward.v1.CompleteBatchItem.error:type_name -> google.rpc.Status
+	7,  // 29: onceward.v1.SessionRequest.begin:type_name -> onceward.v1.BeginRequest
+	9,  // 30: onceward.v1.SessionRequest.complete:type_name -> onceward.v1.CompleteRequest
+	13, // 31: onceward.v1.SessionRequest.renew:type_name -> onceward.v1.RenewRequest
+	15, // 32: onceward.v1.SessionRequest.checkpoint:type_name -> onceward.v1.CheckpointRequest
+	11, // 33: onceward.v1.SessionRequest.get:type_name -> onceward.v1.GetRequest
+	17, // 34: onceward.v1.SessionRequest.release:type_name -> onceward.v1.ReleaseRequest
+	19, // 35: onceward.v1.SessionRequest.begin_batch:type_name -> onceward.v1.BeginBatchRequest
+	22, // 36: onceward.v1.SessionRequest.complete_batch:type_name -> onceward.v1.CompleteBatchRequest
+	8,  // 37: onceward.v1.SessionResponse.begin:type_name -> onceward.v1.BeginResponse
+	10, // 38: onceward.v1.SessionResponse.complete:type_name -> onceward.v1.CompleteResponse
+	14, // 39: onceward.v1.SessionResponse.renew:type_name -> onceward.v1.RenewResponse
+	16, // 40: onceward.v1.SessionResponse.checkpoint:type_name -> onceward.v1.CheckpointResponse
+	12, // 41: onceward.v1.SessionResponse.get:type_name -> onceward.v1.GetResponse
+	18, // 42: onceward.v1.SessionResponse.release:type_name -> onceward.v1.ReleaseResponse
+	33, // 43: onceward.v1.SessionResponse.error:type_name -> google.rpc.Status
+	20, // 44: onceward.v1.SessionResponse.begin_batch:type_name -> onceward.v1.BeginBatchResponse
+	23, // 45: onceward.v1.SessionResponse.complete_batch:type_name -> onceward.v1.CompleteBatchResponse
+	7,  // 46: onceward.v1.IdempotencyService.Begin:input_type -> onceward.v1.BeginRequest
+	9,  // 47: onceward.v1.IdempotencyService.Complete:input_type -> onceward.v1.CompleteRequest
+	11, // 48: onceward.v1.IdempotencyService.Get:input_type -> onceward.v1.GetRequest
+	13, // 49: onceward.v1.IdempotencyService.Renew:input_type -> onceward.v1.RenewRequest
+	15, // 50: onceward.v1.IdempotencyService.Checkpoint:input_type -> onceward.v1.CheckpointRequest
+	17, // 51: onceward.v1.IdempotencyService.Release:input_type -> onceward.v1.ReleaseRequest
+	19, // 52: onceward.v1.IdempotencyService.BeginBatch:input_type -> onceward.v1.BeginBatchRequest
+	22, // 53: onceward.v1.IdempotencyService.CompleteBatch:input_type -> onceward.v1.CompleteBatchRequest
+	25, // 54: onceward.v1.IdempotencyService.Session:input_type -> onceward.v1.SessionRequest
+	8,  // 55: onceward.v1.IdempotencyService.Begin:output_type -> onceward.v1.BeginResponse
+	10, // 56: onceward.v1.IdempotencyService.Complete:output_type -> onceward.v1.CompleteResponse
+	12, // 57: onceward.v1.IdempotencyService.Get:output_type -> onceward.v1.GetResponse
+	14, // 58: onceward.v1.IdempotencyService.Renew:output_type -> onceward.v1.RenewResponse
+	16, // 59: onceward.v1.IdempotencyService.Checkpoint:output_type -> onceward.v1.CheckpointResponse
+	18, // 60: onceward.v1.IdempotencyService.Release:output_type -> onceward.v1.ReleaseResponse
+	20, // 61: onceward.v1.IdempotencyService.BeginBatch:output_type -> onceward.v1.BeginBatchResponse
+	23, // 62: onceward.v1.IdempotencyService.CompleteBatch:output_type -> onceward.v1.CompleteBatchResponse
+	26, // 63: onceward.v1.IdempotencyService.Session:output_type -> onceward.v1.SessionResponse
+	55, // [55:64] is the sub-list for method output_type
+	46, // [46:55] is the sub-list for method input_type
+	46, // [46:46] is the sub-list for extension type_name
+	46, // [46:46] is the sub-list for extension extendee
+	0,  // [0:46] is the sub-list for field type_name
 }
 
 func init() { file_onceward_v1_idempotency_proto_init() }

@@ -269,6 +269,59 @@ func (Record_State) EnumDescriptor() ([]byte, []int) {
 	return file_onceward_v1_types_proto_rawDescGZIP(), []int{6, 0}
 }
 
+// What the next Begin does with an `UNKNOWN` record.
+type Record_Hold int32
+
+const (
+	// The state is not `UNKNOWN`, or the sidecar is older than 0.8.0.
+	Record_HOLD_UNSPECIFIED Record_Hold = 0
+	// The lease lapsed under `HOLD`, so no attempt starts until the record is resolved.
+	Record_HELD Record_Hold = 1
+	// The next Begin takes it over, unless that Begin sets `HOLD` or has reached its attempts or its retry window.
+	Record_NOT_HELD Record_Hold = 2
+)
+
+// Enum value maps for Record_Hold.
+var (
+	Record_Hold_name = map[int32]string{
+		0: "HOLD_UNSPECIFIED",
+		1: "HELD",
+		2: "NOT_HELD",
+	}
+	Record_Hold_value = map[string]int32{
+		"HOLD_UNSPECIFIED": 0,
+		"HELD":             1,
+		"NOT_HELD":         2,
+	}
+)
+
+func (x Record_Hold) Enum() *Record_Hold {
+	p := new(Record_Hold)
+	*p = x
+	return p
+}
+
+func (x Record_Hold) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (Record_Hold) Descriptor() protoreflect.EnumDescriptor {
+	return file_onceward_v1_types_proto_enumTypes[4].Descriptor()
+}
+
+func (Record_Hold) Type() protoreflect.EnumType {
+	return &file_onceward_v1_types_proto_enumTypes[4]
+}
+
+func (x Record_Hold) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use Record_Hold.Descriptor instead.
+func (Record_Hold) EnumDescriptor() ([]byte, []int) {
+	return file_onceward_v1_types_proto_rawDescGZIP(), []int{6, 1}
+}
+
 // How an attempt ended.
 type EndedAttempt_Ending int32
 
@@ -306,11 +359,11 @@ func (x EndedAttempt_Ending) String() string {
 }
 
 func (EndedAttempt_Ending) Descriptor() protoreflect.EnumDescriptor {
-	return file_onceward_v1_types_proto_enumTypes[4].Descriptor()
+	return file_onceward_v1_types_proto_enumTypes[5].Descriptor()
 }
 
 func (EndedAttempt_Ending) Type() protoreflect.EnumType {
-	return &file_onceward_v1_types_proto_enumTypes[4]
+	return &file_onceward_v1_types_proto_enumTypes[5]
 }
 
 func (x EndedAttempt_Ending) Number() protoreflect.EnumNumber {
@@ -1000,6 +1053,10 @@ type Record struct {
 	// An earlier attempt lapsed and was taken over, so the effect may have happened, whatever the latest attempt
 	// reported. False does not prove that it did not happen. Always false once finished, and from sidecars before 0.6.0.
 	MaybeExecuted bool `protobuf:"varint,20,opt,name=maybe_executed,json=maybeExecuted,proto3" json:"maybe_executed,omitempty"`
+	// Whether an `UNKNOWN` record waits for an operator. Set where `history` is.
+	Hold Record_Hold `protobuf:"varint,21,opt,name=hold,proto3,enum=onceward.v1.Record_Hold" json:"hold,omitempty"`
+	// The `parent` of the Begin that created the record. Set where `history` is, until the record finishes.
+	Parent        *RecordAddress `protobuf:"bytes,22,opt,name=parent,proto3" json:"parent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1172,6 +1229,20 @@ func (x *Record) GetMaybeExecuted() bool {
 		return x.MaybeExecuted
 	}
 	return false
+}
+
+func (x *Record) GetHold() Record_Hold {
+	if x != nil {
+		return x.Hold
+	}
+	return Record_HOLD_UNSPECIFIED
+}
+
+func (x *Record) GetParent() *RecordAddress {
+	if x != nil {
+		return x.Parent
+	}
+	return nil
 }
 
 // An attempt that ended without a result.
@@ -1353,7 +1424,7 @@ const file_onceward_v1_types_proto_rawDesc = "" +
 	"\aomitted\x18\a \x03(\tR\aomitted\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xa2\b\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xba\t\n" +
 	"\x06Record\x124\n" +
 	"\aaddress\x18\x01 \x01(\v2\x1a.onceward.v1.RecordAddressR\aaddress\x12/\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x19.onceward.v1.Record.StateR\x05state\x12\x1a\n" +
@@ -1386,7 +1457,9 @@ const file_onceward_v1_types_proto_rawDesc = "" +
 	"\x13attempt_traceparent\x18\x12 \x01(\tR\x12attemptTraceparent\x129\n" +
 	"\n" +
 	"started_at\x18\x13 \x01(\v2\x1a.google.protobuf.TimestampR\tstartedAt\x12%\n" +
-	"\x0emaybe_executed\x18\x14 \x01(\bR\rmaybeExecuted\"y\n" +
+	"\x0emaybe_executed\x18\x14 \x01(\bR\rmaybeExecuted\x12,\n" +
+	"\x04hold\x18\x15 \x01(\x0e2\x18.onceward.v1.Record.HoldR\x04hold\x122\n" +
+	"\x06parent\x18\x16 \x01(\v2\x1a.onceward.v1.RecordAddressR\x06parent\"y\n" +
 	"\x05State\x12\x15\n" +
 	"\x11STATE_UNSPECIFIED\x10\x00\x12\x0f\n" +
 	"\vIN_PROGRESS\x10\x01\x12\v\n" +
@@ -1395,7 +1468,11 @@ const file_onceward_v1_types_proto_rawDesc = "" +
 	"\n" +
 	"\x06FAILED\x10\x04\x12\r\n" +
 	"\tRETRYABLE\x10\x05\x12\x11\n" +
-	"\rDEAD_LETTERED\x10\x06\"\x82\x03\n" +
+	"\rDEAD_LETTERED\x10\x06\"4\n" +
+	"\x04Hold\x12\x14\n" +
+	"\x10HOLD_UNSPECIFIED\x10\x00\x12\b\n" +
+	"\x04HELD\x10\x01\x12\f\n" +
+	"\bNOT_HELD\x10\x02\"\x82\x03\n" +
 	"\fEndedAttempt\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\rR\x06number\x12#\n" +
 	"\rfencing_token\x18\x02 \x01(\x04R\ffencingToken\x129\n" +
@@ -1425,51 +1502,54 @@ func file_onceward_v1_types_proto_rawDescGZIP() []byte {
 	return file_onceward_v1_types_proto_rawDescData
 }
 
-var file_onceward_v1_types_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
+var file_onceward_v1_types_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
 var file_onceward_v1_types_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
 var file_onceward_v1_types_proto_goTypes = []any{
 	(Ordering_Mode)(0),            // 0: onceward.v1.Ordering.Mode
 	(Ordering_UnknownStream)(0),   // 1: onceward.v1.Ordering.UnknownStream
 	(Ordering_TerminalFailure)(0), // 2: onceward.v1.Ordering.TerminalFailure
 	(Record_State)(0),             // 3: onceward.v1.Record.State
-	(EndedAttempt_Ending)(0),      // 4: onceward.v1.EndedAttempt.Ending
-	(*RecordAddress)(nil),         // 5: onceward.v1.RecordAddress
-	(*Fingerprint)(nil),           // 6: onceward.v1.Fingerprint
-	(*Ordering)(nil),              // 7: onceward.v1.Ordering
-	(*Attempt)(nil),               // 8: onceward.v1.Attempt
-	(*Checkpoint)(nil),            // 9: onceward.v1.Checkpoint
-	(*Result)(nil),                // 10: onceward.v1.Result
-	(*Record)(nil),                // 11: onceward.v1.Record
-	(*EndedAttempt)(nil),          // 12: onceward.v1.EndedAttempt
-	nil,                           // 13: onceward.v1.Result.MetadataEntry
-	(*timestamppb.Timestamp)(nil), // 14: google.protobuf.Timestamp
+	(Record_Hold)(0),              // 4: onceward.v1.Record.Hold
+	(EndedAttempt_Ending)(0),      // 5: onceward.v1.EndedAttempt.Ending
+	(*RecordAddress)(nil),         // 6: onceward.v1.RecordAddress
+	(*Fingerprint)(nil),           // 7: onceward.v1.Fingerprint
+	(*Ordering)(nil),              // 8: onceward.v1.Ordering
+	(*Attempt)(nil),               // 9: onceward.v1.Attempt
+	(*Checkpoint)(nil),            // 10: onceward.v1.Checkpoint
+	(*Result)(nil),                // 11: onceward.v1.Result
+	(*Record)(nil),                // 12: onceward.v1.Record
+	(*EndedAttempt)(nil),          // 13: onceward.v1.EndedAttempt
+	nil,                           // 14: onceward.v1.Result.MetadataEntry
+	(*timestamppb.Timestamp)(nil), // 15: google.protobuf.Timestamp
 }
 var file_onceward_v1_types_proto_depIdxs = []int32{
 	0,  // 0: onceward.v1.Ordering.mode:type_name -> onceward.v1.Ordering.Mode
 	1,  // 1: onceward.v1.Ordering.on_unknown_stream:type_name -> onceward.v1.Ordering.UnknownStream
 	2,  // 2: onceward.v1.Ordering.on_terminal_failure:type_name -> onceward.v1.Ordering.TerminalFailure
-	9,  // 3: onceward.v1.Attempt.checkpoint:type_name -> onceward.v1.Checkpoint
-	14, // 4: onceward.v1.Checkpoint.saved_at:type_name -> google.protobuf.Timestamp
-	13, // 5: onceward.v1.Result.metadata:type_name -> onceward.v1.Result.MetadataEntry
-	5,  // 6: onceward.v1.Record.address:type_name -> onceward.v1.RecordAddress
+	10, // 3: onceward.v1.Attempt.checkpoint:type_name -> onceward.v1.Checkpoint
+	15, // 4: onceward.v1.Checkpoint.saved_at:type_name -> google.protobuf.Timestamp
+	14, // 5: onceward.v1.Result.metadata:type_name -> onceward.v1.Result.MetadataEntry
+	6,  // 6: onceward.v1.Record.address:type_name -> onceward.v1.RecordAddress
 	3,  // 7: onceward.v1.Record.state:type_name -> onceward.v1.Record.State
-	10, // 8: onceward.v1.Record.result:type_name -> onceward.v1.Result
-	14, // 9: onceward.v1.Record.created_at:type_name -> google.protobuf.Timestamp
-	14, // 10: onceward.v1.Record.updated_at:type_name -> google.protobuf.Timestamp
-	14, // 11: onceward.v1.Record.finished_at:type_name -> google.protobuf.Timestamp
-	14, // 12: onceward.v1.Record.expires_at:type_name -> google.protobuf.Timestamp
-	9,  // 13: onceward.v1.Record.checkpoint:type_name -> onceward.v1.Checkpoint
-	14, // 14: onceward.v1.Record.lease_until:type_name -> google.protobuf.Timestamp
-	12, // 15: onceward.v1.Record.history:type_name -> onceward.v1.EndedAttempt
-	14, // 16: onceward.v1.Record.started_at:type_name -> google.protobuf.Timestamp
-	14, // 17: onceward.v1.EndedAttempt.started_at:type_name -> google.protobuf.Timestamp
-	14, // 18: onceward.v1.EndedAttempt.ended_at:type_name -> google.protobuf.Timestamp
-	4,  // 19: onceward.v1.EndedAttempt.ending:type_name -> onceward.v1.EndedAttempt.Ending
-	20, // [20:20] is the sub-list for method output_type
-	20, // [20:20] is the sub-list for method input_type
-	20, // [20:20] is the sub-list for extension type_name
-	20, // [20:20] is the sub-list for extension extendee
-	0,  // [0:20] is the sub-list for field type_name
+	11, // 8: onceward.v1.Record.result:type_name -> onceward.v1.Result
+	15, // 9: onceward.v1.Record.created_at:type_name -> google.protobuf.Timestamp
+	15, // 10: onceward.v1.Record.updated_at:type_name -> google.protobuf.Timestamp
+	15, // 11: onceward.v1.Record.finished_at:type_name -> google.protobuf.Timestamp
+	15, // 12: onceward.v1.Record.expires_at:type_name -> google.protobuf.Timestamp
+	10, // 13: onceward.v1.Record.checkpoint:type_name -> onceward.v1.Checkpoint
+	15, // 14: onceward.v1.Record.lease_until:type_name -> google.protobuf.Timestamp
+	13, // 15: onceward.v1.Record.history:type_name -> onceward.v1.EndedAttempt
+	15, // 16: onceward.v1.Record.started_at:type_name -> google.protobuf.Timestamp
+	4,  // 17: onceward.v1.Record.hold:type_name -> onceward.v1.Record.Hold
+	6,  // 18: onceward.v1.Record.parent:type_name -> onceward.v1.RecordAddress
+	15, // 19: onceward.v1.EndedAttempt.started_at:type_name -> google.protobuf.Timestamp
+	15, // 20: onceward.v1.EndedAttempt.ended_at:type_name -> google.protobuf.Timestamp
+	5,  // 21: onceward.v1.EndedAttempt.ending:type_name -> onceward.v1.EndedAttempt.Ending
+	22, // [22:22] is the sub-list for method output_type
+	22, // [22:22] is the sub-list for method input_type
+	22, // [22:22] is the sub-list for extension type_name
+	22, // [22:22] is the sub-list for extension extendee
+	0,  // [0:22] is the sub-list for field type_name
 }
 
 func init() { file_onceward_v1_types_proto_init() }
@@ -1488,7 +1568,7 @@ func file_onceward_v1_types_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_onceward_v1_types_proto_rawDesc), len(file_onceward_v1_types_proto_rawDesc)),
-			NumEnums:      5,
+			NumEnums:      6,
 			NumMessages:   9,
 			NumExtensions: 0,
 			NumServices:   0,

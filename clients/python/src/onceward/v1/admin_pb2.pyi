@@ -40,6 +40,7 @@ class ListRecordsRequest(google.protobuf.message.Message):
     STARTED_BEFORE_MS_FIELD_NUMBER: builtins.int
     EXCLUDE_INBOX_FIELD_NUMBER: builtins.int
     MATCH_CAUSES_FIELD_NUMBER: builtins.int
+    PARENT_KEY_FIELD_NUMBER: builtins.int
     namespace: builtins.str
     """The namespace, as in `RecordAddress.namespace`. Empty = `default`."""
     @property
@@ -77,6 +78,8 @@ class ListRecordsRequest(google.protobuf.message.Message):
     """`error_contains` also searches causes: what the HTTP guard or a middleware saved about the failure of a record's
     latest attempt. It always does if `states` has `UNKNOWN`.
     """
+    parent_key: builtins.str
+    """Only records whose `Record.parent` has exactly this key. They have no checkpoint data. 0..512 bytes. Empty = all."""
     def __init__(
         self,
         *,
@@ -93,9 +96,10 @@ class ListRecordsRequest(google.protobuf.message.Message):
         started_before_ms: builtins.int = ...,
         exclude_inbox: builtins.bool = ...,
         match_causes: builtins.bool = ...,
+        parent_key: builtins.str = ...,
     ) -> None: ...
     def HasField(self, field_name: typing_extensions.Literal["_operation", b"_operation", "operation", b"operation"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing_extensions.Literal["_operation", b"_operation", "error_contains", b"error_contains", "exclude_inbox", b"exclude_inbox", "group", b"group", "key_contains", b"key_contains", "match_causes", b"match_causes", "namespace", b"namespace", "older_than_ms", b"older_than_ms", "operation", b"operation", "page_size", b"page_size", "page_token", b"page_token", "started_after_ms", b"started_after_ms", "started_before_ms", b"started_before_ms", "states", b"states"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["_operation", b"_operation", "error_contains", b"error_contains", "exclude_inbox", b"exclude_inbox", "group", b"group", "key_contains", b"key_contains", "match_causes", b"match_causes", "namespace", b"namespace", "older_than_ms", b"older_than_ms", "operation", b"operation", "page_size", b"page_size", "page_token", b"page_token", "parent_key", b"parent_key", "started_after_ms", b"started_after_ms", "started_before_ms", b"started_before_ms", "states", b"states"]) -> None: ...
     def WhichOneof(self, oneof_group: typing_extensions.Literal["_operation", b"_operation"]) -> typing_extensions.Literal["operation"] | None: ...
 
 global___ListRecordsRequest = ListRecordsRequest
@@ -111,6 +115,7 @@ class ListRecordsResponse(google.protobuf.message.Message):
     SUPPORTS_FILTERS_FIELD_NUMBER: builtins.int
     SUPPORTS_SEARCH_FIELD_NUMBER: builtins.int
     SUPPORTS_MAYBE_EXECUTED_FIELD_NUMBER: builtins.int
+    SUPPORTS_PARENT_FIELD_NUMBER: builtins.int
     @property
     def records(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[onceward.v1.types_pb2.Record]:
         """The records. `fencing_token` is 0 for a role below `operator`, and checkpoint data is empty for `observer`. An
@@ -127,6 +132,8 @@ class ListRecordsResponse(google.protobuf.message.Message):
     """The same for `key_contains`, `started_after_ms`, `started_before_ms` and `exclude_inbox`."""
     supports_maybe_executed: builtins.bool
     """True if the sidecar sets `Record.maybe_executed`, and groups by it."""
+    supports_parent: builtins.bool
+    """True if the sidecar supports `parent_key`."""
     def __init__(
         self,
         *,
@@ -135,8 +142,9 @@ class ListRecordsResponse(google.protobuf.message.Message):
         supports_filters: builtins.bool = ...,
         supports_search: builtins.bool = ...,
         supports_maybe_executed: builtins.bool = ...,
+        supports_parent: builtins.bool = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing_extensions.Literal["next_page_token", b"next_page_token", "records", b"records", "supports_filters", b"supports_filters", "supports_maybe_executed", b"supports_maybe_executed", "supports_search", b"supports_search"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["next_page_token", b"next_page_token", "records", b"records", "supports_filters", b"supports_filters", "supports_maybe_executed", b"supports_maybe_executed", "supports_parent", b"supports_parent", "supports_search", b"supports_search"]) -> None: ...
 
 global___ListRecordsResponse = ListRecordsResponse
 

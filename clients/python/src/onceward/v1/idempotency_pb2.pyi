@@ -69,6 +69,7 @@ class BeginRequest(google.protobuf.message.Message):
     ORDERING_FIELD_NUMBER: builtins.int
     RETRY_WINDOW_MS_FIELD_NUMBER: builtins.int
     RESUME_ONLY_FIELD_NUMBER: builtins.int
+    PARENT_FIELD_NUMBER: builtins.int
     @property
     def address(self) -> onceward.v1.types_pb2.RecordAddress:
         """The effect's address. Required."""
@@ -134,6 +135,12 @@ class BeginRequest(google.protobuf.message.Message):
     Sidecars before 0.6.0 ignore this field. So keep the other fields of the earlier Begin, and also release an attempt
     that is returned as `STARTED`.
     """
+    @property
+    def parent(self) -> onceward.v1.types_pb2.RecordAddress:
+        """The effect that makes this call, if `address.key` is one of its downstream keys. It is only shown to operators, and
+        affects no outcome. It is ignored if it is invalid or in another namespace, if the record exists, in store format
+        1, and by sidecars before 0.8.0.
+        """
     def __init__(
         self,
         *,
@@ -149,9 +156,10 @@ class BeginRequest(google.protobuf.message.Message):
         ordering: onceward.v1.types_pb2.Ordering | None = ...,
         retry_window_ms: builtins.int = ...,
         resume_only: builtins.bool = ...,
+        parent: onceward.v1.types_pb2.RecordAddress | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing_extensions.Literal["address", b"address", "fingerprint", b"fingerprint", "ordering", b"ordering"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing_extensions.Literal["address", b"address", "attempt_id", b"attempt_id", "fingerprint", b"fingerprint", "lapse_policy", b"lapse_policy", "lease_ms", b"lease_ms", "max_attempts", b"max_attempts", "ordering", b"ordering", "owner", b"owner", "resume_only", b"resume_only", "retention_ms", b"retention_ms", "retry_window_ms", b"retry_window_ms", "wait_ms", b"wait_ms"]) -> None: ...
+    def HasField(self, field_name: typing_extensions.Literal["address", b"address", "fingerprint", b"fingerprint", "ordering", b"ordering", "parent", b"parent"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing_extensions.Literal["address", b"address", "attempt_id", b"attempt_id", "fingerprint", b"fingerprint", "lapse_policy", b"lapse_policy", "lease_ms", b"lease_ms", "max_attempts", b"max_attempts", "ordering", b"ordering", "owner", b"owner", "parent", b"parent", "resume_only", b"resume_only", "retention_ms", b"retention_ms", "retry_window_ms", b"retry_window_ms", "wait_ms", b"wait_ms"]) -> None: ...
 
 global___BeginRequest = BeginRequest
 

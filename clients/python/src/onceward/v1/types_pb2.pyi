@@ -507,6 +507,29 @@ class Record(google.protobuf.message.Message):
     operator: see AdminService.Resolve.
     """
 
+    class _Hold:
+        ValueType = typing.NewType("ValueType", builtins.int)
+        V: typing_extensions.TypeAlias = ValueType
+
+    class _HoldEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[Record._Hold.ValueType], builtins.type):  # noqa: F821
+        DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
+        HOLD_UNSPECIFIED: Record._Hold.ValueType  # 0
+        """The state is not `UNKNOWN`, or the sidecar is older than 0.8.0."""
+        HELD: Record._Hold.ValueType  # 1
+        """The lease lapsed under `HOLD`, so no attempt starts until the record is resolved."""
+        NOT_HELD: Record._Hold.ValueType  # 2
+        """The next Begin takes it over, unless that Begin sets `HOLD` or has reached its attempts or its retry window."""
+
+    class Hold(_Hold, metaclass=_HoldEnumTypeWrapper):
+        """What the next Begin does with an `UNKNOWN` record."""
+
+    HOLD_UNSPECIFIED: Record.Hold.ValueType  # 0
+    """The state is not `UNKNOWN`, or the sidecar is older than 0.8.0."""
+    HELD: Record.Hold.ValueType  # 1
+    """The lease lapsed under `HOLD`, so no attempt starts until the record is resolved."""
+    NOT_HELD: Record.Hold.ValueType  # 2
+    """The next Begin takes it over, unless that Begin sets `HOLD` or has reached its attempts or its retry window."""
+
     ADDRESS_FIELD_NUMBER: builtins.int
     STATE_FIELD_NUMBER: builtins.int
     ATTEMPTS_FIELD_NUMBER: builtins.int
@@ -527,6 +550,8 @@ class Record(google.protobuf.message.Message):
     ATTEMPT_TRACEPARENT_FIELD_NUMBER: builtins.int
     STARTED_AT_FIELD_NUMBER: builtins.int
     MAYBE_EXECUTED_FIELD_NUMBER: builtins.int
+    HOLD_FIELD_NUMBER: builtins.int
+    PARENT_FIELD_NUMBER: builtins.int
     @property
     def address(self) -> global___RecordAddress:
         """The record's identity. An empty namespace in the request is returned as `default`."""
@@ -596,6 +621,11 @@ class Record(google.protobuf.message.Message):
     """An earlier attempt lapsed and was taken over, so the effect may have happened, whatever the latest attempt
     reported. False does not prove that it did not happen. Always false once finished, and from sidecars before 0.6.0.
     """
+    hold: global___Record.Hold.ValueType
+    """Whether an `UNKNOWN` record waits for an operator. Set where `history` is."""
+    @property
+    def parent(self) -> global___RecordAddress:
+        """The `parent` of the Begin that created the record. Set where `history` is, until the record finishes."""
     def __init__(
         self,
         *,
@@ -619,9 +649,11 @@ class Record(google.protobuf.message.Message):
         attempt_traceparent: builtins.str = ...,
         started_at: google.protobuf.timestamp_pb2.Timestamp | None = ...,
         maybe_executed: builtins.bool = ...,
+        hold: global___Record.Hold.ValueType = ...,
+        parent: global___RecordAddress | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing_extensions.Literal["address", b"address", "checkpoint", b"checkpoint", "created_at", b"created_at", "expires_at", b"expires_at", "finished_at", b"finished_at", "lease_until", b"lease_until", "result", b"result", "started_at", b"started_at", "updated_at", b"updated_at"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing_extensions.Literal["address", b"address", "attempt_traceparent", b"attempt_traceparent", "attempts", b"attempts", "checkpoint", b"checkpoint", "created_at", b"created_at", "duplicates", b"duplicates", "expires_at", b"expires_at", "fencing_token", b"fencing_token", "finished_at", b"finished_at", "history", b"history", "last_error", b"last_error", "lease_until", b"lease_until", "maybe_executed", b"maybe_executed", "owner", b"owner", "result", b"result", "result_omitted", b"result_omitted", "started_at", b"started_at", "state", b"state", "traceparent", b"traceparent", "updated_at", b"updated_at"]) -> None: ...
+    def HasField(self, field_name: typing_extensions.Literal["address", b"address", "checkpoint", b"checkpoint", "created_at", b"created_at", "expires_at", b"expires_at", "finished_at", b"finished_at", "lease_until", b"lease_until", "parent", b"parent", "result", b"result", "started_at", b"started_at", "updated_at", b"updated_at"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing_extensions.Literal["address", b"address", "attempt_traceparent", b"attempt_traceparent", "attempts", b"attempts", "checkpoint", b"checkpoint", "created_at", b"created_at", "duplicates", b"duplicates", "expires_at", b"expires_at", "fencing_token", b"fencing_token", "finished_at", b"finished_at", "history", b"history", "hold", b"hold", "last_error", b"last_error", "lease_until", b"lease_until", "maybe_executed", b"maybe_executed", "owner", b"owner", "parent", b"parent", "result", b"result", "result_omitted", b"result_omitted", "started_at", b"started_at", "state", b"state", "traceparent", b"traceparent", "updated_at", b"updated_at"]) -> None: ...
 
 global___Record = Record
 
