@@ -132,10 +132,11 @@ func (a *Attempt) forgetKeys() {
 	a.inner = innerCalls{}
 }
 
-// joinGroup returns nil for a call that is neither a step nor keyed by a downstream key.
+// joinGroup returns nil for a call that is neither a step nor keyed by a downstream key. It also sets Begin's parent.
 func (c *Client) joinGroup(s *settings) *groupCall {
 	group := s.steps
 	if owner := ownerOf(s.begin.Address.Key); owner != nil {
+		s.begin.Parent = owner.address
 		if s.inheritsRepeatable {
 			c.warnings.Warn(s.begin.Address.Operation, inheritedWarning)
 		}

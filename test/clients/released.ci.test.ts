@@ -94,6 +94,12 @@ for (const release of RUNNING_RELEASES) {
       expect(await client.get(at)).toMatchObject({ record: { state: "deadLettered", attempts: 2 } });
     });
 
+    it.each(LANGUAGES)("%s runs an inner call once, although the sidecar may ignore its parent", async (language) => {
+      const group = { operation: `outer-${language}`, within: "attempt", calls: [{ name: "mail" }, { name: "mail" }] };
+      const results = await ask(drivers.get(language)!, address, JSON.stringify([{ group }]));
+      expect(JSON.parse(results)).toMatchObject([{ effect_runs: 1 }]);
+    });
+
     it("TypeScript dead-letters a resumed attempt only if it started after the window", async () => {
       const client = openOnceward({ address });
       closing.push(client.close);

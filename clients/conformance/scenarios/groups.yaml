@@ -47,6 +47,34 @@
   sidecar: [*started, *started, *stored, *replay, *replay, *stored]
   result: { effect_runs: 1, warnings: 1, warning: !pattern ".*sellers/pay.*its own part in [dD]ownstream.*" }
 
+- name: a call names its parent only if its key is a downstream key of a running attempt
+  call:
+    group:
+      operation: linked
+      within: attempt
+      calls:
+        - *pay
+        # The second call runs in the context of the first, but has a key of the outer attempt.
+        - { name: mail, part: a, meanwhile: { name: log, part: b } }
+        - { name: step, part: c, child: true }
+        - { name: own, key: order-1 }
+  sidecar:
+    - &unlinked
+      expect: { begin: { parent: { key: "" } } }
+      answer: &attempt { outcome: STARTED, attempt: { number: 1, fencing_token: 7, lease_ms: 30000 } }
+    - &linked { expect: { begin: { parent: { operation: linked, key: k } } }, answer: *attempt }
+    - *stored
+    - *linked
+    - *linked
+    - *stored
+    - *stored
+    - *linked
+    - *stored
+    - *unlinked
+    - *stored
+    - *stored
+  result: { effect_runs: 5, warnings: 0 }
+
 - name: an attempt warns of a shared part, even before the first call has returned
   call:
     group: { operation: part, within: attempt, calls: [{ name: pay, part: a, meanwhile: &partA { name: pay, part: a } }] }

@@ -4,6 +4,7 @@ import asyncio
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, suppress
+from datetime import timedelta
 from functools import partial
 from unittest.mock import Mock
 
@@ -272,6 +273,42 @@ async def test_a_part_that_outlasts_a_final_outcome_causes_a_warning(
             await aclient.once("outer", key, effect, repeatable=True)
         await tasks[0]
     assert (caplog.text.count("Wait for every part first"), rows()) == (warnings, 1)
+
+
+async def test_effects_that_await_one_shared_worker_cause_no_warning(aclient, key, caplog):
+    jobs, workers, sent, queued = [], [], [], asyncio.Event()
+
+    async def send(name):
+        await queued.wait()
+        sent.append(name)
+
+    async def work():
+        for name, done in jobs:
+            done.set_result(await aclient.once("mail", name, send, name))
+
+    async def effect(name):
+        jobs.append((name, done := asyncio.Future()))
+        if len(jobs) == 1:  # The worker inherits the context of the first effect.
+            workers.append(asyncio.ensure_future(work()))
+        if len(jobs) == len(names):
+            queued.set()
+        await done
+
+    names = [f"{key}-{n}" for n in range(3)]
+    await asyncio.gather(*(aclient.once("outer", name, effect, name) for name in names))
+    await workers[0]
+    assert (sorted(sent), caplog.text.count("Wait for every part first")) == (names, 0)
+
+
+@pytest.mark.parametrize(
+    ("error", "delay"),
+    [(Retryable("busy", after=25), 25), (Retryable("busy", after=timedelta(minutes=1)), 60), (Fatal("declined"), 0)],
+)
+def test_an_effect_error_has_the_delay_of_its_inner_call(client, key, error, delay):
+    with pytest.raises(onceward.EffectError) as raised:
+        client.once("outer", key, lambda: inner(client, fail, error))
+    assert raised.value.retry_after == delay
+    assert not isinstance(raised.value, Retryable | NotRun)
 
 
 def test_a_commit_hook_writes_its_row_in_a_new_transaction(client, key, rows):

@@ -480,3 +480,27 @@ describe("a call inside the caller's transaction", () => {
     expect(warnings).toEqual(LOSES);
   });
 });
+
+describe("the warning about a running inner call", () => {
+  it("is not given for effects that await one shared worker", async () => {
+    const queued = Promise.withResolvers<void>();
+    const queue = fastq.promise((key: string) => lab.client.once(`${operation}/mail`, key, () => queued.promise), 1);
+    const effect = (key: string) => {
+      const sent = queue.push(key);
+      if (queue.length() === 2) queued.resolve();
+      return sent;
+    };
+    await Promise.all(["a", "b", "c"].map((key) => lab.client.once(operation, key, () => effect(key))));
+    expect(warnings).toEqual([]);
+  });
+
+  it.each(["first", "keyed"])("is given for a %s call that is not awaited", async (kind) => {
+    let running: Promise<unknown> | undefined;
+    await lab.client.once(operation, "k", async (attempt) => {
+      if (kind === "keyed") await inner(attempt, () => 1);
+      running = lab.client.once(`${operation}/mail`, kind === "keyed" ? attempt.downstreamKeyOf("mail") : "k", () => 1);
+    });
+    await running;
+    expect(warnings).toEqual([expect.stringContaining("Await every part first")]);
+  });
+});

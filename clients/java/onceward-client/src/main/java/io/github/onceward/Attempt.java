@@ -31,7 +31,7 @@ public final class Attempt {
   private static final int CHECKPOINT_NAME_MAX = 256;
 
   private final Calls calls;
-  private final RecordAddress address;
+  final RecordAddress address;
   private final com.onceward.v1.Attempt given;
   private final String traceparent;
   private final boolean isRepeatable;

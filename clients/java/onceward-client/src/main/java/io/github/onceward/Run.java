@@ -164,6 +164,9 @@ final class Run {
 
   private <X extends Exception> Ended beginAndExecute(Effect<?, X> effect) throws X {
     BeginRequest request = settings.request();
+    if (keyIssuer != null) {
+      request = request.toBuilder().setParent(keyIssuer.address).build();
+    }
     warnOfLateRetries(request);
     if (Spring.isInTransaction()) {
       // An earlier call in this transaction may have run the effect, which is not committed yet.
