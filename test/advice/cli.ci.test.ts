@@ -1,0 +1,210 @@
+/** An operator does what the CLI prints, and each effect happens once. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { describe, expect, it } from "vitest";
+import type { OnceAttempt } from "../../clients/typescript/src/index.ts";
+import { labels } from "../cli/process.ts";
+import { embedded, readySidecar } from "../copy/lab.ts";
+import { openLab } from "../service/inbox/lab.ts";
+import { application, operatorAt } from "./lab.ts";
+
+const REPEATABLE = { repeatable: true };
+const BOTH = ["credit", "mail"];
+
+async function open() {
+  const { client, address } = await readySidecar(embedded());
+  return { client, app: application(client), ...operatorAt(address) };
+}
+
+describe("an inner call that timed out", () => {
+  it.each([
+    ["repeatable", REPEATABLE, false],
+    ["holding", {}, true],
+    ["dead-lettered", { ...REPEATABLE, maxAttempts: 1 }, true],
+  ])("is decided before its %s outer record", async (_, options, needsDecision) => {
+    const { app, find, follow } = await open();
+    const pay = () => app.once("paid", "in_1", app.creditAndMail, options);
+    await app.outage(pay());
+    await app.outage(pay());
+    const { paid, mail } = await find("in_1");
+    expect(paid).toContain("decide its inner call first");
+    expect(paid).not.toContain("onceward resolve");
+    expect(mail).toMatch(/^inner call of +paid in_1 /m);
+    await follow(mail, "if it did not");
+    const again = (await find("in_1")).paid;
+    expect(again).toContain("only a retry of this record runs it");
+    expect(again?.includes("onceward resolve")).toBe(needsDecision);
+    if (needsDecision) {
+      expect(again).toMatch(/resolve that call too.*do the rest yourself/s);
+      app.send("mail");
+      await follow(again, "if it happened");
+      await follow((await find("in_1")).mail, "if it happened");
+    }
+    await pay();
+    expect(app.effects).toEqual(BOTH);
+  });
+
+  it("is found through two levels after a crash, and the JSON output lists it separately", async () => {
+    const { app, find, follow, type } = await open();
+    const crashed = Promise.withResolvers<void>();
+    const mail = () => (app.isDown ? new Promise(() => crashed.resolve()) : app.send("mail"));
+    const notify = (outer: OnceAttempt) =>
+      app.inner(outer, "notify", (own) => app.inner(own, "mail", mail), REPEATABLE);
+    const pay = () => app.once("paid", "in_1", notify, REPEATABLE);
+    pay().catch(() => {});
+    await app.outage(crashed.promise);
+    expect(JSON.parse((await type("onceward find in_1 --json")).stdout)).toMatchObject({
+      records: [{ hold: "NOT_HELD" }],
+      innerRecords: [{ parent: { key: "in_1" } }, { hold: "HELD", parent: { operation: "notify" } }],
+      innerRecordsIncomplete: false,
+    });
+    const shown = await find("in_1 --all-namespaces");
+    expect(`${shown.paid}${shown.notify}`).not.toContain("onceward resolve");
+    await follow(shown.mail, "if it did not");
+    await pay();
+    expect(app.effects).toEqual(["mail"]);
+  });
+
+  it.each(["has succeeded", "is gone"])("is done by hand if the outer record caught its error and %s", async (fate) => {
+    const { app, client, find, follow } = await open();
+    await app.outage(app.once("paid", "in_1", (attempt) => app.creditAndMail(attempt).catch(() => {})));
+    const address = { operation: "paid", key: "in_1" };
+    if (fate === "is gone") await client.call("AdminService/Forget", { address, reason: "as if it had expired" });
+    const { mail } = await find("in_1");
+    expect(mail).toMatch(new RegExp(`outer record ${fate}.*do it yourself`));
+    expect(mail).not.toContain("--retry");
+    app.send("mail");
+    await follow(mail, "if it happened");
+    expect((await client.call("AdminService/ListRecords", {})).records).toEqual([]);
+    expect(app.effects).toEqual(BOTH);
+  });
+
+  it("is named by a resolve that strands it, which still succeeds", async () => {
+    const { app, find, type } = await open();
+    await app.outage(app.once("paid", "in_1", app.creditAndMail));
+    const resolved = await type("onceward resolve in_1 -o paid --failed --reason cancelled");
+    expect(resolved).toMatchObject({ code: 0, stderr: expect.stringContaining('Unfinished inner calls: "mail"') });
+    expect((await find("in_1")).mail).toContain("Do not run it yourself");
+  });
+});
+
+describe("the advice for one record", () => {
+  it("has the rest of a partial effect done by hand", async () => {
+    const { app, find, follow } = await open();
+    const pay = () => app.once("paid", "in_1", () => app.effects.push("credit") && app.send("mail"));
+    await app.outage(pay());
+    const { paid } = await find("in_1");
+    expect(paid).toContain("If only part of it happened, do the rest yourself and resolve it as succeeded");
+    app.send("mail");
+    await follow(paid, "if it happened");
+    await pay();
+    expect(app.effects).toEqual(BOTH);
+  });
+
+  it("has the stream of an overtaken event checked, and a new event sent", async () => {
+    const { app, find, type } = await open();
+    const apply = (sequence: bigint, name: string) =>
+      app.once("sync", `e${sequence}`, () => app.send(name), {
+        stream: "s",
+        ordering: { mode: "monotonic", sequence },
+      });
+    await app.crashIn({ operation: "sync", stream: "s", key: "e1" }, "MONOTONIC");
+    await apply(2n, "name");
+    expect((await find("e1")).sync).toMatch(/Check its stream first, with onceward sequence get.*as a new event/);
+    expect(labels((await type("onceward sequence get s")).stdout).last).toBe("2");
+    await apply(3n, "address");
+    expect(app.effects).toEqual(["name", "address"]);
+  });
+
+  it("has a consumer's dead letter sent back after the release", async () => {
+    const { app, client, find, follow } = await open();
+    const deliver = () => client.handle("mail", "m1", () => app.send("mail"));
+    await app.outage(deliver());
+    expect(await deliver()).toMatchObject({ action: "dead" });
+    const { mail } = await find("m1");
+    expect(mail).toMatch(/Allowing a retry runs nothing.*send its dead-lettered message back/);
+    await follow(mail, "if it did not");
+    expect(await deliver()).toMatchObject({ action: "ack" });
+    expect(app.effects).toEqual(["mail"]);
+  });
+
+  it("has a dead inbox delivery redriven after its handler's records are decided", async () => {
+    const lab = await openLab({ target: { max_attempts: 1 } });
+    const app = application(lab.client(), lab.namespace);
+    const { find, follow, type } = operatorAt(lab.sidecar().listen);
+    lab.respond = () =>
+      app.once("paid", "e1", app.creditAndMail, REPEATABLE).then(
+        () => 200,
+        () => 500,
+      );
+    await lab.enqueue("e1");
+    await lab.settle({ dead: 1 });
+    await app.outage();
+    const shown = await find(`e1 -n ${lab.namespace}`);
+    expect(Object.values(shown).join()).toMatch(/Decide the handler's own records first.*onceward inbox redrive/);
+    await follow(shown.mail, "if it did not");
+    await type(`onceward inbox redrive orders -n ${lab.namespace} --reason decided`);
+    await lab.settle();
+    expect(app.effects).toEqual(BOTH);
+  });
+});
+
+describe("a record that is not held", () => {
+  it("is left out of a bulk release, and its dead letter is checked by the order", async () => {
+    const { app, find, follow, type } = await open();
+    // The provider charges, but its response is lost. It has forgotten the key when the retry arrives.
+    const effect = () => app.effects.push("charge") && app.send("response");
+    const charge = () => app.once("charge", "order-1", effect, { ...REPEATABLE, retryWindowMs: 1 });
+    const mail = () => app.once("mail", "m1", () => app.send("mail"));
+    await app.outage(charge(), mail());
+    await sleep(2);
+    expect((await find("order-1")).charge).toMatch(/needs no decision.*if it did not/s);
+    const release = "onceward resolve --all --state unknown --retry --reason unsent";
+    const preview = await type(`${release} --dry-run`);
+    expect(preview.stdout + preview.stderr).toMatch(/1 record is not held.*--group-id of a held group/);
+    const [, group] = /^(\w+) +1 unknown \(held\)/m.exec((await type("onceward list --group")).stdout) ?? [];
+    const released = await type(`${release} --group-id ${group} --yes`);
+    expect(released.stdout + released.stderr).not.toContain("not held");
+    await app.outage(charge(), mail());
+    const dead = (await find("order-1")).charge;
+    expect(dead).toMatch(/DEAD_LETTERED.*search for the order too/s);
+    await follow(dead, "if it happened");
+    await charge();
+    expect(app.effects).toEqual(["charge", "mail"]);
+  });
+
+  it("is left to its retry by reconcile --only-held", async () => {
+    const { app, save, type } = await open();
+    const chargeAndSave = async (attempt: OnceAttempt) => {
+      await app.inner(attempt, "charge", () => app.effects.push("charge 1"));
+      app.send("order row");
+    };
+    const pay = () => app.once("pay", "order-1", chargeAndSave, REPEATABLE);
+    const held = () => app.once("pay", "order-2", () => app.effects.push("charge 2") && app.send("response"));
+    await app.outage(pay(), held());
+    save("export.csv", "id,reference\nch_1,order-1\nch_2,order-2\n");
+    const reconcile = "onceward reconcile export.csv -o pay --key-column reference --result-column id";
+    expect((await type(reconcile)).stdout).toMatch(/resolve 2 records.*1 record is not held.*add --only-held/s);
+    expect((await type(`${reconcile} --only-held --apply --reason export`)).stdout).toContain("Resolved 1 record");
+    await pay();
+    expect(await held()).toBe("ch_2");
+    expect(app.effects.sort()).toEqual(["charge 1", "charge 2", "order row"]);
+  });
+});
+
+it("has a held event resolved instead of skipped", async () => {
+  const { app, find, follow, type } = await open();
+  const apply = (stream: string, sequence: bigint) =>
+    app.once("ship", `${stream}${sequence}`, () => app.send(`${stream}${sequence}`), {
+      stream,
+      ordering: { mode: "strictNext", sequence },
+      waitMs: 0,
+    });
+  await app.crashIn({ operation: "ship", stream: "held", key: "held1" }, "STRICT_NEXT");
+  await app.outage(apply("held", 2n), apply("missing", 2n));
+  const list = () => type("onceward sequence list");
+  await expect.poll(async () => (await list()).stdout.match(/ GAP /g)).toHaveLength(2);
+  expect((await list()).stderr).toMatch(/^.*held: Event 1 has arrived, but is unfinished. Do not skip it.*\n$/);
+  await follow((await find("held1")).ship, "if it did not");
+  for (const sequence of [1n, 2n]) await apply("held", sequence);
+  expect(app.effects).toEqual(["held1", "held2"]);
+});

@@ -1,0 +1,61 @@
+import { expect, it, vi } from "vitest";
+import { adviceOf, reservedWarning, SEARCH_STOPPED, strandedWarning } from "../../src/reconcile/advice.ts";
+import { RelatedSearch } from "../../src/reconcile/related.ts";
+
+const at = (key: string, operation = "pay") => ({ namespace: "default", operation, stream: "", key });
+const record = (key: string, parent?: string, state = "UNKNOWN") => ({
+  address: at(key),
+  parent: parent === undefined ? undefined : at(parent),
+  state,
+});
+type Stored = ReturnType<typeof record>;
+
+function searchIn(records: readonly Stored[], nextToken = (_token: string) => "") {
+  const listRecords = vi.fn(async ({ parentKey, pageToken }: { parentKey: string; pageToken: string }) => ({
+    records: records.filter(({ parent }) => parent?.key === parentKey),
+    nextPageToken: nextToken(pageToken),
+    supportsParent: true,
+  }));
+  const others = { findRecords: async () => ({ records }), listQueues: async () => ({ queues: [] }) };
+  const search = new RelatedSearch({ listRecords, ...others });
+  return { listRecords, search, advise: async (one: Stored) => adviceOf(one, await search.of(one)) };
+}
+
+it("reads 40 pages for all records together, and says in every state that it stopped", async () => {
+  const { listRecords, advise } = searchIn([], (token) => `${token}+`);
+  for (const state of ["UNKNOWN", "SUCCEEDED", "RETRYABLE", "DEAD_LETTERED"]) {
+    expect((await advise(record(state, undefined, state))).sentences[0]).toBe(SEARCH_STOPPED);
+  }
+  expect(listRecords).toHaveBeenCalledTimes(40);
+});
+
+it("reports a failed search instead of failing the command", async () => {
+  const { listRecords, search } = searchIn([]);
+  listRecords.mockRejectedValue(new Error("unavailable"));
+  expect(strandedWarning(await search.of(record("a")))).toBe(SEARCH_STOPPED);
+});
+
+it("ends on links that form a cycle", async () => {
+  const [a, b] = [record("a", "b"), record("b", "a")];
+  expect(await searchIn([a, b]).search.of(a)).toMatchObject({ inner: [b], isIncomplete: false });
+});
+
+it("leaves out the inner calls of another operation or stream with the same key", async () => {
+  const others = [at("a", "refund"), { ...at("a"), stream: "s" }].map((parent) => ({ ...record("b"), parent }));
+  expect((await searchIn(others).search.of(record("a"))).inner).toEqual([]);
+});
+
+it.each(["UNKNOWN", "RETRYABLE"])("offers no retry for a %s call two levels below a finished record", async (state) => {
+  const [middle, leaf] = [record("b", "a"), record("c", "b", state)];
+  const { advise } = searchIn([record("a", undefined, "SUCCEEDED"), middle, leaf]);
+  expect([(await advise(middle)).offers, (await advise(leaf)).offers]).toEqual([[], ["SUCCEEDED", "FAILED"]]);
+});
+
+it("offers nothing while an inner call is running", async () => {
+  const advice = await searchIn([record("b", "a", "IN_PROGRESS")]).advise(record("a"));
+  expect(advice).toEqual({ sentences: [expect.stringContaining("still running")], offers: [] });
+});
+
+it("does not warn of a reservation that Skip has revoked", () => {
+  expect(reservedWarning({ reservation: { sequence: "2", revoked: true } })).toBeUndefined();
+});

@@ -1,0 +1,82 @@
+import { describe, expect, it, onTestFinished } from "vitest";
+import { openOnceward } from "../../clients/typescript/src/index.ts";
+import { schemaScript } from "../../src/store/postgres/schema.ts";
+import { labels } from "../cli/process.ts";
+import { INNER, OUTER } from "../contract/billing.ts";
+import { backupFile, copy, embedded, folder, POLL, readySidecar, redis, runCopy, runEffects } from "../copy/lab.ts";
+import { keySettings } from "../encryption/keys.ts";
+import { lapseAll } from "../support/end-lease.ts";
+import { PostgresServer, ROLE } from "../support/postgres-server.ts";
+import { untilReady } from "../support/ready.ts";
+import { killAll, startProcess } from "../support/sidecar.ts";
+import { hasTool } from "../support/tools.ts";
+
+const STORES = (["embedded", "redis", "postgres"] as const).filter((name) => name !== "postgres" || hasTool(name));
+
+async function newStore(name: (typeof STORES)[number]): Promise<string> {
+  if (name === "embedded") return embedded();
+  if (name === "redis") return (await redis()).url();
+  const server = await PostgresServer.start();
+  onTestFinished(() => server.remove());
+  await server.sql(schemaScript(ROLE));
+  return server.url();
+}
+
+describe("the link to a parent", { timeout: 180_000 }, () => {
+  it.each(STORES)("survives kill -9, a backup and a copy of an encrypted %s store, but not erasure", async (name) => {
+    const url = await newStore(name);
+    onTestFinished(killAll);
+    const keys = keySettings(folder());
+    const killed = await startProcess({ ONCEWARD_STORE: url, ...keys });
+    await untilReady(killed.ready.ops);
+    const client = openOnceward({ address: killed.ready.listen, timeoutMs: POLL.timeout });
+    await client.call("IdempotencyService/Begin", { address: INNER, parent: OUTER }).finally(client.close);
+    killed.signal("SIGKILL");
+    await killed.exited;
+
+    const openLinked = async (store: string) => {
+      const sidecar = await readySidecar(store, keys);
+      const list = (parentKey: string) =>
+        sidecar.call("AdminService/ListRecords", { namespace: INNER.namespace, parentKey });
+      expect(await list(OUTER.key)).toMatchObject({ records: [{ address: INNER, parent: OUTER }], nextPageToken: "" });
+      expect((await list("in_")).records).toEqual([]);
+      return sidecar;
+    };
+    await (await openLinked(url)).stop();
+    const [file, restored] = [backupFile(), embedded()];
+    await copy(url, file);
+    await copy(file, restored);
+    await openLinked(restored);
+    const target = await newStore(name);
+    await copy(url, target, "--finish");
+    const { call } = await openLinked(target);
+
+    await lapseAll({ call }, INNER.namespace);
+    await call("AdminService/Resolve", { address: INNER, resolution: "FAILED", reason: "erasure" });
+    expect(await call("AdminService/Erase", { address: INNER, reason: "erasure" })).toMatchObject({
+      outcome: "ERASED",
+    });
+    expect(JSON.stringify(await call("IdempotencyService/Get", { address: INNER }))).not.toContain(OUTER.stream);
+  });
+
+  it.each([
+    ["has no key", { key: "" }],
+    ["is too long", { key: "k".repeat(600) }],
+    ["is in another namespace", { namespace: "other" }],
+  ])("is ignored if the parent %s", async (_, parts) => {
+    const { call } = await readySidecar(embedded());
+    const begun = await call("IdempotencyService/Begin", { address: INNER, parent: { ...OUTER, ...parts } });
+    const { record } = await call("IdempotencyService/Get", { address: INNER });
+    expect([begun.outcome, record?.state, record?.parent]).toEqual(["STARTED", "IN_PROGRESS", undefined]);
+  });
+});
+
+it("a live copy says what is not copied yet, and counts the later changes", async () => {
+  const server = await redis();
+  const sides = [server.url(), server.url(1)];
+  const sidecar = await readySidecar(server.url());
+  await runEffects(sidecar, 8);
+  expect(labels((await runCopy(sides)).stdout)["not copied yet"]).toContain("the inbox");
+  await runEffects(sidecar, 23, "later");
+  expect(labels((await runCopy([...sides, "--finish"])).stdout)).toMatchObject({ records: "8", "later changes": "23" });
+});
