@@ -8,6 +8,8 @@ export interface Position {
   readonly stream: string;
   /** The last committed sequence, as the operator saw it. Undefined = none. */
   readonly last: string | undefined;
+  /** The warning about an event that has arrived and is unfinished. */
+  readonly reserved?: string | undefined;
 }
 
 const TEXTS = {
@@ -15,7 +17,7 @@ const TEXTS = {
     title: "Skip events of this stream",
     label: "Skip up to and including sequence",
     effect: "The stream continues after this sequence. Later events run when they are delivered again.",
-    warning: "A skipped event that arrives later is dropped as stale.",
+    warning: "A skipped event that arrives later is dropped as stale. So is the retry of an unfinished event.",
   },
   Reset: {
     title: "Reset this stream",
@@ -27,10 +29,15 @@ const TEXTS = {
 } as const;
 
 /** @param to the suggested new position */
-export function moveAction(kind: "Skip" | "Reset", { namespace, stream, last }: Position, to: string): Action {
+export function moveAction(
+  kind: "Skip" | "Reset",
+  { namespace, stream, last, reserved }: Position,
+  to: string,
+): Action {
   const { label, ...texts } = TEXTS[kind];
   return {
     ...texts,
+    warning: [reserved, texts.warning].filter(Boolean).join(" "),
     subject: [
       ["Stream", <Text of={stream} code short />],
       ["Position", last ?? "None yet"],

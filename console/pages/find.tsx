@@ -1,9 +1,11 @@
 /** Answers "did it run?" for a key that a customer gives. */
 import type { VNode } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
+import { SEARCH_STOPPED } from "../../src/reconcile/advice.ts";
 import { call, type Messages } from "../lib/api.ts";
 import { counted } from "../lib/format.ts";
 import { useQuery } from "../lib/query.ts";
+import { relatedSearch } from "../lib/related.ts";
 import { href, navigate, type Params } from "../lib/route.ts";
 import { Fields, Form, type Input, type Values } from "../ui/form.tsx";
 import { Card, Empty, Facts, Loaded, Notice } from "../ui/layout.tsx";
@@ -38,7 +40,7 @@ const HTTP_INPUTS: readonly Input[] = [
 ];
 
 async function find(
-  { ns, key = "", operation, stream }: Params,
+  { ns = "", key = "", operation, stream }: Params,
   { scope, parts = "", path }: Values,
   signal: AbortSignal,
 ) {
@@ -54,11 +56,20 @@ async function find(
     scopeParts: Object.fromEntries(pairs),
     path,
   };
-  const exact = await call("AdminService/FindRecords", { ...request, key }, { signal });
+  const related = relatedSearch(signal);
+  const search = async (key: string) => {
+    const found = await call("AdminService/FindRecords", { ...request, key }, { signal });
+    return {
+      ...found,
+      ...(await related.innerOf(found.records, { namespace: ns, key, operation: request.operation })),
+    };
+  };
+  const exact = await search(key);
   // A key that was copied from an email often has spaces around it.
   const trimmed = key.replace(/^[\s\p{DI}]+|[\s\p{DI}]+$/gu, "");
-  if (exact.records.length + exact.events.length > 0 || trimmed === key || trimmed === "") return exact;
-  return call("AdminService/FindRecords", { ...request, key: trimmed }, { signal });
+  if (exact.records.length + exact.events.length + exact.inner.length > 0 || trimmed === key || trimmed === "")
+    return exact;
+  return search(trimmed);
 }
 
 export function FindPage({ params }: { readonly params: Params }): VNode {
@@ -124,8 +135,8 @@ const EVENT_COLUMNS: readonly Column<Messages["FoundEvent"]>[] = [
   ["Accepted", "fit", ({ acceptedAt }) => <Time at={acceptedAt} ago />],
 ];
 
-function Found({ response }: { readonly response: Messages["FindRecordsResponse"] }): VNode {
-  const { records, events, searchIncomplete } = response;
+function Found({ response }: { readonly response: Awaited<ReturnType<typeof find>> }): VNode {
+  const { records, events, searchIncomplete, inner, isIncomplete } = response;
   return (
     <>
       {searchIncomplete && (
@@ -136,6 +147,12 @@ function Found({ response }: { readonly response: Messages["FindRecordsResponse"
       {records.length > 0 && (
         <Card title={`Found ${counted(records.length, "record")}`}>
           <Table label="Found records" rows={records} columns={RECORD_COLUMNS} id={({ address }) => address} />
+        </Card>
+      )}
+      {isIncomplete && <Notice tone="warn">{SEARCH_STOPPED}</Notice>}
+      {inner.length > 0 && (
+        <Card title={`Found ${counted(inner.length, "unfinished inner call")}`}>
+          <Table label="Inner calls" rows={inner} columns={RECORD_COLUMNS} id={({ address }) => address} />
         </Card>
       )}
       {events.length > 0 && (

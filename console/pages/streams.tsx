@@ -1,5 +1,6 @@
 /** What blocks a stream. */
 import type { VNode } from "preact";
+import { reservedWarning } from "../../src/reconcile/advice.ts";
 import { moveAction } from "../actions/stream.tsx";
 import { call, type Messages, readPage } from "../lib/api.ts";
 import { formatDuration } from "../lib/format.ts";
@@ -23,7 +24,7 @@ interface MovesProps {
 
 /** Only Reset can give an unknown stream a position. */
 function Moves({ stream, position, next }: MovesProps): VNode {
-  const at = { namespace: useSession().namespace, stream, last: position?.last };
+  const at = { namespace: useSession().namespace, stream, last: position?.last, reserved: reservedWarning(position) };
   return (
     <div class="buttons">
       {position?.found && <ActionButton action={() => moveAction("Skip", at, next)}>Skip…</ActionButton>}
@@ -32,12 +33,23 @@ function Moves({ stream, position, next }: MovesProps): VNode {
   );
 }
 
-function Cause({ of: { cause, nextSequence, sequence, stream, operation, key } }: { readonly of: Blocked }): VNode {
+function Cause({
+  of: { cause, nextSequence, sequence, stream, operation, key, position },
+}: {
+  readonly of: Blocked;
+}): VNode {
   const { namespace } = useSession();
+  const reserved = reservedWarning(position);
   return cause === "GAP" ? (
     <>
       <Badge tone="warn" icon="pause">{`Waits for ${nextSequence}`}</Badge>
-      <small class="muted">Sequence {sequence} arrived before it</small>
+      {reserved === undefined ? (
+        <small class="muted">Sequence {sequence} arrived before it</small>
+      ) : (
+        <small>
+          {reserved} <a href={href("records")}>Unfinished records</a>
+        </small>
+      )}
     </>
   ) : (
     <>

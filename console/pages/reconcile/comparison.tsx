@@ -26,11 +26,12 @@ interface ComparisonProps {
 export function Comparison({ records, files, options: given, onApplied }: ComparisonProps): VNode | null {
   const [marks, setMarks] = useState(NO_MARKS);
   const [retry, setRetry] = useState<RetryOptions>({});
+  const [onlyHeld, setOnlyHeld] = useState(false);
   /** The key column that the operator has confirmed. */
   const [trusted, setTrusted] = useState<string>();
   const trustKeyColumn = trusted !== undefined && trusted === given?.keyColumn;
   const lostUntil = lastLossOf(useSession().info.gapWindows);
-  const options = given && { ...given, ...conditionsOf(marks), ...retry, trustKeyColumn, lostUntil };
+  const options = given && { ...given, ...conditionsOf(marks), ...retry, onlyHeld, trustKeyColumn, lostUntil };
   const { data, error } = useQuery<Reconciliation | string | undefined, string>(
     options,
     async (context) => options && compare(records, files, options, context),
@@ -46,6 +47,11 @@ export function Comparison({ records, files, options: given, onApplied }: Compar
     <>
       {report && <Statuses report={report} isStale={data !== report} marks={marks} onChange={setMarks} />}
       {report && <PeriodForm value={retry} onChange={setRetry} />}
+      {(onlyHeld || records.some(({ hold }) => hold === "NOT_HELD")) && (
+        <Check checked={onlyHeld} onChange={setOnlyHeld}>
+          Only held records
+        </Check>
+      )}
       {error && <Problem>{sentence(error.message.replace("add --trust-key-column", "confirm that below"))}</Problem>}
       {(error?.message.endsWith("--trust-key-column") || trustKeyColumn) && (
         <Check checked={trustKeyColumn} onChange={(checked) => setTrusted(checked ? options.keyColumn : undefined)}>

@@ -4,6 +4,7 @@ import {
   changeOf,
   decisionsOf,
   noResultWarning,
+  notHeldWarnings,
   runDetails,
   SKIPPED_WORK_WARNING,
   summaryOf,
@@ -120,7 +121,8 @@ export function Report({ report, options, progress, onApplied }: ReportProps): V
 
 function warningsOf(report: Reconciliation): readonly string[] {
   const noResult = noResultWarning(report, "open More options and choose a result column");
-  return noResult === undefined ? report.warnings : [...report.warnings, noResult];
+  const notHeld = notHeldWarnings(decisionsOf(report), 'check "Only held records"');
+  return [...report.warnings, ...notHeld, ...(noResult === undefined ? [] : [noResult])];
 }
 
 function applyAction(namespace: string, { report, options, onApplied }: Omit<ReportProps, "progress">): Action {
@@ -163,6 +165,7 @@ function applyAction(namespace: string, { report, options, onApplied }: Omit<Rep
         "retry-missing": period,
         margin: period !== undefined && options.margin !== undefined && `${options.margin / 1000}s`,
         "trust-key-column": options.trustKeyColumn,
+        "only-held": options.onlyHeld,
         "ignore-case": options.ignoreCase,
         "key-in-text": options.keyInText,
         "result-column": options.resultColumn,
