@@ -9,6 +9,7 @@ import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { saveBackup } from "../test/contract/backup.ts";
+import { storeBilling } from "../test/contract/billing.ts";
 import { type Build, buildIn } from "../test/contract/builds.ts";
 import { PLACES, type PlaceName } from "../test/contract/places.ts";
 import { storePortal } from "../test/contract/portal.ts";
@@ -48,6 +49,7 @@ async function writeStore(build: Build, name: PlaceName, folder: string) {
     await storeShop(writing);
     await storeSupport(writing);
     await storePortal(writing);
+    await storeBilling(writing);
     const stored = await storeAll(writing);
     await writing.stop();
     await place.compact?.(build, stored.nowUs, addressOf("compact"));

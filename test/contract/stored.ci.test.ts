@@ -4,6 +4,8 @@ import { join } from "node:path";
 import { afterAll, describe } from "vitest";
 import { hasTool } from "../support/tools.ts";
 import { restoreBackup } from "./backup.ts";
+import { billingCases } from "./billing.cases.ts";
+import { storeBilling } from "./billing.ts";
 import { buildIn } from "./builds.ts";
 import { PLACES, type Place, type PlaceName } from "./places.ts";
 import { portalCases } from "./portal.cases.ts";
@@ -42,12 +44,14 @@ for (const release of [...RELEASES, ...ENCRYPTED]) {
   const isEarly = format === 1;
   const hasSupport = !version.startsWith("0.1.");
   const hasPortal = hasSupport && !version.startsWith("0.2.");
+  const hasBilling = !/^0\.[1-7]\./.test(version);
   const byStore = isEarly ? {} : JSON.parse(readFileSync(join(folder, "by-store.json"), "utf8"));
   const recordedOn = (isEarly ? ["embedded", "redis"] : Object.keys(byStore)) as PlaceName[];
   const moreCases: typeof shopCases = (on, writtenBy) => {
     if (!isEarly) shopCases(on, writtenBy);
     if (hasSupport) supportCases(on);
     if (hasPortal) portalCases(on);
+    if (hasBilling || writtenBy === "the newer") billingCases(on, hasBilling);
   };
 
   describe.each(recordedOn.filter((name) => name !== "postgres" || hasTool("postgres")))("the %s store", (name) => {
@@ -74,6 +78,7 @@ for (const release of [...RELEASES, ...ENCRYPTED]) {
         if (!isEarly) await storeShop(writing);
         if (hasSupport) await storeSupport(writing);
         if (hasPortal) await storePortal(writing);
+        await storeBilling(writing);
         const written = { ...(await storeAll(writing)), ...(isEarly ? {} : { shop: await describeShop(writing) }) };
         await writing.stop();
         return { ...written, serving: await place.serve(await buildIn(tree?.path ?? "", encryption), written.nowUs) };
