@@ -105,7 +105,7 @@ const EFFECTS: readonly Rule[] = [
     lasts: "15m",
     severity: "info",
     summary: "Events in {{ $labels.onceward_namespace }} keep arriving out of order",
-    remedy: "An earlier event is missing or failed. Send it again, or skip it.",
+    remedy: "If an earlier event is unfinished, retry or resolve it. If it is missing or failed, resend or skip it.",
   },
   {
     name: "OncewardWebhooksRefused",
