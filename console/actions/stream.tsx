@@ -8,7 +8,7 @@ export interface Position {
   readonly stream: string;
   /** The last committed sequence, as the operator saw it. Undefined = none. */
   readonly last: string | undefined;
-  /** The warning about an event that has arrived and is unfinished. */
+  /** The warning about an event that only seems to be missing. */
   readonly reserved?: string | undefined;
 }
 

@@ -36,7 +36,14 @@ it.for(["SELECT", "DELETE", "UPDATE (pending)"])("prints the GRANT that restores
 it.for([
   ["RENAME TO other", "onceward schema --outbox"],
   ["DROP pending CASCADE", "onceward schema --outbox"],
-  ["DROP CONSTRAINT onceward_outbox_body_check, ALTER body TYPE jsonb USING body::jsonb", "onceward schema --outbox"],
+  [
+    "DROP CONSTRAINT onceward_outbox_body_check, ALTER body TYPE jsonb USING body::jsonb",
+    "body is jsonb: change it to text",
+  ],
+  ["DROP id, ADD id uuid PRIMARY KEY DEFAULT gen_random_uuid()", "id is uuid: change it to bigint"],
+  ["ALTER created_at TYPE timestamp(3)", "change it to timestamp with time zone"],
+  ["DROP CONSTRAINT onceward_outbox_pkey, ADD PRIMARY KEY (id, created_at)", "make id alone the primary key"],
+  ["SET UNLOGGED", "SET LOGGED"],
   ["ENABLE ROW LEVEL SECURITY", "grant BYPASSRLS"],
 ])("names the fix after %s", async ([change, fix = ""]) => {
   const lab = await openOutbox(server(), { script: `${WITH_ROW} ALTER TABLE onceward_outbox ${change}` });
@@ -58,7 +65,7 @@ it("starts while the database is down", async () => {
   const lab = await openOutbox(server());
   await server().stop("SIGINT");
   await lab.deploy({});
-  await expectWarning(lab, "check that the database is up").finally(() => server().resume());
+  await expectWarning(lab, "check outbox.url").finally(() => server().resume());
   await lab.insert("1");
   await expectRecovery(lab);
 });

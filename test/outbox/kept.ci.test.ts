@@ -1,6 +1,6 @@
 /** With a shared store, a row is kept until its event is delivered, and restores only an event that was lost. */
 import { describe, expect, it } from "vitest";
-import { ORDERS, POLL } from "../service/inbox/lab.ts";
+import { keys, ORDERS, POLL } from "../service/inbox/lab.ts";
 import { DAY } from "../support/commands.ts";
 import { redisLab } from "../support/redis-lab.ts";
 import { ago, insertOf, type OutboxConfig, type OutboxLab, openOutbox, usePostgres } from "./lab.ts";
@@ -9,8 +9,6 @@ const server = usePostgres();
 const redis = redisLab();
 const BOTH = { targets: ["a", "b"] };
 const NOT_KEPT = { inbox: { keep: "0s" } };
-/** A row whose event an earlier store has taken with it. */
-const LOST = { body: "lost", pending: "{a}", check_at: "epoch" };
 const STORES = {
   Redis: async () => (await redis.server()).url(),
   PostgreSQL: async () => server().url(await server().newDatabase()),
@@ -41,7 +39,7 @@ for (const [name, newStore] of Object.entries(STORES)) {
       await lab.settle(stuck);
       await lab.pause("a");
       await lab.check();
-      await lab.rows([{ pending: ["b"] }]);
+      await lab.rows([{ pending: [lab.queue("b")] }]);
       // To a check, a forgotten record is the same as an expired one.
       const address = { namespace: lab.namespace, operation: "orders#a", key: "1" };
       const forgotten = await lab.client().call("AdminService/Forget", { address, reason: "test" });
@@ -50,17 +48,20 @@ for (const [name, newStore] of Object.entries(STORES)) {
       expect([forgotten.outcome, lab.bodies(), await lab.metric("inbox_events")]).toEqual(["FORGOTTEN", ["1"], 1]);
     });
 
-    it("sends no old event to an added target, and stops waiting for a removed one", async () => {
+    it("sends no old event to an added target, and keeps the rows of a removed one", async () => {
       const lab = await open({ isSecured: true });
       await lab.pause("a");
       await lab.insert("old");
       await lab.relayed();
       await lab.deploy({ topic: BOTH });
-      await lab.insert(LOST, "new");
+      await lab.insert(lab.lost, "new");
       await lab.relayed();
       await lab.check();
       await lab.settle({ waiting: 3 });
       await lab.deploy({ topic: { targets: ["b"] } });
+      await lab.check();
+      await lab.rows(["old", "lost", "new"].map((body) => ({ body, pending: [lab.queue("a")] })));
+      await lab.call("Discard", { ...ORDERS, state: "WAITING", reason: "test" });
       await lab.check();
       await lab.rows([]);
       expect(lab.bodies("b")).toEqual(["new"]);
@@ -70,7 +71,7 @@ for (const [name, newStore] of Object.entries(STORES)) {
       const lab = await open({ topic: BOTH, target: { events: ["paid"] }, targetB: { events: ["sent"] } });
       await lab.pause("a");
       await lab.insert('{"type":"paid"}', '{"type":"other"}');
-      await lab.rows([{ pending: ["a"] }]);
+      await lab.rows([{ pending: [lab.queue("a")] }]);
     });
   });
 
@@ -84,6 +85,17 @@ for (const [name, newStore] of Object.entries(STORES)) {
       await lab.resume("a");
       await trimmed(lab);
       await expectGone(lab, []);
+    });
+
+    it.for([{ namespace: "other" }, { name: "other" }])("after its topic has changed to %o", async (topic) => {
+      const lab = await open();
+      await lab.insert("1");
+      await lab.holdChecks();
+      await lab.settle();
+      const { name: renamed = "orders" } = topic;
+      await lab.deploy({ topic, outbox: { topics: [renamed] } });
+      await lab.sql(`UPDATE onceward_outbox SET topic = '${renamed}'`);
+      await expectGone(lab, ["1"]);
     });
 
     it("after its dead letter has expired", async () => {
@@ -140,9 +152,9 @@ describe("after the store has lost an event", () => {
     ["unfinished_retention", { environment: { ONCEWARD_UNFINISHED_RETENTION: "2d" } }],
   ] as const)("leaves a row that is older than %s to the operator", async ([limit, config]) => {
     const lab = await openOutbox(server(), { topic: BOTH, targetB: { max_age: "1h" }, ...config });
-    const old = { ...LOST, created_at: ago(3 * DAY) };
+    const old = { ...lab.lost, created_at: ago(3 * DAY) };
     await lab.insert(old, { ...old, body: "delayed", not_before: ago(DAY) });
-    await lab.rows([{ pending: ["a"], error: expect.stringContaining(`older than ${limit} (2d)`) }]);
+    await lab.rows([{ pending: [lab.queue("a")], error: expect.stringContaining(`older than ${limit} (2d)`) }]);
     await lab.receives(["delayed"]);
     await lab.sql("UPDATE onceward_outbox SET error = NULL");
     await lab.receives(["delayed", "lost"]);
@@ -150,12 +162,27 @@ describe("after the store has lost an event", () => {
     expect(lab.bodies("b")).toEqual([]);
   });
 
+  it("restores the rows of a stream in their order, if they are checked together", async () => {
+    const lab = await openOutbox(server());
+    await lab.insert(...keys(220).map((body) => ({ ...lab.lost, body, stream: "s", check_at: "infinity" })));
+    await lab.sql("UPDATE onceward_outbox SET body = body WHERE id % 2 = 1"); // changes their order on disk
+    await lab.check();
+    await lab.receives(keys(220));
+  });
+
+  it("rejects a row for a queue that the settings lack", async () => {
+    const lab = await openOutbox(server());
+    const lists = [`{${lab.queue("a")},${lab.queue("b")}}`, "{other/orders/a}", "{a}", "{NULL}", "{{a},{b}}"];
+    await lab.insert(...lists.map((pending) => ({ ...lab.lost, pending })));
+    await lab.rows(lists.map(() => ({ error: expect.stringContaining("not in the settings") })));
+  });
+
   it("keeps the row visible if a stream with order: next has passed it", async () => {
     const lab = await openOutbox(server(), { topic: { order: "next" }, target: { unknown_streams: "adopt" } });
     await lab.insert({ body: "9", stream: "s", sequence: 9 });
     await lab.relayed();
     await lab.settle();
-    await lab.sql([8, 10].map((sequence) => insertOf({ ...LOST, stream: "s", sequence })).join(";"));
+    await lab.sql([8, 10].map((sequence) => insertOf({ ...lab.lost, stream: "s", sequence })).join(";"));
     await lab.rows([{ sequence: "8", error: expect.stringContaining("its stream has passed it") }]);
     await lab.receives(["9", "lost"]);
   });

@@ -45,6 +45,9 @@ export async function openOutbox(server: PostgresServer, config: OutboxConfig = 
   const relayed = () => until("id", "check_at IS NULL AND error IS NULL", []);
   return Object.assign(lab, {
     ...{ sql, connect, relayed },
+    queue: (target: string) => `${lab.namespace}/orders/${target}`,
+    /** A row whose event an earlier store has taken with it. */
+    lost: { body: "lost", pending: `{${lab.namespace}/orders/a}`, check_at: "epoch" },
     deploy: (changed: InboxConfig) => lab.restart(withOutbox(changed)),
     /** Commits the rows together. A string is a row's body and key. */
     insert: (...rows: readonly (string | Columns)[]) => sql(rows.map(insertOf).join(";")),
@@ -58,6 +61,7 @@ export async function openOutbox(server: PostgresServer, config: OutboxConfig = 
     async check() {
       await sql("UPDATE onceward_outbox SET check_at = 'epoch' WHERE check_at IS NOT NULL");
       await until("id", "check_at = 'epoch'", []);
+      await relayed();
     },
     pause: (target: string) => lab.call("PauseQueue", { source: "orders", target, reason: "test" }),
     resume: (target: string) => lab.call("ResumeQueue", { source: "orders", target, reason: "test" }),

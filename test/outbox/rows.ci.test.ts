@@ -1,7 +1,7 @@
 /** Which rows become events, and in which order, on the default store. */
 import { expect, it, onTestFinished } from "vitest";
 import { MESSAGE_BYTES_MAX } from "../../src/base/limits.ts";
-import { onceward } from "../cli/process.ts";
+import { onceward, paste } from "../cli/process.ts";
 import { keys, POLL } from "../service/inbox/lab.ts";
 import { DAY } from "../support/commands.ts";
 import { startReceiver } from "../support/otlp-receiver.ts";
@@ -52,7 +52,7 @@ it("rejects each bad row with its error, delivers the others, and sends a correc
   const misdirected = { ...inStream("misdirected"), pending: "{gone}" };
   await lab.insert(keyed("1"), keyed("1"), keyed("2"), inStream("3", 0), large, almost, misdirected, inStream("4"));
   await lab.receives(["1", "4"]);
-  const errors = [/another body/, /sequence.* is not used/, /backlog_bytes/, /backlog_bytes/, /names no target/];
+  const errors = [/another body/, /sequence.* is not used/, /backlog_bytes/, /backlog_bytes/, /not in the settings/];
   await lab.rows(errors.map((error) => ({ error: expect.stringMatching(error) })));
   const counts = ["relayed", "duplicate", "rejected"].map((result) => lab.metric("outbox_rows", result));
   expect(await Promise.all(counts)).toEqual([2, 1, 5]);
@@ -65,7 +65,24 @@ it("leaves a gap for a rejected row under order: next, which its correction clos
   await lab.insert(inStream("3", 3), inStream("2"), inStream("1", 1));
   await lab.rows([{ error: expect.stringContaining("is required with a stream") }]);
   await lab.settle({ parked: 1 });
+  const { stdout } = await paste(`onceward inbox gaps -n ${lab.namespace}`, lab.sidecar().listen);
+  expect(stdout).toMatch(/Do not skip an event that still has a row in onceward_outbox.*\nto continue/);
   await lab.sql("UPDATE onceward_outbox SET sequence = 2, error = NULL");
+  await lab.receives(["1", "2", "3"]);
+});
+
+it("finds the rows that close a gap, behind more than a batch that a full inbox rejects", async () => {
+  const lab = await openOutbox(server(), { topic: { order: "next", inbox: { backlog_entries: 3 } } });
+  const numbered = (...numbers: number[]) => numbers.map((n) => ({ body: n, stream: `'"\\`, sequence: n }));
+  await lab.enqueue("parked", "\0", 2);
+  await lab.insert(...numbered(...Array.from({ length: 210 }, (_, n) => n + 3), 2, 1));
+  await expect.poll(() => lab.bodies().slice(0, 5), POLL).toEqual(keys(5, ""));
+});
+
+it("sends a delayed row ahead of a later backlog, but not ahead of an earlier row", async () => {
+  const lab = await openOutbox(server());
+  const delayed = (body: string) => ({ ...inStream(body), not_before: ago(DAY) });
+  await lab.insert(delayed("1"), inStream("2"), delayed("3"));
   await lab.receives(["1", "2", "3"]);
 });
 

@@ -56,17 +56,22 @@ it("reports its own topics, however many others there are", async () => {
 
 it.for(["", "ANALYZE onceward_outbox"])("reads only about a batch of a large backlog: %s", async (analyze) => {
   const kept = `INSERT INTO onceward_outbox (topic, body, pending, check_at)
-    SELECT 'orders', '{}', '{a}', now() FROM generate_series(1, 20000);`;
+    SELECT 'orders', '{}', '{a}', now() FROM generate_series(1, 20000);
+    INSERT INTO onceward_outbox (topic, body, not_before)
+    SELECT 'orders', '{}', now() + (n - 10000) * interval '1 hour' FROM generate_series(1, 20000) n;`;
   const { sql, open } = await openDatabase(kept + rowsOf("mails", 20_000) + rowsOf("orders", 20_000) + analyze);
   const table = open();
   await table.verify();
   await table.backlogs(["orders", "empty"]);
-  expect(await table.due(["orders", "empty"])).toEqual([{ ...ORDERS, state: "kept" }, ORDERS]);
+  expect(await table.due(["orders", "empty"])).toEqual(
+    ["kept", "delayed", "new"].map((state) => ({ ...ORDERS, state })),
+  );
+  await take(table, { ...ORDERS, state: "delayed" }, { kind: "keep", pending: ["a"] });
   await take(table, ORDERS, { kind: "keep", pending: ["a"] });
   await take(table, { ...ORDERS, state: "kept" });
   table.close();
   await expect.poll(() => sql("SELECT n_tup_del::int FROM pg_stat_user_tables"), POLL).toEqual([{ n_tup_del: 200 }]);
   const [{ read } = {}] = await sql(`SELECT (seq_tup_read + (SELECT sum(idx_tup_read) FROM pg_stat_user_indexes))::int
     AS read FROM pg_stat_user_tables`);
-  expect(read).toBeLessThan(1000);
+  expect(read).toBeLessThan(2000);
 });

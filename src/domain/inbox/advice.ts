@@ -21,3 +21,7 @@ export function staleRisks(order: string, hasRecord: boolean): string {
   const attempted = hasRecord ? " An earlier attempt may have reached the target." : "";
   return `${risk}${attempted} If an operator discarded it, the audit log says why.`;
 }
+
+export function outboxGapAdvice(table: string): string {
+  return `Do not skip an event that still has a row in ${table}. That row is sent when it is due and has no error.`;
+}

@@ -1,81 +1,65 @@
-/** Decides whether a kept row is still needed. It writes to the store only if the store has lost the event. */
+/** Decides whether a kept row is still needed, and whether the store has lost its event. It only reads the store. */
 import { UPSTREAM } from "../../base/limits.ts";
 import { policiesOf } from "../../config/settings.ts";
 import { showDuration } from "../../config/values.ts";
-import { locationOf, type RecordAddress } from "../../domain/address.ts";
-import type { EventDetails } from "../../domain/inbox/event.ts";
+import { locationOf } from "../../domain/address.ts";
+import type { InboxQueue } from "../../domain/inbox/entry.ts";
 import { ownAddress, streamDetails } from "../../domain/inbox/records.ts";
 import { isPassed } from "../../domain/inbox/stale.ts";
 import { isFinished } from "../../domain/record.ts";
 import type { OutboxRow, Verdict } from "../../store/outbox-port.ts";
 import { deliveryRecord } from "../inbox/delivery-record.ts";
-import type { SourceSettings } from "../inbox/hub.ts";
 import { readStream } from "../inbox/stale.ts";
-import { keepFor, pendingTargets, publishRow, type RelayedTopic } from "./publish.ts";
+import { keepFor, queueNamed } from "./pending.ts";
+import type { RelayedTopic } from "./publish.ts";
 
-const GONE = "the store no longer has the event";
-const ASK = "Check whether the targets in pending need it";
+/** `skipped`: it is lost, and a stream with `order: next` has passed it. No newer event replaces it. */
+type EventState = "done" | "stored" | "lost" | "skipped";
 
 export async function checkRow(relayed: RelayedTopic, row: OutboxRow): Promise<Verdict> {
-  const { deps, topic } = relayed;
-  const pending = await unfinished(relayed, row, pendingTargets(topic, row));
-  if (pending.length === 0) return { kind: "delete" };
-  const inbox = await deps.store.inbox.open();
-  const head = await inbox.head(topic, locationOf(addressOf(topic, row, UPSTREAM)).id);
-  // Only the head is read. If the store were lost before a second read, a missing entry would look like a delivery.
-  if (head !== undefined) return keepFor(head.openEntries === 0 ? [] : pending);
-  // The event may have been delivered and deleted since its records were read.
-  return restore(relayed, row, await unfinished(relayed, row, pending));
+  const names = row.pending ?? [];
+  const queues = names.map(queueNamed).filter((queue) => queue !== undefined);
+  // The sidecar did not write this. As a new row, it is sent or rejected.
+  if (queues.length === 0 || queues.length < names.length) return { kind: "restore", pending: row.pending };
+  const states = await Promise.all(queues.map((queue) => stateIn(queue, relayed, row)));
+  const isPending = (_: unknown, index: number) => states[index] !== "done";
+  const pending = names.filter(isPending);
+  const reject = (why: string): Verdict => {
+    const error = `the store no longer has the event, and ${why}. Check whether the targets in pending need it`;
+    return { kind: "reject", pending, error };
+  };
+  if (states.includes("skipped")) return reject("its stream has passed it");
+  if (!states.includes("lost")) return keepFor(pending);
+  const limit = ageLimits(relayed, queues.filter(isPending)).find(([, ms]) => ms > 0 && row.ageMs > ms);
+  return limit ? reject(`the row is older than ${limit[0]} (${showDuration(limit[1])})`) : { kind: "restore", pending };
 }
 
-async function restore(relayed: RelayedTopic, row: OutboxRow, undelivered: readonly string[]): Promise<Verdict> {
-  const pending = await without(undelivered, (target) => isStale(relayed, row, target));
-  // Under `next`, no newer event replaces this one, and the row may be the only sign that it was skipped.
-  if (relayed.topic.order === "next" && pending.length < undelivered.length) {
-    return { kind: "reject", pending: undelivered, error: `${GONE}, and its stream has passed it. ${ASK}` };
-  }
-  if (pending.length === 0) return { kind: "delete" };
-  const exceeded = ageLimits(relayed, pending).find(([, ms]) => ms > 0 && row.ageMs > ms);
-  if (exceeded === undefined) return publishRow(relayed, { ...row, pending });
-  const error = `${GONE}, and the row is older than ${exceeded[0]} (${showDuration(exceeded[1])}). ${ASK}`;
-  return { kind: "reject", pending, error };
+async function stateIn(queue: InboxQueue, { deps, topic }: RelayedTopic, row: OutboxRow): Promise<EventState> {
+  const details = { key: row.key, ...(row.stream !== "" && streamDetails(queue.source, row.stream)) };
+  const hasFinishedRecord = async () => {
+    const { outcome } = await deliveryRecord(deps, queue, { details }, "");
+    return outcome.kind === "found" && isFinished(outcome.record);
+  };
+  if (await hasFinishedRecord()) return "done";
+  const inbox = await deps.store.inbox.open();
+  const head = await inbox.head(queue, locationOf(ownAddress({ ...queue, target: UPSTREAM }, details)).id);
+  // Only the head is read. If the store were lost before a second read, a missing entry would look like a delivery.
+  if (head !== undefined) return head.openEntries === 0 ? "done" : "stored";
+  // The event may have been delivered and deleted since its record was read.
+  if (await hasFinishedRecord()) return "done";
+  // A stale event is dropped without a record.
+  const { order } = topic;
+  if (order === "arrival" || row.sequence === null) return "lost";
+  const stream = await readStream(deps, ownAddress(queue, details));
+  if (stream === undefined || !isPassed({ order, sequence: BigInt(row.sequence) }, stream)) return "lost";
+  return order === "newer" ? "done" : "skipped";
 }
 
 /** After these times, a record of the event may have expired, or its handler may have forgotten its key. */
-function ageLimits({ deps, topic }: RelayedTopic, targets: readonly string[]): (readonly [string, number])[] {
+function ageLimits({ deps, topic }: RelayedTopic, queues: readonly InboxQueue[]): (readonly [string, number])[] {
   return [
     ["unfinished_retention", policiesOf(deps.settings, topic.namespace).unfinished_retention],
     ["remember", topic.remember],
-    ...targets.map((name) => ["max_age", deps.inbox.target(name)?.max_age ?? 0] as const),
+    ...queues.map(({ target }) => ["max_age", deps.inbox.target(target)?.max_age ?? 0] as const),
   ];
-}
-
-function unfinished({ deps, topic }: RelayedTopic, row: OutboxRow, targets: readonly string[]): Promise<string[]> {
-  const { namespace, source } = topic;
-  const details = detailsOf(topic, row);
-  return without(targets, async (target) => {
-    const { outcome } = await deliveryRecord(deps, { namespace, source, target }, { details }, "");
-    return outcome.kind === "found" && isFinished(outcome.record);
-  });
-}
-
-/** A stale event is dropped without a record. */
-async function isStale({ deps, topic }: RelayedTopic, row: OutboxRow, target: string): Promise<boolean> {
-  const { order } = topic;
-  if (order === "arrival" || row.sequence === null) return false;
-  const stream = await readStream(deps, addressOf(topic, row, target));
-  return stream !== undefined && isPassed({ order, sequence: BigInt(row.sequence) }, stream);
-}
-
-async function without(targets: readonly string[], isDone: (target: string) => Promise<boolean>): Promise<string[]> {
-  const done = await Promise.all(targets.map(isDone));
-  return targets.filter((_, index) => !done[index]);
-}
-
-function addressOf(topic: SourceSettings, row: OutboxRow, target: string): RecordAddress {
-  return ownAddress({ namespace: topic.namespace, source: topic.source, target }, detailsOf(topic, row));
-}
-
-function detailsOf({ source }: SourceSettings, { key, stream }: OutboxRow): EventDetails {
-  return { key, ...(stream !== "" && streamDetails(source, stream)) };
 }

@@ -1,7 +1,7 @@
 import { Command } from "commander";
 import type { Messages } from "../../../../clients/typescript/src/index.ts";
 import { EXIT_CODE } from "../../../base/exit-code.ts";
-import { mayBeTruncated } from "../../../domain/inbox/advice.ts";
+import { mayBeTruncated, outboxGapAdvice } from "../../../domain/inbox/advice.ts";
 import { printError, withExitCode } from "../../exit.ts";
 import { printable } from "../../format.ts";
 import { withExample } from "../../options.ts";
@@ -43,13 +43,16 @@ async function gaps(source: string | undefined, options: SelectionOptions, comma
   let count = 0;
   const onPage = () => progress.show(() => `found ${counted(count, "blocked stream")} so far`);
   const read = async (call: CallSidecar) => {
-    for (const queue of await findQueues(call, source, options)) {
+    const queues = await findQueues(call, source, options);
+    const { sources } = await call("InboxService/ListQueues", { namespace: options.namespace });
+    for (const queue of queues) {
+      const table = sources.find((one) => one.source === queue.source)?.outbox?.table;
       for await (const gap of gapsOf(call, selectionOf(options, queue), onPage)) {
         progress.clear();
         const words = unblockingWords(queue, gap);
         const fix = words && commandLine([...words, ...common]);
         if (options.json) printJson({ source: queue.source, target: queue.target, ...gap, command: fix });
-        else print(`${count > 0 ? "\n" : ""}${describe(queue, gap, fix)}`);
+        else print(`${count > 0 ? "\n" : ""}${describe(queue, gap, fix, table)}`);
         count++;
       }
     }
@@ -95,7 +98,12 @@ function commandLine(words: readonly string[]): string | undefined {
   return quoted.includes(undefined) ? undefined : `onceward ${quoted.join(" ")}`;
 }
 
-function describe(queue: QueueName, { stream, last, missing, dead }: Gap, fix: string | undefined): string {
+function describe(
+  queue: QueueName,
+  { stream, last, missing, dead }: Gap,
+  fix: string | undefined,
+  table?: string,
+): string {
   const ranges = missing.map(({ from, to }) => (from === to ? from : `${from}-${to}`));
   return formatFields([
     ["stream", printable(stream)],
@@ -103,6 +111,7 @@ function describe(queue: QueueName, { stream, last, missing, dead }: Gap, fix: s
     ["last", last ?? "none"],
     ranges.length === 0 ? undefined : ["missing", shorten(ranges)],
     dead.length === 0 ? undefined : ["dead", shorten(dead)],
+    table === undefined || ranges.length === 0 ? undefined : ["first", outboxGapAdvice(printable(table))],
     fix === undefined ? undefined : ["to continue", fix],
   ]);
 }

@@ -9,7 +9,7 @@ export function explainForOutbox(error: unknown, url: PostgresUrl, table: string
   if (fix !== undefined) return `${message}: ${fix}`;
   const text = explain(error, url);
   const hasFix = text !== message || error instanceof Rejection || error instanceof NoResponse;
-  if (!hasFix) return `${message}: check that the database is up, and that outbox.url has its address`;
+  if (!hasFix) return `${message}: check outbox.url, and the database's state and log`;
   return text.replace(PASSWORD_FILE, "outbox.password_file").replace(` (${TIMEOUT})`, "");
 }
 
