@@ -39,6 +39,10 @@ async function runSuite(options: Options, deps: SuiteDeps): Promise<SuiteResult>
       const { inbox } = await import("./inbox/suite.ts");
       return inbox(options, deps);
     }
+    case "outbox": {
+      const { outbox } = await import("./outbox/suite.ts");
+      return outbox(options, deps);
+    }
     case "encryption": {
       const { encryption } = await import("./encryption/suite.ts");
       return encryption(options, deps);

@@ -3,7 +3,7 @@ import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { LANGUAGES } from "./clients/languages.ts";
 import { BUILD_VARIANT_NAMES, SIDECAR_VARIANT_NAMES } from "./side-by-side/variants.ts";
-import { AGAINST, AGAINST_QUICK, FULL, GUARD, KAFKA, LATENCY, QUICK, type RunSize } from "./size.ts";
+import { AGAINST, AGAINST_QUICK, FULL, GUARD, KAFKA, LATENCY, OUTBOX, QUICK, type RunSize } from "./size.ts";
 
 const SUITES = [
   "growth",
@@ -13,6 +13,7 @@ const SUITES = [
   "guard",
   "postgres",
   "inbox",
+  "outbox",
   "encryption",
   "kafka",
   "overload",
@@ -28,14 +29,14 @@ export const POSTGRES_PARTS = ["cpu", "scale", "disk", "memory", "inbox"] as con
 
 export const GROWTH_PARTS = ["writes", "cpu", "tail", "load", "replays"] as const;
 
-export const OVERLOAD_STORES = ["embedded", "redis", "postgres"] as const;
+export const STORES = ["embedded", "redis", "postgres"] as const;
 export const OVERLOAD_PATHS = [...LANGUAGES, "unary", "guard"] as const;
 
 export const SOAK_STORES = ["embedded", "redis"] as const;
 const SOAK_MINUTES = { full: 20, quick: 1 } as const;
 
 /** The suites whose figures are in the manual or in bench/RESULTS.md. */
-export const SAVED_SUITES: readonly SuiteName[] = ["latency", "scale", "process", "postgres", "overload"];
+export const SAVED_SUITES: readonly SuiteName[] = ["latency", "scale", "process", "postgres", "outbox", "overload"];
 
 /** Two copies of one build differ by a tenth for as long as they run: fewer sets of processes tell of these alone. */
 const SETS_MIN = 5;
@@ -90,13 +91,15 @@ npm run bench -- --against DIR [options]
   inbox           the inbox's CPU per event and its memory with a large backlog;
                   its calls to Redis, also of the build of --against;
                   --only accepts parts: ${INBOX_PARTS.join(", ")}
+  outbox          the outbox's deliveries per second beside Graphile Worker, and its time and memory with a large
+                  backlog; accepts --against; --only accepts stores: ${STORES.join(", ")}
   encryption      the sidecar's CPU with and without encryption
   postgres        the PostgreSQL store's CPU beside INSERT … ON CONFLICT and UPDATE, and with the two largest record
                   counts; its disk use; the sidecar's memory; the inbox's latency;
                   --only accepts parts: ${POSTGRES_PARTS.join(", ")}
   kafka           the Java Kafka adapter's throughput compared with no deduplication, and its memory by backlog
   overload        twice the peak rate for 20 s, and a burst, on every store and path (14 minutes); --only accepts
-                  ${[...OVERLOAD_STORES, ...OVERLOAD_PATHS].join(", ")}
+                  ${[...STORES, ...OVERLOAD_PATHS].join(", ")}
   soak            whether memory, file descriptors, store size and p99 latency level off under gRPC, guard and
                   inbox traffic; --only accepts stores: ${SOAK_STORES.join(", ")}
 
@@ -134,10 +137,11 @@ function minutes({ secondsMax }: RunSize): number {
 /** What `--only` chooses from. */
 function namesOf(suite: SuiteName): readonly string[] {
   if (suite === "inbox") return INBOX_PARTS;
+  if (suite === "outbox") return STORES;
   if (suite === "postgres") return POSTGRES_PARTS;
   if (suite === "growth") return GROWTH_PARTS;
   if (suite === "soak") return SOAK_STORES;
-  if (suite === "overload") return [...OVERLOAD_STORES, ...OVERLOAD_PATHS];
+  if (suite === "overload") return [...STORES, ...OVERLOAD_PATHS];
   return suite === "against" ? SIDECAR_VARIANT_NAMES : [];
 }
 
@@ -149,7 +153,7 @@ export function readOptions(args: readonly string[]): Options | undefined {
   if (values.help || (name === undefined && against === undefined)) return undefined;
   const suite = name === undefined ? "against" : SUITES.find((one) => one === name);
   if (suite === undefined || more.length > 0) throw new UsageError(`there is no suite ${positionals.join(" ")}`);
-  const size = sizeOf(suite, against !== undefined && suite !== "inbox", values.quick);
+  const size = sizeOf(suite, against !== undefined && suite !== "inbox" && suite !== "outbox", values.quick);
   const only = values.only?.split(",").map((one) => one.trim());
   const unknown = only?.filter((one) => !namesOf(suite).includes(one)) ?? [];
   if (unknown.length > 0) throw new UsageError(`there is no variant ${unknown.join(", ")}`);
@@ -162,8 +166,8 @@ export function readOptions(args: readonly string[]): Options | undefined {
   const memoryLimitMiB = integer("limit-mib", values["limit-mib"]);
   if (memoryLimitMiB !== undefined && suite !== "overload") throw new UsageError("--limit-mib is only for overload");
   if (against === "") throw new UsageError("--against needs the folder of a checkout");
-  if (against !== undefined && suite !== "growth" && suite !== "inbox" && suite !== "against")
-    throw new UsageError(`--against works alone or with growth or inbox, and not with ${suite}`);
+  if (against !== undefined && !["growth", "inbox", "outbox", "against"].includes(suite))
+    throw new UsageError(`--against works alone or with growth, inbox or outbox, and not with ${suite}`);
   if (suite === "against" && sets < SETS_MIN)
     throw new UsageError(`--against needs at least ${SETS_MIN} sets of processes (--sets)`);
   return {
@@ -196,6 +200,7 @@ function sizeOf(suite: SuiteName, builds: boolean, quick = false): RunSize {
   if (quick) return QUICK;
   if (suite === "latency" || suite === "encryption") return LATENCY;
   if (suite === "guard") return GUARD;
+  if (suite === "outbox") return OUTBOX;
   return suite === "kafka" ? KAFKA : FULL;
 }
 

@@ -80,6 +80,9 @@ export const GUARD: RunSize = { ...LATENCY, rounds: 15, sets: 3, burstMs: 400 };
 /** For the Kafka adapter: a round is a tenth of the backlog, and each takes about 20 s for all variants. */
 export const KAFKA: RunSize = { ...FULL, rounds: 5, backlog: 80_000 };
 
+/** For the outbox: a round is a tenth of the backlog for each store. */
+export const OUTBOX: RunSize = { ...FULL, rounds: 5 };
+
 /** For two builds beside each other: sets of processes count for more than rounds. */
 export const AGAINST: RunSize = {
   ...FULL,

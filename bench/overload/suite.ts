@@ -6,7 +6,7 @@ import { Caller } from "../clients/caller.ts";
 import { buildCaller, type Command, hasTools, type Language } from "../clients/languages.ts";
 import { SLOW_EFFECT_MS } from "../clients/typescript/pair.ts";
 import { describeMachine, machineLines } from "../machine.ts";
-import { type Options, OVERLOAD_PATHS, OVERLOAD_STORES } from "../options.ts";
+import { type Options, OVERLOAD_PATHS, STORES } from "../options.ts";
 import { startServer } from "../postgres/subjects.ts";
 import { peakResidentMb } from "../process/memory.ts";
 import { resultsOf } from "../results.ts";
@@ -19,7 +19,7 @@ import { limitFlags, watchAnonymousMb } from "./memory-limit.ts";
 import { type OfferedCall, offer } from "./offer.ts";
 import { missedTargets, overloadTable, type Row, summarize } from "./report.ts";
 
-type Store = (typeof OVERLOAD_STORES)[number];
+type Store = (typeof STORES)[number];
 type Path = (typeof OVERLOAD_PATHS)[number];
 
 const CALLERS = 64;
@@ -54,7 +54,7 @@ export async function overload(options: Options, deps: SuiteDeps): Promise<Suite
       continue;
     }
     const command = await buildCaller(language, workspace.directory);
-    for (const store of chosen(OVERLOAD_STORES)) {
+    for (const store of chosen(STORES)) {
       signal.throwIfAborted();
       progress.show(`${path} on ${store}`);
       rows.push(await measure({ store, path, command }, options, deps));

@@ -1,0 +1,88 @@
+/** The processes that turn rows into HTTP requests: a sidecar with an outbox, and Graphile Worker. */
+import { execFileSync } from "node:child_process";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { type PostgresServer, ROLE } from "../../test/support/postgres-server.ts";
+import { untilReady } from "../../test/support/ready.ts";
+import type { STORES } from "../options.ts";
+import { limitFlags } from "../overload/memory-limit.ts";
+import { NODE_FLAGS, startRedis, startSidecar } from "../support/servers.ts";
+import { lineOf, type Workspace } from "../support/workspace.ts";
+
+export const CONCURRENCY = 16;
+/** The charts' default. */
+export const LIMIT_MIB = 512;
+
+export interface Subject {
+  readonly name: string;
+  readonly pid: number;
+  readonly database: string;
+  /** SQL that publishes each `body` of the relation `events`. */
+  readonly publish: string;
+  /** SQL that makes any cleanup due, and returns the `count` of the remaining rows. */
+  readonly cleanUp: string;
+}
+
+interface Setup {
+  readonly workspace: Workspace;
+  readonly server: PostgresServer;
+  readonly targetUrl: string;
+}
+
+interface OutboxOptions {
+  readonly name: string;
+  readonly store: (typeof STORES)[number];
+  readonly program: string;
+  readonly profileDirectory: string | undefined;
+}
+
+export async function startGraphile({ workspace, server, targetUrl }: Setup): Promise<Subject> {
+  const name = "Graphile Worker";
+  const database = await server.newDatabase();
+  const program = fileURLToPath(new URL("../servers/graphile.ts", import.meta.url));
+  const args = [...NODE_FLAGS, program, server.url(database), targetUrl, String(CONCURRENCY)];
+  // A sidecar does not log each delivery either.
+  const started = await workspace.start(name, process.execPath, args, { role: "server", env: { NO_LOG_SUCCESS: "1" } });
+  await lineOf(started, (line) => line === "ready" || undefined);
+  return {
+    name,
+    pid: started.pid,
+    database,
+    publish: `SELECT count(*) FROM graphile_worker.add_jobs(ARRAY(
+      SELECT ('post', body, NULL, NULL, NULL, NULL, NULL, NULL)::graphile_worker.job_spec FROM events))`,
+    cleanUp: "SELECT count(*) FROM graphile_worker.jobs",
+  };
+}
+
+export async function startOutbox({ workspace, server, targetUrl }: Setup, options: OutboxOptions): Promise<Subject> {
+  const { name, program } = options;
+  const database = await server.newDatabase();
+  await server.sql(String(execFileSync(process.execPath, [program, "schema", "--outbox", "--role", ROLE])), database);
+  const settings = {
+    outbox: { url: "env:SHOP_URL", topics: ["orders"] },
+    topics: [{ name: "orders", targets: ["counter"] }],
+    targets: { counter: { url: targetUrl, sign: "none", concurrency: CONCURRENCY } },
+  };
+  const file = join(workspace.directory, `${database}.yaml`);
+  writeFileSync(file, JSON.stringify(settings));
+  const stores = {
+    embedded: async () => `embedded:${join(workspace.directory, database)}`,
+    redis: async () => `redis+unix://${(await startRedis(workspace, database)).address}`,
+    postgres: async () => server.url(await server.newDatabase()),
+  };
+  const { pid, ops } = await startSidecar(workspace, name, {
+    ...options,
+    store: await stores[options.store](),
+    flags: limitFlags(LIMIT_MIB),
+    env: { ONCEWARD_CONFIG: file, ONCEWARD_POSTGRES_TIMEOUT: "10s", SHOP_URL: server.url(database) },
+  });
+  await untilReady(ops);
+  return {
+    name,
+    pid,
+    database,
+    publish: "INSERT INTO onceward_outbox (topic, body) SELECT 'orders', body FROM events",
+    cleanUp: "UPDATE onceward_outbox SET check_at = now() WHERE check_at > now(); SELECT count(*) FROM onceward_outbox",
+  };
+}
