@@ -55,11 +55,14 @@ export function restoreEntries(source: Source, rows: readonly EntryRow[]): void 
   }
 }
 
+/** LIMIT forces a lookup per id. For `= ANY`, the planner reads all heads of a source that its statistics lack. */
+const HEADS = `SELECT event, head FROM unnest($2::text[]) w (event),
+  LATERAL (SELECT head FROM onceward.heads WHERE source = $1 AND event = w.event LIMIT 1) h`;
+
 /** The packed heads by event id. */
 export async function readHeads(query: Query, sourceId: string, eventIds: readonly string[]) {
-  const sql = "SELECT event, head FROM onceward.heads WHERE source = $1 AND event = ANY($2)";
   const rows =
-    eventIds.length === 0 ? [] : await query<{ event: string; head: Buffer }>(sql, [sourceId, textArray(eventIds)]);
+    eventIds.length === 0 ? [] : await query<{ event: string; head: Buffer }>(HEADS, [sourceId, textArray(eventIds)]);
   return new Map(rows.map(({ event, head }) => [event, head]));
 }
 

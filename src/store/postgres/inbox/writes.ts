@@ -6,16 +6,21 @@ import { bytesArray, intArray, longArray, textArray } from "../arrays.ts";
 import type { Query } from "../connection.ts";
 import type { EntryRow, StoredSource } from "./rows.ts";
 
+/** OFFSET forces a lookup per key. For a list, the planner reads all rows of a source that its statistics lack. */
+function deleteEach(table: string, column: string, keys: string): string {
+  return `DELETE FROM onceward.${table} WHERE ctid = ANY (ARRAY(SELECT found.ctid FROM ${keys} w (key),
+    LATERAL (SELECT ctid FROM onceward.${table} WHERE source = $1 AND ${column} = w.key OFFSET 0) found))`;
+}
+
 const WRITE = `
   WITH h AS (SELECT * FROM unnest($2::text[], $3::bytea[]) h (event, head)),
-  h_deleted AS (DELETE FROM onceward.heads
-    WHERE source = $1 AND event = ANY (ARRAY(SELECT event FROM h WHERE head IS NULL))),
+  h_deleted AS (${deleteEach("heads", "event", "(SELECT event FROM h WHERE head IS NULL)")}),
   h_stored AS (INSERT INTO onceward.heads SELECT $1, * FROM h WHERE head IS NOT NULL
     ON CONFLICT (source, event) DO UPDATE SET head = excluded.head),
-  p_deleted AS (DELETE FROM onceward.events WHERE source = $1 AND position = ANY ($4)),
+  p_deleted AS (${deleteEach("events", "position", "unnest($4::text[])")}),
   p_stored AS (INSERT INTO onceward.events SELECT $1, * FROM unnest($5::text[], $6::bigint[])
     ON CONFLICT (source, position) DO UPDATE SET kept = excluded.kept),
-  c_deleted AS (DELETE FROM onceward.chunks WHERE source = $1 AND upload = ANY ($7)),
+  c_deleted AS (${deleteEach("chunks", "upload", "unnest($7::text[])")}),
   c_stored AS (INSERT INTO onceward.chunks SELECT $1, * FROM unnest($8::text[], $9::int[], $10::bytea[])
     ON CONFLICT (source, upload, index) DO UPDATE SET bytes = excluded.bytes),
   e AS (SELECT target, dead = 1 AS dead, entry, score
