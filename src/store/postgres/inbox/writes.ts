@@ -5,32 +5,30 @@ import type { SourceWrites } from "../../inbox/source.ts";
 import { bytesArray, intArray, longArray, textArray } from "../arrays.ts";
 import type { Query } from "../connection.ts";
 import type { EntryRow, StoredSource } from "./rows.ts";
+import { StatementParts } from "./statement-parts.ts";
 
 /** OFFSET forces a lookup per key. For a list, the planner reads all rows of a source that its statistics lack. */
-function deleteEach(table: string, column: string, keys: string): string {
-  return `DELETE FROM onceward.${table} WHERE ctid = ANY (ARRAY(SELECT found.ctid FROM ${keys} w (key),
+function deleteEach(table: string, column: string): string {
+  return `DELETE FROM onceward.${table} WHERE ctid = ANY (ARRAY(SELECT found.ctid FROM unnest(?::text[]) w (key),
     LATERAL (SELECT ctid FROM onceward.${table} WHERE source = $1 AND ${column} = w.key OFFSET 0) found))`;
 }
 
-const WRITE = `
-  WITH h AS (SELECT * FROM unnest($2::text[], $3::bytea[]) h (event, head)),
-  h_deleted AS (${deleteEach("heads", "event", "(SELECT event FROM h WHERE head IS NULL)")}),
-  h_stored AS (INSERT INTO onceward.heads SELECT $1, * FROM h WHERE head IS NOT NULL
-    ON CONFLICT (source, event) DO UPDATE SET head = excluded.head),
-  p_deleted AS (${deleteEach("events", "position", "unnest($4::text[])")}),
-  p_stored AS (INSERT INTO onceward.events SELECT $1, * FROM unnest($5::text[], $6::bigint[])
-    ON CONFLICT (source, position) DO UPDATE SET kept = excluded.kept),
-  c_deleted AS (${deleteEach("chunks", "upload", "unnest($7::text[])")}),
-  c_stored AS (INSERT INTO onceward.chunks SELECT $1, * FROM unnest($8::text[], $9::int[], $10::bytea[])
-    ON CONFLICT (source, upload, index) DO UPDATE SET bytes = excluded.bytes),
-  e AS (SELECT target, dead = 1 AS dead, entry, score
-    FROM unnest($11::text[], $12::int[], $13::text[], $14::bigint[]) e (target, dead, entry, score)),
-  e_deleted AS (DELETE FROM onceward.entries WHERE ctid = ANY (ARRAY(
-    SELECT (SELECT ctid FROM onceward.entries WHERE (source, target, dead, entry) = ($1, e.target, e.dead, e.entry))
-    FROM e WHERE score IS NULL))),
-  e_stored AS (INSERT INTO onceward.entries SELECT $1, * FROM e WHERE score IS NOT NULL
-    ON CONFLICT (source, target, dead, entry) DO UPDATE SET score = excluded.score)
-  INSERT INTO onceward.sources SELECT $1, $15::text, $16::text WHERE $16::text IS NOT NULL
+const DELETE_HEADS = deleteEach("heads", "event");
+const DELETE_EVENTS = deleteEach("events", "position");
+const DELETE_CHUNKS = deleteEach("chunks", "upload");
+const DELETE_ENTRIES = `DELETE FROM onceward.entries WHERE ctid = ANY (ARRAY(
+  SELECT (SELECT ctid FROM onceward.entries WHERE (source, target, dead, entry) = ($1, e.target, e.dead = 1, e.entry))
+  FROM unnest(?::text[], ?::int[], ?::text[]) e (target, dead, entry)))`;
+const STORE_HEADS = `INSERT INTO onceward.heads SELECT $1, * FROM unnest(?::text[], ?::bytea[])
+  ON CONFLICT (source, event) DO UPDATE SET head = excluded.head`;
+const STORE_EVENTS = `INSERT INTO onceward.events SELECT $1, * FROM unnest(?::text[], ?::bigint[])
+  ON CONFLICT (source, position) DO UPDATE SET kept = excluded.kept`;
+const STORE_CHUNKS = `INSERT INTO onceward.chunks SELECT $1, * FROM unnest(?::text[], ?::int[], ?::bytea[])
+  ON CONFLICT (source, upload, index) DO UPDATE SET bytes = excluded.bytes`;
+const STORE_ENTRIES = `INSERT INTO onceward.entries SELECT $1, target, dead = 1, entry, score
+  FROM unnest(?::text[], ?::int[], ?::text[], ?::bigint[]) e (target, dead, entry, score)
+  ON CONFLICT (source, target, dead, entry) DO UPDATE SET score = excluded.score`;
+const STORE_SOURCE = `INSERT INTO onceward.sources VALUES ($1, ?, ?)
   ON CONFLICT (source) DO UPDATE SET namespace = excluded.namespace, record = excluded.record`;
 
 /** Collects the changes of one source, and writes them in one statement. */
@@ -83,26 +81,46 @@ export class Writes implements SourceWrites {
   }
 
   async send(query: Query, sourceId: string): Promise<void> {
-    if (this.isEmpty && this.#deletedUploads.size === 0) return;
-    const events = [...this.#events];
-    const stored = events.flatMap(([position, kept]) => (kept === "deleted" ? [] : { position, kept }));
-    await query(WRITE, [
-      sourceId,
-      textArray([...this.heads.keys()]),
-      bytesArray([...this.heads.values()]),
-      textArray(events.flatMap(([position, kept]) => (kept === "deleted" ? position : []))),
-      textArray(stored.map(({ position }) => position)),
-      longArray(stored.map(({ kept }) => kept)),
-      textArray([...this.#deletedUploads]),
-      textArray(this.#chunks.map(({ uploadId }) => uploadId)),
-      intArray(this.#chunks.map(({ index }) => index)),
-      bytesArray(this.#chunks.map(({ bytes }) => bytes)),
-      textArray(this.#entries.map(({ target }) => target)),
-      intArray(this.#entries.map(({ dead }) => Number(dead))),
-      textArray(this.#entries.map(({ entry }) => entry)),
-      longArray(this.#entries.map(({ score }) => score)),
-      this.#record?.namespace,
-      this.#record && JSON.stringify(this.#record),
-    ]);
+    const statement = new StatementParts(sourceId);
+    const heads = Object.groupBy(this.heads, ([, head]) => (head === undefined ? "deleted" : "stored"));
+    if (heads.deleted) statement.add(DELETE_HEADS, keysOf(heads.deleted));
+    if (heads.stored) statement.add(STORE_HEADS, keysOf(heads.stored), bytesArray(heads.stored.map(([, head]) => head)));
+
+    const deleted = [...this.#events].filter(([, kept]) => kept === "deleted");
+    const stored = [...this.#events].flatMap(([position, kept]) => (kept === "deleted" ? [] : [[position, kept] as const]));
+    if (deleted.length > 0) statement.add(DELETE_EVENTS, keysOf(deleted));
+    if (stored.length > 0) statement.add(STORE_EVENTS, keysOf(stored), longArray(stored.map(([, kept]) => kept)));
+
+    if (this.#deletedUploads.size > 0) statement.add(DELETE_CHUNKS, textArray([...this.#deletedUploads]));
+    if (this.#chunks.length > 0) {
+      statement.add(
+        STORE_CHUNKS,
+        textArray(this.#chunks.map(({ uploadId }) => uploadId)),
+        intArray(this.#chunks.map(({ index }) => index)),
+        bytesArray(this.#chunks.map(({ bytes }) => bytes)),
+      );
+    }
+
+    const entries = Object.groupBy(this.#entries, ({ score }) => (score === undefined ? "deleted" : "stored"));
+    if (entries.deleted) statement.add(DELETE_ENTRIES, ...entryKeysOf(entries.deleted));
+    if (entries.stored) {
+      statement.add(STORE_ENTRIES, ...entryKeysOf(entries.stored), longArray(entries.stored.map(({ score }) => score)));
+    }
+
+    if (this.#record) statement.add(STORE_SOURCE, this.#record.namespace, JSON.stringify(this.#record));
+    const { parts, values } = statement;
+    if (parts.length > 0) await query(`WITH ${parts.map((part, n) => `w${n} AS (${part})`).join(", ")} SELECT`, values);
   }
+}
+
+function keysOf(pairs: ReadonlyArray<readonly [string, unknown]>) {
+  return textArray(pairs.map(([key]) => key));
+}
+
+function entryKeysOf(rows: ReadonlyArray<Omit<EntryRow, "score">>) {
+  return [
+    textArray(rows.map(({ target }) => target)),
+    intArray(rows.map(({ dead }) => Number(dead))),
+    textArray(rows.map(({ entry }) => entry)),
+  ];
 }
