@@ -72,3 +72,16 @@ it.each(Object.entries(STATISTICS))("no statement reads a backlog if the statist
   expect(costs.filter(({ query }) => query.includes("onceward.entries"))).not.toEqual([]);
   expect(costs.filter(({ blocks }) => blocks > BLOCKS_MAX)).toEqual([]);
 });
+
+it("reads the heads of concurrent calls in one statement, each from its own source", async () => {
+  const db = await server({ settings: SETTINGS });
+  const inbox = await (await storeAt(db.url(await db.newDatabase()))).inbox.open();
+  const first = new TestQueue(inbox);
+  const second = first.with({ source: "other" });
+  await Promise.all([first.add("a"), second.add("b")]);
+  await db.sql("CREATE EXTENSION pg_stat_statements; SELECT pg_stat_statements_reset()");
+  const reads = [first, second].flatMap((queue) => ["a", "b", "a"].map((key) => inbox.head(queue, queue.eventId(key))));
+  expect((await Promise.all(reads)).map((head) => head?.details.key ?? "")).toEqual(["a", "", "a", "", "b", ""]);
+  const calls = await db.sql("SELECT calls::int FROM pg_stat_statements WHERE query LIKE '%onceward.heads%'");
+  expect(calls).toEqual([{ calls: 1 }]);
+});

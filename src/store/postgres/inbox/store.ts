@@ -28,7 +28,7 @@ import { addChange, applyChanges, type Change, eraseChange, pauseChange, replayC
 import { LockedSource, type LockRow, lockStatements } from "./locked-source.ts";
 import { poll } from "./poll.ts";
 import { Pool } from "./pool.ts";
-import { type EntryRow, headsOf, PARKED, readHeads, restoreEntries, sourceIn, stateOf } from "./rows.ts";
+import { type EntryRow, headsOf, PARKED, restoreEntries, sourceIn, stateOf } from "./rows.ts";
 import { readSources, readStatus } from "./status.ts";
 import { Writes } from "./writes.ts";
 
@@ -41,6 +41,16 @@ interface ChunkRead {
   readonly index: number;
   readonly bytes: number;
 }
+
+interface HeadRead {
+  readonly sourceId: string;
+  readonly eventId: string;
+  readonly bytes: number;
+}
+
+const HEADS = `
+  SELECT n::int, (SELECT head AS bytes FROM onceward.heads h WHERE (h.source, h.event) = (w.source, w.event))
+  FROM unnest($1::text[], $2::text[]) WITH ORDINALITY w (source, event, n)`;
 
 const CHUNKS = `
   SELECT n::int,
@@ -67,12 +77,14 @@ export class PostgresInbox implements LoadedInbox {
   /** By the id of their source. */
   readonly #changes = new Map<string, Batches<Change<unknown>, unknown>>();
   readonly #chunks: Batches<ChunkRead, Buffer | undefined>;
+  readonly #headReads: Batches<HeadRead, Buffer | undefined>;
   #isClosed = false;
 
   constructor(session: Session) {
     this.#session = session;
     this.#pool = new Pool(session);
     this.#chunks = new Batches(session.deps.login, (reads) => this.#readChunks(reads));
+    this.#headReads = new Batches(session.deps.login, (reads) => this.#readHeads(reads));
   }
 
   async add(at: InboxSource, event: NewEvent, options: AddOptions): Promise<AddOutcome> {
@@ -143,7 +155,7 @@ export class PostgresInbox implements LoadedInbox {
   }
 
   async head(at: InboxSource, eventId: string) {
-    return unpackHead((await readHeads(this.#session.read, sourceIdOf(at), [eventId])).get(eventId));
+    return unpackHead(await this.#headReads.add({ sourceId: sourceIdOf(at), eventId, bytes: 0 }));
   }
 
   chunk(at: InboxSource, { uploadId, payloadBytes }: EventHead, index: number) {
@@ -233,15 +245,23 @@ export class PostgresInbox implements LoadedInbox {
     return headsOf(this.#session.read, sourceIdOf(at), entries);
   }
 
+  async #readHeads(reads: readonly HeadRead[]): Promise<Array<Buffer | undefined>> {
+    const values = [textArray(reads.map(({ sourceId }) => sourceId)), textArray(reads.map(({ eventId }) => eventId))];
+    return bytesInOrder(await this.#session.read(HEADS, values));
+  }
+
   async #readChunks(reads: readonly ChunkRead[]): Promise<Array<Buffer | undefined>> {
     const values = [
       textArray(reads.map(({ sourceId }) => sourceId)),
       textArray(reads.map(({ uploadId }) => uploadId)),
       intArray(reads.map(({ index }) => index)),
     ];
-    const rows = await this.#session.read<{ n: number; bytes: Buffer | null }>(CHUNKS, values, this.#pool.work);
-    return rows.sort((a, b) => a.n - b.n).map(({ bytes }) => bytes ?? undefined);
+    return bytesInOrder(await this.#session.read(CHUNKS, values, this.#pool.work));
   }
+}
+
+function bytesInOrder(rows: Array<{ n: number; bytes: Buffer | null }>): Array<Buffer | undefined> {
+  return rows.sort((a, b) => a.n - b.n).map(({ bytes }) => bytes ?? undefined);
 }
 
 function rangeValues(at: InboxSource, { after, before, limit }: IndexRange): unknown[] {
