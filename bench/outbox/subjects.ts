@@ -17,6 +17,7 @@ export const LIMIT_MIB = 512;
 export interface Subject {
   readonly name: string;
   readonly pid: number;
+  readonly redisPid?: number | undefined;
   readonly database: string;
   /** SQL that publishes each `body` of the relation `events`. */
   readonly publish: string;
@@ -66,9 +67,10 @@ export async function startOutbox({ workspace, server, targetUrl }: Setup, optio
   };
   const file = join(workspace.directory, `${database}.yaml`);
   writeFileSync(file, JSON.stringify(settings));
+  const redis = options.store === "redis" ? await startRedis(workspace, database) : undefined;
   const stores = {
     embedded: async () => `embedded:${join(workspace.directory, database)}`,
-    redis: async () => `redis+unix://${(await startRedis(workspace, database)).address}`,
+    redis: async () => `redis+unix://${redis?.address}`,
     postgres: async () => server.url(await server.newDatabase()),
   };
   const { pid, ops } = await startSidecar(workspace, name, {
@@ -81,6 +83,7 @@ export async function startOutbox({ workspace, server, targetUrl }: Setup, optio
   return {
     name,
     pid,
+    redisPid: redis?.pid,
     database,
     publish: "INSERT INTO onceward_outbox (topic, body) SELECT 'orders', body FROM events",
     cleanUp: "UPDATE onceward_outbox SET check_at = now() WHERE check_at > now(); SELECT count(*) FROM onceward_outbox",

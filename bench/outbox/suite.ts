@@ -3,14 +3,15 @@ import { setTimeout as pause } from "node:timers/promises";
 import type { PostgresServer } from "../../test/support/postgres-server.ts";
 import { describeMachine, machineLines } from "../machine.ts";
 import { type Options, STORES } from "../options.ts";
-import { startServer } from "../postgres/subjects.ts";
+import { serverCpuUs, startServer } from "../postgres/subjects.ts";
 import { peakResidentMb } from "../process/memory.ts";
 import { resultsOf } from "../results.ts";
-import { pairedRatios, spread } from "../statistics.ts";
 import type { SuiteDeps, SuiteResult } from "../suite.ts";
 import { BUNDLE, buildBundle, checkBuilt, copyBundle } from "../support/bundle.ts";
+import { cpuUsedUs } from "../support/cpu.ts";
 import { ensureRedis } from "../support/servers.ts";
-import { decimals, ratio, table, whole } from "../table.ts";
+import { whole } from "../table.ts";
+import { type Sample, tablesOf, type Variant } from "./report.ts";
 import { CONCURRENCY, LIMIT_MIB, type Subject, startGraphile, startOutbox } from "./subjects.ts";
 import { Target } from "./target.ts";
 
@@ -33,33 +34,22 @@ export async function outbox(options: Options, suiteDeps: SuiteDeps): Promise<Su
   const { server } = await startServer(cleanup);
   const deps = { ...suiteDeps, server, target: cleanup.use(new Target()) };
   cleanup.defer(() => workspace.reset()); // the subjects stop before their database
-  const runs = (await startSubjects(options, deps)).map((subject) => ({ subject, rates: [] as number[] }));
-  for (const { subject } of runs) await measureRate(subject, small, "warm-up", deps);
+  const runs = (await startSubjects(options, deps)).map((subject) => ({ subject, samples: [] as Sample[] }));
+  for (const { subject } of runs) await measure(subject, small, "warm-up", deps);
   for (let round = 1; round <= rounds; round++) {
-    for (const { subject, rates } of round % 2 === 0 ? runs.toReversed() : runs) {
-      rates.push(await measureRate(subject, small, `round ${round} of ${rounds}`, deps));
+    for (const { subject, samples } of round % 2 === 0 ? runs.toReversed() : runs) {
+      samples.push(await measure(subject, small, `round ${round} of ${rounds}`, deps));
     }
   }
-  const [baseline] = runs;
-  const variants = [];
-  for (const { subject, rates } of runs) {
-    const isBaseline = subject === baseline?.subject;
-    const largeRate = isBaseline ? Number.NaN : await measureRate(subject, large, "large backlog", deps);
-    const peakMb = isBaseline ? Number.NaN : peakResidentMb(subject.pid);
-    variants.push({ name: subject.name, rates, largeRate, peakMb });
+  const variants: Variant[] = [];
+  for (const [n, { subject, samples }] of runs.entries()) {
+    const sample = n > 0 ? await measure(subject, large, "large backlog", deps) : undefined;
+    variants.push({ name: subject.name, samples, large: sample && { ...sample, peakMb: peakResidentMb(subject.pid) } });
   }
-  const rows = variants.map(({ name, rates, largeRate, peakMb }) => [
-    name,
-    whole(spread(rates).median),
-    rates === baseline?.rates ? "1" : ratio(spread(pairedRatios(rates, baseline?.rates ?? []))),
-    decimals(large / largeRate / (small / spread(rates).median), 1),
-    whole(peakMb),
-  ]);
-  const growth = `Time for ${whole(large)} / ${whole(small)} rows`;
   const method = `${rounds} alternating rounds of ${whole(small)} rows, ${CONCURRENCY} deliveries at a time`;
   return {
     heading: [...machineLines(machine), `run       ${method}, a simulated limit of ${LIMIT_MIB} MiB`],
-    tables: [table(["Store", "Deliveries/s", "Relative (quartiles)", growth, "Peak memory, MB"], rows)],
+    tables: tablesOf(variants, { small, large }),
     results: resultsOf({ suite: options.suite, machine, budgets: [], variants, run: { rounds, small, large } }),
   };
 }
@@ -78,21 +68,24 @@ async function startSubjects({ only = STORES, against, profileDirectory }: Optio
   return subjects;
 }
 
-/** Returns deliveries per second. It also waits until the table is empty, so that the next subject runs alone. */
-async function measureRate(subject: Subject, rows: number, phase: string, deps: Deps): Promise<number> {
+/** Afterwards it waits until the table is empty, so that the next subject runs alone. */
+async function measure(subject: Subject, rows: number, phase: string, deps: Deps): Promise<Sample> {
   const { server, target, progress } = deps;
-  const { name, database, publish, cleanUp } = subject;
+  const { name, pid, redisPid, database, publish, cleanUp } = subject;
+  const usedUs = () => cpuUsedUs(pid) + serverCpuUs(server) + (redisPid ? cpuUsedUs(redisPid) : 0);
   const first = target.expect(rows);
   const events = `SELECT json_build_object('id', id, 'note', repeat('x', 75)) AS body
     FROM generate_series(${first}, ${first + rows - 1}) id`;
   await server.sql(`WITH events AS (${events}) ${publish}`, database);
   const committedAt = performance.now();
+  const beforeUs = usedUs();
   await untilZero(`${phase}, ${name}: rows to deliver`, 20, async () => target.missing(), deps);
-  const rate = (1000 * rows) / (performance.now() - committedAt);
+  const seconds = (performance.now() - committedAt) / 1000;
+  const cpuUs = usedUs() - beforeUs;
+  progress.note(`${phase}, ${name}: ${whole(rows)} rows at ${whole(rows / seconds)}/s, ${whole(cpuUs / rows)} µs each`);
   const remaining = async () => Number((await server.sql(cleanUp, database))[0]?.count) + target.missing();
   await untilZero(`${phase}, ${name}: rows to delete`, 250, remaining, deps);
-  progress.note(`${phase}, ${name}: ${whole(rows)} rows at ${whole(rate)}/s`);
-  return rate;
+  return { seconds, cpuUs };
 }
 
 async function untilZero(label: string, everyMs: number, count: () => Promise<number>, deps: Deps): Promise<void> {

@@ -101,7 +101,7 @@ export async function measure(
 }
 
 /** Includes the processes that have exited, such as autovacuum workers. */
-function serverCpuUs({ pid, pids }: PostgresServer): number {
+export function serverCpuUs({ pid, pids }: PostgresServer): number {
   const running = pids.reduce((sum, one) => sum + (cpuUsedUs(one) || 0), 0);
   const fields = readFileSync(`/proc/${pid}/stat`, "utf8").split(") ").at(-1)?.split(" ") ?? [];
   const [childrenUser, childrenSystem] = [Number(fields[13]), Number(fields[14])];
