@@ -84,10 +84,13 @@ export class Writes implements SourceWrites {
     const statement = new StatementParts(sourceId);
     const heads = Object.groupBy(this.heads, ([, head]) => (head === undefined ? "deleted" : "stored"));
     if (heads.deleted) statement.add(DELETE_HEADS, keysOf(heads.deleted));
-    if (heads.stored) statement.add(STORE_HEADS, keysOf(heads.stored), bytesArray(heads.stored.map(([, head]) => head)));
+    if (heads.stored)
+      statement.add(STORE_HEADS, keysOf(heads.stored), bytesArray(heads.stored.map(([, head]) => head)));
 
     const deleted = [...this.#events].filter(([, kept]) => kept === "deleted");
-    const stored = [...this.#events].flatMap(([position, kept]) => (kept === "deleted" ? [] : [[position, kept] as const]));
+    const stored = [...this.#events].flatMap(([position, kept]) =>
+      kept === "deleted" ? [] : [[position, kept] as const],
+    );
     if (deleted.length > 0) statement.add(DELETE_EVENTS, keysOf(deleted));
     if (stored.length > 0) statement.add(STORE_EVENTS, keysOf(stored), longArray(stored.map(([, kept]) => kept)));
 
