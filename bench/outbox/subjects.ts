@@ -50,8 +50,10 @@ export async function startGraphile({ workspace, server, targetUrl }: Setup): Pr
     name,
     pid: started.pid,
     database,
+    // Statistics from between two rounds describe an empty table, which would put it at a disadvantage.
     publish: `SELECT count(*) FROM graphile_worker.add_jobs(ARRAY(
-      SELECT ('post', body, NULL, NULL, NULL, NULL, NULL, NULL)::graphile_worker.job_spec FROM events))`,
+      SELECT ('post', body, NULL, NULL, NULL, NULL, NULL, NULL)::graphile_worker.job_spec FROM events));
+      ANALYZE graphile_worker._private_jobs`,
     cleanUp: "SELECT count(*) FROM graphile_worker.jobs",
   };
 }
