@@ -78,6 +78,24 @@ describe("an inner call that timed out", () => {
     expect(app.effects).toEqual(BOTH);
   });
 
+  it("is done by hand if its outer event was overtaken", async () => {
+    const { app, find, follow, client } = await open();
+    const parent = { operation: "sync", stream: "s", key: "e1" };
+    const ordering = { mode: "MONOTONIC", sequence: 1 } as const;
+    await client.call("IdempotencyService/Begin", {
+      address: parent,
+      ordering,
+      leaseMs: 100,
+      lapsePolicy: "TAKE_OVER",
+    });
+    const address = { operation: "mail", key: "m1" };
+    await app.outage(client.call("IdempotencyService/Begin", { address, parent, lapsePolicy: "HOLD" }));
+    const newer = { stream: "s", ordering: { mode: "monotonic", sequence: 2n } } as const;
+    await expect.poll(() => app.once("sync", "e2", () => "applied", newer)).toBe("applied");
+    await follow((await find("e1")).mail, "if it did not");
+    expect((await find("e1")).sync).toMatch(/^next +Check its stream first.*a new event would repeat it/m);
+  });
+
   it("is named by a resolve that strands it, which still succeeds", async () => {
     const { app, find, type } = await open();
     await app.outage(app.once("paid", "in_1", app.creditAndMail));

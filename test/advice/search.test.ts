@@ -51,6 +51,12 @@ it.each(["UNKNOWN", "RETRYABLE"])("offers no retry for a %s call two levels belo
   expect([(await advise(middle)).offers, (await advise(leaf)).offers]).toEqual([[], ["SUCCEEDED", "FAILED"]]);
 });
 
+it("has the stream of a retryable event checked if an inner call waits for its retry", async () => {
+  const address = { ...at("a"), stream: "s" };
+  const { advise } = searchIn([{ ...record("b", "a", "RETRYABLE"), parent: address }]);
+  expect((await advise({ ...record("a", undefined, "RETRYABLE"), address })).sentences[0]).toContain("its stream");
+});
+
 it("offers nothing while an inner call is running", async () => {
   const advice = await searchIn([record("b", "a", "IN_PROGRESS")]).advise(record("a"));
   expect(advice).toEqual({ sentences: [expect.stringContaining("still running")], offers: [] });
