@@ -29,6 +29,14 @@ it("reads 40 pages for all records together, and says in every state that it sto
   expect(listRecords).toHaveBeenCalledTimes(40);
 });
 
+it("offers nothing for a record that is not held if its inner call may have been missed", async () => {
+  const outer = { ...record("a"), hold: "NOT_HELD" };
+  expect(await searchIn([], (token) => `${token}+`).advise(outer)).toEqual({
+    sentences: [expect.stringMatching(/decide those first.*--part NAME/), expect.stringContaining("is not held")],
+    offers: [],
+  });
+});
+
 it("reports a failed search instead of failing the command", async () => {
   const { listRecords, search } = searchIn([]);
   listRecords.mockRejectedValue(new Error("unavailable"));
