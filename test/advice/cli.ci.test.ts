@@ -96,6 +96,15 @@ describe("an inner call that timed out", () => {
     expect((await find("e1")).sync).toMatch(/^next +Check its stream first.*a new event would repeat it/m);
   });
 
+  it("is reported by an erasure of its outer record until it is resolved", async () => {
+    const { app, find, follow, type } = await open();
+    await app.outage(app.once("paid", "in_1", (attempt) => app.creditAndMail(attempt).catch(() => {})));
+    const erase = () => type("onceward erase in_1 -o paid --reason request");
+    expect(await erase()).toMatchObject({ code: 0, stderr: expect.stringContaining("calls still store this key") });
+    await follow((await find("in_1")).mail, "if it must not");
+    expect(await erase()).toMatchObject({ code: 0, stderr: "" });
+  });
+
   it("is named by a resolve that strands it, which still succeeds", async () => {
     const { app, find, type } = await open();
     await app.outage(app.once("paid", "in_1", app.creditAndMail));

@@ -3,8 +3,9 @@ import type { Messages } from "../../../clients/typescript/src/index.ts";
 import { systemClock } from "../../base/clock.ts";
 import { eraseAllPages } from "../../reconcile/erase.ts";
 import { effectIdOf, fingerprintDeletionOf } from "../effect-row.ts";
-import { withExitCode } from "../exit.ts";
+import { printError, withExitCode } from "../exit.ts";
 import { printable } from "../format.ts";
+import { relatedSearch } from "../next-steps.ts";
 import {
   type AddressOptions,
   addressOf,
@@ -65,7 +66,11 @@ async function erase(key: string, options: EraseOptions) {
       progress.show(() => `searching page ${pages} of the stored events`);
       return call("AdminService/Erase", { ...request, pageToken });
     }).finally(progress.clear);
-  const response = await withClient(options, run);
+  const response = await withClient(options, async (call) => {
+    const erased = await run(call);
+    await warnOfInnerCalls(call, erased);
+    return erased;
+  });
   const text = explainOutcome(TEXTS, response.outcome);
   printAnswer(response, options, () => {
     const { unfinished, records, eventIds } = response;
@@ -75,6 +80,15 @@ async function erase(key: string, options: EraseOptions) {
     return lines.join("\n");
   });
   return text.exit;
+}
+
+async function warnOfInnerCalls(call: CallSidecar, { records }: Response): Promise<void> {
+  const { inner, isIncomplete } = await relatedSearch(call).innerOf(records.map((address) => ({ address })));
+  if (inner.length === 0 && !isIncomplete) return;
+  printError(
+    `warning: unfinished inner calls ${inner.length > 0 ? "still" : "may still"} store this key and their own errors. ` +
+      "Look them up with onceward find, then resolve and erase each.",
+  );
 }
 
 function erasedFields({ records, eventIds }: Response): OutputField[] {
