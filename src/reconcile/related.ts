@@ -1,4 +1,5 @@
 /** Follows the links between a record, its unfinished inner calls and its outer records. */
+import { KEY_BYTES_MAX } from "../base/limits.ts";
 import { isOperationOf } from "../domain/inbox/operations.ts";
 import type { Address } from "./bulk.ts";
 
@@ -77,7 +78,8 @@ export class RelatedSearch<R extends Linked> {
     const inner: R[] = [];
     const seen = new Set(records.map(({ address }) => idOf(address)));
     const parents: (Lookup & { readonly stream?: string })[] = records.flatMap(({ address }) => address ?? []);
-    if (lookup !== undefined) parents.push(lookup);
+    // FindRecords accepts longer keys than a parent can have.
+    if (lookup !== undefined && new TextEncoder().encode(lookup.key).length <= KEY_BYTES_MAX) parents.push(lookup);
     // The loop also visits the parents that it appends.
     for (const { namespace, key: parentKey, operation, stream } of parents) {
       let pageToken = "";

@@ -43,6 +43,13 @@ it("reports a failed search instead of failing the command", async () => {
   expect(strandedWarning(await search.of(record("a")))).toBe(SEARCH_STOPPED);
 });
 
+it("does not search for a key that is too long for a parent", async () => {
+  const { listRecords, search } = searchIn([]);
+  const longest = "é".repeat(256);
+  for (const key of [longest, `${longest}k`]) await search.innerOf([], at(key));
+  expect(listRecords.mock.calls).toMatchObject([[{ parentKey: longest }]]);
+});
+
 it("ends on links that form a cycle", async () => {
   const [a, b] = [record("a", "b"), record("b", "a")];
   expect(await searchIn([a, b]).search.of(a)).toMatchObject({ inner: [b], isIncomplete: false });
