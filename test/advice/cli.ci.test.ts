@@ -78,7 +78,7 @@ describe("an inner call that timed out", () => {
     expect(app.effects).toEqual(BOTH);
   });
 
-  it("is done by hand if its outer event was overtaken", async () => {
+  it("is not left to the retry of an overtaken outer event", async () => {
     const { app, find, follow, client } = await open();
     const parent = { operation: "sync", stream: "s", key: "e1" };
     const ordering = { mode: "MONOTONIC", sequence: 1 } as const;

@@ -1,6 +1,13 @@
 import { expect, it, vi } from "vitest";
-import { adviceOf, reservedWarning, SEARCH_STOPPED, strandedWarning } from "../../src/reconcile/advice.ts";
+import {
+  adviceOf,
+  notHeldWarning,
+  reservedWarning,
+  SEARCH_STOPPED,
+  strandedWarning,
+} from "../../src/reconcile/advice.ts";
 import { RelatedSearch } from "../../src/reconcile/related.ts";
+import { compare, unknown } from "../reconcile/compare.ts";
 
 const at = (key: string, operation = "pay") => ({ namespace: "default", operation, stream: "", key });
 const record = (key: string, parent?: string, state = "UNKNOWN") => ({
@@ -79,4 +86,31 @@ it("offers nothing while an inner call is running", async () => {
 
 it("does not warn of a reservation that Skip has revoked", () => {
   expect(reservedWarning({ reservation: { sequence: "2", revoked: true } })).toBeUndefined();
+});
+
+it.each([
+  ["UNKNOWN", { state: "DEAD_LETTERED" }, /^Do not resolve this record yet/],
+  ["UNKNOWN", { hold: "NOT_HELD" }, /^An inner call is unfinished, and only a retry/],
+  ["SUCCEEDED", { hold: "HELD" }, /no retry of this record will run it/],
+  ["IN_PROGRESS", { hold: "HELD" }, /^$/],
+])("advises on a record in state %s whose inner call has %o", async (state, inner, expected) => {
+  const { sentences } = await searchIn([{ ...record("b", "a"), ...inner }]).advise(record("a", undefined, state));
+  expect(sentences.join()).toMatch(expected);
+});
+
+it.each([
+  ["RETRY", "can repeat the effect"],
+  ["FORGET", "can repeat the effect"],
+  ["SUCCEEDED", "stops that retry"],
+  ["FAILED", "stops that retry"],
+])("names the risk of %s for a record that is not held", (kind, risk) => {
+  expect(notHeldWarning(1, kind, "")).toContain(risk);
+});
+
+it("--only-held decides nothing if the sidecar does not report holds", async () => {
+  const records = [unknown("old"), { ...unknown("held"), hold: "HELD" }];
+  expect(await compare(records, "key\nold\nheld\n", { onlyHeld: true })).toMatchObject({
+    found: ["held"],
+    undecided: ["old"],
+  });
 });

@@ -80,3 +80,14 @@ it("a live copy says what is not copied yet, and counts the later changes", asyn
   await runEffects(sidecar, 23, "later");
   expect(labels((await runCopy([...sides, "--finish"])).stdout)).toMatchObject({ records: "8", "later changes": "23" });
 });
+
+it("a search by parent hides checkpoint data, as find does", async () => {
+  const { call } = await readySidecar(embedded());
+  const { attempt } = await call("IdempotencyService/Begin", { address: INNER, parent: OUTER });
+  const data = Buffer.from("card").toString("base64");
+  const checkpoint = { fencingToken: attempt?.fencingToken, name: "charged", step: 1, data };
+  await call("IdempotencyService/Checkpoint", { address: INNER, ...checkpoint });
+  const list = (parentKey: string) => call("AdminService/ListRecords", { namespace: INNER.namespace, parentKey });
+  expect(await list("")).toMatchObject({ records: [{ checkpoint: { data } }] });
+  expect(await list(OUTER.key)).toMatchObject({ records: [{ checkpoint: { data: "" } }] });
+});
