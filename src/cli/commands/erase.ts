@@ -86,7 +86,7 @@ async function warnOfInnerCalls(call: CallSidecar, { records }: Response): Promi
   const { inner, isIncomplete } = await relatedSearch(call).innerOf(records.map((address) => ({ address })));
   if (inner.length === 0 && !isIncomplete) return;
   printError(
-    `warning: unfinished inner calls ${inner.length > 0 ? "still" : "may still"} store this key and their own errors. ` +
+    `warning: unfinished inner calls ${inner.length > 0 ? "still" : "may still"} store this key and their errors. ` +
       "Look them up with onceward find, then resolve and erase each.",
   );
 }
