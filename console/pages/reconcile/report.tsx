@@ -4,7 +4,7 @@ import {
   changeOf,
   decisionsOf,
   noResultWarning,
-  notHeldWarnings,
+  retryWarningsOf,
   runDetails,
   SKIPPED_WORK_WARNING,
   summaryOf,
@@ -121,8 +121,8 @@ export function Report({ report, options, progress, onApplied }: ReportProps): V
 
 function warningsOf(report: Reconciliation): readonly string[] {
   const noResult = noResultWarning(report, "open More options and choose a result column");
-  const notHeld = notHeldWarnings(decisionsOf(report), 'check "Only held records"');
-  return [...report.warnings, ...notHeld, ...(noResult === undefined ? [] : [noResult])];
+  const ofRetries = retryWarningsOf(decisionsOf(report), 'check "Only held records"');
+  return [...report.warnings, ...ofRetries, ...(noResult === undefined ? [] : [noResult])];
 }
 
 function applyAction(namespace: string, { report, options, onApplied }: Omit<ReportProps, "progress">): Action {
