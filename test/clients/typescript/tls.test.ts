@@ -16,8 +16,8 @@ afterAll(async () => {
 });
 
 it.for([
-  ["localhost", "started"],
-  ["127.0.0.1", "started"],
+  ["localhost", "STARTED"],
+  ["127.0.0.1", "STARTED"],
   ["127.0.0.2", "UNAVAILABLE"],
 ] as const)(
   "a certificate for localhost and 127.0.0.1 is held against the host of the address: %s",
@@ -25,9 +25,10 @@ it.for([
     skip(host === "127.0.0.2" && process.platform !== "linux", "only Linux has this loopback address");
     const front = await openTlsFront(host, wire.address);
     const given = credentials.createSsl(Buffer.from(CERTIFICATE));
-    const client = openOnceward({ address: `${host}:${front.port}`, credentials: given, timeoutMs: 2000 });
-    const said = await client.begin(anAddress(), { waitMs: 1 }).then(
-      ({ kind }) => kind,
+    const client = openOnceward({ address: `${host}:${front.port}`, credentials: given, timeoutMs: 60_000 });
+    // A retry just before the deadline would turn the error into a timeout.
+    const said = await client.call("IdempotencyService/Begin", { address: anAddress() }, { retry: false }).then(
+      ({ outcome }) => outcome,
       ({ code }) => code,
     );
     client.close();
