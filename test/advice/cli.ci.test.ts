@@ -78,6 +78,18 @@ describe("an inner call that timed out", () => {
     expect(app.effects).toEqual(BOTH);
   });
 
+  it("is still done after a bulk release, although its outer record has succeeded", async () => {
+    const { app, find, follow, type } = await open();
+    await app.outage(app.once("paid", "in_1", (attempt) => app.creditAndMail(attempt).catch(() => {})));
+    const { stdout, stderr } = await type("onceward resolve --all --state unknown --retry --reason outage --yes");
+    expect(stdout + stderr).toContain("find each one that stays retryable");
+    const { mail } = await find("in_1");
+    expect(mail).toContain("do it yourself");
+    app.send("mail");
+    await follow(mail, "if it happened");
+    expect(app.effects).toEqual(BOTH);
+  });
+
   it("is not left to the retry of an overtaken outer event", async () => {
     const { app, find, follow, client } = await open();
     const parent = { operation: "sync", stream: "s", key: "e1" };

@@ -1,8 +1,8 @@
 import { expect, it, vi } from "vitest";
 import {
   adviceOf,
-  notHeldWarning,
   reservedWarning,
+  retryWarnings,
   SEARCH_STOPPED,
   strandedWarning,
 } from "../../src/reconcile/advice.ts";
@@ -104,7 +104,7 @@ it.each([
   ["SUCCEEDED", "stops that retry"],
   ["FAILED", "stops that retry"],
 ])("names the risk of %s for a record that is not held", (kind, risk) => {
-  expect(notHeldWarning(1, kind, "")).toContain(risk);
+  expect(retryWarnings({ notHeld: 1, innerCalls: 0 }, kind, "")).toEqual([expect.stringContaining(risk)]);
 });
 
 it("--only-held decides nothing if the sidecar does not report holds", async () => {
