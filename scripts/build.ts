@@ -118,7 +118,8 @@ async function bundle(entryPoints: Record<string, string>, plugins: readonly Plu
     format: "esm",
     target: "node24",
     legalComments: "linked",
-    external: [...NATIVE],
+    // `debug` loads `supports-color` if it is installed, and only a development dependency brings it.
+    external: [...NATIVE, "supports-color"],
     plugins: [...plugins],
     minify: true,
     banner: { js: HEAD },
