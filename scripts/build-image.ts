@@ -1,6 +1,6 @@
 /**
  * Builds the image for the tests, on bases made of what is here, and unpacks it where the tests run it. With `--own`,
- * it builds only for this machine's architecture, which is enough for test/cluster.
+ * it builds only for this machine's architecture, which is enough for test/kubernetes/cluster.
  */
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

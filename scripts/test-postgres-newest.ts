@@ -16,7 +16,7 @@ try {
   chmodSync(FOLDER, 0o755);
   await ensurePgBouncer();
   const env = { TEST_POSTGRES: join(FOLDER, "env", "bin") };
-  const { ok } = run("vitest", ["run", "test/postgres"], { output: "inherit", minutesMax: MINUTES_MAX, env });
+  const { ok } = run("vitest", ["run", "test/store/postgres"], { output: "inherit", minutesMax: MINUTES_MAX, env });
   process.exitCode = ok ? 0 : 1;
 } catch (error) {
   process.stderr.write(`${error instanceof Error ? error.message : error}\n`);

@@ -14,14 +14,22 @@ export interface LongPart {
 const DATABASES = ["redis", "postgres", "mariadb"];
 
 export const LONG_PARTS: Readonly<Record<string, LongPart>> = {
-  kubernetes: { tools: ["redis", "kubernetes", "kube-apiserver", "images"], paths: ["test/admission/", "test/image/"] },
-  cluster: { tools: ["postgres", "image"], paths: ["test/cluster/"] },
+  kubernetes: {
+    tools: ["redis", "kubernetes", "kube-apiserver", "images"],
+    paths: ["test/kubernetes/admission/", "test/kubernetes/image/"],
+  },
+  cluster: { tools: ["postgres", "image"], paths: ["test/kubernetes/cluster/"] },
   clients: { tools: [...DATABASES, "java"], paths: ["test/clients/", "test/package/"] },
   checkout: { tools: ["postgres", "java"], paths: ["test/checkout/"] },
   brokers: { tools: [...DATABASES, "java", "kafka", "rabbitmq", "elasticmq"], paths: ["test/queues/"] },
   versions: {
     tools: [...DATABASES, "java", "kubernetes"],
-    paths: ["test/chart/", "test/clients/java/program.", "test/clients/released.", "test/contract/side-by-side."],
+    paths: [
+      "test/kubernetes/chart/",
+      "test/clients/java/program.",
+      "test/clients/released.",
+      "test/contract/side-by-side.",
+    ],
     allVersions: true,
   },
   programs: { tools: [...DATABASES, "php", "network", "proxies", "chromium"], paths: ["test/"] },

@@ -41,9 +41,9 @@ function busySeconds(): number {
   return cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys + times.irq, 0) / 1000;
 }
 
-/** The folder below test/, or that of a client. */
+/** The folder below test/, or below its clients/ and kubernetes/. */
 function folderOf(file: string): string {
-  return /^test\/(clients\/)?([^/]+\/)?/.exec(file)?.[0] ?? file;
+  return /^test\/(clients\/|kubernetes\/)?([^/]+\/)?/.exec(file)?.[0] ?? file;
 }
 
 /** One line for each group of files, with the sum of their seconds. */

@@ -6,7 +6,7 @@ import { promisify } from "node:util";
 import * as grpc from "@grpc/grpc-js";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { onceward } from "../cli/process.ts";
-import { guardedPod, preStopOf } from "../injector/hooks.ts";
+import { guardedPod, preStopOf } from "../kubernetes/injector/hooks.ts";
 import { event, openReceiver, post, prepareSidecar } from "../proxy/inbox/lab.ts";
 import type { Client } from "../support/grpc.ts";
 import { needsLinux } from "../support/linux.ts";

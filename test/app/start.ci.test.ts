@@ -148,7 +148,7 @@ describe("a failed start reports the problem, the setting and the fix", () => {
     const good = {
       ONCEWARD_INJECT_LISTEN: "127.0.0.1:0",
       ONCEWARD_INJECT_OPS_LISTEN: "127.0.0.1:0",
-      ONCEWARD_INJECT_TEMPLATE: join(ROOT, "test/injector/sidecar.json"),
+      ONCEWARD_INJECT_TEMPLATE: join(ROOT, "test/kubernetes/injector/sidecar.json"),
       ONCEWARD_INJECT_CERTIFICATE: at("certificate"),
       ONCEWARD_INJECT_PRIVATE_KEY: at("key"),
     };

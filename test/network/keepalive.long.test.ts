@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { GO_MS_MAX } from "../clients/go/go.ts";
 import { ROOT, treeOf } from "../contract/tree.ts";
-import { type ProxyProgram, startProxy } from "../proxies/program.ts";
+import { type ProxyProgram, startProxy } from "../docs/proxies/program.ts";
 import { MINUTE, SECOND } from "../support/commands.ts";
 import { RedisServer } from "../support/redis-server.ts";
 import { freshFolder, killAll, type RunningSidecar, startProcess } from "../support/sidecar.ts";

@@ -28,7 +28,7 @@ it.each(["0/4", "5/4", "1", ""])("rejects the shard %j", (shard) => {
 
 it.each([
   [["test/base/", "#"], "#"],
-  [["--long", "test/image/", "test/base/"], "test/base/"],
+  [["--long", "test/kubernetes/image/", "test/base/"], "test/base/"],
 ])("fails before it runs anything if one of the arguments %j selects no file", (args, unmatched) => {
   const { ok, output } = run("node", ["scripts/verify.ts", ...args], { output: "pipe", minutesMax: 1 });
   expect(ok).toBe(false);

@@ -1,7 +1,8 @@
 import { BaseSequencer, type TestSpecification } from "vitest/node";
 
 /** These folders have short files that run for minutes. */
-const SLOW = /\/test\/(admission|checkout|clients\/(go|java|python)|docs\/recipes|drill|image|package|queues)\//;
+const SLOW =
+  /\/test\/(checkout|clients\/(go|java|python)|docs\/recipes|drill|kubernetes\/(admission|image)|package|queues)\//;
 
 /** In a fresh clone, Vitest starts the shortest files last. A slow one would then leave the other workers idle. */
 export class SlowFirst extends BaseSequencer {

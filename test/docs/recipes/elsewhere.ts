@@ -90,7 +90,7 @@ export const ELSEWHERE: Readonly<Record<string, readonly [test: string, blocks: 
   "examples/java/README.md#a-payment-endpoint-in-java": ["test/clients/java/outside.long.test.ts", 1],
 
   // An operator's command, or a check that two sidecars share a store. Its test runs the block's text.
-  "docs/postgres.md#from-an-empty-database-to-two-sidecars": ["test/postgres/docs.ci.test.ts", 1],
+  "docs/postgres.md#from-an-empty-database-to-two-sidecars": ["test/store/postgres/docs.ci.test.ts", 1],
   "docs/redis.md#example": ["test/docs/redis.ci.test.ts", 1],
   "docs/reference/effect-rows.md#the-table": ["test/docs/effects.ci.test.ts", 1],
   "docs/runbook.md#many-records-are-unfinished": ["test/monitoring/week/week.ci.test.ts", 1],

@@ -14,9 +14,9 @@ import { FORMAT_KEY, LAYOUT_KEY } from "../../../src/store/embedded/keys.ts";
 import { openDatabase } from "../../../src/store/embedded/leveldb/database.ts";
 import { GENERATION_KEY, HEADER_KEY } from "../../../src/store/redis/scripts/keys.ts";
 import { backupFile, copy, DEPS, embedded, folder, OPTIONS, POLL, redis } from "../../copy/lab.ts";
-import { begin, countKept, effect, effects, owned, server as postgres } from "../../postgres/lab.ts";
 import { TestQueue } from "../../support/inbox-queue.ts";
 import { untilReady } from "../../support/ready.ts";
+import { begin, countKept, effect, effects, owned, server as postgres } from "../postgres/lab.ts";
 import { open, ready, STORES } from "./lab.ts";
 
 const NEEDS_KEYS = "set ONCEWARD_ENCRYPTION_KEYS";

@@ -2,9 +2,9 @@
 import { afterEach, describe, expect, it, onTestFinished } from "vitest";
 import { treeOf } from "../../contract/tree.ts";
 import { backupFile, copy, embedded, POLL, redis } from "../../copy/lab.ts";
-import { countKept, effects } from "../../postgres/lab.ts";
 import { openClient, refusalOf } from "../../support/grpc.ts";
 import { killAll, LONG_TIMEOUTS, spawnSidecar, startProcess } from "../../support/sidecar.ts";
+import { countKept, effects } from "../postgres/lab.ts";
 import { ready, STORES } from "./lab.ts";
 
 const tree = treeOf({ commit: "7fbd7c81" });

@@ -3,9 +3,9 @@
 import { describe, expect, it } from "vitest";
 import { StoreOpenError } from "../../../src/store/port.ts";
 import { POLL } from "../../copy/lab.ts";
-import { at, begin, countKept, effects } from "../../postgres/lab.ts";
 import { TestQueue } from "../../support/inbox-queue.ts";
 import { untilReady } from "../../support/ready.ts";
+import { at, begin, countKept, effects } from "../postgres/lab.ts";
 import { commandLine, isReadyWithFailOpen, open, ready, STORES } from "./lab.ts";
 
 const NEEDS_UPGRADE = { neverFailOpen: true, message: expect.stringContaining("onceward upgrade --format 3") };

@@ -9,10 +9,10 @@ import type { IdempotencyStore } from "../../../src/store/port.ts";
 import { silentLogger } from "../../../src/telemetry/logger.ts";
 import { onceward } from "../../cli/process.ts";
 import { embedded, redis } from "../../copy/lab.ts";
-import { owned, server } from "../../postgres/lab.ts";
 import { untilReady } from "../../support/ready.ts";
 import { RedisCluster } from "../../support/redis-cluster.ts";
 import { LONG_TIMEOUTS, serveStore } from "../../support/sidecar.ts";
+import { owned, server } from "../postgres/lab.ts";
 
 /** Only the wrapper above the store reads the key file. */
 const KEYS = {
