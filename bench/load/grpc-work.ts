@@ -24,11 +24,31 @@ const SERVICE = "/onceward.v1.IdempotencyService/";
 const sheet = { checks: new Checks(), writer: new ProtobufWriter() };
 
 /** Calls a server over one connection, as cheaply as it can be done: it is the server that is measured. */
-export function grpcWork(address: string, calls: Calls): Work {
+export function grpcWork(address: string, calls: Calls, isOrdered = false): Work {
   const connection = new Http2Connection(address);
   const kind = kindOf(calls);
   const items = itemsOf(calls);
-  return items === 1 ? guardWork(unary(connection), kind) : guardWork(batches(connection, items), kind, items);
+  const work = <Request>(guard: Guard<Request>, next: (request: Request) => Request) =>
+    guardWork(isOrdered ? ordered(guard, next) : guard, kind, items);
+  if (items === 1) return work(unary(connection), nextInStream);
+  return work(batches(connection, items), (all) => all.map(nextInStream));
+}
+
+/** Each request continues the streams of a finished one, so that it never waits for a reservation. */
+function ordered<Request>(guard: Guard<Request>, next: (request: Request) => Request): Guard<Request> {
+  const finished: Request[] = [];
+  return {
+    ...guard,
+    newRequest: () => next(finished.pop() ?? guard.newRequest()),
+    async firstCall(request, stopwatch) {
+      await guard.firstCall(request, stopwatch);
+      finished.push(request);
+    },
+  };
+}
+
+function nextInStream({ stream = randomKey(), sequence = 0n }: EffectRequest): EffectRequest {
+  return { ...newRequest(), stream, sequence: sequence + 1n };
 }
 
 /** Duplicates of finished records, whichever `next` names. */
@@ -47,6 +67,8 @@ interface EffectRequest {
   readonly key: string;
   readonly digest: Uint8Array;
   readonly retentionMs?: number;
+  readonly stream?: string;
+  readonly sequence?: bigint;
 }
 
 const newRequest = (): EffectRequest => ({ key: randomKey(), digest: randomFingerprint() });
@@ -115,18 +137,21 @@ function tokenOf(outcome: BeginOutcome | undefined, wanted: BeginOutcome["kind"]
   return outcome?.kind === "started" ? outcome.attempt.token : 0n;
 }
 
-function beginning({ key, digest, retentionMs = RETENTION_MS }: EffectRequest): EncodedMessage {
+function beginning({ key, digest, stream = "", sequence, retentionMs = RETENTION_MS }: EffectRequest): EncodedMessage {
   const options = {
     fingerprint: { digest, algorithm: FINGERPRINT_ALGORITHM },
     leaseMs: LEASE_MS,
     retentionMs,
+    ...(sequence !== undefined && { ordering: { mode: "strictNext", sequence } as const }),
   };
-  return written(() => encodeBegin(sheet, { namespace: "default", operation: "charge", key }, options, randomKey));
+  return written(() =>
+    encodeBegin(sheet, { namespace: "default", operation: "charge", stream, key }, options, randomKey),
+  );
 }
 
-function complete({ key }: EffectRequest, token: bigint): EncodedMessage {
+function complete({ key, stream = "" }: EffectRequest, token: bigint): EncodedMessage {
   const options = { kind: "succeeded", token, result: { body: randomResult() } } as const;
-  return written(() => encodeComplete(sheet, { namespace: "default", operation: "charge", key }, options));
+  return written(() => encodeComplete(sheet, { namespace: "default", operation: "charge", stream, key }, options));
 }
 
 function written(encode: () => void): EncodedMessage {

@@ -9,7 +9,7 @@ async function open(workload: Workload): Promise<Work> {
   switch (workload.client) {
     case "grpc": {
       const { grpcWork } = await import("./grpc-work.ts");
-      return grpcWork(workload.address, workload.calls);
+      return grpcWork(workload.address, workload.calls, workload.isOrdered);
     }
     case "library": {
       const { libraryWork } = await import("./library-work.ts");

@@ -9,7 +9,7 @@ export type GuardCalls = "pairs" | "replays" | "mix";
 
 /** Whom it calls, and with what. */
 export type Workload =
-  | { readonly client: "grpc"; readonly address: string; readonly calls: Calls }
+  | { readonly client: "grpc"; readonly address: string; readonly calls: Calls; readonly isOrdered?: boolean }
   /** Our TypeScript client, which sends the calls of one event-loop turn together. */
   | {
       readonly client: "library";

@@ -137,6 +137,6 @@ function workloadOf(variant: Variant, { address }: Server): Workload {
     case "service-idempotency":
       return { client: "http", address, calls: variant.calls };
     default:
-      return { client: "grpc", address, calls: variant.calls };
+      return { client: "grpc", address, calls: variant.calls, isOrdered: variant.isOrdered ?? false };
   }
 }

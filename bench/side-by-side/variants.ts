@@ -17,6 +17,8 @@ export type Variant = {
   readonly store?: Store;
   /** True if its Redis syncs every write to disk. Otherwise Redis has no persistence. */
   readonly isSynced?: boolean;
+  /** True if each gRPC Begin has the next sequence number of a stream. */
+  readonly isOrdered?: boolean;
 } & Served;
 
 const STORES = ["embedded", "postgres", "redis"] as const;
@@ -42,6 +44,8 @@ const VARIANTS: readonly Variant[] = [
   { name: "embedded-batch", serves: "embedded", calls: "pairs-100" },
   { name: "redis", serves: "redis", calls: "pairs" },
   { name: "redis-batch", serves: "redis", calls: "pairs-100" },
+  { name: "redis-ordered", serves: "redis", calls: "pairs", isOrdered: true },
+  { name: "redis-ordered-batch", serves: "redis", calls: "pairs-100", isOrdered: true },
   { name: "postgres", serves: "postgres", calls: "pairs" },
   ...withReplays("client", "library"),
   { name: "synced-client", serves: "library", calls: "pairs", isSynced: true },
