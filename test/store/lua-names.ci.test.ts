@@ -47,7 +47,7 @@ const HELPERS = ["call", "sub", "byte", "format", "pack", "unpack", "band", "bor
 
 it("each include of Begin and Complete lists the outer locals that it reads or changes", () => {
   const read = (path: string) => readFileSync(new URL(path, SCRIPTS), "utf8");
-  const paths = new Set(["begin.lua", "complete.lua"]);
+  const paths = new Set(["begin.lua", "complete.lua", "lib/stream.lua"]);
   for (const path of paths) for (const [, next = ""] of read(path).matchAll(/@include (\S+)/g)) paths.add(next);
   const includes = [...paths].slice(2);
   const loader = new ScriptLoader(SCRIPTS, undefined);
@@ -56,11 +56,7 @@ it("each include of Begin and Complete lists the outer locals that it reads or c
     const lines = report.split("\n").filter((line) => line.includes(path.replace("/", "-")));
     const used = lines.flatMap((line) => /'([a-z_]+)'/.exec(line)?.[1] ?? []).filter((name) => !HELPERS.includes(name));
     const lists = read(path).match(/(?<=^-- (Reads|Changes) {2}).*(\n-- {4}.*)*/gm) ?? [];
-    const listed =
-      lists
-        .join()
-        .replace(/(\w+)_h\/l/g, "$1_h $1_l")
-        .match(/\w+/g) ?? [];
+    const listed = lists.join().match(/\w+/g) ?? [];
     expect(new Set(listed), path).toEqual(new Set(used));
   }
 });

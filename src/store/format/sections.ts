@@ -140,9 +140,9 @@ export function unpackAddress(bytes: Buffer): RecordAddress {
 }
 
 /** Modes in the order of their numbers on disk, which start at 1. */
-const MODES: readonly OrderingMode[] = ["strict_next", "monotonic", "last_write_wins", "exact"];
-const ADOPTS = 1;
-const SKIPS = 2;
+export const MODES: readonly OrderingMode[] = ["strict_next", "monotonic", "last_write_wins", "exact"];
+export const ADOPTS = 1;
+export const SKIPS = 2;
 
 export function writeOrdering(out: ByteWriter, ordering: Ordering | undefined): void {
   if (ordering === undefined) return;

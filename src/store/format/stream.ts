@@ -19,9 +19,9 @@ import { ID_LENGTH } from "../../domain/address.ts";
 import { type Stream, UINT64_MAX } from "../../domain/stream.ts";
 
 const LAYOUT_VERSION = 1;
-const HEADER_BYTES = 94;
+export const HEADER_BYTES = 94;
 
-const FLAG = {
+export const FLAG = {
   /** `last` is -1. */
   beforeZero: 1,
   reserved: 2,

@@ -24,7 +24,7 @@ export function scriptOf(text: string): Script {
 
 /**
  * Reads the Lua files of one folder. A line `-- @include lib/x.lua` is replaced by that file: a piece of code whose
- * header lists the locals that it uses. These are pieces and not functions because Redis runs a script from the
+ * header lists the locals that it uses. Most pieces are not functions, because Redis runs a script from the
  * top at every call, and would create each function anew.
  */
 export class ScriptLoader {
