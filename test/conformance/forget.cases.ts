@@ -102,6 +102,16 @@ function optionCases(on: () => Harness): void {
 }
 
 function fence(on: () => Harness): void {
+  it("also rejects its own token", async () => {
+    const subject = await reach(on(), "with a live lease");
+    await subject.forget();
+    const { record } = narrow("fenced", await subject.complete(subject.token));
+    expect(record).toMatchObject({ state: "forgotten", maybeExecuted: false });
+    for (const call of [subject.renew, subject.checkpoint, subject.release]) {
+      expect(await call(record.token)).toEqual({ kind: "fenced" });
+    }
+  });
+
   it.each(PRESENT)("rejects every call of the forgotten attempt (was: %s)", async (situation) => {
     const subject = await reach(on(), situation);
     await subject.forget();

@@ -49,6 +49,17 @@ export function historyCases(on: () => Harness): void {
       expect((await effect.read()).extensions).toBeUndefined();
     });
 
+    it.each([1, 2])(
+      "stays empty after a Release, and has the next attempt's trace if it differs (%i)",
+      async (digit) => {
+        const effect = subjectOf(on());
+        await effect.release((await effect.start({ traceparent: trace(1) })).record.token);
+        await effect.start({ traceparent: trace(digit) });
+        const extensions = digit === 1 ? undefined : { history: [], traceparent: trace(2), unknown: [] };
+        expect((await effect.read()).extensions).toEqual(inFormat2(extensions));
+      },
+    );
+
     it("lists failed and lapsed attempts but not released ones, and survives Checkpoint and Complete", async () => {
       const effect = subjectOf(on());
       const first = (await effect.start({ owner: "a", traceparent: trace(1) })).record;

@@ -217,6 +217,15 @@ function recordBeforeSequenceCases(on: () => Harness): void {
     expect(await stream.effect(1n).begin()).toMatchObject({ kind: "started" });
   });
 
+  it("counts a retry that is out of order as a duplicate", async () => {
+    const stream = streamOf(on(), "monotonic");
+    const one = stream.effect(1n);
+    await one.release((await one.start()).record.token);
+    await stream.commit(2n);
+    expect(await one.begin()).toMatchObject({ kind: "stale" });
+    await expect.poll(async () => (await one.read()).duplicates).toBe(1);
+  });
+
   it("creates no record if the event is out of order", async () => {
     const stream = streamOf(on(), "strict_next");
     const later = stream.effect(2n);

@@ -23,6 +23,18 @@ function advance(on: () => Harness): void {
     expect(await stream.advance(2n)).toMatchObject({ kind: "advanced", last: 2n });
   });
 
+  it.each(["monotonic", "last_write_wins"] as const)("may start a %s stream at 0, and skip numbers", async (mode) => {
+    const stream = streamOf(on(), mode);
+    expect(await stream.advance(0n)).toMatchObject({ kind: "advanced", last: 0n });
+    expect(await stream.advance(5n)).toMatchObject({ kind: "advanced", last: 5n });
+  });
+
+  it("is stale at the position that a Reset has set", async () => {
+    const stream = streamOf(on(), "monotonic");
+    await stream.reset(undefined, 5n);
+    expect(await stream.advance(5n)).toMatchObject({ kind: "stale", last: 5n });
+  });
+
   it("returns advanced to a retry with the same attempt id, and duplicate to other callers", async () => {
     const stream = streamOf(on(), "monotonic");
     await stream.advance(5n, { attemptId: "mine" });

@@ -17,10 +17,11 @@ import { lapseCases } from "./lapse.cases.ts";
 import { lifecycleRowCases } from "./lifecycle-rows.cases.ts";
 import { listCases } from "./list.cases.ts";
 import { lossCases } from "./loss.cases.ts";
-import { indexCases } from "./operator/indexes.cases.ts";
+import { conditionCases, indexCases } from "./operator/indexes.cases.ts";
 import { operatorCases } from "./operator/rpcs.cases.ts";
 import { orderingCases } from "./ordering.cases.ts";
 import { orderingAttemptCases } from "./ordering-attempt.cases.ts";
+import { orderingLateCases } from "./ordering-late.cases.ts";
 import { orderingRaceCases } from "./ordering-race.cases.ts";
 import { orderingReplayCases } from "./ordering-replay.cases.ts";
 import { orderingRowCases } from "./ordering-rows.cases.ts";
@@ -37,7 +38,7 @@ import { watchCases } from "./watch.cases.ts";
  * The behavior that every store must have. All cases share one store. Each uses a new address and relative times, so
  * they can run in any order. A case that sets the clock back must set it forward again.
  */
-export function conformance(name: string, open: OpenHarness): void {
+export function conformance(name: string, open: OpenHarness, cases = allCases): void {
   describe(`the ${name} store`, () => {
     let harness: Harness | undefined;
     const on = (): Harness => {
@@ -50,37 +51,47 @@ export function conformance(name: string, open: OpenHarness): void {
     // Tokens issued at the same timestamp each run 1 µs further ahead of the clock, so move the clock past them.
     beforeEach(() => on().advance(SECOND));
     afterAll(async () => harness?.close());
-
-    lifecycleRowCases(on);
-    orderingRowCases(on);
-    beginCases(on);
-    lapseCases(on);
-    retryWindowCases(on);
-    stubCases(on);
-    endLeaseCases(on);
-    completeCases(on);
-    lackingCases(on);
-    attemptCases(on);
-    correctedCases(on);
-    checkpointCases(on);
-    historyCases(on);
-    resolveCases(on);
-    forgetCases(on);
-    eraseCases(on);
-    listCases(on);
-    addressCases(on);
-    retentionCases(on);
-    clockCases(on);
-    lossCases(on);
-    watchCases(on);
-    orderingCases(on);
-    orderingAttemptCases(on);
-    orderingReplayCases(on);
-    sequenceCases(on);
-    orderingRaceCases(on);
-    raceCases(on);
-    tombstoneCases(on);
-    indexCases(on);
-    operatorCases(on);
+    cases(on);
   });
+}
+
+/** The cases of single decisions, which `npm run mutate` runs against each mutant. */
+export function decisionCases(on: () => Harness): void {
+  lifecycleRowCases(on);
+  orderingRowCases(on);
+  beginCases(on);
+  lapseCases(on);
+  retryWindowCases(on);
+  stubCases(on);
+  endLeaseCases(on);
+  completeCases(on);
+  lackingCases(on);
+  attemptCases(on);
+  correctedCases(on);
+  checkpointCases(on);
+  historyCases(on);
+  resolveCases(on);
+  forgetCases(on);
+  eraseCases(on);
+  retentionCases(on);
+  clockCases(on);
+  lossCases(on);
+  orderingCases(on);
+  orderingAttemptCases(on);
+  orderingLateCases(on);
+  orderingReplayCases(on);
+  sequenceCases(on);
+  tombstoneCases(on);
+  conditionCases(on);
+}
+
+function allCases(on: () => Harness): void {
+  decisionCases(on);
+  listCases(on);
+  addressCases(on);
+  watchCases(on);
+  orderingRaceCases(on);
+  raceCases(on);
+  indexCases(on);
+  operatorCases(on);
 }

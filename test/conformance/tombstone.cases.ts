@@ -87,6 +87,7 @@ export function tombstoneCases(on: () => Harness): void {
 
     it("is also used after a Resolve as succeeded, but never for a failed record", async () => {
       const [resolved, { effect: failed }] = [subjectOf(on()), await finished({}, { kind: "failed" })];
+      expect(await failed.read()).not.toMatchObject({ compaction: "pending" });
       await resolved.start();
       await on().advance(LEASE);
       narrow("resolved", await resolved.resolve({ resolution: "succeeded", retention }));
@@ -96,6 +97,7 @@ export function tombstoneCases(on: () => Harness): void {
 
     it("is not used if the result is kept as long as the record", async () => {
       const { effect } = await finished({ retentionMs: DAY });
+      expect(await effect.read()).not.toMatchObject({ compaction: "pending" });
       await on().advance(DAY - 1);
       expect(narrow("replay", await effect.begin()).record.result?.body).toEqual(Buffer.from("done"));
     });

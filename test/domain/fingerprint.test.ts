@@ -1,6 +1,12 @@
 import { describe, expect, it } from "vitest";
 import { canonicalJson } from "../../src/domain/canonical-json.ts";
-import { type FingerprintInput, fingerprintsOf, sameFingerprint } from "../../src/domain/fingerprint.ts";
+import {
+  type FingerprintInput,
+  fingerprintsOf,
+  hashedFingerprint,
+  sameFingerprint,
+  subscriptionFingerprint,
+} from "../../src/domain/fingerprint.ts";
 import { fingerprint } from "../support/commands.ts";
 
 describe("a fingerprint", () => {
@@ -103,5 +109,20 @@ describe("the fingerprints of a payload", () => {
     const digest = Buffer.from([1, 2, 3]);
     const own = fingerprintsOf({ kind: "digest", algorithm: "blake3", digest }, [now]);
     expect(own).toEqual([{ algorithm: "blake3", digest }]);
+  });
+});
+
+describe("a fingerprint that stores already contain", () => {
+  it.each([
+    ["sha256", "182df86dee8bca10adc601ea0b30d5c5"],
+    ["jcs-sha256", "1dc396b27a6bad1c60f08809d4be9eb9"],
+    ["md5", "88d8be3fafcecb2fec93a818f19b8bc3"],
+  ])("keeps its value in a compact tombstone: %s", (algorithm, hex) => {
+    expect(hashedFingerprint(fingerprint("A", algorithm))).toEqual({ algorithm: "", digest: Buffer.from(hex, "hex") });
+  });
+
+  it("keeps its value for a subscription", () => {
+    const digest = Buffer.from("0c95c7ece1ce1a9750275ef1c6d7ad6b278f70d66592207783ffe7d58474cc01", "hex");
+    expect(subscriptionFingerprint("billing")).toEqual({ algorithm: "subscription", digest });
   });
 });

@@ -2,11 +2,14 @@ import { createHash } from "node:crypto";
 import { describe, expect, it } from "vitest";
 import { CONTENT_TYPE_BYTES_MAX, METADATA_BYTES_MAX, REFERENCE_BYTES_MAX } from "../../src/base/limits.ts";
 import {
+  matchesBody,
   type ResultInput,
+  reportedDigest,
   resultDigest,
   SMALL_BODY_BYTES_MAX,
   sameResult,
   toStoredResult,
+  unsentBody,
   withoutBody,
   withSmallBodyInline,
 } from "../../src/domain/result.ts";
@@ -141,5 +144,35 @@ describe("two results", () => {
 
   it("do not imitate each other by where a name ends and its value begins", () => {
     expect(sameResult(stored({ metadata: { ab: "c" } }), stored({ metadata: { a: "bc" } }))).toBe(false);
+  });
+});
+
+describe("a body's digest", () => {
+  const digest = createHash("sha256").update("paid").digest();
+  const unsent = (size: number, sha256 = digest) => stored({ unsent: unsentBody(size, sha256) });
+
+  it("is reported unless the body is empty or its digest is unknown", () => {
+    const results = [stored(), unsent(4), stored({ body: Buffer.alloc(0) }), unsent(4, Buffer.from("short"))];
+    expect(results.map((one) => [...reportedDigest(one)])).toEqual([[...digest], [...digest], [], []]);
+  });
+
+  it("is kept for a small body that is not stored", () => {
+    expect(withSmallBodyInline(unsent(4)).bodySha256).toEqual(digest);
+  });
+
+  it("comes with a size that fits into 32 bits", () => {
+    expect(unsent(2 ** 40).bodySize).toBe(4_294_967_295);
+  });
+
+  it("must match a separately stored body, as must its size", () => {
+    const results = [stored(), stored({ body: Buffer.from("void") }), unsent(5), withSmallBodyInline(stored())];
+    expect(results.map((one) => matchesBody(one, Buffer.from("paid")))).toEqual([true, false, false, false]);
+  });
+
+  it("does not make two results the same if they differ in size or in their omitted fields", () => {
+    expect(sameResult(unsent(4), unsent(5))).toBe(false);
+    const partial = { ...stored(), omitted: ["metadata"] } as const;
+    expect(sameResult(stored(), partial)).toBe(false);
+    expect(sameResult({ ...stored(), omitted: ["reference"] }, partial)).toBe(false);
   });
 });

@@ -18,10 +18,14 @@ import type { Harness } from "../harness.ts";
 // records first and change them later, so each change carries conditions that detect a record that has changed in
 // between.
 
-/** The indexes for operators, and the conditions that bulk actions rely on. */
+/** The indexes for operators. */
 export function indexCases(on: () => Harness): void {
   describe("an index", () => rows(on));
   describe("the audit index", () => auditRows(on));
+}
+
+/** The conditions that bulk actions rely on. */
+export function conditionCases(on: () => Harness): void {
   describe("a conditional action on a record that an operator listed earlier", () => conditions(on));
 }
 
@@ -120,6 +124,21 @@ function conditions(on: () => Harness): void {
     expect(await one.forget({ token, unlessLive: true })).toMatchObject({ kind: "fenced" });
     await on().advance(LEASE);
     expect(await one.forget({ token, unlessLive: true })).toEqual({ kind: "forgotten" });
+  });
+
+  it.each([
+    { reportWasLive: false, afterMs: 0, rows: 1 },
+    { reportWasLive: false, afterMs: LEASE, rows: 1 },
+    { reportWasLive: true, afterMs: 0, rows: 1 },
+    { reportWasLive: true, afterMs: LEASE, rows: 0 },
+  ])("audits a Forget, unless it reports that no attempt was live: %j", async ({ reportWasLive, afterMs, rows }) => {
+    const namespace = freshNamespace();
+    const one = subjectOf(on(), { namespace });
+    await one.start();
+    await on().advance(afterMs);
+    await one.forget({ reportWasLive, audit: row(namespace, 1) });
+    const page = await readMerged(on().store.indexes, [`audit:${namespace}`], { cursor: "", reverse: true, limit: 9 });
+    expect(page.rows).toHaveLength(rows);
   });
 
   it.each(["resolve", "forget"] as const)("%s is rejected if the record has changed since", async (action) => {
