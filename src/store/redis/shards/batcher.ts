@@ -6,16 +6,16 @@
 import { OncewardError } from "../../../base/errors.ts";
 import type { DurationMs } from "../../../base/units.ts";
 import { dataViewOf } from "../../format/byte-writer.ts";
-import { RETRY_AFTER_MS, refusalIn } from "../../redis-client/connection.ts";
+import { RETRY_AFTER_MS } from "../../redis-client/connection.ts";
 import type { Script } from "../../redis-client/script.ts";
 import { type ShardKeys, TOKEN_BYTES } from "../scripts/keys.ts";
-import { allowedWhenFull, isAboutRunningAttempt, type StoreScripts, type TransitionName } from "../scripts/load.ts";
+import { allowedWhenFull, isAboutRunningAttempt, type TransitionName } from "../scripts/load.ts";
 import { isWrongStamp, type StoreReply, storeReplyTag, WRITE_MISSING } from "../scripts/reply-values.ts";
 import { Batch, type BatchedCall } from "./batch.ts";
 import type { Flushable } from "./flusher.ts";
 import type { ShardMonitor } from "./monitor.ts";
 import type { RedisNode } from "./node.ts";
-import type { LaneRoute } from "./shard-deps.ts";
+import { Recovery, type RecoveryDeps } from "./recovery.ts";
 import { laneMoved } from "./state.ts";
 
 /**
@@ -24,37 +24,24 @@ import { laneMoved } from "./state.ts";
  */
 const BUSY_SHARE = 0.75;
 
-export interface BatcherDeps {
+export interface BatcherDeps extends RecoveryDeps {
   /** The name of the shard. */
   readonly name: string;
-  readonly scripts: StoreScripts;
   readonly commandTimeout: DurationMs;
   /** The digest of the shard table, which the script compares with the shard's header. */
   readonly stamp: Buffer;
   readonly keys: ShardKeys;
-  readonly lane?: LaneRoute;
-  readonly monitor: Pick<
-    ShardMonitor,
-    | "connection"
-    | "explain"
-    | "isFull"
-    | "isServed"
-    | "lastServed"
-    | "mayHaveLostRecords"
-    | "noteMissingWrite"
-    | "noteRefusal"
-    | "noteWrongStamp"
-    | "notRechecked"
-    | "notServed"
-    | "recheck"
-    | "sidecarIndex"
-  > & { readonly node: Pick<RedisNode, "flusher"> };
+  readonly monitor: RecoveryDeps["monitor"] &
+    Pick<ShardMonitor, "lastServed" | "mayHaveLostRecords" | "noteWrongStamp" | "sidecarIndex"> & {
+      readonly node: Pick<RedisNode, "flusher">;
+    };
 }
 
 /**
  * Sends the calls of one script that are made in one event-loop turn to Redis as one batch. Each is decided separately
  * and in order, as if it had come alone. Calls are encoded as they arrive and settled by callbacks, because with a
- * promise for each, a batch of a hundred spent most of its time on promises.
+ * promise for each, a batch of a hundred spent most of its time on promises. {@link Recovery} decides which calls are
+ * sent again.
  */
 export class Batcher implements Flushable {
   readonly #deps: BatcherDeps;
@@ -64,10 +51,7 @@ export class Batcher implements Flushable {
    * number for this write, and the number of the last acknowledged one.
    */
   readonly #shardState: Buffer;
-  /** The calls that were sent again after a redirect. That happens once per call. */
-  readonly #redirected = new WeakSet<BatchedCall>();
-  /** The calls that found the last write missing. They too are sent again only once. */
-  readonly #rejected = new WeakSet<BatchedCall>();
+  readonly #recovery: Recovery;
   /** The number of sent batches without a reply. */
   #unanswered = 0;
   /** Set by {@link close}, and resolved when no batch is left. */
@@ -75,6 +59,7 @@ export class Batcher implements Flushable {
 
   constructor(deps: BatcherDeps) {
     this.#deps = deps;
+    this.#recovery = new Recovery(deps, (call) => this.add(call));
     this.#shardState = Buffer.concat([deps.stamp, Buffer.alloc(3 * TOKEN_BYTES + 1)]);
   }
 
@@ -84,21 +69,15 @@ export class Batcher implements Flushable {
    * @throws what the call throws while it is encoded; it is then not sent.
    */
   add(call: BatchedCall): void {
-    const { name: shard, monitor, lane } = this.#deps;
+    const { name: shard, monitor } = this.#deps;
     if (this.#closing !== undefined) {
       const details = { shard, retryAfterMs: RETRY_AFTER_MS, neverFailOpen: true };
       call.fail(new OncewardError("STORE_UNAVAILABLE", `shard ${shard} is closed`, details).asNotStored());
       return;
     }
     // `recheck` is pending while the monitor checks whether the server has lost data.
-    if (monitor.recheck !== undefined) {
-      this.#addAfterRecheck(call);
-      return;
-    }
-    if (!monitor.isServed) {
-      // A lane that is following a redirect keeps its calls until it is served again.
-      const isHeld = lane?.hold(() => this.#addAgain([call]));
-      if (!isHeld) call.fail(monitor.notServed().asNotStored());
+    if (monitor.recheck !== undefined || !monitor.isServed) {
+      this.#recovery.holdOrFail(call);
       return;
     }
     const fault = this.#notDurable(call.script) ?? this.#overloaded(call);
@@ -170,7 +149,7 @@ export class Batcher implements Flushable {
     // The server may have changed since these calls were queued. `add` then keeps them until it has been checked.
     const isOnUncheckedServer = monitor.recheck !== undefined || (lane !== undefined && !monitor.isServed);
     if (isOnUncheckedServer) {
-      this.#addAgain(calls);
+      this.#recovery.requeue(calls);
       return;
     }
     const notDurable = this.#notDurable(name); // the WAIT behind which these calls were queued may have failed
@@ -190,56 +169,15 @@ export class Batcher implements Flushable {
         const hasLaneMoved = lane !== undefined && lane.moves !== moves;
         if (hasLaneMoved) this.#failAll(calls, laneMoved(this.#deps.name));
         else if (isWrongStamp(replies)) this.#failAll(calls, monitor.noteWrongStamp(replies));
-        else if (replies === WRITE_MISSING) this.#writeMissing(calls);
+        else if (replies === WRITE_MISSING) this.#recovery.writeMissing(calls);
         else if (Buffer.isBuffer(replies)) this.#settleJoined(calls, replies);
         else this.#settleEach(calls, replies as readonly StoreReply[], script); // as batch.lua lists under Returns
       },
       (fault) => {
         this.#answered();
-        const isRedirected = lane?.noteError(fault, moves);
-        if (isRedirected) this.#redirect(calls, fault);
-        else this.#failAll(calls, monitor.explain(fault));
-        const isRejection = fault instanceof OncewardError && fault.refusal !== undefined;
-        if (lane === undefined && isRejection) monitor.noteRefusal(fault);
+        this.#recovery.batchFailed(calls, fault, moves);
       },
     );
-  }
-
-  #redirect(calls: readonly BatchedCall[], fault: unknown): void {
-    for (const call of calls) {
-      if (this.#redirected.has(call)) call.fail(fault);
-      else this.#addAgain([call]);
-      this.#redirected.add(call);
-    }
-  }
-
-  /** Handles a batch that did nothing, because the shard lacks this sidecar's last write. */
-  #writeMissing(calls: readonly BatchedCall[]): void {
-    const { monitor } = this.#deps;
-    monitor.noteMissingWrite();
-    for (const call of calls) {
-      if (this.#rejected.has(call)) call.fail(monitor.notRechecked());
-      else this.#addAfterRecheck(call);
-      this.#rejected.add(call);
-    }
-  }
-
-  #addAfterRecheck(call: BatchedCall): void {
-    const { monitor } = this.#deps;
-    void Promise.resolve(monitor.recheck).then(() => {
-      if (monitor.isServed) this.#addAgain([call]);
-      else call.fail(monitor.notRechecked());
-    });
-  }
-
-  #addAgain(calls: readonly BatchedCall[]): void {
-    for (const call of calls) {
-      try {
-        this.add(call);
-      } catch (error) {
-        call.fail(error);
-      }
-    }
   }
 
   #writeShardState(): Buffer {
@@ -278,27 +216,9 @@ export class Batcher implements Flushable {
     for (const [n, call] of calls.entries()) {
       const reply = replies[n];
       if (reply === undefined) call.fail(this.#noReply("the reply has no entry for this call"));
-      else if (!Buffer.isBuffer(reply) && storeReplyTag(reply) === "fault") this.#refused(call, reply, script);
-      else call.settle(reply);
+      else if (Buffer.isBuffer(reply) || storeReplyTag(reply) !== "fault") call.settle(reply);
+      else this.#recovery.callRejected(call, reply, script);
     }
-  }
-
-  /**
-   * Handles a call that Redis rejected. If Redis is out of memory, the call is sent again with the script's `allow-oom`
-   * variant, if there is one. `hasRun` is set if the call itself ran, and only the index update after it failed.
-   */
-  #refused(call: BatchedCall, [, message, hasRun]: readonly unknown[], script: Script): void {
-    const { scripts, monitor, lane } = this.#deps;
-    const fault = monitor.connection.refused(String(message), true);
-    if (lane === undefined) monitor.noteRefusal(fault);
-    else lane.noteError(fault, lane.moves);
-    const wasPlain = script === scripts[call.script];
-    const canRepeat = monitor.isFull && wasPlain && allowedWhenFull(call.script, script) !== undefined;
-    // A server that rejects all writes, such as a full one, has stopped the transition at its first write.
-    const isNotStored = hasRun === undefined && refusalIn(fault)?.isTransient;
-    if (fault.refusal === "OOM" && canRepeat) this.add(call);
-    else if (isNotStored) call.fail(fault.asNotStored());
-    else call.fail(monitor.explain(fault));
   }
 
   #noteWrite(number: StoreReply | undefined): void {
