@@ -76,7 +76,9 @@ export class Lane implements LaneRoute, Routed {
   }
 
   hold(resume: () => void): boolean {
-    return this.#held?.push(resume) !== undefined;
+    if (this.#held === undefined) return false;
+    this.#held.push(resume);
+    return true;
   }
 
   noteError(error: unknown, moves: number): boolean {

@@ -1,7 +1,7 @@
 /**
- * All keys of the store, except those in `inbox/keys.ts`. Keys of one record or one stream have the hash tag of its
+ * All keys of the store, except those in `../inbox/keys.ts`. Keys of one record or stream have the hash tag of its
  * slot, `{ow0000}` to `{ow4095}`. In a lane of a Redis Cluster, every key starts with the lane's one tag instead, so
- * the store must take its keys from {@link ShardKeys}. `copy/redis/key-kinds.ts` must know every kind of key.
+ * the store must take its keys from {@link ShardKeys}. `../copy/key-kinds.ts` must know every kind of key.
  *
  * | key | holds |
  * |---|---|
