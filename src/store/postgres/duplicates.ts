@@ -1,7 +1,8 @@
-import type { StoredRecord } from "../../domain/record.ts";
+import type { Decision, StoredRecord } from "../../domain/record.ts";
 import { CREATED_OFFSET, DUPLICATES_OFFSET } from "../format/record.ts";
 import { bytesArray, longArray } from "./arrays.ts";
 import { type Query, UNLESS_LOCKED } from "./connection.ts";
+import type { Draft } from "./draft.ts";
 import { idBytes, newRevision } from "./rows.ts";
 import { IN_BACKGROUND } from "./sweep.ts";
 
@@ -28,6 +29,10 @@ const ADD = `
   SELECT n FROM d WHERE n NOT IN (SELECT n FROM added)
     AND created = (SELECT ${field(CREATED_OFFSET, 6)} FROM onceward.records r WHERE r.id = d.id)`;
 
+export function plusDuplicates(record: StoredRecord, count: number): StoredRecord {
+  return count > 0 ? { ...record, duplicates: record.duplicates + count } : record;
+}
+
 /**
  * Collects the counts of duplicates, so that a replay writes nothing. A failure loses them. They must be written
  * between two batches, or a batch could miss a count or add it again.
@@ -39,14 +44,21 @@ export class DuplicateCounter {
     return this.#counts.size === 0;
   }
 
-  /** The duplicates that the stored record does not have yet. */
-  pending(id: string, { createdAt }: StoredRecord): number {
+  /** The duplicates that the record does not have yet. A row that this batch has written already has them. */
+  unstored(id: string, record: StoredRecord | undefined, draft: Draft): number {
+    if (record === undefined || draft.written.has(id)) return 0;
     const counted = this.#counts.get(id);
-    return counted?.createdAt === createdAt ? counted.count : 0;
+    return counted?.createdAt === record.createdAt ? counted.count : 0;
+  }
+
+  /** Counts a duplicate that wrote nothing. A write has stored the `unstored` duplicates, so they are subtracted. */
+  noteDecision(id: string, record: StoredRecord, { write, duplicate }: Decision<unknown>, unstored: number): void {
+    if (write === undefined) this.#add(id, record, duplicate ? 1 : 0);
+    else this.#add(id, record, -unstored);
   }
 
   /** @param count negative for duplicates that were stored with the record */
-  add(id: string, { createdAt }: Pick<StoredRecord, "createdAt">, count: number): void {
+  #add(id: string, { createdAt }: Pick<StoredRecord, "createdAt">, count: number): void {
     const counted = this.#counts.get(id);
     if (counted?.createdAt === createdAt) counted.count += count;
     else if (count > 0 && this.#counts.size < PENDING_RECORDS_MAX) this.#counts.set(id, { createdAt, count });
@@ -63,7 +75,7 @@ export class DuplicateCounter {
     for (const { n } of skipped) {
       const id = ids[Number(n) - 1];
       const counted = counts[Number(n) - 1];
-      if (id !== undefined && counted !== undefined) this.add(id, counted, counted.count);
+      if (id !== undefined && counted !== undefined) this.#add(id, counted, counted.count);
     }
   }
 }
