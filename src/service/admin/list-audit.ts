@@ -13,7 +13,8 @@ import {
   timeOfRow,
   WHOLE_STORE,
 } from "../../domain/operator/audit.ts";
-import { cursorAfter, readMerged } from "../../store/indexes/merge.ts";
+import { cursorAfter, type MergedPage, readMerged } from "../../store/indexes/merge.ts";
+import type { IndexName } from "../../store/indexes/port.ts";
 import type { ServiceDeps } from "../context.ts";
 import { FieldChecks } from "../field-checks.ts";
 import { timestamp } from "../record-message.ts";
@@ -27,59 +28,95 @@ const LENGTH_MAX = 500_000;
 const CLOCK_SKEW_MS = 3_600_000;
 const RUNS = { COLLAPSED: "collapsed", EXPANDED: "expanded" } as const;
 
+/** A validated request. A run is a bulk action: it has entries of its own, and one for each of its records. */
+interface Search extends Pick<ListAuditRequest__Output, "action" | "actor" | "subject" | "runId"> {
+  readonly namespace: string;
+  readonly limit: number;
+  readonly sinceMs: number;
+  /** Whether to list only a run's own entry (`collapsed`), only those of its records (`hidden`), or both. */
+  readonly runs: "collapsed" | "hidden" | "expanded";
+}
+
 /** Lists operator actions, the newest first. */
 export async function listAudit(deps: ServiceDeps, request: ListAuditRequest__Output): Promise<ListAuditResponse> {
+  const search = searchOf(deps, request);
+  const logs = logsOf(search);
+  const range = { after: auditTime(search.sinceMs * 1000), reverse: true, limit: STEP_ROWS };
+  const entries: AuditEntry[] = [];
+  let cursor = request.pageToken;
+  let length = 0;
+  for (let step = 0; step < STEPS_MAX; step++) {
+    const page = await readMerged(deps.store.indexes, logs, { ...range, cursor });
+    for (const { entry, row, isLast } of listedRows(page, cursor, search)) {
+      entries.push(entry);
+      length += row.length;
+      const isFull = length >= LENGTH_MAX || entries.length >= search.limit;
+      if (isFull) return responseOf(entries, isLast ? page.next : cursorAfter(row));
+    }
+    cursor = page.next;
+    if (cursor === "") break;
+  }
+  return responseOf(entries, cursor);
+}
+
+function searchOf(deps: ServiceDeps, request: ListAuditRequest__Output): Search {
+  const { action, actor, subject, runId } = request;
   const fields = new FieldChecks();
   const namespace = fields.namespace("namespace", request.namespace);
   const limit = fields.pageSize(request.pageSize);
   const newerThan = fields.duration("newer_than_ms", request.newerThanMs, { min: 0, max: Number.MAX_SAFE_INTEGER });
-  if (request.action !== "" && !AUDIT_ACTIONS.some((action) => action === request.action)) {
+  if (action !== "" && !AUDIT_ACTIONS.some((known) => known === action)) {
     fields.reject("action", `must be one of ${AUDIT_ACTIONS.join(", ")}`);
   }
-  const runs = fields.choice<string>("runs", request.runs, RUNS, request.action === "run" ? "collapsed" : "hidden");
-  const { runId } = request;
+  const runs = fields.choice<Search["runs"]>("runs", request.runs, RUNS, action === "run" ? "collapsed" : "hidden");
   if (runId !== "" && !RUN_ID.test(runId)) fields.reject("run_id", "must be the id of a run: 32 hex digits");
   fields.check();
   const ageMax = Math.min(newerThan || Number.POSITIVE_INFINITY, deps.settings.audit_retention);
-  const since = Math.max(deps.clock.now() - ageMax, runId === "" ? 0 : timeOfRow(runId) - CLOCK_SKEW_MS);
-  const query = { after: auditTime(since * 1000), reverse: true, limit: STEP_ROWS };
-  const logs = [namespace, WHOLE_STORE, ...(runs === "collapsed" ? [] : [runRowsOf(namespace)])];
-  // A search for decisions does not have to page through the reads.
-  if (runId === "" && (request.action === "" || isRead(request.action))) logs.push(readRowsOf(namespace));
-  const names = logs.map((log) => `audit:${log}` as const);
-  const entries: AuditEntry[] = [];
-  let cursor = request.pageToken;
-  let length = 0;
-  const isFull = () => length >= LENGTH_MAX || entries.length >= limit;
-  for (let step = 0; step < STEPS_MAX && !isFull(); step++) {
-    const from = cursor;
-    const page = await readMerged(deps.store.indexes, names, { ...query, cursor });
-    cursor = page.next;
-    for (const [n, { row }] of page.rows.entries()) {
-      const entry = parseAuditRow(row);
-      if (entry === undefined || !matches(entry, request)) continue;
-      if (entry.action === "run") {
-        // The row of a run's end comes right before that of its start, and replaces it.
-        const previous = page.rows[n - 1];
-        const hasEnded = (previous ? cursorAfter(previous.row) : from) === cursorAfter(runEndId(entry.id));
-        if (runs === "hidden" || hasEnded) continue;
-      }
-      length += row.length;
-      entries.push(entry);
-      if (!isFull()) continue;
-      if (n + 1 < page.rows.length) cursor = cursorAfter(row);
-      break;
-    }
-    if (cursor === "") break;
-  }
-  return { entries: entries.map((entry) => ({ ...entry, at: timestamp(entry.at) })), nextPageToken: cursor };
+  const sinceMs = Math.max(deps.clock.now() - ageMax, runId === "" ? 0 : timeOfRow(runId) - CLOCK_SKEW_MS);
+  return { namespace, limit, sinceMs, runs, action, actor, subject, runId };
 }
 
-function matches(entry: AuditEntry, { action, actor, subject, runId }: ListAuditRequest__Output): boolean {
+/** The indexes that can have matching entries. */
+function logsOf({ namespace, runs, runId, action }: Search): IndexName[] {
+  const logs = [namespace, WHOLE_STORE];
+  if (runs !== "collapsed") logs.push(runRowsOf(namespace));
+  // A search for decisions does not have to page through the reads.
+  if (runId === "" && (action === "" || isRead(action))) logs.push(readRowsOf(namespace));
+  return logs.map((log) => `audit:${log}` as const);
+}
+
+interface ListedRow {
+  readonly entry: AuditEntry;
+  readonly row: string;
+  readonly isLast: boolean;
+}
+
+/** The matching rows of the page that starts at `cursor`, with each run listed once. */
+function* listedRows({ rows }: MergedPage, cursor: string, search: Search): Generator<ListedRow> {
+  for (const [n, { row }] of rows.entries()) {
+    const entry = parseAuditRow(row);
+    if (entry === undefined || !matches(entry, search)) continue;
+    if (!isStartOfEndedRun(entry, rows[n - 1]?.row, cursor)) yield { entry, row, isLast: n === rows.length - 1 };
+  }
+}
+
+/** The row of a run's end comes right before the row of its start, possibly on the previous page, and replaces it. */
+function isStartOfEndedRun(entry: AuditEntry, previousRow: string | undefined, pageCursor: string): boolean {
+  if (entry.action !== "run") return false;
+  const cursor = previousRow === undefined ? pageCursor : cursorAfter(previousRow);
+  return cursor === cursorAfter(runEndId(entry.id));
+}
+
+function matches(entry: AuditEntry, { action, actor, subject, runId, runs }: Search): boolean {
   return (
+    (runs !== "hidden" || entry.action !== "run") &&
     (runId === "" || runId === entry.runId) &&
     (action === "" || action === entry.action) &&
     (actor === "" || actor === entry.actor || actor === entry.credential) &&
     (subject === "" || [entry.key, entry.stream, entry.resource].includes(subject))
   );
+}
+
+function responseOf(entries: readonly AuditEntry[], nextPageToken: string): ListAuditResponse {
+  return { entries: entries.map((entry) => ({ ...entry, at: timestamp(entry.at) })), nextPageToken };
 }
