@@ -24,7 +24,7 @@ func fingerprintDigest(effectID string, payload []byte) string {
 // checkFingerprint returns a [Mismatch] if a different request wrote the existing row.
 func (a *Attempt) checkFingerprint(ctx context.Context, row *effectRow) error {
 	stored, err := row.read(ctx, fingerprintRowID(row.id))
-	if errors.Is(err, errNoQuery) { // FirstTime has always accepted such a transaction.
+	if errors.Is(err, errNoQuery) { // A Tx does not have to support queries.
 		a.warn("FirstTime cannot compare the fingerprint of the effect's row: give the transaction a QueryContext method")
 		return nil
 	}

@@ -66,8 +66,8 @@ func isOpen(ctx context.Context, tx Tx) bool {
 	return !isTxDone(err)
 }
 
-// mayBeUncommitted reports whether success must not be stored, because a rollback could still undo the effect or may
-// have. ctx is the caller's. An ordered call always completes, or its stream would stall.
+// mayBeUncommitted reports whether a rollback could still undo the effect, or may have. It warns of an open
+// transaction. ctx is the caller's.
 func (a *Attempt) mayBeUncommitted(ctx context.Context) bool {
 	a.transactions.mu.Lock()
 	borrowed := a.transactions.borrowed
@@ -79,12 +79,12 @@ func (a *Attempt) mayBeUncommitted(ctx context.Context) bool {
 				warning = nestedOpenWarning
 			}
 			a.warn(warning)
-			return !a.ordered
+			return true
 		}
 		// database/sql rolls back when a transaction's context ends, and that looks the same as a commit. A detached
 		// effect's transactions do not use the caller's context, so its key is not held for an operator.
 		if _, pgx := tx.(pgxAdapter); !pgx && ctx.Err() != nil && (a.repeatable || !a.detached) {
-			return !a.ordered
+			return true
 		}
 	}
 	return false
