@@ -23,7 +23,7 @@ import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { brotliCompressSync, constants } from "node:zlib";
 import { build, type Plugin } from "esbuild";
-import { loadPayloads, PACKED_PAYLOADS } from "../examples/webhooks/webhooks.ts";
+import { loadPayloads, PACKED_PAYLOADS } from "../src/demo/webhooks.ts";
 import { billOfMaterials } from "./support/bill-of-materials.ts";
 import { COMMAND_PLUGINS, SIDECAR, SIDECAR_PLUGINS } from "./support/bundling.ts";
 import { buildConsole } from "./support/console-bundle.ts";

@@ -9,7 +9,7 @@
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import type { Page } from "playwright-core";
-import { keepBusy, providerExport, stageIncident } from "../examples/webhooks/incident.ts";
+import { keepBusy, providerExport, stageIncident } from "../src/demo/incident.ts";
 import {
   addUnknown,
   awkward,

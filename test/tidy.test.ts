@@ -1,4 +1,6 @@
+import { dirname, join } from "node:path";
 import { describe, expect, it } from "vitest";
+import manifest from "../package.json" with { type: "json" };
 import { METHODS } from "../src/api/gen/messages.ts";
 import { RPCS } from "../src/service/rpcs.ts";
 import { importsOf, placesOf, type SourceFile, sources } from "./support/tree.ts";
@@ -32,6 +34,7 @@ const RANKS: Readonly<Record<string, number>> = {
   "src/proxy/observe/": 8,
   "src/proxy/inbox/": 8,
   "src/proxy/": 9,
+  "src/demo/": 10,
   "src/drill/": 10,
   "src/injector/": 10,
   "src/app/": 11,
@@ -40,6 +43,19 @@ const RANKS: Readonly<Record<string, number>> = {
 };
 
 const STORE_FOLDER = /^src\/store\/(embedded|postgres|redis|quorum)\//;
+
+/** All that `src/` may import from outside itself, apart from Node's modules. The build packs the demo's payloads. */
+const IMPORTABLE = [...Object.keys(manifest.dependencies), "clients/typescript/src", "@octokit/webhooks-examples"];
+
+/** All that `src/` may read at run time. A checkout builds the console on demand. */
+const READABLE = [
+  "src",
+  "package.json",
+  "proto",
+  "node_modules/google-proto-files",
+  "console",
+  "scripts/support/console-bundle.ts",
+];
 
 /** The folders that may import a package. An unlisted package may be used anywhere but in `base` and `domain`. */
 const PACKAGE_FOLDERS: readonly (readonly [name: RegExp, folders: readonly string[]])[] = [
@@ -52,11 +68,16 @@ const PACKAGE_FOLDERS: readonly (readonly [name: RegExp, folders: readonly strin
   [/^@opentelemetry\//, ["src/telemetry/"]],
   [/^canonicalize$/, ["src/domain/"]],
   [/^(commander|picocolors)$/, ["src/cli/"]],
-  [/^(clients|examples)\//, ["src/cli/"]],
+  [/^clients\//, ["src/cli/", "src/demo/"]],
+  [/^@octokit\//, ["src/demo/"]],
 ];
 
 /** A folder of some machine: nothing a stranger has. */
 const MACHINE_PATH = /(?<![\w.])\/(home|root|Users|work)\/\w|\b[A-Z]:\\\w/;
+
+function isWithin(roots: readonly string[], path: string): boolean {
+  return roots.some((root) => `${path}/`.startsWith(`${root}/`));
+}
 
 function folderOf(path: string): string | undefined {
   const fitting = Object.keys(RANKS).filter((folder) => path.startsWith(folder));
@@ -84,8 +105,7 @@ function liesBelow(lower: string, upper: string): boolean {
 }
 
 function whyNotPackage(folder: string, path: string, name: string): string | undefined {
-  if (/^(\.|test\/|scripts\/|monitoring\/|bench\/)/.test(name))
-    return `${path} imports ${name}, which is not part of the program`;
+  if (!isWithin(IMPORTABLE, name)) return `${path} imports ${name}, which is not part of the program`;
   const folders = PACKAGE_FOLDERS.find(([pattern]) => pattern.test(name))?.[1];
   if (folders !== undefined)
     return folders.some((one) => path.startsWith(one)) ? undefined : `${path} imports ${name}: only ${folders} may`;
@@ -179,6 +199,20 @@ describe("the tree", () => {
       return importsOf(file).map((imported) => whyNotImport(folder, file.path, imported));
     });
     expect(wrong.filter((why) => why !== undefined)).toEqual([]);
+  });
+
+  it("reads only the program's own files at run time", () => {
+    const fileUrl = /new URL\(\s*"([^"]+)",\s*import\.meta\.url/g;
+    const wrong = program.flatMap(({ path, text }) => {
+      const read = [...text.matchAll(fileUrl)].map(([, name = ""]) => join(dirname(path), name));
+      const rest = text.replace(fileUrl, "").replaceAll("createRequire(import.meta.url)", "");
+      const unchecked = placesOf(/import\.meta|\bimport\(`/, path, rest);
+      return [
+        ...read.filter((file) => !isWithin(READABLE, file)).map((file) => `${path} reads ${file}`),
+        ...unchecked.map((place) => `${place} computes a path: use new URL("…", import.meta.url)`),
+      ];
+    });
+    expect(wrong).toEqual([]);
   });
 
   it("has for every Lua transition the domain function that it translates", () => {

@@ -8,7 +8,7 @@ import { ROOT } from "./run.ts";
 const placed: Plugin = {
   name: "placed",
   setup({ onLoad }) {
-    onLoad({ filter: /\/((src|examples)\/.*\.ts|node_modules\/@grpc\/.*\.js)$/ }, ({ path }) => {
+    onLoad({ filter: /\/(src\/.*\.ts|node_modules\/@grpc\/.*\.js)$/ }, ({ path }) => {
       const url = (of: string) =>
         `new URL(${JSON.stringify(`./${relative(ROOT, of).split(sep).join("/")}`)}, bundleUrl)`;
       const text = readFileSync(path, "utf8");

@@ -1,8 +1,8 @@
-import { type DemoOptions, runDemo } from "../../examples/webhooks/demo.ts";
-import { loadPayloads } from "../../examples/webhooks/webhooks.ts";
 import { EXIT_CODE, type ExitCode } from "../base/exit-code.ts";
 import { durationMs } from "../base/units.ts";
 import { listenAddress } from "../config/values.ts";
+import { type DemoOptions, runDemo } from "../demo/demo.ts";
+import { loadPayloads } from "../demo/webhooks.ts";
 import { usageError } from "./exit.ts";
 import { withClient } from "./sidecar.ts";
 

@@ -1,5 +1,5 @@
 /** What happens to each order of the trial. The same seed gives the same orders. */
-import { seeded, shuffled } from "../../examples/webhooks/webhooks.ts";
+import { seeded, shuffled } from "../../src/demo/webhooks.ts";
 import type { Fault } from "../support/stripe.ts";
 import type { MailResponse } from "./mail-api.ts";
 

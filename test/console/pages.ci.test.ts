@@ -4,7 +4,7 @@ import { dirname } from "node:path";
 import { promisify } from "node:util";
 import type { Browser } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { stageIncident } from "../../examples/webhooks/incident.ts";
+import { stageIncident } from "../../src/demo/incident.ts";
 import { eventually } from "../support/eventually.ts";
 import { MAIN } from "../support/program.ts";
 import { RedisServer } from "../support/redis-server.ts";

@@ -4,7 +4,7 @@ import { expect, it } from "vitest";
 import { ROOT } from "../../scripts/support/run.ts";
 
 const PAGES = ["README.md", "docs/*.md", "clients/*/*.md", "clients/go/example_test.go"];
-const EXAMPLES = "examples/**/*.{md,ts,py,go,java}";
+const EXAMPLES = "{examples,src/demo}/**/*.{md,ts,py,go,java}";
 /** The start of a client, or of something else that applies to effects that a reader adds later. */
 const SHARED =
   /(Client|openOnceward|Onceward\.builder|onceward\.(Dial|New)|\.use|\.register|add_middleware|APIRouter)\(/;

@@ -2,8 +2,8 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { countEffects, LedgerFile, lineOf, readLine } from "../../examples/webhooks/ledger.ts";
-import { changed, digestOf, type Webhook } from "../../examples/webhooks/webhooks.ts";
+import { countEffects, LedgerFile, lineOf, readLine } from "../../src/demo/ledger.ts";
+import { changed, digestOf, type Webhook } from "../../src/demo/webhooks.ts";
 
 const SENT = ["aa-1", "bb-2", "cc-3"].map(webhook);
 

@@ -2,10 +2,10 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { HISTORIES, makeOrderPlan, REPOSITORY } from "../../examples/webhooks/issue-history.ts";
-import { lineOf } from "../../examples/webhooks/ledger.ts";
-import { checkMirror, mirrorOf, wrongFields } from "../../examples/webhooks/mirror.ts";
-import { loadPayloads, type Webhook } from "../../examples/webhooks/webhooks.ts";
+import { HISTORIES, makeOrderPlan, REPOSITORY } from "../../src/demo/issue-history.ts";
+import { lineOf } from "../../src/demo/ledger.ts";
+import { checkMirror, mirrorOf, wrongFields } from "../../src/demo/mirror.ts";
+import { loadPayloads, type Webhook } from "../../src/demo/webhooks.ts";
 import { type Ended, onceward } from "../cli/process.ts";
 
 /** Starts a dozen processes; on a busy two-core machine that can take a while. */

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { FAULT_NAMES } from "../../examples/webhooks/faults.ts";
-import { changed, digestOf, loadPayloads, makePlan, type Plan, rewritten } from "../../examples/webhooks/webhooks.ts";
+import { FAULT_NAMES } from "../../src/demo/faults.ts";
+import { changed, digestOf, loadPayloads, makePlan, type Plan, rewritten } from "../../src/demo/webhooks.ts";
 
 const PAYLOADS = loadPayloads();
 const OPTIONS = { seed: 7, events: 200, copies: 3 };

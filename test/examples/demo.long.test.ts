@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { FAULT_NAMES } from "../../examples/webhooks/faults.ts";
+import { FAULT_NAMES } from "../../src/demo/faults.ts";
 import { type Beside, type Ended, onceward, startBeside } from "../cli/process.ts";
 import { MAIN } from "../support/program.ts";
 import { startCareless } from "./careless-sidecar.ts";

@@ -22,10 +22,10 @@ export function sources(...patterns: readonly string[]): SourceFile[] {
   });
 }
 
-/** What a TypeScript file imports or re-exports, types too: paths from the project's folder, or names of packages. */
+/** What a TypeScript file imports, requires or re-exports, types too: paths from the root, or package names. */
 export function importsOf({ path, text }: SourceFile): string[] {
   const fixed = text.matchAll(/^(?:import|export)\s(?:[^;"]*?\sfrom\s)?\s*"([^"]+)"/gm);
-  const atRunTime = text.matchAll(/\bimport\(\s*"([^"]+)"/g);
+  const atRunTime = text.matchAll(/(?:\bimport|[rR]equire(?:\(import\.meta\.url\))?)\(\s*"([^"]+)"/g);
   const named = [...fixed, ...atRunTime].map((match) => match[1] ?? "");
   return named.map((name) => (name.startsWith(".") ? join(dirname(path), name) : name));
 }

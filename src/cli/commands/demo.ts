@@ -1,6 +1,6 @@
 import { Command, InvalidArgumentError, Option } from "commander";
-import type { DemoOptions } from "../../../examples/webhooks/demo.ts";
 import { NAMESPACE_PATTERN } from "../../base/limits.ts";
+import type { DemoOptions } from "../../demo/demo.ts";
 import { withExitCode } from "../exit.ts";
 
 const SEED_MAX = 2 ** 32 - 1;
@@ -65,7 +65,7 @@ export function demoCommand(): Command {
 /** A process that handles the demo's webhooks; only the demo starts it. */
 function workerCommand(): Command {
   return new Command("worker").argument("<setup>").action(async (setup: string) => {
-    const { work } = await import("../../../examples/webhooks/worker.ts");
+    const { work } = await import("../../demo/worker.ts");
     await work(JSON.parse(setup));
   });
 }

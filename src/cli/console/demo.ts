@@ -2,11 +2,11 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { keepBusy, providerExport, stageIncident } from "../../../examples/webhooks/incident.ts";
-import { openTargets } from "../../../examples/webhooks/incident-targets.ts";
-import { Sidecar } from "../../../examples/webhooks/processes.ts";
 import { EXIT_CODE, type ExitCode } from "../../base/exit-code.ts";
 import { durationMs } from "../../base/units.ts";
+import { keepBusy, providerExport, stageIncident } from "../../demo/incident.ts";
+import { openTargets } from "../../demo/incident-targets.ts";
+import { Sidecar } from "../../demo/processes.ts";
 import { print } from "../output.ts";
 import { Interruption } from "../process/signals.ts";
 import { withClient } from "../sidecar.ts";

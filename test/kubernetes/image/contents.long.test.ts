@@ -90,7 +90,8 @@ describe("the image", () => {
     const loads = String.raw`(from "|(import|[rR]equire|resolve)\("|node_modules/)`;
     const isUsed = (name: string) => program.some((text) => new RegExp(`${loads}${name}["/]`).test(text));
     const known = Object.keys({ ...manifest.dependencies, ...manifest.devDependencies });
-    expect(known.filter((name) => isUsed(name) && !listed.includes(name))).toEqual([]);
+    // The image omits the demo's payloads.
+    expect(known.filter((name) => isUsed(name) && !listed.includes(name))).toEqual(["@octokit/webhooks-examples"]);
     const brought = new Set(listed.flatMap(dependenciesOf));
     expect(known.filter((name) => listed.includes(name) && !isUsed(name) && !brought.has(name))).toEqual([]);
     expect(readInImage("app/LICENSE")).toContain("Apache License");

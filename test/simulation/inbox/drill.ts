@@ -6,7 +6,7 @@ import { createHmac } from "node:crypto";
 import { Agent, request } from "node:http";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { seeded } from "../../../examples/webhooks/webhooks.ts";
+import { seeded } from "../../../src/demo/webhooks.ts";
 import { type RunningSidecar, startProcess } from "../../support/sidecar.ts";
 import { Operator } from "./operator.ts";
 import { bodyOf, type DrillEvent, makePlan, type Send } from "./plan.ts";

@@ -1,5 +1,5 @@
 /** The events of the inbox drill and the order in which they are sent. The same seed gives the same plan. */
-import { loadPayloads, seeded } from "../../../examples/webhooks/webhooks.ts";
+import { loadPayloads, seeded } from "../../../src/demo/webhooks.ts";
 
 export interface DrillEvent {
   readonly id: number;

@@ -1,5 +1,5 @@
 /** The procedures, and the order and deployment that a seed gives. */
-import { seeded, shuffled } from "../../../examples/webhooks/webhooks.ts";
+import { seeded, shuffled } from "../../../src/demo/webhooks.ts";
 import { CLIENTS } from "../system/check.ts";
 import type { SiteOptions } from "./site.ts";
 

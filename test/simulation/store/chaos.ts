@@ -1,6 +1,6 @@
 /** Runs effects and inbox events through sidecars while faults are injected into their store, and checks them. */
 
-import { seeded } from "../../../examples/webhooks/webhooks.ts";
+import { seeded } from "../../../src/demo/webhooks.ts";
 import { eventually } from "../../support/eventually.ts";
 import { ALL_LANES, type ChaosStore, type Fault, FaultyStore, type StoreKind } from "./faults.ts";
 import type { Loss } from "./ledger.ts";

@@ -1,6 +1,6 @@
 /** The campaign's faults, and their schedule. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { seeded, shuffled } from "../../../examples/webhooks/webhooks.ts";
+import { seeded, shuffled } from "../../../src/demo/webhooks.ts";
 import { CLIENTS, type FaultCount } from "./check.ts";
 import { type Deployment, LEASE_MS } from "./deployment.ts";
 import type { Link } from "./link.ts";

@@ -1,6 +1,6 @@
 /** Senders on every path. They retry until they get a final response, and send some requests twice. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { seeded } from "../../../examples/webhooks/webhooks.ts";
+import { seeded } from "../../../src/demo/webhooks.ts";
 import { SENDER_SECRETS, sendAs } from "../../support/webhook-senders.ts";
 import { PATHS, type Path, type Request } from "./check.ts";
 import type { Deployment } from "./deployment.ts";

@@ -100,7 +100,10 @@ async function run(stage: Stage, approach: Approach, plan: Plan): Promise<RunRep
   }
   const log = new RunLog();
   const sender = new Sender({
-    ...{ plan, workers, ledger, log },
+    plan,
+    workers,
+    ledger,
+    log,
     startWorker: () => new Worker({ approach, marks, sidecar, namespace }, stage.folder),
     resolve: (event) => resolve(event, { onceward, namespace, file, log }),
     finished(event) {

@@ -19,7 +19,8 @@ export async function openTargets(): Promise<Targets> {
   const received: Record<string, string[]> = { ledger: [], crm: [] };
   const rejections = new Map<string, number>();
   const server = createServer(async (request, response) => {
-    const [target, body] = [request.url?.slice(1) ?? "", String(await buffer(request).catch(() => ""))];
+    const target = request.url?.slice(1) ?? "";
+    const body = String(await buffer(request).catch(() => ""));
     const rejected = rejections.get(body) ?? 0;
     if (target === "analytics") response.writeHead(503).end("down for maintenance");
     else if (target === "crm" && body.includes("refunded") && rejected < MAX_ATTEMPTS) {
