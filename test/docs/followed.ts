@@ -58,10 +58,10 @@ export function linesOf(text: string, name: string): readonly string[] {
     .filter((line) => line !== "");
 }
 
-/** The command in docs/install.md that installs this file of a release. */
+/** The command in docs/reference/release-files.md that installs this file of a release. */
 export function releaseCommand(file: string): string {
-  const command = blocksOf(page("docs/install.md"), "release").find((lines) => lines.includes(file));
-  if (command === undefined) throw new Error(`docs/install.md does not show how to install ${file}`);
+  const command = blocksOf(page("docs/reference/release-files.md"), "release").find((lines) => lines.includes(file));
+  if (command === undefined) throw new Error(`docs/reference/release-files.md does not show how to install ${file}`);
   return command;
 }
 

@@ -17,7 +17,7 @@ const project = join(folder, "shop, für 100 %");
 const checkout = join(folder, "onceward");
 /** What the README says to a stranger, who has the checkout beside the project. */
 const [start = ""] = linesOf(page("README.md"), "checkout");
-const [build = "", install = "", serve = ""] = linesOf(page("docs/install.md"), "install");
+const [build = "", install = "", serve = ""] = linesOf(page("docs/reference/release-files.md"), "install");
 let tarball = "";
 let oldNode = "";
 

@@ -16,7 +16,7 @@ const tarball = join(checkout, `release/onceward-${manifest.version}.tgz`);
 beforeAll(async () => {
   mkdirSync(checkout);
   await cloneTo(checkout);
-  const [build = ""] = linesOf(page("docs/install.md"), "install");
+  const [build = ""] = linesOf(page("docs/reference/release-files.md"), "install");
   await succeed({ folder: checkout, node: OWN_NODE }, "sh", "-ec", build);
 }, PROGRAM_MS_MAX);
 afterAll(remove, PROGRAM_MS_MAX);
