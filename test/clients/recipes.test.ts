@@ -31,5 +31,5 @@ it.each([
   ["publish-go", "test/clients/go/publishing/main.go"],
   ["publish-java", "test/clients/java/src/main/java/io/github/onceward/test/Publishing.java"],
 ])("the recipe %s is the tested one", (name, tested) => {
-  expect(withoutIndents(page(tested))).toContain(withoutIndents(blockOf(page("docs/once.md"), name)));
+  expect(withoutIndents(page(tested))).toContain(withoutIndents(blockOf(page("docs/workflows.md"), name)));
 });

@@ -43,7 +43,7 @@ onceward.close();`;
 const PYTHON = `import json, os, sys, onceward, psycopg
 client = onceward.Client()
 DATABASE_URL = os.environ["DATABASE_URL"]
-${blockOf(page("docs/once.md"), "publish-python")}
+${blockOf(page("docs/workflows.md"), "publish-python")}
 for payment_id in sys.argv[1:]:
     try:
         book(payment_id, 100)

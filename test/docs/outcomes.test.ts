@@ -1,11 +1,12 @@
-/** Checks what docs/once.md advises for each error of `once`. */
+/** Checks what docs/reference/once-errors.md advises for each error of `once`. */
 import { expect, it } from "vitest";
 import { page } from "./followed.ts";
 
 const SOURCE = page("clients/typescript/src/once-errors.ts");
-const ROWS = [...page("docs/once.md").matchAll(/^\| `(NotRun|NotStored)`(.*?) \| .* \| (.*) \|$/gm)].flatMap(
-  ([, error, outcomes = "", advice = ""]) =>
-    (outcomes.match(/\w+/g) ?? []).map((outcome) => ({ error, outcome, advice })),
+const ROWS = [
+  ...page("docs/reference/once-errors.md").matchAll(/^\| `(NotRun|NotStored)`(.*?) \| .* \| (.*) \|$/gm),
+].flatMap(([, error, outcomes = "", advice = ""]) =>
+  (outcomes.match(/\w+/g) ?? []).map((outcome) => ({ error, outcome, advice })),
 );
 
 it.each(["NotRun", "NotStored"])("has advice for every outcome of %s", (name) => {

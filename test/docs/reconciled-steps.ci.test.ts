@@ -1,4 +1,4 @@
-/** The recipes of docs/once.md, after a charge that timed out has been resolved by the manual's commands. */
+/** The recipes of docs/workflows.md, after a charge that timed out has been resolved by the manual's commands. */
 
 import { writeFileSync } from "node:fs";
 import { Pool } from "pg";

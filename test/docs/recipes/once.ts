@@ -1,4 +1,4 @@
-/** The recipes of docs/once.md and docs/reference/moving.md. */
+/** The recipes of docs/once.md, docs/workflows.md and docs/reference/moving.md. */
 import type pg from "pg";
 import type Stripe from "stripe";
 import { outboxScript } from "../../../src/store/postgres/outbox/schema.ts";

@@ -1,4 +1,4 @@
-// Command publishing books each payment in its arguments with the recipe "Publishing an event" of docs/once.md.
+// Command publishing books each payment in its arguments with the recipe "Publishing an event" of docs/workflows.md.
 package main
 
 import (

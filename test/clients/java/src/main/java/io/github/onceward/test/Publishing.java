@@ -6,7 +6,7 @@ import java.sql.SQLException;
 import javax.sql.DataSource;
 import org.postgresql.ds.PGSimpleDataSource;
 
-/** Books each payment in its arguments with the recipe "Publishing an event" of docs/once.md. */
+/** Books each payment in its arguments with "Publishing an event" of docs/workflows.md. */
 record Publishing(Onceward onceward, DataSource dataSource) {
   void book(String id, long cents) {
     String event =
