@@ -1,4 +1,4 @@
-/** Runs the blocks of docs/testing.md against the tutorial's programs. */
+/** Runs the blocks of docs/testing.md and docs/reference/test-setups.md against the tutorial's programs. */
 import { symlinkSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
@@ -11,7 +11,7 @@ import { freshFolder } from "../support/sidecar.ts";
 import { openWire } from "../support/wire.ts";
 import { blockOf, page, ROOT, run, withTestedProgram } from "./followed.ts";
 
-const PAGE = page("docs/testing.md");
+const PAGE = page("docs/testing.md") + page("docs/reference/test-setups.md");
 const TUTORIAL = page("docs/tutorial.md");
 const SOURCES = join(ROOT, "clients/typescript/src");
 

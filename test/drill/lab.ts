@@ -11,7 +11,7 @@ import { PATIENT } from "./run.ts";
 
 export const DRILL_MS_MAX = 400_000;
 export const ALL = ["retry", "concurrent", "disconnect", "changed-body", "restart", "crash", "lost-reply"];
-export const PAGE = page("docs/drill.md");
+export const PAGE = page("docs/drill.md") + page("docs/reference/drill.md");
 
 export const folder = freshFolder();
 let database: RunningDatabase;
