@@ -1,4 +1,4 @@
-/** Runs the compare-and-set recipes of docs/ordering.md on every store. */
+/** Runs the compare-and-set recipes of docs/ordering.md and docs/reference/streams.md on every store. */
 import { compileFunction } from "node:vm";
 import pg from "pg";
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
@@ -11,12 +11,11 @@ import { openPostgres } from "../support/postgres-harness.ts";
 import { openRedis } from "../support/redis-harness.ts";
 import { type Served, serveStore } from "../support/sidecar.ts";
 import { page } from "./followed.ts";
+import { recipeOf } from "./recipes/blocks.ts";
 
 /** Evaluates the block with this name, and returns the value of `exported`. */
 function recipe(name: string, exported: string, scope: object) {
-  const [, code] =
-    new RegExp(`<!-- recipe: ${name} -->\\n\`\`\`js\\n([\\s\\S]*?)\`\`\`\\n`).exec(page("docs/ordering.md")) ?? [];
-  return compileFunction(`${code}\nreturn ${exported};`, Object.keys(scope))(...Object.values(scope));
+  return compileFunction(`${recipeOf(name)}\nreturn ${exported};`, Object.keys(scope))(...Object.values(scope));
 }
 
 let database: RunningDatabase;

@@ -1,4 +1,4 @@
-/** The recipes of docs/ordering.md. */
+/** The recipes of docs/ordering.md and docs/reference/streams.md. */
 import { Fatal, NotRun } from "../../../clients/typescript/src/index.ts";
 import { page } from "../followed.ts";
 import { evaluate } from "./blocks.ts";

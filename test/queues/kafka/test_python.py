@@ -307,7 +307,8 @@ def test_the_documented_redrive_applies_each_effect_once_in_two_groups(client, t
     (tmp_path / "onceward").write_text(f'#!/bin/sh\nexec "$TEST_NODE" "{ROOT}/src/main.ts" "$@"\n')
     (tmp_path / "onceward").chmod(0o755)
     env = os.environ | {"PATH": f"{tmp_path}:{Path(sys.executable).parent}:{os.environ['PATH']}"}
-    steps = (ROOT / "docs/queues.md").read_text().split("<!-- tried: redrive -->\n```sh\n")[1].split("```")[0]
+    page = (ROOT / "docs/reference/consumers.md").read_text()
+    steps = page.split("<!-- tried: redrive -->\n```sh\n")[1].split("```")[0]
     steps = steps.replace("localhost:9092", BROKERS["bootstrap.servers"])
 
     def follow(script):
