@@ -1,4 +1,4 @@
-/** The Ruby caller of docs/calling.md, with a sidecar behind a relay that can lose responses. */
+/** The Ruby caller of docs/reference/direct-calls.md, with a sidecar behind a relay that can lose responses. */
 import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
@@ -63,7 +63,7 @@ beforeAll(async () => {
   for (const name of ["once.rb", "charge.rb"]) {
     symlinkSync(join(ROOT, "examples/ruby", name), join(folder.path, "shop", name));
   }
-  const script = `onceward() { "${process.execPath}" "${MAIN}" "$@"; }\n${blockOf(page("docs/calling.md"), "ruby")}`;
+  const script = `onceward() { "${process.execPath}" "${MAIN}" "$@"; }\n${blockOf(page("docs/reference/direct-calls.md"), "ruby")}`;
   printedByPage = (await run("sh", ["-ec", script], { env, cwd: join(folder.path, "shop") })).stdout;
 });
 beforeEach(() => {
@@ -89,7 +89,7 @@ it("has nothing to find for RuboCop", async () => {
 });
 
 it("runs the page's program, which charges only the first time", () => {
-  expect(page("docs/calling.md")).toContain(page("examples/ruby/charge.rb").replace(/^#.*\n\n/, ""));
+  expect(page("docs/reference/direct-calls.md")).toContain(page("examples/ruby/charge.rb").replace(/^#.*\n\n/, ""));
   expect(printedByPage.slice(printedByPage.indexOf("charging"))).toBe('charging\n{"cents":100}\n{"cents":100}\n');
 });
 
