@@ -1,0 +1,45 @@
+/** Follows docs/reference/webhook-handler.md, with this repository's packages in place of its `npm install`. */
+import { symlinkSync, writeFileSync } from "node:fs";
+import { delimiter, join } from "node:path";
+import { afterAll, expect, it } from "vitest";
+import { DATABASE, startDatabase } from "../support/database.ts";
+import { eventually } from "../support/eventually.ts";
+import { reservePort } from "../support/ports.ts";
+import { programFolder } from "../support/postgres-server.ts";
+import { freshFolder } from "../support/sidecar.ts";
+import { blockOf, exampleOf, page, ROOT, run } from "./followed.ts";
+import { followQuickStart } from "./quick-start.ts";
+
+const folder = freshFolder();
+const database = await startDatabase("postgres");
+afterAll(() => database.stop().finally(folder.remove));
+
+it("writes one row and publishes one event for three webhooks", { timeout: 180_000 }, async () => {
+  const ports: Record<string, number> = { 3000: await reservePort(), 3001: await reservePort() };
+  const text = page("docs/reference/webhook-handler.md")
+    .replace(/\b300[01]\b/g, (port) => String(ports[port]))
+    .replace(/server\.mjs|events\.log/g, (name) => join(folder.path, name))
+    .replace('"@onceward/client"', JSON.stringify(join(ROOT, "clients/typescript/src/index.ts")));
+  symlinkSync(join(ROOT, "node_modules"), join(folder.path, "node_modules"));
+  writeFileSync(join(folder.path, "server.mjs"), exampleOf(text, "js"));
+  const address = `unix:${folder.path}/grpc.sock`;
+  const server = `postgres://test@${encodeURIComponent(database.place.path)}:5432`;
+  const env = {
+    PATH: [programFolder(), process.env.PATH].join(delimiter),
+    DATABASE_URL: `${server}/shop`,
+    ONCEWARD_LISTEN: address,
+    ONCEWARD_ADDRESS: address,
+  };
+  const shell = (script: string) => run("bash", ["-c", script], env);
+
+  await run("psql", [`${server}/${DATABASE}`, "-c", "CREATE DATABASE shop ENCODING UTF8 TEMPLATE template0"], env);
+  await followQuickStart(text, "handler", env);
+  for (const event of ["evt_1", "evt_2"]) {
+    const show = `onceward inbox show /hooks/stripe ${event} --namespace billing`;
+    await eventually(async () => expect(await shell(show)).toMatch(/upstream +SUCCEEDED/));
+  }
+  const result = blockOf(text, "result");
+  await eventually(async () =>
+    expect((await shell(result)).trimEnd().split("\n")).toEqual(result.match(/(?<=^# ).*/gm)),
+  );
+});
