@@ -96,6 +96,19 @@ Other settings need a restart, and the sidecar names them in a warning. An inval
 \`onceward info\` shows the error. If it only names a secret file that is missing or invalid, it applies as soon as that
 file is in place.
 
+## Ports
+
+| Listener | Setting | Default |
+|---|---|---|
+| gRPC API, with health and reflection | \`ONCEWARD_LISTEN\` | \`127.0.0.1:7600\` |
+| \`/livez\`, \`/readyz\`, \`/metrics\` | \`ONCEWARD_OPS_LISTEN\` | \`127.0.0.1:7601\` |
+| JSON API and [console](console.md#web-console) | \`ONCEWARD_WEB_LISTEN\` | Off; 7602 by convention |
+| HTTP proxy | \`ONCEWARD_HTTP_LISTEN\` | Off; 7603 in the charts |
+
+Each listener also accepts \`unix:/path\`. The gRPC and JSON listeners support [TLS, tokens and roles](../security.md). The sidecar can also push
+[traces](../traces.md) and metrics over OTLP.
+
+
 ## The guard
 
 These fields of \`http\` in the file configure the [guard](../guard.md).
