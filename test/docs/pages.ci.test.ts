@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { DatabaseSync } from "node:sqlite";
@@ -9,19 +9,21 @@ import { pythonWith } from "../../scripts/support/python.ts";
 import { sleep } from "../../src/base/wait.ts";
 import { effectIdOf } from "../../src/cli/effect-row.ts";
 import { type RunningSidecar, startProcess } from "../support/sidecar.ts";
-import { exampleOf, follow, page, ROOT, run, stepsOf } from "./followed.ts";
+import { blockOf, follow, page, ROOT, run, stepsOf } from "./followed.ts";
 import { expectShown } from "./shown.ts";
 
 const INSTALL_MS = 240_000;
 
 /** Each page with what people are told to try, and at least how many commands that is. */
 const PAGES = [
-  ["README.md", 3],
   ["docs/calling.md", 4],
-  ["docs/ordering.md", 10],
-  ["docs/leases.md", 3],
+  ["docs/reference/direct-calls.md", 4],
+  ["docs/ordering.md", 4],
+  ["docs/reference/streams.md", 6],
+  ["docs/leases.md", 1],
+  ["docs/reference/leases.md", 2],
   ["docs/run.md", 3],
-  ["docs/runbook.md", 4],
+  ["docs/reference/records.md", 4],
 ] as const;
 
 let directory = "";
@@ -50,19 +52,21 @@ describe("a page, followed by a stranger", () => {
   });
 });
 
-describe("the README's client example", () => {
-  it("charges on the first run and replays on the second", { timeout: 120_000 }, async () => {
-    const script = join(directory, "example.mjs");
-    const client = JSON.stringify(join(ROOT, "clients/typescript/src/index.ts"));
-    writeFileSync(script, exampleOf(page("README.md"), "js").replace('"@onceward/client"', client));
-    const charge = () => run(process.execPath, [script], { ONCEWARD_ADDRESS: sidecar.ready.listen });
-    expect([await charge(), await charge()]).toEqual(["charging\n100\n", "100\n"]);
+describe("the README's first example", () => {
+  it("runs the first command and replays it for the second", { timeout: 120_000 }, async () => {
+    const script = blockOf(page("README.md"), "duplicate");
+    const printed = await run("bash", ["-c", script], { ONCEWARD_ADDRESS: sidecar.ready.listen });
+    expect(printed.trimEnd().split("\n")).toEqual(script.match(/(?<=^# ).*/gm));
+    expect(printed).not.toContain("second charge");
   });
 });
 
 describe("the JSON example", () => {
   it("stores a result that a client library replays for the same request", async () => {
-    const steps = stepsOf(page("docs/calling.md").replaceAll("payment-20", "payment-24")).slice(0, 2);
+    const text = page("docs/reference/direct-calls.md").replaceAll("payment-20", "payment-24");
+    const steps = stepsOf(text)
+      .filter(({ command }) => command.startsWith("curl"))
+      .slice(0, 2);
     await Array.fromAsync(follow(steps, sidecar.ready));
     const onceward = openOnceward({ address: sidecar.ready.listen });
     const replayed = onceward.once("charge", "payment-24", () => "a second charge", { fingerprint: { amount: 100 } });

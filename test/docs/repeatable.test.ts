@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { expect, it } from "vitest";
 import { ROOT } from "../../scripts/support/run.ts";
 
-const PAGES = ["README.md", "docs/*.md", "clients/*/*.md", "clients/go/example_test.go"];
+const PAGES = ["README.md", "docs/*.md", "docs/reference/*.md", "clients/*/*.md", "clients/go/example_test.go"];
 const EXAMPLES = "{examples,src/demo}/**/*.{md,ts,py,go,java}";
 /** The start of a client, or of something else that applies to effects that a reader adds later. */
 const SHARED =

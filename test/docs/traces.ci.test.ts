@@ -21,7 +21,7 @@ it("docs/traces.md gives one trace across both processes, and none for an untrac
       ONCEWARD_ADDRESS: ready.listen,
     });
 
-  expect(await node(exampleOf(page("README.md"), "js"))).toBe("charging\n100\n");
+  expect(await node(exampleOf(page("clients/typescript/README.md")))).toBe("charging\n100\n");
   const [, traceId] = /^trace (\w{32})\n$/.exec(await node(exampleOf(guide, "js"))) ?? [];
 
   const belowCheckout = () => {

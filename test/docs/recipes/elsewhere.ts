@@ -13,7 +13,7 @@ const PYTHON = "test/clients/python/test_recipes.py";
 
 export const ELSEWHERE: Readonly<Record<string, readonly [test: string, blocks: number]>> = {
   // The block only prints, or shows how a call is spelled.
-  "README.md#how-it-works": [NO_EFFECT, 1],
+  "README.md#onceward": [NO_EFFECT, 1],
   "clients/go/README.md#install": [NO_EFFECT, 1],
   "clients/java/README.md#install": [NO_EFFECT, 1],
   "clients/python/README.md#python-client": [NO_EFFECT, 1],
@@ -23,8 +23,8 @@ export const ELSEWHERE: Readonly<Record<string, readonly [test: string, blocks: 
   "clients/typescript/api.md#leases": [NO_EFFECT, 1],
   "clients/typescript/api.md#low-level-calls": [NO_EFFECT, 1],
   "clients/typescript/api.md#queues": [NO_EFFECT, 1],
-  "docs/calling.md#any-other-language": [NO_EFFECT, 1],
-  "docs/install.md#sidecar": [NO_EFFECT, 1],
+  "docs/reference/direct-calls.md#a-caller-in-ruby": [NO_EFFECT, 1],
+  "docs/reference/release-files.md#the-sidecar-in-your-project": [NO_EFFECT, 1],
   "docs/leases.md#example": [NO_EFFECT, 1],
   "docs/run.md#shell-commands": [NO_EFFECT, 1],
   "docs/runbook.md#find-a-record": [NO_EFFECT, 1],
@@ -72,14 +72,16 @@ export const ELSEWHERE: Readonly<Record<string, readonly [test: string, blocks: 
   "docs/inbox.md#a-handler-that-calls-once": ["test/docs/inbox-handler.ci.test.ts", 1],
 
   // An insert into the outbox. Its test runs the block's text, and counts rows and deliveries.
-  "docs/once.md#publishing-an-event": ["test/docs/outbox.ci.test.ts", 3],
+  "docs/workflows.md#publishing-an-event": ["test/docs/outbox.ci.test.ts", 3],
   "docs/outbox.md#quick-start": ["test/docs/outbox.ci.test.ts", 1],
 
   // The nightly job as a CronJob. Its test kills the worker of the block's command.
   "docs/kubernetes.md#jobs": ["test/docs/jobs.ci.test.ts", 1],
 
   // An excerpt of an example, which has its own trial.
-  "docs/checkout.md#the-charge-step": ["test/checkout/trial.ci.test.ts", 4],
+  "docs/checkout.md#the-charge-step": ["test/checkout/trial.ci.test.ts", 1],
+  "docs/reference/checkout.md#the-charge-step": ["test/checkout/trial.ci.test.ts", 3],
+  "docs/reference/webhook-handler.md#2-write-the-handler": ["test/docs/webhook-handler.ci.test.ts", 1],
 
   // A fragment that needs a JVM and a broker. No test runs its text: the Kafka tests make the same calls.
   "docs/kafka.md#java": ["test/queues/kafka/java-cases.ts", 1],
@@ -96,8 +98,8 @@ export const ELSEWHERE: Readonly<Record<string, readonly [test: string, blocks: 
   "docs/runbook.md#many-records-are-unfinished": ["test/monitoring/week/week.ci.test.ts", 1],
 
   // A user's test, or a command for development. Its test runs the block's text.
-  "docs/testing.md#development": ["test/docs/testing.ci.test.ts", 1],
-  "docs/testing.md#integration-tests": ["test/docs/testing.ci.test.ts", 1],
+  "docs/reference/test-setups.md#development": ["test/docs/testing.ci.test.ts", 1],
+  "docs/reference/test-setups.md#integration-tests": ["test/docs/testing.ci.test.ts", 1],
   "docs/testing.md#unit-tests": ["test/docs/testing.ci.test.ts", 1],
 
   // One call to the sidecar, so there is no second step to kill or pause before. Its test duplicates it from the text.
