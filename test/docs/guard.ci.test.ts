@@ -4,7 +4,7 @@ import { freshFolder, killAll, startProcess } from "../support/sidecar.ts";
 import { linesOf, page, run } from "./followed.ts";
 import { followQuickStart } from "./quick-start.ts";
 
-const text = page("docs/guard.md");
+const text = page("docs/guard.md") + page("docs/reference/guard.md");
 
 it("replays the response in the quick start", { timeout: 180_000 }, async () => {
   const outputs = await followQuickStart(text, "guard");

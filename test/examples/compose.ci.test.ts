@@ -20,7 +20,7 @@ interface Service {
   readonly volumes?: readonly { readonly source: string; readonly target: string }[];
 }
 
-const [up = "", ...curls] = linesOf(page("docs/guard.md"), "compose");
+const [up = "", ...curls] = linesOf(page("docs/reference/guard.md"), "compose");
 const ANY_PORT = "127.0.0.1:0";
 let services: Readonly<Record<"guard-a" | "guard-b" | "shop" | "redis", Service>>;
 let guards: readonly Service[];

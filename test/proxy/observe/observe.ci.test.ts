@@ -122,7 +122,7 @@ describe("mode: observe", () => {
   });
 
   it("is set up as the manual says", () => {
-    const manual = readFileSync(new URL("../../../docs/guard.md", import.meta.url), "utf8");
+    const manual = readFileSync(new URL("../../../docs/reference/guard.md", import.meta.url), "utf8");
     const [, yaml = ""] = /<!-- tried: observe -->\n```yaml\n([\s\S]*?)```/.exec(manual) ?? [];
     const file = join(folder.path, "manual.yaml");
     writeFileSync(file, yaml);
