@@ -14,7 +14,7 @@ import { blockOf, follow, page, run, sqlOf, statementsOf, stepsOf, withTestedPro
 import { followQuickStart } from "./quick-start.ts";
 import { expectShown } from "./shown.ts";
 
-const PAGE = page("docs/inbox.md");
+const PAGE = page("docs/inbox.md") + page("docs/reference/inbox.md");
 
 it("leads from nothing to a redriven dead letter", { timeout: 180_000 }, async () => {
   const outputs = await followQuickStart(PAGE, "inbox");

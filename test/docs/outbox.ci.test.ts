@@ -7,6 +7,8 @@ import { delimiter, join } from "node:path";
 import { json } from "node:stream/consumers";
 import { afterAll, afterEach, expect, it, onTestFinished } from "vitest";
 import { SCHEMA } from "../../clients/typescript/src/index.ts";
+import { loadSettings } from "../../src/config/load.ts";
+import { parseYaml } from "../../src/config/yaml.ts";
 import { outboxScript } from "../../src/store/postgres/outbox/schema.ts";
 import { execute as go } from "../clients/go/go.ts";
 import { build, JAVA_MS_MAX, javaCommand } from "../clients/java/java.ts";
@@ -14,6 +16,7 @@ import { CLIENT, execute, pythonWithTools } from "../clients/python/python.ts";
 import { reservePort } from "../support/ports.ts";
 import { PASSWORD, PostgresServer, programFolder, ROLE } from "../support/postgres-server.ts";
 import { freshFolder, killAll, startProcess } from "../support/sidecar.ts";
+import { SENDER_SECRETS } from "../support/webhook-senders.ts";
 import { blockOf, page } from "./followed.ts";
 import { followQuickStart } from "./quick-start.ts";
 import { recipeOf } from "./recipes/blocks.ts";
@@ -124,3 +127,12 @@ it.each(Object.entries(PROGRAMS))(
     expect(received).toHaveLength(2);
   },
 );
+
+it("accepts the settings of the quick start after those of the webhook guide", () => {
+  const settingsOf = (path: string) => /\.yaml <<'END'\n(.*?)END/s.exec(page(path))?.[1];
+  const file = join(folder.path, "joined.yaml");
+  writeFileSync(file, ["docs/webhooks.md", "docs/outbox.md"].map(settingsOf).join(""));
+  const secrets = { STRIPE_WEBHOOK_SECRET: SENDER_SECRETS.stripe, SHIPPING_SECRET: SENDER_SECRETS.standard };
+  const { settings } = loadSettings({ ...secrets, SHOP_URL: server.url("shop"), ONCEWARD_CONFIG: file }, parseYaml);
+  expect(settings).toMatchObject({ webhooks: [{ path: "/hooks/stripe" }], outbox: { topics: ["orders"] } });
+});

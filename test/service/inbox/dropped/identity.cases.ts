@@ -6,8 +6,8 @@ import { SENDER_SECRETS } from "../../../support/webhook-senders.ts";
 import { HOOK, type InboxLab, type OpenLab } from "../lab.ts";
 import { drops, HMAC, PATHS, send, warningOf } from "./steps.ts";
 
-const [SHOPIFY, STRIPE] = blocksOf("", page("docs/webhooks.md"))
-  .filter(({ anchor }) => anchor === "ordering")
+const [SHOPIFY, STRIPE] = blocksOf("", page("docs/reference/inbox.md"))
+  .filter(({ anchor }) => anchor === "ordering-webhooks")
   .map(({ code }) => parse(code));
 
 const ids = (lab: InboxLab) => lab.bodies("hook").map((body) => JSON.parse(body).id);
