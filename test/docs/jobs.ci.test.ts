@@ -8,7 +8,8 @@ import { freshFolder } from "../support/sidecar.ts";
 import { blockOf, page } from "./followed.ts";
 import { BLOCKS } from "./recipes/blocks.ts";
 
-const [container] = parse(blockOf(page("docs/kubernetes.md"), "job")).spec.jobTemplate.spec.template.spec.containers;
+const [container] = parse(blockOf(page("docs/reference/kubernetes.md"), "job")).spec.jobTemplate.spec.template.spec
+  .containers;
 const COMMANDS: string[] = [
   container.command.join(" "),
   ...BLOCKS.flatMap(({ code }) => code.match(/onceward run .* -- \.?\/.*/g) ?? []),

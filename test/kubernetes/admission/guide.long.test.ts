@@ -1,4 +1,4 @@
-/** Follows docs/kubernetes.md on a real API server. The tests of this file build on each other. */
+/** Follows the Kubernetes pages on a real API server. The tests of this file build on each other. */
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -8,17 +8,17 @@ import { parse } from "yaml";
 import manifest from "../../../package.json" with { type: "json" };
 import { LATEST_RELEASE } from "../../contract/releases.ts";
 import { treeOf } from "../../contract/tree.ts";
-import { linesOf, page } from "../../docs/followed.ts";
+import { linesOf } from "../../docs/followed.ts";
 import { RedisServer } from "../../support/redis-server.ts";
 import { killAll } from "../../support/sidecar.ts";
 import type { Manifest } from "../chart/support/helm.ts";
 import { pod } from "../injector/pods.ts";
+import { MANUAL } from "../manual.ts";
 import { Cluster, SOON } from "./support/cluster.ts";
 import { LocalNode } from "./support/node.ts";
 
 vi.setConfig({ testTimeout: 300_000, hookTimeout: 300_000 });
 
-const GUIDE = page("docs/kubernetes.md");
 const IMAGE = "registry.example/onceward";
 const SHOP = { app: "shop", "onceward.dev/sidecar": "true" };
 const INJECTOR = { "app.kubernetes.io/component": "injector" };
@@ -51,13 +51,15 @@ afterAll(async () => {
 });
 
 function commands(name: string): string {
-  const lines = linesOf(GUIDE, name);
+  const lines = linesOf(MANUAL, name);
   if (lines.length === 0) throw new Error(`the guide has no block ${name}`);
   return lines.join("\n");
 }
 
 function yamlBlocks(start: string): string[] {
-  return [...GUIDE.matchAll(/```yaml\n([^`]*)/g)].map(([, text = ""]) => text).filter((text) => text.startsWith(start));
+  return [...MANUAL.matchAll(/```yaml\n([^`]*)/g)]
+    .map(([, text = ""]) => text)
+    .filter((text) => text.startsWith(start));
 }
 
 /** Runs a job in the pod's application container, and returns what the job printed when it first ran. */
@@ -248,7 +250,7 @@ describe("the library chart", () => {
   it("runs the sidecar in the chart that the guide shows", async () => {
     cluster.write(
       "charts/shop/Chart.yaml",
-      `apiVersion: v2\nname: shop\nversion: 1.0.0\n${yamlBlocks("dependencies:")[0]}`,
+      `apiVersion: v2\nname: shop\nversion: 1.0.0\n${yamlBlocks("# Chart.yaml")[0]}`,
     );
     cluster.write("charts/shop/templates/all.yaml", yamlBlocks("apiVersion:").join("---\n"));
     const onceward = { image: { repository: IMAGE }, store: { url: "redis://redis.data:6379" } };

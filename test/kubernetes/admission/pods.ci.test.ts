@@ -408,7 +408,7 @@ it("the sidecars of both modes share records in the PostgreSQL that the guide sh
     "db-client": { "tls.crt": client.certificate, "tls.key": client.privateKey },
   };
   await installBoth(
-    parse(/rendered: postgres -->\n```yaml([^`]*)/.exec(page("docs/kubernetes.md"))?.[1] ?? "").sidecar,
+    parse(/rendered: postgres -->\n```yaml([^`]*)/.exec(page("docs/reference/kubernetes.md"))?.[1] ?? "").sidecar,
   );
   for (const mode of MODES) {
     for (const [name, stringData] of Object.entries(secrets)) {

@@ -12,7 +12,7 @@ const charts = new Charts();
 afterAll(() => charts.remove());
 
 const SIDECAR = { image: { repository: "registry.example/onceward" }, store: { url: "redis://redis.data:6379" } };
-const [, SHOWN = ""] = /rendered: encryption -->\n```yaml\n(.*?)```/s.exec(page("docs/kubernetes.md")) ?? [];
+const [, SHOWN = ""] = /rendered: encryption -->\n```yaml\n(.*?)```/s.exec(page("docs/reference/kubernetes.md")) ?? [];
 const ENCRYPTED = { ...SIDECAR, ...parse(SHOWN).sidecar };
 const SECRET = "onceward.dev/encryption-secret";
 const KEY_ID = "onceward.dev/encryption-key-id";

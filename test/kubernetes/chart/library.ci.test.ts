@@ -1,10 +1,11 @@
-import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import manifest from "../../../package.json" with { type: "json" };
 import { ROOT } from "../../../scripts/support/run.ts";
 import { treeOf } from "../../contract/tree.ts";
 import { guardedPod, preStopOf } from "../injector/hooks.ts";
+import { MANUAL } from "../manual.ts";
 import { OPENSHIFT, PRIVATE } from "./support/cases.ts";
 import { Charts, HELMS, type Manifest, only, type RenderOptions } from "./support/helm.ts";
 import { whyNotContainer, whyNotRestricted } from "./support/restricted.ts";
@@ -13,8 +14,8 @@ import { faultsOf } from "./support/validate.ts";
 const charts = new Charts();
 afterAll(() => charts.remove());
 
-/** A service's own chart: the two templates that docs/kubernetes.md shows, as they stand there. */
-const SHOWN = [...readFileSync(join(ROOT, "docs/kubernetes.md"), "utf8").matchAll(/```yaml\n([\s\S]*?)```/g)];
+/** A service's own chart: the two templates that the manual shows, as they stand there. */
+const SHOWN = [...MANUAL.matchAll(/```yaml\n([\s\S]*?)```/g)];
 const SERVICE = SHOWN.map(([, text = ""]) => text).filter((text) => text.startsWith("apiVersion: "));
 /** A pod with the port that the same page shows, which is guarded if the values say so. */
 const PORTS = SHOWN.map(([, text = ""]) => text).find((text) => text.startsWith("ports:")) ?? "";

@@ -69,7 +69,9 @@ describe.each(HELMS)("the released charts, with %s and without a dependency buil
     cpSync(join(folder, "out", LIBRARY), join(chart, LIBRARY));
     const dependencies = [{ name: "onceward-lib", version, alias: "onceward" }];
     writeFileSync(join(chart, "Chart.yaml"), JSON.stringify({ apiVersion: "v2", name: "shop", version, dependencies }));
-    const blocks = [...page("docs/kubernetes.md").matchAll(/```yaml\n([\s\S]*?)```/g)].map(([, text = ""]) => text);
+    const blocks = [...page("charts/onceward-lib/README.md").matchAll(/```yaml\n([\s\S]*?)```/g)].map(
+      ([, text = ""]) => text,
+    );
     const templates = blocks.filter((text) => text.startsWith("apiVersion: ") && text.includes("onceward.v1."));
     mkdirSync(join(chart, "templates"));
     writeFileSync(join(chart, "templates/shop.yaml"), templates.join("---\n"));

@@ -63,9 +63,9 @@ function injected(sidecar: object, annotations: Record<string, string> = {}, spe
   return inject(charts.render({ values: { sidecar } }), pod(spec, annotations));
 }
 
-/** Renders the shared deployment, with one embedded store, from an example in docs/kubernetes.md. */
+/** Renders the shared deployment, with one embedded store, from an example in docs/reference/kubernetes.md. */
 function sharedExample(name: string, edit = (yaml: string) => yaml): Manifest[] {
-  const page = readFileSync(join(ROOT, "docs/kubernetes.md"), "utf8");
+  const page = readFileSync(join(ROOT, "docs/reference/kubernetes.md"), "utf8");
   const [, yaml = ""] = new RegExp(`<!-- rendered: ${name} -->\n\`\`\`yaml\n([^\`]*)`).exec(page) ?? [];
   const shared = { ...parse(edit(yaml)).shared, replicas: 1 };
   return charts.render({ values: { mode: "none", sidecar: EMBEDDED, shared } });

@@ -81,7 +81,8 @@ describe("the values for Sentinel and Cluster", () => {
 });
 
 describe("PostgreSQL", () => {
-  const [, example = ""] = /<!-- rendered: postgres -->\n```yaml\n([^`]*)/.exec(page("docs/kubernetes.md")) ?? [];
+  const [, example = ""] =
+    /<!-- rendered: postgres -->\n```yaml\n([^`]*)/.exec(page("docs/reference/kubernetes.md")) ?? [];
   const POSTGRES = { image: SENTINEL.image, ...parse(example).sidecar };
 
   it("is a shared store whose files are mounted where the guide's URL and the settings name them", () => {

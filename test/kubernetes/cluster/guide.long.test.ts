@@ -1,4 +1,4 @@
-/** Follows docs/kubernetes.md under a real kubelet. The tests of this file build on each other. */
+/** Follows the Kubernetes pages under a real kubelet. The tests of this file build on each other. */
 import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -118,7 +118,8 @@ describe("the current chart and image", () => {
   });
 
   it("keep a pod with a wrong store unready, and let an operator run the runbook's commands", async () => {
-    const [plain, withTls, withToken] = blocksOf(page("docs/runbook.md"), "exec").map((code) => code.trim());
+    const shown = [...blocksOf(page("docs/runbook.md"), "exec"), block("exec with TLS"), block("exec with a token")];
+    const [plain, withTls, withToken] = shown.map((code) => code.trim());
     const token = `ow_${"t".repeat(43)}`;
     const access = {
       callers: [{ name: "on-call", token_sha256: hash("sha256", token), namespaces: "*", role: "operator" }],

@@ -1,4 +1,5 @@
-import { blockOf, page } from "../../docs/followed.ts";
+import { blockOf } from "../../docs/followed.ts";
+import { MANUAL } from "../manual.ts";
 
-/** The code block of docs/kubernetes.md that is marked with this name. */
-export const block = (name: string): string => blockOf(page("docs/kubernetes.md"), name);
+/** The code block of the Kubernetes pages that is marked with this name. */
+export const block = (name: string): string => blockOf(MANUAL, name);

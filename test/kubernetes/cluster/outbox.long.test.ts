@@ -1,4 +1,4 @@
-/** Follows the outbox's recipe in docs/kubernetes.md under a real kubelet. */
+/** Follows the outbox's recipe in docs/reference/kubernetes.md under a real kubelet. */
 import { chmodSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
