@@ -7,7 +7,7 @@ import { page, run } from "./followed.ts";
 import { expectShown } from "./shown.ts";
 
 const PAGE = page("docs/backup.md") + page("docs/reference/moving-a-store.md");
-const RECOVERY = PAGE.slice(PAGE.indexOf("\n## Redis has lost its data"), PAGE.indexOf("\n## Move a store in use"));
+const RECOVERY = PAGE.slice(PAGE.indexOf("\n## Recovering from a data loss"), PAGE.indexOf("\n## Move a store in use"));
 const REST = PAGE.replace(RECOVERY, "");
 /** The commands in the table of step 6, without their options. */
 const ACTIONS_TO_REPEAT = new Set(RECOVERY.match(/(?<=^ +\| [^|]*`)\w[\w ]*?(?=`| --)/gm));

@@ -1,7 +1,9 @@
 import { expect, it } from "vitest";
+import { loadSettings } from "../../src/config/load.ts";
+import { parseYaml } from "../../src/config/yaml.ts";
 import { folder, redis } from "../copy/lab.ts";
 import { LONG_TIMEOUTS } from "../support/sidecar.ts";
-import { page, run } from "./followed.ts";
+import { blockOf, page, run } from "./followed.ts";
 
 it("runs one job through two sidecars as docs/redis.md says, without a warning", { timeout: 180_000 }, async () => {
   const blocks = page("docs/redis.md").matchAll(/tried: redis -->\n```\w+\n([^`]*)\n```/g);
@@ -25,4 +27,10 @@ it("runs one job through two sidecars as docs/redis.md says, without a warning",
   });
   expect(printed).toContain(`${/# (.*)/.exec(commands)?.[1]}\n`);
   expect(printed).toMatch(/^trouble +none known$/m);
+});
+
+it("names two shards in the sharding example", () => {
+  const ONCEWARD_STORE = blockOf(page("docs/redis.md"), "shards").replace("export ONCEWARD_STORE=", "").trim();
+  const { settings } = loadSettings({ ONCEWARD_STORE }, parseYaml);
+  expect(settings.store).toMatchObject({ shards: [{ name: "a" }, { name: "b" }] });
 });
