@@ -86,7 +86,7 @@ it("delivers the events behind a time in the future with the runbook's commands"
   const now = Date.now();
   const keys = [now, now + DAY, now + 1, now + 2].map((time) => `at-${time}`);
   await enqueueInTurn(lab, ...keys);
-  const lines = linesOf(textOf("docs/runbook.md"), "stream-reset").join("\n");
+  const lines = linesOf(textOf("docs/reference/inbox-recovery.md"), "stream-reset").join("\n");
   const own = lines.replaceAll("audit", "a").replaceAll("device-7", "s").replaceAll("payments", lab.namespace);
   await paste(`LAST=${now + DAY}; CORRECT=${now}; ${own}`, lab.sidecar().listen);
   await lab.settle();

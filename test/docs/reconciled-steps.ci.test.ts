@@ -14,7 +14,7 @@ import { expectShown } from "./shown.ts";
 
 const SLOW = { timeout: 3 * MINUTE };
 const ORDER = { id: "order-17", card: "card-1", cents: 100, parcels: ["a"] };
-const RECONCILE = blockOf(page("docs/reconcile.md"), "step");
+const RECONCILE = blockOf(page("docs/reference/exports.md"), "step");
 const WARNING = "a workflow cannot continue";
 
 /** Calls the recipe's function once. The provider charges, and times out. */
@@ -70,7 +70,7 @@ it("the runbook recovers a workflow whose step was resolved without a result", S
   const resolve = "onceward resolve order-17 -o checkout/charge --succeeded --result-not-kept --reason paid";
   expect(await shell(resolve)).toContain(WARNING);
   await expect(call()).rejects.toMatchObject({ outcome: "resultGone" });
-  const steps = stepsOf(page("docs/runbook.md"), "stranded");
+  const steps = stepsOf(page("docs/reference/records.md"), "stranded");
   expect(steps).toHaveLength(3);
   for await (const { asked, printed, prints } of follow(steps, { listen, web: "" }))
     expectShown(printed, prints, asked);
