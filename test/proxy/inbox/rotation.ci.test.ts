@@ -1,4 +1,4 @@
-/** Follows "Rotating a secret" in docs/webhooks.md while events wait. */
+/** Follows "Rotating a webhook secret" in the manual while events wait. */
 import { createHmac } from "node:crypto";
 import { join } from "node:path";
 import { verify as verifyGitHub } from "@octokit/webhooks-methods";
