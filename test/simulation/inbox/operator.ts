@@ -44,7 +44,7 @@ export class Operator {
     return { ONCEWARD_CONFIG: this.#file, ...Object.fromEntries(secrets.flat()) };
   }
 
-  /** The first three steps of a round follow "Rotating a secret" in docs/webhooks.md, for both targets. */
+  /** The first three steps of a round follow "Rotating a webhook secret" in the manual, for both targets. */
   async step(number: number, sidecars: readonly RunningSidecar[]): Promise<void> {
     const generation = Math.floor(number / ROUND_STEPS) + 1;
     const step = number % ROUND_STEPS;

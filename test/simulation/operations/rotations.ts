@@ -1,4 +1,4 @@
-/** The rotations of docs/security.md and docs/webhooks.md. */
+/** The rotations of docs/reference/rotation.md. */
 import { randomBytes } from "node:crypto";
 import { readFileSync, renameSync, writeFileSync } from "node:fs";
 import { Redis } from "ioredis";
