@@ -75,6 +75,12 @@ describe("the manual", () => {
     expect(named.filter(({ target }) => !exists(target))).toEqual([]);
   });
 
+  it("keeps every anchor that a release prints, even if the code no longer names it", () => {
+    const released = sources("test/docs/released-anchors.txt").flatMap(({ text }) => text.match(/^\w.*/gm) ?? []);
+    expect(released.length).toBeGreaterThan(50);
+    expect(released.filter((target) => !isThere("docs/README.md", target))).toEqual([]);
+  });
+
   it("names only source files that exist in the design decisions and CONTRIBUTING.md", () => {
     const named = sources("docs/adr/*.md", "CONTRIBUTING.md").flatMap(({ text }) =>
       [...text.matchAll(/`((?:src|test|scripts|clients|charts)\/[\w./-]*)`/g)].map(([, path = ""]) => path),
@@ -92,7 +98,8 @@ describe("the manual", () => {
   it("lists every page in its index", () => {
     const linked = sources("docs/README.md").flatMap(({ text }) => linksOf(text).map((link) => join("docs", link)));
     const pages = sources("docs/*.md", "docs/reference/*.md").map(({ path }) => path);
-    expect(pages.filter((path) => !linked.includes(path))).toEqual(["docs/README.md"]);
+    // operating.md only redirects a released link.
+    expect(pages.filter((path) => !linked.includes(path)).toSorted()).toEqual(["docs/README.md", "docs/operating.md"]);
   });
 });
 
@@ -115,11 +122,9 @@ describe("the runbook", () => {
   });
 
   it("links to every procedure that rotates a secret", () => {
-    const procedures = ["security.md", "webhooks.md"].flatMap((name) => {
-      const anchors = ANCHORS.get(`docs/${name}`)?.filter((anchor) => anchor.startsWith("rotating-")) ?? [];
-      return anchors.map((anchor) => `${name}#${anchor}`);
-    });
-    expect(procedures).toContain("security.md#rotating-the-stores-password");
+    const [_title, ...anchors] = ANCHORS.get("docs/reference/rotation.md") ?? [];
+    const procedures = anchors.map((anchor) => `reference/rotation.md#${anchor}`);
+    expect(procedures).toContain("reference/rotation.md#rotating-the-stores-password");
     expect(linksOf(runbook)).toEqual(expect.arrayContaining(procedures));
   });
 });
