@@ -1,5 +1,5 @@
 /**
- * The phases in which a sidecar stops. Each is a signal that the servers read. docs/production.md has the table.
+ * The phases in which a sidecar stops. Each is a signal that the servers read. docs/reference/process.md has the table.
  *
  * - Leaving: everything is served, but HTTP callers and deliveries move to other pods.
  * - Finishing: the proxy and the inbox accept nothing new, and the API serves until the running attempts have ended.

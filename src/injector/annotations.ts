@@ -109,7 +109,7 @@ export const ANNOTATIONS = {
   ),
   "acknowledge-event-loss": annotation(
     flag,
-    "`true` allows an [inbox](../../docs/kubernetes.md#the-inbox) on a volume that is deleted with the pod.",
+    "`true` allows an [inbox](../../docs/reference/kubernetes.md#the-inbox) on a volume that is deleted with the pod.",
   ),
   "guarded-port": annotation(
     port,
@@ -138,7 +138,7 @@ export const ANNOTATIONS = {
   "access-secret": annotation(nameOf("secret"), "Secret with the access file, `access.yaml`."),
   "encryption-secret": annotation(
     nameOf("secret"),
-    "Secret with the key file for [encryption](../../docs/kubernetes.md#encryption), `keys`.",
+    "Secret with the key file for [encryption](../../docs/reference/kubernetes.md#encryption), `keys`.",
   ),
   "encryption-key-id": annotation(
     ENCRYPTION_SETTINGS.encryption_key_id.schema.refine(

@@ -27,7 +27,7 @@ export const ELSEWHERE: Readonly<Record<string, readonly [test: string, blocks: 
   "docs/reference/release-files.md#the-sidecar-in-your-project": [NO_EFFECT, 1],
   "docs/leases.md#example": [NO_EFFECT, 1],
   "docs/run.md#shell-commands": [NO_EFFECT, 1],
-  "docs/runbook.md#find-a-record": [NO_EFFECT, 1],
+  "docs/reference/records.md#find-a-record": [NO_EFFECT, 1],
   "docs/traces.md#traces": [NO_EFFECT, 1],
 
   // The block registers a middleware or an interceptor, and shows no handler.
@@ -69,14 +69,14 @@ export const ELSEWHERE: Readonly<Record<string, readonly [test: string, blocks: 
   "docs/reference/provider-errors.md#listing-statuses": ["test/clients/typescript/providers.ci.test.ts", 1],
 
   // A handler whose retries come from the inbox. Its test runs the block's text behind one, up to day 40.
-  "docs/inbox.md#a-handler-that-calls-once": ["test/docs/inbox-handler.ci.test.ts", 1],
+  "docs/reference/inbox.md#a-handler-that-calls-once": ["test/docs/inbox-handler.ci.test.ts", 1],
 
   // An insert into the outbox. Its test runs the block's text, and counts rows and deliveries.
   "docs/workflows.md#publishing-an-event": ["test/docs/outbox.ci.test.ts", 3],
   "docs/outbox.md#quick-start": ["test/docs/outbox.ci.test.ts", 1],
 
   // The nightly job as a CronJob. Its test kills the worker of the block's command.
-  "docs/kubernetes.md#jobs": ["test/docs/jobs.ci.test.ts", 1],
+  "docs/reference/kubernetes.md#jobs": ["test/docs/jobs.ci.test.ts", 1],
 
   // An excerpt of an example, which has its own trial.
   "docs/checkout.md#the-charge-step": ["test/checkout/trial.ci.test.ts", 1],
