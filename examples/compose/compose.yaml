@@ -1,5 +1,5 @@
 # A service behind two guards that share one Redis. A retry is deduplicated whichever guard it reaches.
-# docs/guard.md shows how to try it.
+# docs/reference/guard.md shows how to try it.
 name: onceward-example
 
 x-guard: &guard
