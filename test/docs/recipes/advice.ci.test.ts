@@ -91,6 +91,14 @@ describe("switching keys", () => {
     expect(effects()).toEqual([]);
   });
 
+  it("needs the old `enqueue` for a payment that the old code has booked", async () => {
+    await write("payment-1", "booked", {}, "book");
+    const enqueue = vi.fn();
+    const book = evaluate(recipeOf("enqueue"), "book", { onceward: { once: onceward.once.bind(onceward), enqueue } });
+    await book({ id: "payment-1", cents: 100 });
+    expect(enqueue).not.toHaveBeenCalled();
+  });
+
   it("replays a record and a row from before the fingerprint was added", async () => {
     await write("payment-1", "first");
     expect(await write("payment-1", "second", { fingerprint: { cents: 100 } })).toBe("ran");

@@ -11,7 +11,7 @@ import { freshFolder, type Served, serveStore } from "../../support/sidecar.ts";
 
 const SOCKET = ".s.PGSQL.5432";
 /** The store calls that are steps. */
-const STEPS = new Set(["begin", "beginMany", "complete", "completeMany", "release", "checkpoint"]);
+const STEPS = new Set(["begin", "beginMany", "complete", "completeMany", "release", "checkpoint", "add"]);
 
 /** The steps are SQL statements, calls to the host's sidecar, and whatever calls `step`, such as a provider. */
 export class Host {
@@ -37,7 +37,8 @@ export class Host {
     // Each store call takes a millisecond of the simulated clock.
     const gate = (name: string) =>
       STEPS.has(name) ? host.step(name).then(() => advance(1)) : name === "renew" && host.#pause?.promise;
-    const host: Host = new Host(await serveStore(gated(store, gate)));
+    const inbox = Object.create(store.inbox, { open: { value: async () => gated(await store.inbox.open(), gate) } });
+    const host: Host = new Host(await serveStore(gated(store, gate, { inbox })));
     const relay = createServer((client) => host.#relay(client, connect(join(databaseFolder, SOCKET))));
     await once(relay.listen(join(host.folder.path, SOCKET)), "listening");
     host.onKill(() => relay.close());
@@ -107,10 +108,10 @@ export class Host {
 }
 
 /** Delays each method of the target until the promise that `gate` returns for it, if any, has resolved. */
-function gated<Target extends object>(target: Target, gate: (name: string) => unknown): Target {
+function gated<Target extends object>(target: Target, gate: (name: string) => unknown, replaced: object = {}): Target {
   return new Proxy(target, {
     get(_, name) {
-      const value = Reflect.get(target, name);
+      const value = Reflect.get(Object.hasOwn(replaced, name) ? replaced : target, name);
       if (typeof value !== "function") return value;
       return (...args: unknown[]) => {
         const passed = gate(String(name));

@@ -1,6 +1,9 @@
-/** The recipes of docs/once.md, docs/workflows.md and docs/reference/moving.md. */
+/** The recipes of docs/once.md and docs/workflows.md, and of inbox.md and moving.md in docs/reference/. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import type pg from "pg";
 import type Stripe from "stripe";
+import { loadSettings } from "../../../src/config/load.ts";
 import { outboxScript } from "../../../src/store/postgres/outbox/schema.ts";
 import { evaluate, recipeOf } from "./blocks.ts";
 import type { Host } from "./host.ts";
@@ -146,6 +149,33 @@ export const workflow: Recipe = {
   cannotPass: EXPIRES,
 };
 
+const TOPIC = {
+  topics: [{ name: "payments", targets: ["audit"] }],
+  targets: { audit: { url: "http://127.0.0.1:1/", sign: "none" } },
+};
+
+const enqueue: Recipe = {
+  ...named("enqueue"),
+  ...PAYMENTS_TABLE,
+  open(code, host, world) {
+    const file = join(host.folder.path, "onceward.json");
+    writeFileSync(file, JSON.stringify(TOPIC));
+    // No dispatcher runs, so the events stay in the inbox.
+    host.sidecar.deps.inbox.replace(loadSettings({ ONCEWARD_CONFIG: file }, JSON.parse).settings);
+    return calling("book")(code, host, world);
+  },
+  async readMore({ store }) {
+    const inbox = await store.store.inbox.open();
+    const { items } = await inbox.events({ namespace: "default", source: "payments" }, { limit: 10, cursor: "" });
+    return items.map(() => "event");
+  },
+  intents: PAYMENTS,
+  rows: [
+    ["event", "row 100"],
+    ["event", "event", "row 100", "row 30"],
+  ],
+};
+
 /** No relay runs, so the events stay in the table. ../outbox.ci.test.ts delivers them. */
 const publish: Recipe = {
   ...named("publish"),
@@ -199,4 +229,4 @@ const fromRedis: Recipe = {
   cannotPass: EXPIRES,
 };
 
-export const ONCE = [transaction, provider, hold, ask, inner, workflow, publish, fromTable, fromRedis];
+export const ONCE = [transaction, provider, hold, ask, inner, workflow, enqueue, publish, fromTable, fromRedis];

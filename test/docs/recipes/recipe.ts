@@ -64,6 +64,7 @@ export interface Recipe {
   readonly exact?: { readonly sql?: string; readonly rows?: readonly string[] };
   /** Selects the recipe's rows, as one text column. */
   readonly read?: string;
+  readMore?(world: World): Promise<readonly string[]>;
   /** The parts that the operator searches the provider for. */
   readonly parts?: readonly string[];
   /** Whatever else the page tells an operator to do who releases a record. */

@@ -82,10 +82,10 @@ export class Scene implements World {
 
   /** The provider's calls and the recipe's own rows, sorted. */
   async rows(): Promise<string[]> {
-    const { read } = this.recipe;
+    const { read, readMore } = this.recipe;
     const text = `SELECT effect FROM calls ${read ? `UNION ALL ${read}` : ""}`;
     const { rows } = await this.database.pool.query(text);
-    return rows.map(({ effect }) => effect).toSorted();
+    return [...rows.map(({ effect }) => effect), ...((await readMore?.(this)) ?? [])].toSorted();
   }
 
   async close(): Promise<void> {
