@@ -62,19 +62,10 @@ export function latencyTable(paths: readonly PathSummary[]): string {
   return table(["Store", "Path", "p50, ms", "p99, ms", "Operations/s", "Sidecar CPU, µs"], rows, 2);
 }
 
-/** The figures that the README quotes: those of the default store. */
+/** The figures that the docs quote: those of the default store. */
 export function quotedFigures(paths: readonly PathSummary[], path: "client" | "guard"): Record<string, string> {
-  return figuresOf(paths, `embedded-${path}`, path);
-}
-
-/** The README's figures for the client on the shared stores. */
-export function sharedStoreFigures(paths: readonly PathSummary[]): Record<string, string> {
-  return { ...figuresOf(paths, "postgres-client", "postgres-client"), ...figuresOf(paths, "client", "redis-client") };
-}
-
-function figuresOf(paths: readonly PathSummary[], variant: string, prefix: string): Record<string, string> {
-  const { p50Ms = Number.NaN, perSecond = Number.NaN } = paths.find(({ name }) => name === variant) ?? {};
-  return { [`${prefix}-ms`]: decimals(p50Ms, 1), [`${prefix}-rate`]: roundedRate(perSecond) };
+  const { p50Ms = Number.NaN, perSecond = Number.NaN } = paths.find(({ name }) => name === `embedded-${path}`) ?? {};
+  return { [`${path}-ms`]: decimals(p50Ms, 1), [`${path}-rate`]: roundedRate(perSecond) };
 }
 
 /** More than two digits would only show noise. */

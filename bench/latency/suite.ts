@@ -8,7 +8,7 @@ import { startVariants } from "../side-by-side/running-variants.ts";
 import { variantsNamed } from "../side-by-side/variants.ts";
 import { warmUpAll } from "../side-by-side/warm-up.ts";
 import type { SuiteDeps, SuiteResult } from "../suite.ts";
-import { latencyTable, PATHS, quotedFigures, sharedStoreFigures, summarizePaths } from "./report.ts";
+import { latencyTable, PATHS, quotedFigures, summarizePaths } from "./report.ts";
 
 const LOOPS = 64;
 
@@ -36,7 +36,6 @@ export async function latency(options: Options, { workspace, progress, signal }:
     figures: {
       ...quotedFigures(paths, "client"),
       ...quotedFigures(paths, "guard"),
-      ...sharedStoreFigures(paths),
       hardware: hardwareOf(machine),
     },
     results: resultsOf({

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { addedTo } from "../../bench/guard/suite.ts";
-import { type PathSummary, quotedFigures, sharedStoreFigures, summarizePaths } from "../../bench/latency/report.ts";
+import { type PathSummary, quotedFigures, summarizePaths } from "../../bench/latency/report.ts";
 import { WHOLE_STEP } from "../../bench/load/protocol.ts";
 import { replaceFigures } from "../../bench/saved-runs.ts";
 import { weekFigures } from "../../bench/scale/report.ts";
@@ -35,10 +35,6 @@ describe("the figures that the docs quote", () => {
   it("are those of the embedded store in the README, with two digits of the rate", () => {
     const embedded = { ...guard, name: "embedded-guard", p50Ms: 2.04, perSecond: 1234 };
     expect(quotedFigures([guard, embedded], "guard")).toEqual({ "guard-ms": "2.0", "guard-rate": "1,200" });
-  });
-
-  it("include the client on Redis in the README", () => {
-    expect(sharedStoreFigures(paths)).toMatchObject({ "redis-client-ms": "0.7", "redis-client-rate": "10,000" });
   });
 
   it("subtract the service's latency from the guard's", () => {
