@@ -86,8 +86,8 @@ export function tombstoneCases(on: () => Harness): void {
     });
 
     it("is also used after a Resolve as succeeded, but never for a failed record", async () => {
-      const [resolved, { effect: failed }] = [subjectOf(on()), await finished({}, { kind: "failed" })];
-      expect(await failed.read()).not.toMatchObject({ compaction: "pending" });
+      const [resolved, { effect: failed, record }] = [subjectOf(on()), await finished({}, { kind: "failed" })];
+      expect(record).not.toMatchObject({ compaction: "pending" });
       await resolved.start();
       await on().advance(LEASE);
       narrow("resolved", await resolved.resolve({ resolution: "succeeded", retention }));
