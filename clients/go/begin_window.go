@@ -25,7 +25,7 @@ const (
 var errOverloaded = status.Error(codes.ResourceExhausted,
 	"the sidecar or this process is stalled or overloaded, so the call was not sent")
 
-// beginWindow limits a client's unanswered Begins. See "Overload" in docs/calling.md.
+// beginWindow limits a client's unanswered Begins. See docs/reference/overload.md.
 //
 // Calls wait in order until the oldest fails or is cancelled. The next ones would then be sent just before their
 // timeout, so the newest go first. The others still wait before they fail, which slows a worker pool down. The zero

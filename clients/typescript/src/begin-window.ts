@@ -1,4 +1,4 @@
-/** Limits a client's unanswered Begins. See "Overload" in docs/calling.md. */
+/** Limits a client's unanswered Begins. See docs/reference/overload.md. */
 import { AsyncResource } from "node:async_hooks";
 import type { CallOptions } from "./arguments.ts";
 import { OncewardError } from "./errors.ts";

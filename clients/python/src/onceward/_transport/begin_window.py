@@ -1,4 +1,4 @@
-"""Limits a client's unanswered Begins. See "Overload" in docs/calling.md."""
+"""Limits a client's unanswered Begins. See docs/reference/overload.md."""
 
 from __future__ import annotations
 

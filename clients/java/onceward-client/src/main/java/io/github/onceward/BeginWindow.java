@@ -10,7 +10,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
 /**
- * Limits a client's unanswered Begins. See "Overload" in docs/calling.md.
+ * Limits a client's unanswered Begins. See docs/reference/overload.md.
  *
  * <p>Calls wait in order until the oldest fails or is cancelled. The next ones would then be sent
  * just before their timeout, so the newest go first. The others still wait before they fail, which
