@@ -37,4 +37,8 @@ export const describe = withEach(mocha.describe);
 export const it = withEach(mocha.it);
 export const expect = Object.assign(vitestExpect, { poll });
 export const { before: beforeAll, beforeEach, after: afterAll } = mocha;
-export { onTestFinished } from "vitest";
+
+/** Only cases that do not run here call it, but their files import it. */
+export function onTestFinished(): never {
+  throw new Error("a case in decisionCases cannot use onTestFinished");
+}
