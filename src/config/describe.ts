@@ -105,9 +105,8 @@ file is in place.
 | JSON API and [console](console.md#web-console) | \`ONCEWARD_WEB_LISTEN\` | Off; 7602 by convention |
 | HTTP proxy | \`ONCEWARD_HTTP_LISTEN\` | Off; 7603 in the charts |
 
-Each listener also accepts \`unix:/path\`. The gRPC and JSON listeners support [TLS, tokens and roles](../security.md). The sidecar can also push
-[traces](../traces.md) and metrics over OTLP.
-
+Each listener also accepts \`unix:/path\`. The gRPC and JSON listeners support [TLS, tokens and roles](../security.md).
+The sidecar can also push [traces](../traces.md) and metrics over OTLP.
 
 ## The guard
 

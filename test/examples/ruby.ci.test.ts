@@ -63,7 +63,8 @@ beforeAll(async () => {
   for (const name of ["once.rb", "charge.rb"]) {
     symlinkSync(join(ROOT, "examples/ruby", name), join(folder.path, "shop", name));
   }
-  const script = `onceward() { "${process.execPath}" "${MAIN}" "$@"; }\n${blockOf(page("docs/reference/direct-calls.md"), "ruby")}`;
+  const block = blockOf(page("docs/reference/direct-calls.md"), "ruby");
+  const script = `onceward() { "${process.execPath}" "${MAIN}" "$@"; }\n${block}`;
   printedByPage = (await run("sh", ["-ec", script], { env, cwd: join(folder.path, "shop") })).stdout;
 });
 beforeEach(() => {
