@@ -29,6 +29,13 @@ function advance(on: () => Harness): void {
     expect(await stream.advance(5n)).toMatchObject({ kind: "advanced", last: 5n });
   });
 
+  it("raises the epoch even if it is rejected", async () => {
+    const stream = streamOf(on(), "strict_next");
+    await stream.advance(1n);
+    expect(await stream.advance(5n, { epoch: 1n })).toMatchObject({ kind: "gap" });
+    expect(await stream.advance(2n)).toMatchObject({ kind: "fenced", streamEpoch: 1n });
+  });
+
   it("is stale at the position that a Reset has set", async () => {
     const stream = streamOf(on(), "monotonic");
     await stream.reset(undefined, 5n);
@@ -81,6 +88,18 @@ function besideAttempts(on: () => Harness): void {
     expect(await stream.advance(1n)).toMatchObject({ kind: "advanced", last: 1n });
     expect(await one.complete(record.token)).toMatchObject({ kind: "superseded" });
     expect(await stream.last()).toBe(1n);
+  });
+
+  it("reports a gap rather than the running attempt", async () => {
+    const stream = streamOf(on(), "strict_next");
+    await stream.effect(1n).start();
+    expect(await stream.advance(3n)).toMatchObject({ kind: "gap", leaseLeftMs: 0 });
+  });
+
+  it.each([2n ** 31n, 2n ** 32n, 2n ** 32n + 1n])("continues a stream that starts at %s", async (initial) => {
+    const stream = streamOf(on(), "strict_next");
+    await stream.commit(initial, { initial });
+    expect(await stream.advance(initial + 1n)).toMatchObject({ kind: "advanced" });
   });
 
   it("uses and moves the same stream position as the attempts", async () => {

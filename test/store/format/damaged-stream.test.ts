@@ -10,17 +10,19 @@ import { serveStore } from "../../support/sidecar.ts";
 
 type At = Parameters<typeof streamLocationOf>[0];
 
+const NO_STREAM = Buffer.from("no stream");
+
 /** Each store, with a function that replaces a stream by invalid bytes. */
 const STORES = {
   embedded: async () => {
     const harness = await openEmbedded();
-    const damage = (at: At) =>
-      harness.tamper([{ key: embeddedKey(streamLocationOf(at).id), value: Buffer.from("no stream") }]);
+    const damage = (at: At, value = NO_STREAM) =>
+      harness.tamper([{ key: embeddedKey(streamLocationOf(at).id), value }]);
     return { harness, damage };
   },
   redis: async () => {
     const harness = await openRedis(1);
-    const damage = (at: At) => harness.call("SET", streamKey(streamLocationOf(at)), "no stream");
+    const damage = (at: At, value = NO_STREAM) => harness.call("SET", streamKey(streamLocationOf(at)), value);
     return { harness, damage };
   },
 } satisfies Record<string, () => Promise<{ harness: Harness; damage: (at: At) => Promise<unknown> }>>;
@@ -29,12 +31,15 @@ describe.each(Object.entries(STORES))("a stream with corrupt stored state in the
   let harness: Harness | undefined;
   afterEach(() => harness?.close());
 
-  it("fails its calls with STORE_DAMAGED, and is repaired by a Reset without an expected position", async () => {
+  it.each([
+    ["one byte short", Buffer.alloc(93, 1)],
+    ["another version", Buffer.alloc(94, 2)],
+  ])("fails its calls with STORE_DAMAGED until a Reset without an expected position: %s", async (_, value) => {
     const { damage, ...opened } = await open();
     harness = opened.harness;
     const stream = streamOf(harness, "strict_next");
     await stream.commit(1n);
-    await damage(stream.at);
+    await damage(stream.at, value);
     const damaged = { code: "STORE_DAMAGED" };
     await expect(stream.effect(2n).begin()).rejects.toMatchObject(damaged);
     await expect(stream.effect(1n).begin()).rejects.toMatchObject(damaged);
