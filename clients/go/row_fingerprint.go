@@ -14,9 +14,9 @@ func fingerprintRowID(effectID string) string {
 	return fingerprintDigest("fingerprint:", []byte(effectID))
 }
 
-func fingerprintDigest(effectID string, payload []byte) string {
+func fingerprintDigest(prefix string, payload []byte) string {
 	digest := sha256.New()
-	digest.Write([]byte(effectID))
+	digest.Write([]byte(prefix))
 	digest.Write(payload)
 	return hex.EncodeToString(digest.Sum(nil))
 }
@@ -28,9 +28,15 @@ func (a *Attempt) checkFingerprint(ctx context.Context, row *effectRow) error {
 		a.warn("FirstTime cannot compare the fingerprint of the effect's row: give the transaction a QueryContext method")
 		return nil
 	}
-	matches := func(payload []byte) bool { return fingerprintDigest(row.id, payload) == stored.V }
-	if err != nil || !stored.Valid || slices.ContainsFunc(a.fingerprints, matches) {
+	if err != nil {
 		return err
+	}
+	if !stored.Valid { // The effect ran without a fingerprint, so there is nothing to compare.
+		return nil
+	}
+	matches := func(payload []byte) bool { return fingerprintDigest(row.id, payload) == stored.V }
+	if slices.ContainsFunc(a.fingerprints, matches) {
+		return nil
 	}
 	mismatch := &NotRun{Outcome: Mismatch, Err: errors.New("its row in onceward_effects has a different fingerprint")}
 	a.mismatch.Store(mismatch)

@@ -29,6 +29,7 @@ type transactions struct {
 func (t *transactions) add(row *effectRow) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	// first means that the row was inserted. Two rows that were only found can be in different databases.
 	same := func(seen *effectRow) bool { return seen.id == row.id && (seen.first || seen.database == row.database) }
 	if !row.first && slices.ContainsFunc(t.rows, same) {
 		return false
@@ -81,9 +82,13 @@ func (a *Attempt) mayBeUncommitted(ctx context.Context) bool {
 			a.warn(warning)
 			return true
 		}
-		// database/sql rolls back when a transaction's context ends, and that looks the same as a commit. A detached
-		// effect's transactions do not use the caller's context, so its key is not held for an operator.
-		if _, pgx := tx.(pgxAdapter); !pgx && ctx.Err() != nil && (a.repeatable || !a.detached) {
+		// database/sql rolls back when a transaction's context ends, and that looks the same as a commit.
+		_, isPgx := tx.(pgxAdapter)
+		mayHaveRolledBack := !isPgx && ctx.Err() != nil
+		// A detached effect's transactions should not use the caller's context, so this doubt must not hold its key for
+		// an operator. A repeatable effect holds no key: its retry just looks for the row.
+		trustsCommit := a.detached && !a.repeatable
+		if mayHaveRolledBack && !trustsCommit {
 			return true
 		}
 	}

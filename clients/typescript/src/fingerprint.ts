@@ -5,7 +5,7 @@ import { inheritedFields, isPlain, kindOf } from "./objects.ts";
 export interface Fingerprints {
   readonly current?: Extract<Fingerprint, { readonly payload: unknown }>;
   /** What earlier releases sent for the value, if that differs: they ignored getters and inherited fields. */
-  readonly released?: Fingerprint | undefined;
+  readonly earlier?: Fingerprint | undefined;
   /** The path of an object whose content cannot be read, so that different requests look the same. */
   readonly opaque?: string | undefined;
 }
@@ -32,8 +32,8 @@ export function fingerprintsOf(value: unknown): Fingerprints {
   if (value instanceof Uint8Array) return { current: { payload: Buffer.from(value) } };
   const pass: Pass = { readsGetters: true, depth: 0 };
   const current = { payload: canonical(value, "$", pass) };
-  const released = pass.hasGetters ? { payload: canonical(value, "$", { readsGetters: false, depth: 0 }) } : undefined;
-  return { current, released, opaque: pass.opaque };
+  const earlier = pass.hasGetters ? { payload: canonical(value, "$", { readsGetters: false, depth: 0 }) } : undefined;
+  return { current, earlier, opaque: pass.opaque };
 }
 
 function canonical(given: unknown, path: string, pass: Pass): string {

@@ -68,7 +68,9 @@ def serve(request, client, aclient, key):
 @pytest.fixture
 def busy(client, key):
     """Makes the inner key busy, and returns a function that frees it."""
-    started = onceward._once.start(client._sidecar(), onceward._options.settings_of("inner", key, LONG_LEASE), None, ())
+    started = onceward._start.start(
+        client._sidecar(), onceward._options.settings_of("inner", key, LONG_LEASE), None, ()
+    )
     held = onceward._transport.runtime.run_blocking(started)
     return lambda: onceward._transport.runtime.run_blocking(onceward._once.run_attempt(held, str))
 

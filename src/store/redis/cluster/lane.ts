@@ -20,6 +20,7 @@ export class Lane implements LaneRoute, Routed {
   readonly place: LanePlace;
   readonly #deps: LaneDeps;
   #master: Master | undefined;
+  /** How often the lane has changed its master. */
   #moves = 0;
   /** The calls that wait for the lane to be served by its new master; undefined = calls do not wait. */
   #held: (() => void)[] | undefined;
@@ -33,7 +34,8 @@ export class Lane implements LaneRoute, Routed {
       identitiesBeside: () => deps.peers.identitiesBeside(name),
       shardChanged: () => {
         deps.peers.shardChanged();
-        if (["serving", "refused", "down"].includes(this.shard.monitor.state.kind)) this.release();
+        const isCheckOver = ["serving", "refused", "down"].includes(this.shard.monitor.state.kind);
+        if (isCheckOver) this.release();
       },
     };
     this.shard = new Shard({ ...deps, name, keys, peers, lane: this });
@@ -57,7 +59,7 @@ export class Lane implements LaneRoute, Routed {
 
   moveTo(master: Master): void {
     if (master === this.#master) return;
-    this.#holdCalls();
+    this.#startHolding();
     this.#master = master;
     this.#moves += 1;
     this.shard.monitor.moveTo(master.node);
@@ -75,17 +77,20 @@ export class Lane implements LaneRoute, Routed {
     return inspectLane(this.#server(), this.place.keys);
   }
 
+  /** Returns false if calls do not wait now. Otherwise {@link release} calls `resume`. */
   hold(resume: () => void): boolean {
     if (this.#held === undefined) return false;
     this.#held.push(resume);
     return true;
   }
 
-  noteError(error: unknown, moves: number): boolean {
+  /** Returns true if the command was redirected, so that it did not run and may be sent again. */
+  noteError(error: unknown, movesWhenSent: number): boolean {
     if (!(error instanceof OncewardError) || error.refusal === undefined) return false;
     const isRedirect = error.refusal === "MOVED";
-    if (moves !== this.#moves) return isRedirect;
-    if (isRedirect) this.#holdCalls();
+    // An error from an earlier master says nothing about the current one.
+    if (movesWhenSent !== this.#moves) return isRedirect;
+    if (isRedirect) this.#startHolding();
     this.#master?.noteRejection(error);
     this.shard.monitor.noteRefusal(error);
     return isRedirect;
@@ -99,7 +104,7 @@ export class Lane implements LaneRoute, Routed {
     for (const resume of held) resume();
   }
 
-  #holdCalls(): void {
+  #startHolding(): void {
     if (!this.isServed || this.#held !== undefined) return;
     this.#held = [];
     this.#cancelHoldTimer = runAfter(this.#deps.commandTimeout, () => this.release());

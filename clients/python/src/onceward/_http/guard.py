@@ -11,13 +11,14 @@ from urllib.parse import unquote, urljoin, urlsplit
 from .._attempt import Attempt, attempt
 from .._client import AsyncClient, Client
 from .._errors import NotRun, Outcome, Retryable, ending_of, without_backoff
-from .._once import run_attempt, start
+from .._once import run_attempt
 from .._options import Settings, settings_of
 from .._parts import FINAL_OUTCOMES
 from .._pending import is_rolled_back
 from .._received import RETRY_STATUSES
 from .._results.codec import codec_for
 from .._results.values import Result
+from .._start import start
 from .._transport.sidecar import Sidecar
 from .._transport.status import CallError
 from ..v1.idempotency_pb2 import GetRequest, SessionRequest
