@@ -1,6 +1,6 @@
-# The mutants that no input can tell from the source, as `npm run mutate` names them: function | source -> mutant.
+# The mutants that no request can tell from the source, as `npm run mutate` names them: function | source -> mutant.
 src/domain/advance.ts:
-  - why: The tiebreak is 0 in the other modes, so isAfter compares only the sequences there.
+  - why: The service sets the tiebreak to 0 in the other modes, so isAfter compares only the sequences there.
     mutants:
       - 'rejectionReason | mode === "last_write_wins" -> true'
 src/domain/backoff.ts:
@@ -18,7 +18,7 @@ src/domain/begin.ts:
 src/domain/complete.ts:
   - why: &narrows It narrows the type. A record in another state lacks the field that is compared next.
     mutants:
-      - 'decideComplete | record.state !== "in_progress" -> false'
+      - 'decideComplete | record.state !== "in_progress" -> false' # the one in `late`
   - why: &equal Both branches have the same value when the two sides are equal.
     mutants:
       - "wasLost | context.lastToken > BigInt(context.nowUs) -> context.lastToken >= BigInt(context.nowUs)"
@@ -58,7 +58,7 @@ src/domain/stream.ts:
       - "outOfOrder | expected < 0n -> expected <= 0n"
       - "outOfOrder | expected > UINT64_MAX -> expected >= UINT64_MAX"
 src/domain/tombstone.ts:
-  - why: *narrows
+  - why: It narrows the type. finishedFields and the stored format give only a success a compaction.
     mutants:
       - 'isCompact | record.state === "succeeded" -> true'
       - 'isDueForCompaction | record.state === "succeeded" -> true'
