@@ -34,6 +34,7 @@ func (a *Attempt) checkFingerprint(ctx context.Context, row *effectRow) error {
 	if !stored.Valid { // The effect ran without a fingerprint, so there is nothing to compare.
 		return nil
 	}
+	// An earlier version of this client may have computed another fingerprint for the same request.
 	matches := func(payload []byte) bool { return fingerprintDigest(row.id, payload) == stored.V }
 	if slices.ContainsFunc(a.fingerprints, matches) {
 		return nil

@@ -29,9 +29,11 @@ type transactions struct {
 func (t *transactions) add(row *effectRow) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	// first means that the row was inserted. Two rows that were only found can be in different databases.
-	same := func(seen *effectRow) bool { return seen.id == row.id && (seen.first || seen.database == row.database) }
-	if !row.first && slices.ContainsFunc(t.rows, same) {
+	// Two databases can have a row with the same id. An inserted row does not record its database, so it matches any.
+	same := func(seen *effectRow) bool {
+		return seen.id == row.id && (seen.inserted || seen.database == row.database)
+	}
+	if !row.inserted && slices.ContainsFunc(t.rows, same) {
 		return false
 	}
 	t.rows = append(t.rows, row)

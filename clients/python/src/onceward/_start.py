@@ -60,9 +60,9 @@ async def start(sidecar: Sidecar, settings: Settings, codec: Codec, args: tuple[
     if pending is not None and (record := await pending.duplicate(settings)) is not None:
         return record
     response = await _begin(sidecar, settings)
-    if response.outcome == BeginResponse.MISMATCH and settings.released_fingerprint is not None:
+    if response.outcome == BeginResponse.MISMATCH and settings.earlier_fingerprint is not None:
         # An earlier version of this client may have stored the same request with another fingerprint.
-        settings.begin.fingerprint.payload = settings.released_fingerprint
+        settings.begin.fingerprint.payload = settings.earlier_fingerprint
         response = await _begin(sidecar, settings)
     if response.outcome == BeginResponse.UNRESOLVED and settings.ask is not None and response.record.fencing_token:
         response = await _resolve_by_asking(sidecar, settings, codec, response.record, partial(settings.ask, *args))

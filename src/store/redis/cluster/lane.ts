@@ -104,6 +104,7 @@ export class Lane implements LaneRoute, Routed {
     for (const resume of held) resume();
   }
 
+  /** Call it before the lane stops being served. The calls of a lane that was already down keep failing at once. */
   #startHolding(): void {
     if (!this.isServed || this.#held !== undefined) return;
     this.#held = [];
