@@ -70,7 +70,7 @@ export function readStoreScripts(clockSnippet?: string, formats?: FormatRange): 
   // The trial has a header of its own, in format 1.
   const trialLua = formats?.min === 3 ? new ScriptLoader(FOLDER, clockSnippet) : lua;
   const tried = TRIED.map((name) => `function(KEYS, ARGV)\n${batched(trialLua, `${name}.lua`)}end,`).join("\n");
-  const trial = scriptOf(lua.composed("upkeep/trial.lua").replace("-- @transitions", () => tried));
+  const trial = scriptOf(lua.composed("upkeep/trial.lua").replace("-- @transitions", () => withoutStreams(lua, tried)));
   return Object.fromEntries([...transitions, ...upkeep, ["trial", trial]]) as Record<StoreScriptName, Script>; // all
 }
 
@@ -82,5 +82,11 @@ function batched(lua: ScriptLoader, path: string): string {
     .composed(path)
     .replace(/#ARGV\b/g, "arg_count")
     .replace(/\bARGV\[(\w+)\]/g, "ARGV[arg_offset + $1]");
-  return lua.composed("lib/batch.lua").replace("-- @transition", () => transition);
+  const script = lua.composed("lib/batch.lua").replace("-- @transition", () => transition);
+  return transition.includes("require_streams") ? script : withoutStreams(lua, script);
+}
+
+/** Each new connection sends all scripts, so those that never see an ordered call leave out the rules for streams. */
+function withoutStreams(lua: ScriptLoader, script: string): string {
+  return script.replaceAll(lua.composed("lib/stream.lua"), "");
 }
