@@ -246,12 +246,15 @@ describe("a failover behind a proxy", () => {
       await redis.stopReplication();
       await redis.failOver();
       await passMinute(redis.replica);
+      // The two minutes start when the sidecar has seen the new server, so the clock must wait for that.
+      const client = lab.client(redis.replica);
+      await expect.poll(() => client.get("onceward:here"), SOON).toContain(await runOf(redis.replica));
       await passMinute(redis.replica);
       await finished(warned);
       if (writes) await finished(silent);
       await passMinute(redis.replica);
       if (!writes) await expect.poll(() => warned.status().reason, SOON).toContain("is gone");
-      else await expect.poll(() => lab.client(redis.replica).get(RUN_KEY), SOON).toContain(await runOf(redis.replica));
+      else await expect.poll(() => client.get(RUN_KEY), SOON).toContain(await runOf(redis.replica));
       expect(warned.status().serving).toBe(writes);
     }
   });
