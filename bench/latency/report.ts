@@ -62,10 +62,10 @@ export function latencyTable(paths: readonly PathSummary[]): string {
   return table(["Store", "Path", "p50, ms", "p99, ms", "Operations/s", "Sidecar CPU, µs"], rows, 2);
 }
 
-/** The figures that the docs quote: those of the default store. */
-export function quotedFigures(paths: readonly PathSummary[], path: "client" | "guard"): Record<string, string> {
-  const { p50Ms = Number.NaN, perSecond = Number.NaN } = paths.find(({ name }) => name === `embedded-${path}`) ?? {};
-  return { [`${path}-ms`]: decimals(p50Ms, 1), [`${path}-rate`]: roundedRate(perSecond) };
+/** The figures that the README quotes: the client's, on the default store. */
+export function quotedFigures(paths: readonly PathSummary[]): Record<string, string> {
+  const { p50Ms = Number.NaN, perSecond = Number.NaN } = paths.find(({ name }) => name === "embedded-client") ?? {};
+  return { "client-ms": decimals(p50Ms, 1), "client-rate": roundedRate(perSecond) };
 }
 
 /** More than two digits would only show noise. */

@@ -33,11 +33,7 @@ export async function latency(options: Options, { workspace, progress, signal }:
       `run       ${rounds} rounds of ${burstMs} ms in random order, with 1 and ${loops} callers, seed ${seed}`,
     ],
     tables: [latencyTable(paths)],
-    figures: {
-      ...quotedFigures(paths, "client"),
-      ...quotedFigures(paths, "guard"),
-      hardware: hardwareOf(machine),
-    },
+    figures: { ...quotedFigures(paths), hardware: hardwareOf(machine) },
     results: resultsOf({
       suite: options.suite,
       machine,

@@ -33,8 +33,8 @@ describe("the figures that the docs quote", () => {
   });
 
   it("are those of the embedded store in the README, with two digits of the rate", () => {
-    const embedded = { ...guard, name: "embedded-guard", p50Ms: 2.04, perSecond: 1234 };
-    expect(quotedFigures([guard, embedded], "guard")).toEqual({ "guard-ms": "2.0", "guard-rate": "1,200" });
+    const embedded = { ...guard, name: "embedded-client", p50Ms: 2.04, perSecond: 1234 };
+    expect(quotedFigures([...paths, embedded])).toEqual({ "client-ms": "2.0", "client-rate": "1,200" });
   });
 
   it("subtract the service's latency from the guard's", () => {
