@@ -18,6 +18,8 @@ import { Target } from "./target.ts";
 const NAMES = { embedded: "Embedded", redis: "Redis", postgres: "PostgreSQL" } as const;
 /** The run fails after this long without progress, ms. */
 const STALL_MS = 60_000;
+/** A full run's warm-up fills the default `keep_bytes`. From then on, each new event also deletes an old one. */
+const WARM_UP_BACKLOGS = 6;
 
 type Deps = SuiteDeps & { readonly server: PostgresServer; readonly target: Target };
 
@@ -35,7 +37,7 @@ export async function outbox(options: Options, suiteDeps: SuiteDeps): Promise<Su
   const deps = { ...suiteDeps, server, target: cleanup.use(new Target()) };
   cleanup.defer(() => workspace.reset()); // the subjects stop before their database
   const runs = (await startSubjects(options, deps)).map((subject) => ({ subject, samples: [] as Sample[] }));
-  for (const { subject } of runs) await measure(subject, small, "warm-up", deps);
+  for (const { subject } of runs) await measure(subject, WARM_UP_BACKLOGS * small, "warm-up", deps);
   for (let round = 1; round <= rounds; round++) {
     for (const { subject, samples } of round % 2 === 0 ? runs.toReversed() : runs) {
       samples.push(await measure(subject, small, `round ${round} of ${rounds}`, deps));
