@@ -36,7 +36,15 @@ export const SOAK_STORES = ["embedded", "redis"] as const;
 const SOAK_MINUTES = { full: 20, quick: 1 } as const;
 
 /** The suites whose figures are in the manual or in bench/RESULTS.md. */
-export const SAVED_SUITES: readonly SuiteName[] = ["latency", "scale", "process", "postgres", "outbox", "overload"];
+export const SAVED_SUITES: readonly SuiteName[] = [
+  "latency",
+  "scale",
+  "process",
+  "postgres",
+  "encryption",
+  "outbox",
+  "overload",
+];
 
 /** Two copies of one build differ by a tenth for as long as they run: fewer sets of processes tell of these alone. */
 const SETS_MIN = 5;

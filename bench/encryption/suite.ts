@@ -3,6 +3,7 @@ import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { KEY_BYTES, keyIdOf } from "../../src/config/encryption/key-file.ts";
+import { PATHS } from "../latency/report.ts";
 import { describeMachine, machineLines } from "../machine.ts";
 import type { Options } from "../options.ts";
 import { resultsOf } from "../results.ts";
@@ -13,11 +14,11 @@ import { type Variant, variantsNamed } from "../side-by-side/variants.ts";
 import { describeWarmUp, warmUpAll } from "../side-by-side/warm-up.ts";
 import type { SuiteDeps, SuiteResult } from "../suite.ts";
 import { BUNDLE, buildBundle } from "../support/bundle.ts";
-import { table } from "../table.ts";
+import { ratio, table, whole } from "../table.ts";
 
 const LOOPS = 64;
 /** Variants with the sizes of their results. Only the client's can differ from 100 bytes. */
-const PATHS = [
+const CASES = [
   ["client", 100],
   ["client", 1000],
   ["client-replay", 1000],
@@ -33,33 +34,41 @@ export async function encryption(options: Options, { workspace, progress, signal
   buildBundle();
   const machine = describeMachine(workspace.directory);
   const env = writeKeyFile(workspace.directory);
-  const pairs = PATHS.flatMap(([name, resultBytes]) =>
-    variantsNamed([name]).map((path): readonly [plain: Variant, encrypted: Variant] => {
-      const plain = { ...path, name: `${name}, ${resultBytes} bytes`, resultBytes, program: BUNDLE, database: 0 };
+  const pairs = CASES.flatMap(([name, resultBytes]) =>
+    variantsNamed([name]).map((path) => {
+      const plain: Variant = {
+        ...path,
+        name: `${name}, ${resultBytes} bytes`,
+        resultBytes,
+        program: BUNDLE,
+        database: 0,
+      };
       const shared = `${path.shared ?? name}-encrypted`;
-      return [plain, { ...plain, name: `${plain.name}, encrypted`, shared, env, database: 1 }];
+      const encrypted: Variant = { ...plain, name: `${plain.name}, encrypted`, shared, env, database: 1 };
+      return { labels: [...(PATHS[name] ?? []), whole(resultBytes)], plain, encrypted };
     }),
   );
-  const { runningVariants } = await startVariants(workspace, pairs.flat(), options);
+  const all = pairs.flatMap(({ plain, encrypted }) => [plain, encrypted]);
+  const { runningVariants } = await startVariants(workspace, all, options);
   await warmUpAll(runningVariants, { warmUp, loops, signal, progress });
   const run = { before: 0, inAll: rounds, rounds, endsAt: Number.POSITIVE_INFINITY, burstMs, loops, seed };
   const measured = await runRounds(runningVariants, { ...run, signal, progress });
   const cpuUs = ({ name }: Variant): number => summarize(measured, name).serverUsPerCall.median;
-  const variants = pairs.map(([plain, encrypted]) => {
-    const ratio = relativeCpu(measured, encrypted.name, plain.name);
-    return { name: plain.name, plainUs: cpuUs(plain), encryptedUs: cpuUs(encrypted), ratio };
-  });
-  const rows = variants.map(({ name, plainUs, encryptedUs, ratio: { median, confidence } }) => {
-    const range = confidence.map((one) => one.toFixed(2)).join("–");
-    return [name, plainUs.toFixed(1), encryptedUs.toFixed(1), median.toFixed(2), range];
-  });
+  const variants = pairs.map(({ labels, plain, encrypted }) => ({
+    name: plain.name,
+    labels,
+    plainUs: cpuUs(plain),
+    encryptedUs: cpuUs(encrypted),
+    ratio: relativeCpu(measured, encrypted.name, plain.name),
+  }));
+  const rows = variants.map((variant) => [...variant.labels, ratio(variant.ratio)]);
   return {
     heading: [
       ...machineLines(machine),
       `run       ${rounds} rounds, bursts of ${burstMs} ms, ${loops} callers, seed ${seed}`,
       `warm-up   ${describeWarmUp(warmUp)}`,
     ],
-    tables: [table(["Sidecar CPU per call, µs", "Plain", "Encrypted", "Ratio", "Range"], rows, 1)],
+    tables: [table(["Store", "Path", "Result, bytes", "Relative sidecar CPU (quartiles)"], rows, 2)],
     results: resultsOf({ suite: "encryption", machine, budgets: [], variants, run: { rounds, burstMs, loops, seed } }),
   };
 }

@@ -18,6 +18,7 @@ const run = {
 describe("a saved run", () => {
   it.each([
     ["latency", MANUAL],
+    ["encryption", RESULTS],
     ["outbox", RESULTS],
     ["overload", RESULTS],
   ])("replaces only the tables of %s, and leaves out the targets", (suite, text) => {
