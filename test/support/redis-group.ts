@@ -133,10 +133,13 @@ export class ServerGroup {
   /** Waits until `count` replicas have acknowledged everything that the master has sent so far. */
   async replicated(master: RedisServer, count: number): Promise<void> {
     if (count === 0) return;
+    const sent = Number((await this.info(master)).master_repl_offset);
+    const hasAll = (field: string) => Number(/state=online,offset=(\d+)/.exec(field)?.[1]) >= sent;
     await eventually(
       async () => {
-        const online = Object.values(await this.info(master)).filter((value) => value.includes("state=online"));
-        return online.length >= count && (await this.client(master).wait(count, 100)) >= count;
+        // WAIT only prompts the replicas. Since Redis 7.2, its result covers no writes of other connections.
+        await this.client(master).wait(count, 100);
+        return Object.values(await this.info(master)).filter(hasAll).length >= count;
       },
       { what: `${count} replicas of port ${master.port}` },
     );
