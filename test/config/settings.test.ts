@@ -286,6 +286,7 @@ describe("a variable that is no setting", () => {
       ONCEWARD_STORE_SERVICE_HOST: "10.0.0.2",
       ONCEWARD_ADDRESS: "127.0.0.1:7600",
       ONCEWARD_SEED: "1",
+      ONCEWARD_REPO: "../onceward",
       ONCEWARD_NAMESPACE: "default",
       ONCEWARD_RESOURCE: "nightly",
       ONCEWARD_LEASE_ID: "x",
