@@ -34,10 +34,12 @@ export async function postgres(options: Options, deps: SuiteDeps): Promise<Suite
   for (const name of POSTGRES_PARTS) if (only.includes(name)) parts.push(await run[name]());
   const budgets = parts.flatMap((part) => part.budgets);
   const variants = parts.flatMap(({ measured }) => measured);
+  const hasRounds = only.includes("cpu") || only.includes("scale");
   return {
     heading: [
       ...machineLines(machine),
-      `run       ${size.rounds} alternating rounds; ratios are medians with quartiles`,
+      `parts     ${only.join(", ")}`,
+      ...(hasRounds ? [`run       ${size.rounds} alternating rounds; ratios are medians with quartiles`] : []),
     ],
     tables: [...parts.map((part) => part.table), budgetTable(budgets)],
     figures: Object.fromEntries(parts.flatMap(({ figures = {} }) => Object.entries(figures))),
