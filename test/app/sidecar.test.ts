@@ -6,6 +6,7 @@ import { silentLogger } from "../../src/telemetry/logger.ts";
 import { freshNamespace } from "../support/commands.ts";
 import { eventually } from "../support/eventually.ts";
 import { badFields, type Client, openClient, refusalOf } from "../support/grpc.ts";
+import { reserveAddress, reservePort } from "../support/ports.ts";
 import { freshFolder } from "../support/sidecar.ts";
 import { beginner, fresh } from "../support/wire.ts";
 
@@ -30,9 +31,8 @@ async function start(env: Readonly<Record<string, string>> = {}): Promise<Sideca
 /** A port that another program uses. */
 async function takenPort() {
   const other = createServer();
-  await new Promise<void>((resolve) => other.listen(0, "127.0.0.1", resolve));
-  const address = other.address();
-  const port = typeof address === "object" ? address?.port : undefined;
+  const port = await reservePort();
+  await new Promise<void>((resolve) => other.listen(port, "127.0.0.1", resolve));
   return { listen: `127.0.0.1:${port}`, free: () => new Promise((resolve) => other.close(resolve)) };
 }
 
@@ -50,7 +50,7 @@ describe("a sidecar started inside the test process", () => {
   });
 
   it("can be stopped twice, and its directory and its port are free afterwards", async () => {
-    const first = await start();
+    const first = await start({ ONCEWARD_LISTEN: await reserveAddress() });
     await Promise.all([first.stop(), first.stop()]);
     await first.stop();
     const next = await start({ ONCEWARD_LISTEN: first.listen });

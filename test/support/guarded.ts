@@ -1,12 +1,12 @@
 /** The listener in front of a service of the test's, over the reference store, whose clock only the test moves. */
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type RequestListener, type ServerResponse } from "node:http";
-import type { AddressInfo } from "node:net";
 import { onTestFinished } from "vitest";
 import { readHttp } from "../../src/config/http-routes.ts";
 import type { Environment } from "../../src/config/load.ts";
 import { type GuardServer, startGuardServer } from "../../src/proxy/listener.ts";
 import { openLogger } from "../../src/telemetry/logger.ts";
+import { reservePort } from "./ports.ts";
 import { openReference } from "./reference-store.ts";
 import { serviceOver } from "./service.ts";
 
@@ -31,7 +31,7 @@ export interface Seen {
 
 export type Service = Awaited<ReturnType<typeof openService>>;
 
-/** A service on a port of its own, which notes each request before `answer` does. */
+/** A service that records each request before it calls `answer`. Its port is reserved, so a test can reopen it. */
 export async function openService(answer: (request: Seen, response: ServerResponse) => void) {
   const seen: Seen[] = [];
   const listener: RequestListener = (request, response) => {
@@ -44,12 +44,13 @@ export async function openService(answer: (request: Seen, response: ServerRespon
       if (last !== undefined) answer(last, response);
     });
   };
-  const server = createServer(listener).listen(0, "127.0.0.1");
+  const port = await reservePort();
+  const server = createServer(listener).listen(port, "127.0.0.1");
   await once(server, "listening");
   return {
     seen,
     server,
-    address: `127.0.0.1:${(server.address() as AddressInfo).port}`,
+    address: `127.0.0.1:${port}`,
     async close() {
       server.closeAllConnections();
       await new Promise((resolve) => server.close(resolve));

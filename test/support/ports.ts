@@ -1,9 +1,12 @@
-/** For a server that cannot listen on port 0 or a Unix socket, and for an address at which nothing listens. */
+/** For a server that restarts or cannot listen on port 0, and for an address at which nothing listens. */
 import { createSocket } from "node:dgram";
+import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { once } from "node:events";
 import { createServer } from "node:net";
 
-/** Linux picks ports from 32768 up. These are lower, and so are their Redis Cluster bus ports, 10000 higher. */
+/** Linux gives any unused port from here up to the next listener on port 0, or to an outgoing connection. */
+const FIRST_SYSTEM_PORT = 32_768;
+/** These are lower, and so are their Redis Cluster bus ports, 10000 higher. */
 const FIRST_PORT = 11_000;
 const PORT_COUNT = 10_000;
 
@@ -29,4 +32,24 @@ export async function reservePort(): Promise<number> {
     }
   }
   throw new Error(`all ${PORT_COUNT} ports from ${FIRST_PORT} are in use`);
+}
+
+/** {@link reservePort} as `host:port`. */
+export async function reserveAddress(): Promise<string> {
+  return `127.0.0.1:${await reservePort()}`;
+}
+
+/** Collects the system's ports that servers in this process ask for by number, until the result is called. */
+export function watchUnreservedPorts(): () => number[] {
+  const channel = "tracing:net.server.listen:asyncStart";
+  const ports: number[] = [];
+  const onListen = (message: unknown) => {
+    const port = Number((message as { options: { port?: unknown } }).options.port);
+    if (port >= FIRST_SYSTEM_PORT) ports.push(port);
+  };
+  subscribe(channel, onListen);
+  return () => {
+    unsubscribe(channel, onListen);
+    return ports;
+  };
 }

@@ -3,7 +3,6 @@ import { once } from "node:events";
 import { renameSync, writeFileSync } from "node:fs";
 import { createServer, type IncomingMessage, type RequestListener, type ServerResponse } from "node:http";
 import { createServer as createTlsServer } from "node:https";
-import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, type TestContext } from "vitest";
 import { compose, openLeases } from "../../../src/app/compose.ts";
@@ -20,6 +19,7 @@ import { retentionOf, type ServiceDeps } from "../../../src/service/context.ts";
 import { openLogger } from "../../../src/telemetry/logger.ts";
 import type { Identity } from "../../support/certificates.ts";
 import { eventually } from "../../support/eventually.ts";
+import { reservePort } from "../../support/ports.ts";
 import { RedisServer } from "../../support/redis-server.ts";
 import { freshFolder, LONG_TIMEOUTS } from "../../support/sidecar.ts";
 import { sendNow } from "../../support/webhook-lab.ts";
@@ -58,8 +58,8 @@ export async function openReceiver({ onTestFinished }: Cleanup, tls?: Identity) 
   const server = tls
     ? createTlsServer({ cert: tls.certificate, key: tls.privateKey }, listener)
     : createServer(listener);
-  await once(server.listen(0, "127.0.0.1"), "listening");
-  const { port } = server.address() as AddressInfo;
+  const port = await reservePort();
+  await once(server.listen(port, "127.0.0.1"), "listening");
   const receiver = {
     server,
     address: `127.0.0.1:${port}`,

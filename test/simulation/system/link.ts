@@ -1,6 +1,7 @@
 /** A loopback port that forwards to another one. It keeps its address when its target restarts, and can be cut. */
 import { once } from "node:events";
-import { type AddressInfo, connect, createServer, type Socket } from "node:net";
+import { connect, createServer, type Socket } from "node:net";
+import { reservePort } from "../../support/ports.ts";
 
 export class Link {
   port = 0;
@@ -20,8 +21,8 @@ export class Link {
 
   async open(target: number | string): Promise<this> {
     this.target = target;
+    this.port ||= await reservePort();
     await once(this.#server.listen(this.port, "127.0.0.1"), "listening");
-    this.port = (this.#server.address() as AddressInfo).port; // it listens on TCP
     return this;
   }
 
