@@ -112,12 +112,13 @@ function warningOf(queue: QueueReport): Pick<QueueWarning, "code" | "message"> |
     const name = `the queue ${source} to ${target} in namespace ${namespace}`;
     return { code, message: `${name} ${state} (${facts.join(", ") || "empty"}): ${fix}` };
   };
-  if (queue.paused) return warning("INBOX_QUEUE_PAUSED", "is paused", "run onceward inbox resume");
+  const command = (name: string) => `onceward inbox ${name} --namespace ${namespace}`;
+  if (queue.paused) return warning("INBOX_QUEUE_PAUSED", "is paused", `run ${command("resume")}`);
   if (!queue.configured) {
     return warning(NOT_CONFIGURED, "is not in the settings", "restore its names until it is empty, or discard it");
   }
   if (parked + dead === 0 && lastError === "" && lagMs < LAG_MS_MAX) return undefined;
-  return warning("INBOX_QUEUE_STUCK", "has events that are not moving", "see onceward inbox list");
+  return warning("INBOX_QUEUE_STUCK", "has events that are not moving", `see ${command("list")}`);
 }
 
 /** One of a few fixed texts, for a metric's label. Empty if nothing is known to hold the queue up. */

@@ -48,7 +48,11 @@ onBothStores("a queue", (open) => {
     expect(targets).toMatchObject([{ record: { lastError } }]);
     await expect
       .poll(() => warningsOf(lab), POLL)
-      .toEqual([expect.stringMatching(/^INBOX_QUEUE_STUCK: the queue orders to a .*last error: cannot connect/)]);
+      .toEqual([
+        expect.stringMatching(
+          /^INBOX_QUEUE_STUCK: the queue orders to a in (namespace \S+) .*last error: cannot connect.*list --\1$/s,
+        ),
+      ]);
 
     await lab.restart({ topic: { targets: ["b"] } });
     await expect
@@ -89,7 +93,11 @@ onBothStores("a queue", (open) => {
     await lab.settle({ waiting: 3 });
     await expect
       .poll(() => warningsOf(lab), POLL)
-      .toEqual([expect.stringMatching(/^INBOX_QUEUE_PAUSED: the queue orders to a .*3 waiting/)]);
+      .toEqual([
+        expect.stringMatching(
+          /^INBOX_QUEUE_PAUSED: the queue orders to a in (namespace \S+) .*3 waiting.*resume --\1$/,
+        ),
+      ]);
     expect([lab.bodies("a"), lab.bodies("b")]).toEqual([[], keys(3)]);
     expect(await queuesOf(lab)).toMatchObject([{ paused: true }, { paused: false }]);
     expect(await lab.call("ResumeQueue", request)).toEqual({ changed: true });
