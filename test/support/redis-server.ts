@@ -172,7 +172,7 @@ async function ready(child: ChildProcess): Promise<void> {
       cancelLimit();
       reject(new Error(`redis-server ${why}\n${output}`));
     };
-    child.once("error", (error) => fail(`could not be started: ${error.message}`));
+    child.once("error", (error) => fail(`could not be started: ${error.message}; npm test installs it`));
     child.once("exit", (code) => fail(`ended with ${code}`));
     child.stdout?.on("data", (data: Buffer) => {
       if (output.length < OUTPUT_LENGTH_MAX) output += data;
