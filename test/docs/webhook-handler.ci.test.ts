@@ -7,17 +7,18 @@ import { eventually } from "../support/eventually.ts";
 import { reservePort } from "../support/ports.ts";
 import { programFolder } from "../support/postgres-server.ts";
 import { freshFolder } from "../support/sidecar.ts";
-import { blockOf, exampleOf, page, ROOT, run } from "./followed.ts";
+import { blockOf, blocksOf, exampleOf, page, ROOT, run } from "./followed.ts";
 import { followQuickStart } from "./quick-start.ts";
 
 const folder = freshFolder();
 const database = await startDatabase("postgres");
 afterAll(() => database.stop().finally(folder.remove));
 
-it("writes one row and publishes one event for three webhooks", { timeout: 180_000 }, async () => {
-  const ports: Record<string, number> = { 3000: await reservePort(), 3001: await reservePort() };
+it("writes one row and one event for three webhooks, and shows why a fourth fails", { timeout: 180_000 }, async () => {
+  const ports: Record<string, number> = {};
+  for (const port of [3000, 3001, 8080]) ports[port] = await reservePort();
   const text = page("docs/reference/webhook-handler.md")
-    .replace(/\b300[01]\b/g, (port) => String(ports[port]))
+    .replace(/\b(300[01]|8080)\b/g, (port) => String(ports[port]))
     .replace(/server\.mjs|events\.log/g, (name) => join(folder.path, name))
     .replace('"@onceward/client"', JSON.stringify(join(ROOT, "clients/typescript/src/index.ts")));
   symlinkSync(join(ROOT, "node_modules"), join(folder.path, "node_modules"));
@@ -31,13 +32,19 @@ it("writes one row and publishes one event for three webhooks", { timeout: 180_0
     ONCEWARD_ADDRESS: address,
   };
   const shell = (script: string) => run("bash", ["-c", script], env);
+  const show = (event: string) => shell(`onceward inbox show /hooks/stripe ${event} --namespace billing`);
 
   await run("psql", [`${server}/${DATABASE}`, "-c", "CREATE DATABASE shop ENCODING UTF8 TEMPLATE template0"], env);
   await followQuickStart(text, "handler", env);
   for (const event of ["evt_1", "evt_2"]) {
-    const show = `onceward inbox show /hooks/stripe ${event} --namespace billing`;
-    await eventually(async () => expect(await shell(show)).toMatch(/upstream +SUCCEEDED/));
+    await eventually(async () => expect(await show(event)).toMatch(/upstream +SUCCEEDED/));
   }
+
+  const send = blocksOf(text, "handler").at(-1)!;
+  await shell(send.replace("evt_1 evt_1 evt_2", "evt_3").replace('"amount_paid":100', '"amount_paid":200'));
+  await eventually(async () => expect(await show("evt_3")).toContain("already used for a different request"));
+  expect(await show("evt_3")).not.toContain("<html");
+
   const result = blockOf(text, "result");
   await eventually(async () =>
     expect((await shell(result)).trimEnd().split("\n")).toEqual(result.match(/(?<=^# ).*/gm)),
