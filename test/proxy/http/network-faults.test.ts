@@ -62,9 +62,9 @@ describe("an upstream that cannot be connected to", () => {
 describe("a name whose lookup gets no response", () => {
   it("takes one lookup for all requests, whose failure each reports as not sent", async (context) => {
     const silent: Parameters<LookupFunction>[2][] = [];
-    const lookup: LookupFunction = (name, _, done) => {
+    const lookup: LookupFunction = (name, { all }, done) => {
       if (name === "silent.invalid") silent.push(done);
-      else setImmediate(done, null, [{ address: "127.0.0.1", family: 4 }]);
+      else setImmediate(done, null, all ? [{ address: "127.0.0.1", family: 4 }] : "127.0.0.1", 4);
     };
     const spy = vi.spyOn(dns, "lookup").mockImplementation(lookup as typeof dns.lookup);
     context.onTestFinished(() => spy.mockRestore());
