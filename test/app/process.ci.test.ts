@@ -48,7 +48,8 @@ async function openCall(client: Client) {
 
 describe("a sidecar's output", () => {
   it("consists only of JSON lines, and starts with the message `onceward is ready`", async () => {
-    const sidecar = await startProcess({ ...env, ONCEWARD_LOG_LEVEL: "debug", ONCEWARD_LEAS: "1s" });
+    const anyPort = { ONCEWARD_LISTEN: "127.0.0.1:0", ONCEWARD_OPS_LISTEN: "127.0.0.1:0" };
+    const sidecar = await startProcess({ ...env, ...anyPort, ONCEWARD_LOG_LEVEL: "debug", ONCEWARD_LEAS: "1s" });
     const [first = ""] = sidecar.stdout().split("\n");
     expect(JSON.parse(first)).toEqual({
       level: 30,
