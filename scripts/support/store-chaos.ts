@@ -54,7 +54,7 @@ function choose<Name extends string>(option: string, given: string | undefined, 
 async function runOne(options: StoreChaosOptions): Promise<boolean> {
   const print = (line: string) => process.stdout.write(`${options.store}, ${options.durability}: ${line}\n`);
   const onFault = ({ fault, resumedMs, failedElsewhere }: FaultResult) => {
-    print(`${fault}: resumed after ${resumedMs} ms, ${failedElsewhere} calls failed on other lanes`);
+    print(`${fault}: resumed after ${resumedMs} ms (at ${Date.now()}), ${failedElsewhere} calls failed on other lanes`);
   };
   try {
     const { effects, events, lost, gaps, faults, violations } = await runStoreChaos({ ...options, onFault });

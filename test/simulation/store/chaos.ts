@@ -138,10 +138,12 @@ async function check(load: Load, { delivered, firstKilledAt }: Sidecars, durabil
   const gaps = await load.gaps();
   // A killed sidecar cannot confirm that its commits survived a recovery, so a later window may be a false alarm.
   const unexpected = gaps.filter(({ to }) => to < firstKilledAt);
-  const describe = ({ what, key, acknowledgedAt }: Loss) => `the ${what} ${key}, acknowledged at ${acknowledgedAt}`;
+  const describe = ({ what, key, lane, sentAt, acknowledgedAt }: Loss) =>
+    `the ${what} ${key} in lane ${lane}, sent at ${sentAt} and acknowledged at ${acknowledgedAt}`;
+  const windows = gaps.map(({ shard, from, to }) => `${shard} from ${from} to ${to}`).join("; ");
   const violations =
     durability === "none"
-      ? ledger.unreported(gaps).map((loss) => `lost outside every gap window: ${describe(loss)}`)
+      ? ledger.unreported(gaps).map((loss) => `lost outside every gap window: ${describe(loss)} (${windows})`)
       : [
           ...ledger.losses.map((loss) => `lost: ${describe(loss)}`),
           ...unexpected.map(({ shard, from, to }) => `a gap window is reported for ${shard}, from ${from} to ${to}`),
