@@ -108,7 +108,10 @@ export abstract class TransitionStore {
   }
 
   release(at: RecordAddress, command: ReleaseCommand) {
-    return this.record(at, { decide: (record, context) => decideRelease(record, command, context) });
+    return this.record(at, {
+      decide: (record, context) => decideRelease(record, command, context),
+      acknowledges: "released",
+    });
   }
 
   resolve(at: RecordAddress, command: ResolveCommand) {

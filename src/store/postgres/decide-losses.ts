@@ -21,8 +21,8 @@ const SEAL: Loss = { from: epochUs(0), to: epochUs(0), what: "" };
 
 export interface Evidence extends Found {
   readonly writers: readonly Writer[];
-  /** This sidecar's last acknowledged commit; `seq` is 0 if it has none. */
-  readonly own: Omit<Writer, "closed">;
+  /** This sidecar's last acknowledged commit, and the time of its first one, µs. Both are 0 if it has none. */
+  readonly own: Pick<Writer, "writer" | "seq"> & { readonly joinedAt: number };
   readonly lastToken: number;
   readonly strict: boolean;
   readonly timeoutMs: number;
@@ -35,8 +35,8 @@ export function decideLosses(evidence: Evidence): Meta {
   let meta = isSameRun || evidence.meta.isNew ? evidence.meta : withRecovery(evidence);
   const row = writers.find(({ writer }) => writer === own.writer);
   if (own.seq > (row?.seq ?? 0)) {
-    // A commit that is older than a lost one, and present, was made before the point of recovery.
-    const from = row?.at ?? latest(writers.filter(({ at }) => at < own.at));
+    // Without its row, all its commits are lost. Others may have committed on the new primary in the same period.
+    const from = row?.at ?? latest(writers.filter(({ at }) => at < own.joinedAt));
     return lose(evidence, meta, { from, what: `it has lost the commits since ${timeText(from)}` });
   }
   meta = withLateConfirmations(evidence, meta);

@@ -118,7 +118,7 @@ export class Session {
   committedAt = 0;
   readonly #connections: Connection[] = [];
   readonly #inspector = new Inspector();
-  readonly #own: { readonly writer: string; seq: number; at: number };
+  readonly #own: { readonly writer: string; seq: number; joinedAt: number };
   /** Set if the store was last seen in a format that is not served. An outage then does not fail open. */
   #formatProblem: Rejection | undefined;
   #checking: Promise<void> | undefined;
@@ -133,7 +133,7 @@ export class Session {
     const hasKeys = this.formatRange.max === 3;
     this.format = hasKeys ? undefined : DEFAULT_FORMAT;
     const writer = (hasKeys ? FIRST_WRITER_WITH_KEYS : 0) + randomInt(FIRST_WRITER_WITH_KEYS - 1);
-    this.#own = { writer: String(writer), seq: 0, at: 0 };
+    this.#own = { writer: String(writer), seq: 0, joinedAt: 0 };
     this.upkeep = this.newConnection();
     this.calls = this.newConnection();
     this.obstacle = this.#failure(new Error("connecting"));
@@ -313,7 +313,8 @@ export class Session {
 
   #acknowledge(seq: number): void {
     if (seq <= this.#own.seq) return;
-    Object.assign(this.#own, { seq, at: this.deps.time.nowUs() });
+    this.#own.seq = seq;
+    this.#own.joinedAt ||= this.deps.time.nowUs();
     this.committedAt = monotonicMs();
   }
 

@@ -10,6 +10,7 @@ import { folder } from "../../copy/lab.ts";
 import { TestQueue } from "../../support/inbox-queue.ts";
 import type { PostgresParts } from "../../support/postgres-harness.ts";
 import type { PostgresServer } from "../../support/postgres-server.ts";
+import { prepareCalls, RETRIED_CALLS } from "../../support/retried-calls.ts";
 import {
   begin,
   countKept,
@@ -141,6 +142,37 @@ describe("a window for a late sidecar stays", () => {
     late.pointAt(replica);
     expect([await countKept(late.store, "lost", 1), isInGap(late.store, lost)]).toEqual([0, true]);
   });
+});
+
+it("a window covers a sidecar that starts on the old primary, and commits later than the others", async (context) => {
+  const { primary, replica, database, sidecar } = await group(context, false);
+  await (await sidecar()).store.close();
+  await failOverLosing(primary, replica, async () => {});
+  await primary.resume();
+  const other = await storeAt(replica.url(database));
+  await gapCount(other).toBe(1);
+  const timeoutMs = 3000;
+  const { store, pointAt } = await sidecar("this version", { timeoutMs });
+  const first = await effect(store, "lost0");
+  // A window starts one timeout early, which would cover the first effect by chance.
+  await expect.poll(() => Date.now() - first, POLL).toBeGreaterThan(timeoutMs + 100);
+  await other.close();
+  const last = await effect(store, "lost1");
+  await primary.stop();
+  pointAt(replica);
+  expect([await countKept(store, "lost", 2), isInGap(store, first), isInGap(store, last)]).toEqual([0, true, true]);
+});
+
+it.each(RETRIED_CALLS)("a retried $name commits, so that its sidecar would find a loss", async ({ send, retried }) => {
+  const primary = await server();
+  const database = await primary.newDatabase();
+  const store = await storeAt(primary.url(database));
+  const commits = async () => Number((await primary.sql("SELECT seq FROM onceward.writers", database))[0]?.seq);
+  const token = await prepareCalls(store);
+  await send(store, token);
+  const before = await commits();
+  expect(await send(store, token)).toBe(retried);
+  expect(await commits()).toBeGreaterThan(before);
 });
 
 it("a switchover moves every connection off an old primary that stays up and read-only", async (context) => {
