@@ -30,7 +30,7 @@ export async function failoverProxy(first: RedisServer) {
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   onTestFinished(() => {
-    for (const client of upstreams.keys()) client.destroy();
+    proxy.disconnect();
     server.close();
   });
   const proxy = {
@@ -39,6 +39,9 @@ export async function failoverProxy(first: RedisServer) {
     /** Called before bytes are forwarded to the master. */
     onRequest: (_text: string) => {},
     rewriteResponse: (text: string) => text,
+    disconnect(): void {
+      for (const client of upstreams.keys()) client.destroy();
+    },
     /** Sends all further commands to this server, once the old one has responded to those that it has received. */
     switchTo(next: RedisServer): void {
       master = next;

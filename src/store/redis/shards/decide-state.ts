@@ -41,6 +41,11 @@ export interface ShardEvidence {
   /** The time from which acknowledged writes are missing; undefined if this process's last write is there. */
   readonly missingSince: EpochMs | undefined;
   /**
+   * For a shard that another sidecar has stamped after a loss: the start of the gap window to record, if the stored
+   * ones do not cover all that this process knows to be lost.
+   */
+  readonly unrecordedSince?: EpochMs | undefined;
+  /**
    * False just after a restart or replacement of the server, until all sidecars have had time to check their writes.
    */
   readonly isSettled: boolean;
@@ -192,7 +197,7 @@ function withEvictions(loss: Loss | undefined, { hasEvicted, probe }: ShardEvide
 }
 
 function lossOf(evidence: ShardEvidence): Loss | undefined {
-  const { probe, servedGeneration, missingSince, others, isStillEmpty, mergedAt } = evidence;
+  const { probe, servedGeneration, missingSince, unrecordedSince, others, isStillEmpty, mergedAt } = evidence;
   const { identity } = probe;
   const lost = (what: string, from = UNKNOWN): Loss => ({ what, from, proven: true, stampedAnew: false });
   switch (identity.kind) {
@@ -204,13 +209,11 @@ function lossOf(evidence: ShardEvidence): Loss | undefined {
       return lost(servedGeneration === undefined ? "it is empty while other shards have data" : "all its data is gone");
     case "ours":
       if (servedGeneration !== undefined && identity.generation !== servedGeneration) {
+        if (identity.lossTold && unrecordedSince !== undefined) return lostWrites(unrecordedSince);
         const anew = lost("its data was lost, and another sidecar has reinitialized it");
         return { ...anew, stampedAnew: true, known: identity.lossTold === true };
       }
-      if (servedGeneration !== undefined && missingSince !== undefined) {
-        const what = `it has lost the writes acknowledged since ${instantText(missingSince)}`;
-        return { ...lost(what, missingSince), onlyWeKnow: true };
-      }
+      if (servedGeneration !== undefined && missingSince !== undefined) return lostWrites(missingSince);
       return lossByRestart(evidence);
     case "unseen":
     case "foreign":
@@ -218,6 +221,11 @@ function lossOf(evidence: ShardEvidence): Loss | undefined {
     default:
       return assertNever(identity);
   }
+}
+
+function lostWrites(from: EpochMs): Loss {
+  const what = `it has lost the writes acknowledged since ${instantText(from)}`;
+  return { what, from, proven: true, stampedAnew: false, onlyWeKnow: true };
 }
 
 /**

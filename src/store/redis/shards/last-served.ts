@@ -3,7 +3,9 @@
  * changes after a loss. Each write has a number, its time in µs, which the shard stores per sidecar.
  */
 import { monotonicMs } from "../../../base/clock.ts";
-import { type EpochMs, epochMs, type FencingToken } from "../../../base/units.ts";
+import { type EpochMs, epochMs, type FencingToken, toEpochMs } from "../../../base/units.ts";
+import { readLosses } from "../../losses.ts";
+import type { GapWindow } from "../../port.ts";
 import type { ShardEvidence } from "./decide-state.ts";
 import type { LastWrites } from "./last-writes.ts";
 import { INSPECT_EVERY_MS } from "./node.ts";
@@ -20,9 +22,13 @@ export class LastServed {
   #highestToken = 0;
   /** The number of this process's last acknowledged write to the current data; 0 if there is none. */
   #lastWrite = 0;
+  /** The same for its first one. */
+  #firstWrite = 0;
   /** The number that was last reserved for a write, so that two writes in flight have different ones. */
   #lastReserved = 0;
   #generation = "";
+  /** The end of the last gap window when the shard was last served, ms; 0 if it had none. */
+  #lastGapEnd = 0;
   /** When the shard was first found empty while other shards had data, by {@link monotonicMs}. */
   #emptySince: number | undefined;
   /**
@@ -32,6 +38,8 @@ export class LastServed {
   #run = { id: "", settlesAt: 0, isProxied: false };
   /** The number of the connection on which the run id was last read. */
   #runConnection: number | undefined;
+  /** The number of the connection on which the shard was last served. */
+  #servedConnection: number | undefined;
   #isSettled = false;
 
   get highestToken(): number {
@@ -68,6 +76,7 @@ export class LastServed {
 
   /** Notes that the write with this number was acknowledged. */
   noteWrite(number: number): void {
+    this.#firstWrite ||= number;
     this.#lastWrite = Math.max(this.#lastWrite, number);
   }
 
@@ -77,14 +86,20 @@ export class LastServed {
   }
 
   /** Notes that the shard is served with this data from here on. */
-  noteServed(generation: string): void {
+  noteServed(generation: string, writes: LastWrites, gaps: readonly GapWindow[]): void {
+    this.#servedConnection = this.#runConnection;
+    this.#lastGapEnd = gaps.at(-1)?.to ?? 0;
     if (generation === this.#generation) return;
     // The loss that was just recorded also covers the sidecars that are gone. Waiting for them would report it again.
     if (this.#run.isProxied && this.#generation !== "") {
       this.#run.settlesAt = 0;
       this.#isSettled = true;
     }
-    this.#lastWrite = 0;
+    // A missing write has now been reported. One that is there can still be lost in the next failover.
+    if (writes.own < this.#lastWrite) {
+      this.#firstWrite = 0;
+      this.#lastWrite = 0;
+    }
     this.#generation = generation;
   }
 
@@ -103,28 +118,43 @@ export class LastServed {
   compare(
     probe: ShardProbe,
     { lastWrite, emptyForMs }: { readonly lastWrite: number; readonly emptyForMs: number },
-  ): Pick<ShardEvidence, "servedGeneration" | "missingSince" | "isStillEmpty" | "isSettled" | "isProxied"> {
+  ): Pick<
+    ShardEvidence,
+    "servedGeneration" | "missingSince" | "unrecordedSince" | "isStillEmpty" | "isSettled" | "isProxied"
+  > {
     if (probe.identity.kind !== "empty") this.#emptySince = undefined;
     const { id, settlesAt, isProxied } = this.#run;
     const { lastRun } = probe;
     this.#isSettled = lastRun === undefined || id === "" || lastRun.id === id || monotonicMs() >= settlesAt;
     return {
       servedGeneration: this.#generation === "" ? undefined : this.#generation,
-      missingSince: missingSince(probe.writes, lastWrite),
+      missingSince: this.#missingSince(probe.writes, lastWrite),
+      unrecordedSince: this.#unrecordedSince(probe, lastWrite),
       isStillEmpty: this.#emptySince !== undefined && monotonicMs() - this.#emptySince >= emptyForMs,
       isSettled: this.#isSettled,
       isProxied,
     };
   }
-}
 
-/**
- * Since when acknowledged writes may be missing; undefined if this process's last write is there, and so all earlier
- * ones. Otherwise everything after the latest older write that survived may be missing. A write with a higher number
- * than ours was made after the loss, and proves nothing.
- */
-function missingSince({ own, before, latest }: LastWrites, lastWrite: number): EpochMs | undefined {
-  if (own >= lastWrite) return undefined;
-  const kept = [before, latest].find((number) => number > 0 && number <= lastWrite) ?? own;
-  return epochMs(Math.floor(Math.max(own, kept) / 1000));
+  /**
+   * Since when acknowledged writes may be missing; undefined if this process's last write is there, and so all earlier
+   * ones. Otherwise everything after the latest older write that survived may be missing. A write with a higher number
+   * than ours was made after the loss, and proves nothing.
+   */
+  #missingSince({ own, before, latest }: LastWrites, lastWrite: number): EpochMs | undefined {
+    if (own >= lastWrite) return undefined;
+    let kept = [before, latest].find((number) => number > 0 && number <= lastWrite) ?? own;
+    // Behind a proxy or without a run id, `before` can be a write to the new server, made while we used the old one.
+    if (this.#runConnection === this.#servedConnection || this.#run.id === "") kept = Math.min(kept, this.#firstWrite);
+    return epochMs(Math.floor(Math.max(own, kept) / 1000));
+  }
+
+  /** See {@link ShardEvidence.unrecordedSince}. */
+  #unrecordedSince({ losses, writes }: ShardProbe, lastWrite: number): EpochMs | undefined {
+    const last = readLosses(losses.toString()).findLast(({ what }) => what !== "");
+    // Another failover has lost the record of a loss.
+    if (last === undefined || toEpochMs(last.to) < this.#lastGapEnd) return epochMs(0);
+    // The old master has acknowledged our write after the loss was recorded on the new one.
+    return writes.own < lastWrite && lastWrite > last.to ? toEpochMs(last.from) : undefined;
+  }
 }

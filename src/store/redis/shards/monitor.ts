@@ -362,7 +362,7 @@ export class ShardMonitor implements NodeListener {
   #serve(probe: ShardProbe, generation: string, format: StampOptions["format"]): void {
     const { facts, lastRun } = probe;
     const refusal = probe.refusal?.isUnsupported ? probe.refusal : (this.format.refusal(format) ?? probe.refusal);
-    this.lastServed.noteServed(generation);
+    this.lastServed.noteServed(generation, probe.writes, this.gaps);
     this.format.noteServed(format, this.sidecarIndex, probe.now);
     if (this.lastServed.isSettled) this.#stamper.recordRun(probe);
     this.#facts = facts;

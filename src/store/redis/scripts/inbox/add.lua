@@ -140,4 +140,4 @@ if wrote then
     -- @include copy/note-change.lua
   end
 end
-return finish(outcomes, wrote)
+return finish(outcomes, true)

@@ -7,7 +7,7 @@ Writes   the pause. A paused queue is also listed, so that status and copies fin
 ]]
 -- @include inbox/lib/start.lua
 local queues_key, pause_key = KEYS[3], KEYS[4]
-if call('EXISTS', pause_key) == tonumber(ARGV[4]) then return finish(0, false) end
+if call('EXISTS', pause_key) == tonumber(ARGV[4]) then return finish(0, true) end
 if ARGV[4] == '0' then
   call('DEL', pause_key)
 else

@@ -6,7 +6,8 @@
 --       ARGV[2]  the offset of this sidecar's last write in KEYS[2]
 -- KEYS ends with a key that never exists, and with the keys of copy/note-change.lua.
 -- Sets  now_us, now_ms
---       finish(reply, wrote)  returns {the number of this write or 0, reply}. The sidecar detects lost writes by it
+--       finish(reply, wrote)  returns {the number of this write or 0, reply}. The sidecar detects lost writes by it.
+--                             `wrote` is also true if the reply may acknowledge the write of a call that timed out
 local KEYS, ARGV, spread = KEYS, ARGV, unpack
 local call, sub, byte, format = redis.call, string.sub, string.byte, string.format
 local pack, unpack = struct.pack, struct.unpack
@@ -20,6 +21,8 @@ local now_ms = (now_us - now_us % 1000) / 1000
 local function finish(reply, wrote)
   if not wrote then return { 0, reply } end
   local number = math.max(now_us, header_token, stored_write + 1, sent_number)
-  if type(redis.pcall('SETRANGE', last_writes_key, ARGV[2], pack('>I8', number))) == 'table' then number = 0 end
+  if type(redis.pcall('SETRANGE', last_writes_key, ARGV[2], pack('>I8', number))) == 'table' then
+    number = stored_write -- as in lib/batch.lua
+  end
   return { number, reply }
 end
