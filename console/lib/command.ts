@@ -1,4 +1,4 @@
-import { shellWord } from "../../src/cli/shell-word.ts";
+import { shellWord } from "../../src/base/shell-word.ts";
 
 /** The `onceward` command that does the same as an action on the page. */
 export interface Command {

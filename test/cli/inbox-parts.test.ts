@@ -1,10 +1,10 @@
 import { execFileSync } from "node:child_process";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { shellWord } from "../../src/base/shell-word.ts";
 import { onOneLine } from "../../src/base/text.ts";
 import { parseTime } from "../../src/cli/commands/inbox/time.ts";
 import { openProgressLine } from "../../src/cli/progress.ts";
-import { shellWord } from "../../src/cli/shell-word.ts";
 
 describe("the time options --from and --to", () => {
   const now = Date.UTC(2026, 2, 10);

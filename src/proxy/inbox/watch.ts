@@ -1,4 +1,5 @@
 /** Turns the state of all stored queues, configured or not, into gauges, warnings and log lines. */
+import { commandLine } from "../../base/shell-word.ts";
 import { showDuration } from "../../config/values.ts";
 import type { ServiceDeps } from "../../service/context.ts";
 import { deliveredTargets, type QueueWarning } from "../../service/inbox/hub.ts";
@@ -106,14 +107,14 @@ function warningOf(queue: QueueReport): Pick<QueueWarning, "code" | "message"> |
     parked > 0 && `${parked} parked`,
     dead > 0 && `${dead} dead`,
     queue.breakerOpen && "circuit breaker open",
-    lastError !== "" && `last error: ${lastError}`,
+    lastError !== "" && `last error: ${lastError.trim().replace(/\s+/g, " ")}`,
   ].filter(Boolean);
   const warning = (code: string, state: string, fix: string) => {
     const name = `the queue ${source} to ${target} in namespace ${namespace}`;
     return { code, message: `${name} ${state} (${facts.join(", ") || "empty"}): ${fix}` };
   };
-  const command = (name: string) => `onceward inbox ${name} --namespace ${namespace}`;
-  if (queue.paused) return warning("INBOX_QUEUE_PAUSED", "is paused", `run ${command("resume")}`);
+  const command = (name: string) => commandLine("inbox", name, source, "--target", target, "--namespace", namespace);
+  if (queue.paused) return warning("INBOX_QUEUE_PAUSED", "is paused", `run ${command("resume")} --reason resumed`);
   if (!queue.configured) {
     return warning(NOT_CONFIGURED, "is not in the settings", "restore its names until it is empty, or discard it");
   }

@@ -50,7 +50,7 @@ onBothStores("a queue", (open) => {
       .poll(() => warningsOf(lab), POLL)
       .toEqual([
         expect.stringMatching(
-          /^INBOX_QUEUE_STUCK: the queue orders to a in (namespace \S+) .*last error: cannot connect.*list --\1$/s,
+          /^INBOX_QUEUE_STUCK: .* to a in (namespace \S+) .*last error: cannot connect.*list orders --target a --\1$/,
         ),
       ]);
 
@@ -95,7 +95,7 @@ onBothStores("a queue", (open) => {
       .poll(() => warningsOf(lab), POLL)
       .toEqual([
         expect.stringMatching(
-          /^INBOX_QUEUE_PAUSED: the queue orders to a in (namespace \S+) .*3 waiting.*resume --\1$/,
+          /^INBOX_QUEUE_PAUSED: .* to a in (namespace \S+) .*3 waiting.*resume orders --target a --\1 --reason \w+$/,
         ),
       ]);
     expect([lab.bodies("a"), lab.bodies("b")]).toEqual([[], keys(3)]);

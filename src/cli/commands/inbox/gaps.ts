@@ -1,13 +1,13 @@
 import { Command } from "commander";
 import type { Messages } from "../../../../clients/typescript/src/index.ts";
 import { EXIT_CODE } from "../../../base/exit-code.ts";
+import { shellWord } from "../../../base/shell-word.ts";
 import { mayBeTruncated, outboxGapAdvice } from "../../../domain/inbox/advice.ts";
 import { printError, withExitCode } from "../../exit.ts";
 import { printable } from "../../format.ts";
 import { withExample } from "../../options.ts";
 import { formatFields, print, printJson } from "../../output.ts";
 import { openProgressLine } from "../../progress.ts";
-import { shellWord } from "../../shell-word.ts";
 import { type CallSidecar, withClient } from "../../sidecar.ts";
 import {
   counted,

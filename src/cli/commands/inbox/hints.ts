@@ -1,6 +1,7 @@
 /** The commands that `inbox show` offers for one target of an event. */
 import type { Messages } from "../../../../clients/typescript/src/index.ts";
 import { systemClock } from "../../../base/clock.ts";
+import { shellWord } from "../../../base/shell-word.ts";
 import {
   LATE_REDRIVE_ADVICE,
   mayBeTruncated,
@@ -11,7 +12,6 @@ import {
 import type { InboxSource } from "../../../domain/inbox/entry.ts";
 import { isTooOldError } from "../../../domain/inbox/max-age.ts";
 import { printable, relative, timestampToMs } from "../../format.ts";
-import { shellWord } from "../../shell-word.ts";
 
 /** How to send the event now, if it is stale, is a dead letter or waits for a retry. */
 export function sendHint(

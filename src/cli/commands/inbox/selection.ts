@@ -4,12 +4,12 @@ import type { Messages } from "../../../../clients/typescript/src/index.ts";
 import { systemClock } from "../../../base/clock.ts";
 import { EXIT_CODE } from "../../../base/exit-code.ts";
 import { PAGE_SIZE_MAX } from "../../../base/limits.ts";
+import { commandLine } from "../../../base/shell-word.ts";
 import { oneOf } from "../../../config/values.ts";
 import { CommandFailed, usageError } from "../../exit.ts";
 import { printable } from "../../format.ts";
 import { otherNamespaces } from "../../next-steps.ts";
 import { type ConnectionOptions, parseWith, withConnection, withNamespace } from "../../options.ts";
-import { commandLine } from "../../shell-word.ts";
 import type { CallSidecar } from "../../sidecar.ts";
 import { parseTime } from "./time.ts";
 

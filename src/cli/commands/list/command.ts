@@ -1,6 +1,7 @@
 import { Command } from "commander";
 import type { Messages } from "../../../../clients/typescript/src/index.ts";
 import { EXIT_CODE } from "../../../base/exit-code.ts";
+import { commandLine } from "../../../base/shell-word.ts";
 import { searched } from "../../../reconcile/bulk.ts";
 import { causeOf, failureOf, hasEarlierDoubt } from "../../../reconcile/failure.ts";
 import { FILTER_FLAGS, type FilterOptions, failOnOldSidecar, filterOptions, filtersOf } from "../../bulk/filters.ts";
@@ -11,7 +12,6 @@ import { type Layout, printPages, type RowOptions, withCsv } from "../../lists/r
 import { otherNamespaces } from "../../next-steps.ts";
 import { type ConnectionOptions, withConnection, withExample, withNamespace } from "../../options.ts";
 import { stateOf } from "../../record.ts";
-import { commandLine } from "../../shell-word.ts";
 import { type CallSidecar, withClient } from "../../sidecar.ts";
 import { printGroups } from "./groups.ts";
 

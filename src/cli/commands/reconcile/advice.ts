@@ -1,9 +1,10 @@
 /** The options that would decide the records that `onceward reconcile` leaves. */
+
+import { shellWord } from "../../../base/shell-word.ts";
 import type { KeyHint } from "../../../reconcile/changed-keys.ts";
 import type { ReconcileOptions, Reconciliation } from "../../../reconcile/reconcile.ts";
 import { flagsOf } from "../../../reconcile/record-keys.ts";
 import type { ColumnValues } from "../../../reconcile/value-counts.ts";
-import { shellWord } from "../../shell-word.ts";
 
 const ALTERNATIVES_MAX = 3;
 

@@ -1,4 +1,4 @@
-import { withoutUnprintable } from "../base/text.ts";
+import { withoutUnprintable } from "./text.ts";
 
 /**
  * Quotes a text from outside as one shell argument that is also safe to print. Control and invisible characters need
