@@ -42,9 +42,10 @@ export interface ShardEvidence {
   readonly missingSince: EpochMs | undefined;
   /**
    * For a shard that another sidecar has stamped after a loss: the start of the gap window to record, if the stored
-   * ones do not cover all that this process knows to be lost.
+   * ones do not cover all that this process knows to be lost. `isNew` is true if the loss came after the last stored
+   * window, so that no operator has accepted it.
    */
-  readonly unrecordedSince?: EpochMs | undefined;
+  readonly unrecorded?: { readonly from: EpochMs; readonly isNew: boolean } | undefined;
   /**
    * False just after a restart or replacement of the server, until all sidecars have had time to check their writes.
    */
@@ -197,7 +198,7 @@ function withEvictions(loss: Loss | undefined, { hasEvicted, probe }: ShardEvide
 }
 
 function lossOf(evidence: ShardEvidence): Loss | undefined {
-  const { probe, servedGeneration, missingSince, unrecordedSince, others, isStillEmpty, mergedAt } = evidence;
+  const { probe, servedGeneration, missingSince, unrecorded, others, isStillEmpty, mergedAt, strict } = evidence;
   const { identity } = probe;
   const lost = (what: string, from = UNKNOWN): Loss => ({ what, from, proven: true, stampedAnew: false });
   switch (identity.kind) {
@@ -209,7 +210,11 @@ function lossOf(evidence: ShardEvidence): Loss | undefined {
       return lost(servedGeneration === undefined ? "it is empty while other shards have data" : "all its data is gone");
     case "ours":
       if (servedGeneration !== undefined && identity.generation !== servedGeneration) {
-        if (identity.lossTold && unrecordedSince !== undefined) return lostWrites(unrecordedSince);
+        if (identity.lossTold && unrecorded !== undefined) {
+          // A new stamp is needed only to stop the other sidecars. A full Redis would reject it, and end replays.
+          const stopsAll = strict && unrecorded.isNew;
+          return { ...lostWrites(unrecorded.from), stampedAnew: !stopsAll, onlyWeKnow: stopsAll };
+        }
         const anew = lost("its data was lost, and another sidecar has reinitialized it");
         return { ...anew, stampedAnew: true, known: identity.lossTold === true };
       }

@@ -3,27 +3,27 @@
  * changes after a loss. Each write has a number, its time in µs, which the shard stores per sidecar.
  */
 import { monotonicMs } from "../../../base/clock.ts";
-import { type EpochMs, epochMs, type FencingToken, toEpochMs } from "../../../base/units.ts";
+import { type EpochMs, epochMs, type FencingToken } from "../../../base/units.ts";
 import { readLosses } from "../../losses.ts";
 import type { GapWindow } from "../../port.ts";
 import type { ShardEvidence } from "./decide-state.ts";
 import type { LastWrites } from "./last-writes.ts";
 import { INSPECT_EVERY_MS } from "./node.ts";
 import type { ShardProbe } from "./probe.ts";
+import { WriteHistory } from "./write-history.ts";
 
 /** How long sidecars have after a restart or replacement of a server to check that their writes survived, ms. */
 const SETTLE_MS = 2000;
 /** The same if a proxy has kept the connection. The other sidecars then check only at their next inspection, ms. */
 const PROXIED_SETTLE_MS = 2 * INSPECT_EVERY_MS;
+/** A write number further ahead of the server's clock follows a high token, and is not the write's time, ms. */
+const AHEAD_MS_MAX = 5000;
 
 /** What this process remembers of a shard that it has served, so that it can detect a loss. */
 export class LastServed {
   /** The highest token ever issued here. After a loss, tokens continue above it, whatever the server's clock. */
   #highestToken = 0;
-  /** The number of this process's last acknowledged write to the current data; 0 if there is none. */
-  #lastWrite = 0;
-  /** The same for its first one. */
-  #firstWrite = 0;
+  #writes = new WriteHistory();
   /** The number that was last reserved for a write, so that two writes in flight have different ones. */
   #lastReserved = 0;
   #generation = "";
@@ -38,16 +38,15 @@ export class LastServed {
   #run = { id: "", settlesAt: 0, isProxied: false };
   /** The number of the connection on which the run id was last read. */
   #runConnection: number | undefined;
-  /** The number of the connection on which the shard was last served. */
-  #servedConnection: number | undefined;
   #isSettled = false;
 
   get highestToken(): number {
     return this.#highestToken;
   }
 
+  /** The number of this process's last acknowledged write to the current data; 0 if there is none. */
   get lastWrite(): number {
-    return this.#lastWrite;
+    return this.#writes.last;
   }
 
   /** True once every sidecar has had time to check its writes against the server's current run. */
@@ -69,15 +68,14 @@ export class LastServed {
    * number of the last acknowledged write.
    */
   writeNumbers(state: Buffer, offset: number): void {
-    this.#lastReserved = Math.max(this.#lastReserved, this.#lastWrite) + 1;
+    this.#lastReserved = Math.max(this.#lastReserved, this.lastWrite) + 1;
     const end = state.writeBigUInt64BE(BigInt(this.#lastReserved), offset);
-    state.writeBigUInt64BE(BigInt(this.#lastWrite), end);
+    state.writeBigUInt64BE(BigInt(this.lastWrite), end);
   }
 
   /** Notes that the write with this number was acknowledged. */
   noteWrite(number: number): void {
-    this.#firstWrite ||= number;
-    this.#lastWrite = Math.max(this.#lastWrite, number);
+    this.#writes.add(number);
   }
 
   /** Notes that the shard is empty while other shards have data. Only the first time is kept. */
@@ -87,7 +85,6 @@ export class LastServed {
 
   /** Notes that the shard is served with this data from here on. */
   noteServed(generation: string, writes: LastWrites, gaps: readonly GapWindow[]): void {
-    this.#servedConnection = this.#runConnection;
     this.#lastGapEnd = gaps.at(-1)?.to ?? 0;
     if (generation === this.#generation) return;
     // The loss that was just recorded also covers the sidecars that are gone. Waiting for them would report it again.
@@ -96,10 +93,7 @@ export class LastServed {
       this.#isSettled = true;
     }
     // A missing write has now been reported. One that is there can still be lost in the next failover.
-    if (writes.own < this.#lastWrite) {
-      this.#firstWrite = 0;
-      this.#lastWrite = 0;
-    }
+    if (writes.own < this.lastWrite) this.#writes = new WriteHistory();
     this.#generation = generation;
   }
 
@@ -120,7 +114,7 @@ export class LastServed {
     { lastWrite, emptyForMs }: { readonly lastWrite: number; readonly emptyForMs: number },
   ): Pick<
     ShardEvidence,
-    "servedGeneration" | "missingSince" | "unrecordedSince" | "isStillEmpty" | "isSettled" | "isProxied"
+    "servedGeneration" | "missingSince" | "unrecorded" | "isStillEmpty" | "isSettled" | "isProxied"
   > {
     if (probe.identity.kind !== "empty") this.#emptySince = undefined;
     const { id, settlesAt, isProxied } = this.#run;
@@ -129,7 +123,7 @@ export class LastServed {
     return {
       servedGeneration: this.#generation === "" ? undefined : this.#generation,
       missingSince: this.#missingSince(probe.writes, lastWrite),
-      unrecordedSince: this.#unrecordedSince(probe, lastWrite),
+      unrecorded: this.#unrecorded(probe, lastWrite),
       isStillEmpty: this.#emptySince !== undefined && monotonicMs() - this.#emptySince >= emptyForMs,
       isSettled: this.#isSettled,
       isProxied,
@@ -143,18 +137,25 @@ export class LastServed {
    */
   #missingSince({ own, before, latest }: LastWrites, lastWrite: number): EpochMs | undefined {
     if (own >= lastWrite) return undefined;
-    let kept = [before, latest].find((number) => number > 0 && number <= lastWrite) ?? own;
-    // Behind a proxy or without a run id, `before` can be a write to the new server, made while we used the old one.
-    if (this.#runConnection === this.#servedConnection || this.#run.id === "") kept = Math.min(kept, this.#firstWrite);
-    return epochMs(Math.floor(Math.max(own, kept) / 1000));
+    const kept = [before, latest].find((number) => number > 0 && number <= lastWrite) ?? own;
+    // Behind a proxy or without a run id, `kept` can be a write to the new server, made while we used the old one.
+    return timeOf(Math.max(own, Math.min(kept, this.#writes.after(own))));
   }
 
-  /** See {@link ShardEvidence.unrecordedSince}. */
-  #unrecordedSince({ losses, writes }: ShardProbe, lastWrite: number): EpochMs | undefined {
-    const last = readLosses(losses.toString()).findLast(({ what }) => what !== "");
+  #unrecorded({ losses, writes: { own }, now }: ShardProbe, lastWrite: number): ShardEvidence["unrecorded"] {
+    const stored = readLosses(losses.toString()).filter(({ what }) => what !== "");
+    const last = stored.at(-1);
     // Another failover has lost the record of a loss.
-    if (last === undefined || toEpochMs(last.to) < this.#lastGapEnd) return epochMs(0);
-    // The old master has acknowledged our write after the loss was recorded on the new one.
-    return writes.own < lastWrite && lastWrite > last.to ? toEpochMs(last.from) : undefined;
+    if (last === undefined || timeOf(last.to) < this.#lastGapEnd) return { from: epochMs(0), isNew: true };
+    if (own >= lastWrite) return undefined;
+    // A restored store has no write numbers, although it has the writes from before its window.
+    const firstLost = own === 0 ? last.from : this.#writes.after(own);
+    if (stored.some(({ from, to }) => from <= firstLost && lastWrite <= to)) return undefined;
+    const isNew = lastWrite > last.to && timeOf(lastWrite) <= now + AHEAD_MS_MAX;
+    return { from: timeOf(Math.min(firstLost, last.from)), isNew };
   }
+}
+
+function timeOf(number: number): EpochMs {
+  return epochMs(Math.floor(number / 1000));
 }

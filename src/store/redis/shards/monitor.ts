@@ -354,7 +354,8 @@ export class ShardMonitor implements NodeListener {
     change: Omit<StampOptions, "highestToken">,
     connectionCount: number,
   ): Promise<boolean> {
-    const stamped = await this.#stamper.stamp(probe, { ...change, highestToken: this.lastServed.highestToken });
+    const highestToken = Math.max(this.lastServed.highestToken, this.lastServed.lastWrite);
+    const stamped = await this.#stamper.stamp(probe, { ...change, highestToken });
     if (!stamped && connectionCount === this.#connectionCount) this.probe();
     return stamped && connectionCount === this.#connectionCount;
   }

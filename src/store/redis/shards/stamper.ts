@@ -28,7 +28,7 @@ export interface StampOptions {
   readonly marker: string;
   /** Undefined if nothing was lost. */
   readonly loss: DataLoss | undefined;
-  /** The highest token that this process ever got from the shard; 0 if none. */
+  /** The highest token or write number that this process got from the shard; 0 if none. */
   readonly highestToken: number;
   readonly format: StoreFormat;
 }
@@ -70,7 +70,7 @@ export class Stamper {
     } catch (fault) {
       if (loss === undefined || marker !== probe.marker) throw fault;
       this.#unrecordedLoss = loss; // it is recorded later, and the remaining data is served meanwhile
-      losses = warnings.withLoss(probe.losses, loss, epochUs(probe.now * 1000));
+      losses = warnings.withLoss(probe.losses, loss, epochUs(Math.max(probe.now * 1000, header.highestToken)));
     }
     if (losses !== undefined && loss !== undefined) warnings.setLosses(losses, true);
     return losses !== undefined;

@@ -121,7 +121,7 @@ local function decide(head_at, head, chunks, is_short)
   return 'duplicate'
 end
 
-local outcomes, head_at = {}, 7 + 4 * target_count
+local outcomes, head_at, acknowledges = {}, 7 + 4 * target_count, false
 for at = 12 + target_count, #ARGV, 3 do
   local chunks = tonumber(ARGV[at + 1])
   local outcome = decide(head_at, ARGV[at], chunks, ARGV[at + 2] == '1')
@@ -129,6 +129,7 @@ for at = 12 + target_count, #ARGV, 3 do
     for chunk = 1, chunks do call('DEL', KEYS[head_at + chunk]) end
   end
   outcomes[#outcomes + 1] = outcome
+  acknowledges = acknowledges or outcome == 'accepted' or outcome == 'duplicate' or outcome == 'present'
   head_at = head_at + 1 + chunks
 end
 if wrote then
@@ -140,4 +141,4 @@ if wrote then
     -- @include copy/note-change.lua
   end
 end
-return finish(outcomes, true)
+return finish(outcomes, wrote or acknowledges)

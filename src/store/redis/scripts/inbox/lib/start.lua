@@ -21,8 +21,6 @@ local now_ms = (now_us - now_us % 1000) / 1000
 local function finish(reply, wrote)
   if not wrote then return { 0, reply } end
   local number = math.max(now_us, header_token, stored_write + 1, sent_number)
-  if type(redis.pcall('SETRANGE', last_writes_key, ARGV[2], pack('>I8', number))) == 'table' then
-    number = stored_write -- as in lib/batch.lua
-  end
+  if type(redis.pcall('SETRANGE', last_writes_key, ARGV[2], pack('>I8', number))) == 'table' then number = 0 end
   return { number, reply }
 end
