@@ -272,3 +272,10 @@ describe("a strict sidecar", () => {
     expect(decide({ identity: EMPTY, strict: true, others: [OURS] })).toMatchObject({ kind: "wait", soon: true });
   });
 });
+
+it("a shard that another sidecar took for new has lost everything, whatever its stored gap windows say", () => {
+  const parts = { servedGeneration: "earlier", unrecorded: { from: SINCE, isNew: true } };
+  expect(decide(parts)).toEqual({ kind: "serve", loss: lossOf(/reinitialized/) });
+  const afterLoss = decide({ ...parts, identity: { ...OURS, lossTold: true } });
+  expect(afterLoss).toEqual({ kind: "serve", loss: lossOf(/has lost the writes/, SINCE) });
+});
