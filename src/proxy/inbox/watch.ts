@@ -1,5 +1,6 @@
 /** Turns the state of all stored queues, configured or not, into gauges, warnings and log lines. */
 import { commandLine } from "../../base/shell-word.ts";
+import { onOneLine } from "../../base/text.ts";
 import { showDuration } from "../../config/values.ts";
 import type { ServiceDeps } from "../../service/context.ts";
 import { deliveredTargets, type QueueWarning } from "../../service/inbox/hub.ts";
@@ -107,7 +108,7 @@ function warningOf(queue: QueueReport): Pick<QueueWarning, "code" | "message"> |
     parked > 0 && `${parked} parked`,
     dead > 0 && `${dead} dead`,
     queue.breakerOpen && "circuit breaker open",
-    lastError !== "" && `last error: ${lastError.trim().replace(/\s+/g, " ")}`,
+    lastError !== "" && `last error: ${onOneLine(lastError)}`,
   ].filter(Boolean);
   const warning = (code: string, state: string, fix: string) => {
     const name = `the queue ${source} to ${target} in namespace ${namespace}`;

@@ -50,7 +50,10 @@ onBothStores("a queue", (open) => {
       .poll(() => warningsOf(lab), POLL)
       .toEqual([
         expect.stringMatching(
-          /^INBOX_QUEUE_STUCK: .* to a in (namespace \S+) .*last error: cannot connect.*list orders --target a --\1$/,
+          new RegExp(
+            "^INBOX_QUEUE_STUCK: the queue orders to a in (namespace \\S+) .*last error: cannot connect" +
+              ".*list orders --target a --\\1$",
+          ),
         ),
       ]);
 
@@ -95,7 +98,10 @@ onBothStores("a queue", (open) => {
       .poll(() => warningsOf(lab), POLL)
       .toEqual([
         expect.stringMatching(
-          /^INBOX_QUEUE_PAUSED: .* to a in (namespace \S+) .*3 waiting.*resume orders --target a --\1 --reason \w+$/,
+          new RegExp(
+            "^INBOX_QUEUE_PAUSED: the queue orders to a in (namespace \\S+) .*3 waiting" +
+              ".*resume orders --target a --\\1 --reason resumed$",
+          ),
         ),
       ]);
     expect([lab.bodies("a"), lab.bodies("b")]).toEqual([[], keys(3)]);
