@@ -5,7 +5,7 @@ import { describe, expect, it } from "vitest";
 import { durationMs } from "../../../src/base/units.ts";
 import type { IdempotencyStore } from "../../../src/store/port.ts";
 import type { RedisStoreOptions } from "../../../src/store/redis/open.ts";
-import { HEADER_KEY, TOKENS_KEY } from "../../../src/store/redis/scripts/keys.ts";
+import { HEADER_KEY, LOSSES_KEY, TOKENS_KEY } from "../../../src/store/redis/scripts/keys.ts";
 import { RECENT_WRITES_MAX } from "../../../src/store/redis/shards/write-history.ts";
 import { HOUR } from "../../support/commands.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -246,6 +246,16 @@ describe("a second failover is reported", () => {
     proxy.disconnect();
     await eventually(() => check(store));
     expect(unreported(store, [lost])).toEqual([]);
+  });
+
+  it("if the shard's list of losses has only the time before its data", async () => {
+    const { master, sidecar, loseWrite } = await afterEarlierLoss();
+    const { store, proxy } = await sidecar();
+    await loseWrite();
+    await lab.client(master).set(LOSSES_KEY, JSON.stringify([{ from: 0, to: Date.now() * 1000, what: "" }]));
+    proxy.disconnect();
+    await eventually(() => check(store));
+    expect(store.status().gaps).toMatchObject([{ from: 0 }]);
   });
 
   it("if it loses a write that a sidecar made before it learned of the first one", async () => {
