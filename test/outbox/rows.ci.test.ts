@@ -60,6 +60,26 @@ it("rejects each bad row with its error, delivers the others, and sends a correc
   await lab.receives(["1", "4", "3"]);
 });
 
+it("delivers each payment once if an operator follows the error of a reused key", async () => {
+  const lab = await openOutbox(server());
+  const paid = (payment: number, at: string) => ({ ...inStream(JSON.stringify({ payment, at })), key: "k" });
+  await lab.insert(paid(1, "10:00"), paid(1, "10:01"), paid(2, "10:02"));
+  await lab.relayed();
+  const shown = await paste(`onceward inbox show orders k -s s -n ${lab.namespace} --body`, lab.sidecar().listen);
+  for (const { id, body, error } of await lab.sql("SELECT * FROM onceward_outbox WHERE error IS NOT NULL")) {
+    const says = (advice: string) => String(error).includes(advice);
+    const isSame = JSON.parse(String(body)).payment === JSON.parse(shown.stdout).payment;
+    if (isSame && says("If it is the same event, delete this row")) {
+      await lab.sql(`DELETE FROM onceward_outbox WHERE id = ${id}`);
+    } else if (says("set another key")) {
+      await lab.sql(`UPDATE onceward_outbox SET key = 'k${id}', error = NULL WHERE id = ${id}`);
+    }
+  }
+  await lab.rows([]);
+  await lab.settle();
+  expect(lab.bodies().map((body) => JSON.parse(body).payment)).toEqual([1, 2]);
+});
+
 it("leaves a gap for a rejected row under order: next, which its correction closes", async () => {
   const lab = await openOutbox(server(), { topic: { order: "next" } });
   await lab.insert(inStream("3", 3), inStream("2"), inStream("1", 1));

@@ -48,7 +48,9 @@ export async function enqueue(call: CallRpc, { topic, key, body, options }: Even
   if (outcome !== "MISMATCH") {
     throw new OncewardError("UNKNOWN", "the sidecar returned an unknown outcome: upgrade the client");
   }
-  const message = "the event was not stored, because its key was already used with a different body: use a new key";
+  const message =
+    "the event was not stored, because its key was already used with a different body. " +
+    "Use a new key only for a new event, or the same event is delivered twice";
   throw new OncewardError("ALREADY_EXISTS", message, { reason: "MISMATCH", outcomeUnknown: false });
 }
 

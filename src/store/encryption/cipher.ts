@@ -95,7 +95,8 @@ function deriveKey(key: Buffer, context: Context): Buffer {
 
 function keyMissing(keys: EncryptionKeys, header: Buffer): OncewardError {
   const fix = isKeyLost(keys, header)
-    ? "which is marked as lost: resolve the record, or discard the event and send it with a new id"
+    ? "which is marked as lost: resolve the record, or discard the event and send it with a new id, " +
+      "which also reaches the targets that already have it"
     : "which this sidecar lacks: add it to ONCEWARD_ENCRYPTION_KEYS and restart";
   const message = `the stored data is encrypted with key ${keyIdIn(header)}, ${fix}`;
   keys.onMissing?.(keyIdIn(header), message);
