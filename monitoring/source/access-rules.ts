@@ -59,7 +59,8 @@ export const ACCESS: readonly Rule[] = [
     severity: "warning",
     summary: `${SIDECAR_NAME} cannot reload its {{ $labels.onceward_file }} file`,
     remedy:
-      "The last valid version stays in use, so removed callers and paths still work, and a restart would fail. " +
+      "The last valid version stays in use, so removed callers and paths still work, and a restart would fail " +
+      "or, with an emptied settings file, run without its settings. " +
       "`onceward info` shows what is wrong with the file.",
   },
 ];

@@ -96,6 +96,11 @@ Other settings need a restart, and the sidecar names them in a warning. An inval
 \`onceward info\` shows the error. If it only names a secret file that is missing or invalid, it applies as soon as that
 file is in place.
 
+**Replace the file by a rename**, as in \`render > onceward.new && mv onceward.new onceward.yaml\`, because a partly
+written file can be valid. If a file that had settings becomes blank or has only comments, a running sidecar keeps the
+settings and reports \`RELOAD_FAILED\`. A sidecar that starts with that file only logs a warning, and checks no webhook
+signatures. To remove all settings, write \`{}\`.
+
 ## Ports
 
 | Listener | Setting | Default |
@@ -174,6 +179,10 @@ ${fieldsTable({ token: tokenFields().token })}
 
 These fields exist only in the file. A webhook uses the inbox if it lists \`targets\`. Changes apply without a restart,
 unless the sidecar started with neither an HTTP listener nor a topic.
+
+A changed \`store\` needs a restart, so change it before you add an inbox. Otherwise events go to the old store until
+the restart, and \`onceward info\` reports \`RESTART_NEEDED\`. Stop the senders and let the queues empty before you
+restart, or [move the store](moving-a-store.md).
 
 ### Targets
 

@@ -33,6 +33,7 @@ export class Access {
   readonly #openWarnings: readonly Warning[];
   /** Has an entry while the settings file is watched. */
   readonly #settingsFailure = new Map<"config", Warning | undefined>();
+  #restartNeeded: readonly Warning[] = [];
 
   constructor({ settings, files, logger, clock }: Deps) {
     this.files = files;
@@ -101,6 +102,12 @@ export class Access {
     this.#settingsFailure.set("config", warning);
   }
 
+  /** @param message what to do before the restart that the settings file needs; undefined clears the warning */
+  noteRestartNeeded(message: string | undefined): void {
+    const since = this.#restartNeeded[0]?.since ?? this.#clock.now();
+    this.#restartNeeded = message === undefined ? [] : [{ code: "RESTART_NEEDED", message, since }];
+  }
+
   /** An error in the access or settings file can name any namespace, so only an operator of all of them sees it. */
   warnings(reader: Identity = ANYONE): readonly Warning[] {
     const seesAll = hasRole(reader, "operator") && reader.namespaces === "*";
@@ -115,7 +122,7 @@ export class Access {
         const message = `${variableName(file)} expired at ${utcText(since / 1000)} UTC: replace the file`;
         return { code: "CERTIFICATE_EXPIRED", message, since };
       });
-    return [...this.#openWarnings, ...failures, ...expired];
+    return [...this.#openWarnings, ...failures, ...this.#restartNeeded, ...expired];
   }
 }
 

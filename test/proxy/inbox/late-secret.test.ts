@@ -17,14 +17,11 @@ it("applies changed settings once the files that they name exist, and logs each 
   const environment = { ONCEWARD_CONFIG: at("settings") };
   const { settings } = await readSettings(environment);
   const logger = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() };
+  const access = { noteSettingsFile() {}, noteRestartNeeded() {} };
   const applied: Reloaded[] = [];
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
-  onTestFinished(
-    watchSettingsFile({ environment, settings, logger, access: { noteSettingsFile() {} } }, (reloaded) =>
-      applied.push(reloaded),
-    ),
-  );
+  onTestFinished(watchSettingsFile({ environment, settings, logger, access }, (reloaded) => applied.push(reloaded)));
   const wait = async () => {
     for (let second = 0; second < 10; second++) {
       await vi.advanceTimersByTimeAsync(1000);

@@ -14,7 +14,7 @@ it("reloads a regular file, but not a pipe", async () => {
   writeFileSync(file, "{}");
   const environment = { ONCEWARD_CONFIG: file };
   const { settings } = await readSettings(environment);
-  const [apply, access] = [vi.fn(), { noteSettingsFile: vi.fn() }];
+  const [apply, access] = [vi.fn(), { noteSettingsFile: vi.fn(), noteRestartNeeded: vi.fn() }];
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   onTestFinished(watchSettingsFile({ environment, settings, logger: silentLogger, access }, apply));

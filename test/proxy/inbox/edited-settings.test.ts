@@ -1,0 +1,99 @@
+import { renameSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { systemClock } from "../../../src/base/clock.ts";
+import { readSettings } from "../../../src/config/load.ts";
+import { watchSettingsFile } from "../../../src/proxy/reload.ts";
+import { Access } from "../../../src/service/access/access.ts";
+import { silentLogger } from "../../../src/telemetry/logger.ts";
+import { freshFolder } from "../../support/sidecar.ts";
+
+const WEBHOOK = "webhooks:\n  - path: /hook\n    scheme: github\n    secrets: env:SECRET\n";
+const INBOX = `${WEBHOOK}    targets: [upstream]\n`;
+const TOPIC = "topics: [{name: orders, targets: [a]}]\ntargets: {a: {url: 'http://127.0.0.1:1/', sign: none}}\n";
+const STORE = "store: redis://:first@redis.invalid\n";
+
+/** Returns a function that replaces the file, and returns the number of sources in use and the warnings' codes. */
+async function watched(first: string, { isApplied = true } = {}) {
+  const folder = freshFolder();
+  onTestFinished(folder.remove);
+  const file = join(folder.path, "settings");
+  writeFileSync(file, first);
+  const proxy = { ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM: "127.0.0.1:1" };
+  const environment = { ...proxy, ONCEWARD_CONFIG: file, SECRET: "a".repeat(32) };
+  const { settings } = await readSettings(environment);
+  const access = new Access({ settings, files: undefined, logger: silentLogger, clock: systemClock });
+  const apply = vi.fn();
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const deps = { environment, settings, logger: silentLogger, access };
+  onTestFinished(watchSettingsFile(deps, isApplied ? apply : undefined));
+  return async (content: string | Buffer) => {
+    writeFileSync(`${file}.new`, content);
+    renameSync(`${file}.new`, file);
+    await vi.advanceTimersByTimeAsync(1000);
+    await vi.dynamicImportSettled();
+    const { webhooks, topics } = apply.mock.lastCall?.[0] ?? settings;
+    return [webhooks.length + topics.length, ...access.warnings().map(({ code }) => code)];
+  };
+}
+
+describe("an emptied settings file", () => {
+  it.each([
+    ["nothing", ""],
+    ["blank lines", " \r\n\r\n"],
+    ["comments", "# Generated\n# webhooks:\n"],
+    ["a byte order mark", "\ufeff"],
+    ["a document marker", "---\n# Source: settings.yaml\n"],
+    ["the null of a failed query", "null\n"],
+    ["a blank line in UTF-16", Buffer.from("\ufeff\r\n", "utf16le")],
+    ["zero bytes after a crash", Buffer.alloc(64)],
+  ])("keeps the settings if it contains %s", async (_, content) => {
+    const edit = await watched(WEBHOOK);
+    expect(await edit(content)).toEqual([1, "RELOAD_FAILED"]);
+    expect(await edit(WEBHOOK)).toEqual([1]);
+  });
+
+  it("is rejected only while settings from the file are in use, and {} removes them", async () => {
+    const edit = await watched("");
+    expect(await edit("# nothing yet\n")).toEqual([0]);
+    expect(await edit(WEBHOOK)).toEqual([1]);
+    expect(await edit("")).toEqual([1, "RELOAD_FAILED"]);
+    expect(await edit("\n")).toEqual([1, "RELOAD_FAILED"]);
+    expect(await edit("{}")).toEqual([0]);
+    expect(await edit("")).toEqual([0]);
+  });
+
+  it("is reported by a sidecar that only checks its file", async () => {
+    const edit = await watched(STORE, { isApplied: false });
+    expect(await edit("")).toEqual([0, "RELOAD_FAILED"]);
+  });
+});
+
+describe("another store in the settings file", () => {
+  it.each([
+    ["a first inbox", "{}", INBOX],
+    ["a first topic", "{}", TOPIC],
+    ["an existing inbox", INBOX, INBOX],
+  ])("is reported with %s, which is applied", async (_, first, second) => {
+    const edit = await watched(first);
+    expect(await edit(STORE + second)).toEqual([1, "RESTART_NEEDED"]);
+    expect(await edit(second)).toEqual([1]);
+  });
+
+  it("stays reported after a failed reload, and after the inbox is removed, because its events remain", async () => {
+    const edit = await watched("{}");
+    await edit(STORE + INBOX);
+    expect(await edit("")).toEqual([1, "RELOAD_FAILED", "RESTART_NEEDED"]);
+    expect(await edit(STORE)).toEqual([0, "RESTART_NEEDED"]);
+  });
+
+  it.each([
+    ["without an inbox", "{}", STORE + WEBHOOK, true],
+    ["if only its password differs", STORE + INBOX, STORE.replace("first", "second") + INBOX, true],
+    ["if the topic waits for the restart too", "{}", STORE + TOPIC, false],
+  ])("is not reported %s", async (_, first, second, isApplied) => {
+    const edit = await watched(first, { isApplied });
+    expect(await edit(second)).toEqual([isApplied ? 1 : 0]);
+  });
+});
