@@ -38,7 +38,7 @@ export interface ServiceDeps extends Telemetry {
   /** The calls that wait for another attempt to end. */
   readonly waiting: Waiters;
   readonly logger: Logger;
-  /** Reports outcomes of Begin that point to a mistake in the caller. */
+  /** Reports calls that point to a mistake in the caller. */
   readonly mistakes: Mistakes;
   /** Identifies and authorizes callers. */
   readonly access: Access;
