@@ -34,11 +34,16 @@ export function findDoubts(
   ];
 }
 
-/** Finds containers that listen where the sidecar does: at the ports that it declares, and at `others`. */
+/** Finds containers that listen where the sidecar does: at its declared ports, its APIs' ports and `others`. */
 function findSharedPorts({ spec }: Pod, { container }: SidecarSpec, others: readonly number[]): string[] {
-  const ours = new Set([...container.ports.map(({ containerPort }) => containerPort), ...others]);
+  // A listener on loopback declares no port, but the containers of a pod share that interface too.
+  const apis = container.env
+    .filter(({ name }) => name === "ONCEWARD_LISTEN" || name === "ONCEWARD_WEB_LISTEN")
+    .map(({ value }) => Number(/:(\d+)$/.exec(String(value))?.[1]));
+  const ours = new Set([...container.ports.map(({ containerPort }) => containerPort), ...apis, ...others]);
   return [...spec.containers, ...(spec.initContainers ?? [])].flatMap(({ name, ports }) => {
-    const taken = ports?.find(({ containerPort }) => ours.has(containerPort))?.containerPort;
+    const tcp = ports?.filter(({ protocol }) => (protocol ?? "TCP") === "TCP");
+    const taken = tcp?.find(({ containerPort }) => ours.has(containerPort))?.containerPort;
     return taken === undefined ? [] : [`container ${name} declares port ${taken}, where onceward listens too`];
   });
 }

@@ -282,3 +282,20 @@ describe("node selection", () => {
     expect(decidePod(pod(spec), template).kind).toBe("inject");
   });
 });
+
+describe("an application on a port that the sidecar uses without declaring it", () => {
+  const withWeb: Json = structuredClone(template);
+  withWeb.variants.tcp.sidecar.env.push({ name: "ONCEWARD_WEB_LISTEN", value: "[::1]:7602" });
+
+  it.each([
+    ["is warned of the gRPC port", 7600, "TCP", "tcp", true],
+    ["is warned of the JSON port", 7602, undefined, "tcp", true],
+    ["is not warned if gRPC uses a socket", 7600, "TCP", "uds", false],
+    ["is not warned if it uses UDP", 7600, "UDP", "tcp", false],
+  ])("%s", (_, containerPort, protocol, transport, isWarned) => {
+    const containers = [{ name: "app", image: "app:1", ports: [{ containerPort, protocol }] }];
+    const warnings = isWarned ? [`container app declares port ${containerPort}, where onceward listens too`] : [];
+    const given = pod({ containers }, { "onceward.dev/transport": transport });
+    expect(decidePod(given, withWeb)).toMatchObject({ kind: "inject", warnings });
+  });
+});
