@@ -139,6 +139,7 @@ const CSV_HEADER = [
   "updated_at",
   "cause",
   "maybe_executed",
+  "parent_key",
 ];
 
 async function* csvPages(params: Params, signal: AbortSignal): AsyncGenerator<string[][]> {
@@ -147,7 +148,8 @@ async function* csvPages(params: Params, signal: AbortSignal): AsyncGenerator<st
     yield records.map((record) => {
       const { address: at, state, attempts, owner, lastError, createdAt, updatedAt } = record;
       const cells = [at?.namespace, at?.operation, at?.stream, at?.key, state, attempts, owner, lastError];
-      return [...cells, createdAt, updatedAt, causeOf(record), record.maybeExecuted].map((cell) => String(cell ?? ""));
+      const details = [causeOf(record), record.maybeExecuted, record.parent?.key];
+      return [...cells, createdAt, updatedAt, ...details].map((cell) => String(cell ?? ""));
     });
   }
 }

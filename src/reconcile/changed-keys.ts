@@ -10,7 +10,7 @@ const SEARCHED_MAX = 10_000;
 const CELL_SHOWN_MAX = 100;
 
 export interface Subject {
-  readonly record: Seen;
+  readonly record: Pick<Seen, "address" | "parent">;
   readonly forms: Forms;
   /** A cell names it exactly. */
   readonly hasRow: boolean;

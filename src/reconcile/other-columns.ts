@@ -42,7 +42,7 @@ type Hits = Readonly<Record<"whole" | "partial", readonly Subject[]>>;
 
 const NO_HITS: Hits = { whole: [], partial: [] };
 
-interface SearchedRow {
+export interface SearchedRow {
   readonly cells: readonly string[];
   /** Such as `row 7`. */
   readonly place: string;

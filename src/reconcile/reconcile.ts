@@ -8,6 +8,7 @@ import { digitsLost, Evidence, type Place, type RetryOptions } from "./evidence.
 import { type Cell, type Columns, type ExportRow, ExportRows } from "./export-rows.ts";
 import { type ExportFile, readFile } from "./files.ts";
 import { OtherColumns } from "./other-columns.ts";
+import { OuterKeys } from "./outer-keys.ts";
 import { MARGIN_MS_DEFAULT } from "./period.ts";
 import { formsOf, KeyIndex, type KeyOptions } from "./record-keys.ts";
 import { type RepeatedKey, RepeatedKeys } from "./repeated-keys.ts";
@@ -132,6 +133,7 @@ class Comparison {
   readonly #index: KeyIndex<Evidence>;
   readonly #changedKeys: ChangedKeys;
   readonly #otherColumns: OtherColumns;
+  readonly #outerKeys: OuterKeys;
   readonly #values: ValueCounts;
   readonly #repeated = new RepeatedKeys();
   readonly #files: ComparedFile[] = [];
@@ -150,6 +152,7 @@ class Comparison {
     const similar = similarKeysOf(this.#all);
     this.#changedKeys = new ChangedKeys(this.#all, similar, options);
     this.#otherColumns = new OtherColumns(this.#index, similar, options);
+    this.#outerKeys = new OuterKeys(records, options);
   }
 
   async read(file: ExportFile): Promise<void> {
@@ -160,6 +163,7 @@ class Comparison {
       const rows = new ExportRows(header, this.#options, this.#named);
       const countValues = this.#values.counterFor(header);
       this.#otherColumns.startFile(rows, this.#named);
+      this.#outerKeys.startFile(rows, this.#named);
       return (csvRow: CsvRow) => {
         const row = rows.read(csvRow);
         if (row === undefined) return;
@@ -177,6 +181,7 @@ class Comparison {
     });
     this.#changedKeys.endFile();
     this.#otherColumns.endFile();
+    this.#outerKeys.endFile();
     this.#files.push({ name, sha256, rows: count });
   }
 
@@ -189,7 +194,9 @@ class Comparison {
     if (row.isCutOff && (matches.length > 0 || mayRelease)) {
       throw new CsvError(`the file ends in the middle of row ${place.row}: download it again`);
     }
-    this.#otherColumns.add({ cells: row.cells, place: place.text, owners: matches, hasFailed: rows.hasFailed(row) });
+    const searched = { cells: row.cells, place: place.text, owners: matches, hasFailed: rows.hasFailed(row) };
+    this.#otherColumns.add(searched);
+    this.#outerKeys.add(row.key, searched);
     if (key === "" || (matches.length === 0 && isErrorValue(key))) {
       if (rows.isSelected(row) && !row.isCutOff && this.#counts.withoutKey++ === 0) this.#firstWithoutKey = place.text;
       return [];
@@ -214,6 +221,7 @@ class Comparison {
   end(savedAt: number): Reconciliation {
     const options = this.#options;
     const doubts = this.#changedKeys.doubts();
+    const outerDoubt = this.#outerKeys.doubts();
     const counts = ({ column, value }: Cell) =>
       value !== "" || roleOf(column) !== undefined || this.#values.hasSuccess(column);
     const found: Found[] = [];
@@ -224,7 +232,7 @@ class Comparison {
     let withFailure = 0;
     for (const evidence of this.#all) {
       const { record } = evidence;
-      const absence = doubts.absence(evidence) ?? this.#otherColumns.doubt(evidence);
+      const absence = doubts.absence(evidence) ?? this.#otherColumns.doubt(evidence) ?? outerDoubt(evidence);
       const doubtsAbsence = absence?.note;
       const doubtsPresence = doubts.presence(evidence);
       const verdict = evidence.verdict({ ...options, savedAt, doubtsAbsence, doubtsPresence, counts });
@@ -309,6 +317,7 @@ class Comparison {
 
   #warnings(result: Omit<Reconciliation, "warnings">, withFailure: number): string[] {
     const { files, rows, failed, missing, unnamedStatuses } = result;
+    const innerCalls = missing.filter(({ record, retry }) => retry && record.parent).length;
     return [
       ...unnamedStatuses.map(
         (one) =>
@@ -328,6 +337,9 @@ class Comparison {
         !this.#options.trustKeyColumn &&
         `Rows that happened but have no key: ${this.#counts.withoutKey}, the first is ${this.#firstWithoutKey}. ` +
           "Check that none is about a record that did not happen.",
+      innerCalls > 0 &&
+        `Inner calls to release because they have no row: ${innerCalls}. If the export has one under another id, ` +
+          "such as an order number, it will run twice. Check that the provider gets its key or its outer record's.",
       withFailure > 0 &&
         `Records with both a row that happened and one that did not: ${withFailure}. They count as happened.`,
     ].filter((warning) => warning !== false);

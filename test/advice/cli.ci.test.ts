@@ -90,6 +90,37 @@ describe("an inner call that timed out", () => {
     expect(app.effects).toEqual(BOTH);
   });
 
+  it("is not sent again by reconcile if the export has it under the outer key", async () => {
+    const { app, find, follow, save, type } = await open();
+    const mail = (invoice: string) => {
+      if (app.isDown && invoice === "inv-3") app.effects.push(invoice); // only the response is lost
+      app.send(invoice);
+    };
+    const pay = (invoice: string) =>
+      app.once("paid", invoice, (attempt) => app.inner(attempt, "mail", () => mail(invoice)), REPEATABLE);
+    await app.outage(pay("inv-3"), pay("inv-4"));
+    save("mails.csv", "reference,status\ninv-3,sent\n");
+    const reconcile = "onceward reconcile mails.csv -o mail --key-column reference --where status=sent";
+    expect((await type(reconcile)).stdout).toContain("add --retry-missing");
+    const period = `2020-01-01T00:00Z..${new Date().toISOString()}`;
+    const apply = `${reconcile} --retry-missing ${period} --margin 0s --apply --reason outage`;
+    expect((await type(apply)).stderr).toContain("add --trust-key-column");
+    const { code, stdout, stderr } = await type(`${apply} --trust-key-column --json`);
+    await app.outage(pay("inv-3"), pay("inv-4"));
+    expect(app.effects).toEqual(["inv-3", "inv-4"]);
+
+    expect([code, stderr]).toEqual([1, expect.stringContaining("warning: Inner calls")]);
+    expect(JSON.parse(stdout)).toMatchObject({
+      undecided: [{ note: expect.stringContaining("row 2 has the key of its outer record, inv-3") }],
+      warnings: expect.arrayContaining([expect.stringContaining("Inner calls")]),
+      retryWarnings: [expect.stringContaining("only when its outer record is retried")],
+    });
+    expect((await type("onceward list -o mail --csv")).stdout).toMatch(/,parent_key\s+.*,inv-3\s*$/);
+    await follow((await find("inv-3")).mail, "if it happened");
+    await pay("inv-3");
+    expect(app.effects).toEqual(["inv-3", "inv-4"]);
+  });
+
   it("is not left to the retry of an overtaken outer event", async () => {
     const { app, find, follow, client } = await open();
     const parent = { operation: "sync", stream: "s", key: "e1" };

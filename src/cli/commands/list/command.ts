@@ -48,6 +48,7 @@ const LAYOUT: Layout<Messages["Record"]> = {
     traceparent: ({ traceparent }) => traceparent,
     cause: causeOf,
     maybe_executed: ({ maybeExecuted }) => String(maybeExecuted),
+    parent_key: ({ parent }) => parent?.key ?? "",
   },
 };
 
