@@ -58,6 +58,9 @@ export function duration(bounds: Bounds): z.ZodType<DurationMs> {
   return plainInputSchema((text) => {
     // M may mean minutes or months.
     const [, months] = /^(\d+) ?M$/.exec(text) ?? [];
+    if (months !== undefined && bounds.max > DAY) {
+      throw new Error(`${text} is ambiguous: write ${months}m for minutes, or ${Number(months) * 30}d for months`);
+    }
     if (months !== undefined) throw new Error(`${text}: write ${months}m`);
     const [, clock] = /^(\d{1,3}:[0-5]\d)$/.exec(text) ?? [];
     if (clock !== undefined) {

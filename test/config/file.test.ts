@@ -159,3 +159,28 @@ describe("a variable that is no setting", () => {
     expect(loadSettings({ [name]: value }).hints).toEqual([{ name, text: `${name} is not a setting${meant}` }]);
   });
 });
+
+describe("a duration that may be shorter than intended", () => {
+  const hintsOf = (content: string, environment = {}) => loaded(content, environment).hints.map(({ text }) => text);
+  const topic = (fields: string) =>
+    `targets: {a: {url: 'http://127.0.0.1:1/', sign: none}}\ntopics: [{name: t, targets: [a], ${fields}}]`;
+
+  it("gets a warning if its M may mean months", () => {
+    const warning = "1.5M is read as minutes: write m for minutes, or use days (d) for months";
+    expect(hintsOf("retention: 1.5M")).toEqual([`retention: ${warning}`]);
+    expect(hintsOf("lease: 1m", { ONCEWARD_RETENTION: "1.5M" })).toEqual([`retention: ${warning}`]);
+    expect(hintsOf("namespaces: {a: {tombstone_retention: 1.5M}}")).toEqual([
+      `namespaces.a.tombstone_retention: ${warning}`,
+    ]);
+    expect(hintsOf(topic("inbox: {keep: 1.5M}"))).toEqual([`topics[0].inbox.keep: ${warning}`]);
+    expect(hintsOf("lease: 1.5M\nretention: PT3M\ntombstone_retention: 1H30M\naudit_retention: 1.5m")).toEqual([]);
+  });
+
+  it("gets a warning if it is a keep that remember shortens, unless it is the default", () => {
+    expect(hintsOf(topic("inbox: {keep: 60d}"))).toEqual([
+      "topics[0].inbox.keep: 60d is clamped to remember, 30d: raise remember, or lower keep",
+    ]);
+    expect(hintsOf(topic("inbox: {keep: 30d}"))).toEqual([]);
+    expect(hintsOf(topic("remember: 5d"))).toEqual([]);
+  });
+});

@@ -106,6 +106,8 @@ const TOLD: readonly (readonly [name: string, text: string, told: string])[] = [
   ["lease", "500", "500 has no unit: write 500s or 500ms"],
   ["retention", "30", "30 has no unit: write 30s, 30m, 30h or 30d"],
   ["lease", "30M", "30M: write 30m"],
+  ["retention", "3M", "3M is ambiguous: write 3m for minutes, or 90d for months"],
+  ["tombstone_retention", "12 M", "12 M is ambiguous: write 12m for minutes, or 360d for months"],
   ["lease", "1:30", "1:30 is ambiguous: write 1m30s or 1h30m"],
   ["lease", "1.500s", "1.500s is ambiguous: write 1500ms or 25m"],
   ["lease", "30s.", "30s.: write 30s"],
