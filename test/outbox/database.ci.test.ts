@@ -89,6 +89,8 @@ it("reads the password file again for each connection", async () => {
   await expectWarning(lab, "outbox.password_file: cannot read");
   writeFileSync(file, `${PASSWORD}-old`);
   await expectWarning(lab, "correct the password in the URL or in outbox.password_file");
+  writeFileSync(file, `${PASSWORD}\r\n\r\n`);
+  await expectWarning(lab, "outbox.password_file. The password file has a blank line after the password");
   writeFileSync(file, `\uFEFF${PASSWORD}\r\n`);
   await expectRecovery(lab);
 });

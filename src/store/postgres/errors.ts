@@ -28,10 +28,13 @@ export class Rejection extends Error {}
 /** The server was reached, and the login failed for a reason that is not a known outage. */
 export class LoginRejected extends Rejection {
   readonly code: string;
+  /** What looks wrong with the password file, or "". */
+  readonly passwordHint: string;
 
-  constructor(cause: unknown) {
+  constructor(cause: unknown, passwordHint: string) {
     super(cause instanceof Error ? cause.message : String(cause), { cause });
     this.code = codeOf(cause);
+    this.passwordHint = passwordHint;
   }
 }
 
@@ -178,7 +181,9 @@ export function explain(error: unknown, url: PostgresUrl): string {
   if (!(error instanceof Error)) return String(error);
   const fix = fixFor(error, url) ?? (error instanceof LoginRejected ? fixForLogin(error, url) : undefined);
   const message = error.message || codeOf(error);
-  return fix === undefined ? message : `${message}: ${fix}`;
+  // Poolers, PAM and LDAP report a wrong password with other codes than the server itself.
+  const hint = error instanceof LoginRejected && /^(28|08P01|XX000)/.test(error.code) ? error.passwordHint : "";
+  return fix === undefined ? message : `${message}: ${fix}${hint}`;
 }
 
 export function timedOut(ms: number): Error {

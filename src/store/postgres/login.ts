@@ -4,6 +4,7 @@ import { isIP, type Socket } from "node:net";
 import { type ConnectionOptions, checkServerIdentity, createSecureContext, TLSSocket } from "node:tls";
 import { Client, DatabaseError } from "pg";
 import { decodeText, readErrorReason } from "../../base/file-text.ts";
+import { passwordFileHint, passwordIn } from "../../base/password-file.ts";
 import { showSecretPath } from "../../base/pasted-secret.ts";
 import { runAfter } from "../../base/wait.ts";
 import type { PostgresHost, PostgresUrl } from "../../config/postgres/url.ts";
@@ -49,7 +50,7 @@ export async function connect(login: Login): Promise<Client> {
       else failures.push(new OnReplica());
     } catch (error) {
       const isKnown = error instanceof Rejection || isOutage(error);
-      failures.push(isKnown ? error : new LoginRejected(error));
+      failures.push(isKnown ? error : new LoginRejected(error, secrets.passwordHint));
       if (!isKnown && isCertificateFailure(error, url) && /^(allow|prefer)$/.test(url.sslmode))
         url = { ...url, sslmode: "require" };
     }
@@ -73,9 +74,10 @@ function isCertificateFailure(error: unknown, { sslrootcert, sslcert }: Postgres
 export function readSecrets({ url, passwordFile }: Login) {
   const [ca, cert, key] = (["sslrootcert", "sslcert", "sslkey"] as const).map((name) => readText(name, url[name]));
   if (ca?.includes("CERTIFICATE-----") === false) throw new Rejection("sslrootcert must be a PEM file of certificates");
-  const password = url.password || (readText(PASSWORD_FILE, passwordFile)?.replace(/\r?\n$/, "") ?? "");
+  const inFile = url.password ? undefined : passwordIn(readText(PASSWORD_FILE, passwordFile));
   try {
-    return { password, secureContext: ca || cert ? createSecureContext({ ca, cert, key }) : undefined };
+    const secureContext = ca || cert ? createSecureContext({ ca, cert, key }) : undefined;
+    return { password: inFile ?? url.password, passwordHint: passwordFileHint(inFile), secureContext };
   } catch (cause) {
     throw new Rejection(`sslcert and sslkey must be a PEM certificate and its unencrypted key (${codeOf(cause)})`);
   }
@@ -126,7 +128,7 @@ async function connectTo(host: PostgresHost, login: Login, secrets: Secrets): Pr
   throw mostSpecific(failures);
 }
 
-async function logIn(socket: Socket, { url, timeoutMs }: Login, { password }: Secrets): Promise<Client> {
+async function logIn(socket: Socket, { url, timeoutMs }: Login, { password, passwordHint }: Secrets): Promise<Client> {
   const isEncrypted = socket instanceof TLSSocket;
   if (url.channelBinding === "require") requireChannelBinding(socket);
   const client = new Client({
@@ -142,7 +144,7 @@ async function logIn(socket: Socket, { url, timeoutMs }: Login, { password }: Se
     keepAliveInitialDelayMillis: KEEP_ALIVE_MS,
     password: () => {
       if (password !== "") return password;
-      throw new Rejection(`the server needs a password: put it in the URL, or set ${PASSWORD_FILE}`);
+      throw new Rejection(`the server needs a password: put it in the URL, or set ${PASSWORD_FILE}${passwordHint}`);
     },
   });
   client.setTypeParser(BYTEA, parseBytea);

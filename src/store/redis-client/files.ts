@@ -4,6 +4,7 @@ import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { createSecureContext, type SecureContext } from "node:tls";
 import { decodeText, readErrorReason } from "../../base/file-text.ts";
+import { passwordIn } from "../../base/password-file.ts";
 import { showSecretPath } from "../../base/pasted-secret.ts";
 import { StoreOpenError } from "../port.ts";
 import type { Log } from "./login.ts";
@@ -87,14 +88,9 @@ function secretsOf([ca, certificate, privateKey, password, sentinelPassword]: Te
   const usesTls = ca !== undefined || certificate !== undefined;
   return {
     secureContext: usesTls ? contextOf([ca, certificate, privateKey]) : undefined,
-    password: withoutLineEnd(password),
-    sentinelPassword: withoutLineEnd(sentinelPassword),
+    password: passwordIn(password),
+    sentinelPassword: passwordIn(sentinelPassword),
   };
-}
-
-/** Editors add a line end. */
-function withoutLineEnd(text: Text): Text {
-  return text?.replace(/\r?\n$/, "");
 }
 
 function contextOf([ca, cert, key]: readonly Text[]): SecureContext {

@@ -1,5 +1,6 @@
 /** Says in one sentence for an operator why a Redis refuses something, and what to do about it. */
 import { constants } from "node:os";
+import { passwordFileHint } from "../../base/password-file.ts";
 import { DatabaseRefusal, type DriverDeps } from "./driver.ts";
 import type { RedisEndpoint } from "./url.ts";
 
@@ -115,9 +116,10 @@ const TLS_ALERT = "21";
 function loginSource({ endpoint, setting, secrets }: ServerRef): string {
   const inUrl = `the user and password in ${setting}`;
   const file = "ONCEWARD_REDIS_PASSWORD_FILE";
-  if (secrets?.().password === undefined) return inUrl;
+  const password = secrets?.().password;
+  if (password === undefined) return inUrl;
   if (endpoint.options.password !== undefined) return `${inUrl}, which overrides ${file}`;
-  return `the password in ${file} and the user in ${setting}`;
+  return `the password in ${file} and the user in ${setting}${passwordFileHint(password)}`;
 }
 
 function notStandalone(code: string, { setting, endpoint }: ServerRef): string {

@@ -230,6 +230,11 @@ describe("a login", () => {
     await db.sql(`ALTER ROLE rotating PASSWORD 'second'`);
     await db.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'rotating'");
     await expect.poll(() => store.status().reason, POLL).toMatch(/correct the password/);
+    expect(store.status().reason).not.toContain("The password file");
+    writeFileSync(passwordFile, "second\n\n");
+    await expect.poll(() => store.status().reason, POLL).toMatch(/_FILE. The password file has a blank line after/);
+    writeFileSync(passwordFile, "");
+    await expect.poll(() => store.status().reason, POLL).toMatch(/needs a password.*The password file is blank/);
     writeFileSync(passwordFile, "second\n");
     await serving(store);
     expect([(await begin(store, "before")).kind, store.status().gaps]).toEqual(["replay", []]);

@@ -138,6 +138,27 @@ describe("a password in a file", () => {
     const fix = "check the password in ONCEWARD_REDIS_PASSWORD_FILE and the user in ONCEWARD_STORE";
     await expect.poll(() => store.status().reason, SOON).toContain(`(WRONGPASS): ${fix}`);
   });
+
+  it.each([
+    ["has a blank line after the password", "hunter2\n\n"],
+    ["has a blank line after the password", Buffer.from("\ufeffhunter2\r\n \r\n", "utf16le")],
+    ["has more than one line", "# Redis\nhunter2\n"],
+    ["has a space or an invisible character around the password", "hunter2 \r\n"],
+    ["is blank", ""],
+  ])("is explained after a failed login if the file %s", async (flaw, content) => {
+    const server = await lab.server({ args: ["--requirepass", "hunter2"] });
+    await writeFile(file("password"), content);
+    const store = await opened(server.url(), { password: file("password") });
+    await expect.poll(() => store.status().reason, SOON).toContain(`. The password file ${flaw}`);
+    expect(store.status().reason).not.toContain("hunter2");
+  });
+
+  it("may end with a line break of its own", async () => {
+    const server = await lab.server({ args: ["--requirepass", "hunter2\n"] });
+    await writeFile(file("password"), "hunter2\n\n");
+    const store = await opened(server.url(), { password: file("password") });
+    await expect.poll(() => store.status().serving, SOON).toBe(true);
+  });
 });
 
 describe("files for TLS", () => {
