@@ -12,6 +12,7 @@ export const STORE_USAGE = `npm run chaos -- store [--store ${STORE_KINDS.join("
                        [--durability ${DURABILITIES.join("|")}] [--faults a,b] [--rounds 1] [--seed n] [--released]
 
 Runs effects and inbox events through two sidecars while their store fails. Each master has AOF and one replica.
+On sentinel-spare it has two, and the only fault is SENTINEL FAILOVER, which is a race: use an idle machine.
 With replicas:1 no acknowledged write may be lost, and with none every loss must be reported. An effect may only start
 again with a higher token, other lanes must keep serving, and service must resume within 5 s of a repair.
 On postgres, three sidecars also race on the same keys, streams and queues, and replicas:1 means a synchronous replica.

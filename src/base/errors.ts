@@ -146,6 +146,10 @@ export class OncewardError extends Error {
   asNotStored(): OncewardError {
     return new OncewardError(this.code, this.message, { ...this, cause: this.cause, isNotStored: true });
   }
+
+  asNeverFailOpen(): OncewardError {
+    return new OncewardError(this.code, this.message, { ...this, cause: this.cause, neverFailOpen: true });
+  }
 }
 
 /**

@@ -44,6 +44,7 @@ export function observedStore(store: IdempotencyStore, observers: Observers): Id
     watch: (at, wake) => store.watch(at, wake),
     shardOf: (at) => store.shardOf(at),
     ...(store.firstLeases && { firstLeases: store.firstLeases.bind(store) }),
+    ...(store.whenResumed && { whenResumed: store.whenResumed.bind(store) }),
     ...(store.lossConfirmation && { lossConfirmation: store.lossConfirmation }),
     ...(store.own && { own: store.own }),
     status: () => store.status(),

@@ -18,6 +18,7 @@ import type { ServiceDeps } from "../context.ts";
 import { type ErrorStatus, toErrorStatus } from "../status.ts";
 import { beginMany, prepareBegin } from "./begin.ts";
 import { completeMany, prepareComplete } from "./complete.ts";
+import { waitOutPause } from "./store-pause.ts";
 
 /** The bytes reserved for each item of the response, besides the strings and bodies of its record. */
 const ITEM_BYTES = 768;
@@ -140,6 +141,8 @@ export async function beginBatch(
   { items }: BeginBatchRequest__Output,
   caller: Caller,
 ): Promise<BeginBatchResponse> {
+  const pause = deps.store.whenResumed?.();
+  if (pause !== undefined) await waitOutPause(pause, caller);
   // An item must not wait, because it could wait for another item of the same batch.
   const prepare = (item: BeginRequest__Output) => prepareBegin(deps, item, caller, 0);
   return { items: await runBatch(deps, items, { identity: caller.identity, prepare, run: beginMany }) };

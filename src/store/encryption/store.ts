@@ -70,6 +70,7 @@ export function encryptedStore(
     watch: (at, wake) => store.watch(at, wake),
     shardOf: (at) => store.shardOf(at),
     ...(store.firstLeases && { firstLeases: store.firstLeases.bind(store) }),
+    ...(store.whenResumed && { whenResumed: store.whenResumed.bind(store) }),
     ...(store.lossConfirmation && { lossConfirmation: store.lossConfirmation }),
     ...(store.own && { own: store.own }),
     close: () => store.close(),

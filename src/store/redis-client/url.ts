@@ -29,7 +29,18 @@ export interface Discovery {
   readonly Connector: NonNullable<RedisOptions["Connector"]>;
   /** What is wrong with a sentinel; undefined = nothing. */
   readonly problem: { readonly message: string } | undefined;
+  /** Call it before the first connection. */
+  watchFailovers(listener: FailoverListener): void;
   close(): void;
+}
+
+export interface FailoverListener {
+  /** A sentinel has started to replace a master that is still up. */
+  started(): void;
+  /** Another server is the master now. The connection to the old one is about to close. */
+  switched(): void;
+  /** The ACL of the sentinel at this address hides the start of a failover. */
+  cannotListen(sentinel: string, fix: string): void;
 }
 
 /** @throws unless it has one of the forms above, which the configuration has checked before. */

@@ -3,6 +3,7 @@
  * batcher writes it, and the reply comes back to `settle`.
  */
 
+import { OncewardError } from "../../base/errors.ts";
 import { locationOf, type RecordAddress, type RecordLocation } from "../../domain/address.ts";
 import { type BeginCommand, type BeginOutcome, newAttempt } from "../../domain/begin.ts";
 import type { RunningRecord } from "../../domain/record.ts";
@@ -94,7 +95,8 @@ abstract class RedisCall<T> implements BatchedCall, ReplyContext {
   }
 
   fail(fault: unknown): void {
-    this.callbacks.reject(fault);
+    const isGuarded = fault instanceof OncewardError && this.shard.monitor.pause.forbidsFailOpen;
+    this.callbacks.reject(isGuarded ? fault.asNeverFailOpen() : fault);
   }
 }
 

@@ -148,6 +148,11 @@ export class RedisStore implements IdempotencyStore {
     return String(answer) === "first";
   }
 
+  /** Only a store behind Sentinel pauses, and it has one shard. */
+  whenResumed(): Promise<void> | undefined {
+    return this.#shards.all[0]?.monitor.pause.waitFor("begin");
+  }
+
   status(): StoreStatus {
     const { shards, warnings, gaps } = this.#shards.report();
     const serving = this.#shards.isServing;

@@ -1,4 +1,4 @@
-/** A Sentinel group or a Redis Cluster with one replica per master, and the faults that can be injected into it. */
+/** A Sentinel group or a Redis Cluster, and the faults that can be injected into it. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { LANES } from "../../../src/store/redis/cluster/lanes.ts";
 import { RedisCluster } from "../../support/redis-cluster.ts";
@@ -6,7 +6,8 @@ import type { GroupOptions, ServerGroup } from "../../support/redis-group.ts";
 import { RedisSentinel } from "../../support/redis-sentinel.ts";
 import type { RedisServer } from "../../support/redis-server.ts";
 
-export const STORE_KINDS = ["sentinel", "cluster", "postgres"] as const;
+/** Each master has one replica. In `sentinel-spare` it has two, so a replaced master can still confirm writes. */
+export const STORE_KINDS = ["sentinel", "sentinel-spare", "cluster", "postgres"] as const;
 export type StoreKind = (typeof STORE_KINDS)[number];
 
 export const FAULTS = {
@@ -14,7 +15,7 @@ export const FAULTS = {
   restart: "a master is killed and restarted immediately",
   isolate: "a master loses its replica, and is killed a second later",
   freeze: "a master is frozen until after the failover",
-  failover: "a planned failover",
+  failover: "a planned failover, such as a plain SENTINEL FAILOVER",
   move: "slots move to a new node and back (cluster only)",
   cut: "all responses are dropped, and then the connections are cut (postgres only)",
   lose: "the responses to some commits are lost (postgres only)",
@@ -46,7 +47,7 @@ export abstract class FaultyStore {
   protected abstract readonly group: ServerGroup;
 
   static async start(kind: Exclude<StoreKind, "postgres">, options: GroupOptions = {}): Promise<FaultyStore> {
-    const all = { ...SERVERS, ...options, replicas: 1 };
+    const all = { ...SERVERS, ...options, replicas: kind === "sentinel-spare" ? 2 : 1 };
     return kind === "cluster"
       ? new FaultyCluster(await RedisCluster.start(all))
       : new FaultySentinel(await RedisSentinel.start(all));
@@ -93,7 +94,7 @@ export abstract class FaultyStore {
 
 class FaultySentinel extends FaultyStore {
   readonly url: string;
-  readonly faults = MASTER_FAULTS;
+  readonly faults: readonly Fault[];
   protected readonly group: ServerGroup;
   readonly #sentinel: RedisSentinel;
 
@@ -102,9 +103,10 @@ class FaultySentinel extends FaultyStore {
     this.#sentinel = sentinel;
     this.url = sentinel.url();
     this.group = sentinel.group;
+    this.faults = sentinel.nodes.length > 2 ? ["failover"] : MASTER_FAULTS;
   }
 
-  settled = () => this.#sentinel.settled(1);
+  settled = () => this.#sentinel.settled(this.#sentinel.nodes.length - 1);
   protected masters = async () => [await this.#sentinel.master()];
   protected masterOf = () => this.#sentinel.master();
   protected failover = () => this.#sentinel.failover();

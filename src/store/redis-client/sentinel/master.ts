@@ -3,14 +3,14 @@ import { runEvery } from "../../../base/wait.ts";
 import type { AddressMap } from "../../../config/redis/address-map.ts";
 import { formatHostPort, type SeedUrl } from "../../../config/redis/seed-url.ts";
 import { Refusal } from "../refusal.ts";
-import { announcedEndpoint, type Discovery, type RedisEndpoint, seedEndpoint } from "../url.ts";
+import { announcedEndpoint, type Discovery, type FailoverListener, type RedisEndpoint, seedEndpoint } from "../url.ts";
 import { connectorFor } from "./connector.ts";
 import { type MasterView, Sentinel, type SentinelDeps } from "./sentinel.ts";
 
 /** Failovers are announced by a message. Polling covers a lost message and a changed configuration, ms. */
 const POLL_MS = 5000;
 
-export interface SentinelMasterDeps extends Omit<SentinelDeps, "endpoint" | "masterName" | "onNews"> {
+export interface SentinelMasterDeps extends Omit<SentinelDeps, "endpoint" | "masterName" | "onNews" | "failovers"> {
   readonly addressMap?: AddressMap | undefined;
   /** The sentinels' ACL user; empty or absent = their default user. */
   readonly sentinelUsername?: string | undefined;
@@ -27,6 +27,7 @@ export class SentinelMaster implements RedisEndpoint, Discovery {
   /** Empty until the first connection is needed. */
   #sentinels: readonly Sentinel[] = [];
   #current: RedisEndpoint | undefined;
+  #failovers: FailoverListener | undefined;
   #stopPolling: (() => void) | undefined;
   #isClosed = false;
 
@@ -71,6 +72,10 @@ export class SentinelMaster implements RedisEndpoint, Discovery {
     this.#listeners.add(listener);
   }
 
+  watchFailovers(listener: FailoverListener): void {
+    this.#failovers = listener;
+  }
+
   /**
    * Queries the sentinels. Returns when a majority has named a master or all have finished, so that neither a frozen
    * sentinel nor one with an old configuration decides. If none names a master, the last known one stays in use.
@@ -82,7 +87,14 @@ export class SentinelMaster implements RedisEndpoint, Discovery {
     let named = 0;
     const queries = this.#sentinels.map(async (sentinel) => {
       await sentinel.query();
-      if (viewOf(sentinel) !== undefined && ++named > this.#sentinels.length / 2) majority.resolve();
+      const view = viewOf(sentinel);
+      if (view === undefined) return;
+      if (++named > this.#sentinels.length / 2) {
+        majority.resolve();
+        this.#choose(); // also after a later response, because one sentinel knows of a promotion first
+      }
+      const isCurrent = this.announced === undefined || this.announced === formatHostPort(view);
+      if (isCurrent && sentinel.takeFailoverStart()) this.#failovers?.started();
     });
     await Promise.race([majority.promise, Promise.all(queries)]);
     this.#choose();
@@ -103,6 +115,7 @@ export class SentinelMaster implements RedisEndpoint, Discovery {
       ...this.#deps,
       masterName: url.masterName,
       onNews: refresh,
+      failovers: this.#failovers,
       secrets: () => {
         const { secureContext, sentinelPassword } = secrets?.() ?? {};
         return { secureContext, password: sentinelPassword };
@@ -118,6 +131,7 @@ export class SentinelMaster implements RedisEndpoint, Discovery {
     const newest = views.filter(({ epoch }) => views.every((other) => other.epoch <= epoch));
     const [view] = newest;
     if (view === undefined || newest.some((one) => formatHostPort(one) === this.announced)) return;
+    if (this.#current !== undefined) this.#failovers?.switched();
     this.#current = announcedEndpoint(this.#url, { host: view.host, port: view.port }, this.#deps.addressMap);
     for (const listener of this.#listeners) listener();
   }

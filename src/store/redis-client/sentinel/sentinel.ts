@@ -3,22 +3,28 @@ import type { HostPort } from "../../../config/redis/seed-url.ts";
 import { Connection, isTimeout, refusalIn } from "../connection.ts";
 import { type DriverDeps, newDriver } from "../driver.ts";
 import { Refusal } from "../refusal.ts";
-import type { RedisEndpoint } from "../url.ts";
+import type { FailoverListener, RedisEndpoint } from "../url.ts";
 
 const SETTING = "ONCEWARD_STORE";
 const LOGIN_SETTINGS = "ONCEWARD_REDIS_SENTINEL_PASSWORD_FILE and, for an ACL user, ONCEWARD_REDIS_SENTINEL_USERNAME";
 const SWITCH_CHANNEL = "+switch-master";
+/** Only the sentinel that leads a failover publishes these. The first comes at least 100 ms before the promotion. */
+const LEADER_CHANNELS = ["+try-failover", "+promoted-slave"];
 
 export interface SentinelDeps extends Pick<DriverDeps, "commandTimeout" | "connectTimeout" | "random" | "secrets"> {
   readonly endpoint: RedisEndpoint;
   readonly masterName: string;
   /** Called when the sentinel may know of a new master. */
   readonly onNews: () => void;
+  /** Undefined if the start of a failover does not matter. */
+  readonly failovers: Pick<FailoverListener, "cannotListen"> | undefined;
 }
 
 /** The master according to one sentinel. Each failover raises the epoch. */
 export interface MasterView extends HostPort {
   readonly epoch: number;
+  /** True while the sentinel replaces this master although it is up, as for `SENTINEL FAILOVER`. */
+  readonly isLeaving: boolean;
 }
 
 /** One sentinel: a connection for queries, and one that listens for failovers. */
@@ -32,6 +38,8 @@ export class Sentinel {
   readonly #subscriber: Redis;
   readonly #firstAttempt = Promise.withResolvers<void>();
   #down: Refusal | undefined;
+  #isStartTaken = false;
+  #lacksLeaderChannels = false;
 
   constructor(deps: SentinelDeps) {
     this.#deps = deps;
@@ -51,7 +59,8 @@ export class Sentinel {
     });
     this.#subscriber = newDriver({ ...deps, onReady: () => void this.#subscribe(), onDown: () => {} });
     this.#subscriber.on("message", (_channel: string, message: string) => {
-      if (message.startsWith(`${deps.masterName} `)) deps.onNews();
+      if (message.startsWith(`master ${deps.masterName} `)) this.#isStartTaken = false; // +try-failover
+      if (message.split(" ").includes(deps.masterName)) deps.onNews();
     });
     this.#connection.open();
     this.#subscriber.connect().catch(() => {}); // the driver retries, and the other connection reports the reason
@@ -65,7 +74,15 @@ export class Sentinel {
   async query(): Promise<void> {
     await this.#firstAttempt.promise;
     if (this.subscriptionProblem !== undefined) void this.#subscribe();
+    else if (this.#lacksLeaderChannels) void this.#subscribeToLeader();
     this.latest = await this.#readMaster().catch((error: unknown) => this.#explain(error));
+  }
+
+  /** Returns true once for each failover that {@link latest} shows before its promotion. */
+  takeFailoverStart(): boolean {
+    const wasTaken = this.#isStartTaken;
+    this.#isStartTaken = !(this.latest instanceof Refusal) && this.latest?.isLeaving === true;
+    return this.#isStartTaken && !wasTaken;
   }
 
   close(): void {
@@ -85,7 +102,12 @@ export class Sentinel {
     if (!Array.isArray(address.value)) return this.#unknownMaster();
     if (state.status === "rejected") throw state.reason;
     const epoch = Number(fieldOf(state.value, "config-epoch"));
-    return { host: String(address.value[0]).toLowerCase(), port: Number(address.value[1]), epoch };
+    const [host = "", port] = address.value.map(String);
+    const flags = fieldOf(state.value, "flags").split(",");
+    // From the promotion until the failover ends, the two replies name different servers.
+    const isPromoted = host !== fieldOf(state.value, "ip") || port !== fieldOf(state.value, "port");
+    const isLeaving = flags.includes("failover_in_progress") && !flags.includes("s_down") && !isPromoted;
+    return { host: host.toLowerCase(), port: Number(port), epoch, isLeaving };
   }
 
   async #unknownMaster(): Promise<Refusal> {
@@ -111,13 +133,28 @@ export class Sentinel {
     try {
       await this.#subscriber.subscribe(SWITCH_CHANNEL);
       this.subscriptionProblem = undefined;
+      await this.#subscribeToLeader();
       this.#deps.onNews(); // a message may have been missed
     } catch (error) {
-      if (!(error instanceof Error && error.message.startsWith("NOPERM"))) return;
+      if (!isDenied(error)) return;
       const fix = `grant +subscribe &${SWITCH_CHANNEL}`;
       this.subscriptionProblem = new Refusal("NOPERM", `failovers are noticed late (NOPERM): ${fix}`);
     }
   }
+
+  /** A separate command, because an ACL without these channels would reject the other channel too. */
+  async #subscribeToLeader(): Promise<void> {
+    const { failovers } = this.#deps;
+    if (failovers === undefined) return;
+    const lacks = await this.#subscriber.subscribe(...LEADER_CHANNELS).then(() => false, isDenied);
+    const fix = `grant &${LEADER_CHANNELS.join(" &")} on this sentinel`;
+    if (lacks && !this.#lacksLeaderChannels) failovers.cannotListen(this.address, fix);
+    this.#lacksLeaderChannels = lacks;
+  }
+}
+
+function isDenied(error: unknown): boolean {
+  return error instanceof Error && error.message.startsWith("NOPERM");
 }
 
 /** Reads a field of a reply that alternates names and values. */

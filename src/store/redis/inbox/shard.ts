@@ -70,6 +70,8 @@ export class InboxShard {
     const { monitor } = this.shard;
     for (let isFirst = true; ; isFirst = false) {
       if (monitor.recheck !== undefined) await monitor.recheck;
+      // The script gets the number of the last write, which a loss in the failover resets.
+      if (monitor.pause.waitFor() !== undefined) await monitor.pause.waitFor();
       const result = await this.#send(name, keys, args);
       if (result !== WRITE_MISSING) return result.reply;
       monitor.noteMissingWrite();

@@ -35,6 +35,7 @@ export interface BatcherDeps extends RecoveryDeps {
   readonly keys: ShardKeys;
   readonly monitor: RecoveryDeps["monitor"] &
     Pick<ShardMonitor, "lastServed" | "mayHaveLostRecords" | "noteWrongStamp" | "sidecarIndex"> & {
+      readonly pause: Pick<ShardMonitor["pause"], "waitFor">;
       readonly node: Pick<RedisNode, "flusher">;
     };
 }
@@ -75,6 +76,11 @@ export class Batcher implements Flushable {
     if (this.#closing !== undefined) {
       const details = { shard, retryAfterMs: RETRY_AFTER_MS, neverFailOpen: true };
       call.fail(new OncewardError("STORE_UNAVAILABLE", `shard ${shard} is closed`, details).asNotStored());
+      return;
+    }
+    const paused = monitor.pause.waitFor(call.script);
+    if (paused !== undefined) {
+      void paused.then(() => this.#recovery.requeue([call]));
       return;
     }
     // `recheck` is pending while the monitor checks whether the server has lost data.
@@ -150,7 +156,7 @@ export class Batcher implements Flushable {
     });
     // The server may have changed since these calls were queued. `add` then keeps them until it has been checked.
     const isOnUncheckedServer = monitor.recheck !== undefined || (lane !== undefined && !monitor.isServed);
-    if (isOnUncheckedServer) {
+    if (isOnUncheckedServer || monitor.pause.waitFor(name) !== undefined) {
       this.#recovery.requeue(calls);
       return;
     }

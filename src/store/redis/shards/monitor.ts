@@ -16,17 +16,18 @@ import { TOKEN_BYTES } from "../scripts/keys.ts";
 import { FORMAT_TOO_LOW, MOVED_AWAY, type WrongStamp } from "../scripts/reply-values.ts";
 import { keepClosed, movedIdentity } from "./copy-mark.ts";
 import { decideShardState, type ShardDecision } from "./decide-state.ts";
+import { FailoverPause } from "./failover-pause.ts";
 import { ShardFormat } from "./format/shard-format.ts";
 import { LastServed } from "./last-served.ts";
 import { ownLastWrite, readLastWrites } from "./last-writes.ts";
 import { changeMarker, newShardMarker, type ShardIdentity } from "./marker.ts";
 import type { NodeListener, RedisNode } from "./node.ts";
 import { inspectServer, isReplica, probeFailure, probeShard, type ShardProbe } from "./probe.ts";
-import { PROBE_AGAIN_MS, PROBE_SOON_MS, ProbeTimer } from "./probe-timer.ts";
+import { PROBE_AGAIN_MS, PROBE_PAUSED_MS, PROBE_SOON_MS, ProbeTimer } from "./probe-timer.ts";
 import { evicts, hasNewEvictions, type ServerFacts } from "./server-info.ts";
 import type { ShardDeps } from "./shard-deps.ts";
 import { BEGINNING, Stamper, type StampOptions } from "./stamper.ts";
-import { PROBING, type ShardState, StateTracker, tableChanged } from "./state.ts";
+import { NOT_DURABLE, PROBING, type ShardState, StateTracker, tableChanged } from "./state.ts";
 import { ShardWarnings } from "./warnings.ts";
 
 /**
@@ -41,6 +42,7 @@ export class ShardMonitor implements NodeListener {
   recheck: Promise<void> | undefined;
   readonly lastServed = new LastServed();
   readonly format: ShardFormat;
+  readonly pause: FailoverPause;
   readonly #deps: ShardDeps;
   readonly #tracker: StateTracker;
   readonly #warnings: ShardWarnings;
@@ -65,6 +67,8 @@ export class ShardMonitor implements NodeListener {
     this.#stamper = new Stamper({ ...deps, connection: () => this.connection, warnings: this.#warnings });
     this.format = new ShardFormat({ ...deps, connection: () => this.connection });
     this.#timer = new ProbeTimer({ probe: () => this.probe(), reconnect: () => this.connection.reconnect() });
+    this.pause = new FailoverPause({ ...deps, state: () => this.state });
+    this.node.watchFailovers(this.pause);
     this.node.attach(this);
   }
 
@@ -189,6 +193,7 @@ export class ShardMonitor implements NodeListener {
 
   close(): void {
     this.#tracker.close();
+    this.pause.end();
     this.#endRecheck();
     this.#forgetConnection();
   }
@@ -203,6 +208,7 @@ export class ShardMonitor implements NodeListener {
 
   #setState(state: ShardState): void {
     if (this.#tracker.set(state)) this.#deps.peers.shardChanged();
+    this.pause.noteState(state);
   }
 
   #setIdentity(identity: ShardIdentity): void {
@@ -371,9 +377,10 @@ export class ShardMonitor implements NodeListener {
     const replays = refusal?.isUnsupported || this.node.flusher.barrier ? "" : ". Results are still replayed";
     const reason = refusal === undefined ? "" : `it rejects writes: ${refusal.message}${replays}`;
     this.#setState({ kind: "serving", reason, code: refusal?.code, isUnsupported: refusal?.isUnsupported });
-    // After a restart of the server another sidecar may still find that something is missing.
     const runId = facts?.runId || lastRun?.id; // some servers report no run id
-    if (refusal !== undefined || runId !== lastRun?.id) this.#timer.probeIn(PROBE_AGAIN_MS);
+    if (refusal?.code === NOT_DURABLE && this.pause.waitFor() !== undefined) this.#timer.probeIn(PROBE_PAUSED_MS);
+    // After a restart of the server another sidecar may still find that something is missing.
+    else if (refusal !== undefined || runId !== lastRun?.id) this.#timer.probeIn(PROBE_AGAIN_MS);
   }
 
   /** A periodic check between probes, because settings can change and another sidecar may have detected a loss. */

@@ -10,6 +10,7 @@ import { Connection, type ConnectionDeps } from "../../redis-client/connection.t
 import type { DriverDeps } from "../../redis-client/driver.ts";
 import { needlessLogin } from "../../redis-client/login.ts";
 import type { Refusal } from "../../redis-client/refusal.ts";
+import type { FailoverListener } from "../../redis-client/url.ts";
 import type { StoreScripts } from "../scripts/load.ts";
 import type { DurableMode } from "./durability/mode.ts";
 import { Flusher } from "./flusher.ts";
@@ -98,6 +99,11 @@ export class RedisNode {
   /** Undefined unless the server is found through Sentinel. */
   get masterName(): string | undefined {
     return this.#deps.endpoint.discovery?.masterName;
+  }
+
+  /** Reports Sentinel's failovers, if ONCEWARD_DURABILITY promises that writes survive them. */
+  watchFailovers(listener: FailoverListener): void {
+    if (this.#deps.durable?.waitsForReplicas) this.#deps.endpoint.discovery?.watchFailovers(listener);
   }
 
   /** What an acknowledged write survives on this server, for an operator. */

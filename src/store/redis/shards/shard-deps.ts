@@ -4,6 +4,7 @@ import type { DurationMs } from "../../../base/units.ts";
 import type { ShardKeys } from "../scripts/keys.ts";
 import type { StoreScripts } from "../scripts/load.ts";
 import type { ShardPeers } from "./decide-state.ts";
+import type { FailoverPauseDeps } from "./failover-pause.ts";
 import type { ShardFormatDeps } from "./format/shard-format.ts";
 import type { RedisNode } from "./node.ts";
 import type { ProbeDeps, ServerReport, ShardProbe } from "./probe.ts";
@@ -11,7 +12,10 @@ import type { ShardTable } from "./shard-table.ts";
 import type { ShardWarningsDeps } from "./warnings.ts";
 
 /** What a shard and its monitor are created with. */
-export interface ShardDeps extends ShardWarningsDeps, Pick<ShardFormatDeps, "format" | "formatRange"> {
+export interface ShardDeps
+  extends ShardWarningsDeps,
+    Pick<ShardFormatDeps, "format" | "formatRange">,
+    Pick<FailoverPauseDeps, "failoverTimes"> {
   readonly node: RedisNode;
   readonly keys: ShardKeys;
   /** Absent unless the shard is a lane of a cluster. */

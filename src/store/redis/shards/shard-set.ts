@@ -14,6 +14,7 @@ import { parseRedisUrl, type RedisEndpoint } from "../../redis-client/url.ts";
 import { ShardKeys } from "../scripts/keys.ts";
 import type { StoreScripts } from "../scripts/load.ts";
 import type { ShardPeers } from "./decide-state.ts";
+import type { FailoverPauseDeps } from "./failover-pause.ts";
 import { type NodeDeps, RedisNode } from "./node.ts";
 import { isTableComplete } from "./probe.ts";
 import { Shard } from "./shard.ts";
@@ -27,7 +28,9 @@ interface ShardAddress {
   readonly endpoint?: RedisEndpoint;
 }
 
-export interface ShardSetDeps extends Pick<NodeDeps, "secrets" | "durable" | "durability"> {
+export interface ShardSetDeps
+  extends Pick<NodeDeps, "secrets" | "durable" | "durability">,
+    Pick<FailoverPauseDeps, "failoverTimes"> {
   readonly shards: readonly ShardAddress[];
   /** If absent, the addresses that servers announce are used unchanged. */
   readonly addressMap?: AddressMap;

@@ -31,7 +31,7 @@ export class Shard {
 
   status(): ShardStatus {
     const { name, table } = this.#deps;
-    const { kind, reason } = this.monitor.state;
+    const { kind, reason } = this.monitor.pause.keepsReady ? { kind: "serving", reason: "" } : this.monitor.state;
     const about = { name, address: this.monitor.node.address, slots: table.slotsOf(name).length };
     // A serving shard has a reason only while Redis rejects its writes.
     const isRefused = kind === "refused" || (kind === "serving" && reason !== "");
@@ -69,6 +69,7 @@ export class Shard {
     const { lane } = this.#deps;
     for (let isFirst = true; ; isFirst = false) {
       if (monitor.recheck !== undefined) await monitor.recheck;
+      while (monitor.pause.waitFor() !== undefined) await monitor.pause.waitFor();
       if (lane !== undefined && !monitor.isServed) await new Promise<void>((resume) => lane.hold(resume) || resume());
       if (!monitor.isServed) throw monitor.notServed();
       if (lane === undefined) return request(monitor.node);
