@@ -155,6 +155,8 @@ describe("authentication with Sentinel", () => {
     const store = await open(sentinel.url(), { files });
     await reasonOf(store).toContain(`authentication failed (WRONGPASS): check ${setting}`);
     expect(store.status().isUnsupported).toBe(true);
+    passwordFile(sentinel, "sentinels\n\n");
+    await reasonOf(store).toContain("_USERNAME. The password file has a blank line after the password");
     passwordFile(sentinel, "sentinels");
     await serving(store);
     expect(store.status().isUnsupported).toBe(false);

@@ -1,4 +1,5 @@
 import type { Redis } from "ioredis";
+import { passwordFileHint } from "../../../base/password-file.ts";
 import type { HostPort } from "../../../config/redis/seed-url.ts";
 import { Connection, isTimeout, refusalIn } from "../connection.ts";
 import { type DriverDeps, newDriver } from "../driver.ts";
@@ -123,7 +124,10 @@ export class Sentinel {
     if (refusal === undefined) return new Refusal("ETIMEDOUT", "it does not respond: check whether it hangs");
     const { code, message } = refusal;
     if (code === "NOAUTH") return new Refusal(code, `it requires a password (${code}): set ${LOGIN_SETTINGS}`);
-    if (code === "WRONGPASS") return new Refusal(code, `authentication failed (${code}): check ${LOGIN_SETTINGS}`);
+    if (code === "WRONGPASS") {
+      const hint = passwordFileHint(this.#deps.secrets?.().password);
+      return new Refusal(code, `authentication failed (${code}): check ${LOGIN_SETTINGS}${hint}`);
+    }
     if (!/unknown command .sentinel/i.test(message)) return refusal;
     const fix = `use the sentinels' ports (usually 26379) in ${SETTING}, or write redis:// for a single Redis`;
     return new Refusal("NOT_SENTINEL", `it is not a sentinel: ${fix}`);
