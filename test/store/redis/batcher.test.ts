@@ -47,6 +47,7 @@ function batcherAnswering(answer: unknown, ran = { ms: 0 }) {
       notRechecked: () => new OncewardError("STORE_UNAVAILABLE", "not rechecked"),
     },
     explain: (fault: unknown) => fault,
+    pause: { waitFor: () => undefined },
     ...{ sidecarIndex: 7, isServed: true, isFull: false, mayHaveLostRecords: false },
   };
   const about = { name: "a", commandTimeout: durationMs(1000), stamp: Buffer.from("stamp") };
