@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { fingerprint, LEASE, MINUTE, RETENTION, result } from "../support/commands.ts";
+import { address, fingerprint, LEASE, MINUTE, RETENTION, result } from "../support/commands.ts";
 import { reach, type Situation } from "../support/situations.ts";
 import { bodyOf, narrow, resultOf, subjectOf } from "../support/subject.ts";
 import type { Harness } from "./harness.ts";
@@ -240,6 +240,15 @@ function duplicates(on: () => Harness): void {
     await subject.begin({}, { isRepeat: true });
     await subject.begin();
     await expect.poll(async () => (await subject.read()).duplicates).toBe(2);
+  });
+
+  it("does not increase when a waiting inner call checks the record again", async () => {
+    const parent = address();
+    const subject = await reach(on(), "with a live lease", { parent });
+    await subject.begin({ parent }, { isRepeat: true });
+    await subject.begin({ parent }, { notifyWhenEnded: true, isRepeat: true });
+    await subject.begin({ parent });
+    await expect.poll(async () => (await subject.read()).duplicates).toBe(1);
   });
 
   it("does not increase with a resume, a retry or a takeover", async () => {

@@ -148,7 +148,7 @@ describe.each(["redis", "redis-cluster"])("a sidecar that stays on the old maste
     expect(unreported(store, [lost])).toEqual([]);
   });
 
-  it("extends a window that starts after its first lost write", async () => {
+  it.each([0, 1])("extends a window that starts after its first lost write, and has %i more", async (inside) => {
     const { master, replica, sidecar } = await group(scheme);
     const [first, second, late] = [await sidecar(), await sidecar(), await sidecar()];
     await write(late.store);
@@ -157,6 +157,7 @@ describe.each(["redis", "redis-cluster"])("a sidecar that stays on the old maste
     first.proxy.switchTo(replica);
     await write(first.store);
     await write(second.store);
+    if (inside > 0) await write(late.store);
     for (const { proxy, store } of [second, late]) {
       proxy.switchTo(replica);
       await check(store);

@@ -70,6 +70,18 @@ export function staleCases(open: OpenLab): void {
     expect([await staleKeys(lab), await staleKeys(lab, { ...ORDERS, target: "b" })]).toEqual([[], ["late"]]);
   });
 
+  it("lists an event that another target has yet to drop, while a later one waits", async () => {
+    const lab = await open({ topic: { order: "newer", targets: ["a", "b"] } });
+    const b = { ...ORDERS, target: "b" };
+    await enqueueInTurn(lab, "sent-5");
+    await lab.call("PauseQueue", { ...ORDERS, ...REASON });
+    await lab.enqueue("late", "s", 2);
+    await lab.settle({ waiting: 1 });
+    await lab.call("PauseQueue", { ...b, ...REASON });
+    await lab.enqueue("next", "s", 6);
+    expect([await staleKeys(lab), await staleKeys(lab, b)]).toEqual([[], ["late"]]);
+  });
+
   it("logs a STRICT_NEXT event that a higher epoch has made stale", async () => {
     const lab = await open();
     const begin = (epoch: number, sequence: number) => {
