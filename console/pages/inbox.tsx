@@ -82,7 +82,7 @@ export function InboxPage(): VNode {
   return (
     <Page title="Inbox" about="Stored webhooks and events, and their delivery to each target.">
       <Loaded query={query}>
-        {({ queues, sources }) =>
+        {({ queues, sources, unlistedTopics }) =>
           queues.length === 0 ? (
             <Card>
               <Empty icon="inbox" title="This namespace has no inbox">
@@ -100,7 +100,7 @@ export function InboxPage(): VNode {
                   id={({ source, target }) => [source, target]}
                 />
               </Card>
-              <OutboxCard sources={sources} />
+              <OutboxCard sources={sources} unlistedTopics={unlistedTopics} />
               <Card title="Storage" about="A source rejects new events when its backlog is full.">
                 <Table label="Sources" rows={sources} columns={SOURCE_COLUMNS} id={({ source }) => source} />
               </Card>

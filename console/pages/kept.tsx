@@ -4,6 +4,7 @@ import { call, type Messages, readPage } from "../lib/api.ts";
 import { useQuery } from "../lib/query.ts";
 import { href, type Params } from "../lib/route.ts";
 import { useSession } from "../lib/session.ts";
+import { State } from "../ui/badge.tsx";
 import { Filters, type Input } from "../ui/form.tsx";
 import { Card, Empty, Loaded, Page } from "../ui/layout.tsx";
 import { type Column, PagedTable } from "../ui/table.tsx";
@@ -67,6 +68,7 @@ function KeptEvents({ params, state }: { readonly params: Params; readonly state
     ["Stream", "wide", (row) => <Text of={row.sequence ? `#${row.sequence} in ${row.stream}` : row.stream} short />],
     ["Attempts", "number", ({ attempts }) => attempts],
     ["Accepted", "fit", ({ acceptedAt }) => <Time at={acceptedAt} ago />],
+    state === "STALE" && ["State", "fit", (row) => <State of={row.sentAnywayAt ? "SENT_ANYWAY" : "STALE"} />],
     state === "DELIVERED" && ["Delivered", "fit", ({ deliveredAt }) => <Time at={deliveredAt} ago />],
   ];
   const heading = (

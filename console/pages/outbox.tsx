@@ -1,5 +1,6 @@
 /** The Inbox page's card for the outbox table. */
 import type { VNode } from "preact";
+import { UNLISTED_TOPIC_ADVICE } from "../../src/domain/inbox/advice.ts";
 import type { Messages } from "../lib/api.ts";
 import { isLagging } from "../lib/findings.ts";
 import { formatCount, formatDuration } from "../lib/format.ts";
@@ -8,9 +9,12 @@ import { Card } from "../ui/layout.tsx";
 import { type Column, Table } from "../ui/table.tsx";
 import { Text } from "../ui/text.tsx";
 
-type Topic = Messages["OutboxTopic"] & { readonly source: string };
+type Topic = Messages["OutboxTopic"] & { readonly source: string; readonly isUnlisted?: boolean };
+
+const UNLISTED = { isUnlisted: true, available: true, rejected: "0", error: UNLISTED_TOPIC_ADVICE };
 
 function statusOf(topic: Topic): VNode {
+  if (topic.isUnlisted) return <Badge tone="warn">Not relayed</Badge>;
   if (!topic.available) return <Badge tone="bad">Unavailable</Badge>;
   if (topic.error !== "") return <Badge tone="warn">Retrying</Badge>;
   if (topic.rejected !== "0") return <Badge tone="bad">Has rejected rows</Badge>;
@@ -31,12 +35,15 @@ const COLUMNS: readonly Column<Topic>[] = [
     "number",
     ({ available, lagMs }) => (available && Number(lagMs) >= 1000 ? formatDuration(Number(lagMs)) : ""),
   ],
-  ["Rejected rows", "number", ({ available, rejected }) => (available ? formatCount(rejected) : "")],
+  ["Rejected rows", "number", (topic) => (topic.available && !topic.isUnlisted ? formatCount(topic.rejected) : "")],
 ];
 
-/** Empty if the sidecar relays none of the sources. */
-export function OutboxCard({ sources }: Pick<Messages["ListQueuesResponse"], "sources">): VNode | null {
-  const topics = sources.flatMap(({ source, outbox }) => (outbox ? [{ ...outbox, source }] : []));
+/** Empty if the namespace does not use the outbox. */
+export function OutboxCard({ sources, unlistedTopics }: Omit<Messages["ListQueuesResponse"], "queues">): VNode | null {
+  const topics: Topic[] = [
+    ...sources.flatMap(({ source, outbox }) => (outbox ? [{ ...outbox, source }] : [])),
+    ...unlistedTopics.map(({ topic, ...rows }) => ({ ...rows, ...UNLISTED, source: topic })),
+  ];
   if (topics.length === 0) return null;
   return (
     <Card title="Outbox" about="Rows in the application's database that have yet to reach the queues.">

@@ -15,6 +15,7 @@ const STATES: Readonly<Record<string, readonly [label: string, tone: Tone, icon:
   PARKED: ["Parked", "warn", "pause"],
   DEAD: ["Dead letter", "bad", "stop"],
   STALE: ["Dropped as stale", "warn", "warning"],
+  SENT_ANYWAY: ["Stale, sent anyway", "good", "ok"],
   SERVING: ["Serving", "good", "ok"],
   VOTING: ["Voting", "good", "ok"],
   JOINING: ["Joining", "warn", "clock"],

@@ -15,7 +15,7 @@ it("shows a rejected row, lag and an outage in the CLI and the console", { timeo
   const status = async () => (await paste(`onceward inbox status -n ${lab.namespace}`, lab.sidecar().listen)).stdout;
   const old = { body: "{}", created_at: ago(2 * DAY) };
   await lab.pause("a");
-  await lab.insert(old, old, { topic: "mails", body: "{}", stream: "s", sequence: 1 });
+  await lab.insert(old, old, { topic: "mails", body: "{}", stream: "s", sequence: 1 }, { topic: "typo", body: "{}" });
   const codes = async () => Object.keys(await lab.warnings()).sort();
   await expect.poll(codes, POLL).toEqual(["OUTBOX_LAGGING", "OUTBOX_ROWS_REJECTED"]);
   expect([Math.round((await lab.metric("outbox_lag")) / 3600), await lab.metric("outbox_rejected")]).toEqual([48, 1]);
@@ -31,6 +31,7 @@ it("shows a rejected row, lag and an outage in the CLI and the console", { timeo
   await user.sees("Outbox rows are delayed");
   await user.follow(/1 outbox row was rejected/);
   await user.sees(select);
+  await user.sees("Not relayed", user.row("typo"));
   await user.sees("The backlog of orders would exceed");
   expect(await flaws(page)).toEqual([]);
   await lab.sql("DROP TABLE onceward_outbox");

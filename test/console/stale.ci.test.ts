@@ -38,6 +38,12 @@ it("sends only the chosen stale event from the console, and only once", { timeou
   await user.close("1 event queued");
   await lab.settle();
   expect((await paste(user.commands[0] ?? "", lab.sidecar().listen)).stdout).toContain("queued 0 events");
+  await page.reload();
+  await user.sees("Stale, sent anyway");
+  expect(await page.getByRole("button", { name: "Send anyway…" }).count()).toBe(0);
+  await page.goBack();
+  await user.sees("Stale, sent anyway", user.row("new-2"));
+  await user.sees("Dropped as stale", user.row("new-1"));
   expect([lab.bodies(), problems]).toEqual([["old-500", "new-2"], []]);
 });
 
@@ -55,6 +61,10 @@ it("shows stale events in each command, and prints one that sends only the chose
   await run(/onceward inbox replay .*/.exec(shown)?.[0]);
   await lab.settle();
   expect(lab.bodies()).toEqual(["old-500", "new-2"]);
+  const sent = await inbox("show orders new-2");
+  expect(sent).toMatch(/^a +STALE \(sent anyway\)/m);
+  expect(sent).not.toContain("onceward inbox replay");
+  expect(await run(list)).toMatch(/new-1 .* STALE +0 .*\nnew-2 .* STALE \(sent anyway\) /);
 });
 
 it("says how to send an event whose stream is shown truncated", { timeout: 300_000 }, async () => {

@@ -152,6 +152,9 @@ it("leaves the rows of other topics untouched, and warns about those that have w
   await lab.rows(rows.map(({ topic }) => ({ topic, error: null })));
   expect(await lab.warnings()).toEqual({ OUTBOX_TOPIC_UNKNOWN: expect.stringContaining("rows of mails, removed in") });
   expect(await lab.metric("outbox_unknown_topics")).toBe(2);
+  const { stdout } = await paste(`onceward inbox status -n ${lab.namespace}`, lab.sidecar().listen);
+  expect(stdout.match(/^\w+(?= +onceward_outbox .* not relayed)/gm)).toEqual(["mails", "recent", "removed"]);
+  expect((await lab.client().call("InboxService/ListQueues", { namespace: "other" })).unlistedTopics).toEqual([]);
 });
 
 it("relays from a table in a schema, whose name is a keyword", async () => {

@@ -22,6 +22,9 @@ export function staleRisks(order: string, hasRecord: boolean): string {
   return `${risk}${attempted} If an operator discarded it, the audit log says why.`;
 }
 
+export const UNLISTED_TOPIC_ADVICE =
+  "Unless another service relays these rows, correct their topic, or add it to topics and outbox.topics and restart";
+
 export function outboxGapAdvice(table: string): string {
   return `Do not skip an event that still has a row in ${table}. That row is sent when it is due and has no error.`;
 }

@@ -23,7 +23,11 @@ export function listCases(open: OpenLab): void {
       expect([source?.backlogBytes, source?.keptBytes].map((bytes) => Math.floor(Number(bytes) / 1024))).toEqual([
         3, 1,
       ]);
-      expect(await lab.call("ListQueues", { namespace: "other" })).toEqual({ queues: [], sources: [] });
+      expect(await lab.call("ListQueues", { namespace: "other" })).toEqual({
+        queues: [],
+        sources: [],
+        unlistedTopics: [],
+      });
     });
 
     it("keeps a queue that was removed from the settings until it is discarded", async () => {

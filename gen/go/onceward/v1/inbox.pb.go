@@ -143,7 +143,7 @@ func (x Delivery_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Delivery_State.Descriptor instead.
 func (Delivery_State) EnumDescriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{7, 0}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{8, 0}
 }
 
 // How the attempt ended.
@@ -209,7 +209,7 @@ func (x DeliveryAttempt_Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use DeliveryAttempt_Outcome.Descriptor instead.
 func (DeliveryAttempt_Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{15, 0}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{16, 0}
 }
 
 // An event for a topic.
@@ -420,9 +420,12 @@ type ListQueuesResponse struct {
 	// The queues, by source and target.
 	Queues []*InboxQueue `protobuf:"bytes,1,rep,name=queues,proto3" json:"queues,omitempty"`
 	// The sources, by name. The queues of a source share its stored events and its limits.
-	Sources       []*InboxSource `protobuf:"bytes,2,rep,name=sources,proto3" json:"sources,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Sources []*InboxSource `protobuf:"bytes,2,rep,name=sources,proto3" json:"sources,omitempty"`
+	// The topics that have due rows in the outbox table, but that this sidecar does not relay, by name. A topic that is
+	// not in its settings is listed in each namespace that uses the table. With over 100 such topics, some may be missing.
+	UnlistedTopics []*UnlistedTopic `protobuf:"bytes,3,rep,name=unlisted_topics,json=unlistedTopics,proto3" json:"unlisted_topics,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ListQueuesResponse) Reset() {
@@ -465,6 +468,13 @@ func (x *ListQueuesResponse) GetQueues() []*InboxQueue {
 func (x *ListQueuesResponse) GetSources() []*InboxSource {
 	if x != nil {
 		return x.Sources
+	}
+	return nil
+}
+
+func (x *ListQueuesResponse) GetUnlistedTopics() []*UnlistedTopic {
+	if x != nil {
+		return x.UnlistedTopics
 	}
 	return nil
 }
@@ -669,6 +679,70 @@ func (x *OutboxTopic) GetError() string {
 	return ""
 }
 
+// Outbox rows whose topic is not in `outbox.topics` or `topics`. Another service may relay them.
+type UnlistedTopic struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The rows' `topic`.
+	Topic string `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
+	// The table's name.
+	Table string `protobuf:"bytes,2,opt,name=table,proto3" json:"table,omitempty"`
+	// How long the next row has waited, in milliseconds.
+	LagMs         uint64 `protobuf:"varint,3,opt,name=lag_ms,json=lagMs,proto3" json:"lag_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UnlistedTopic) Reset() {
+	*x = UnlistedTopic{}
+	mi := &file_onceward_v1_inbox_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UnlistedTopic) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UnlistedTopic) ProtoMessage() {}
+
+func (x *UnlistedTopic) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_inbox_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UnlistedTopic.ProtoReflect.Descriptor instead.
+func (*UnlistedTopic) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *UnlistedTopic) GetTopic() string {
+	if x != nil {
+		return x.Topic
+	}
+	return ""
+}
+
+func (x *UnlistedTopic) GetTable() string {
+	if x != nil {
+		return x.Table
+	}
+	return ""
+}
+
+func (x *UnlistedTopic) GetLagMs() uint64 {
+	if x != nil {
+		return x.LagMs
+	}
+	return 0
+}
+
 // The deliveries of one source to one target.
 type InboxQueue struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -702,7 +776,7 @@ type InboxQueue struct {
 
 func (x *InboxQueue) Reset() {
 	*x = InboxQueue{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[6]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -714,7 +788,7 @@ func (x *InboxQueue) String() string {
 func (*InboxQueue) ProtoMessage() {}
 
 func (x *InboxQueue) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[6]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -727,7 +801,7 @@ func (x *InboxQueue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InboxQueue.ProtoReflect.Descriptor instead.
 func (*InboxQueue) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{6}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *InboxQueue) GetSource() string {
@@ -837,14 +911,16 @@ type Delivery struct {
 	// When the target's 2xx was recorded. Set only in the state `DELIVERED`.
 	DeliveredAt *timestamppb.Timestamp `protobuf:"bytes,12,opt,name=delivered_at,json=deliveredAt,proto3" json:"delivered_at,omitempty"`
 	// The event's type, truncated to 256 bytes. Empty = it has none, or it was not read when the event was accepted.
-	Type          string `protobuf:"bytes,13,opt,name=type,proto3" json:"type,omitempty"`
+	Type string `protobuf:"bytes,13,opt,name=type,proto3" json:"type,omitempty"`
+	// When a Replay with the `run` `stale` delivered the event. Set only in the state `STALE`.
+	SentAnywayAt  *timestamppb.Timestamp `protobuf:"bytes,14,opt,name=sent_anyway_at,json=sentAnywayAt,proto3" json:"sent_anyway_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[7]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -856,7 +932,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[7]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -869,7 +945,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{7}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Delivery) GetKey() string {
@@ -963,6 +1039,13 @@ func (x *Delivery) GetType() string {
 	return ""
 }
 
+func (x *Delivery) GetSentAnywayAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.SentAnywayAt
+	}
+	return nil
+}
+
 // Which deliveries to list. Fields 1 to 9 are the selection; the other requests have the same ones.
 type ListDeliveriesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -992,7 +1075,7 @@ type ListDeliveriesRequest struct {
 
 func (x *ListDeliveriesRequest) Reset() {
 	*x = ListDeliveriesRequest{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[8]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1004,7 +1087,7 @@ func (x *ListDeliveriesRequest) String() string {
 func (*ListDeliveriesRequest) ProtoMessage() {}
 
 func (x *ListDeliveriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[8]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1017,7 +1100,7 @@ func (x *ListDeliveriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeliveriesRequest.ProtoReflect.Descriptor instead.
 func (*ListDeliveriesRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{8}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ListDeliveriesRequest) GetNamespace() string {
@@ -1103,7 +1186,7 @@ type ListDeliveriesResponse struct {
 
 func (x *ListDeliveriesResponse) Reset() {
 	*x = ListDeliveriesResponse{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[9]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1115,7 +1198,7 @@ func (x *ListDeliveriesResponse) String() string {
 func (*ListDeliveriesResponse) ProtoMessage() {}
 
 func (x *ListDeliveriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[9]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1128,7 +1211,7 @@ func (x *ListDeliveriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeliveriesResponse.ProtoReflect.Descriptor instead.
 func (*ListDeliveriesResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{9}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ListDeliveriesResponse) GetDeliveries() []*Delivery {
@@ -1175,7 +1258,7 @@ type GetEventRequest struct {
 
 func (x *GetEventRequest) Reset() {
 	*x = GetEventRequest{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[10]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1187,7 +1270,7 @@ func (x *GetEventRequest) String() string {
 func (*GetEventRequest) ProtoMessage() {}
 
 func (x *GetEventRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[10]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1200,7 +1283,7 @@ func (x *GetEventRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetEventRequest.ProtoReflect.Descriptor instead.
 func (*GetEventRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{10}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *GetEventRequest) GetNamespace() string {
@@ -1290,7 +1373,7 @@ type GetEventResponse struct {
 
 func (x *GetEventResponse) Reset() {
 	*x = GetEventResponse{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[11]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1302,7 +1385,7 @@ func (x *GetEventResponse) String() string {
 func (*GetEventResponse) ProtoMessage() {}
 
 func (x *GetEventResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[11]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1315,7 +1398,7 @@ func (x *GetEventResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetEventResponse.ProtoReflect.Descriptor instead.
 func (*GetEventResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{11}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *GetEventResponse) GetEvent() *StoredEvent {
@@ -1387,7 +1470,7 @@ type StoredEvent struct {
 
 func (x *StoredEvent) Reset() {
 	*x = StoredEvent{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[12]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1399,7 +1482,7 @@ func (x *StoredEvent) String() string {
 func (*StoredEvent) ProtoMessage() {}
 
 func (x *StoredEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[12]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1412,7 +1495,7 @@ func (x *StoredEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoredEvent.ProtoReflect.Descriptor instead.
 func (*StoredEvent) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{12}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *StoredEvent) GetEventId() string {
@@ -1540,7 +1623,7 @@ type EventHeader struct {
 
 func (x *EventHeader) Reset() {
 	*x = EventHeader{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[13]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1552,7 +1635,7 @@ func (x *EventHeader) String() string {
 func (*EventHeader) ProtoMessage() {}
 
 func (x *EventHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[13]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1565,7 +1648,7 @@ func (x *EventHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventHeader.ProtoReflect.Descriptor instead.
 func (*EventHeader) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{13}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *EventHeader) GetName() string {
@@ -1597,14 +1680,16 @@ type TargetRecord struct {
 	// The event is not sent to this target, because its type is not in the target's `events`.
 	Filtered bool `protobuf:"varint,5,opt,name=filtered,proto3" json:"filtered,omitempty"`
 	// The event is in the state `Delivery.STALE` for this target.
-	Stale         bool `protobuf:"varint,6,opt,name=stale,proto3" json:"stale,omitempty"`
+	Stale bool `protobuf:"varint,6,opt,name=stale,proto3" json:"stale,omitempty"`
+	// When a Replay with the `run` `stale` delivered the event. Set only with `stale`.
+	SentAnywayAt  *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=sent_anyway_at,json=sentAnywayAt,proto3" json:"sent_anyway_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *TargetRecord) Reset() {
 	*x = TargetRecord{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[14]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1616,7 +1701,7 @@ func (x *TargetRecord) String() string {
 func (*TargetRecord) ProtoMessage() {}
 
 func (x *TargetRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[14]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1629,7 +1714,7 @@ func (x *TargetRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TargetRecord.ProtoReflect.Descriptor instead.
 func (*TargetRecord) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{14}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *TargetRecord) GetTarget() string {
@@ -1674,6 +1759,13 @@ func (x *TargetRecord) GetStale() bool {
 	return false
 }
 
+func (x *TargetRecord) GetSentAnywayAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.SentAnywayAt
+	}
+	return nil
+}
+
 // One attempt to send an event to a target.
 type DeliveryAttempt struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1698,7 +1790,7 @@ type DeliveryAttempt struct {
 
 func (x *DeliveryAttempt) Reset() {
 	*x = DeliveryAttempt{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[15]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1710,7 +1802,7 @@ func (x *DeliveryAttempt) String() string {
 func (*DeliveryAttempt) ProtoMessage() {}
 
 func (x *DeliveryAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[15]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1723,7 +1815,7 @@ func (x *DeliveryAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeliveryAttempt.ProtoReflect.Descriptor instead.
 func (*DeliveryAttempt) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{15}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *DeliveryAttempt) GetNumber() uint32 {
@@ -1802,7 +1894,7 @@ type ListGapsRequest struct {
 
 func (x *ListGapsRequest) Reset() {
 	*x = ListGapsRequest{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[16]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1814,7 +1906,7 @@ func (x *ListGapsRequest) String() string {
 func (*ListGapsRequest) ProtoMessage() {}
 
 func (x *ListGapsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[16]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1827,7 +1919,7 @@ func (x *ListGapsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGapsRequest.ProtoReflect.Descriptor instead.
 func (*ListGapsRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{16}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ListGapsRequest) GetNamespace() string {
@@ -1906,7 +1998,7 @@ type ListGapsResponse struct {
 
 func (x *ListGapsResponse) Reset() {
 	*x = ListGapsResponse{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[17]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1918,7 +2010,7 @@ func (x *ListGapsResponse) String() string {
 func (*ListGapsResponse) ProtoMessage() {}
 
 func (x *ListGapsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[17]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1931,7 +2023,7 @@ func (x *ListGapsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGapsResponse.ProtoReflect.Descriptor instead.
 func (*ListGapsResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{17}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ListGapsResponse) GetGaps() []*StreamGap {
@@ -1968,7 +2060,7 @@ type StreamGap struct {
 
 func (x *StreamGap) Reset() {
 	*x = StreamGap{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[18]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1980,7 +2072,7 @@ func (x *StreamGap) String() string {
 func (*StreamGap) ProtoMessage() {}
 
 func (x *StreamGap) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[18]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1993,7 +2085,7 @@ func (x *StreamGap) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamGap.ProtoReflect.Descriptor instead.
 func (*StreamGap) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{18}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *StreamGap) GetStream() string {
@@ -2044,7 +2136,7 @@ type SequenceRange struct {
 
 func (x *SequenceRange) Reset() {
 	*x = SequenceRange{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[19]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2056,7 +2148,7 @@ func (x *SequenceRange) String() string {
 func (*SequenceRange) ProtoMessage() {}
 
 func (x *SequenceRange) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[19]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2069,7 +2161,7 @@ func (x *SequenceRange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SequenceRange.ProtoReflect.Descriptor instead.
 func (*SequenceRange) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{19}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *SequenceRange) GetFrom() uint64 {
@@ -2124,7 +2216,7 @@ type RedriveRequest struct {
 
 func (x *RedriveRequest) Reset() {
 	*x = RedriveRequest{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[20]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2136,7 +2228,7 @@ func (x *RedriveRequest) String() string {
 func (*RedriveRequest) ProtoMessage() {}
 
 func (x *RedriveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[20]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2149,7 +2241,7 @@ func (x *RedriveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedriveRequest.ProtoReflect.Descriptor instead.
 func (*RedriveRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{20}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *RedriveRequest) GetNamespace() string {
@@ -2263,7 +2355,7 @@ type RedriveResponse struct {
 
 func (x *RedriveResponse) Reset() {
 	*x = RedriveResponse{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[21]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2275,7 +2367,7 @@ func (x *RedriveResponse) String() string {
 func (*RedriveResponse) ProtoMessage() {}
 
 func (x *RedriveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[21]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2288,7 +2380,7 @@ func (x *RedriveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedriveResponse.ProtoReflect.Descriptor instead.
 func (*RedriveResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{21}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *RedriveResponse) GetCount() uint32 {
@@ -2340,7 +2432,7 @@ type DiscardRequest struct {
 
 func (x *DiscardRequest) Reset() {
 	*x = DiscardRequest{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[22]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2352,7 +2444,7 @@ func (x *DiscardRequest) String() string {
 func (*DiscardRequest) ProtoMessage() {}
 
 func (x *DiscardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[22]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2365,7 +2457,7 @@ func (x *DiscardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardRequest.ProtoReflect.Descriptor instead.
 func (*DiscardRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{22}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *DiscardRequest) GetNamespace() string {
@@ -2474,7 +2566,7 @@ type DiscardResponse struct {
 
 func (x *DiscardResponse) Reset() {
 	*x = DiscardResponse{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[23]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2486,7 +2578,7 @@ func (x *DiscardResponse) String() string {
 func (*DiscardResponse) ProtoMessage() {}
 
 func (x *DiscardResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[23]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2499,7 +2591,7 @@ func (x *DiscardResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardResponse.ProtoReflect.Descriptor instead.
 func (*DiscardResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{23}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *DiscardResponse) GetCount() uint32 {
@@ -2560,7 +2652,7 @@ type ReplayRequest struct {
 
 func (x *ReplayRequest) Reset() {
 	*x = ReplayRequest{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[24]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2572,7 +2664,7 @@ func (x *ReplayRequest) String() string {
 func (*ReplayRequest) ProtoMessage() {}
 
 func (x *ReplayRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[24]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2585,7 +2677,7 @@ func (x *ReplayRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayRequest.ProtoReflect.Descriptor instead.
 func (*ReplayRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{24}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ReplayRequest) GetNamespace() string {
@@ -2695,7 +2787,7 @@ type ReplayResponse struct {
 
 func (x *ReplayResponse) Reset() {
 	*x = ReplayResponse{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[25]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2707,7 +2799,7 @@ func (x *ReplayResponse) String() string {
 func (*ReplayResponse) ProtoMessage() {}
 
 func (x *ReplayResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[25]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2720,7 +2812,7 @@ func (x *ReplayResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayResponse.ProtoReflect.Descriptor instead.
 func (*ReplayResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{25}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ReplayResponse) GetCount() uint32 {
@@ -2763,7 +2855,7 @@ type PauseQueueRequest struct {
 
 func (x *PauseQueueRequest) Reset() {
 	*x = PauseQueueRequest{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[26]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2775,7 +2867,7 @@ func (x *PauseQueueRequest) String() string {
 func (*PauseQueueRequest) ProtoMessage() {}
 
 func (x *PauseQueueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[26]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2788,7 +2880,7 @@ func (x *PauseQueueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseQueueRequest.ProtoReflect.Descriptor instead.
 func (*PauseQueueRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{26}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *PauseQueueRequest) GetNamespace() string {
@@ -2837,7 +2929,7 @@ type PauseQueueResponse struct {
 
 func (x *PauseQueueResponse) Reset() {
 	*x = PauseQueueResponse{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[27]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2849,7 +2941,7 @@ func (x *PauseQueueResponse) String() string {
 func (*PauseQueueResponse) ProtoMessage() {}
 
 func (x *PauseQueueResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[27]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2862,7 +2954,7 @@ func (x *PauseQueueResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseQueueResponse.ProtoReflect.Descriptor instead.
 func (*PauseQueueResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{27}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *PauseQueueResponse) GetChanged() bool {
@@ -2891,7 +2983,7 @@ type ResumeQueueRequest struct {
 
 func (x *ResumeQueueRequest) Reset() {
 	*x = ResumeQueueRequest{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[28]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2903,7 +2995,7 @@ func (x *ResumeQueueRequest) String() string {
 func (*ResumeQueueRequest) ProtoMessage() {}
 
 func (x *ResumeQueueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[28]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2916,7 +3008,7 @@ func (x *ResumeQueueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeQueueRequest.ProtoReflect.Descriptor instead.
 func (*ResumeQueueRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{28}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ResumeQueueRequest) GetNamespace() string {
@@ -2965,7 +3057,7 @@ type ResumeQueueResponse struct {
 
 func (x *ResumeQueueResponse) Reset() {
 	*x = ResumeQueueResponse{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[29]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2977,7 +3069,7 @@ func (x *ResumeQueueResponse) String() string {
 func (*ResumeQueueResponse) ProtoMessage() {}
 
 func (x *ResumeQueueResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[29]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2990,7 +3082,7 @@ func (x *ResumeQueueResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeQueueResponse.ProtoReflect.Descriptor instead.
 func (*ResumeQueueResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{29}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ResumeQueueResponse) GetChanged() bool {
@@ -3023,10 +3115,11 @@ const file_onceward_v1_inbox_proto_rawDesc = "" +
 	"\tDUPLICATE\x10\x02\x12\f\n" +
 	"\bMISMATCH\x10\x03\"1\n" +
 	"\x11ListQueuesRequest\x12\x1c\n" +
-	"\tnamespace\x18\x01 \x01(\tR\tnamespace\"y\n" +
+	"\tnamespace\x18\x01 \x01(\tR\tnamespace\"\xbe\x01\n" +
 	"\x12ListQueuesResponse\x12/\n" +
 	"\x06queues\x18\x01 \x03(\v2\x17.onceward.v1.InboxQueueR\x06queues\x122\n" +
-	"\asources\x18\x02 \x03(\v2\x18.onceward.v1.InboxSourceR\asources\"\xfe\x02\n" +
+	"\asources\x18\x02 \x03(\v2\x18.onceward.v1.InboxSourceR\asources\x12C\n" +
+	"\x0funlisted_topics\x18\x03 \x03(\v2\x1a.onceward.v1.UnlistedTopicR\x0eunlistedTopics\"\xfe\x02\n" +
 	"\vInboxSource\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12#\n" +
 	"\rbacklog_bytes\x18\x02 \x01(\x04R\fbacklogBytes\x12*\n" +
@@ -3043,7 +3136,11 @@ const file_onceward_v1_inbox_proto_rawDesc = "" +
 	"\tavailable\x18\x02 \x01(\bR\tavailable\x12\x15\n" +
 	"\x06lag_ms\x18\x03 \x01(\x04R\x05lagMs\x12\x1a\n" +
 	"\brejected\x18\x04 \x01(\x04R\brejected\x12\x14\n" +
-	"\x05error\x18\x05 \x01(\tR\x05error\"\xb9\x02\n" +
+	"\x05error\x18\x05 \x01(\tR\x05error\"R\n" +
+	"\rUnlistedTopic\x12\x14\n" +
+	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x14\n" +
+	"\x05table\x18\x02 \x01(\tR\x05table\x12\x15\n" +
+	"\x06lag_ms\x18\x03 \x01(\x04R\x05lagMs\"\xb9\x02\n" +
 	"\n" +
 	"InboxQueue\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x16\n" +
@@ -3061,7 +3158,7 @@ const file_onceward_v1_inbox_proto_rawDesc = "" +
 	"last_error\x18\n" +
 	" \x01(\tR\tlastError\x12\x14\n" +
 	"\x05stale\x18\v \x01(\x04R\x05staleB\t\n" +
-	"\a_lag_ms\"\xc4\x04\n" +
+	"\a_lag_ms\"\x86\x05\n" +
 	"\bDelivery\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n" +
 	"\x06stream\x18\x02 \x01(\tR\x06stream\x12\x1f\n" +
@@ -3078,7 +3175,8 @@ const file_onceward_v1_inbox_proto_rawDesc = "" +
 	" \x01(\tR\x03run\x12\"\n" +
 	"\fsubscription\x18\v \x01(\tR\fsubscription\x12=\n" +
 	"\fdelivered_at\x18\f \x01(\v2\x1a.google.protobuf.TimestampR\vdeliveredAt\x12\x12\n" +
-	"\x04type\x18\r \x01(\tR\x04type\"[\n" +
+	"\x04type\x18\r \x01(\tR\x04type\x12@\n" +
+	"\x0esent_anyway_at\x18\x0e \x01(\v2\x1a.google.protobuf.TimestampR\fsentAnywayAt\"[\n" +
 	"\x05State\x12\x15\n" +
 	"\x11STATE_UNSPECIFIED\x10\x00\x12\v\n" +
 	"\aWAITING\x10\x01\x12\n" +
@@ -3147,14 +3245,15 @@ const file_onceward_v1_inbox_proto_rawDesc = "" +
 	"\t_sequence\"7\n" +
 	"\vEventHeader\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\xff\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\xc1\x02\n" +
 	"\fTargetRecord\x12\x16\n" +
 	"\x06target\x18\x01 \x01(\tR\x06target\x12+\n" +
 	"\x06record\x18\x02 \x01(\v2\x13.onceward.v1.RecordR\x06record\x12A\n" +
 	"\rlast_attempts\x18\x03 \x03(\v2\x1c.onceward.v1.DeliveryAttemptR\flastAttempts\x125\n" +
 	"\bretry_at\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\aretryAt\x12\x1a\n" +
 	"\bfiltered\x18\x05 \x01(\bR\bfiltered\x12\x14\n" +
-	"\x05stale\x18\x06 \x01(\bR\x05stale\"\x8b\x03\n" +
+	"\x05stale\x18\x06 \x01(\bR\x05stale\x12@\n" +
+	"\x0esent_anyway_at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\fsentAnywayAt\"\x8b\x03\n" +
 	"\x0fDeliveryAttempt\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\rR\x06number\x12>\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2$.onceward.v1.DeliveryAttempt.OutcomeR\aoutcome\x129\n" +
@@ -3302,7 +3401,7 @@ func file_onceward_v1_inbox_proto_rawDescGZIP() []byte {
 }
 
 var file_onceward_v1_inbox_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_onceward_v1_inbox_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
+var file_onceward_v1_inbox_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
 var file_onceward_v1_inbox_proto_goTypes = []any{
 	(EnqueueResponse_Outcome)(0),   // 0: onceward.v1.EnqueueResponse.Outcome
 	(Delivery_State)(0),            // 1: onceward.v1.Delivery.State
@@ -3313,85 +3412,89 @@ var file_onceward_v1_inbox_proto_goTypes = []any{
 	(*ListQueuesResponse)(nil),     // 6: onceward.v1.ListQueuesResponse
 	(*InboxSource)(nil),            // 7: onceward.v1.InboxSource
 	(*OutboxTopic)(nil),            // 8: onceward.v1.OutboxTopic
-	(*InboxQueue)(nil),             // 9: onceward.v1.InboxQueue
-	(*Delivery)(nil),               // 10: onceward.v1.Delivery
-	(*ListDeliveriesRequest)(nil),  // 11: onceward.v1.ListDeliveriesRequest
-	(*ListDeliveriesResponse)(nil), // 12: onceward.v1.ListDeliveriesResponse
-	(*GetEventRequest)(nil),        // 13: onceward.v1.GetEventRequest
-	(*GetEventResponse)(nil),       // 14: onceward.v1.GetEventResponse
-	(*StoredEvent)(nil),            // 15: onceward.v1.StoredEvent
-	(*EventHeader)(nil),            // 16: onceward.v1.EventHeader
-	(*TargetRecord)(nil),           // 17: onceward.v1.TargetRecord
-	(*DeliveryAttempt)(nil),        // 18: onceward.v1.DeliveryAttempt
-	(*ListGapsRequest)(nil),        // 19: onceward.v1.ListGapsRequest
-	(*ListGapsResponse)(nil),       // 20: onceward.v1.ListGapsResponse
-	(*StreamGap)(nil),              // 21: onceward.v1.StreamGap
-	(*SequenceRange)(nil),          // 22: onceward.v1.SequenceRange
-	(*RedriveRequest)(nil),         // 23: onceward.v1.RedriveRequest
-	(*RedriveResponse)(nil),        // 24: onceward.v1.RedriveResponse
-	(*DiscardRequest)(nil),         // 25: onceward.v1.DiscardRequest
-	(*DiscardResponse)(nil),        // 26: onceward.v1.DiscardResponse
-	(*ReplayRequest)(nil),          // 27: onceward.v1.ReplayRequest
-	(*ReplayResponse)(nil),         // 28: onceward.v1.ReplayResponse
-	(*PauseQueueRequest)(nil),      // 29: onceward.v1.PauseQueueRequest
-	(*PauseQueueResponse)(nil),     // 30: onceward.v1.PauseQueueResponse
-	(*ResumeQueueRequest)(nil),     // 31: onceward.v1.ResumeQueueRequest
-	(*ResumeQueueResponse)(nil),    // 32: onceward.v1.ResumeQueueResponse
-	(*timestamppb.Timestamp)(nil),  // 33: google.protobuf.Timestamp
-	(*RecordAddress)(nil),          // 34: onceward.v1.RecordAddress
-	(*Record)(nil),                 // 35: onceward.v1.Record
+	(*UnlistedTopic)(nil),          // 9: onceward.v1.UnlistedTopic
+	(*InboxQueue)(nil),             // 10: onceward.v1.InboxQueue
+	(*Delivery)(nil),               // 11: onceward.v1.Delivery
+	(*ListDeliveriesRequest)(nil),  // 12: onceward.v1.ListDeliveriesRequest
+	(*ListDeliveriesResponse)(nil), // 13: onceward.v1.ListDeliveriesResponse
+	(*GetEventRequest)(nil),        // 14: onceward.v1.GetEventRequest
+	(*GetEventResponse)(nil),       // 15: onceward.v1.GetEventResponse
+	(*StoredEvent)(nil),            // 16: onceward.v1.StoredEvent
+	(*EventHeader)(nil),            // 17: onceward.v1.EventHeader
+	(*TargetRecord)(nil),           // 18: onceward.v1.TargetRecord
+	(*DeliveryAttempt)(nil),        // 19: onceward.v1.DeliveryAttempt
+	(*ListGapsRequest)(nil),        // 20: onceward.v1.ListGapsRequest
+	(*ListGapsResponse)(nil),       // 21: onceward.v1.ListGapsResponse
+	(*StreamGap)(nil),              // 22: onceward.v1.StreamGap
+	(*SequenceRange)(nil),          // 23: onceward.v1.SequenceRange
+	(*RedriveRequest)(nil),         // 24: onceward.v1.RedriveRequest
+	(*RedriveResponse)(nil),        // 25: onceward.v1.RedriveResponse
+	(*DiscardRequest)(nil),         // 26: onceward.v1.DiscardRequest
+	(*DiscardResponse)(nil),        // 27: onceward.v1.DiscardResponse
+	(*ReplayRequest)(nil),          // 28: onceward.v1.ReplayRequest
+	(*ReplayResponse)(nil),         // 29: onceward.v1.ReplayResponse
+	(*PauseQueueRequest)(nil),      // 30: onceward.v1.PauseQueueRequest
+	(*PauseQueueResponse)(nil),     // 31: onceward.v1.PauseQueueResponse
+	(*ResumeQueueRequest)(nil),     // 32: onceward.v1.ResumeQueueRequest
+	(*ResumeQueueResponse)(nil),    // 33: onceward.v1.ResumeQueueResponse
+	(*timestamppb.Timestamp)(nil),  // 34: google.protobuf.Timestamp
+	(*RecordAddress)(nil),          // 35: onceward.v1.RecordAddress
+	(*Record)(nil),                 // 36: onceward.v1.Record
 }
 var file_onceward_v1_inbox_proto_depIdxs = []int32{
 	0,  // 0: onceward.v1.EnqueueResponse.outcome:type_name -> onceward.v1.EnqueueResponse.Outcome
-	9,  // 1: onceward.v1.ListQueuesResponse.queues:type_name -> onceward.v1.InboxQueue
+	10, // 1: onceward.v1.ListQueuesResponse.queues:type_name -> onceward.v1.InboxQueue
 	7,  // 2: onceward.v1.ListQueuesResponse.sources:type_name -> onceward.v1.InboxSource
-	33, // 3: onceward.v1.InboxSource.oldest_kept_at:type_name -> google.protobuf.Timestamp
-	8,  // 4: onceward.v1.InboxSource.outbox:type_name -> onceward.v1.OutboxTopic
-	34, // 5: onceward.v1.Delivery.address:type_name -> onceward.v1.RecordAddress
-	1,  // 6: onceward.v1.Delivery.state:type_name -> onceward.v1.Delivery.State
-	33, // 7: onceward.v1.Delivery.accepted_at:type_name -> google.protobuf.Timestamp
-	33, // 8: onceward.v1.Delivery.delivered_at:type_name -> google.protobuf.Timestamp
-	1,  // 9: onceward.v1.ListDeliveriesRequest.state:type_name -> onceward.v1.Delivery.State
-	10, // 10: onceward.v1.ListDeliveriesResponse.deliveries:type_name -> onceward.v1.Delivery
-	15, // 11: onceward.v1.GetEventResponse.event:type_name -> onceward.v1.StoredEvent
-	17, // 12: onceward.v1.GetEventResponse.targets:type_name -> onceward.v1.TargetRecord
-	33, // 13: onceward.v1.StoredEvent.accepted_at:type_name -> google.protobuf.Timestamp
-	16, // 14: onceward.v1.StoredEvent.headers:type_name -> onceward.v1.EventHeader
-	34, // 15: onceward.v1.StoredEvent.address:type_name -> onceward.v1.RecordAddress
-	35, // 16: onceward.v1.TargetRecord.record:type_name -> onceward.v1.Record
-	18, // 17: onceward.v1.TargetRecord.last_attempts:type_name -> onceward.v1.DeliveryAttempt
-	33, // 18: onceward.v1.TargetRecord.retry_at:type_name -> google.protobuf.Timestamp
-	2,  // 19: onceward.v1.DeliveryAttempt.outcome:type_name -> onceward.v1.DeliveryAttempt.Outcome
-	33, // 20: onceward.v1.DeliveryAttempt.started_at:type_name -> google.protobuf.Timestamp
-	21, // 21: onceward.v1.ListGapsResponse.gaps:type_name -> onceward.v1.StreamGap
-	22, // 22: onceward.v1.StreamGap.missing:type_name -> onceward.v1.SequenceRange
-	1,  // 23: onceward.v1.RedriveRequest.state:type_name -> onceward.v1.Delivery.State
-	1,  // 24: onceward.v1.DiscardRequest.state:type_name -> onceward.v1.Delivery.State
-	3,  // 25: onceward.v1.InboxService.Enqueue:input_type -> onceward.v1.EnqueueRequest
-	5,  // 26: onceward.v1.InboxService.ListQueues:input_type -> onceward.v1.ListQueuesRequest
-	11, // 27: onceward.v1.InboxService.ListDeliveries:input_type -> onceward.v1.ListDeliveriesRequest
-	13, // 28: onceward.v1.InboxService.GetEvent:input_type -> onceward.v1.GetEventRequest
-	19, // 29: onceward.v1.InboxService.ListGaps:input_type -> onceward.v1.ListGapsRequest
-	23, // 30: onceward.v1.InboxService.Redrive:input_type -> onceward.v1.RedriveRequest
-	25, // 31: onceward.v1.InboxService.Discard:input_type -> onceward.v1.DiscardRequest
-	27, // 32: onceward.v1.InboxService.Replay:input_type -> onceward.v1.ReplayRequest
-	29, // 33: onceward.v1.InboxService.PauseQueue:input_type -> onceward.v1.PauseQueueRequest
-	31, // 34: onceward.v1.InboxService.ResumeQueue:input_type -> onceward.v1.ResumeQueueRequest
-	4,  // 35: onceward.v1.InboxService.Enqueue:output_type -> onceward.v1.EnqueueResponse
-	6,  // 36: onceward.v1.InboxService.ListQueues:output_type -> onceward.v1.ListQueuesResponse
-	12, // 37: onceward.v1.InboxService.ListDeliveries:output_type -> onceward.v1.ListDeliveriesResponse
-	14, // 38: onceward.v1.InboxService.GetEvent:output_type -> onceward.v1.GetEventResponse
-	20, // 39: onceward.v1.InboxService.ListGaps:output_type -> onceward.v1.ListGapsResponse
-	24, // 40: onceward.v1.InboxService.Redrive:output_type -> onceward.v1.RedriveResponse
-	26, // 41: onceward.v1.InboxService.Discard:output_type -> onceward.v1.DiscardResponse
-	28, // 42: onceward.v1.InboxService.Replay:output_type -> onceward.v1.ReplayResponse
-	30, // 43: onceward.v1.InboxService.PauseQueue:output_type -> onceward.v1.PauseQueueResponse
-	32, // 44: onceward.v1.InboxService.ResumeQueue:output_type -> onceward.v1.ResumeQueueResponse
-	35, // [35:45] is the sub-list for method output_type
-	25, // [25:35] is the sub-list for method input_type
-	25, // [25:25] is the sub-list for extension type_name
-	25, // [25:25] is the sub-list for extension extendee
-	0,  // [0:25] is the sub-list for field type_name
+	9,  // 3: onceward.v1.ListQueuesResponse.unlisted_topics:type_name -> onceward.v1.UnlistedTopic
+	34, // 4: onceward.v1.InboxSource.oldest_kept_at:type_name -> google.protobuf.Timestamp
+	8,  // 5: onceward.v1.InboxSource.outbox:type_name -> onceward.v1.OutboxTopic
+	35, // 6: onceward.v1.Delivery.address:type_name -> onceward.v1.RecordAddress
+	1,  // 7: onceward.v1.Delivery.state:type_name -> onceward.v1.Delivery.State
+	34, // 8: onceward.v1.Delivery.accepted_at:type_name -> google.protobuf.Timestamp
+	34, // 9: onceward.v1.Delivery.delivered_at:type_name -> google.protobuf.Timestamp
+	34, // 10: onceward.v1.Delivery.sent_anyway_at:type_name -> google.protobuf.Timestamp
+	1,  // 11: onceward.v1.ListDeliveriesRequest.state:type_name -> onceward.v1.Delivery.State
+	11, // 12: onceward.v1.ListDeliveriesResponse.deliveries:type_name -> onceward.v1.Delivery
+	16, // 13: onceward.v1.GetEventResponse.event:type_name -> onceward.v1.StoredEvent
+	18, // 14: onceward.v1.GetEventResponse.targets:type_name -> onceward.v1.TargetRecord
+	34, // 15: onceward.v1.StoredEvent.accepted_at:type_name -> google.protobuf.Timestamp
+	17, // 16: onceward.v1.StoredEvent.headers:type_name -> onceward.v1.EventHeader
+	35, // 17: onceward.v1.StoredEvent.address:type_name -> onceward.v1.RecordAddress
+	36, // 18: onceward.v1.TargetRecord.record:type_name -> onceward.v1.Record
+	19, // 19: onceward.v1.TargetRecord.last_attempts:type_name -> onceward.v1.DeliveryAttempt
+	34, // 20: onceward.v1.TargetRecord.retry_at:type_name -> google.protobuf.Timestamp
+	34, // 21: onceward.v1.TargetRecord.sent_anyway_at:type_name -> google.protobuf.Timestamp
+	2,  // 22: onceward.v1.DeliveryAttempt.outcome:type_name -> onceward.v1.DeliveryAttempt.Outcome
+	34, // 23: onceward.v1.DeliveryAttempt.started_at:type_name -> google.protobuf.Timestamp
+	22, // 24: onceward.v1.ListGapsResponse.gaps:type_name -> onceward.v1.StreamGap
+	23, // 25: onceward.v1.StreamGap.missing:type_name -> onceward.v1.SequenceRange
+	1,  // 26: onceward.v1.RedriveRequest.state:type_name -> onceward.v1.Delivery.State
+	1,  // 27: onceward.v1.DiscardRequest.state:type_name -> onceward.v1.Delivery.State
+	3,  // 28: onceward.v1.InboxService.Enqueue:input_type -> onceward.v1.EnqueueRequest
+	5,  // 29: onceward.v1.InboxService.ListQueues:input_type -> onceward.v1.ListQueuesRequest
+	12, // 30: onceward.v1.InboxService.ListDeliveries:input_type -> onceward.v1.ListDeliveriesRequest
+	14, // 31: onceward.v1.InboxService.GetEvent:input_type -> onceward.v1.GetEventRequest
+	20, // 32: onceward.v1.InboxService.ListGaps:input_type -> onceward.v1.ListGapsRequest
+	24, // 33: onceward.v1.InboxService.Redrive:input_type -> onceward.v1.RedriveRequest
+	26, // 34: onceward.v1.InboxService.Discard:input_type -> onceward.v1.DiscardRequest
+	28, // 35: onceward.v1.InboxService.Replay:input_type -> onceward.v1.ReplayRequest
+	30, // 36: onceward.v1.InboxService.PauseQueue:input_type -> onceward.v1.PauseQueueRequest
+	32, // 37: onceward.v1.InboxService.ResumeQueue:input_type -> onceward.v1.ResumeQueueRequest
+	4,  // 38: onceward.v1.InboxService.Enqueue:output_type -> onceward.v1.EnqueueResponse
+	6,  // 39: onceward.v1.InboxService.ListQueues:output_type -> onceward.v1.ListQueuesResponse
+	13, // 40: onceward.v1.InboxService.ListDeliveries:output_type -> onceward.v1.ListDeliveriesResponse
+	15, // 41: onceward.v1.InboxService.GetEvent:output_type -> onceward.v1.GetEventResponse
+	21, // 42: onceward.v1.InboxService.ListGaps:output_type -> onceward.v1.ListGapsResponse
+	25, // 43: onceward.v1.InboxService.Redrive:output_type -> onceward.v1.RedriveResponse
+	27, // 44: onceward.v1.InboxService.Discard:output_type -> onceward.v1.DiscardResponse
+	29, // 45: onceward.v1.InboxService.Replay:output_type -> onceward.v1.ReplayResponse
+	31, // 46: onceward.v1.InboxService.PauseQueue:output_type -> onceward.v1.PauseQueueResponse
+	33, // 47: onceward.v1.InboxService.ResumeQueue:output_type -> onceward.v1.ResumeQueueResponse
+	38, // [38:48] is the sub-list for method output_type
+	28, // [28:38] is the sub-list for method input_type
+	28, // [28:28] is the sub-list for extension type_name
+	28, // [28:28] is the sub-list for extension extendee
+	0,  // [0:28] is the sub-list for field type_name
 }
 
 func init() { file_onceward_v1_inbox_proto_init() }
@@ -3401,18 +3504,18 @@ func file_onceward_v1_inbox_proto_init() {
 	}
 	file_onceward_v1_types_proto_init()
 	file_onceward_v1_inbox_proto_msgTypes[0].OneofWrappers = []any{}
-	file_onceward_v1_inbox_proto_msgTypes[6].OneofWrappers = []any{}
 	file_onceward_v1_inbox_proto_msgTypes[7].OneofWrappers = []any{}
-	file_onceward_v1_inbox_proto_msgTypes[12].OneofWrappers = []any{}
-	file_onceward_v1_inbox_proto_msgTypes[15].OneofWrappers = []any{}
-	file_onceward_v1_inbox_proto_msgTypes[18].OneofWrappers = []any{}
+	file_onceward_v1_inbox_proto_msgTypes[8].OneofWrappers = []any{}
+	file_onceward_v1_inbox_proto_msgTypes[13].OneofWrappers = []any{}
+	file_onceward_v1_inbox_proto_msgTypes[16].OneofWrappers = []any{}
+	file_onceward_v1_inbox_proto_msgTypes[19].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_onceward_v1_inbox_proto_rawDesc), len(file_onceward_v1_inbox_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   30,
+			NumMessages:   31,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

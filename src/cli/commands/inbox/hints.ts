@@ -13,12 +13,16 @@ import type { InboxSource } from "../../../domain/inbox/entry.ts";
 import { isTooOldError } from "../../../domain/inbox/max-age.ts";
 import { printable, relative, timestampToMs } from "../../format.ts";
 
-/** How to send the event now, if it is stale, is a dead letter or waits for a retry. */
+/** How to send the event now, if it is stale, is a dead letter or waits for a retry; or when it was sent anyway. */
 export function sendHint(
   { namespace, source }: InboxSource,
   { key, subscription, stream, order, erased }: Messages["StoredEvent"],
-  { target, record, retryAt, stale }: Messages["TargetRecord"],
+  { target, record, retryAt, stale, sentAnywayAt }: Messages["TargetRecord"],
 ): string | undefined {
+  if (sentAnywayAt !== undefined) {
+    const when = relative(timestampToMs(sentAnywayAt), systemClock.now());
+    return `The replay run "${STALE_RUN}" delivered it to ${printable(target)} ${when}.`;
+  }
   const selection = { namespace, target, stream, key: subscription === "" ? key : `${key} ${subscription}` };
   const options = Object.entries(selection).filter(([, value]) => value !== "");
   // No argument can contain NUL.

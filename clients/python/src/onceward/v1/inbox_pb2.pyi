@@ -145,19 +145,26 @@ class ListQueuesResponse(google.protobuf.message.Message):
 
     QUEUES_FIELD_NUMBER: builtins.int
     SOURCES_FIELD_NUMBER: builtins.int
+    UNLISTED_TOPICS_FIELD_NUMBER: builtins.int
     @property
     def queues(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___InboxQueue]:
         """The queues, by source and target."""
     @property
     def sources(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___InboxSource]:
         """The sources, by name. The queues of a source share its stored events and its limits."""
+    @property
+    def unlisted_topics(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___UnlistedTopic]:
+        """The topics that have due rows in the outbox table, but that this sidecar does not relay, by name. A topic that is
+        not in its settings is listed in each namespace that uses the table. With over 100 such topics, some may be missing.
+        """
     def __init__(
         self,
         *,
         queues: collections.abc.Iterable[global___InboxQueue] | None = ...,
         sources: collections.abc.Iterable[global___InboxSource] | None = ...,
+        unlisted_topics: collections.abc.Iterable[global___UnlistedTopic] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing_extensions.Literal["queues", b"queues", "sources", b"sources"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["queues", b"queues", "sources", b"sources", "unlisted_topics", b"unlisted_topics"]) -> None: ...
 
 global___ListQueuesResponse = ListQueuesResponse
 
@@ -247,6 +254,32 @@ class OutboxTopic(google.protobuf.message.Message):
     def ClearField(self, field_name: typing_extensions.Literal["available", b"available", "error", b"error", "lag_ms", b"lag_ms", "rejected", b"rejected", "table", b"table"]) -> None: ...
 
 global___OutboxTopic = OutboxTopic
+
+@typing_extensions.final
+class UnlistedTopic(google.protobuf.message.Message):
+    """Outbox rows whose topic is not in `outbox.topics` or `topics`. Another service may relay them."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    TOPIC_FIELD_NUMBER: builtins.int
+    TABLE_FIELD_NUMBER: builtins.int
+    LAG_MS_FIELD_NUMBER: builtins.int
+    topic: builtins.str
+    """The rows' `topic`."""
+    table: builtins.str
+    """The table's name."""
+    lag_ms: builtins.int
+    """How long the next row has waited, in milliseconds."""
+    def __init__(
+        self,
+        *,
+        topic: builtins.str = ...,
+        table: builtins.str = ...,
+        lag_ms: builtins.int = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["lag_ms", b"lag_ms", "table", b"table", "topic", b"topic"]) -> None: ...
+
+global___UnlistedTopic = UnlistedTopic
 
 @typing_extensions.final
 class InboxQueue(google.protobuf.message.Message):
@@ -370,6 +403,7 @@ class Delivery(google.protobuf.message.Message):
     SUBSCRIPTION_FIELD_NUMBER: builtins.int
     DELIVERED_AT_FIELD_NUMBER: builtins.int
     TYPE_FIELD_NUMBER: builtins.int
+    SENT_ANYWAY_AT_FIELD_NUMBER: builtins.int
     key: builtins.str
     """The event's key: the sender's event id, or `EnqueueRequest.key`."""
     stream: builtins.str
@@ -403,6 +437,9 @@ class Delivery(google.protobuf.message.Message):
         """When the target's 2xx was recorded. Set only in the state `DELIVERED`."""
     type: builtins.str
     """The event's type, truncated to 256 bytes. Empty = it has none, or it was not read when the event was accepted."""
+    @property
+    def sent_anyway_at(self) -> google.protobuf.timestamp_pb2.Timestamp:
+        """When a Replay with the `run` `stale` delivered the event. Set only in the state `STALE`."""
     def __init__(
         self,
         *,
@@ -419,9 +456,10 @@ class Delivery(google.protobuf.message.Message):
         subscription: builtins.str = ...,
         delivered_at: google.protobuf.timestamp_pb2.Timestamp | None = ...,
         type: builtins.str = ...,
+        sent_anyway_at: google.protobuf.timestamp_pb2.Timestamp | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing_extensions.Literal["_sequence", b"_sequence", "accepted_at", b"accepted_at", "address", b"address", "delivered_at", b"delivered_at", "sequence", b"sequence"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing_extensions.Literal["_sequence", b"_sequence", "accepted_at", b"accepted_at", "address", b"address", "attempts", b"attempts", "delivered_at", b"delivered_at", "event_id", b"event_id", "key", b"key", "last_error", b"last_error", "run", b"run", "sequence", b"sequence", "state", b"state", "stream", b"stream", "subscription", b"subscription", "type", b"type"]) -> None: ...
+    def HasField(self, field_name: typing_extensions.Literal["_sequence", b"_sequence", "accepted_at", b"accepted_at", "address", b"address", "delivered_at", b"delivered_at", "sent_anyway_at", b"sent_anyway_at", "sequence", b"sequence"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing_extensions.Literal["_sequence", b"_sequence", "accepted_at", b"accepted_at", "address", b"address", "attempts", b"attempts", "delivered_at", b"delivered_at", "event_id", b"event_id", "key", b"key", "last_error", b"last_error", "run", b"run", "sent_anyway_at", b"sent_anyway_at", "sequence", b"sequence", "state", b"state", "stream", b"stream", "subscription", b"subscription", "type", b"type"]) -> None: ...
     def WhichOneof(self, oneof_group: typing_extensions.Literal["_sequence", b"_sequence"]) -> typing_extensions.Literal["sequence"] | None: ...
 
 global___Delivery = Delivery
@@ -709,6 +747,7 @@ class TargetRecord(google.protobuf.message.Message):
     RETRY_AT_FIELD_NUMBER: builtins.int
     FILTERED_FIELD_NUMBER: builtins.int
     STALE_FIELD_NUMBER: builtins.int
+    SENT_ANYWAY_AT_FIELD_NUMBER: builtins.int
     target: builtins.str
     """The target's name."""
     @property
@@ -726,6 +765,9 @@ class TargetRecord(google.protobuf.message.Message):
     """The event is not sent to this target, because its type is not in the target's `events`."""
     stale: builtins.bool
     """The event is in the state `Delivery.STALE` for this target."""
+    @property
+    def sent_anyway_at(self) -> google.protobuf.timestamp_pb2.Timestamp:
+        """When a Replay with the `run` `stale` delivered the event. Set only with `stale`."""
     def __init__(
         self,
         *,
@@ -735,9 +777,10 @@ class TargetRecord(google.protobuf.message.Message):
         retry_at: google.protobuf.timestamp_pb2.Timestamp | None = ...,
         filtered: builtins.bool = ...,
         stale: builtins.bool = ...,
+        sent_anyway_at: google.protobuf.timestamp_pb2.Timestamp | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing_extensions.Literal["record", b"record", "retry_at", b"retry_at"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing_extensions.Literal["filtered", b"filtered", "last_attempts", b"last_attempts", "record", b"record", "retry_at", b"retry_at", "stale", b"stale", "target", b"target"]) -> None: ...
+    def HasField(self, field_name: typing_extensions.Literal["record", b"record", "retry_at", b"retry_at", "sent_anyway_at", b"sent_anyway_at"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing_extensions.Literal["filtered", b"filtered", "last_attempts", b"last_attempts", "record", b"record", "retry_at", b"retry_at", "sent_anyway_at", b"sent_anyway_at", "stale", b"stale", "target", b"target"]) -> None: ...
 
 global___TargetRecord = TargetRecord
 
