@@ -422,7 +422,7 @@ type ListQueuesResponse struct {
 	// The sources, by name. The queues of a source share its stored events and its limits.
 	Sources []*InboxSource `protobuf:"bytes,2,rep,name=sources,proto3" json:"sources,omitempty"`
 	// The topics that have due rows in the outbox table, but that this sidecar does not relay, by name. A topic that is
-	// not in its settings is listed in each namespace that uses the table. With over 100 such topics, some may be missing.
+	// not in its settings is listed in each namespace that uses the table. Beyond 100 topics, some may be missing.
 	UnlistedTopics []*UnlistedTopic `protobuf:"bytes,3,rep,name=unlisted_topics,json=unlistedTopics,proto3" json:"unlisted_topics,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache

@@ -155,7 +155,7 @@ class ListQueuesResponse(google.protobuf.message.Message):
     @property
     def unlisted_topics(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___UnlistedTopic]:
         """The topics that have due rows in the outbox table, but that this sidecar does not relay, by name. A topic that is
-        not in its settings is listed in each namespace that uses the table. With over 100 such topics, some may be missing.
+        not in its settings is listed in each namespace that uses the table. Beyond 100 topics, some may be missing.
         """
     def __init__(
         self,
