@@ -28,6 +28,17 @@ function serverOf(text: string): string {
   return protocol === "redis+unix:" ? pathname : `${hostname}:${Number(port || REDIS_PORT)}`;
 }
 
+/** The same text for the same servers and databases, whatever their order, spelling and login. */
+export function nameLeaseNodes(nodes: readonly string[]): string {
+  const names = nodes.map((text) => {
+    const { protocol, pathname, searchParams } = new URL(text);
+    const isSocket = protocol === "redis+unix:";
+    const db = Number(isSocket ? searchParams.get("db") : pathname.slice(1));
+    return (isSocket ? pathname : serverOf(text).toLowerCase()) + (db === 0 ? "" : `/${db}`);
+  });
+  return names.sort().join();
+}
+
 /** Formats the setting without credentials, for people and logs. */
 export function describeLeaseNodes(nodes: readonly string[]): string {
   return nodes.map(withoutCredentials).join(",");

@@ -13,6 +13,7 @@ const OTHER_NAMES: Readonly<Record<string, string>> = {
   metrics_port: "ops_listen",
   redis: "store",
   redis_url: "store",
+  store_url: "store",
   url: "store",
   log: "log_level",
 };

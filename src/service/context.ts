@@ -16,6 +16,7 @@ import type { Activity } from "./admin/activity.ts";
 import type { CensusJob } from "./admin/census.ts";
 import type { CopySession } from "./admin/copy-session.ts";
 import type { Admission } from "./admission.ts";
+import type { DeploymentChecks } from "./deployment/checks.ts";
 import type { Mistakes } from "./idempotency/mistakes.ts";
 import type { InboxHub } from "./inbox/hub.ts";
 import type { Indexer } from "./indexes/indexer.ts";
@@ -40,6 +41,8 @@ export interface ServiceDeps extends Telemetry {
   readonly logger: Logger;
   /** Reports calls that point to a mistake in the caller. */
   readonly mistakes: Mistakes;
+  /** Reports mistakes in how the sidecars are deployed. */
+  readonly deployment: DeploymentChecks;
   /** Identifies and authorizes callers. */
   readonly access: Access;
   /** Writes an audit log entry when an operator reads stored content. */

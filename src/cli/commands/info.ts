@@ -2,22 +2,35 @@ import { Command } from "commander";
 import type { Messages } from "../../../clients/typescript/src/index.ts";
 import { systemClock } from "../../base/clock.ts";
 import { EXIT_CODE } from "../../base/exit-code.ts";
-import { showDuration, showSize } from "../../config/values.ts";
-import { withExitCode } from "../exit.ts";
+import { integer, showDuration, showSize } from "../../config/values.ts";
+import { printError, withExitCode } from "../exit.ts";
 import { printable, relative, timestampToMs } from "../format.ts";
-import { type ConnectionOptions, withConnection, withExample } from "../options.ts";
+import { type ConnectionOptions, parseWith, withConnection, withExample } from "../options.ts";
 import { formatFields, type OutputField, paint, printAnswer } from "../output.ts";
 import { withClient } from "../sidecar.ts";
+import { type CheckOptions, failuresOf, parseCodes, troublesOf } from "./info-check.ts";
+
+const SIDECARS_SHOWN_MAX = 20;
 
 export function infoCommand(): Command {
-  const command = new Command("info").description("Shows the sidecar's version, store, limits, defaults and warnings.");
-  return withExample(withConnection(command), "onceward info --json").action(withExitCode(info));
+  const command = new Command("info")
+    .description("Shows the sidecar's version, store, limits, defaults and warnings, and the sidecars of its store.")
+    .option("--check", "exit with status 1 if there is any trouble or warning")
+    .option("--allow <codes>", "like --check, but accept these comma-separated warnings", parseCodes)
+    .option(
+      "--sidecars <count>",
+      "like --check, and also fail if fewer sidecars use the store",
+      parseWith(integer({ min: 1, max: 10_000 })),
+    );
+  return withExample(withConnection(command), "onceward info --check --sidecars 2").action(withExitCode(info));
 }
 
-async function info(options: ConnectionOptions) {
-  const response = await withClient(options, (call) => call("AdminService/GetServerInfo", {}));
+async function info(options: ConnectionOptions & CheckOptions) {
+  const response = await withClient(options, (call) => call("AdminService/GetServerInfo", { listSidecars: true }));
   printAnswer(response, options, () => formatFields(fieldsOf(response)));
-  return EXIT_CODE.done;
+  const failures = options.check || options.allow || options.sidecars ? failuresOf(response, options) : [];
+  for (const failure of failures) printError(printable(`the check failed: ${failure}`));
+  return failures.length === 0 ? EXIT_CODE.done : EXIT_CODE.no;
 }
 
 function fieldsOf(response: Messages["GetServerInfoResponse"]): OutputField[] {
@@ -39,7 +52,9 @@ function fieldsOf(response: Messages["GetServerInfoResponse"]): OutputField[] {
       const label = masterName === "" ? `shard ${name}` : `master ${masterName}`;
       return [printable(label), `${shown} ${printable(address)} ${printable(reason)}`.trimEnd()];
     }),
+    ...sidecarFields(response, now),
     ...leaseFields(leases),
+    response.lapsePolicy === "" ? undefined : ["default lapse policy", printable(response.lapsePolicy)],
     ...quantities("default", defaults),
     ...quantities("limit", limits),
     ...troubleFields(response),
@@ -74,24 +89,26 @@ function keyFields({ encryptionKeyIds, currentEncryptionKeyId }: Messages["GetSe
   ];
 }
 
-/** What is not served; or that nothing is wrong, where no warning and no gap follows either. */
-function troubleFields({ topology, leases, warnings, gapWindows }: Messages["GetServerInfoResponse"]): OutputField[] {
-  const shards = (topology?.shards ?? []).filter(({ state }) => state !== "SERVING");
-  const nodes = (leases?.nodes ?? []).filter(({ state }) => state !== "VOTING");
-  const found = [
-    ...shards.map(({ name, state, lanes, reason }) =>
-      lanes === ""
-        ? `shard ${name} is not served: ${state === "UNAVAILABLE" ? UNREACHABLE : reason || "no reason given"}`
-        : `master ${name} does not serve all its lanes: ${reason}`,
-    ),
-    ...(leases?.serving === false ? [`leases are not served: ${leases.reason}`] : []),
-    ...nodes.map(({ address, reason }) => `lease node ${address} does not vote: ${reason}`),
-  ];
+/** What is not served; or that nothing is wrong, if no warning and no gap follows either. */
+function troubleFields(response: Messages["GetServerInfoResponse"]): OutputField[] {
+  const found = troublesOf(response);
   if (found.length > 0) return found.map((trouble): OutputField => ["trouble", paint("bad", printable(trouble))]);
-  return warnings.length + gapWindows.length === 0 ? [["trouble", "none known"]] : [];
+  return response.warnings.length + response.gapWindows.length === 0 ? [["trouble", "none known"]] : [];
 }
 
-const UNREACHABLE = "it is unreachable or not responding";
+function sidecarFields({ sidecars }: Messages["GetServerInfoResponse"], now: number): OutputField[] {
+  if (sidecars.length === 0) return [];
+  const versions = [...Map.groupBy(sidecars, ({ version }) => version)].map(([one, all]) => `${all.length} of ${one}`);
+  const hidden = sidecars.length - SIDECARS_SHOWN_MAX;
+  return [
+    ["sidecars", printable(`${sidecars.length}${versions.length > 1 ? ` (${versions.join(", ")})` : ""}`)],
+    ...sidecars.slice(0, SIDECARS_SHOWN_MAX).map(({ name, version, deployment, seenAt }): OutputField => {
+      const seen = seenAt && `seen ${relative(Math.min(timestampToMs(seenAt), now), now)}`;
+      return ["sidecar", printable([name, version, deployment, seen].filter(Boolean).join(", "))];
+    }),
+    hidden > 0 ? ["sidecar", `and ${hidden} more, which --json lists`] : undefined,
+  ];
+}
 
 function leaseFields(leases: Messages["LeaseInfo"] | undefined): OutputField[] {
   if (leases === undefined) return [];

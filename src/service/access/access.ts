@@ -130,7 +130,7 @@ function invalidFile(file: "access" | "config", problem: string): string {
   return `${variableName(file)} is invalid: ${problem.replaceAll("\n", "; ")}; the last valid version stays in use`;
 }
 
-function isExposed(listen: string): boolean {
+export function isExposed(listen: string): boolean {
   if (listen === "" || listen.startsWith("unix:")) return false;
   const host = listen.slice(0, listen.lastIndexOf(":")).toLowerCase();
   return !(host === "localhost" || host === "[::1]" || (isIPv4(host) && host.startsWith("127.")));

@@ -24,6 +24,7 @@ export async function acquireLease(
   const attemptId = fields.text("attempt_id", request.attemptId, { min: 0, max: ATTEMPT_ID_BYTES_MAX });
   fields.check();
   deps.indexer.noteNamespace(address.namespace);
+  deps.deployment.usage.noteAcquire();
   const mayResume = attemptId !== "";
   const leaseId = mayResume ? attemptId : uniqueId();
   let outcome = await deps.leaseQueue.acquire(address, { leaseId, owner, ttlMs }, { forMs: waitMs, mayResume }, caller);

@@ -6,6 +6,11 @@ import type { AuditWrite } from "../../domain/operator/audit.ts";
 export type IndexName = `${"audit" | "blocked" | "operations" | "namespaces"}:${string}`;
 
 export const NAMESPACE_INDEX: IndexName = "namespaces:";
+/**
+ * The notes of running sidecars. Their loss is not reported, and they are not copied. The name has an old prefix,
+ * because `onceward copy` of released versions stops at a new one.
+ */
+export const SIDECAR_INDEX: IndexName = "namespaces:sidecars";
 /** The slot of all namespaces and operations. */
 export const FIRST_SLOT = slot(0);
 /** Length of the prefix that identifies an audit row or a blocked stream. It consists of [A-Za-z0-9_-]. */

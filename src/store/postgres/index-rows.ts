@@ -1,6 +1,13 @@
 /** The indexes for operators, in `onceward.index_rows`. */
 import { type AuditWrite, auditTime } from "../../domain/operator/audit.ts";
-import { AFTER_ALL, type IndexName, type IndexStore, type NewRow, type RowRange } from "../indexes/port.ts";
+import {
+  AFTER_ALL,
+  type IndexName,
+  type IndexStore,
+  type NewRow,
+  type RowRange,
+  SIDECAR_INDEX,
+} from "../indexes/port.ts";
 import { bytesArray, textArray } from "./arrays.ts";
 import type { Query } from "./connection.ts";
 import type { Session } from "./session.ts";
@@ -58,8 +65,10 @@ export class PostgresIndexes implements IndexStore {
   add(name: IndexName, _part: number, { row, rowsMax, replaces, same }: NewRow): Promise<boolean> {
     const range = [name, keyOf(replaces), keyOf(replaces + AFTER_ALL)];
     const inRange = "FROM onceward.index_rows WHERE name = $1 AND key >= $2 AND key < $3";
-    return this.#session.write(async (query) => {
-      await query("SELECT pg_advisory_xact_lock(hashtextextended('onceward ' || $1, 0))", [name]);
+    // Every sidecar writes notes, so a stalled one must not block the others. Their limit is therefore not exact.
+    const lock = name === SIDECAR_INDEX ? name + replaces : name;
+    return this.#write(name, async (query) => {
+      await query("SELECT pg_advisory_xact_lock(hashtextextended('onceward ' || $1, 0))", [lock]);
       const old = await query<{ row: Buffer }>(`SELECT key || rest AS row ${inRange}`, range);
       if (old.some((one) => one.row.toString().startsWith(same))) return true;
       if (old.length > 0) await query(`DELETE ${inRange}`, range);
@@ -100,6 +109,10 @@ export class PostgresIndexes implements IndexStore {
   async remove(name: IndexName, _part: number, rows: readonly string[]): Promise<void> {
     const sql = "DELETE FROM onceward.index_rows WHERE name = $1 AND key = ANY($2) AND key || rest = ANY($3)";
     const values = [name, bytesArray(rows.map(keyOf)), bytesArray(rows.map((row) => Buffer.from(row)))];
-    await this.#session.write((query) => query(sql, values));
+    await this.#write(name, (query) => query(sql, values));
+  }
+
+  #write<Result>(name: IndexName, work: (query: Query) => Promise<Result>): Promise<Result> {
+    return name === SIDECAR_INDEX ? this.#session.writeExpendable(work) : this.#session.write(work);
   }
 }

@@ -231,6 +231,17 @@ export class Session {
     );
   }
 
+  /** Like {@link write}, for rows that may be lost. Its commit waits for no disk or replica, and does not raise `seq`. */
+  writeExpendable<Result>(work: (query: Query) => Promise<Result>): Promise<Result> {
+    return this.run((fence) =>
+      this.upkeep.transaction<Fenced<Result>>(async (query, _rows, commit) => {
+        const result = await work(query);
+        await commit(`SELECT ${fence.sql(false)}`);
+        return { result, seq: undefined };
+      }, "SET LOCAL synchronous_commit = off"),
+    );
+  }
+
   /** Reads `meta`, looks for lost commits, and decides whether to serve. It never rejects. */
   check(): Promise<void> {
     if (this.#isClosed) return Promise.resolve();

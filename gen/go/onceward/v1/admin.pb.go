@@ -374,7 +374,7 @@ func (x LeaseNode_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use LeaseNode_State.Descriptor instead.
 func (LeaseNode_State) EnumDescriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{34, 0}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{35, 0}
 }
 
 // Whether the shard is used.
@@ -435,7 +435,7 @@ func (x Shard_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Shard_State.Descriptor instead.
 func (Shard_State) EnumDescriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{36, 0}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{37, 0}
 }
 
 // Whether the store was upgraded.
@@ -496,7 +496,7 @@ func (x UpgradeResponse_Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use UpgradeResponse_Outcome.Descriptor instead.
 func (UpgradeResponse_Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{56, 0}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{57, 0}
 }
 
 // What to do.
@@ -581,7 +581,7 @@ func (x MergeRequest_Step) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use MergeRequest_Step.Descriptor instead.
 func (MergeRequest_Step) EnumDescriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{61, 0}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{62, 0}
 }
 
 // Which unfinished records to list.
@@ -3199,7 +3199,10 @@ func (*EndRunResponse) Descriptor() ([]byte, []int) {
 
 // A request for the sidecar's configuration and health.
 type GetServerInfoRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Compares this sidecar's settings with those of the store's other sidecars now, and fills `sidecars`. It waits for
+	// the store for at most 2 s. False = the store is not read, and the warnings are from the last comparison.
+	ListSidecars  bool `protobuf:"varint,1,opt,name=list_sidecars,json=listSidecars,proto3" json:"list_sidecars,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3232,6 +3235,13 @@ func (x *GetServerInfoRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use GetServerInfoRequest.ProtoReflect.Descriptor instead.
 func (*GetServerInfoRequest) Descriptor() ([]byte, []int) {
 	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{30}
+}
+
+func (x *GetServerInfoRequest) GetListSidecars() bool {
+	if x != nil {
+		return x.ListSidecars
+	}
+	return false
 }
 
 // The configuration and health of the sidecar that responds.
@@ -3270,8 +3280,17 @@ type GetServerInfoResponse struct {
 	// The id of the key that encrypts new data. Empty = new data is stored as plain text, or the sidecar is older
 	// than 0.6.0.
 	CurrentEncryptionKeyId string `protobuf:"bytes,14,opt,name=current_encryption_key_id,json=currentEncryptionKeyId,proto3" json:"current_encryption_key_id,omitempty"`
-	unknownFields          protoimpl.UnknownFields
-	sizeCache              protoimpl.SizeCache
+	// The sidecars that use the store, by name, including this one. Those before 0.9.0 are missing, and one that was
+	// killed stays for 3 minutes. Empty = `compared` is false, or the caller is not granted all namespaces.
+	Sidecars []*SidecarInfo `protobuf:"bytes,15,rep,name=sidecars,proto3" json:"sidecars,omitempty"`
+	// Whether this call has compared the sidecars' settings. False = `list_sidecars` was false, the store did not respond
+	// in time, or the sidecar is older than 0.9.0.
+	Compared bool `protobuf:"varint,16,opt,name=compared,proto3" json:"compared,omitempty"`
+	// The policy of a Begin without a `lapse_policy`: `take_over` or `hold`. A namespace may override it. Empty = the
+	// sidecar is older than 0.9.0.
+	LapsePolicy   string `protobuf:"bytes,17,opt,name=lapse_policy,json=lapsePolicy,proto3" json:"lapse_policy,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *GetServerInfoResponse) Reset() {
@@ -3402,6 +3421,100 @@ func (x *GetServerInfoResponse) GetCurrentEncryptionKeyId() string {
 	return ""
 }
 
+func (x *GetServerInfoResponse) GetSidecars() []*SidecarInfo {
+	if x != nil {
+		return x.Sidecars
+	}
+	return nil
+}
+
+func (x *GetServerInfoResponse) GetCompared() bool {
+	if x != nil {
+		return x.Compared
+	}
+	return false
+}
+
+func (x *GetServerInfoResponse) GetLapsePolicy() string {
+	if x != nil {
+		return x.LapsePolicy
+	}
+	return ""
+}
+
+// A sidecar that uses the store.
+type SidecarInfo struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Its Kubernetes namespace and pod, or its host and gRPC listener. Names can repeat.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Its version.
+	Version string `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
+	// When it last reported, by its own clock. It does so every minute.
+	SeenAt *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=seen_at,json=seenAt,proto3" json:"seen_at,omitempty"`
+	// Its ONCEWARD_DEPLOYMENT. Empty = not set.
+	Deployment    string `protobuf:"bytes,4,opt,name=deployment,proto3" json:"deployment,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SidecarInfo) Reset() {
+	*x = SidecarInfo{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SidecarInfo) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SidecarInfo) ProtoMessage() {}
+
+func (x *SidecarInfo) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SidecarInfo.ProtoReflect.Descriptor instead.
+func (*SidecarInfo) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{32}
+}
+
+func (x *SidecarInfo) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *SidecarInfo) GetVersion() string {
+	if x != nil {
+		return x.Version
+	}
+	return ""
+}
+
+func (x *SidecarInfo) GetSeenAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.SeenAt
+	}
+	return nil
+}
+
+func (x *SidecarInfo) GetDeployment() string {
+	if x != nil {
+		return x.Deployment
+	}
+	return ""
+}
+
 // A caller and what it may do.
 type CallerInfo struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3417,7 +3530,7 @@ type CallerInfo struct {
 
 func (x *CallerInfo) Reset() {
 	*x = CallerInfo{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[32]
+	mi := &file_onceward_v1_admin_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3429,7 +3542,7 @@ func (x *CallerInfo) String() string {
 func (*CallerInfo) ProtoMessage() {}
 
 func (x *CallerInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[32]
+	mi := &file_onceward_v1_admin_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3442,7 +3555,7 @@ func (x *CallerInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallerInfo.ProtoReflect.Descriptor instead.
 func (*CallerInfo) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{32}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *CallerInfo) GetName() string {
@@ -3485,7 +3598,7 @@ type LeaseInfo struct {
 
 func (x *LeaseInfo) Reset() {
 	*x = LeaseInfo{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[33]
+	mi := &file_onceward_v1_admin_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3497,7 +3610,7 @@ func (x *LeaseInfo) String() string {
 func (*LeaseInfo) ProtoMessage() {}
 
 func (x *LeaseInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[33]
+	mi := &file_onceward_v1_admin_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3510,7 +3623,7 @@ func (x *LeaseInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseInfo.ProtoReflect.Descriptor instead.
 func (*LeaseInfo) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{33}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *LeaseInfo) GetKind() string {
@@ -3563,7 +3676,7 @@ type LeaseNode struct {
 
 func (x *LeaseNode) Reset() {
 	*x = LeaseNode{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[34]
+	mi := &file_onceward_v1_admin_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3575,7 +3688,7 @@ func (x *LeaseNode) String() string {
 func (*LeaseNode) ProtoMessage() {}
 
 func (x *LeaseNode) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[34]
+	mi := &file_onceward_v1_admin_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3588,7 +3701,7 @@ func (x *LeaseNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseNode.ProtoReflect.Descriptor instead.
 func (*LeaseNode) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{34}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *LeaseNode) GetAddress() string {
@@ -3625,7 +3738,7 @@ type Topology struct {
 
 func (x *Topology) Reset() {
 	*x = Topology{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[35]
+	mi := &file_onceward_v1_admin_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3637,7 +3750,7 @@ func (x *Topology) String() string {
 func (*Topology) ProtoMessage() {}
 
 func (x *Topology) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[35]
+	mi := &file_onceward_v1_admin_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3650,7 +3763,7 @@ func (x *Topology) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Topology.ProtoReflect.Descriptor instead.
 func (*Topology) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{35}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Topology) GetShards() []*Shard {
@@ -3691,7 +3804,7 @@ type Shard struct {
 
 func (x *Shard) Reset() {
 	*x = Shard{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[36]
+	mi := &file_onceward_v1_admin_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3703,7 +3816,7 @@ func (x *Shard) String() string {
 func (*Shard) ProtoMessage() {}
 
 func (x *Shard) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[36]
+	mi := &file_onceward_v1_admin_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3716,7 +3829,7 @@ func (x *Shard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Shard.ProtoReflect.Descriptor instead.
 func (*Shard) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{36}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Shard) GetName() string {
@@ -3843,7 +3956,7 @@ type Limits struct {
 
 func (x *Limits) Reset() {
 	*x = Limits{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[37]
+	mi := &file_onceward_v1_admin_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3855,7 +3968,7 @@ func (x *Limits) String() string {
 func (*Limits) ProtoMessage() {}
 
 func (x *Limits) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[37]
+	mi := &file_onceward_v1_admin_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3868,7 +3981,7 @@ func (x *Limits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Limits.ProtoReflect.Descriptor instead.
 func (*Limits) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{37}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Limits) GetLeaseMinMs() uint64 {
@@ -4131,7 +4244,7 @@ type Defaults struct {
 
 func (x *Defaults) Reset() {
 	*x = Defaults{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[38]
+	mi := &file_onceward_v1_admin_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4143,7 +4256,7 @@ func (x *Defaults) String() string {
 func (*Defaults) ProtoMessage() {}
 
 func (x *Defaults) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[38]
+	mi := &file_onceward_v1_admin_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4156,7 +4269,7 @@ func (x *Defaults) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Defaults.ProtoReflect.Descriptor instead.
 func (*Defaults) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{38}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Defaults) GetLeaseMs() uint64 {
@@ -4237,7 +4350,7 @@ type Warning struct {
 
 func (x *Warning) Reset() {
 	*x = Warning{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[39]
+	mi := &file_onceward_v1_admin_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4249,7 +4362,7 @@ func (x *Warning) String() string {
 func (*Warning) ProtoMessage() {}
 
 func (x *Warning) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[39]
+	mi := &file_onceward_v1_admin_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4262,7 +4375,7 @@ func (x *Warning) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Warning.ProtoReflect.Descriptor instead.
 func (*Warning) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{39}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Warning) GetCode() string {
@@ -4302,7 +4415,7 @@ type GapWindow struct {
 
 func (x *GapWindow) Reset() {
 	*x = GapWindow{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[40]
+	mi := &file_onceward_v1_admin_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4314,7 +4427,7 @@ func (x *GapWindow) String() string {
 func (*GapWindow) ProtoMessage() {}
 
 func (x *GapWindow) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[40]
+	mi := &file_onceward_v1_admin_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4327,7 +4440,7 @@ func (x *GapWindow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GapWindow.ProtoReflect.Descriptor instead.
 func (*GapWindow) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{40}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *GapWindow) GetShard() string {
@@ -4362,7 +4475,7 @@ type GetActivityRequest struct {
 
 func (x *GetActivityRequest) Reset() {
 	*x = GetActivityRequest{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[41]
+	mi := &file_onceward_v1_admin_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4374,7 +4487,7 @@ func (x *GetActivityRequest) String() string {
 func (*GetActivityRequest) ProtoMessage() {}
 
 func (x *GetActivityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[41]
+	mi := &file_onceward_v1_admin_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4387,7 +4500,7 @@ func (x *GetActivityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetActivityRequest.ProtoReflect.Descriptor instead.
 func (*GetActivityRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{41}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *GetActivityRequest) GetNamespace() string {
@@ -4408,7 +4521,7 @@ type GetActivityResponse struct {
 
 func (x *GetActivityResponse) Reset() {
 	*x = GetActivityResponse{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[42]
+	mi := &file_onceward_v1_admin_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4420,7 +4533,7 @@ func (x *GetActivityResponse) String() string {
 func (*GetActivityResponse) ProtoMessage() {}
 
 func (x *GetActivityResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[42]
+	mi := &file_onceward_v1_admin_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4433,7 +4546,7 @@ func (x *GetActivityResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetActivityResponse.ProtoReflect.Descriptor instead.
 func (*GetActivityResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{42}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *GetActivityResponse) GetSamples() []*ActivitySample {
@@ -4469,7 +4582,7 @@ type ActivitySample struct {
 
 func (x *ActivitySample) Reset() {
 	*x = ActivitySample{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[43]
+	mi := &file_onceward_v1_admin_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4481,7 +4594,7 @@ func (x *ActivitySample) String() string {
 func (*ActivitySample) ProtoMessage() {}
 
 func (x *ActivitySample) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[43]
+	mi := &file_onceward_v1_admin_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4494,7 +4607,7 @@ func (x *ActivitySample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivitySample.ProtoReflect.Descriptor instead.
 func (*ActivitySample) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{43}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ActivitySample) GetAt() *timestamppb.Timestamp {
@@ -4562,7 +4675,7 @@ type GetStatsRequest struct {
 
 func (x *GetStatsRequest) Reset() {
 	*x = GetStatsRequest{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[44]
+	mi := &file_onceward_v1_admin_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4574,7 +4687,7 @@ func (x *GetStatsRequest) String() string {
 func (*GetStatsRequest) ProtoMessage() {}
 
 func (x *GetStatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[44]
+	mi := &file_onceward_v1_admin_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4587,7 +4700,7 @@ func (x *GetStatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetStatsRequest.ProtoReflect.Descriptor instead.
 func (*GetStatsRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{44}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{45}
 }
 
 // Statistics of the sidecar that responds, and of the store.
@@ -4613,7 +4726,7 @@ type GetStatsResponse struct {
 
 func (x *GetStatsResponse) Reset() {
 	*x = GetStatsResponse{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[45]
+	mi := &file_onceward_v1_admin_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4625,7 +4738,7 @@ func (x *GetStatsResponse) String() string {
 func (*GetStatsResponse) ProtoMessage() {}
 
 func (x *GetStatsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[45]
+	mi := &file_onceward_v1_admin_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4638,7 +4751,7 @@ func (x *GetStatsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetStatsResponse.ProtoReflect.Descriptor instead.
 func (*GetStatsResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{45}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *GetStatsResponse) GetNamespaces() []*NamespaceStats {
@@ -4692,7 +4805,7 @@ type GetRetryStatsRequest struct {
 
 func (x *GetRetryStatsRequest) Reset() {
 	*x = GetRetryStatsRequest{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[46]
+	mi := &file_onceward_v1_admin_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4704,7 +4817,7 @@ func (x *GetRetryStatsRequest) String() string {
 func (*GetRetryStatsRequest) ProtoMessage() {}
 
 func (x *GetRetryStatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[46]
+	mi := &file_onceward_v1_admin_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4717,7 +4830,7 @@ func (x *GetRetryStatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRetryStatsRequest.ProtoReflect.Descriptor instead.
 func (*GetRetryStatsRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{46}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{47}
 }
 
 // The retry analytics of one sidecar.
@@ -4738,7 +4851,7 @@ type GetRetryStatsResponse struct {
 
 func (x *GetRetryStatsResponse) Reset() {
 	*x = GetRetryStatsResponse{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[47]
+	mi := &file_onceward_v1_admin_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4750,7 +4863,7 @@ func (x *GetRetryStatsResponse) String() string {
 func (*GetRetryStatsResponse) ProtoMessage() {}
 
 func (x *GetRetryStatsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[47]
+	mi := &file_onceward_v1_admin_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4763,7 +4876,7 @@ func (x *GetRetryStatsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRetryStatsResponse.ProtoReflect.Descriptor instead.
 func (*GetRetryStatsResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{47}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *GetRetryStatsResponse) GetSince() *timestamppb.Timestamp {
@@ -4826,7 +4939,7 @@ type OperationRetries struct {
 
 func (x *OperationRetries) Reset() {
 	*x = OperationRetries{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[48]
+	mi := &file_onceward_v1_admin_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4838,7 +4951,7 @@ func (x *OperationRetries) String() string {
 func (*OperationRetries) ProtoMessage() {}
 
 func (x *OperationRetries) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[48]
+	mi := &file_onceward_v1_admin_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4851,7 +4964,7 @@ func (x *OperationRetries) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperationRetries.ProtoReflect.Descriptor instead.
 func (*OperationRetries) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{48}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *OperationRetries) GetNamespace() string {
@@ -4959,7 +5072,7 @@ type RetryAnomaly struct {
 
 func (x *RetryAnomaly) Reset() {
 	*x = RetryAnomaly{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[49]
+	mi := &file_onceward_v1_admin_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4971,7 +5084,7 @@ func (x *RetryAnomaly) String() string {
 func (*RetryAnomaly) ProtoMessage() {}
 
 func (x *RetryAnomaly) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[49]
+	mi := &file_onceward_v1_admin_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4984,7 +5097,7 @@ func (x *RetryAnomaly) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryAnomaly.ProtoReflect.Descriptor instead.
 func (*RetryAnomaly) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{49}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *RetryAnomaly) GetNamespace() string {
@@ -5067,7 +5180,7 @@ type RetriedOperation struct {
 
 func (x *RetriedOperation) Reset() {
 	*x = RetriedOperation{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[50]
+	mi := &file_onceward_v1_admin_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5079,7 +5192,7 @@ func (x *RetriedOperation) String() string {
 func (*RetriedOperation) ProtoMessage() {}
 
 func (x *RetriedOperation) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[50]
+	mi := &file_onceward_v1_admin_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5092,7 +5205,7 @@ func (x *RetriedOperation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetriedOperation.ProtoReflect.Descriptor instead.
 func (*RetriedOperation) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{50}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *RetriedOperation) GetNamespace() string {
@@ -5138,7 +5251,7 @@ type RetriedRecord struct {
 
 func (x *RetriedRecord) Reset() {
 	*x = RetriedRecord{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[51]
+	mi := &file_onceward_v1_admin_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5150,7 +5263,7 @@ func (x *RetriedRecord) String() string {
 func (*RetriedRecord) ProtoMessage() {}
 
 func (x *RetriedRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[51]
+	mi := &file_onceward_v1_admin_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5163,7 +5276,7 @@ func (x *RetriedRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetriedRecord.ProtoReflect.Descriptor instead.
 func (*RetriedRecord) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{51}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *RetriedRecord) GetAddress() *RecordAddress {
@@ -5205,7 +5318,7 @@ type NamespaceStats struct {
 
 func (x *NamespaceStats) Reset() {
 	*x = NamespaceStats{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[52]
+	mi := &file_onceward_v1_admin_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5217,7 +5330,7 @@ func (x *NamespaceStats) String() string {
 func (*NamespaceStats) ProtoMessage() {}
 
 func (x *NamespaceStats) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[52]
+	mi := &file_onceward_v1_admin_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5230,7 +5343,7 @@ func (x *NamespaceStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamespaceStats.ProtoReflect.Descriptor instead.
 func (*NamespaceStats) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{52}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *NamespaceStats) GetNamespace() string {
@@ -5276,7 +5389,7 @@ type OutcomeCount struct {
 
 func (x *OutcomeCount) Reset() {
 	*x = OutcomeCount{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[53]
+	mi := &file_onceward_v1_admin_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5288,7 +5401,7 @@ func (x *OutcomeCount) String() string {
 func (*OutcomeCount) ProtoMessage() {}
 
 func (x *OutcomeCount) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[53]
+	mi := &file_onceward_v1_admin_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5301,7 +5414,7 @@ func (x *OutcomeCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutcomeCount.ProtoReflect.Descriptor instead.
 func (*OutcomeCount) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{53}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *OutcomeCount) GetRpc() string {
@@ -5343,7 +5456,7 @@ type UnfinishedCount struct {
 
 func (x *UnfinishedCount) Reset() {
 	*x = UnfinishedCount{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[54]
+	mi := &file_onceward_v1_admin_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5355,7 +5468,7 @@ func (x *UnfinishedCount) String() string {
 func (*UnfinishedCount) ProtoMessage() {}
 
 func (x *UnfinishedCount) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[54]
+	mi := &file_onceward_v1_admin_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5368,7 +5481,7 @@ func (x *UnfinishedCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnfinishedCount.ProtoReflect.Descriptor instead.
 func (*UnfinishedCount) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{54}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *UnfinishedCount) GetState() Record_State {
@@ -5417,7 +5530,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[55]
+	mi := &file_onceward_v1_admin_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5429,7 +5542,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[55]
+	mi := &file_onceward_v1_admin_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5442,7 +5555,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{55}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *UpgradeRequest) GetCheck() bool {
@@ -5491,7 +5604,7 @@ type UpgradeResponse struct {
 
 func (x *UpgradeResponse) Reset() {
 	*x = UpgradeResponse{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[56]
+	mi := &file_onceward_v1_admin_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5503,7 +5616,7 @@ func (x *UpgradeResponse) String() string {
 func (*UpgradeResponse) ProtoMessage() {}
 
 func (x *UpgradeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[56]
+	mi := &file_onceward_v1_admin_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5516,7 +5629,7 @@ func (x *UpgradeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeResponse.ProtoReflect.Descriptor instead.
 func (*UpgradeResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{56}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *UpgradeResponse) GetOutcome() UpgradeResponse_Outcome {
@@ -5562,7 +5675,7 @@ type AcceptLossRequest struct {
 
 func (x *AcceptLossRequest) Reset() {
 	*x = AcceptLossRequest{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[57]
+	mi := &file_onceward_v1_admin_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5574,7 +5687,7 @@ func (x *AcceptLossRequest) String() string {
 func (*AcceptLossRequest) ProtoMessage() {}
 
 func (x *AcceptLossRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[57]
+	mi := &file_onceward_v1_admin_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5587,7 +5700,7 @@ func (x *AcceptLossRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcceptLossRequest.ProtoReflect.Descriptor instead.
 func (*AcceptLossRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{57}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *AcceptLossRequest) GetCheck() bool {
@@ -5622,7 +5735,7 @@ type AcceptLossResponse struct {
 
 func (x *AcceptLossResponse) Reset() {
 	*x = AcceptLossResponse{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[58]
+	mi := &file_onceward_v1_admin_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5634,7 +5747,7 @@ func (x *AcceptLossResponse) String() string {
 func (*AcceptLossResponse) ProtoMessage() {}
 
 func (x *AcceptLossResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[58]
+	mi := &file_onceward_v1_admin_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5647,7 +5760,7 @@ func (x *AcceptLossResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcceptLossResponse.ProtoReflect.Descriptor instead.
 func (*AcceptLossResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{58}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *AcceptLossResponse) GetShards() []*WaitingShard {
@@ -5672,7 +5785,7 @@ type ReadBackupRequest struct {
 
 func (x *ReadBackupRequest) Reset() {
 	*x = ReadBackupRequest{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[59]
+	mi := &file_onceward_v1_admin_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5684,7 +5797,7 @@ func (x *ReadBackupRequest) String() string {
 func (*ReadBackupRequest) ProtoMessage() {}
 
 func (x *ReadBackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[59]
+	mi := &file_onceward_v1_admin_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5697,7 +5810,7 @@ func (x *ReadBackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadBackupRequest.ProtoReflect.Descriptor instead.
 func (*ReadBackupRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{59}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ReadBackupRequest) GetPageToken() string {
@@ -5744,7 +5857,7 @@ type ReadBackupResponse struct {
 
 func (x *ReadBackupResponse) Reset() {
 	*x = ReadBackupResponse{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[60]
+	mi := &file_onceward_v1_admin_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5756,7 +5869,7 @@ func (x *ReadBackupResponse) String() string {
 func (*ReadBackupResponse) ProtoMessage() {}
 
 func (x *ReadBackupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[60]
+	mi := &file_onceward_v1_admin_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5769,7 +5882,7 @@ func (x *ReadBackupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadBackupResponse.ProtoReflect.Descriptor instead.
 func (*ReadBackupResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{60}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ReadBackupResponse) GetData() []byte {
@@ -5846,7 +5959,7 @@ type MergeRequest struct {
 
 func (x *MergeRequest) Reset() {
 	*x = MergeRequest{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[61]
+	mi := &file_onceward_v1_admin_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5858,7 +5971,7 @@ func (x *MergeRequest) String() string {
 func (*MergeRequest) ProtoMessage() {}
 
 func (x *MergeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[61]
+	mi := &file_onceward_v1_admin_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5871,7 +5984,7 @@ func (x *MergeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MergeRequest.ProtoReflect.Descriptor instead.
 func (*MergeRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{61}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *MergeRequest) GetStep() MergeRequest_Step {
@@ -5949,7 +6062,7 @@ type MergeResponse struct {
 
 func (x *MergeResponse) Reset() {
 	*x = MergeResponse{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[62]
+	mi := &file_onceward_v1_admin_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5961,7 +6074,7 @@ func (x *MergeResponse) String() string {
 func (*MergeResponse) ProtoMessage() {}
 
 func (x *MergeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[62]
+	mi := &file_onceward_v1_admin_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5974,7 +6087,7 @@ func (x *MergeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MergeResponse.ProtoReflect.Descriptor instead.
 func (*MergeResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{62}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *MergeResponse) GetMergeId() string {
@@ -6025,7 +6138,7 @@ type StoredValue struct {
 
 func (x *StoredValue) Reset() {
 	*x = StoredValue{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[63]
+	mi := &file_onceward_v1_admin_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6037,7 +6150,7 @@ func (x *StoredValue) String() string {
 func (*StoredValue) ProtoMessage() {}
 
 func (x *StoredValue) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[63]
+	mi := &file_onceward_v1_admin_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6050,7 +6163,7 @@ func (x *StoredValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoredValue.ProtoReflect.Descriptor instead.
 func (*StoredValue) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{63}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *StoredValue) GetExists() bool {
@@ -6080,7 +6193,7 @@ type WaitingShard struct {
 
 func (x *WaitingShard) Reset() {
 	*x = WaitingShard{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[64]
+	mi := &file_onceward_v1_admin_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6092,7 +6205,7 @@ func (x *WaitingShard) String() string {
 func (*WaitingShard) ProtoMessage() {}
 
 func (x *WaitingShard) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[64]
+	mi := &file_onceward_v1_admin_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6105,7 +6218,7 @@ func (x *WaitingShard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WaitingShard.ProtoReflect.Descriptor instead.
 func (*WaitingShard) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{64}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *WaitingShard) GetName() string {
@@ -6135,7 +6248,7 @@ type OldSidecar struct {
 
 func (x *OldSidecar) Reset() {
 	*x = OldSidecar{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[65]
+	mi := &file_onceward_v1_admin_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6147,7 +6260,7 @@ func (x *OldSidecar) String() string {
 func (*OldSidecar) ProtoMessage() {}
 
 func (x *OldSidecar) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[65]
+	mi := &file_onceward_v1_admin_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6160,7 +6273,7 @@ func (x *OldSidecar) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OldSidecar.ProtoReflect.Descriptor instead.
 func (*OldSidecar) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{65}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *OldSidecar) GetShard() string {
@@ -6443,8 +6556,9 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\tforgotten\x18\x06 \x01(\rR\tforgotten\x12\x18\n" +
 	"\askipped\x18\a \x01(\rR\askipped\x12\x12\n" +
 	"\x04left\x18\b \x01(\rR\x04left\"\x10\n" +
-	"\x0eEndRunResponse\"\x16\n" +
-	"\x14GetServerInfoRequest\"\x85\x05\n" +
+	"\x0eEndRunResponse\";\n" +
+	"\x14GetServerInfoRequest\x12#\n" +
+	"\rlist_sidecars\x18\x01 \x01(\bR\flistSidecars\"\xfa\x05\n" +
 	"\x15GetServerInfoResponse\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\tR\aversion\x12\x1d\n" +
 	"\n" +
@@ -6464,7 +6578,17 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\fstore_format\x18\v \x01(\rR\vstoreFormat\x12(\n" +
 	"\x10store_format_max\x18\f \x01(\rR\x0estoreFormatMax\x12,\n" +
 	"\x12encryption_key_ids\x18\r \x03(\tR\x10encryptionKeyIds\x129\n" +
-	"\x19current_encryption_key_id\x18\x0e \x01(\tR\x16currentEncryptionKeyId\"T\n" +
+	"\x19current_encryption_key_id\x18\x0e \x01(\tR\x16currentEncryptionKeyId\x124\n" +
+	"\bsidecars\x18\x0f \x03(\v2\x18.onceward.v1.SidecarInfoR\bsidecars\x12\x1a\n" +
+	"\bcompared\x18\x10 \x01(\bR\bcompared\x12!\n" +
+	"\flapse_policy\x18\x11 \x01(\tR\vlapsePolicy\"\x90\x01\n" +
+	"\vSidecarInfo\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
+	"\aversion\x18\x02 \x01(\tR\aversion\x123\n" +
+	"\aseen_at\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x06seenAt\x12\x1e\n" +
+	"\n" +
+	"deployment\x18\x04 \x01(\tR\n" +
+	"deployment\"T\n" +
 	"\n" +
 	"CallerInfo\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
@@ -6769,7 +6893,7 @@ func file_onceward_v1_admin_proto_rawDescGZIP() []byte {
 }
 
 var file_onceward_v1_admin_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_onceward_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 69)
+var file_onceward_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 70)
 var file_onceward_v1_admin_proto_goTypes = []any{
 	(EraseResponse_Outcome)(0),     // 0: onceward.v1.EraseResponse.Outcome
 	(ListAuditRequest_Runs)(0),     // 1: onceward.v1.ListAuditRequest.Runs
@@ -6812,172 +6936,175 @@ var file_onceward_v1_admin_proto_goTypes = []any{
 	(*EndRunResponse)(nil),         // 38: onceward.v1.EndRunResponse
 	(*GetServerInfoRequest)(nil),   // 39: onceward.v1.GetServerInfoRequest
 	(*GetServerInfoResponse)(nil),  // 40: onceward.v1.GetServerInfoResponse
-	(*CallerInfo)(nil),             // 41: onceward.v1.CallerInfo
-	(*LeaseInfo)(nil),              // 42: onceward.v1.LeaseInfo
-	(*LeaseNode)(nil),              // 43: onceward.v1.LeaseNode
-	(*Topology)(nil),               // 44: onceward.v1.Topology
-	(*Shard)(nil),                  // 45: onceward.v1.Shard
-	(*Limits)(nil),                 // 46: onceward.v1.Limits
-	(*Defaults)(nil),               // 47: onceward.v1.Defaults
-	(*Warning)(nil),                // 48: onceward.v1.Warning
-	(*GapWindow)(nil),              // 49: onceward.v1.GapWindow
-	(*GetActivityRequest)(nil),     // 50: onceward.v1.GetActivityRequest
-	(*GetActivityResponse)(nil),    // 51: onceward.v1.GetActivityResponse
-	(*ActivitySample)(nil),         // 52: onceward.v1.ActivitySample
-	(*GetStatsRequest)(nil),        // 53: onceward.v1.GetStatsRequest
-	(*GetStatsResponse)(nil),       // 54: onceward.v1.GetStatsResponse
-	(*GetRetryStatsRequest)(nil),   // 55: onceward.v1.GetRetryStatsRequest
-	(*GetRetryStatsResponse)(nil),  // 56: onceward.v1.GetRetryStatsResponse
-	(*OperationRetries)(nil),       // 57: onceward.v1.OperationRetries
-	(*RetryAnomaly)(nil),           // 58: onceward.v1.RetryAnomaly
-	(*RetriedOperation)(nil),       // 59: onceward.v1.RetriedOperation
-	(*RetriedRecord)(nil),          // 60: onceward.v1.RetriedRecord
-	(*NamespaceStats)(nil),         // 61: onceward.v1.NamespaceStats
-	(*OutcomeCount)(nil),           // 62: onceward.v1.OutcomeCount
-	(*UnfinishedCount)(nil),        // 63: onceward.v1.UnfinishedCount
-	(*UpgradeRequest)(nil),         // 64: onceward.v1.UpgradeRequest
-	(*UpgradeResponse)(nil),        // 65: onceward.v1.UpgradeResponse
-	(*AcceptLossRequest)(nil),      // 66: onceward.v1.AcceptLossRequest
-	(*AcceptLossResponse)(nil),     // 67: onceward.v1.AcceptLossResponse
-	(*ReadBackupRequest)(nil),      // 68: onceward.v1.ReadBackupRequest
-	(*ReadBackupResponse)(nil),     // 69: onceward.v1.ReadBackupResponse
-	(*MergeRequest)(nil),           // 70: onceward.v1.MergeRequest
-	(*MergeResponse)(nil),          // 71: onceward.v1.MergeResponse
-	(*StoredValue)(nil),            // 72: onceward.v1.StoredValue
-	(*WaitingShard)(nil),           // 73: onceward.v1.WaitingShard
-	(*OldSidecar)(nil),             // 74: onceward.v1.OldSidecar
-	nil,                            // 75: onceward.v1.FindRecordsRequest.ScopePartsEntry
-	nil,                            // 76: onceward.v1.AuditEntry.DetailsEntry
-	nil,                            // 77: onceward.v1.StartRunRequest.DetailsEntry
-	(Record_State)(0),              // 78: onceward.v1.Record.State
-	(*Record)(nil),                 // 79: onceward.v1.Record
-	(*timestamppb.Timestamp)(nil),  // 80: google.protobuf.Timestamp
-	(*RecordAddress)(nil),          // 81: onceward.v1.RecordAddress
-	(*Result)(nil),                 // 82: onceward.v1.Result
-	(*status.Status)(nil),          // 83: google.rpc.Status
+	(*SidecarInfo)(nil),            // 41: onceward.v1.SidecarInfo
+	(*CallerInfo)(nil),             // 42: onceward.v1.CallerInfo
+	(*LeaseInfo)(nil),              // 43: onceward.v1.LeaseInfo
+	(*LeaseNode)(nil),              // 44: onceward.v1.LeaseNode
+	(*Topology)(nil),               // 45: onceward.v1.Topology
+	(*Shard)(nil),                  // 46: onceward.v1.Shard
+	(*Limits)(nil),                 // 47: onceward.v1.Limits
+	(*Defaults)(nil),               // 48: onceward.v1.Defaults
+	(*Warning)(nil),                // 49: onceward.v1.Warning
+	(*GapWindow)(nil),              // 50: onceward.v1.GapWindow
+	(*GetActivityRequest)(nil),     // 51: onceward.v1.GetActivityRequest
+	(*GetActivityResponse)(nil),    // 52: onceward.v1.GetActivityResponse
+	(*ActivitySample)(nil),         // 53: onceward.v1.ActivitySample
+	(*GetStatsRequest)(nil),        // 54: onceward.v1.GetStatsRequest
+	(*GetStatsResponse)(nil),       // 55: onceward.v1.GetStatsResponse
+	(*GetRetryStatsRequest)(nil),   // 56: onceward.v1.GetRetryStatsRequest
+	(*GetRetryStatsResponse)(nil),  // 57: onceward.v1.GetRetryStatsResponse
+	(*OperationRetries)(nil),       // 58: onceward.v1.OperationRetries
+	(*RetryAnomaly)(nil),           // 59: onceward.v1.RetryAnomaly
+	(*RetriedOperation)(nil),       // 60: onceward.v1.RetriedOperation
+	(*RetriedRecord)(nil),          // 61: onceward.v1.RetriedRecord
+	(*NamespaceStats)(nil),         // 62: onceward.v1.NamespaceStats
+	(*OutcomeCount)(nil),           // 63: onceward.v1.OutcomeCount
+	(*UnfinishedCount)(nil),        // 64: onceward.v1.UnfinishedCount
+	(*UpgradeRequest)(nil),         // 65: onceward.v1.UpgradeRequest
+	(*UpgradeResponse)(nil),        // 66: onceward.v1.UpgradeResponse
+	(*AcceptLossRequest)(nil),      // 67: onceward.v1.AcceptLossRequest
+	(*AcceptLossResponse)(nil),     // 68: onceward.v1.AcceptLossResponse
+	(*ReadBackupRequest)(nil),      // 69: onceward.v1.ReadBackupRequest
+	(*ReadBackupResponse)(nil),     // 70: onceward.v1.ReadBackupResponse
+	(*MergeRequest)(nil),           // 71: onceward.v1.MergeRequest
+	(*MergeResponse)(nil),          // 72: onceward.v1.MergeResponse
+	(*StoredValue)(nil),            // 73: onceward.v1.StoredValue
+	(*WaitingShard)(nil),           // 74: onceward.v1.WaitingShard
+	(*OldSidecar)(nil),             // 75: onceward.v1.OldSidecar
+	nil,                            // 76: onceward.v1.FindRecordsRequest.ScopePartsEntry
+	nil,                            // 77: onceward.v1.AuditEntry.DetailsEntry
+	nil,                            // 78: onceward.v1.StartRunRequest.DetailsEntry
+	(Record_State)(0),              // 79: onceward.v1.Record.State
+	(*Record)(nil),                 // 80: onceward.v1.Record
+	(*timestamppb.Timestamp)(nil),  // 81: google.protobuf.Timestamp
+	(*RecordAddress)(nil),          // 82: onceward.v1.RecordAddress
+	(*Result)(nil),                 // 83: onceward.v1.Result
+	(*status.Status)(nil),          // 84: google.rpc.Status
 }
 var file_onceward_v1_admin_proto_depIdxs = []int32{
-	78, // 0: onceward.v1.ListRecordsRequest.states:type_name -> onceward.v1.Record.State
-	79, // 1: onceward.v1.ListRecordsResponse.records:type_name -> onceward.v1.Record
-	78, // 2: onceward.v1.GroupRecordsRequest.states:type_name -> onceward.v1.Record.State
+	79, // 0: onceward.v1.ListRecordsRequest.states:type_name -> onceward.v1.Record.State
+	80, // 1: onceward.v1.ListRecordsResponse.records:type_name -> onceward.v1.Record
+	79, // 2: onceward.v1.GroupRecordsRequest.states:type_name -> onceward.v1.Record.State
 	13, // 3: onceward.v1.GroupRecordsResponse.groups:type_name -> onceward.v1.RecordGroup
-	63, // 4: onceward.v1.RecordGroup.states:type_name -> onceward.v1.UnfinishedCount
-	80, // 5: onceward.v1.RecordGroup.first_at:type_name -> google.protobuf.Timestamp
-	80, // 6: onceward.v1.RecordGroup.last_at:type_name -> google.protobuf.Timestamp
-	81, // 7: onceward.v1.RecordGroup.examples:type_name -> onceward.v1.RecordAddress
-	75, // 8: onceward.v1.FindRecordsRequest.scope_parts:type_name -> onceward.v1.FindRecordsRequest.ScopePartsEntry
-	79, // 9: onceward.v1.FindRecordsResponse.records:type_name -> onceward.v1.Record
+	64, // 4: onceward.v1.RecordGroup.states:type_name -> onceward.v1.UnfinishedCount
+	81, // 5: onceward.v1.RecordGroup.first_at:type_name -> google.protobuf.Timestamp
+	81, // 6: onceward.v1.RecordGroup.last_at:type_name -> google.protobuf.Timestamp
+	82, // 7: onceward.v1.RecordGroup.examples:type_name -> onceward.v1.RecordAddress
+	76, // 8: onceward.v1.FindRecordsRequest.scope_parts:type_name -> onceward.v1.FindRecordsRequest.ScopePartsEntry
+	80, // 9: onceward.v1.FindRecordsResponse.records:type_name -> onceward.v1.Record
 	16, // 10: onceward.v1.FindRecordsResponse.events:type_name -> onceward.v1.FoundEvent
-	80, // 11: onceward.v1.FoundEvent.accepted_at:type_name -> google.protobuf.Timestamp
-	81, // 12: onceward.v1.EraseRequest.address:type_name -> onceward.v1.RecordAddress
+	81, // 11: onceward.v1.FoundEvent.accepted_at:type_name -> google.protobuf.Timestamp
+	82, // 12: onceward.v1.EraseRequest.address:type_name -> onceward.v1.RecordAddress
 	0,  // 13: onceward.v1.EraseResponse.outcome:type_name -> onceward.v1.EraseResponse.Outcome
-	81, // 14: onceward.v1.EraseResponse.records:type_name -> onceward.v1.RecordAddress
-	79, // 15: onceward.v1.EraseResponse.unfinished:type_name -> onceward.v1.Record
-	81, // 16: onceward.v1.ReadResultRequest.address:type_name -> onceward.v1.RecordAddress
-	79, // 17: onceward.v1.ReadResultResponse.record:type_name -> onceward.v1.Record
+	82, // 14: onceward.v1.EraseResponse.records:type_name -> onceward.v1.RecordAddress
+	80, // 15: onceward.v1.EraseResponse.unfinished:type_name -> onceward.v1.Record
+	82, // 16: onceward.v1.ReadResultRequest.address:type_name -> onceward.v1.RecordAddress
+	80, // 17: onceward.v1.ReadResultResponse.record:type_name -> onceward.v1.Record
 	23, // 18: onceward.v1.ListNamespacesResponse.namespaces:type_name -> onceward.v1.NamespaceSummary
-	63, // 19: onceward.v1.NamespaceSummary.unfinished:type_name -> onceward.v1.UnfinishedCount
-	80, // 20: onceward.v1.NamespaceSummary.counted_at:type_name -> google.protobuf.Timestamp
+	64, // 19: onceward.v1.NamespaceSummary.unfinished:type_name -> onceward.v1.UnfinishedCount
+	81, // 20: onceward.v1.NamespaceSummary.counted_at:type_name -> google.protobuf.Timestamp
 	1,  // 21: onceward.v1.ListAuditRequest.runs:type_name -> onceward.v1.ListAuditRequest.Runs
 	26, // 22: onceward.v1.ListAuditResponse.entries:type_name -> onceward.v1.AuditEntry
-	80, // 23: onceward.v1.AuditEntry.at:type_name -> google.protobuf.Timestamp
-	76, // 24: onceward.v1.AuditEntry.details:type_name -> onceward.v1.AuditEntry.DetailsEntry
-	81, // 25: onceward.v1.ResolveRequest.address:type_name -> onceward.v1.RecordAddress
+	81, // 23: onceward.v1.AuditEntry.at:type_name -> google.protobuf.Timestamp
+	77, // 24: onceward.v1.AuditEntry.details:type_name -> onceward.v1.AuditEntry.DetailsEntry
+	82, // 25: onceward.v1.ResolveRequest.address:type_name -> onceward.v1.RecordAddress
 	2,  // 26: onceward.v1.ResolveRequest.resolution:type_name -> onceward.v1.ResolveRequest.Resolution
-	82, // 27: onceward.v1.ResolveRequest.result:type_name -> onceward.v1.Result
+	83, // 27: onceward.v1.ResolveRequest.result:type_name -> onceward.v1.Result
 	3,  // 28: onceward.v1.ResolveResponse.outcome:type_name -> onceward.v1.ResolveResponse.Outcome
-	81, // 29: onceward.v1.ForgetRequest.address:type_name -> onceward.v1.RecordAddress
+	82, // 29: onceward.v1.ForgetRequest.address:type_name -> onceward.v1.RecordAddress
 	4,  // 30: onceward.v1.ForgetResponse.outcome:type_name -> onceward.v1.ForgetResponse.Outcome
-	79, // 31: onceward.v1.ForgetResponse.record:type_name -> onceward.v1.Record
-	77, // 32: onceward.v1.StartRunRequest.details:type_name -> onceward.v1.StartRunRequest.DetailsEntry
+	80, // 31: onceward.v1.ForgetResponse.record:type_name -> onceward.v1.Record
+	78, // 32: onceward.v1.StartRunRequest.details:type_name -> onceward.v1.StartRunRequest.DetailsEntry
 	34, // 33: onceward.v1.ApplyRunRequest.changes:type_name -> onceward.v1.RunChange
 	27, // 34: onceward.v1.RunChange.resolve:type_name -> onceward.v1.ResolveRequest
 	29, // 35: onceward.v1.RunChange.forget:type_name -> onceward.v1.ForgetRequest
 	36, // 36: onceward.v1.ApplyRunResponse.results:type_name -> onceward.v1.RunChangeResult
 	28, // 37: onceward.v1.RunChangeResult.resolve:type_name -> onceward.v1.ResolveResponse
 	30, // 38: onceward.v1.RunChangeResult.forget:type_name -> onceward.v1.ForgetResponse
-	83, // 39: onceward.v1.RunChangeResult.error:type_name -> google.rpc.Status
-	44, // 40: onceward.v1.GetServerInfoResponse.topology:type_name -> onceward.v1.Topology
-	46, // 41: onceward.v1.GetServerInfoResponse.limits:type_name -> onceward.v1.Limits
-	47, // 42: onceward.v1.GetServerInfoResponse.defaults:type_name -> onceward.v1.Defaults
-	48, // 43: onceward.v1.GetServerInfoResponse.warnings:type_name -> onceward.v1.Warning
-	49, // 44: onceward.v1.GetServerInfoResponse.gap_windows:type_name -> onceward.v1.GapWindow
-	42, // 45: onceward.v1.GetServerInfoResponse.leases:type_name -> onceward.v1.LeaseInfo
-	41, // 46: onceward.v1.GetServerInfoResponse.caller:type_name -> onceward.v1.CallerInfo
-	43, // 47: onceward.v1.LeaseInfo.nodes:type_name -> onceward.v1.LeaseNode
-	5,  // 48: onceward.v1.LeaseNode.state:type_name -> onceward.v1.LeaseNode.State
-	45, // 49: onceward.v1.Topology.shards:type_name -> onceward.v1.Shard
-	6,  // 50: onceward.v1.Shard.state:type_name -> onceward.v1.Shard.State
-	80, // 51: onceward.v1.Warning.since:type_name -> google.protobuf.Timestamp
-	80, // 52: onceward.v1.GapWindow.began_at:type_name -> google.protobuf.Timestamp
-	80, // 53: onceward.v1.GapWindow.noticed_at:type_name -> google.protobuf.Timestamp
-	52, // 54: onceward.v1.GetActivityResponse.samples:type_name -> onceward.v1.ActivitySample
-	80, // 55: onceward.v1.ActivitySample.at:type_name -> google.protobuf.Timestamp
-	61, // 56: onceward.v1.GetStatsResponse.namespaces:type_name -> onceward.v1.NamespaceStats
-	59, // 57: onceward.v1.GetStatsResponse.retried_operations:type_name -> onceward.v1.RetriedOperation
-	60, // 58: onceward.v1.GetStatsResponse.retried_records:type_name -> onceward.v1.RetriedRecord
-	80, // 59: onceward.v1.GetRetryStatsResponse.since:type_name -> google.protobuf.Timestamp
-	57, // 60: onceward.v1.GetRetryStatsResponse.operations:type_name -> onceward.v1.OperationRetries
-	58, // 61: onceward.v1.GetRetryStatsResponse.anomalies:type_name -> onceward.v1.RetryAnomaly
-	80, // 62: onceward.v1.RetryAnomaly.first_seen_at:type_name -> google.protobuf.Timestamp
-	80, // 63: onceward.v1.RetryAnomaly.last_seen_at:type_name -> google.protobuf.Timestamp
-	81, // 64: onceward.v1.RetriedRecord.address:type_name -> onceward.v1.RecordAddress
-	62, // 65: onceward.v1.NamespaceStats.outcomes:type_name -> onceward.v1.OutcomeCount
-	63, // 66: onceward.v1.NamespaceStats.unfinished:type_name -> onceward.v1.UnfinishedCount
-	80, // 67: onceward.v1.NamespaceStats.census_at:type_name -> google.protobuf.Timestamp
-	78, // 68: onceward.v1.UnfinishedCount.state:type_name -> onceward.v1.Record.State
-	7,  // 69: onceward.v1.UpgradeResponse.outcome:type_name -> onceward.v1.UpgradeResponse.Outcome
-	74, // 70: onceward.v1.UpgradeResponse.old_sidecars:type_name -> onceward.v1.OldSidecar
-	73, // 71: onceward.v1.AcceptLossResponse.shards:type_name -> onceward.v1.WaitingShard
-	8,  // 72: onceward.v1.MergeRequest.step:type_name -> onceward.v1.MergeRequest.Step
-	72, // 73: onceward.v1.MergeRequest.before:type_name -> onceward.v1.StoredValue
-	72, // 74: onceward.v1.MergeResponse.values:type_name -> onceward.v1.StoredValue
-	80, // 75: onceward.v1.OldSidecar.last_write_at:type_name -> google.protobuf.Timestamp
-	9,  // 76: onceward.v1.AdminService.ListRecords:input_type -> onceward.v1.ListRecordsRequest
-	11, // 77: onceward.v1.AdminService.GroupRecords:input_type -> onceward.v1.GroupRecordsRequest
-	14, // 78: onceward.v1.AdminService.FindRecords:input_type -> onceward.v1.FindRecordsRequest
-	19, // 79: onceward.v1.AdminService.ReadResult:input_type -> onceward.v1.ReadResultRequest
-	21, // 80: onceward.v1.AdminService.ListNamespaces:input_type -> onceward.v1.ListNamespacesRequest
-	24, // 81: onceward.v1.AdminService.ListAudit:input_type -> onceward.v1.ListAuditRequest
-	27, // 82: onceward.v1.AdminService.Resolve:input_type -> onceward.v1.ResolveRequest
-	29, // 83: onceward.v1.AdminService.Forget:input_type -> onceward.v1.ForgetRequest
-	17, // 84: onceward.v1.AdminService.Erase:input_type -> onceward.v1.EraseRequest
-	31, // 85: onceward.v1.AdminService.StartRun:input_type -> onceward.v1.StartRunRequest
-	33, // 86: onceward.v1.AdminService.ApplyRun:input_type -> onceward.v1.ApplyRunRequest
-	37, // 87: onceward.v1.AdminService.EndRun:input_type -> onceward.v1.EndRunRequest
-	64, // 88: onceward.v1.AdminService.Upgrade:input_type -> onceward.v1.UpgradeRequest
-	66, // 89: onceward.v1.AdminService.AcceptLoss:input_type -> onceward.v1.AcceptLossRequest
-	68, // 90: onceward.v1.AdminService.ReadBackup:input_type -> onceward.v1.ReadBackupRequest
-	70, // 91: onceward.v1.AdminService.Merge:input_type -> onceward.v1.MergeRequest
-	39, // 92: onceward.v1.AdminService.GetServerInfo:input_type -> onceward.v1.GetServerInfoRequest
-	53, // 93: onceward.v1.AdminService.GetStats:input_type -> onceward.v1.GetStatsRequest
-	50, // 94: onceward.v1.AdminService.GetActivity:input_type -> onceward.v1.GetActivityRequest
-	55, // 95: onceward.v1.AdminService.GetRetryStats:input_type -> onceward.v1.GetRetryStatsRequest
-	10, // 96: onceward.v1.AdminService.ListRecords:output_type -> onceward.v1.ListRecordsResponse
-	12, // 97: onceward.v1.AdminService.GroupRecords:output_type -> onceward.v1.GroupRecordsResponse
-	15, // 98: onceward.v1.AdminService.FindRecords:output_type -> onceward.v1.FindRecordsResponse
-	20, // 99: onceward.v1.AdminService.ReadResult:output_type -> onceward.v1.ReadResultResponse
-	22, // 100: onceward.v1.AdminService.ListNamespaces:output_type -> onceward.v1.ListNamespacesResponse
-	25, // 101: onceward.v1.AdminService.ListAudit:output_type -> onceward.v1.ListAuditResponse
-	28, // 102: onceward.v1.AdminService.Resolve:output_type -> onceward.v1.ResolveResponse
-	30, // 103: onceward.v1.AdminService.Forget:output_type -> onceward.v1.ForgetResponse
-	18, // 104: onceward.v1.AdminService.Erase:output_type -> onceward.v1.EraseResponse
-	32, // 105: onceward.v1.AdminService.StartRun:output_type -> onceward.v1.StartRunResponse
-	35, // 106: onceward.v1.AdminService.ApplyRun:output_type -> onceward.v1.ApplyRunResponse
-	38, // 107: onceward.v1.AdminService.EndRun:output_type -> onceward.v1.EndRunResponse
-	65, // 108: onceward.v1.AdminService.Upgrade:output_type -> onceward.v1.UpgradeResponse
-	67, // 109: onceward.v1.AdminService.AcceptLoss:output_type -> onceward.v1.AcceptLossResponse
-	69, // 110: onceward.v1.AdminService.ReadBackup:output_type -> onceward.v1.ReadBackupResponse
-	71, // 111: onceward.v1.AdminService.Merge:output_type -> onceward.v1.MergeResponse
-	40, // 112: onceward.v1.AdminService.GetServerInfo:output_type -> onceward.v1.GetServerInfoResponse
-	54, // 113: onceward.v1.AdminService.GetStats:output_type -> onceward.v1.GetStatsResponse
-	51, // 114: onceward.v1.AdminService.GetActivity:output_type -> onceward.v1.GetActivityResponse
-	56, // 115: onceward.v1.AdminService.GetRetryStats:output_type -> onceward.v1.GetRetryStatsResponse
-	96, // [96:116] is the sub-list for method output_type
-	76, // [76:96] is the sub-list for method input_type
-	76, // [76:76] is the sub-list for extension type_name
-	76, // [76:76] is the sub-list for extension extendee
-	0,  // [0:76] is the sub-list for field type_name
+	84, // 39: onceward.v1.RunChangeResult.error:type_name -> google.rpc.Status
+	45, // 40: onceward.v1.GetServerInfoResponse.topology:type_name -> onceward.v1.Topology
+	47, // 41: onceward.v1.GetServerInfoResponse.limits:type_name -> onceward.v1.Limits
+	48, // 42: onceward.v1.GetServerInfoResponse.defaults:type_name -> onceward.v1.Defaults
+	49, // 43: onceward.v1.GetServerInfoResponse.warnings:type_name -> onceward.v1.Warning
+	50, // 44: onceward.v1.GetServerInfoResponse.gap_windows:type_name -> onceward.v1.GapWindow
+	43, // 45: onceward.v1.GetServerInfoResponse.leases:type_name -> onceward.v1.LeaseInfo
+	42, // 46: onceward.v1.GetServerInfoResponse.caller:type_name -> onceward.v1.CallerInfo
+	41, // 47: onceward.v1.GetServerInfoResponse.sidecars:type_name -> onceward.v1.SidecarInfo
+	81, // 48: onceward.v1.SidecarInfo.seen_at:type_name -> google.protobuf.Timestamp
+	44, // 49: onceward.v1.LeaseInfo.nodes:type_name -> onceward.v1.LeaseNode
+	5,  // 50: onceward.v1.LeaseNode.state:type_name -> onceward.v1.LeaseNode.State
+	46, // 51: onceward.v1.Topology.shards:type_name -> onceward.v1.Shard
+	6,  // 52: onceward.v1.Shard.state:type_name -> onceward.v1.Shard.State
+	81, // 53: onceward.v1.Warning.since:type_name -> google.protobuf.Timestamp
+	81, // 54: onceward.v1.GapWindow.began_at:type_name -> google.protobuf.Timestamp
+	81, // 55: onceward.v1.GapWindow.noticed_at:type_name -> google.protobuf.Timestamp
+	53, // 56: onceward.v1.GetActivityResponse.samples:type_name -> onceward.v1.ActivitySample
+	81, // 57: onceward.v1.ActivitySample.at:type_name -> google.protobuf.Timestamp
+	62, // 58: onceward.v1.GetStatsResponse.namespaces:type_name -> onceward.v1.NamespaceStats
+	60, // 59: onceward.v1.GetStatsResponse.retried_operations:type_name -> onceward.v1.RetriedOperation
+	61, // 60: onceward.v1.GetStatsResponse.retried_records:type_name -> onceward.v1.RetriedRecord
+	81, // 61: onceward.v1.GetRetryStatsResponse.since:type_name -> google.protobuf.Timestamp
+	58, // 62: onceward.v1.GetRetryStatsResponse.operations:type_name -> onceward.v1.OperationRetries
+	59, // 63: onceward.v1.GetRetryStatsResponse.anomalies:type_name -> onceward.v1.RetryAnomaly
+	81, // 64: onceward.v1.RetryAnomaly.first_seen_at:type_name -> google.protobuf.Timestamp
+	81, // 65: onceward.v1.RetryAnomaly.last_seen_at:type_name -> google.protobuf.Timestamp
+	82, // 66: onceward.v1.RetriedRecord.address:type_name -> onceward.v1.RecordAddress
+	63, // 67: onceward.v1.NamespaceStats.outcomes:type_name -> onceward.v1.OutcomeCount
+	64, // 68: onceward.v1.NamespaceStats.unfinished:type_name -> onceward.v1.UnfinishedCount
+	81, // 69: onceward.v1.NamespaceStats.census_at:type_name -> google.protobuf.Timestamp
+	79, // 70: onceward.v1.UnfinishedCount.state:type_name -> onceward.v1.Record.State
+	7,  // 71: onceward.v1.UpgradeResponse.outcome:type_name -> onceward.v1.UpgradeResponse.Outcome
+	75, // 72: onceward.v1.UpgradeResponse.old_sidecars:type_name -> onceward.v1.OldSidecar
+	74, // 73: onceward.v1.AcceptLossResponse.shards:type_name -> onceward.v1.WaitingShard
+	8,  // 74: onceward.v1.MergeRequest.step:type_name -> onceward.v1.MergeRequest.Step
+	73, // 75: onceward.v1.MergeRequest.before:type_name -> onceward.v1.StoredValue
+	73, // 76: onceward.v1.MergeResponse.values:type_name -> onceward.v1.StoredValue
+	81, // 77: onceward.v1.OldSidecar.last_write_at:type_name -> google.protobuf.Timestamp
+	9,  // 78: onceward.v1.AdminService.ListRecords:input_type -> onceward.v1.ListRecordsRequest
+	11, // 79: onceward.v1.AdminService.GroupRecords:input_type -> onceward.v1.GroupRecordsRequest
+	14, // 80: onceward.v1.AdminService.FindRecords:input_type -> onceward.v1.FindRecordsRequest
+	19, // 81: onceward.v1.AdminService.ReadResult:input_type -> onceward.v1.ReadResultRequest
+	21, // 82: onceward.v1.AdminService.ListNamespaces:input_type -> onceward.v1.ListNamespacesRequest
+	24, // 83: onceward.v1.AdminService.ListAudit:input_type -> onceward.v1.ListAuditRequest
+	27, // 84: onceward.v1.AdminService.Resolve:input_type -> onceward.v1.ResolveRequest
+	29, // 85: onceward.v1.AdminService.Forget:input_type -> onceward.v1.ForgetRequest
+	17, // 86: onceward.v1.AdminService.Erase:input_type -> onceward.v1.EraseRequest
+	31, // 87: onceward.v1.AdminService.StartRun:input_type -> onceward.v1.StartRunRequest
+	33, // 88: onceward.v1.AdminService.ApplyRun:input_type -> onceward.v1.ApplyRunRequest
+	37, // 89: onceward.v1.AdminService.EndRun:input_type -> onceward.v1.EndRunRequest
+	65, // 90: onceward.v1.AdminService.Upgrade:input_type -> onceward.v1.UpgradeRequest
+	67, // 91: onceward.v1.AdminService.AcceptLoss:input_type -> onceward.v1.AcceptLossRequest
+	69, // 92: onceward.v1.AdminService.ReadBackup:input_type -> onceward.v1.ReadBackupRequest
+	71, // 93: onceward.v1.AdminService.Merge:input_type -> onceward.v1.MergeRequest
+	39, // 94: onceward.v1.AdminService.GetServerInfo:input_type -> onceward.v1.GetServerInfoRequest
+	54, // 95: onceward.v1.AdminService.GetStats:input_type -> onceward.v1.GetStatsRequest
+	51, // 96: onceward.v1.AdminService.GetActivity:input_type -> onceward.v1.GetActivityRequest
+	56, // 97: onceward.v1.AdminService.GetRetryStats:input_type -> onceward.v1.GetRetryStatsRequest
+	10, // 98: onceward.v1.AdminService.ListRecords:output_type -> onceward.v1.ListRecordsResponse
+	12, // 99: onceward.v1.AdminService.GroupRecords:output_type -> onceward.v1.GroupRecordsResponse
+	15, // 100: onceward.v1.AdminService.FindRecords:output_type -> onceward.v1.FindRecordsResponse
+	20, // 101: onceward.v1.AdminService.ReadResult:output_type -> onceward.v1.ReadResultResponse
+	22, // 102: onceward.v1.AdminService.ListNamespaces:output_type -> onceward.v1.ListNamespacesResponse
+	25, // 103: onceward.v1.AdminService.ListAudit:output_type -> onceward.v1.ListAuditResponse
+	28, // 104: onceward.v1.AdminService.Resolve:output_type -> onceward.v1.ResolveResponse
+	30, // 105: onceward.v1.AdminService.Forget:output_type -> onceward.v1.ForgetResponse
+	18, // 106: onceward.v1.AdminService.Erase:output_type -> onceward.v1.EraseResponse
+	32, // 107: onceward.v1.AdminService.StartRun:output_type -> onceward.v1.StartRunResponse
+	35, // 108: onceward.v1.AdminService.ApplyRun:output_type -> onceward.v1.ApplyRunResponse
+	38, // 109: onceward.v1.AdminService.EndRun:output_type -> onceward.v1.EndRunResponse
+	66, // 110: onceward.v1.AdminService.Upgrade:output_type -> onceward.v1.UpgradeResponse
+	68, // 111: onceward.v1.AdminService.AcceptLoss:output_type -> onceward.v1.AcceptLossResponse
+	70, // 112: onceward.v1.AdminService.ReadBackup:output_type -> onceward.v1.ReadBackupResponse
+	72, // 113: onceward.v1.AdminService.Merge:output_type -> onceward.v1.MergeResponse
+	40, // 114: onceward.v1.AdminService.GetServerInfo:output_type -> onceward.v1.GetServerInfoResponse
+	55, // 115: onceward.v1.AdminService.GetStats:output_type -> onceward.v1.GetStatsResponse
+	52, // 116: onceward.v1.AdminService.GetActivity:output_type -> onceward.v1.GetActivityResponse
+	57, // 117: onceward.v1.AdminService.GetRetryStats:output_type -> onceward.v1.GetRetryStatsResponse
+	98, // [98:118] is the sub-list for method output_type
+	78, // [78:98] is the sub-list for method input_type
+	78, // [78:78] is the sub-list for extension type_name
+	78, // [78:78] is the sub-list for extension extendee
+	0,  // [0:78] is the sub-list for field type_name
 }
 
 func init() { file_onceward_v1_admin_proto_init() }
@@ -6999,15 +7126,15 @@ func file_onceward_v1_admin_proto_init() {
 		(*RunChangeResult_Forget)(nil),
 		(*RunChangeResult_Error)(nil),
 	}
-	file_onceward_v1_admin_proto_msgTypes[43].OneofWrappers = []any{}
-	file_onceward_v1_admin_proto_msgTypes[54].OneofWrappers = []any{}
+	file_onceward_v1_admin_proto_msgTypes[44].OneofWrappers = []any{}
+	file_onceward_v1_admin_proto_msgTypes[55].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_onceward_v1_admin_proto_rawDesc), len(file_onceward_v1_admin_proto_rawDesc)),
 			NumEnums:      9,
-			NumMessages:   69,
+			NumMessages:   70,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

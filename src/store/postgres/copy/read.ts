@@ -5,7 +5,7 @@ import { type Item, NO_BYTES, PAGE_BYTES } from "../../copy/items.ts";
 import type { Page } from "../../copy/port.ts";
 import { slotIn } from "../../copy/records.ts";
 import { unpackHead } from "../../format/event-head.ts";
-import type { IndexName } from "../../indexes/port.ts";
+import { type IndexName, SIDECAR_INDEX } from "../../indexes/port.ts";
 import { bytesArray, textArray } from "../arrays.ts";
 import type { Query } from "../connection.ts";
 import { readHeads, type StoredSource } from "../inbox/rows.ts";
@@ -88,8 +88,9 @@ function itemOf({ id: key, is_stream, data: bytes, body }: RecordRow): Item[] {
 export async function* readIndexRows(query: Query): AsyncGenerator<Page> {
   for (let after: readonly unknown[] = ["", NO_BYTES]; ; ) {
     const rows = await query<{ name: IndexName; key: Buffer; rest: Buffer }>(
-      `SELECT * FROM onceward.index_rows WHERE (name, key) > ($1, $2) ORDER BY name, key LIMIT ${ROWS_PER_PAGE}`,
-      after,
+      `SELECT * FROM onceward.index_rows WHERE (name, key) > ($1, $2) AND name <> $3
+      ORDER BY name, key LIMIT ${ROWS_PER_PAGE}`,
+      [...after, SIDECAR_INDEX],
     );
     const last = rows.at(-1);
     if (last === undefined) return;

@@ -1400,9 +1400,17 @@ class GetServerInfoRequest(google.protobuf.message.Message):
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
+    LIST_SIDECARS_FIELD_NUMBER: builtins.int
+    list_sidecars: builtins.bool
+    """Compares this sidecar's settings with those of the store's other sidecars now, and fills `sidecars`. It waits for
+    the store for at most 2 s. False = the store is not read, and the warnings are from the last comparison.
+    """
     def __init__(
         self,
+        *,
+        list_sidecars: builtins.bool = ...,
     ) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["list_sidecars", b"list_sidecars"]) -> None: ...
 
 global___GetServerInfoRequest = GetServerInfoRequest
 
@@ -1426,6 +1434,9 @@ class GetServerInfoResponse(google.protobuf.message.Message):
     STORE_FORMAT_MAX_FIELD_NUMBER: builtins.int
     ENCRYPTION_KEY_IDS_FIELD_NUMBER: builtins.int
     CURRENT_ENCRYPTION_KEY_ID_FIELD_NUMBER: builtins.int
+    SIDECARS_FIELD_NUMBER: builtins.int
+    COMPARED_FIELD_NUMBER: builtins.int
+    LAPSE_POLICY_FIELD_NUMBER: builtins.int
     version: builtins.str
     """The sidecar's version, a semantic version such as `1.4.0`."""
     store_kind: builtins.str
@@ -1472,6 +1483,19 @@ class GetServerInfoResponse(google.protobuf.message.Message):
     """The id of the key that encrypts new data. Empty = new data is stored as plain text, or the sidecar is older
     than 0.6.0.
     """
+    @property
+    def sidecars(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___SidecarInfo]:
+        """The sidecars that use the store, by name, including this one. Those before 0.9.0 are missing, and one that was
+        killed stays for 3 minutes. Empty = `compared` is false, or the caller is not granted all namespaces.
+        """
+    compared: builtins.bool
+    """Whether this call has compared the sidecars' settings. False = `list_sidecars` was false, the store did not respond
+    in time, or the sidecar is older than 0.9.0.
+    """
+    lapse_policy: builtins.str
+    """The policy of a Begin without a `lapse_policy`: `take_over` or `hold`. A namespace may override it. Empty = the
+    sidecar is older than 0.9.0.
+    """
     def __init__(
         self,
         *,
@@ -1489,11 +1513,46 @@ class GetServerInfoResponse(google.protobuf.message.Message):
         store_format_max: builtins.int = ...,
         encryption_key_ids: collections.abc.Iterable[builtins.str] | None = ...,
         current_encryption_key_id: builtins.str = ...,
+        sidecars: collections.abc.Iterable[global___SidecarInfo] | None = ...,
+        compared: builtins.bool = ...,
+        lapse_policy: builtins.str = ...,
     ) -> None: ...
     def HasField(self, field_name: typing_extensions.Literal["caller", b"caller", "defaults", b"defaults", "leases", b"leases", "limits", b"limits", "topology", b"topology"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing_extensions.Literal["caller", b"caller", "current_encryption_key_id", b"current_encryption_key_id", "defaults", b"defaults", "durability", b"durability", "encryption_key_ids", b"encryption_key_ids", "gap_windows", b"gap_windows", "leases", b"leases", "limits", b"limits", "store_format", b"store_format", "store_format_max", b"store_format_max", "store_kind", b"store_kind", "topology", b"topology", "version", b"version", "warnings", b"warnings"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["caller", b"caller", "compared", b"compared", "current_encryption_key_id", b"current_encryption_key_id", "defaults", b"defaults", "durability", b"durability", "encryption_key_ids", b"encryption_key_ids", "gap_windows", b"gap_windows", "lapse_policy", b"lapse_policy", "leases", b"leases", "limits", b"limits", "sidecars", b"sidecars", "store_format", b"store_format", "store_format_max", b"store_format_max", "store_kind", b"store_kind", "topology", b"topology", "version", b"version", "warnings", b"warnings"]) -> None: ...
 
 global___GetServerInfoResponse = GetServerInfoResponse
+
+@typing_extensions.final
+class SidecarInfo(google.protobuf.message.Message):
+    """A sidecar that uses the store."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    NAME_FIELD_NUMBER: builtins.int
+    VERSION_FIELD_NUMBER: builtins.int
+    SEEN_AT_FIELD_NUMBER: builtins.int
+    DEPLOYMENT_FIELD_NUMBER: builtins.int
+    name: builtins.str
+    """Its Kubernetes namespace and pod, or its host and gRPC listener. Names can repeat."""
+    version: builtins.str
+    """Its version."""
+    @property
+    def seen_at(self) -> google.protobuf.timestamp_pb2.Timestamp:
+        """When it last reported, by its own clock. It does so every minute."""
+    deployment: builtins.str
+    """Its ONCEWARD_DEPLOYMENT. Empty = not set."""
+    def __init__(
+        self,
+        *,
+        name: builtins.str = ...,
+        version: builtins.str = ...,
+        seen_at: google.protobuf.timestamp_pb2.Timestamp | None = ...,
+        deployment: builtins.str = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing_extensions.Literal["seen_at", b"seen_at"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing_extensions.Literal["deployment", b"deployment", "name", b"name", "seen_at", b"seen_at", "version", b"version"]) -> None: ...
+
+global___SidecarInfo = SidecarInfo
 
 @typing_extensions.final
 class CallerInfo(google.protobuf.message.Message):

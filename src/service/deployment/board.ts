@@ -1,0 +1,120 @@
+/**
+ * The notes that the sidecars of a store leave for each other. A row is the digest of a subject, the digest of a
+ * content, and a note as JSON. Equal contents share one row, so a thousand equal sidecars read as little as two.
+ */
+import * as z from "zod";
+import type { Clock } from "../../base/clock.ts";
+import { sha256 } from "../../base/sha256.ts";
+import { AFTER_ALL, FIRST_SLOT, type IndexStore, SIDECAR_INDEX } from "../../store/indexes/port.ts";
+
+/** How often a sidecar renews its notes, ms. */
+export const RENEW_MS = 60_000;
+/** How long a note counts, ms. */
+export const NOTE_LIFE_MS = 3 * RENEW_MS;
+/** Another sidecar takes a shared row over at this age, because its author has missed a renewal, ms. */
+const TAKE_OVER_MS = 1.5 * RENEW_MS;
+/** A row is deleted only at this age, so that a sidecar whose clock is a few minutes off deletes no live one, ms. */
+const DELETE_MS = 15 * RENEW_MS;
+const ROWS_MAX = 20_000;
+/** The limit of {@link IndexStore.remove}. */
+const REMOVED_MAX = 200;
+const DIGEST_LENGTH = 12;
+
+const NOTE = z.object({
+  /** Random for each process, because names can repeat. */
+  id: z.string(),
+  name: z.string(),
+  at: z.int(),
+  values: z.record(z.string(), z.string()),
+  /** The values that no call has needed yet. */
+  unused: z.array(z.string()),
+});
+
+export type Note = z.output<typeof NOTE>;
+export type Author = Pick<Note, "id" | "name">;
+export type Content = Pick<Note, "values" | "unused">;
+
+export function digest(text: string): string {
+  return sha256(text).toString("base64url").slice(0, DIGEST_LENGTH);
+}
+
+export class Board {
+  readonly #indexes: IndexStore;
+  readonly #clock: Clock;
+  readonly #author: Author;
+  readonly #part: number;
+  /** This sidecar's last row, by subject. */
+  readonly #written = new Map<string, string>();
+  #sweptTo = "";
+
+  constructor(indexes: IndexStore, clock: Clock, author: Author) {
+    this.#indexes = indexes;
+    this.#clock = clock;
+    this.#author = author;
+    this.#part = indexes.partOf(FIRST_SLOT);
+  }
+
+  async read(subject: string): Promise<Note[]> {
+    const after = digest(subject);
+    const range = { after, before: after + AFTER_ALL, limit: ROWS_MAX };
+    const rows = await this.#indexes.read(SIDECAR_INDEX, this.#part, range);
+    return rows.flatMap((row) => noteIn(row) ?? []).filter((note) => this.#ageOf(note) < NOTE_LIFE_MS);
+  }
+
+  /** Makes sure that the subject has a note with this content, and returns all its notes, even if a write fails. */
+  async exchange(subject: string, content: Content): Promise<Note[]> {
+    const notes = await this.read(subject);
+    const prefix = prefixOf(subject, content);
+    const same = notes.find((note) => prefixOf(subject, note) === prefix);
+    const renewMs = same?.id === this.#author.id ? RENEW_MS / 2 : TAKE_OVER_MS;
+    try {
+      if (this.#written.get(subject)?.startsWith(prefix) === false) await this.withdraw((one) => one === subject);
+      if (same === undefined || this.#ageOf(same) >= renewMs) await this.write(subject, content);
+    } catch {
+      return notes; // the store reports its own problems
+    }
+    // Of two sidecars that start together, at least one then sees the other.
+    return same === undefined ? this.read(subject) : notes;
+  }
+
+  async write(subject: string, content: Content): Promise<void> {
+    const replaces = prefixOf(subject, content);
+    const row = replaces + JSON.stringify({ ...this.#author, at: this.#clock.now(), ...content });
+    await this.#indexes.add(SIDECAR_INDEX, this.#part, { row, replaces, same: row, rowsMax: ROWS_MAX });
+    this.#written.set(subject, row);
+  }
+
+  /** Removes this sidecar's rows on these subjects. A sidecar with the same content writes them again. */
+  async withdraw(isWithdrawn: (subject: string) => boolean): Promise<void> {
+    const own = [...this.#written].filter(([subject]) => isWithdrawn(subject)).slice(0, REMOVED_MAX);
+    await this.#remove(own.map(([, row]) => row));
+    for (const [subject] of own) this.#written.delete(subject);
+  }
+
+  /** Deletes what killed sidecars have left in the next page of rows. */
+  async sweep(): Promise<void> {
+    const rows = await this.#indexes.read(SIDECAR_INDEX, this.#part, { after: this.#sweptTo, limit: REMOVED_MAX });
+    this.#sweptTo = rows[REMOVED_MAX - 1] ?? "";
+    await this.#remove(rows.filter((row) => this.#ageOf(noteIn(row) ?? { at: 0 }) >= DELETE_MS));
+  }
+
+  #ageOf({ at }: Pick<Note, "at">): number {
+    return Math.abs(this.#clock.now() - at);
+  }
+
+  async #remove(rows: readonly string[]): Promise<void> {
+    if (rows.length > 0) await this.#indexes.remove(SIDECAR_INDEX, this.#part, rows);
+  }
+}
+
+function prefixOf(subject: string, { values, unused }: Content): string {
+  return digest(subject) + digest(JSON.stringify([values, unused]));
+}
+
+function noteIn(row: string): Note | undefined {
+  try {
+    return NOTE.parse(JSON.parse(row.slice(2 * DIGEST_LENGTH)));
+  } catch {
+    return undefined;
+  }
+}

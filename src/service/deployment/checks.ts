@@ -1,0 +1,142 @@
+/** Warns of a deployment that can repeat or lose effects. It never changes what the sidecar does. */
+import { hostname } from "node:os";
+import { isDeepStrictEqual } from "node:util";
+import type { Clock } from "../../base/clock.ts";
+import { uniqueId } from "../../base/random.ts";
+import { runAfter, runEvery, within } from "../../base/wait.ts";
+import type { HttpRoute } from "../../config/http-routes.ts";
+import type { Environment } from "../../config/load.ts";
+import { SETTINGS, type Settings } from "../../config/settings.ts";
+import { parseStore, STORE_TRAITS } from "../../config/store-setting.ts";
+import type { Hint } from "../../config/suggest-setting.ts";
+import type { IdempotencyStore, Warning } from "../../store/port.ts";
+import type { Logger } from "../../telemetry/logger.ts";
+import { isExposed } from "../access/access.ts";
+import { type Identity, isGranted } from "../access/identity.ts";
+import { RENEW_MS } from "./board.ts";
+import { claimsOf, type Setup } from "./claims.ts";
+import type { Finding } from "./finding.ts";
+import { missingLapsePolicies, unknownSettings, volatileStore } from "./local.ts";
+import { Peers, type SeenSidecar } from "./peers.ts";
+import { Usage } from "./usage.ts";
+
+/** How soon a new namespace or a reloaded file is compared, ms. */
+const SOON_MS = 1000;
+/** After a comparison that failed, ms. */
+const RETRY_MS = 5000;
+/** How long a shutdown waits for its notes to be removed, ms. Otherwise they expire. */
+const CLOSE_MS = 500;
+
+interface Deps extends Pick<Setup, "settings" | "inbox"> {
+  readonly store: Pick<IdempotencyStore, "indexes">;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly version: string;
+}
+
+interface StartOptions {
+  readonly environment: Environment;
+  /** The gRPC listener's address. */
+  readonly listen: string;
+  /** The variables that look like settings, but are none. */
+  readonly unknown: readonly Hint[];
+}
+
+export class DeploymentChecks {
+  readonly usage: Usage;
+  readonly #deps: Deps;
+  #routes: readonly HttpRoute[];
+  #name = hostname();
+  #atStartup: ReadonlyArray<Finding & Warning> = [];
+  #current = new Map<string, Finding & Warning>();
+  /** Undefined for an embedded store. */
+  #peers: Peers | undefined;
+  /** Undefined unless the checks are running. */
+  #stopRenewing: (() => void) | undefined;
+  #cancelNext: (() => void) | undefined;
+
+  constructor(deps: Deps) {
+    this.#deps = deps;
+    this.#routes = deps.settings.http.routes;
+    this.usage = new Usage(deps.clock, () => this.#checkAfter(SOON_MS));
+  }
+
+  /** Never rejects, and does not wait for a shared store. */
+  async start({ environment, listen, unknown }: StartOptions): Promise<void> {
+    const { settings, inbox, store, clock, logger } = this.#deps;
+    const { K8S_NAMESPACE_NAME: place, K8S_POD_NAME: podName } = environment;
+    this.#name = place && podName ? `${place}/${podName}` : `${hostname()} ${listen}`;
+    // A sidecar that other pods can call, such as the shared deployment, cannot tell from its pod whom it serves.
+    const pod = isExposed(settings.listen) ? {} : environment;
+    const claims = () => claimsOf({ settings, inbox, pod, routes: this.#routes, usage: this.usage });
+    if (STORE_TRAITS[settings.store.kind].isShared) {
+      this.#peers = new Peers({ indexes: store.indexes, clock, claims, self: { ...this.#self(), id: uniqueId() } });
+    }
+    this.#stopRenewing = runEvery(RENEW_MS, () => void this.#check());
+    void this.#check();
+    const volatile = await volatileStore(settings);
+    // `serve` logs the unknown variables, and the default directory is only for a trial.
+    this.#atStartup = [...unknownSettings(unknown), ...volatile].map((one) => ({ ...one, since: clock.now() }));
+    if (isDeepStrictEqual(settings.store, parseStore(SETTINGS.store.default))) return;
+    for (const { code, message } of volatile) logger.warn({ code }, message);
+  }
+
+  noteReload(routes: readonly HttpRoute[]): void {
+    this.#routes = routes;
+    this.#checkAfter(SOON_MS);
+  }
+
+  /** Reads no store. A finding is logged when it first appears here. */
+  findings(): ReadonlyArray<Finding & Warning> {
+    const { settings, clock, logger } = this.#deps;
+    const known = this.#current;
+    this.#current = new Map();
+    for (const finding of [...missingLapsePolicies(settings, this.usage), ...(this.#peers?.findings ?? [])]) {
+      const since = known.get(finding.id)?.since;
+      if (since === undefined) logger.warn({ code: finding.code }, finding.message);
+      this.#current.set(finding.id, { ...finding, since: since ?? clock.now() });
+    }
+    return [...this.#atStartup, ...this.#current.values()];
+  }
+
+  warnings(identity: Identity): readonly Warning[] {
+    if (identity.namespaces === "*") return this.findings();
+    return this.findings()
+      .filter(({ namespace }) => namespace === undefined || isGranted(identity, namespace))
+      .map(({ code, message, tenantMessage = message, since }) => ({ code, message: tenantMessage, since }));
+  }
+
+  /** Compares now, and returns the sidecars that the caller may see. Rejects if the store cannot be read. */
+  async sidecars({ namespaces }: Identity): Promise<SeenSidecar[]> {
+    await this.#peers?.compare();
+    if (namespaces !== "*") return [];
+    const others = (await this.#peers?.others()) ?? [];
+    return [this.#self(), ...others].sort((a, b) => (a.name < b.name ? -1 : 1));
+  }
+
+  async close(): Promise<void> {
+    this.#stopRenewing?.();
+    this.#stopRenewing = undefined;
+    this.#cancelNext?.();
+    if (this.#peers !== undefined) await within(this.#peers.close(), CLOSE_MS).catch(() => {});
+  }
+
+  #self(): SeenSidecar {
+    const { settings, version, clock } = this.#deps;
+    return { name: this.#name, version, deployment: settings.deployment, at: clock.now() };
+  }
+
+  #checkAfter(ms: number): void {
+    if (this.#stopRenewing !== undefined) this.#cancelNext ??= runAfter(ms, () => void this.#check());
+  }
+
+  async #check(): Promise<void> {
+    this.#cancelNext?.();
+    this.#cancelNext = undefined;
+    await this.#peers?.compare().catch((error: unknown) => {
+      this.#deps.logger.debug({ err: error }, "cannot compare settings with the other sidecars");
+      this.#checkAfter(RETRY_MS);
+    });
+    this.findings();
+  }
+}

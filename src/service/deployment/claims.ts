@@ -1,0 +1,139 @@
+/** What the sidecars of one store must agree on. It does no I/O. */
+import { DEFAULT_NAMESPACE } from "../../base/limits.ts";
+import type { HttpRoute } from "../../config/http-routes.ts";
+import { showScope } from "../../config/http-scope.ts";
+import { nameLeaseNodes } from "../../config/lease-nodes-setting.ts";
+import type { Environment } from "../../config/load.ts";
+import { formatDurability } from "../../config/redis/durability.ts";
+import { policiesOf, type Settings } from "../../config/settings.ts";
+import { showDuration } from "../../config/values.ts";
+import type { InboxHub, SourceSettings } from "../inbox/hub.ts";
+import { type Content, digest } from "./board.ts";
+import { NAMESPACES_MAX, type Usage } from "./usage.ts";
+
+/** Only facts that both sidecars have are compared, by name. So a later version may add names, but not change them. */
+export interface Fact {
+  readonly name: string;
+  readonly value: string;
+  /** Selects the advice. */
+  readonly kind: "leases" | "policy" | "address" | "targets" | "declared" | "guessed";
+  /** The namespace whose callers may see a difference. Undefined = all callers. */
+  readonly namespace?: string;
+  /** True if no call has needed the value yet. */
+  readonly isUnused?: boolean;
+}
+
+/** The facts that all sidecars with the same subject must share. */
+export interface Claim {
+  readonly subject: string;
+  readonly facts: readonly Fact[];
+}
+
+export interface Setup {
+  readonly settings: Settings;
+  /** The guard's current routes. */
+  readonly routes: readonly HttpRoute[];
+  readonly inbox: Pick<InboxHub, "sources" | "target">;
+  readonly usage: Usage;
+  /** The variables that name the pod of this sidecar's only caller, if there is such a pod. */
+  readonly pod: Environment;
+}
+
+export const WHOLE_STORE = "this store";
+/** What Kubernetes appends to the name of a Deployment, CronJob, Job or StatefulSet. */
+const POD_SUFFIX = /((-([b-df-hj-np-tv-xz2-9]{6,10}|\d+))?-[b-df-hj-np-tv-xz2-9]{5}|-\d+)$/;
+/** A pod's name of this length may have been cut, and then has no recognizable suffix. */
+const POD_NAME_MAX = 63;
+/** A longer value is cut, and ends with its digest. */
+const VALUE_LENGTH_MAX = 300;
+
+export function claimsOf(setup: Setup): Claim[] {
+  const { settings, usage, pod } = setup;
+  const configured = namespaceChoices(setup);
+  const namespaces = new Set([...configured.map(({ value }) => value), ...usage.namespaces()]);
+  const service = settings.deployment || workloadOf(pod);
+  return [
+    { subject: WHOLE_STORE, facts: leaseFacts(setup) },
+    ...(service && configured.length > 0 ? [{ subject: `deployment ${service}`, facts: configured }] : []),
+    ...[...namespaces].slice(0, NAMESPACES_MAX).map((namespace) => {
+      const facts = [identityFacts, policyFacts, scopeFacts, sourceFacts].flatMap((of) => of(setup, namespace));
+      return { subject: `namespace ${namespace}`, facts: facts.map((one) => ({ ...one, namespace })) };
+    }),
+  ];
+}
+
+export function contentOf({ facts }: Claim): Content {
+  return {
+    values: Object.fromEntries(facts.map(({ name, value }) => [name, value])),
+    unused: facts.filter(({ isUnused }) => isUnused).map(({ name }) => name),
+  };
+}
+
+function fact(kind: Fact["kind"], name: string, value: string): Fact {
+  const isLong = value.length > VALUE_LENGTH_MAX;
+  return {
+    kind,
+    name,
+    value: isLong ? `${value.slice(0, VALUE_LENGTH_MAX).toWellFormed()}… (${digest(value)})` : value,
+  };
+}
+
+function workloadOf({ K8S_NAMESPACE_NAME: place = "", K8S_POD_NAME: name = "" }: Environment): string {
+  return name === "" || name.length >= POD_NAME_MAX ? "" : `${place}/${name.replace(POD_SUFFIX, "")}`;
+}
+
+function leaseFacts({ settings: { lease_nodes, lease_ttl_max }, usage }: Setup): Fact[] {
+  const facts = [fact("leases", "lease_nodes", nameLeaseNodes(lease_nodes) || "unset")];
+  if (lease_nodes.length > 0) facts.push(fact("leases", "lease_ttl_max", showDuration(lease_ttl_max)));
+  return facts.map((one) => ({ ...one, isUnused: !usage.hasAcquired }));
+}
+
+/** The namespaces that the settings choose, and not the callers. */
+function namespaceChoices({ settings, inbox }: Setup): Fact[] {
+  const facts = inbox.sources.map(({ source, namespace }) => fact("address", `the namespace of ${source}`, namespace));
+  if (settings.http_upstream !== "") facts.unshift(fact("address", "http_namespace", settings.http_namespace));
+  return facts.map((one) => ({ ...one, namespace: one.value }));
+}
+
+function identityFacts({ settings, pod }: Setup, namespace: string): Fact[] {
+  // A service's web and worker pods share a namespace that someone has named. Nobody chose to share the default one.
+  const guess =
+    namespace === DEFAULT_NAMESPACE && workloadOf(pod) !== "" ? [fact("guessed", "the workload", workloadOf(pod))] : [];
+  const place = fact("guessed", "the Kubernetes namespace", pod.K8S_NAMESPACE_NAME ?? "");
+  return [fact("declared", "deployment", settings.deployment), ...guess, place].filter(({ value }) => value !== "");
+}
+
+function policyFacts({ settings, usage }: Setup, namespace: string): Fact[] {
+  const { retention, tombstone_retention, unfinished_retention, lapse_policy } = policiesOf(settings, namespace);
+  // Only `take_over` can repeat an effect.
+  const isUnused = lapse_policy === "take_over" && !usage.omitsLapsePolicy(namespace);
+  return [
+    fact("policy", "retention", showDuration(retention)),
+    fact("policy", "tombstone_retention", showDuration(Math.max(retention, tombstone_retention))),
+    fact("policy", "unfinished_retention", showDuration(unfinished_retention)),
+    { ...fact("policy", "lapse_policy", lapse_policy), isUnused },
+    ...(settings.store.kind === "redis" ? [fact("policy", "durability", formatDurability(settings.durability))] : []),
+  ];
+}
+
+function scopeFacts({ settings, routes }: Setup, namespace: string): Fact[] {
+  if (settings.http_upstream === "" || namespace !== settings.http_namespace) return [];
+  const general = showScope(settings.http_scope);
+  const own = routes.flatMap(({ methods, path, scope }) =>
+    scope === undefined || showScope(scope) === general ? [] : `${methods.toSorted()} ${path}: ${showScope(scope)}`,
+  );
+  return [
+    fact("address", "http_scope", general || "unset"),
+    fact("address", "the scope in http.routes", own.sort().join("; ") || "unset"),
+  ];
+}
+
+/** A target's URL is left out, because it can hold a secret, and may differ by host. */
+function sourceFacts({ inbox }: Setup, namespace: string): Fact[] {
+  const withFilter = (name: string) => name + (JSON.stringify(inbox.target(name)?.events?.toSorted()) ?? "");
+  const factsOf = ({ source, targets, remember }: SourceSettings) => [
+    fact("targets", `the target list of ${source}`, targets.map(withFilter).sort().join() || "empty"),
+    fact("policy", `remember of ${source}`, showDuration(remember)),
+  ];
+  return inbox.sources.filter((source) => source.namespace === namespace).flatMap(factsOf);
+}

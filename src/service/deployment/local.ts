@@ -1,0 +1,52 @@
+/** The mistakes that a sidecar finds without any other. */
+import { statfs } from "node:fs/promises";
+import { choosesLapsePolicy, type Settings } from "../../config/settings.ts";
+import type { Hint } from "../../config/suggest-setting.ts";
+import { type Finding, seeRunbook } from "./finding.ts";
+import type { Usage } from "./usage.ts";
+
+/** File systems by the number that Linux's statfs reports. */
+const VOLATILE = new Map([
+  [0x01021994, "tmpfs"],
+  [0x858458f6, "ramfs"],
+  [0x794c7630, "a container's overlay"],
+]);
+
+export function unknownSettings(unknown: readonly Hint[]): Finding[] {
+  const advice =
+    "The sidecar ignores it: correct or remove the variable. If it was meant to choose the store or a namespace, " +
+    `the correction lets earlier effects run again. ${seeRunbook("a-setting-is-unknown")}`;
+  return unknown.map(({ name, text }) => ({
+    id: name,
+    code: "UNKNOWN_SETTING",
+    message: `${text}${text.endsWith("?") ? "" : "."} ${advice}`,
+    tenantMessage: `a variable is not a setting. ${advice}`,
+    isCertain: true,
+  }));
+}
+
+export async function volatileStore({ store, ephemeral_store, event_loss_acknowledged }: Settings): Promise<Finding[]> {
+  if (store.kind !== "embedded" || ephemeral_store || event_loss_acknowledged) return [];
+  const fileSystem = VOLATILE.get((await statfs(store.directory).catch(() => undefined))?.type ?? 0);
+  if (fileSystem === undefined) return [];
+  const message =
+    `the store is on ${fileSystem}, and every effect can run again once that is deleted. Stop the traffic and copy ` +
+    `the store to a volume before you replace this container or restart its host. ${seeRunbook("the-store-is-volatile")}`;
+  return [{ id: "store", code: "VOLATILE_STORE", message, isCertain: true }];
+}
+
+export function missingLapsePolicies(settings: Settings, usage: Usage): Finding[] {
+  const namespaces = usage
+    .namespaces()
+    .filter((one) => usage.omitsLapsePolicy(one) && !choosesLapsePolicy(settings, one));
+  return namespaces.map((namespace) => ({
+    id: `lapse ${namespace}`,
+    code: "NO_LAPSE_POLICY",
+    message:
+      `a Begin in namespace ${namespace} had no lapse_policy, so its effect would run again after a crash. Set ` +
+      "ONCEWARD_LAPSE_POLICY to hold, which disables fail_open for such calls, or to take_over if all their effects " +
+      `are safe to repeat. ${seeRunbook("no-lapse-policy")}`,
+    namespace,
+    isCertain: true,
+  }));
+}

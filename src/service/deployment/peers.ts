@@ -1,0 +1,99 @@
+/** Compares this sidecar with the others on a shared store. See docs/adr/0045-compare-sidecars.md. */
+import type { Clock } from "../../base/clock.ts";
+import type { IndexStore } from "../../store/indexes/port.ts";
+import { type Author, Board, NOTE_LIFE_MS, RENEW_MS } from "./board.ts";
+import { type Claim, contentOf, WHOLE_STORE } from "./claims.ts";
+import { differences } from "./differences.ts";
+import type { Finding } from "./finding.ts";
+
+/** The subject on which each sidecar has its own note. Only an operator's request reads it. */
+const SIDECARS = "sidecars";
+
+export interface SeenSidecar {
+  readonly name: string;
+  readonly version: string;
+  readonly deployment: string;
+  readonly at: number;
+}
+
+interface PeersDeps {
+  readonly indexes: IndexStore;
+  readonly clock: Clock;
+  readonly self: Author & Omit<SeenSidecar, "at">;
+  readonly claims: () => readonly Claim[];
+}
+
+export class Peers {
+  readonly #deps: PeersDeps;
+  readonly #board: Board;
+  #compared: { readonly findings: readonly Finding[]; readonly at: number } = { findings: [], at: 0 };
+  #renewedAt = -Infinity;
+  /** The latest comparison. It never rejects. */
+  #last: Promise<unknown> = Promise.resolve();
+  /** A comparison that has not started yet, and so serves all who call now. */
+  #next: Promise<void> | undefined;
+  #isClosed = false;
+
+  constructor(deps: PeersDeps) {
+    this.#deps = deps;
+    this.#board = new Board(deps.indexes, deps.clock, { id: deps.self.id, name: deps.self.name });
+  }
+
+  /** The result of the last comparison, until the notes that it read would have expired. */
+  get findings(): readonly Finding[] {
+    return this.#deps.clock.now() - this.#compared.at < NOTE_LIFE_MS ? this.#compared.findings : [];
+  }
+
+  /** Rejects if the store cannot be read. */
+  compare(): Promise<void> {
+    if (this.#next !== undefined) return this.#next;
+    const next = this.#last.then(() => {
+      this.#next = undefined;
+      return this.#compare();
+    });
+    this.#next = next;
+    this.#last = next.catch(() => {});
+    return next;
+  }
+
+  async others(): Promise<SeenSidecar[]> {
+    const notes = (await this.#board.read(SIDECARS)).filter(({ id }) => id !== this.#deps.self.id);
+    return notes.map(({ name, at, values: { version = "", deployment = "" } }) => ({ name, version, deployment, at }));
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await this.#last;
+    await this.#board.withdraw(() => true);
+  }
+
+  async #compare(): Promise<void> {
+    const { clock, self } = this.#deps;
+    const claims = this.#deps.claims();
+    const found = new Map<string, Finding>();
+    let sweeps = false;
+    for (const claim of claims) {
+      if (this.#isClosed) throw new Error("the sidecar is stopping");
+      const notes = await this.#board.exchange(claim.subject, contentOf(claim));
+      const others = notes.filter(({ id }) => id !== self.id);
+      // Only one of many equal sidecars is the author of their row. A full index may have no such row.
+      if (claim.subject === WHOLE_STORE) sweeps = others.length < notes.length || notes.length === 0;
+      for (const finding of others.flatMap((note) => differences(claim, note))) {
+        if (!found.get(finding.id)?.isCertain) found.set(finding.id, finding);
+      }
+    }
+    this.#compared = { findings: [...found.values()], at: clock.now() };
+    await this.#tidy(claims, sweeps).catch(() => {}); // the store reports its own problems
+  }
+
+  /** Withdraws outdated notes, and renews this sidecar's entry in the list. */
+  async #tidy(claims: readonly Claim[], sweeps: boolean): Promise<void> {
+    const { id, version, deployment } = this.#deps.self;
+    const now = this.#deps.clock.now();
+    await this.#board.withdraw((subject) => subject !== SIDECARS && !claims.some((one) => one.subject === subject));
+    if (Math.abs(now - this.#renewedAt) < RENEW_MS / 2) return;
+    await this.#board.write(SIDECARS, { values: { id, version, deployment }, unused: [] });
+    this.#renewedAt = now;
+    if (sweeps) await this.#board.sweep();
+  }
+}
