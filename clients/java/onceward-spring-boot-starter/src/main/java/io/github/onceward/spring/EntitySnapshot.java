@@ -4,9 +4,13 @@ import static io.github.onceward.spring.JpaEntities.elementsOf;
 
 import java.lang.reflect.Field;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collection;
 import java.util.Collections;
+import java.util.Comparator;
+import java.util.Iterator;
 import java.util.LinkedHashMap;
+import java.util.LinkedList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -15,6 +19,7 @@ import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.hibernate.Hibernate;
+import org.hibernate.collection.spi.PersistentCollection;
 import org.hibernate.engine.FetchTiming;
 import org.hibernate.engine.spi.SelfDirtinessTracker;
 import org.hibernate.engine.spi.SessionImplementor;
@@ -28,7 +33,10 @@ import org.hibernate.type.descriptor.java.spi.FormatMapperBasedJavaType;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
 
-/** A copy of one entity's persistent properties. It never loads anything from the database. */
+/**
+ * A copy of one entity's persistent properties. Copying loads nothing from the database. Entities
+ * are compared by identity, because their own equals and hashCode may run queries or never return.
+ */
 final class EntitySnapshot {
   static final class EnhancedException extends IllegalStateException {
     private static final long serialVersionUID = 1;
@@ -41,7 +49,14 @@ final class EntitySnapshot {
   /** A loaded collection and a copy of its elements. */
   private record Content(int property, Type elementType, Object collection, Object elements) {
     boolean isChanged() {
-      return !elements.equals(contentOf(collection));
+      if (elements instanceof Map<?, ?> before && collection instanceof Map<?, ?> now) {
+        return !before.keySet().equals(now.keySet())
+            || before.keySet().stream()
+                .anyMatch(key -> !isSame(elementType, before.get(key), now.get(key)));
+      }
+      Iterator<?> now = elementsOf(collection).iterator();
+      return elementsOf(elements).size() != elementsOf(collection).size()
+          || elementsOf(elements).stream().anyMatch(each -> !isSame(elementType, each, now.next()));
     }
 
     @SuppressWarnings("unchecked") // A collection gets its own elements back.
@@ -119,6 +134,99 @@ final class EntitySnapshot {
         && persister.getCurrentVersion(current, session) != null;
   }
 
+  /** Whether the row shows that no change to an association or a collection was committed. */
+  boolean canUndoAssociations(Object[] row) {
+    return properties()
+        .filter(index -> hasPart(types[index], Type::isAssociationType) && isChanged(index))
+        .allMatch(
+            index ->
+                isCollection(index)
+                    ? contents(index)
+                        .anyMatch(content -> isUncommitted(content, elementsOf(row[index])))
+                    : types[index].isEqual(values[index], row[index], persister.getFactory()));
+  }
+
+  private boolean isUncommitted(Content content, Collection<?> stored) {
+    Collection<?> before = elementsOf(content.elements());
+    Type type = content.elementType();
+    Predicate<Object> isStored =
+        one -> stored.stream().anyMatch(other -> type.isEqual(one, other, persister.getFactory()));
+    // With the same size, only the order or a map's keys may have changed.
+    return before.size() != elementsOf(content.collection()).size()
+        && before.size() == stored.size()
+        && before.stream().allMatch(isStored);
+  }
+
+  /** Whether a field that was null now has a value, which the row has too. */
+  boolean isFilledIn(Object[] row) {
+    return properties()
+        .filter(this::isChanged)
+        .anyMatch(
+            index -> isFilled(types[index], values[index], valueOf(entity, index), row[index]));
+  }
+
+  private static boolean isFilled(Type type, Object before, Object now, Object stored) {
+    if (type instanceof ComponentType embeddable) {
+      Object[] oldParts = embeddable.getPropertyValues(before);
+      Object[] newParts = embeddable.getPropertyValues(now);
+      Object[] storedParts = embeddable.getPropertyValues(stored);
+      Type[] parts = embeddable.getSubtypes();
+      return IntStream.range(0, parts.length)
+          .anyMatch(
+              index ->
+                  isFilled(parts[index], oldParts[index], newParts[index], storedParts[index]));
+    }
+    return before == null && now != null && isSame(type, now, stored);
+  }
+
+  /** Makes {@link #reset} give the changed properties the row's values, except associations. */
+  void adopt(Object[] row) {
+    int versionIndex =
+        persister.isVersioned()
+            ? persister.getVersionMapping().getVersionAttribute().getStateArrayPosition()
+            : -1;
+    properties()
+        .filter(index -> !hasPart(types[index], Type::isAssociationType))
+        .filter(index -> isChanged(index) && !has(index, row[index]))
+        // A version that the application has not seen would bypass its optimistic lock.
+        .filter(
+            index ->
+                index != versionIndex || isSame(types[index], valueOf(entity, index), row[index]))
+        .forEach(index -> values[index] = row[index]);
+  }
+
+  /** A reload makes collections lazy again, but the caller may read them after its session. */
+  void loadCollections() {
+    properties()
+        .forEach(index -> loadCollections(types[index], values[index], valueOf(entity, index)));
+  }
+
+  private void loadCollections(Type type, Object before, Object now) {
+    if (type instanceof ComponentType embeddable) {
+      Object[] oldParts = embeddable.getPropertyValues(before);
+      Object[] newParts = embeddable.getPropertyValues(now);
+      for (int index = 0; index < embeddable.getSubtypes().length; index++) {
+        loadCollections(embeddable.getSubtypes()[index], oldParts[index], newParts[index]);
+      }
+    } else if (type.isCollectionType() && wasLoaded(before)) {
+      Hibernate.initialize(now);
+    }
+  }
+
+  private boolean wasLoaded(Object collection) {
+    return contents.stream().anyMatch(content -> content.collection() == collection);
+  }
+
+  /** Such a collection has no copy to compare, so a change is visible only until a flush. */
+  boolean hasChangedLazyCollection() {
+    return Stream.of(values)
+        .anyMatch(
+            value ->
+                value instanceof PersistentCollection<?> lazy
+                    && lazy.isDirty()
+                    && !wasLoaded(lazy));
+  }
+
   /** Makes an entity that a failed try has inserted new again. */
   void resetIdentity(SessionImplementor session) {
     if (!Objects.equals(id, persister.getIdentifier(entity, session))) {
@@ -146,9 +254,13 @@ final class EntitySnapshot {
   }
 
   private static boolean hasCollection(Type type) {
-    return type.isCollectionType()
+    return hasPart(type, Type::isCollectionType);
+  }
+
+  private static boolean hasPart(Type type, Predicate<Type> matches) {
+    return matches.test(type)
         || type instanceof CompositeType embeddable
-            && Stream.of(embeddable.getSubtypes()).anyMatch(EntitySnapshot::hasCollection);
+            && Stream.of(embeddable.getSubtypes()).anyMatch(part -> hasPart(part, matches));
   }
 
   boolean isLazyCollection(int property) {
@@ -167,14 +279,40 @@ final class EntitySnapshot {
     if (own == null || set.size() != elements.size()) {
       return false;
     }
-    List<?> unmatched = new ArrayList<>(elements);
-    for (Object element : set) {
-      IntStream.range(0, unmatched.size())
-          .filter(index -> isSame(own.elementType(), unmatched.get(index), element))
-          .findFirst()
-          .ifPresent(unmatched::remove);
+    // Sorting puts each match first. A hash can differ for equal values, as with encryption.
+    List<?> unmatched = new LinkedList<>(sortedByHash(own.elementType(), elements));
+    for (Object element : sortedByHash(own.elementType(), set)) {
+      Iterator<?> candidates = unmatched.iterator();
+      while (!isSame(own.elementType(), candidates.next(), element)) {
+        if (!candidates.hasNext()) {
+          return false;
+        }
+      }
+      candidates.remove();
     }
-    return unmatched.isEmpty();
+    return true;
+  }
+
+  private static List<?> sortedByHash(Type type, Collection<?> elements) {
+    record Hashed(int hash, Object element) {}
+    return elements.stream()
+        .map(element -> new Hashed(hashOf(type, element), element))
+        .sorted(Comparator.comparingInt(Hashed::hash))
+        .map(Hashed::element)
+        .toList();
+  }
+
+  private static int hashOf(Type type, Object value) {
+    if (type instanceof ComponentType embeddable) {
+      Object[] parts = embeddable.getPropertyValues(value);
+      return IntStream.range(0, embeddable.getSubtypes().length)
+          .reduce(
+              0,
+              (hash, index) -> 31 * hash + hashOf(embeddable.getSubtypes()[index], parts[index]));
+    }
+    return value != null && type instanceof BasicType<?> basic
+        ? Arrays.deepHashCode(new Object[] {columnOf(basic, value)})
+        : System.identityHashCode(value);
   }
 
   private static boolean isSame(Type type, Object one, Object other) {
@@ -182,7 +320,6 @@ final class EntitySnapshot {
   }
 
   /** Without {@code equals}, a converted or JSON value differs from its own copy. */
-  @SuppressWarnings("unchecked") // Both values have the property's type.
   private static boolean hasSameColumns(Type type, Object one, Object other) {
     if (one == null || other == null) {
       return false;
@@ -195,16 +332,19 @@ final class EntitySnapshot {
           && IntStream.range(0, parts.length)
               .allMatch(index -> isSame(parts[index], ones[index], others[index]));
     }
-    if (!(type instanceof BasicType<?> basic)) {
-      return false;
-    }
-    if (basic.getValueConverter() != null) {
-      return Objects.deepEquals(
-          basic.convertToRelationalValue(one), basic.convertToRelationalValue(other));
-    }
-    return ((BasicType<Object>) basic).getJavaTypeDescriptor()
-            instanceof FormatMapperBasedJavaType<Object> format
-        && format.toString(one).equals(format.toString(other));
+    return type instanceof BasicType<?> basic
+        && (basic.getValueConverter() != null
+            || basic.getJavaTypeDescriptor() instanceof FormatMapperBasedJavaType)
+        && Objects.deepEquals(columnOf(basic, one), columnOf(basic, other));
+  }
+
+  @SuppressWarnings("unchecked") // The value has the property's type.
+  private static Object columnOf(BasicType<?> basic, Object value) {
+    return basic.getValueConverter() == null
+            && ((BasicType<Object>) basic).getJavaTypeDescriptor()
+                instanceof FormatMapperBasedJavaType<Object> format
+        ? format.toString(value)
+        : basic.convertToRelationalValue(value);
   }
 
   /** One check per value that is also an argument. It is true while that value is unchanged. */

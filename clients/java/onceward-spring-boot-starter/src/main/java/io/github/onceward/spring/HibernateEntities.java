@@ -1,5 +1,6 @@
 package io.github.onceward.spring;
 
+import jakarta.persistence.CacheRetrieveMode;
 import jakarta.persistence.EntityManager;
 import java.io.Serializable;
 import java.util.ArrayDeque;
@@ -24,12 +25,15 @@ import org.hibernate.engine.spi.EntityEntry;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.proxy.HibernateProxy;
 import org.hibernate.proxy.LazyInitializer;
+import org.springframework.transaction.support.TransactionSynchronization;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /**
  * Reloads each row into the caller's own object, and applies the caller's unsaved changes again.
- * With a copy from {@code merge} or {@code find}, the caller could later save its stale object.
+ * With a copy from {@code merge} or {@code find}, the caller could later save its stale object. Add
+ * no support for further mappings: see ADR 30.
  */
-final class HibernateEntities implements CallerEntities {
+final class HibernateEntities implements CallerEntities, TransactionSynchronization {
   /**
    * Tells later calls which entities a rollback has left detached. It is a property of the
    * EntityManager, and Hibernate ignores properties that are not serializable.
@@ -42,6 +46,9 @@ final class HibernateEntities implements CallerEntities {
   }
 
   private record Managed(List<Integer> callerChanges, boolean isReadOnly, boolean isLoadedByTry) {}
+
+  private static final Map<String, Object> UNCACHED =
+      Map.of("jakarta.persistence.cache.retrieveMode", CacheRetrieveMode.BYPASS);
 
   private final Supplier<EntityManager> manager;
   private final List<Object> passed;
@@ -65,6 +72,10 @@ final class HibernateEntities implements CallerEntities {
   private boolean hasUnsavedRows;
   private boolean isRestored;
   private boolean hasUndoneChange;
+  private boolean wasSuspended;
+
+  /** The entities as the current try got them. */
+  private final List<EntitySnapshot> beforeTry = new ArrayList<>();
 
   HibernateEntities(Supplier<EntityManager> manager, List<Object> passed, Set<Object> others) {
     this.passed = passed;
@@ -108,6 +119,20 @@ final class HibernateEntities implements CallerEntities {
         .getPersistenceContext()
         .forEachCollectionEntry(
             (collection, entry) -> hasUnsavedRows |= isDirty(collection, entry), true);
+    beforeTry.addAll(snapshots.values());
+    watchTransaction();
+  }
+
+  private void watchTransaction() {
+    if (TransactionSynchronizationManager.isSynchronizationActive()) {
+      TransactionSynchronizationManager.registerSynchronization(this);
+    }
+  }
+
+  /** Spring calls this before a separate transaction, such as one with REQUIRES_NEW. */
+  @Override
+  public void suspend() {
+    wasSuspended = true;
   }
 
   private EntitySnapshot capture(Object entity) {
@@ -134,11 +159,16 @@ final class HibernateEntities implements CallerEntities {
     return snapshot;
   }
 
+  /** Compares only what a flush compares, because a comparison calls each element's hashCode. */
+  @SuppressWarnings({"deprecation", "removal"}) // A flush uses getElementType too.
   private boolean isDirty(PersistentCollection<?> collection, CollectionEntry entry) {
     return collection.isDirty()
         || collection.wasInitialized()
             && entry.getSnapshot() != null
             && entry.getLoadedPersister() != null
+            && entry.getLoadedPersister().isMutable()
+            && (collection.isDirectlyAccessible()
+                || entry.getLoadedPersister().getElementType().isMutable())
             && !collection.equalsSnapshot(entry.getLoadedPersister())
             && !isUnchangedSet(collection, entry);
   }
@@ -170,7 +200,8 @@ final class HibernateEntities implements CallerEntities {
     session = (SessionImplementor) manager.get().getDelegate();
     checkPassedParts();
     isRestored = true;
-    hasUndoneChange |= snapshots.values().stream().anyMatch(EntitySnapshot::isChanged);
+    noteChanges();
+    watchTransaction();
     List<EntitySnapshot> failed =
         snapshots.keySet().stream().map(entity -> new EntitySnapshot(entity, session)).toList();
     try {
@@ -183,12 +214,19 @@ final class HibernateEntities implements CallerEntities {
       undo.clear();
       for (EntitySnapshot before : failed) {
         EntitySnapshot after = new EntitySnapshot(before.entity, session);
+        beforeTry.add(after);
         // A fallback may have set a newer value.
         undo.add(
             () ->
                 after.properties().filter(index -> !after.isChanged(index)).forEach(before::reset));
       }
     }
+  }
+
+  private void noteChanges() {
+    hasUndoneChange |=
+        beforeTry.stream().anyMatch(each -> each.isChanged() || each.hasChangedLazyCollection());
+    beforeTry.clear();
   }
 
   @Override
@@ -219,6 +257,9 @@ final class HibernateEntities implements CallerEntities {
             !managed.containsKey(snapshot) && snapshot.isInsertedElsewhere(session)
                 ? new EntitySnapshot(entity, session)
                 : snapshot);
+    if (wasSuspended) {
+      keepCommitted();
+    }
     for (Object proxy : proxies) {
       if (Hibernate.isInitialized(proxy) && snapshotOf(proxy) == null) {
         EntitySnapshot loadedByTry = capture(Hibernate.unproxy(proxy));
@@ -238,6 +279,29 @@ final class HibernateEntities implements CallerEntities {
         session.getPersistenceContext().reassociateProxy(proxy, id);
       }
     }
+    attached.forEach(EntitySnapshot::loadCollections);
+  }
+
+  /**
+   * Keeps a provider key that a failed try has set in a detached entity and committed separately.
+   * The next try may skip everything that was committed with the key, so all changed fields get
+   * their rows' values. If an association was committed too, everything is undone instead.
+   */
+  private void keepCommitted() {
+    Map<EntitySnapshot, Object[]> rows = new LinkedHashMap<>();
+    for (EntitySnapshot snapshot : snapshots.values()) {
+      if (!managed.containsKey(snapshot) && snapshot.id != null && snapshot.isChanged()) {
+        Object copy = session.find(snapshot.entity.getClass(), snapshot.id, UNCACHED);
+        if (copy != null) {
+          rows.put(snapshot, snapshot.persister.getValues(Hibernate.unproxy(copy)));
+        }
+      }
+    }
+    if (rows.keySet().stream().anyMatch(each -> each.isFilledIn(rows.get(each)))
+        && rows.keySet().stream().allMatch(each -> each.canUndoAssociations(rows.get(each)))) {
+      rows.forEach(EntitySnapshot::adopt);
+    }
+    session.clear();
   }
 
   private void attach(EntitySnapshot snapshot, Set<EntitySnapshot> visited) {
@@ -301,6 +365,9 @@ final class HibernateEntities implements CallerEntities {
 
   @Override
   public void undoRestore() {
+    if (isRestored) {
+      noteChanges(); // A retry outside @Once may follow, and must not count the values set here.
+    }
     undo.forEach(Runnable::run);
     undo.clear();
   }
@@ -339,8 +406,8 @@ final class HibernateEntities implements CallerEntities {
     if (hasUndoneChange) {
       warn.accept(
           "a failed try's changes to the caller's entities were undone, so a field cannot keep the"
-              + " next try from repeating an effect. Pass an id, and send the provider a"
-              + " downstreamKey");
+              + " next try from repeating an effect. Send the provider a downstreamKey."
+              + " Pass an id too, but an id alone does not prevent the repeat");
     }
     // A retry in the calling bean passes a detached entity, but so does a correct program.
     if (snapshots.values().stream().anyMatch(this::isChangedWhileDetached)) {

@@ -10,10 +10,13 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.retry.annotation.Backoff;
 import org.springframework.retry.annotation.Retryable;
+import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.annotation.Transactional;
+import org.springframework.transaction.support.TransactionTemplate;
 
 /** A request with open-in-view, an open invoice with one line, and a provider that fails once. */
 abstract class EntityCase extends WebCase {
@@ -83,6 +86,12 @@ abstract class EntityCase extends WebCase {
 
   static <T> void call(T argument, Consumer<T> body) {
     call("spring retry", argument, body);
+  }
+
+  static <T> T separately(Supplier<T> work) {
+    var separate = new TransactionTemplate(bean(PlatformTransactionManager.class));
+    separate.setPropagationBehavior(TransactionTemplate.PROPAGATION_REQUIRES_NEW);
+    return separate.execute(status -> work.get());
   }
 
   /** Runs before Resilience4j's next backoff, and only then: a listener cannot be removed. */

@@ -5,12 +5,12 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import org.springframework.transaction.PlatformTransactionManager;
-import org.springframework.transaction.support.TransactionTemplate;
 
 /** Less common mappings, and several calls in one request, with and without a failed try. */
 class EntityMappingTest extends EntityCase {
@@ -262,16 +262,46 @@ class EntityMappingTest extends EntityCase {
   }
 
   @Test
+  void fetchedCollectionsCanBeReadAfterTheRequest() throws Exception {
+    AtomicReference<Plan> own = new AtomicReference<>();
+    assertRequest(
+        "200 charges=1",
+        () -> {
+          own.set(plan());
+          assertEquals(1, plan().installments.size() + plan().history.notes.size());
+          call(plan(), unused -> charge());
+          entities.clear(); // The response can arrive before the session closes.
+        });
+    assertEquals(1, own.get().installments.size() + own.get().history.notes.size());
+  }
+
+  @Test
+  void aCommittedFieldDoesNotBypassTheOptimisticLock() {
+    Plan plan = plan();
+    Supplier<String> work =
+        () -> {
+          if (plan.memo == null) {
+            plan.memo = new Plan.Memo("key");
+            plan.version++;
+            // Version 2 stands for a later update by another transaction.
+            separately(
+                () -> jdbc.update("UPDATE plan SET memo = 'key', version = 2 WHERE id = ?", ref));
+          }
+          charge();
+          return plan.memo.text + " " + plan.version;
+        };
+    assertEquals("key 0", bean(Retried.OnMethod.class).springRetry(ref, work));
+  }
+
+  @Test
   void anArgumentThatASeparateTransactionHasInsertedKeepsItsId() throws Exception {
-    var separate = new TransactionTemplate(bean(PlatformTransactionManager.class));
-    separate.setPropagationBehavior(TransactionTemplate.PROPAGATION_REQUIRES_NEW);
     assertRequest(
         "200 charges=1",
         () ->
             call(
                 new Payment(new Order(ref, 100)),
                 payment -> {
-                  separate.execute(status -> bean(Payments.class).save(payment));
+                  separately(() -> bean(Payments.class).save(payment));
                   charge();
                 }));
     assertEquals(1, Shop.rows(ref));

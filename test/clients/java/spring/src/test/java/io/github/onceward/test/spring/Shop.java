@@ -29,6 +29,7 @@ import org.springframework.web.cors.CorsConfiguration;
   Billing.class,
   Listeners.class,
   EntityCase.Checkout.class,
+  EntityGraphTest.Methods.class,
   Retried.OnMethod.class,
   Retried.OnClass.class,
   Retried.Recovering.class,

@@ -10,6 +10,8 @@ import io.github.onceward.spring.OncewardAutoConfiguration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
@@ -39,12 +41,34 @@ class FrameworkRetryTest extends EntityCase {
     }
   }
 
+  @RegisterExtension final Warnings log = new Warnings();
+
   private static AnnotationConfigApplicationContext start() {
     var context = new AnnotationConfigApplicationContext();
     context.setParent(Shop.context());
     context.register(Configuration.class, Checkout.class, OncewardAutoConfiguration.class);
     context.refresh();
     return context;
+  }
+
+  @Test
+  void failedTriesThatChangeNothingCauseNoWarning() throws Exception {
+    failures.set(3);
+    try (var context = start()) {
+      Runnable controller =
+          () -> {
+            Invoice invoice = load();
+            context
+                .getBean(Checkout.class)
+                .inAttempt(
+                    () -> {
+                      chargeAndMarkPaid(invoice);
+                      return "paid";
+                    });
+          };
+      assertEquals("200 charges=1 [paid cents=0 items=1]", request(controller));
+    }
+    assertEquals(List.of(), log.messages);
   }
 
   @ParameterizedTest
