@@ -11,7 +11,7 @@ import { Text } from "../ui/text.tsx";
 
 type Topic = Messages["OutboxTopic"] & { readonly source: string; readonly isUnlisted?: boolean };
 
-const UNLISTED = { isUnlisted: true, available: true, rejected: "0", error: UNLISTED_TOPIC_ADVICE };
+const UNLISTED = { isUnlisted: true, available: true, rejected: "0", error: UNLISTED_TOPIC_ADVICE } as const;
 
 function statusOf(topic: Topic): VNode {
   if (topic.isUnlisted) return <Badge tone="warn">Not relayed</Badge>;
