@@ -311,6 +311,14 @@ def test_an_effect_error_has_the_delay_of_its_inner_call(client, key, error, del
     assert not isinstance(raised.value, Retryable | NotRun)
 
 
+@pytest.mark.parametrize("delay", [5, 0, None])
+def test_the_delay_of_an_effect_error_can_be_assigned(delay):
+    error = onceward.EffectError("the inner call failed")
+    error.__cause__ = Retryable("busy", after=25)
+    error.retry_after = delay
+    assert error.retry_after == delay
+
+
 def test_a_commit_hook_writes_its_row_in_a_new_transaction(client, key, rows):
     def book():
         onceward.attempt().in_tx(django.db.connection, lambda: Payment.objects.create(ref=key).pk)
