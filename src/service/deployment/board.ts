@@ -1,6 +1,6 @@
 /**
  * The notes that the sidecars of a store leave for each other. A row is the digest of a subject, the digest of a
- * content, and a note as JSON. Equal contents share one row, so a thousand equal sidecars read as little as two.
+ * content, the number of a copy, and a note as JSON. Equal sidecars share three rows, however many they are.
  */
 import * as z from "zod";
 import type { Clock } from "../../base/clock.ts";
@@ -15,6 +15,8 @@ export const NOTE_LIFE_MS = 3 * RENEW_MS;
 const TAKE_OVER_MS = 1.5 * RENEW_MS;
 /** A row is deleted only at this age, so that a sidecar whose clock is a few minutes off deletes no live one, ms. */
 const DELETE_MS = 15 * RENEW_MS;
+/** With only one copy, equal sidecars would be invisible whenever its author stops or changes its settings. */
+const COPIES = [0, 1, 2];
 const ROWS_MAX = 20_000;
 /** The limit of {@link IndexStore.remove}. */
 const REMOVED_MAX = 200;
@@ -25,6 +27,7 @@ const NOTE = z.object({
   id: z.string(),
   name: z.string(),
   at: z.int(),
+  copy: z.int(),
   values: z.record(z.string(), z.string()),
   /** The values that no call has needed yet. */
   unused: z.array(z.string()),
@@ -65,21 +68,23 @@ export class Board {
   async exchange(subject: string, content: Content): Promise<Note[]> {
     const notes = await this.read(subject);
     const prefix = prefixOf(subject, content);
-    const same = notes.find((note) => prefixOf(subject, note) === prefix);
-    const renewMs = same?.id === this.#author.id ? RENEW_MS / 2 : TAKE_OVER_MS;
+    const same = notes.filter((note) => prefixOf(subject, note) === prefix && this.#ageOf(note) < TAKE_OVER_MS);
+    const own = same.find(({ id }) => id === this.#author.id);
+    const copy = own?.copy ?? COPIES.find((free) => same.every((note) => note.copy !== free));
+    const isDue = copy !== undefined && (own === undefined || this.#ageOf(own) >= RENEW_MS / 2);
     try {
-      if (this.#written.get(subject)?.startsWith(prefix) === false) await this.withdraw((one) => one === subject);
-      if (same === undefined || this.#ageOf(same) >= renewMs) await this.write(subject, content);
+      if (!this.#written.get(subject)?.startsWith(prefix + copy)) await this.withdraw((one) => one === subject);
+      if (isDue) await this.write(subject, content, copy);
     } catch {
       return notes; // the store reports its own problems
     }
     // Of two sidecars that start together, at least one then sees the other.
-    return same === undefined ? this.read(subject) : notes;
+    return same.length === 0 ? this.read(subject) : notes;
   }
 
-  async write(subject: string, content: Content): Promise<void> {
-    const replaces = prefixOf(subject, content);
-    const row = replaces + JSON.stringify({ ...this.#author, at: this.#clock.now(), ...content });
+  async write(subject: string, content: Content, copy = 0): Promise<void> {
+    const replaces = prefixOf(subject, content) + copy;
+    const row = replaces + JSON.stringify({ ...this.#author, at: this.#clock.now(), copy, ...content });
     await this.#indexes.add(SIDECAR_INDEX, this.#part, { row, replaces, same: row, rowsMax: ROWS_MAX });
     this.#written.set(subject, row);
   }
@@ -113,7 +118,7 @@ function prefixOf(subject: string, { values, unused }: Content): string {
 
 function noteIn(row: string): Note | undefined {
   try {
-    return NOTE.parse(JSON.parse(row.slice(2 * DIGEST_LENGTH)));
+    return NOTE.parse(JSON.parse(row.slice(2 * DIGEST_LENGTH + 1)));
   } catch {
     return undefined;
   }

@@ -31,7 +31,8 @@ export async function volatileStore({ store, ephemeral_store, event_loss_acknowl
   if (fileSystem === undefined) return [];
   const message =
     `the store is on ${fileSystem}, and every effect can run again once that is deleted. Stop the traffic and copy ` +
-    `the store to a volume before you replace this container or restart its host. ${seeRunbook("the-store-is-volatile")}`;
+    "the store to a volume before you replace this container or restart its host. " +
+    seeRunbook("the-store-is-volatile");
   return [{ id: "store", code: "VOLATILE_STORE", message, isCertain: true }];
 }
 

@@ -76,7 +76,7 @@ export class Peers {
       if (this.#isClosed) throw new Error("the sidecar is stopping");
       const notes = await this.#board.exchange(claim.subject, contentOf(claim));
       const others = notes.filter(({ id }) => id !== self.id);
-      // Only one of many equal sidecars is the author of their row. A full index may have no such row.
+      // Only a few of many equal sidecars are the authors of their rows. A full index may have no such row.
       if (claim.subject === WHOLE_STORE) sweeps = others.length < notes.length || notes.length === 0;
       for (const finding of others.flatMap((note) => differences(claim, note))) {
         if (!found.get(finding.id)?.isCertain) found.set(finding.id, finding);

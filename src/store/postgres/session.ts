@@ -231,7 +231,7 @@ export class Session {
     );
   }
 
-  /** Like {@link write}, for rows that may be lost. Its commit waits for no disk or replica, and does not raise `seq`. */
+  /** Like {@link write}, for rows that may be lost. It waits for no disk or replica, and does not raise `seq`. */
   writeExpendable<Result>(work: (query: Query) => Promise<Result>): Promise<Result> {
     return this.run((fence) =>
       this.upkeep.transaction<Fenced<Result>>(async (query, _rows, commit) => {

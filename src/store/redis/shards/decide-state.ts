@@ -84,7 +84,7 @@ export type ShardDecision =
   /** Stamp for the first time, and probe again. */
   | { readonly kind: "claim" }
   /** Probe again: shortly if `soon`, or else later or when another shard changes. */
-  | { readonly kind: "wait"; readonly reason: string; readonly soon: boolean }
+  | { readonly kind: "wait"; readonly reason: string; readonly soon: boolean; readonly isRoutine?: boolean }
   /** Reconnect, because the address may lead to another server by now. */
   | { readonly kind: "reconnect"; readonly reason: string }
   | { readonly kind: "refuse"; readonly reason: string }
@@ -156,7 +156,7 @@ function decideWithoutLoss(evidence: ShardEvidence): ShardDecision {
       if (servedGeneration !== undefined || others.some(isTableComplete) || others.every(isOurs)) {
         return { kind: "complete_table", loss: undefined };
       }
-      return { kind: "wait", reason: "waiting until every shard in the table is stamped", soon: false };
+      return firstStartStep("waiting until every shard in the table is stamped");
     case "empty":
       if (others.some(isUsed)) {
         return { kind: "wait", reason: "it is empty while other shards have data; checking again", soon: true };
@@ -166,16 +166,17 @@ function decideWithoutLoss(evidence: ShardEvidence): ShardDecision {
       }
       if (others.every((other) => other.kind === "empty" || isOurs(other))) {
         if (before.every(isOurs)) return { kind: "claim" };
-        return { kind: "wait", reason: "waiting for the earlier shards in the table to be stamped", soon: false };
+        return firstStartStep("waiting for the earlier shards in the table to be stamped");
       }
-      return {
-        kind: "wait",
-        reason: "it is empty, and not every shard in the table has been reached yet",
-        soon: false,
-      };
+      return firstStartStep("it is empty, and not every shard in the table has been reached yet");
     default:
       return { kind: "wait", reason: "it has not been checked", soon: true };
   }
+}
+
+/** A wait for other shards that every new table goes through. A shard that holds them up logs its own problem. */
+function firstStartStep(reason: string): ShardDecision {
+  return { kind: "wait", reason, soon: false, isRoutine: true };
 }
 
 interface Loss extends DataLoss {

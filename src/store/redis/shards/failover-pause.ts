@@ -13,7 +13,7 @@ import { NOT_DURABLE, type ShardState } from "./state.ts";
 const TIMES = {
   /** The longest pause. It leaves a second of the clients' default timeout. */
   pauseMs: 4000,
-  /** Renewals then return to the old master. A promotion is reported sooner, and a renewed lease of 3 s lasts longer. */
+  /** Renewals then return to the old master. A promotion is reported sooner, and a lease of 3 s lasts longer. */
   renewalMs: 1500,
   /** How long `fail_open` stays off after a failover's start, and after the switch. A longer outage is a real one. */
   guardedMs: 5000,

@@ -327,7 +327,7 @@ export class ShardMonitor implements NodeListener {
       }
       case "wait":
         if (decision.soon) this.lastServed.noteEmpty();
-        this.#setState({ kind: "waiting", reason: decision.reason });
+        this.#setState({ kind: "waiting", reason: decision.reason, isRoutine: decision.isRoutine });
         return this.#timer.probeIn(decision.soon ? PROBE_SOON_MS : PROBE_AGAIN_MS);
       case "reconnect":
         this.#setState({ kind: "waiting", reason: decision.reason });

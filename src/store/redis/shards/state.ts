@@ -25,6 +25,8 @@ export interface ShardState {
   readonly code?: string | undefined;
   /** True if the reason is that the server cannot run the scripts. */
   readonly isUnsupported?: boolean | undefined;
+  /** True for a step of a healthy first start. */
+  readonly isRoutine?: boolean | undefined;
 }
 
 /** The code of a call or a shard whose writes ONCEWARD_DURABILITY could not confirm. */
@@ -154,6 +156,7 @@ export class StateTracker {
     this.#logged = { state, since: clock.now() };
     const about = { shard: name, address: address() };
     if (state.reason === "") logger.info(about, "the shard is served");
+    else if (state.isRoutine) logger.info({ ...about, reason: state.reason }, "the shard waits for the others");
     else if (state.kind === "serving") logger.warn({ ...about, reason: state.reason }, "the shard rejects writes");
     else logger.warn({ ...about, reason: state.reason }, "the shard is not served");
   }

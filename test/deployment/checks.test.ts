@@ -1,0 +1,200 @@
+import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { type Environment, loadSettings } from "../../src/config/load.ts";
+import { ANYONE } from "../../src/service/access/identity.ts";
+import { digest } from "../../src/service/deployment/board.ts";
+import { SIDECAR_INDEX } from "../../src/store/indexes/port.ts";
+import { ReferenceIndexes } from "../support/reference-indexes.ts";
+import { GUARD, joinFleet, pod, settingsFile, topicWith } from "./fleet.ts";
+
+const MINUTE = 60_000;
+const WEB = pod("shop-5d8f7c9b4d-x2x7k");
+const WORKER = pod("worker-7c9b4d5d8f-b7z2k");
+const SHORT = { ONCEWARD_TOMBSTONE_RETENTION: "2d" };
+const named = (name: string) => ({ ONCEWARD_DEPLOYMENT: name });
+const nodes = (...hosts: string[]) => ({ ONCEWARD_LEASE_NODES: hosts.map((host) => `redis://${host}`).join() });
+
+let indexes: ReferenceIndexes;
+beforeEach(() => {
+  vi.useFakeTimers();
+  indexes = new ReferenceIndexes(() => 0);
+});
+afterEach(() => void vi.clearAllTimers().useRealTimers());
+
+const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
+const rows = () => indexes.read(SIDECAR_INDEX, 0, { limit: 10_000 });
+
+async function serving(environment: Environment = {}, namespace = "default", version?: string) {
+  const sidecar = await joinFleet(indexes, environment, version);
+  sidecar.begin(namespace);
+  await pass(1000);
+  return sidecar;
+}
+
+describe("two sidecars in one namespace", () => {
+  it.each([
+    ["declare two deployments", "shop", named("prod/shop"), named("staging/shop"), true],
+    ["declare two, and have equal pod names", "shop", { ...WEB, ...named("a") }, { ...WEB, ...named("b") }, true],
+    ["are in two Kubernetes namespaces", "shop", WEB, { ...WEB, K8S_NAMESPACE_NAME: "staging" }, false],
+    ["are two services in default", "default", WEB, WORKER, false],
+    ["are a service and its canary in default", "default", WEB, pod("shop-canary-5d8f7c9b4d-x2x7k"), false],
+  ])("warn if they %s", async (_, namespace, one, other, isCertain) => {
+    await serving(other, namespace);
+    const findings = (await serving(one, namespace)).checks.findings();
+    expect(findings).toMatchObject([{ code: "NAMESPACE_SHARED", isCertain }]);
+    expect(findings[0]?.message.includes("the same ONCEWARD_DEPLOYMENT")).toBe(!isCertain);
+  });
+
+  it.each([
+    ["are two versions of a Deployment", "default", WEB, pod("shop-6b7f9c8d5-q4w5z")],
+    ["are two runs of a CronJob", "default", pod("report-29481120-x2x7k"), pod("report-29481180-b7z2k")],
+    ["are replicas of a StatefulSet", "default", pod("shop-0"), pod("shop-1")],
+    ["are web and worker of a named namespace", "shop", WEB, WORKER],
+    ["declare one deployment", "default", { ...WEB, ...named("shop") }, { ...WORKER, ...named("shop") }],
+    ["are rolling out a declared name", "default", { ...WEB, ...named("shop") }, WEB],
+    ["include the shared deployment", "default", WEB, { ...pod("shared-0", "ops"), ONCEWARD_LISTEN: "[::]:0" }],
+    ["spell their lease nodes differently", "shop", nodes("a", "b/0", "c"), nodes("C", ":secret@b", "a")],
+    ["spell a retention differently", "shop", SHORT, { ONCEWARD_TOMBSTONE_RETENTION: "48h" }],
+  ])("do not warn if they %s", async (_, namespace, one, other) => {
+    await serving(other, namespace, "0.10.0");
+    expect(await (await serving(one, namespace)).findings()).toEqual([]);
+  });
+
+  it("are certain of different lease nodes only when both have served Acquire", async () => {
+    const [one, other] = [await serving(nodes("a")), await serving(nodes("a/1"))];
+    one.checks.usage.noteAcquire();
+    for (const sidecar of [one, other]) expect(await sidecar.findings()).toMatchObject([{ isCertain: false }]);
+    other.checks.usage.noteAcquire();
+    await serving(); // an idle console
+    expect(await one.findings()).toMatchObject([{ code: "SETTINGS_DIFFER", isCertain: true }]);
+  });
+
+  it("are certain of different lapse policies only after a Begin has relied on take_over", async () => {
+    const [holds, repeats] = [await serving({ ONCEWARD_LAPSE_POLICY: "hold" }), await serving()];
+    expect(await holds.findings()).toMatchObject([{ isCertain: false }]);
+    repeats.checks.usage.noteBegin("default", false);
+    await pass(1000);
+    expect(await holds.findings()).toMatchObject([{ code: "SETTINGS_DIFFER", isCertain: true }]);
+  });
+
+  it("compare a route's scope, the end of a long filter, and a topic's namespace", async () => {
+    const events = Array.from({ length: 100 }, (_, n) => `event.${n}`);
+    const http = { routes: [{ match: { path: "/pay" }, scope: "header:x-user" }] };
+    const base = { ...GUARD, ...WEB };
+    const one = await serving({ ...base, ...settingsFile({ http, ...topicWith({ mail: { events } }) }) });
+    await serving({ ...base, ...settingsFile(topicWith({ mail: { events: [...events, "last"] } })) });
+    await serving({ ...base, ...settingsFile(topicWith({ mail: {} }, { namespace: "shop" })) });
+    expect((await one.findings()).map(({ id }) => id).sort()).toEqual([
+      "deployment prod/shop the namespace of orders",
+      "namespace default the scope in http.routes",
+      "namespace default the target list of orders",
+    ]);
+  });
+});
+
+it("lets two services have their own namespaces, policies and guards, beside an idle console", async () => {
+  const own = { ...SHORT, ONCEWARD_DURABILITY: "replicas:1", ONCEWARD_LAPSE_POLICY: "hold" };
+  const all = [
+    await serving({ ...WEB, ...GUARD, ONCEWARD_HTTP_NAMESPACE: "shop", ...own }, "shop"),
+    await serving({ ...WORKER, ...GUARD, ONCEWARD_HTTP_NAMESPACE: "mail" }, "mail"),
+    await joinFleet(indexes, pod("console-0", "ops")),
+  ];
+  for (const sidecar of all) expect(await sidecar.findings()).toEqual([]);
+});
+
+describe("a finding", () => {
+  it("is logged once, outlasts short Jobs, and ends when the other sidecar stops", async () => {
+    const [one, other] = [await serving(), await serving(SHORT)];
+    for (let job = 0; job < 20; job++) {
+      await (await serving(SHORT)).checks.close();
+      expect(await one.findings()).toHaveLength(1);
+      await pass(20_000);
+    }
+    expect(one.logger.warn).toHaveBeenCalledOnce();
+    await other.checks.close();
+    expect(await one.findings()).toEqual([]);
+    await one.checks.close();
+    expect(await rows()).toEqual([]);
+  });
+
+  it("lasts while any equal sidecar runs, and ends three minutes after the last is killed", async () => {
+    const [one, author, twin] = [await serving(), await serving(SHORT), await serving(SHORT)];
+    author.kill();
+    for (let step = 0; step < 30; step++) expect(await pass(10_000).then(one.findings)).toHaveLength(1);
+    twin.kill();
+    await pass(3 * MINUTE);
+    expect(await one.findings()).toEqual([]);
+    expect(await one.checks.sidecars(ANYONE)).toHaveLength(1);
+    await pass(15 * MINUTE);
+    expect(await rows()).toHaveLength(3);
+  });
+
+  it("stays when the first of two equal sidecars stops", async () => {
+    const [one, first] = [await serving(), await serving(SHORT), await serving(SHORT)];
+    await first.checks.close();
+    expect(await one.findings()).toHaveLength(1);
+  });
+
+  it("appears although writes fail, and expires after three minutes without a comparison", async () => {
+    await serving(SHORT);
+    const one = await joinFleet(indexes);
+    one.link.failing.push("add", "remove");
+    one.begin();
+    await pass(1000);
+    one.kill();
+    await pass(3 * MINUTE - 1);
+    expect(one.checks.findings()).toHaveLength(1);
+    await pass(1);
+    expect(one.checks.findings()).toEqual([]);
+    one.link.failing.length = 0;
+    await pass(5000);
+    expect(one.checks.findings()).toHaveLength(1);
+  });
+
+  it("appears for sidecars that start together", async () => {
+    const both = await Promise.all([joinFleet(indexes, nodes("a")), joinFleet(indexes)]);
+    await pass(0);
+    expect(both.flatMap(({ checks }) => checks.findings())).not.toEqual([]);
+  });
+
+  it("ends a day after the other sidecar's last Begin", async () => {
+    const [one, other] = [await serving(), await serving(SHORT)];
+    vi.setSystemTime(Date.now() + 24.99 * 60 * MINUTE);
+    one.begin();
+    await other.findings();
+    expect(await one.findings()).toHaveLength(1);
+    await pass(MINUTE);
+    expect(await one.findings()).toEqual([]);
+  });
+});
+
+it("reports a missing lapse policy for an hour, in at most 100 namespaces that have chosen none", async () => {
+  const { checks } = await joinFleet(indexes, settingsFile({ namespaces: { n0: { lapse_policy: "take_over" } } }));
+  for (let n = 0; n < 200; n++) checks.usage.noteBegin(`n${n}`, false);
+  vi.setSystemTime(Date.now() + 60 * MINUTE - 1);
+  expect(checks.findings().map(({ code }) => code)).toEqual(Array(99).fill("NO_LAPSE_POLICY"));
+  vi.setSystemTime(Date.now() + 1);
+  expect(checks.findings()).toEqual([]);
+});
+
+it("stores no password and no target's URL", async () => {
+  await serving({
+    ...nodes("user:hunter2@a"),
+    ...settingsFile(topicWith({ mail: { url: "https://b.example/hunter2" } })),
+  });
+  expect((await rows()).join()).toContain("the target list of orders");
+  expect((await rows()).join()).not.toMatch(/hunter2|b\.example/);
+});
+
+it.each(["{", "null", '{"at":1,"values":7}'])("ignores and deletes the malformed note %s", async (text) => {
+  const row = `${digest("namespace default")}${digest("")}0${text}`;
+  await indexes.add(SIDECAR_INDEX, 0, { row, replaces: row, same: row, rowsMax: 1 });
+  expect(await (await serving()).findings()).toEqual([]);
+  expect(await rows()).not.toContain(row);
+});
+
+it("rejects a deployment name that is a URL, and accepts a variable that holds a target's secret", () => {
+  expect(() => loadSettings(named("redis://:secret@host"))).toThrow(/^ONCEWARD_DEPLOYMENT: .* such as prod\/shop$/);
+  const file = settingsFile({ webhooks: [{ path: "/hook", scheme: "github", secrets: "env:ONCEWARD_HOOK" }] });
+  const environment = { ...GUARD, ...file, ONCEWARD_HOOK: "a secret of some length", ONCEWARD_STOR: "x" };
+  expect(loadSettings(environment, JSON.parse).unknown).toEqual(["ONCEWARD_STOR"]);
+});
