@@ -1,6 +1,7 @@
 /** When each alert fires and when it does not, as series written by hand. `a+bxn`: from a on, b more n times. */
 
 import { ACCESS_CASES } from "./access-cases.ts";
+import { DEPLOYMENT_CASES } from "./deployment-cases.ts";
 import { EFFECTS } from "./effect-cases.ts";
 import { HTTP_CASES } from "./http-cases.ts";
 import { INBOX_CASES } from "./inbox-cases.ts";
@@ -319,6 +320,7 @@ export const RULE_CASES: readonly RuleCase[] = [
   ...INBOX_CASES,
   ...OUTBOX_CASES,
   ...ACCESS_CASES,
+  ...DEPLOYMENT_CASES,
   ...REPLICATION_CASES,
   ...RETRY_CASES,
 ];

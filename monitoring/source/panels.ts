@@ -265,6 +265,18 @@ const STORE: readonly Panel[] = [
     ],
   },
   {
+    title: "Deployment warnings",
+    meaning: "Mistakes that can repeat or lose effects. `onceward info` on that sidecar names the cause and the fix.",
+    unit: "short",
+    queries: [
+      query(
+        `sum by (instance, onceward_warning) (${select("deploymentWarnings", HERE)})` +
+          ` or on () label_replace(max(${select("gapWindows", HERE)}) * 0, "onceward_warning", "none", "", "")`,
+        "{{onceward_warning}} {{instance}}",
+      ),
+    ],
+  },
+  {
     title: "Encryption keys",
     meaning: "How many sidecars have loaded each key, and how many encrypt with it.",
     unit: "short",

@@ -36,6 +36,7 @@ const SERVER_ERRORS = {
     .filter((code) => !EXPECTED.includes(code))
     .join("|"),
 };
+const CERTAIN_CONFLICTS = { "onceward.warning": "NAMESPACE_SHARED|SETTINGS_DIFFER", "onceward.certain": "true" };
 const WRITES = { "onceward.transition": "begin.*|complete.*|renew|checkpoint|release" };
 
 function looking(range: string): Scope {
@@ -219,6 +220,23 @@ const STORE: readonly Rule[] = [
     severity: "info",
     summary: `The store of ${SIDECAR_NAME} has {{ $value }} active warnings`,
     remedy: "`onceward info` lists the warnings and their fixes.",
+  },
+  {
+    name: "OncewardDeploymentUnsafe",
+    section: "settings-differ",
+    // A new pod reports a difference only after its first calls, so the last value bridges a replacement.
+    measure:
+      `max by (${WORKLOAD}, onceward_warning) (` +
+      `last_over_time(${select("deploymentWarnings", looking("5m"), CERTAIN_CONFLICTS)}[5m])` +
+      ` or ${select("gapWindows", looking("5m"))} * 0)`,
+    comparison: ">",
+    threshold: 0,
+    lasts: "30m",
+    severity: "warning",
+    summary: "Sidecars of one store can repeat or lose effects: {{ $labels.onceward_warning }}",
+    remedy:
+      "Use a sidecar that has the metric `onceward_deployment_warnings`. Follow the procedure that its warning " +
+      "links to, because a change in the wrong order can repeat effects.",
   },
   {
     name: "OncewardStoreSlow",

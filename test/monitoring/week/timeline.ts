@@ -32,7 +32,7 @@ export class Timeline {
 
   /**
    * Notes which alerts must have fired in the last `minutes`, and no others.
-   * @param alerts each as its name and its `onceward_namespace`
+   * @param alerts each as its name and its `onceward_namespace`, which is empty if it has none
    */
   expect(severity: string, minutes: number, alerts: ReadonlyArray<readonly [name: string, namespace: string]>): void {
     const fired = `count_over_time(ALERTS{alertstate="firing",severity=~"${severity}"}[${minutes * 60 - 1}s])`;
@@ -40,7 +40,7 @@ export class Timeline {
       expr: `group by (alertname, onceward_namespace) (${fired})`,
       eval_time: `${this.#minutes - 1}m`,
       exp_samples: alerts.map(([name, namespace]) => ({
-        labels: `{alertname="${name}",onceward_namespace="${namespace}"}`,
+        labels: `{alertname="${name}"${namespace && `,onceward_namespace="${namespace}"`}}`,
         value: 1,
       })),
     });
