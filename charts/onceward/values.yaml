@@ -91,6 +91,7 @@ monitoring:
     labels: {}
   rules:
     enabled: false
+    runbookUrl: ""
     labels: {}
   dashboard:
     enabled: false

@@ -5,6 +5,7 @@ import { ENCRYPTION_SETTINGS } from "../config/encryption/settings.ts";
 import { parseScope } from "../config/http-scope.ts";
 import { HTTP_SETTINGS } from "../config/http-settings.ts";
 import { inputSchema, plainInputSchema } from "../config/input-schema.ts";
+import { SETTINGS } from "../config/settings.ts";
 import { suggestStore } from "../config/suggest-store.ts";
 import { flag, logLevel, oneOf } from "../config/values.ts";
 
@@ -93,6 +94,10 @@ export const ANNOTATIONS = {
       return { name, key };
     }),
     "Secret in the pod's namespace that holds the store URL, as `name/key`. The key defaults to `store`.",
+  ),
+  deployment: annotation(
+    SETTINGS.deployment.schema,
+    "The [environment and service](../../docs/reference/deployment.md#naming-a-deployment), such as `prod/shop`.",
   ),
   transport: annotation(
     oneOf(["tcp", "uds"], { unix: "uds", socket: "uds" }),
@@ -184,6 +189,7 @@ export function requestsIn(annotations: Readonly<Record<string, string>>): [name
  * `onceward.tuning` has the same list.
  */
 export const TUNING: readonly string[] = [
+  "deployment",
   "transport",
   "native-sidecar",
   "position",

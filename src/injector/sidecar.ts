@@ -99,6 +99,7 @@ function overrideStore(template: Template, options: PodOptions, isEmbedded: bool
 
 function overrideSettings(options: PodOptions): Variable[] {
   const given = {
+    ONCEWARD_DEPLOYMENT: options.deployment,
     ONCEWARD_LOG_LEVEL: options["log-level"],
     ONCEWARD_HTTP_SCOPE: options["http-scope"],
     ONCEWARD_HTTP_NAMESPACE: options["http-namespace"],

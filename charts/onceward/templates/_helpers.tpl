@@ -166,6 +166,11 @@ lifecycle:
 {{- fail "onceward: sidecar.guardedPort is only supported by the library chart, because the port differs per app. In mode webhook, set the pod annotation onceward.dev/guarded-port" -}}
 {{- end -}}
 {{- if $isInjected -}}{{- include "onceward.v1.checkFiles" $sidecar -}}{{- end -}}
+{{- range include "onceward.v1.env" $sidecar | fromYamlArray -}}
+{{- if and $isInjected (eq .name "ONCEWARD_DEPLOYMENT") -}}
+{{- fail "onceward: one deployment name for all injected pods would hide services that share a namespace. Remove sidecar.settings.deployment, or ONCEWARD_DEPLOYMENT in sidecar.extraEnv, and set the pod annotation onceward.dev/deployment on each workload" -}}
+{{- end -}}
+{{- end -}}
 {{- if not (or $isInjected .Values.shared.enabled) -}}
 {{- fail "onceward: mode none and shared.enabled false leave nothing to install" -}}
 {{- end -}}

@@ -38,8 +38,8 @@ Match conditions for injection. The release's namespace is excluded here instead
 
 {{/* The annotations on which no protection depends, as `TUNING` in src/injector/annotations.ts. */}}
 {{- define "onceward.tuning" -}}
-['transport', 'native-sidecar', 'position', 'acknowledge-event-loss', 'log-level', 'cpu-request', 'cpu-limit',
-  'memory-request', 'memory-limit', 'heap-mib'].map(short, 'onceward.dev/' + short)
+['deployment', 'transport', 'native-sidecar', 'position', 'acknowledge-event-loss', 'log-level', 'cpu-request',
+  'cpu-limit', 'memory-request', 'memory-limit', 'heap-mib'].map(short, 'onceward.dev/' + short)
 {{- end -}}
 
 {{- define "onceward.protectingRequests" -}}

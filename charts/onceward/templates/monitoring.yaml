@@ -52,10 +52,12 @@ spec:
 {{- end }}
 {{- if $monitoring.rules.enabled }}
 {{- $groups := list }}
+{{- $published := "https://github.com/onceward/onceward/blob/main/docs/runbook.md" }}
+{{- $runbook := $monitoring.rules.runbookUrl | default $published }}
 {{- range $path, $_ := .Files.Glob "files/*rules.yaml" }}
 {{- /* Where there is no injector, its absence is nobody's trouble. */}}
 {{- if or (eq $.Values.mode "webhook") (ne (base $path) "injector-rules.yaml") }}
-{{- $groups = concat $groups ($.Files.Get $path | replace "RELEASE_NAMESPACE" (quote $.Release.Namespace) | fromYaml).groups }}
+{{- $groups = concat $groups ($.Files.Get $path | replace "RELEASE_NAMESPACE" (quote $.Release.Namespace) | replace $published $runbook | fromYaml).groups }}
 {{- end }}
 {{- end }}
 ---

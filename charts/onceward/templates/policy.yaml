@@ -13,6 +13,7 @@
 {{- $status := dict "version" (include "onceward.v1.version" .) "policy" $name "template" $hash "native" (eq $isNative "true") | toRawJson }}
 {{- $onHostNetwork := "a pod with hostNetwork shares the node's loopback, where sidecar ports would conflict: remove hostNetwork, or set transport to uds" }}
 {{- $statusOfPod := "object.metadata.?annotations[?'onceward.dev/status'].orValue('')" }}
+{{- $deployment := "object.metadata.?annotations[?'onceward.dev/deployment'].orValue('').trim()" }}
 {{- $hasName := include "onceward.hasSidecarName" . }}
 ---
 apiVersion: {{ include "onceward.policyApi" . }}
@@ -59,7 +60,7 @@ spec:
         {{- end }}
         ''
     - name: ignored
-      expression: {{ printf "%s.filter(name, name in %s)" (include "onceward.requests" .) (include "onceward.tuning" .) | quote }}
+      expression: {{ printf "%s.filter(name, name != 'onceward.dev/deployment' && name in %s)" (include "onceward.requests" .) (include "onceward.tuning" .) | quote }}
     - name: warning
       expression: |-
         variables.hasIt ? '' :
@@ -152,6 +153,8 @@ spec:
           (has(object.spec.{{ $list }}) ? [] : [JSONPatch{op: "add", path: "/spec/{{ $list }}", value: []}])
           + [JSONPatch{op: "add", path: {{ $path }},
               value: {{ include "onceward.cel" (dict "value" $container "type" (printf "Object.spec.%s" $list)) }}}]
+          + ({{ $deployment }} == '' ? [] : [JSONPatch{op: "add", path: {{ $path }} + "/env/-",
+              value: Object.spec.{{ $list }}.env{name: "ONCEWARD_DEPLOYMENT", value: {{ $deployment }}}}])
           + (variables.hasPodResources ? [JSONPatch{op: "add", path: {{ $path }} + "/resources", value: {}}] : [])
           {{- /* The default heap needs the default limit, which such a pod does not get. */}}
           {{- range $index, $variable := $container.env }}
@@ -216,7 +219,7 @@ spec:
       message: "the onceward sidecar was requested but not injected: check that the MutatingAdmissionPolicy {{ $name }} exists"
       reason: Forbidden
 ---
-# The policy reads no annotation, so it rejects a pod whose protection depends on one, whichever label selects the pod.
+# The policy applies no annotation on which protection depends, so it rejects a pod with one, whichever label selects it.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -240,6 +243,10 @@ spec:
     - name: requests
       expression: {{ printf "%s.filter(name, !%s.exists(met, 'onceward.dev/' + met == name + '=' + object.metadata.annotations[name]))" (include "onceward.protectingRequests" .) (toRawJson $met) | quote }}
   validations:
+    # The sidecar would not start. src/config/settings.ts has the same rule.
+    - expression: {{ printf "%s.matches('^[A-Za-z0-9_./-]{0,128}$')" $deployment | quote }}
+      message: "onceward.dev/deployment: must be at most 128 ASCII letters, digits or the characters ._-/, such as prod/shop"
+      reason: Forbidden
     # A restored pod that the webhook once injected already has what it asked for.
     - expression: |-
         size(variables.requests) == 0 ||

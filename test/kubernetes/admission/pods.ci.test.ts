@@ -199,6 +199,7 @@ describe.each(MODES)("mode %s", (mode) => {
   const own = { initContainers: [{ name: "onceward", image: "mine", restartPolicy: "Always" }] };
   it.each([
     ["an invalid value", http, { "store-secret": "Not a name" }],
+    ["an invalid deployment name", http, { deployment: "prod shop" }],
     ["a port that does not exist", http, { "guarded-port": "web" }],
     ["a misspelled annotation", http, { "guarded-prot": "http" }],
     ["a scope without a guard", http, { "http-scope": "shared" }],
@@ -231,6 +232,15 @@ describe.each(MODES)("mode %s", (mode) => {
     expect((await admitted(plain, copy)).spec).toEqual(spec);
     copy.metadata.annotations["onceward.dev/guarded-port"] = "http";
     expect(await fate(plain, copy)).toMatch(/^rejected: .*annotation/);
+  });
+
+  it("names the deployment only of a pod with that annotation", async () => {
+    const namesIn = (one: Manifest) =>
+      sidecarOf(one).env.filter(({ name }: Manifest) => name === "ONCEWARD_DEPLOYMENT");
+    const named = await admitted(plain, pod({}, { "onceward.dev/deployment": "prod/shop\n" }));
+    expect(namesIn(named)).toMatchObject([{ value: "prod/shop" }]);
+    expect(named.metadata.annotations["onceward.dev/warnings"]).toBeUndefined();
+    expect(namesIn(await admitted(plain, pod()))).toEqual([]);
   });
 
   it("leaves a kubelet's mirror pod", async () => {
@@ -269,7 +279,7 @@ describe.each(MODES)("mode %s", (mode) => {
 });
 
 it("mode policy rejects an annotation on which protection depends, and warns about the others", async () => {
-  for (const name of Object.keys(ANNOTATIONS)) {
+  for (const name of Object.keys(ANNOTATIONS).filter((one) => one !== "deployment")) {
     const { ok, body } = await cluster.admit(
       withLabel(undefined, {}, { [`onceward.dev/${name}`]: "mine" }),
       "policy-all",

@@ -55,6 +55,11 @@ const sidecarOf = (onceward: object, options: RenderOptions = {}) => podOf(rende
 const envOf = ({ env }: Manifest) =>
   Object.fromEntries(env.map((one: Manifest) => [one.name, one.value ?? one.valueFrom]));
 
+it("names the deployment only if the values do", () => {
+  expect(envOf(sidecarOf({ ...REDIS, settings: { deployment: "prod/shop" } })).ONCEWARD_DEPLOYMENT).toBe("prod/shop");
+  expect(envOf(sidecarOf(REDIS))).not.toHaveProperty("ONCEWARD_DEPLOYMENT");
+});
+
 describe.each(HELMS)("a chart of one's own with the library, by %s", (_major, helm) => {
   const versions = ["1.28", "1.29", "1.36", "1.37"];
   const values = [

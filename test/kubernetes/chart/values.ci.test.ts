@@ -58,6 +58,24 @@ describe("the version of the charts", () => {
   });
 });
 
+it("monitoring.rules.runbookUrl changes every alert's link, and keeps its section", () => {
+  const linksWith = (runbookUrl?: string): string[] => {
+    const objects = charts.render({
+      values: { sidecar: SIDECAR, monitoring: { rules: { enabled: true, runbookUrl } } },
+    });
+    const alerts = only(objects, "PrometheusRule").spec.groups.flatMap(({ rules }: Manifest) => rules);
+    return alerts.map(({ annotations }: Manifest) => annotations.runbook_url);
+  };
+  const own = "https://wiki.example/page?id=7&view=full";
+  expect(linksWith(own)).toEqual(linksWith().map((link) => own + new URL(link).hash));
+});
+
+it("a shared deployment without an injector can have a deployment name", () => {
+  const sidecar = { ...SIDECAR, settings: { deployment: "prod/shop" } };
+  const { spec } = only(charts.render({ values: { mode: "none", sidecar, shared: { enabled: true } } }), "Deployment");
+  expect(spec.template.spec.containers[0].env).toContainEqual({ name: "ONCEWARD_DEPLOYMENT", value: "prod/shop" });
+});
+
 describe("a command that a page shows", () => {
   const pages = ["docs/kubernetes.md", "charts/onceward/README.md"];
   const shown = pages.map(
@@ -93,6 +111,21 @@ describe.each(HELMS)("%s refuses", (_major, helm) => {
       "shared.replicas",
     ],
     ["one guarded port for all apps", { sidecar: { ...SIDECAR, guardedPort: 8080 } }, "onceward.dev/guarded-port"],
+    [
+      "one deployment name for all pods",
+      { sidecar: { ...SIDECAR, settings: { deployment: "prod" } } },
+      "onceward.dev/deployment",
+    ],
+    [
+      "one deployment name in a variable",
+      { mode: "policy", sidecar: { ...SIDECAR, extraEnv: [{ name: "ONCEWARD_DEPLOYMENT", value: "prod" }] } },
+      "onceward.dev/deployment",
+    ],
+    [
+      "a runbook URL with a fragment",
+      { sidecar: SIDECAR, monitoring: { rules: { runbookUrl: "https://wiki.example/#a" } } },
+      "runbookUrl",
+    ],
     [
       "a request above its limit",
       { sidecar: { ...SIDECAR, resources: { requests: { memory: "1G" } } } },

@@ -49,6 +49,7 @@ describe("an annotation as people type it", () => {
     ["guard", "errors", "remove it"],
     ["enableTLS", "errors", "remove it"],
     ["log_level", "warnings", "did you mean onceward.dev/log-level?"],
+    ["deploymnet", "warnings", "did you mean onceward.dev/deployment?"],
     ["team", "warnings", "remove it"],
     ["keyId", "errors", "remove it"],
     ["build-id", "warnings", "remove it"],
