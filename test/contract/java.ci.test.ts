@@ -10,6 +10,8 @@ import { ROOT, treeOf } from "./tree.ts";
 
 const COPY_DEPENDENCIES = "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies";
 const MODULES = "clients/java/onceward-{client,servlet,spring-boot-starter,testing}";
+const OPTIONAL_JARS =
+  "{spring,opentelemetry,kafka,micrometer,jsr305,reactor,reactive,hibernate,jakarta.persistence}-*.jar";
 const STORED = `result released 2026-01-01T00:00:00Z
 Declined[by=released, reason=expired]
 row released 2026-01-01T00:00:00Z
@@ -41,7 +43,7 @@ for (const release of RELEASES) {
   const skip = !HAS_JAVA || tree === undefined;
   const java = (env: Record<string, string>, ...args: string[]) =>
     execute(folder.path, env, "java", ...QUICK_JVM, ...args);
-  const optionalJars = join(tools.path, "{spring,opentelemetry,kafka,micrometer,jsr305,reactor,reactive}-*.jar");
+  const optionalJars = join(tools.path, OPTIONAL_JARS);
   const classPath = () => [...libraries(), ...globSync(optionalJars)].join(":");
 
   describe(`the Java client of ${release.version}`, { skip, timeout: JAVA_MS_MAX }, () => {

@@ -48,5 +48,15 @@
       <artifactId>reactor-core</artifactId>
       <version>3.7.19</version>
     </dependency>
+    <dependency>
+      <groupId>org.springframework</groupId>
+      <artifactId>spring-orm</artifactId>
+      <version>6.2.19</version>
+    </dependency>
+    <dependency>
+      <groupId>org.hibernate.orm</groupId>
+      <artifactId>hibernate-core</artifactId>
+      <version>6.6.53.Final</version>
+    </dependency>
   </dependencies>
 </project>
