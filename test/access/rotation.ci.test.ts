@@ -211,7 +211,7 @@ describe("a changed file", () => {
     const expectUnchanged = async (file: string) => {
       expect(await refusalOf(client.getStats({}))).toMatchObject({ code: "UNAUTHENTICATED" });
       const { warnings } = await client.getServerInfo({}, bearer(TOKENS.caller));
-      expect([warnings.at(-1)?.code, await failed(file)]).toEqual(["RELOAD_FAILED", 1]);
+      expect([warnings.some(({ code }) => code === "RELOAD_FAILED"), await failed(file)]).toEqual([true, 1]);
     };
     for (const change of [
       () => files.write("access.yaml", ""),

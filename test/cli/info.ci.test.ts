@@ -5,7 +5,7 @@ import { freshFolder } from "../support/sidecar.ts";
 import { labels, onceward, startBeside } from "./process.ts";
 
 it("onceward info reports no problems for a healthy sidecar", async () => {
-  const beside = await startBeside();
+  const beside = await startBeside({ ONCEWARD_EPHEMERAL_STORE: "true" }); // the temporary folder may be on tmpfs
   const { code, stdout } = await beside.onceward("info");
   await beside.stop();
   expect({ code, ...labels(stdout) }).toMatchObject({ code: 0, trouble: "none known" });

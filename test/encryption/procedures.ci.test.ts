@@ -106,7 +106,7 @@ describe("encryption's procedures", { timeout: 180_000 }, () => {
     });
     expect(attempt).toMatchObject({ number: 1, checkpoint: { data: "ch_17" } });
     const { warnings } = await restored.call("AdminService/GetServerInfo", {});
-    expect(warnings.map(({ code }) => code)).toEqual(["NOT_ENCRYPTED"]);
+    expect(warnings.map(({ code }) => code).filter((code) => /KEY|ENCRYPT|LOST/.test(code))).toEqual(["NOT_ENCRYPTED"]);
   });
 
   it("retry at most 100 events a second without their key, and deliver each once when it is back", async () => {

@@ -8,7 +8,10 @@ let wire: Wire;
 const logged: Record<string, unknown>[] = [];
 beforeAll(async () => {
   const note = (given: unknown) => void logged.push(given as Record<string, unknown>);
-  wire = await openWire({ logger: { debug: note, info: note, warn: note, error: note } });
+  wire = await openWire({
+    env: { ONCEWARD_LAPSE_POLICY: "take_over" },
+    logger: { debug: note, info: note, warn: note, error: note },
+  });
 });
 beforeEach(() => void logged.splice(0));
 afterAll(() => wire.stop());

@@ -125,7 +125,7 @@ describe("ONCEWARD_TOMBSTONES", () => {
     const { client, stop } = await serveStore(store.store, { namespaces: { small: { tombstones: "compact" } } });
     onTestFinished(() => stop().then(store.close));
     const afterRetention = async (namespace: string, key: string) => {
-      const at = { address: { namespace, key } };
+      const at = { address: { namespace, key }, lapsePolicy: "HOLD" } as const;
       const { attempt } = await client.begin({ ...at, owner: "worker" });
       const result = { body: Buffer.from("paid"), reference: "receipt" };
       await client.complete({ ...at, fencingToken: attempt?.fencingToken ?? 0, kind: "SUCCEEDED", result });
