@@ -64,7 +64,7 @@ export interface ListPage<Item> {
   readonly next: string;
 }
 
-const PAGE_ROWS = 50;
+export const PAGE_ROWS = 50;
 
 /** Reads one page of a list. The server may return short or empty pages before the end, so this can take many calls. */
 export async function readPage<Response extends { readonly nextPageToken: string }, Item>(

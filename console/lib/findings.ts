@@ -35,7 +35,7 @@ export function warningFindings(info: Messages["GetServerInfoResponse"]): Findin
   // Queues and the outbox's topics have findings of their own.
   const warnings = info.warnings.filter(({ code }) => !/^(INBOX_QUEUE_|OUTBOX_(?!TOPIC_UNKNOWN))/.test(code));
   if (warnings.length === 0) return [];
-  const detail = warnings.map(({ code }) => code.toLowerCase().replaceAll("_", " ")).join(", ");
+  const detail = [...new Set(warnings.map(({ code }) => code.toLowerCase().replaceAll("_", " ")))].join(", ");
   return [
     {
       tone: "warn",

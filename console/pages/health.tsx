@@ -8,6 +8,7 @@ import { Badge, State } from "../ui/badge.tsx";
 import { Card, Facts, Notice, Page } from "../ui/layout.tsx";
 import { type Column, Table } from "../ui/table.tsx";
 import { Text, Time } from "../ui/text.tsx";
+import { Sidecars } from "./sidecars.tsx";
 
 type Info = Messages["GetServerInfoResponse"];
 
@@ -69,6 +70,7 @@ export function HealthPage(): VNode {
         <Sidecar info={info} />
         <Defaults info={info} />
       </div>
+      <Sidecars />
     </Page>
   );
 }
@@ -82,7 +84,7 @@ function Sidecar({ info }: { readonly info: Info }): VNode {
     </>
   );
   return (
-    <Card title="Sidecar">
+    <Card title="This sidecar">
       <Facts
         of={[
           ["Version", info.version],
@@ -126,13 +128,14 @@ function Sidecar({ info }: { readonly info: Info }): VNode {
   );
 }
 
-function Defaults({ info: { defaults, limits } }: { readonly info: Info }): VNode | null {
+function Defaults({ info: { defaults, limits, lapsePolicy } }: { readonly info: Info }): VNode | null {
   if (!defaults || !limits) return null;
   return (
     <Card title="Defaults" about="A namespace or a request can override them.">
       <Facts
         of={[
           ["Attempt lease", formatDuration(defaults.leaseMs)],
+          lapsePolicy !== "" && ["Lapse policy", <Text of={lapsePolicy} code />],
           ["Results kept", formatDuration(defaults.retentionMs)],
           ["Duplicates blocked", formatDuration(defaults.tombstoneRetentionMs)],
           ["Unfinished kept", formatDuration(defaults.unfinishedRetentionMs)],

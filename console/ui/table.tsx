@@ -95,8 +95,9 @@ export function Table<Row>({ label, rows, columns, id, empty, selection }: Table
 /** One page of a list. Its token is the URL's `after`. */
 export function PagedTable<Row>({
   page,
+  scrollsToCard = false,
   ...table
-}: Omit<TableProps<Row>, "rows"> & { readonly page: ListPage<Row> }): VNode {
+}: Omit<TableProps<Row>, "rows"> & { readonly page: ListPage<Row>; readonly scrollsToCard?: boolean }): VNode {
   const isFirst = !route.get().params.after;
   return (
     <>
@@ -111,7 +112,13 @@ export function PagedTable<Row>({
               </a>
             )}
             {page.next !== "" && (
-              <a class="button" href={hrefWith({ after: page.next })} onClick={() => scrollTo(0, 0)}>
+              <a
+                class="button"
+                href={hrefWith({ after: page.next })}
+                onClick={({ currentTarget }) =>
+                  scrollsToCard ? currentTarget.closest(".card")?.scrollIntoView() : scrollTo(0, 0)
+                }
+              >
                 Next page <Icon name="next" />
               </a>
             )}
