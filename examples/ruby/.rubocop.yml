@@ -2,3 +2,5 @@ AllCops:
   NewCops: enable
   SuggestExtensions: false
   TargetRubyVersion: 3.1
+Metrics/ParameterLists:
+  CountKeywordArgs: false

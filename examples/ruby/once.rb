@@ -20,14 +20,23 @@ module Once
 
   # Returns the block's string, now or from an earlier call. Put the user's id into the key. Return a decline as a
   # result: if the block raises, the key is held for an operator. lease_ms must outlast the block and Begin's retries.
-  def self.run(operation, key, request, lease_ms: 300_000)
-    address = { operation:, key: }
+  # Give each service its own namespace, and never change it. A W3C traceparent continues the caller's trace.
+  def self.run(operation, key, request, namespace: 'default', traceparent: nil, lease_ms: 300_000)
+    address = { namespace:, operation:, key: }
+    metadata = metadata_with(traceparent)
     begun = rpc(:begin, V1::BeginRequest.new(address:, fingerprint: { payload: request.b }, lapse_policy: :HOLD,
-                                             attempt_id: SecureRandom.hex(16), lease_ms:, wait_ms: 5000))
+                                             attempt_id: SecureRandom.hex(16), lease_ms:, wait_ms: 5000), metadata)
     return replay(begun.record) if begun.outcome == :REPLAY
     raise NotRun, begun.outcome.to_s unless begun.outcome == :STARTED
 
-    yield.tap { |body| complete(address, begun.attempt.fencing_token, body) }
+    body = yield
+    complete(address, begun.attempt.fencing_token, body, metadata)
+    body
+  end
+
+  # Drops a malformed traceparent, for which gRPC could reject the call.
+  private_class_method def self.metadata_with(traceparent)
+    traceparent&.b&.match?(/\A[\h-]{55}\z/) ? METADATA.merge('traceparent' => traceparent) : METADATA
   end
 
   private_class_method def self.replay(record)
@@ -37,15 +46,16 @@ module Once
     String.new(record.result&.body || '', encoding: 'UTF-8')
   end
 
-  private_class_method def self.complete(address, fencing_token, body)
+  private_class_method def self.complete(address, fencing_token, body, metadata)
     result = body.bytesize > RESULT_BYTES_MAX ? { body_size: body.bytesize } : { body: body.b }
-    outcome = rpc(:complete, V1::CompleteRequest.new(address:, fencing_token:, kind: :SUCCEEDED, result:)).outcome
+    request = V1::CompleteRequest.new(address:, fencing_token:, kind: :SUCCEEDED, result:)
+    outcome = rpc(:complete, request, metadata).outcome
     warn "onceward: the result was not stored: #{outcome}" unless %i[STORED ALREADY_STORED].include?(outcome)
   end
 
   # Sends the same request until the sidecar responds.
-  private_class_method def self.rpc(name, request, give_up_at = Time.now + RETRY_SECONDS)
-    STUB.public_send(name, request, metadata: METADATA)
+  private_class_method def self.rpc(name, request, metadata, give_up_at = Time.now + RETRY_SECONDS)
+    STUB.public_send(name, request, metadata:)
   rescue *REJECTIONS
     raise
   rescue GRPC::BadStatus

@@ -24,11 +24,13 @@ let printedByPage = "";
 
 /** The RPCs that have reached the relay. */
 let calls: string[] = [];
+let traceparents: unknown[] = [];
 let losesResponse: (rpc: string) => boolean = () => false;
 const relay = createServer().on("stream", (near, headers) => {
   const rpc = headers[":path"]?.split("/").pop() ?? "";
   const isLost = losesResponse(rpc);
   calls.push(rpc);
+  traceparents.push(headers.traceparent);
   const cut = () => near.session?.destroy();
   const session = connect(`http://${address}`).on("error", cut);
   const far = session.request(headers).on("error", cut);
@@ -69,6 +71,7 @@ beforeAll(async () => {
 });
 beforeEach(() => {
   calls = [];
+  traceparents = [];
   losesResponse = () => false;
 });
 afterAll(async () => {
@@ -78,9 +81,12 @@ afterAll(async () => {
   folder.remove();
 });
 
-function start(key: string, { request = "100 cents", action = "pay", token = TOKENS.caller } = {}) {
+function start(
+  key: string,
+  { request = "100 cents", action = "pay", token = TOKENS.caller, options = [] as string[] } = {},
+) {
   const args = ["-I", join(folder.path, "shop/stubs"), join(import.meta.dirname, "caller.rb"), key, request, action];
-  return run("ruby", args, { env: { ...env, ONCEWARD_TOKEN: token } });
+  return run("ruby", [...args, ...options], { env: { ...env, ONCEWARD_TOKEN: token } });
 }
 const call = async (...args: Parameters<typeof start>) => (await start(...args)).stdout.trim();
 
@@ -92,6 +98,20 @@ it("has nothing to find for RuboCop", async () => {
 it("runs the page's program, which charges only the first time", () => {
   expect(page("docs/reference/direct-calls.md")).toContain(page("examples/ruby/charge.rb").replace(/^#.*\n\n/, ""));
   expect(printedByPage.slice(printedByPage.indexOf("charging"))).toBe('charging\n{"cents":100}\n{"cents":100}\n');
+});
+
+it("keeps the results of two namespaces apart, and uses default without one", async () => {
+  const [, receipt] = PAID.exec(await call("shared")) ?? [];
+  expect(await call("shared", { options: ["namespace=payments"] })).toMatch(PAID);
+  expect(await call("shared", { options: ["namespace=default"] })).toBe(receipt);
+});
+
+it("sends a traceparent with Begin and Complete, and ignores a malformed one", async () => {
+  const traceparent = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
+  expect(await call("traced", { options: [`traceparent=${traceparent}`] })).toMatch(PAID);
+  expect(new Set(traceparents)).toEqual(new Set([traceparent]));
+  expect(await call("untraced", { options: ["traceparent=€\n"] })).toMatch(PAID);
+  expect(traceparents.at(-1)).toBeUndefined();
 });
 
 it("holds the key after kill -9", async () => {
