@@ -1,10 +1,12 @@
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { openLab } from "../inbox/lab.ts";
 
 const DAY = 86_400_000;
 
 it("serves a client's retention that is out of range, and logs it once per namespace and field", async () => {
   const lab = await openLab({ topic: null });
+  const emitWarning = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  onTestFinished(() => emitWarning.mockRestore());
   const calls = [
     ["a", { tombstoneRetentionMs: 365 * DAY, retentionMs: 1000 }],
     ["a", { tombstoneRetentionMs: 0 }],
@@ -18,13 +20,18 @@ it("serves a client's retention that is out of range, and logs it once per names
     const { attempt } = await lab.client().call("IdempotencyService/Begin", { address });
     const token = BigInt(attempt?.fencingToken ?? 0);
     expect((await lab.client().complete(address, { kind: "succeeded", token, ...options })).kind).toBe("stored");
+    // The client clamps `retentionMs` itself, and a stub does not.
+    const request = { address, fencingToken: token, kind: "SUCCEEDED" } as const;
+    const retentionMs = "retentionMs" in options ? options.retentionMs : 0;
+    await lab.client().call("IdempotencyService/Complete", { ...request, retentionMs });
   }
   const warnings = lab.logged.filter(({ requestedMs }) => requestedMs !== undefined);
   expect(warnings.map(({ namespace, field, requestedMs, usedMs }) => [namespace, field, requestedMs, usedMs])).toEqual([
     ["a", "tombstone_retention_ms", 730 * DAY, 365 * DAY],
     ["a", "retention_ms", 91 * DAY, 90 * DAY],
-    ["b", "retention_ms", 60, 1000],
     ["b", "tombstone_retention_ms", Number.MAX_SAFE_INTEGER, 365 * DAY],
+    ["b", "retention_ms", 60, 1000],
   ]);
   expect(warnings[0]?.msg).toContain("tombstone_retention_ms from 730d to 365d");
+  expect(emitWarning).toHaveBeenCalledWith(expect.stringContaining(`from ${91 * DAY} to ${90 * DAY}`), "LateRetry");
 });
