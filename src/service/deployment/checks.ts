@@ -6,7 +6,7 @@ import { uniqueId } from "../../base/random.ts";
 import { runAfter, runEvery, within } from "../../base/wait.ts";
 import type { HttpRoute } from "../../config/http-routes.ts";
 import type { Environment } from "../../config/load.ts";
-import { SETTINGS, type Settings } from "../../config/settings.ts";
+import { SETTINGS } from "../../config/settings.ts";
 import { parseStore, STORE_TRAITS } from "../../config/store-setting.ts";
 import type { Hint } from "../../config/suggest-setting.ts";
 import type { IdempotencyStore, Warning } from "../../store/port.ts";

@@ -4,8 +4,9 @@ import type { Claim, Fact } from "./claims.ts";
 import { type Finding, seeRunbook } from "./finding.ts";
 
 const SHARED =
-  "can get the other's results and skip its effect. Production keeps its namespace: give the other its own namespace " +
-  `or store, where retries of its earlier requests run again. ${seeRunbook("a-namespace-is-shared")}`;
+  "can get the other's results and skip its effect. Give one its own namespace or store, where retries of its " +
+  "earlier requests run again. Move staging and not production, or else the service whose repeats do less harm. " +
+  seeRunbook("a-namespace-is-shared");
 
 const ADVICE = {
   declared: `Each ${SHARED}`,
@@ -22,7 +23,7 @@ const ADVICE = {
     `used the newer one then run again. ${seeRunbook("a-namespace-or-scope-differs")}`,
   targets:
     "An event is queued only for the targets of the sidecar that accepts it. Drain the queues first, then give all " +
-    `sidecars the same targets and filters. ${seeRunbook("targets-differ")}`,
+    `sidecars the same targets and filters, and replay the missed events. ${seeRunbook("targets-differ")}`,
 } as const satisfies Record<Fact["kind"], string>;
 
 export function differences({ subject, facts }: Claim, other: Note): Finding[] {

@@ -14,8 +14,8 @@ const VOLATILE = new Map([
 
 export function unknownSettings(unknown: readonly Hint[]): Finding[] {
   const advice =
-    "The sidecar ignores it: correct or remove the variable. If it was meant to choose the store or a namespace, " +
-    `the correction lets earlier effects run again. ${seeRunbook("a-setting-is-unknown")}`;
+    "The sidecar ignores it: correct or remove the variable. Correcting the store, a namespace, a scope or the " +
+    `lease nodes can repeat effects, so follow the procedure. ${seeRunbook("a-setting-is-unknown")}`;
   return unknown.map(({ name, text }) => ({
     id: name,
     code: "UNKNOWN_SETTING",
@@ -30,8 +30,8 @@ export async function volatileStore({ store, ephemeral_store, event_loss_acknowl
   const fileSystem = VOLATILE.get((await statfs(store.directory).catch(() => undefined))?.type ?? 0);
   if (fileSystem === undefined) return [];
   const message =
-    `the store is on ${fileSystem}, and every effect can run again once that is deleted. Stop the traffic and copy ` +
-    "the store to a volume before you replace this container or restart its host. " +
+    `the store is on ${fileSystem}, and every effect can run again once that is deleted. Stop the traffic, pause ` +
+    "any inbox, and copy the store to a volume before you replace this container or restart its host. " +
     seeRunbook("the-store-is-volatile");
   return [{ id: "store", code: "VOLATILE_STORE", message, isCertain: true }];
 }
