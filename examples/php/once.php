@@ -38,11 +38,17 @@ function call(string $rpc, array $request): ?array
 /**
  * Runs $effect($db) unless it has committed before, and returns ['status' => an HTTP status, 'body' => JSON], with
  * 'retryAfter' in seconds if a retry can help. The effect must write only to $db, and return a value for json_encode.
- * It throws DomainException for a permanent failure, such as a declined card.
+ * It throws DomainException for a permanent failure, such as a declined card. Give each service its own $namespace.
  */
-function once(\PDO $db, string $operation, string $key, string $fingerprint, callable $effect): array
-{
-    $address = ['namespace' => 'default', 'operation' => $operation, 'stream' => '', 'key' => $key];
+function once(
+    \PDO $db,
+    string $operation,
+    string $key,
+    string $fingerprint,
+    callable $effect,
+    string $namespace = 'default',
+): array {
+    $address = ['namespace' => $namespace, 'operation' => $operation, 'stream' => '', 'key' => $key];
     $begun = call('Begin', [
         'address' => $address,
         'fingerprint' => ['payload' => base64_encode($fingerprint)],
