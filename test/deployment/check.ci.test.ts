@@ -157,10 +157,16 @@ describe.each(["plain", "encrypted"])("on a %s store", (kind) => {
 it("finds a misspelt variable, a store on tmpfs and a Begin without a lapse policy, and can accept them", async () => {
   const directory = mkdtempSync("/dev/shm/onceward-");
   onTestFinished(() => rmSync(directory, { recursive: true }));
-  const { client, check, ready } = await start(`embedded:${directory}`, { ONCEWARD_STOER: "redis://:secret@host" });
+  const {
+    client,
+    check,
+    ready,
+    stdout: log,
+  } = await start(`embedded:${directory}`, { ONCEWARD_STOER: "redis://:secret@host" });
   await client.call("IdempotencyService/Begin", { address: { key: "k" } });
   const { code, stdout } = await onceward(["info", "--address", ready.listen]);
   expect(code).toBe(0);
+  expect(log()).toContain("VOLATILE_STORE");
   expect(stdout).toMatch(/UNKNOWN_SETTING: ONCEWARD_STOER is not a setting: did you mean ONCEWARD_STORE\?/);
   expect(stdout).toMatch(/VOLATILE_STORE: the store is on tmpfs.*copy the store to a volume/);
   expect(stdout).toMatch(
@@ -184,6 +190,14 @@ it("fails while the store hangs, although plain info still succeeds", async () =
   expect(await check()).toMatchObject({ code: 1, stderr: expect.stringContaining("were not compared") });
   expect(await onceward(["info", "--address", ready.listen])).toMatchObject({ code: 0 });
   server.letGo();
+});
+
+it("fails as soon as an idle sidecar's store rejects writes", async () => {
+  const server = await redis();
+  const { check } = await start(server.url());
+  await lab.client(server).config("SET", "min-replicas-to-write", "1");
+  expect(await check()).toMatchObject({ code: 1 });
+  await expect.poll(() => check()).toMatchObject({ stderr: expect.stringContaining("it rejects writes") });
 });
 
 it("shows a token for one namespace nothing of another namespace or sidecar", async () => {

@@ -22,13 +22,14 @@ export function parseCodes(text: string, earlier: readonly string[] = []): reado
 }
 
 /** What is not served. */
-export function troublesOf({ topology, leases }: Info): string[] {
+export function troublesOf({ topology, leases }: Info, { withCause = false } = {}): string[] {
   const shards = (topology?.shards ?? []).filter(({ state }) => state !== "SERVING");
   const nodes = (leases?.nodes ?? []).filter(({ state }) => state !== "VOTING");
+  const isUnreachable = (state: string) => state === "UNAVAILABLE" && !withCause;
   return [
     ...shards.map(({ name, state, lanes, reason }) =>
       lanes === ""
-        ? `shard ${name} is not served: ${state === "UNAVAILABLE" ? UNREACHABLE : reason || "no reason given"}`
+        ? `shard ${name} is not served: ${isUnreachable(state) ? UNREACHABLE : reason || "no reason given"}`
         : `master ${name} does not serve all its lanes: ${reason}`,
     ),
     ...(leases?.serving === false ? [`leases are not served: ${leases.reason}`] : []),
@@ -44,12 +45,12 @@ export function failuresOf(info: Info, { allow = [], sidecars }: CheckOptions): 
     const typo = nearest(code, unmatched);
     return `${code}: follow that warning, or accept its risk with --allow ${code}${typo ? ` (not ${typo})` : ""}`;
   });
-  return [...troublesOf(info), ...warnings, ...comparisonFailures(info, sidecars)];
+  return [...troublesOf(info, { withCause: true }), ...warnings, ...comparisonFailures(info, sidecars)];
 }
 
 function comparisonFailures({ compared, lapsePolicy, version, sidecars }: Info, wanted = 0): string[] {
   if (lapsePolicy === "") return [`a sidecar of ${version} cannot check its deployment: update it to 0.9.0 or later`];
-  if (!compared) return ["the sidecars were not compared, because the store did not respond in time: try again"];
+  if (!compared) return ["the sidecars were not compared, because the store was slow or rejected a call: try again"];
   if (sidecars.length >= wanted) return [];
   if (sidecars.length === 0) return ["only a caller with the namespace * can count sidecars: use such a credential"];
   return [

@@ -63,7 +63,7 @@ export class DeploymentChecks {
 
   /** Never rejects, and does not wait for a shared store. */
   async start({ environment, listen, unknown }: StartOptions): Promise<void> {
-    const { settings, inbox, store, clock, logger } = this.#deps;
+    const { settings, inbox, store, clock } = this.#deps;
     const { K8S_NAMESPACE_NAME: place, K8S_POD_NAME: podName } = environment;
     this.#name = place && podName ? `${place}/${podName}` : `${hostname()} ${listen}`;
     // A sidecar that other pods can call, such as the shared deployment, cannot tell from its pod whom it serves.
@@ -75,10 +75,14 @@ export class DeploymentChecks {
     this.#stopRenewing = runEvery(RENEW_MS, () => void this.#check());
     void this.#check();
     const volatile = await volatileStore(settings);
-    // `serve` logs the unknown variables, and the default directory is only for a trial.
     this.#atStartup = [...unknownSettings(unknown), ...volatile].map((one) => ({ ...one, since: clock.now() }));
+  }
+
+  /** Call it after a successful start. The default directory is only for a trial, so it is not logged. */
+  logVolatileStore(): void {
+    const { settings, logger } = this.#deps;
     if (isDeepStrictEqual(settings.store, parseStore(SETTINGS.store.default))) return;
-    for (const { code, message } of volatile) logger.warn({ code }, message);
+    for (const { code, message } of this.#atStartup) if (code === "VOLATILE_STORE") logger.warn({ code }, message);
   }
 
   noteReload(routes: readonly HttpRoute[]): void {
@@ -106,7 +110,7 @@ export class DeploymentChecks {
       .map(({ code, message, tenantMessage = message, since }) => ({ code, message: tenantMessage, since }));
   }
 
-  /** Compares now, and returns the sidecars that the caller may see. Rejects if the store cannot be read. */
+  /** Compares now, and returns the sidecars that the caller may see. Rejects if the store cannot be used. */
   async sidecars({ namespaces }: Identity): Promise<SeenSidecar[]> {
     await this.#peers?.compare();
     if (namespaces !== "*") return [];

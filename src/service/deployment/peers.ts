@@ -27,7 +27,7 @@ export class Peers {
   readonly #deps: PeersDeps;
   readonly #board: Board;
   #compared: { readonly findings: readonly Finding[]; readonly at: number } = { findings: [], at: 0 };
-  #renewedAt = -Infinity;
+  #sweptAt = -Infinity;
   /** The latest comparison. It never rejects. */
   #last: Promise<unknown> = Promise.resolve();
   /** A comparison that has not started yet, and so serves all who call now. */
@@ -44,7 +44,7 @@ export class Peers {
     return this.#deps.clock.now() - this.#compared.at < NOTE_LIFE_MS ? this.#compared.findings : [];
   }
 
-  /** Rejects if the store cannot be read. */
+  /** Rejects if the store cannot be read, or rejects this sidecar's note. The latter still updates the findings. */
   compare(): Promise<void> {
     if (this.#next !== undefined) return this.#next;
     const next = this.#last.then(() => {
@@ -83,7 +83,7 @@ export class Peers {
       }
     }
     this.#compared = { findings: [...found.values()], at: clock.now() };
-    await this.#tidy(claims, sweeps).catch(() => {}); // the store reports its own problems
+    await this.#tidy(claims, sweeps);
   }
 
   /** Withdraws outdated notes, and renews this sidecar's entry in the list. */
@@ -91,9 +91,9 @@ export class Peers {
     const { id, version, deployment } = this.#deps.self;
     const now = this.#deps.clock.now();
     await this.#board.withdraw((subject) => subject !== SIDECARS && !claims.some((one) => one.subject === subject));
-    if (Math.abs(now - this.#renewedAt) < RENEW_MS / 2) return;
     await this.#board.write(SIDECARS, { values: { id, version, deployment }, unused: [] });
-    this.#renewedAt = now;
-    if (sweeps) await this.#board.sweep();
+    if (!sweeps || Math.abs(now - this.#sweptAt) < RENEW_MS / 2) return;
+    this.#sweptAt = now;
+    await this.#board.sweep();
   }
 }

@@ -3284,7 +3284,7 @@ type GetServerInfoResponse struct {
 	// killed stays for 3 minutes. Empty = `compared` is false, or the caller is not granted all namespaces.
 	Sidecars []*SidecarInfo `protobuf:"bytes,15,rep,name=sidecars,proto3" json:"sidecars,omitempty"`
 	// Whether this call has compared the sidecars' settings. False = `list_sidecars` was false, the store did not respond
-	// in time, or the sidecar is older than 0.9.0.
+	// in time or rejected a write, or the sidecar is older than 0.9.0.
 	Compared bool `protobuf:"varint,16,opt,name=compared,proto3" json:"compared,omitempty"`
 	// The policy of a Begin without a `lapse_policy`: `take_over` or `hold`. A namespace may override it. Empty = the
 	// sidecar is older than 0.9.0.

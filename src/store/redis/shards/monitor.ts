@@ -328,6 +328,7 @@ export class ShardMonitor implements NodeListener {
       case "wait":
         if (decision.soon) this.lastServed.noteEmpty();
         this.#setState({ kind: "waiting", reason: decision.reason, isRoutine: decision.isRoutine });
+        if (this.pause.waitFor() !== undefined) return this.#timer.probeIn(PROBE_PAUSED_MS);
         return this.#timer.probeIn(decision.soon ? PROBE_SOON_MS : PROBE_AGAIN_MS);
       case "reconnect":
         this.#setState({ kind: "waiting", reason: decision.reason });

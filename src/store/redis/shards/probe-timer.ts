@@ -6,7 +6,7 @@ import { runAfter } from "../../../base/wait.ts";
 export const PROBE_AGAIN_MS = 2000;
 /** Time for another sidecar to finish stamping the shards of a new table, and for a server to load some data, ms. */
 export const PROBE_SOON_MS = 500;
-/** The time between probes while calls wait for a new master to get its replicas, ms. */
+/** The time between probes while calls wait for a new master, ms. */
 export const PROBE_PAUSED_MS = 50;
 /** The minimum time between reconnections to find another server, ms. An address may keep leading to a replica. */
 const RECONNECT_EVERY_MS = 5000;

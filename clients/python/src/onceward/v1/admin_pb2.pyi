@@ -1490,7 +1490,7 @@ class GetServerInfoResponse(google.protobuf.message.Message):
         """
     compared: builtins.bool
     """Whether this call has compared the sidecars' settings. False = `list_sidecars` was false, the store did not respond
-    in time, or the sidecar is older than 0.9.0.
+    in time or rejected a write, or the sidecar is older than 0.9.0.
     """
     lapse_policy: builtins.str
     """The policy of a Begin without a `lapse_policy`: `take_over` or `hold`. A namespace may override it. Empty = the
