@@ -2,7 +2,7 @@ import { OncewardError } from "../../src/base/errors.ts";
 import type { IdempotencyStore } from "../../src/store/port.ts";
 
 /** What a store answers at once. */
-const AT_ONCE = ["watch", "status", "shardOf", "close"] as const;
+const AT_ONCE = ["watch", "status", "shardOf", "whenResumed", "close"] as const;
 
 type Call = Exclude<keyof IdempotencyStore, (typeof AT_ONCE)[number]>;
 
