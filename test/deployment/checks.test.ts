@@ -101,6 +101,29 @@ it("lets two services have their own namespaces, policies and guards, beside an 
   for (const sidecar of all) expect(await sidecar.findings()).toEqual([]);
 });
 
+describe("two services whose webhooks have their own namespaces", () => {
+  const off = { mode: "off" };
+  const service = (namespace: string, routes: readonly object[]) => {
+    const webhooks = [{ path: "/hook", scheme: "github", secrets: "env:SECRET", namespace }];
+    const file = settingsFile({ http: { routes }, http_observations: "/nonexistent/log", webhooks });
+    const own = { ...named(namespace), ONCEWARD_HTTP_SCOPE: `header:x-${namespace}` };
+    return serving({ ...GUARD, ...file, ...own, SECRET: "a secret of some length" }, namespace);
+  };
+
+  it.each([
+    ["is off", [off], false],
+    ["only observes", [{ mode: "observe" }], false],
+    ["is off for one path", [{ ...off, match: { path: "/health" } }], true],
+    ["is off for one method", [{ ...off, match: { methods: ["POST"] } }], true],
+    ["is on for one path", [{ match: { path: "/pay" } }, off], true],
+    ["is on for another method", [off, { match: { methods: ["PUT"] } }], true],
+  ])("share the guard's namespace only if it guards requests, when it %s", async (_, routes, isShared) => {
+    await service("mail", routes);
+    const codes = (await (await service("shop", routes)).findings()).map(({ code }) => code);
+    expect(codes).toEqual(isShared ? ["NAMESPACE_SHARED", "SETTINGS_DIFFER"] : []);
+  });
+});
+
 describe("a finding", () => {
   it("is logged once, outlasts short Jobs, and ends when the other sidecar stops", async () => {
     const [one, other] = [await serving(), await serving(SHORT)];

@@ -88,10 +88,18 @@ function leaseFacts({ settings: { lease_nodes, lease_ttl_max }, usage }: Setup):
   return facts.map((one) => ({ ...one, isUnused: !usage.hasAcquired }));
 }
 
+/** False if no request can reach a guarded route, as when a proxy for webhooks turns all paths off. */
+function hasGuard({ http_upstream }: Settings, routes: readonly HttpRoute[]): boolean {
+  const isReached = (route: HttpRoute, method: string) =>
+    route === routes.find((one) => one === route || (one.path === "/*" && one.methods.includes(method)));
+  const guarded = http_upstream === "" ? [] : routes.filter(({ mode }) => mode === "guard");
+  return guarded.some((route) => route.methods.some((method) => isReached(route, method)));
+}
+
 /** The namespaces that the settings choose, and not the callers. */
-function namespaceChoices({ settings, inbox }: Setup): Fact[] {
+function namespaceChoices({ settings, routes, inbox }: Setup): Fact[] {
   const facts = inbox.sources.map(({ source, namespace }) => fact("address", `the namespace of ${source}`, namespace));
-  if (settings.http_upstream !== "") facts.unshift(fact("address", "http_namespace", settings.http_namespace));
+  if (hasGuard(settings, routes)) facts.unshift(fact("address", "http_namespace", settings.http_namespace));
   return facts.map((one) => ({ ...one, namespace: one.value }));
 }
 
@@ -117,7 +125,7 @@ function policyFacts({ settings, usage }: Setup, namespace: string): Fact[] {
 }
 
 function scopeFacts({ settings, routes }: Setup, namespace: string): Fact[] {
-  if (settings.http_upstream === "" || namespace !== settings.http_namespace) return [];
+  if (!hasGuard(settings, routes) || namespace !== settings.http_namespace) return [];
   const general = showScope(settings.http_scope);
   const own = routes.flatMap(({ methods, path, scope }) =>
     scope === undefined || showScope(scope) === general ? [] : `${methods.toSorted()} ${path}: ${showScope(scope)}`,
