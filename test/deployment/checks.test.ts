@@ -1,3 +1,4 @@
+import { hostname } from "node:os";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { type Environment, loadSettings } from "../../src/config/load.ts";
 import { ANYONE } from "../../src/service/access/identity.ts";
@@ -51,6 +52,8 @@ describe("two sidecars in one namespace", () => {
     ["are web and worker of a named namespace", "shop", WEB, WORKER],
     ["declare one deployment", "default", { ...WEB, ...named("shop") }, { ...WORKER, ...named("shop") }],
     ["are rolling out a declared name", "default", { ...WEB, ...named("shop") }, WEB],
+    ["have pod names that were cut", "default", pod("a".repeat(63)), pod("b".repeat(63))],
+    ["differ in a maximum TTL without lease nodes", "shop", {}, { ONCEWARD_LEASE_TTL_MAX: "9m" }],
     ["include the shared deployment", "default", WEB, { ...pod("shared-0", "ops"), ONCEWARD_LISTEN: "[::]:0" }],
     ["spell their lease nodes differently", "shop", nodes("a", "b/0", "c"), nodes("C", ":secret@b", "a")],
     ["spell a retention differently", "shop", SHORT, { ONCEWARD_TOMBSTONE_RETENTION: "48h" }],
@@ -76,6 +79,14 @@ describe("two sidecars in one namespace", () => {
     expect(await holds.findings()).toMatchObject([{ code: "SETTINGS_DIFFER", isCertain: true }]);
   });
 
+  it.each([
+    [WORKER, named("b")],
+    [named("b"), WORKER],
+  ])("report a shared namespace once, and prefer the certain finding", async (...others) => {
+    for (const other of others) await serving(other);
+    expect(await (await serving({ ...WEB, ...named("a") })).findings()).toMatchObject([{ isCertain: true }]);
+  });
+
   it("compare a route's scope, the end of a long filter, and a topic's namespace", async () => {
     const events = Array.from({ length: 100 }, (_, n) => `event.${n}`);
     const http = { routes: [{ match: { path: "/pay" }, scope: "header:x-user" }] };
@@ -99,6 +110,80 @@ it("lets two services have their own namespaces, policies and guards, beside an 
     await joinFleet(indexes, pod("console-0", "ops")),
   ];
   for (const sidecar of all) expect(await sidecar.findings()).toEqual([]);
+});
+
+describe("the compared settings", () => {
+  const scoped = (...matches: object[]) => ({ http: { routes: matches.map((match) => ({ match, scope: "shared" })) } });
+  const [PAY, BOOK] = [{ path: "/pay", methods: ["PUT", "POST"] }, { path: "/book" }];
+  const hook = (more: object) => ({ webhooks: [{ path: "/hook", scheme: "github", secrets: "env:SECRET", ...more }] });
+  const guard = { http_listen: GUARD.ONCEWARD_HTTP_LISTEN, http_upstream: GUARD.ONCEWARD_HTTP_UPSTREAM };
+  const postgres = { store: "postgres://nobody@127.0.0.1:1/none" };
+  const inShop = (targets: Record<string, object>) => topicWith(targets, { namespace: "shop" });
+  async function messagesOf(own: object, others: object) {
+    const environmentOf = (file: object) => ({
+      ...settingsFile(file),
+      ...("store" in file && { ONCEWARD_STORE: undefined }),
+      SECRET: "a secret of some length",
+    });
+    await serving(environmentOf(others));
+    return (await (await serving(environmentOf(own))).findings()).map(({ message }) => message);
+  }
+
+  it.each([
+    [
+      "lease_ttl_max is 9m here, but 5m",
+      { lease_nodes: "redis://a", lease_ttl_max: "9m" },
+      { lease_nodes: "redis://a" },
+    ],
+    ["durability is replicas:1 here, but none", { durability: "replicas:1" }, {}],
+    [
+      "in deployment shop, http_namespace is a here, but b",
+      { ...guard, deployment: "shop", http_namespace: "a" },
+      { ...guard, deployment: "shop", http_namespace: "b" },
+    ],
+    ["http.routes is unset here, but PATCH,POST /book: shared", guard, { ...guard, ...scoped(BOOK) }],
+    ["/hook is empty here, but upstream", { ...guard, ...hook({}) }, { ...guard, ...hook({ targets: ["upstream"] }) }],
+    ["in namespace shop, the target list of orders is a here, but b", inShop({ a: {} }), inShop({ b: {} })],
+  ])("report once that %s", async (message, own, others) => {
+    expect(await messagesOf(own, others)).toEqual([expect.stringContaining(message)]);
+  });
+
+  it.each([
+    ["the order of targets", topicWith({ a: {}, b: {} }), topicWith({ b: {}, a: {} })],
+    [
+      "the order of routes and methods",
+      { ...guard, ...scoped(PAY, BOOK) },
+      { ...guard, ...scoped(BOOK, { ...PAY, methods: ["POST", "PUT"] }) },
+    ],
+    [
+      "a route that repeats the general scope",
+      { ...guard, http_scope: "shared" },
+      { ...guard, http_scope: "shared", ...scoped(PAY) },
+    ],
+    ["durability on PostgreSQL, which ignores it", { ...postgres, durability: "synced:0" }, postgres],
+    ["the scope of a sidecar without a guard", { ...guard, http_scope: "shared" }, {}],
+    ["the scope of another namespace's guard", { ...guard, http_scope: "shared", http_namespace: "shop" }, guard],
+  ])("leave out %s", async (_, own, others) => {
+    expect(await messagesOf(own, others)).toEqual([]);
+  });
+
+  it("cut a long value", async () => {
+    const events = Array.from({ length: 500 }, (_, n) => `event.${n}`);
+    const [message] = await messagesOf(topicWith({ mail: { events } }), topicWith({ mail: {} }));
+    expect(message?.length).toBeLessThan(1000);
+  });
+
+  it("follow a reload within a second, and withdraw the old note", async () => {
+    const [one, other] = [await serving(GUARD), await serving(GUARD)];
+    const reload = (file: object) =>
+      other.checks.noteReload(loadSettings(settingsFile(file), JSON.parse).settings.http.routes);
+    reload({ ...guard, ...scoped(PAY) });
+    await pass(1000);
+    expect(other.logger.warn).toHaveBeenCalledOnce();
+    reload({});
+    await pass(1000);
+    expect(await one.findings()).toEqual([]);
+  });
 });
 
 describe("two services whose webhooks have their own namespaces", () => {
@@ -187,6 +272,139 @@ describe("a finding", () => {
     expect(await one.findings()).toHaveLength(1);
     await pass(MINUTE);
     expect(await one.findings()).toEqual([]);
+  });
+});
+
+it("shows a caller only its own namespaces, and no other sidecar", async () => {
+  const other = await serving({ ...nodes("hidden"), ...SHORT, ...pod("hidden-0") }, "shop");
+  const one = await serving({ ONCEWARD_HIDDEN: "1" }, "shop");
+  for (const sidecar of [other, one]) sidecar.begin("hidden");
+  await pass(1000);
+  const tenant = { ...ANYONE, namespaces: new Set(["shop"]) };
+  expect(await one.checks.sidecars(tenant)).toEqual([]);
+  const warnings = one.checks.warnings(tenant);
+  expect(warnings.map(({ code }) => code)).toEqual(["UNKNOWN_SETTING", "SETTINGS_DIFFER", "SETTINGS_DIFFER"]);
+  expect(JSON.stringify(warnings)).not.toMatch(/hidden|\b2d\b/i);
+  expect(one.checks.warnings(ANYONE)).toEqual(one.checks.findings());
+});
+
+it("lists the sidecars in the order of their names, which are pods or else addresses", async () => {
+  for (const name of ["c", "a", "d"]) await serving(pod(name, "~"));
+  await serving({ K8S_POD_NAME: "e", ONCEWARD_LISTEN: "127.0.0.1:2" });
+  await serving({ K8S_NAMESPACE_NAME: "~", ONCEWARD_LISTEN: "127.0.0.1:1" });
+  const { checks } = await serving(pod("b", "~"));
+  const names = (await checks.sidecars(ANYONE)).map(({ name }) => name);
+  expect(names).toEqual([`${hostname()} 127.0.0.1:1`, `${hostname()} 127.0.0.1:2`, "~/a", "~/b", "~/c", "~/d"]);
+});
+
+describe("the notes", () => {
+  async function callsOf({ link }: { link: { calls: number } }, work: () => Promise<unknown>) {
+    const before = link.calls;
+    await work();
+    return link.calls - before;
+  }
+  const leave = (row: string) => indexes.add(SIDECAR_INDEX, 0, { row, replaces: row, same: row, rowsMax: 100_000 });
+
+  it("cost one read per subject and one write while they are fresh, also for concurrent requests", async () => {
+    const one = await serving(named("shop"));
+    expect(await callsOf(one, () => Promise.all([one.checks.sidecars(ANYONE), one.checks.sidecars(ANYONE)]))).toBe(
+      3 + 2,
+    );
+  });
+
+  it("cost a fourth equal sidecar one write a minute, and no sweep", async () => {
+    for (let n = 0; n < 3; n++) await serving();
+    const fourth = await serving();
+    expect(await callsOf(fourth, () => pass(MINUTE))).toBe(3);
+    const fifth = await serving({}, "shop"); // it also renews the note of its own namespace
+    expect(await callsOf(fifth, () => pass(MINUTE))).toBe(3 + 1);
+  });
+
+  it("are withdrawn only once from a namespace that is no longer in use", async () => {
+    const one = await serving();
+    vi.setSystemTime(Date.now() + 25 * 60 * MINUTE);
+    await one.findings();
+    expect(await callsOf(one, one.findings)).toBe(2 + 1);
+  });
+
+  it("are not exchanged again for news that the minute's comparison has covered", async () => {
+    const one = await serving();
+    await pass(MINUTE - 1500);
+    one.begin("shop");
+    await pass(500);
+    expect(await callsOf(one, () => pass(1000))).toBe(0);
+  });
+
+  it("are not exchanged for a call that brings no news", async () => {
+    const one = await serving();
+    const call = () => {
+      one.begin();
+      one.checks.usage.noteBegin("default", false);
+      one.checks.usage.noteAcquire();
+      return pass(1000);
+    };
+    one.begin();
+    expect(await callsOf(one, () => pass(1000))).toBe(0);
+    expect(await callsOf(one, call)).toBeGreaterThan(0);
+    expect(await callsOf(one, call)).toBe(0);
+  });
+
+  it("cover at most 100 namespaces, of which the first stay in use", async () => {
+    const one = await serving(GUARD, "n0");
+    for (let n = 1; n < 200; n++) one.begin(`n${n}`);
+    await pass(1000);
+    expect(await rows()).toHaveLength(100 + 2);
+    one.checks.usage.noteBegin("n0", false);
+    expect(one.checks.findings()).toMatchObject([{ code: "NO_LAPSE_POLICY" }]);
+  });
+
+  it("are taken over before those of three killed authors expire", async () => {
+    const authors = [await serving(SHORT), await serving(SHORT), await serving(SHORT)];
+    await pass(40_000);
+    const [one] = [await serving(), await serving(SHORT)];
+    for (const author of authors) author.kill();
+    for (let step = 0; step < 60; step++) expect(await pass(5000).then(one.findings)).toHaveLength(1);
+  });
+
+  it("are swept beyond a page of live ones", async () => {
+    const note = { id: "", name: "", at: Date.now(), copy: 0, values: {}, unused: [] };
+    for (let n = 0; n < 200; n++) await leave(`${"!".repeat(22)}${100 + n}${JSON.stringify(note)}`);
+    await leave("#");
+    await serving();
+    await pass(MINUTE);
+    expect(await rows()).not.toContain("#");
+  });
+
+  it("are swept even if the index is full", async () => {
+    await leave("#");
+    vi.spyOn(indexes, "add").mockResolvedValue(false);
+    await serving();
+    expect(await rows()).toEqual([]);
+  });
+
+  it("are removed by a stop during a comparison, which leaves no timer", async () => {
+    const one = await serving();
+    one.begin("shop");
+    const comparing = expect(one.findings()).rejects.toThrow("stopping");
+    await one.checks.close();
+    await comparing;
+    expect(await rows()).toEqual([]);
+    expect(vi.getTimerCount()).toBe(0);
+  });
+
+  it("are removed after a write that is in flight at the stop", async () => {
+    const one = await joinFleet(indexes);
+    await pass(0);
+    const add = indexes.add.bind(indexes);
+    vi.spyOn(indexes, "add").mockImplementation((...args) =>
+      new Promise((go) => setTimeout(go, 100)).then(() => add(...args)),
+    );
+    const comparing = one.findings();
+    await pass(50);
+    await Promise.all([one.checks.close(), comparing, pass(100)]);
+    one.begin();
+    expect(await rows()).toEqual([]);
+    expect(vi.getTimerCount()).toBe(0);
   });
 });
 

@@ -34,7 +34,10 @@ export function topicWith(targets: Record<string, object>, topic: object = {}) {
 }
 
 export async function joinFleet(indexes: IndexStore, environment: Environment = {}, version = "0.9.0") {
-  const { settings } = loadSettings({ ONCEWARD_STORE: "redis+unix:///nonexistent", ...environment }, JSON.parse);
+  const { settings, hints, unknown } = loadSettings(
+    { ONCEWARD_STORE: "redis+unix:///nonexistent", ...environment },
+    JSON.parse,
+  );
   const link = { calls: 0, rowsRead: 0, failing: [] as string[] };
   const count = <Result>(name: string, call: () => Promise<Result>) => {
     link.calls++;
@@ -56,7 +59,11 @@ export async function joinFleet(indexes: IndexStore, environment: Environment = 
   const clock = { ...systemClock, now: () => epochMs(Date.now()) };
   const inbox = new InboxHub(settings);
   const checks = new DeploymentChecks({ settings, inbox, store: { indexes: counted }, clock, logger, version });
-  await checks.start({ environment, listen: settings.listen, unknown: [] });
+  await checks.start({
+    environment,
+    listen: settings.listen,
+    unknown: hints.filter(({ name }) => unknown.includes(name)),
+  });
   return {
     checks,
     link,

@@ -105,8 +105,7 @@ function namespaceChoices({ settings, routes, inbox }: Setup): Fact[] {
 
 function identityFacts({ settings, pod }: Setup, namespace: string): Fact[] {
   // A service's web and worker pods share a namespace that someone has named. Nobody chose to share the default one.
-  const guess =
-    namespace === DEFAULT_NAMESPACE && workloadOf(pod) !== "" ? [fact("guessed", "the workload", workloadOf(pod))] : [];
+  const guess = namespace === DEFAULT_NAMESPACE ? [fact("guessed", "the workload", workloadOf(pod))] : [];
   const place = fact("guessed", "the Kubernetes namespace", pod.K8S_NAMESPACE_NAME ?? "");
   return [fact("declared", "deployment", settings.deployment), ...guess, place].filter(({ value }) => value !== "");
 }
@@ -131,7 +130,7 @@ function scopeFacts({ settings, routes }: Setup, namespace: string): Fact[] {
     scope === undefined || showScope(scope) === general ? [] : `${methods.toSorted()} ${path}: ${showScope(scope)}`,
   );
   return [
-    fact("address", "http_scope", general || "unset"),
+    fact("address", "http_scope", general),
     fact("address", "the scope in http.routes", own.sort().join("; ") || "unset"),
   ];
 }
