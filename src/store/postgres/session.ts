@@ -292,7 +292,8 @@ export class Session {
     const { writer, seq } = this.#own;
     const sql = `UPDATE onceward.writers SET closed = true, at = onceward.now_us()
       WHERE writer = ${writer} AND seq >= ${seq} AND EXISTS (SELECT FROM onceward.run WHERE xid = xmin)`;
-    if (wasServing) await this.upkeep.query(sql).catch(() => {}); // it then counts as crashed
+    // After a failure it counts as crashed. The limit includes the wait for an earlier statement that hangs.
+    if (wasServing) await within(this.upkeep.query(sql), this.deps.login.timeoutMs).catch(() => {});
     for (const connection of this.#connections) connection.close();
   }
 
