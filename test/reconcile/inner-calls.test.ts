@@ -29,6 +29,15 @@ it.each([
   expect(report.result.undecided[0]?.note).toContain(`outer record, ${parent}`);
 });
 
+it.each([
+  ["the downstream key of a part", { part: "card" }, downstreamKeyOf(outer("inv-3"), "card")],
+  ["a part of it in a text", { keyInText: true }, "Invoice 48213957 of March"],
+])("leaves an inner call undecided if a row has, for its outer key, %s", async (_, options, cell) => {
+  const parent = "part" in options ? "inv-3" : "inv-48213957";
+  const report = await compare([inner("receipt", parent)], csv(`${cell},sent,`), { ...OPTIONS, ...options });
+  expect(report).toMatchObject({ undecided: ["receipt"], missing: [] });
+});
+
 it("lets a record's own key decide, although a row has the outer key", async () => {
   const records = [inner("receipt"), inner("copy"), inner("reminder"), "inv-3"];
   const report = await compare(records, csv("inv-3,sent,", "receipt,sent,", "copy,failed,"), OPTIONS);

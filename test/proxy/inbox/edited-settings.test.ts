@@ -88,6 +88,11 @@ describe("another store in the settings file", () => {
     expect(await edit(STORE)).toEqual([0, "RESTART_NEEDED"]);
   });
 
+  it("is reported if the same edit removes the inbox that the sidecar started with", async () => {
+    const edit = await watched(INBOX);
+    expect(await edit(STORE)).toEqual([0, "RESTART_NEEDED"]);
+  });
+
   it.each([
     ["without an inbox", "{}", STORE + WEBHOOK, true],
     ["if only its password differs", STORE + INBOX, STORE.replace("first", "second") + INBOX, true],

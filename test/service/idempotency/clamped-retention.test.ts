@@ -35,3 +35,19 @@ it("serves a client's retention that is out of range, and logs it once per names
   expect(warnings[0]?.msg).toContain("tombstone_retention_ms from 730d to 365d");
   expect(emitWarning).toHaveBeenCalledWith(expect.stringContaining(`from ${91 * DAY} to ${90 * DAY}`), "LateRetry");
 });
+
+it("logs no clamp for a retryable failure, and does not log one again after an hour", async () => {
+  const lab = await openLab({ topic: null });
+  const complete = async (key: string, kind: "SUCCEEDED" | "RETRYABLE") => {
+    const address = { operation: "charge", key };
+    const { attempt } = await lab.client().call("IdempotencyService/Begin", { address });
+    const request = { address, kind, fencingToken: BigInt(attempt?.fencingToken ?? 0) };
+    await lab.client().call("IdempotencyService/Complete", { ...request, tombstoneRetentionMs: 730 * DAY });
+    return lab.logged.filter(({ requestedMs }) => requestedMs !== undefined).length;
+  };
+  expect([await complete("k1", "RETRYABLE"), await complete("k2", "SUCCEEDED")]).toEqual([0, 1]);
+  const now = performance.now.bind(performance);
+  const later = vi.spyOn(performance, "now").mockImplementation(() => now() + 3_600_000);
+  onTestFinished(() => later.mockRestore());
+  expect(await complete("k3", "SUCCEEDED")).toBe(1);
+});

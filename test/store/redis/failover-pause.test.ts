@@ -85,6 +85,15 @@ it("forbids fail_open for 5 s after the start, and again after a late switch", a
   }
 });
 
+it("forbids fail_open for 5 s after the switch, although the old master has shut down since the start", async () => {
+  const pause = newPause(DOWN);
+  pause.started();
+  await vi.advanceTimersByTimeAsync(3000);
+  pause.switched();
+  await vi.advanceTimersByTimeAsync(4999);
+  expect(pause.forbidsFailOpen).toBe(true);
+});
+
 it("does not hide an outage that began before the failover", () => {
   const pause = newPause(DOWN);
   pause.switched();
