@@ -26,6 +26,8 @@ class Cart extends DataEntity {
       CREATE TABLE IF NOT EXISTS cart_coupons (cart_id TEXT, code INT);
       CREATE TABLE IF NOT EXISTS item (id TEXT, cart_id TEXT, product_id TEXT, quantity INT);
       CREATE TABLE IF NOT EXISTS product (id TEXT);
+      CREATE TABLE IF NOT EXISTS parcel (id TEXT, weight INT);
+      CREATE TABLE IF NOT EXISTS label (id TEXT, parcel_id TEXT, cart_id TEXT);
       CREATE TABLE IF NOT EXISTS delivery (id TEXT, cart_id TEXT)
       """;
 
@@ -54,6 +56,33 @@ class Cart extends DataEntity {
     @Override
     List<?> fields() {
       return Arrays.asList(cart);
+    }
+  }
+
+  /** Its hashCode reads its labels, and a label's hashCode reads the parcel. */
+  @Entity(name = "Parcel")
+  static class Parcel extends DataEntity {
+    int weight;
+
+    @OneToMany(mappedBy = "parcel")
+    Set<Label> labels;
+
+    @Override
+    List<?> fields() {
+      return Arrays.asList(id, labels);
+    }
+  }
+
+  @Entity(name = "Label")
+  static class Label extends DataEntity {
+    @ManyToOne(fetch = FetchType.LAZY)
+    Parcel parcel;
+
+    @ManyToOne Cart cart;
+
+    @Override
+    List<?> fields() {
+      return Arrays.asList(id, cart, parcel);
     }
   }
 

@@ -111,6 +111,32 @@ class EntityGraphTest extends EntityCase {
         });
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aSetThatCannotBeLoadedAgainDoesNotFailTheRetry(boolean overflowsStack) throws Exception {
+    jdbc.update("INSERT INTO parcel VALUES (?, 0)", ref);
+    jdbc.update(
+        "INSERT INTO label SELECT ? || n, ?, ? FROM generate_series(1, 2) n", ref, ref, ref);
+    String query = "FROM Parcel p JOIN FETCH p.labels WHERE p.id = ?1";
+    assertOneCharge(
+        cart -> {
+          Cart.Parcel own =
+              entities.createQuery(query, Cart.Parcel.class).setParameter(1, ref).getSingleResult();
+          if (overflowsStack) {
+            jdbc.update("INSERT INTO delivery VALUES (?, ?)", ref, ref);
+          }
+          own.weight = 5;
+          call(
+              own,
+              parcel -> {
+                parcel.weight++;
+                charge();
+              });
+        });
+    assertEquals(
+        6, jdbc.queryForObject("SELECT weight FROM parcel WHERE id = ?", Integer.class, ref));
+  }
+
   @Test
   void aCallLoadsNoLazyAssociation() throws Exception {
     failures.set(0);
@@ -219,6 +245,27 @@ class EntityGraphTest extends EntityCase {
           cart.card.method = "card";
         };
     assertEquals("200 charges=1 [card items=6 notes=0]", payDetached(caller, method));
+  }
+
+  @Test
+  void aFlagThatMatchesItsRowAfterAnUnrelatedCommitIsUndone() throws Exception {
+    Runnable controller =
+        () -> {
+          Cart own = cartWithItems();
+          entities.clear();
+          own.card.method = "due";
+          call(
+              own,
+              cart -> {
+                if (cart.card.method.equals("due")) {
+                  cart.card.method = "card";
+                  separately(() -> jdbc.update("INSERT INTO product VALUES (?)", ref));
+                  charge();
+                }
+                entities.merge(cart);
+              });
+        };
+    assertEquals("200 charges=1 [card items=0 notes=0]", request(controller));
   }
 
   @Test
