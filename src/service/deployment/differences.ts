@@ -10,7 +10,8 @@ const SHARED =
 
 const ADVICE = {
   declared: `Each ${SHARED}`,
-  guessed: `If both are one service in one environment, give them the same ONCEWARD_DEPLOYMENT. Otherwise each ${SHARED}`,
+  guessed:
+    "If both are one service in one environment, give them the same ONCEWARD_DEPLOYMENT. " + `Otherwise each ${SHARED}`,
   leases:
     "Both can grant the same lease. Stop all lease holders first, then give all sidecars the same value. " +
     seeRunbook("lease-settings-differ"),
