@@ -3,10 +3,12 @@ import { valueAtPointer } from "../base/json-pointer.ts";
 import { showSecretPath } from "../base/pasted-secret.ts";
 import { type HttpRoute, showField } from "../config/http-routes.ts";
 import { type HttpScope, showScope } from "../config/http-scope.ts";
-import type { InboxLimits, TargetSettings } from "../config/inbox.ts";
+import type { InboxLimits } from "../config/inbox.ts";
 import type { Loaded } from "../config/load.ts";
 import type { OutboxSettings } from "../config/outbox.ts";
 import { describePostgresUrl } from "../config/postgres/url.ts";
+import type { TargetSettings } from "../config/target.ts";
+import { showHeaderSource } from "../config/target-headers.ts";
 import { showDuration, showSize } from "../config/values.ts";
 import type { WebhookSettings } from "../config/webhooks.ts";
 import type { Json } from "./json.ts";
@@ -57,21 +59,23 @@ function limitsSection({ backlog_bytes, backlog_entries, keep, keep_bytes }: Inb
 }
 
 function targetSection(target: TargetSettings): Section {
-  const { url, ca, sign, secret_sources: sources, headers, events, rate } = target;
+  const { url, ca, certificate, private_key, sign, secret_sources: sources, headers, events, rate } = target;
   const durations = ["timeout", "backoff_base", "backoff_cap", "breaker_pause", "breaker_pause_max"] as const;
   return {
     // Many receivers put a token in the path or query.
     ...(url !== "" && { url: url.replace(/^(https?:\/\/[^/]+\/).+$/, "$1***") }),
     ...(ca !== "" && { ca }),
+    ...(certificate !== "" && { certificate, private_key }),
     sign,
     ...(sources.length > 0 && { secrets: sources.map(({ kind, name }) => `${kind}:${name}`) }),
     ...(headers.length > 0 && {
-      headers: Object.fromEntries(headers.map(({ name, source }) => [name, `${source.kind}:${source.name}`])),
+      headers: Object.fromEntries(headers.map((header) => [header.name, showHeaderSource(header)])),
     }),
     ...(events && { events }),
     concurrency: target.concurrency,
     ...(rate > 0 && { rate: Number.isInteger(rate) ? `${rate}/s` : `${Math.round(rate * 60)}/m` }),
     max_attempts: target.max_attempts,
+    ...(target.dead_letter_on.length > 0 && { dead_letter_on: target.dead_letter_on }),
     ...(target.max_age > 0 && { max_age: showDuration(target.max_age) }),
     breaker_failures: target.breaker_failures,
     unknown_streams: target.unknown_streams,

@@ -4,6 +4,7 @@ import { readKeyFile } from "./jwks.ts";
 import type { Settings } from "./settings.ts";
 import { STORE_TRAITS } from "./store-setting.ts";
 import type { Hint } from "./suggest-setting.ts";
+import { isKeyHeader } from "./target-headers.ts";
 import { WITHOUT_EVENT_ID } from "./webhook-custom.ts";
 
 export interface ConfigWarning extends Hint {
@@ -13,7 +14,7 @@ export interface ConfigWarning extends Hint {
 
 /** @param isNamespaceSet whether `http_namespace` is set explicitly, even if to `default` */
 export function proxyWarnings(settings: Settings, isNamespaceSet: boolean): readonly ConfigWarning[] {
-  const warnings = [...keyFileWarnings(settings.http.jwks), ...tokenWarnings(settings)];
+  const warnings = [...keyFileWarnings(settings.http.jwks), ...tokenWarnings(settings), ...keyWarnings(settings)];
   const warn = (name: string, text: string) => warnings.push({ name, text: `${name} ${text}` });
   if (settings.http_observations !== "" && !settings.http.routes.some(({ mode }) => mode === "observe")) {
     warn("ONCEWARD_HTTP_OBSERVATIONS", "has no effect: no route in http.routes has mode: observe");
@@ -79,4 +80,16 @@ function tokenWarnings({ http, http_scope: fallback }: Settings): readonly Confi
     warnings.push({ name: "http.issuer", text });
   }
   return warnings;
+}
+
+/** A topic's key is unique only within its stream, and the other values are not unique at all. */
+function keyWarnings({ targets }: Settings): readonly ConfigWarning[] {
+  return [...targets.values()].flatMap((target) =>
+    target.headers.flatMap((header) => {
+      const isUnique = header.kind === "event" && (header.field === "delivery" || header.field === "id");
+      if (isUnique || !isKeyHeader(header.name)) return [];
+      const name = `targets.${target.name}.headers.${header.name}`;
+      return { name, text: `${name} can be equal for two events, and the target would drop one. Use event:delivery` };
+    }),
+  );
 }

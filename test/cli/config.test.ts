@@ -114,3 +114,27 @@ describe("onceward config with guard routes and webhooks", () => {
     expect([code, stderr]).toEqual([78, expect.stringContaining(`http.jwks: cannot read ${http.jwks}`)]);
   });
 });
+
+describe("a target's headers and dead_letter_on", () => {
+  const folder = freshFolder();
+  afterAll(() => folder.remove());
+  const run = (command: string, fields: object) => {
+    const env = { ONCEWARD_CONFIG: join(folder.path, "inbox.yaml"), TOKEN: "never-printed" };
+    const targets = { a: { url: "https://localhost/", sign: "none", ...fields } };
+    writeFileSync(env.ONCEWARD_CONFIG, JSON.stringify({ topics: [{ name: "orders", targets: ["a"] }], targets }));
+    return onceward(command.split(" "), { env });
+  };
+
+  it("are shown as they are written", async () => {
+    const headers = { Authorization: "Bearer env:TOKEN", "Event-Key": "event:key", "X-Region": "text:eu" };
+    const { stdout } = await run("config --json", { headers, dead_letter_on: [422] });
+    expect(JSON.parse(stdout).targets.a).toMatchObject({ headers, dead_letter_on: [422] });
+    expect(stdout).not.toContain("never-printed");
+  });
+
+  it.each(["config --check", "serve"])("are rejected by %s if they are invalid", async (command) => {
+    const { code, stdout, stderr } = await run(command, { headers: { "X-Id": "event:name" }, dead_letter_on: [429] });
+    expect(code).toBe(78);
+    expect(stdout + stderr).toMatch(/targets.a.headers: X-Id must be one of event:id.*must not list 429/s);
+  });
+});

@@ -216,6 +216,10 @@ export const CASES: Readonly<Record<string, Cases>> = {
     const headers = {
       "the value itself": { Authorization: `Bearer ${PASSWORD}` },
       "a prefix before its variable": { Authorization: `${PASSWORD} env:TOKEN` },
+      "the value as text": { Authorization: `text:Bearer ${PASSWORD}` },
+      "the value as an event's field": { "X-Api-Key": `event:${PASSWORD}` },
+      "the token as a path": { Authorization: `Bearer file:${PASSWORD}` },
+      "a token file with its prefix": { Authorization: `Bearer file:${file(`Bearer ${PASSWORD}`)}` },
       "the value as a variable's name": { "X-Api-Key": `env:${PASSWORD}` },
       "the value as a path": { "X-Api-Key": `file:${PASSWORD}` },
       "a file with two lines": { "X-Api-Key": `file:${file(`${PASSWORD}\n${PASSWORD}`)}` },
@@ -232,6 +236,14 @@ export const CASES: Readonly<Record<string, Cases>> = {
       starting((path) => outbox(NO_POSTGRES, { password_file: path })),
     ),
   "targets.ca": (place) => pemCases(place, (ca) => ({ file: target({ ca }) })),
+  "targets.certificate": (place) =>
+    pemCases(place, (certificate) => ({ file: target({ certificate, private_key: place.file(PRIVATE_KEY) }) })),
+  "targets.private_key": (place) => {
+    const make = (key: string) => ({
+      file: target({ certificate: place.file(IDENTITY.certificate), private_key: key }),
+    });
+    return { ...pemCases(place, make), "a password instead of its path": make(PASSWORD) };
+  },
   "targets.url": () =>
     each(
       {
@@ -255,4 +267,5 @@ export const NOT_SECRET: readonly string[] = [
     (name) => `webhooks.${name}`,
   ),
   ...["topics.name", "topics.targets", "topics.namespace", "targets.events", "outbox.table", "outbox.topics"],
+  "targets.dead_letter_on",
 ];

@@ -141,14 +141,15 @@ describe("the resource attributes of a sidecar", () => {
 });
 
 describe("an inbox", () => {
-  it("in the shared deployment delivers a signed event to a target with a private CA", async () => {
+  it("in the shared deployment delivers a signed event with mutual TLS, a private CA and a token", async () => {
     const ca = authority("audit CA");
     const { certificate: cert, privateKey: key } = ca.issue("localhost");
     const secret = `whsec_${Buffer.alloc(32, 7).toString("base64")}`;
     const received: { body: string; headers: Manifest }[] = [];
-    const target = createServer({ cert, key }, async (request, response) => {
+    const client = ca.issue("sidecar");
+    const target = createServer({ cert, key, ca: ca.certificate, requestCert: true }, async (request, response) => {
       received.push({ body: await text(request), headers: request.headers });
-      response.end();
+      response.writeHead(422).end();
     });
     await once(target.listen(0, "127.0.0.1"), "listening");
     onTestFinished(() => void target.close());
@@ -157,13 +158,18 @@ describe("an inbox", () => {
     const { metadata, data } = only(objects, "ConfigMap");
     const shared = local(only(objects, "StatefulSet").spec.template.spec, {
       [metadata.name]: data,
-      ...{ "audit-ca": { "audit-ca.crt": ca.certificate }, "audit-signing": { "audit-secret": secret } },
+      "audit-ca": { "audit-ca.crt": ca.certificate },
+      "audit-signing": { "audit-secret": secret, "audit-token": "t0ken" },
+      "audit-client": { "tls.crt": client.certificate, "tls.key": client.privateKey },
     });
     await shared.start();
     const enqueue = ["inbox", "enqueue", "orders", "order-1", "--body", '{"cents":100}', "--address", "127.0.0.1:7600"];
     expect(await shared.run("onceward", enqueue)).toMatchObject({ code: 0 });
     const { body, headers } = await eventually(() => received[0] ?? false, BOUND);
     expect(new Webhook(secret).verify(body, headers)).toEqual({ cents: 100 });
+    expect(headers).toMatchObject({ authorization: "Bearer t0ken", "event-key": "order-1" });
+    const dead = () => shared.run("onceward", ["inbox", "list", "--state", "dead", "--address", "127.0.0.1:7600"]);
+    await eventually(async () => expect((await dead()).output).toMatch(/order-1 .* DEAD +1 /), BOUND);
   });
 
   const file = {

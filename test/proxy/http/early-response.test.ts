@@ -4,7 +4,7 @@ import type { IncomingMessage } from "node:http";
 import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { describe, expect, it, onTestFinished } from "vitest";
-import type { TargetSettings } from "../../../src/config/inbox.ts";
+import type { TargetSettings } from "../../../src/config/target.ts";
 import { send } from "../../../src/proxy/http/send.ts";
 import { Upstream } from "../../../src/proxy/http/upstream.ts";
 import { Endpoint } from "../../../src/proxy/inbox/endpoint.ts";
@@ -18,11 +18,11 @@ const SERVERS = {
   "keeps the connection open": ({ socket }: IncomingMessage) => socket.write(REJECTION),
 };
 
-async function deliver(url: string, certificates?: string) {
-  const endpoint = new Endpoint({ url, timeout: 60_000, certificates } as unknown as TargetSettings, "");
+async function deliver(url: string, ca?: string) {
+  const endpoint = new Endpoint({ url, timeout: 60_000 } as unknown as TargetSettings, "");
   onTestFinished(() => endpoint.close());
   const headers = ["Host", "shop", "Content-Length", String(body.length)];
-  return endpoint.send({ method: "POST", path: "/", headers, body }, () => {});
+  return endpoint.send({ method: "POST", path: "/", headers, body, ...(ca && { tls: { ca } }) }, () => {});
 }
 
 describe.each(Object.entries(SERVERS))("a server that responds early and %s", (_, respond) => {

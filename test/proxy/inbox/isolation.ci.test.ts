@@ -3,6 +3,7 @@ import { expect, it, type TestContext } from "vitest";
 import { sleep } from "../../../src/base/wait.ts";
 import { inboxSlot } from "../../../src/store/redis/inbox/keys.ts";
 import { shardTable } from "../../../src/store/redis/shards/shard-table.ts";
+import { openLab as openTopic } from "../../service/inbox/lab.ts";
 import { RedisServer } from "../../support/redis-server.ts";
 import { event, eventually, onBothStores, openLab, PATH, QUICK } from "./lab.ts";
 
@@ -69,3 +70,14 @@ it("gives a slot back at once if the record's shard is down", async (context) =>
   // Retrying each Begin for 5 s in the only slot would take longer than `eventually` waits.
   await eventually(() => expect(lab.upstream.ids().sort()).toEqual(healthy.sort()));
 }, 90_000);
+
+it("a tenant's burst in eight streams does not delay another tenant", async () => {
+  const lab = await openTopic({ target: FOREVER });
+  const burst = Promise.withResolvers();
+  lab.respond = ({ body }) => (String(body) === "other" ? 200 : burst.promise.then(() => 200));
+  await Promise.all(ids(100).map((id, n) => lab.enqueue(id, `tenant-7/${n % 8}`)));
+  await lab.enqueue("other", "tenant-8/0");
+  await eventually(() => expect([lab.bodies(), lab.receiver.received.length]).toEqual([["other"], 9]));
+  burst.resolve();
+  await lab.settle();
+});
