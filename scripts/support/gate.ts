@@ -59,7 +59,7 @@ const CI_WORKERS = availableParallelism() + 2;
 
 export const QUICK = { name: "the tests without servers", projects: ["quick"], minutesMax: 15 };
 export const USUAL = { name: "npm test", projects: ["quick", "servers", "postgres"], minutesMax: 45 };
-export const CI = { name: "the *.ci.test.ts files", projects: ["ci"], minutesMax: 72, workers: CI_WORKERS };
+export const CI = { name: "the *.ci.test.ts files", projects: ["ci"], minutesMax: 76, workers: CI_WORKERS };
 
 /**
  * The static checks of a shard such as `1/4`, or all of them without one. Vitest divides the test files.

@@ -28,7 +28,7 @@ export const LONG_PARTS: Readonly<Record<string, LongPart>> = {
       "test/kubernetes/chart/",
       "test/clients/java/program.",
       "test/clients/released.",
-      "test/contract/side-by-side.",
+      ...["side-by-side", "stored", "java", "go-client"].map((name) => `test/contract/${name}.`),
     ],
     allVersions: true,
   },

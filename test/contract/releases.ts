@@ -29,7 +29,7 @@ export const RELEASES: readonly Release[] = globSync("stored/*", { cwd: import.m
 /** It has the API of all earlier releases, so the slow API comparisons need only this one. */
 export const LATEST_RELEASE = RELEASES.at(-1);
 
-/** The releases whose programs run beside today's. Tests of stored data use all {@link RELEASES}. */
+/** The releases whose programs are built and run. Tests of recorded stores use all {@link RELEASES}. */
 export const RUNNING_RELEASES = RELEASES.filter(
   (release) => ALL_VERSIONS || release === LATEST_RELEASE || release.commit.startsWith("295178a"),
 );

@@ -10,7 +10,7 @@ import { buildIn } from "./builds.ts";
 import { PLACES, type Place, type PlaceName } from "./places.ts";
 import { portalCases } from "./portal.cases.ts";
 import { storePortal } from "./portal.ts";
-import { encryptionOf, RELEASES, readRelease } from "./releases.ts";
+import { encryptionOf, RELEASES, RUNNING_RELEASES, readRelease } from "./releases.ts";
 import { shopCases } from "./shop.cases.ts";
 import { describeShop, storeShop } from "./shop.ts";
 import { storedCases } from "./stored.cases.ts";
@@ -71,6 +71,7 @@ for (const release of [...RELEASES, ...ENCRYPTED]) {
       });
     }
 
+    if (!RUNNING_RELEASES.some(({ commit }) => commit === release.commit)) return;
     describe.skipIf(tree === undefined)("with the release out of git's history", () => {
       const rolledBack = async () => {
         const place = await open(name);
