@@ -10,6 +10,12 @@ import { event, openLab, openReceiver, PATH } from "./lab.ts";
 
 const FIELDS = ["id", "delivery", "source", "key", "type", "stream", "sequence"];
 const ALL = Object.fromEntries(FIELDS.map((field) => [`Event-${field}`, `event:${field}`]));
+/** An event of a GitHub App is stored under its id and the app's. */
+const FROM_APP = {
+  "x-github-event": "push",
+  "x-github-hook-installation-target-type": "integration",
+  "x-github-hook-installation-target-id": "7",
+};
 const LARGE = "x".repeat(300_000);
 
 function fieldsOf({ headers }) {
@@ -110,8 +116,7 @@ it("a webhook has the sender's id and stream, and a long stream's digest", async
   const targets = { audit: { url: audit.url, sign: "none", headers: ALL } };
   const lab = await openLab(context, undefined, { webhook, targets });
   for (const [id, stream] of Object.entries({ a: "short", b: `${"s".repeat(300)}1`, c: `${"s".repeat(300)}2` })) {
-    const subscription = { "x-github-event": "push", "x-github-hook-id": "7" };
-    await lab.accept(event(id, { stream, at: "2026-07-28T15:09:25.000000001Z" }, subscription));
+    await lab.accept(event(id, { stream, at: "2026-07-28T15:09:25.000000001Z" }, FROM_APP));
     await lab.settled();
   }
   const [short, ...long] = audit.received.map(fieldsOf);
