@@ -73,7 +73,8 @@ interface Vector {
 
 const FILLER = { tag: "!filler", resolve: (length: string) => "x".repeat(Number(length)) };
 const PATTERN = { tag: "!pattern", resolve: (source: string) => new RegExp(`^(?:${source})$`) };
-const YAML = { intAsBigInt: true, customTags: ["binary", FILLER, PATTERN] } satisfies Parameters<typeof parse>[2];
+const REQUEST = { tag: "!request", resolve: (text: string) => btoa(text.replaceAll("\n", "\r\n")) };
+const YAML: Parameters<typeof parse>[2] = { intAsBigInt: true, customTags: ["binary", FILLER, PATTERN, REQUEST] };
 const FOLDER = fileURLToPath(new URL("../scenarios/", import.meta.url));
 
 /** The scenarios whose calls are of these kinds, those of a file in their order. */
