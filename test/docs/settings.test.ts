@@ -16,7 +16,8 @@ it.each(FILES)("the settings in $page under $anchor need no other setting", ({ c
   const folder = freshFolder();
   onTestFinished(folder.remove);
   const file = join(folder.path, "onceward.yaml");
-  writeFileSync(file, code.replace(/\b(env|file):[\w/.-]+/g, "env:SECRET"));
-  const { settings } = loadSettings({ ONCEWARD_CONFIG: file, SECRET: SENDER_SECRETS.standard }, parseYaml);
+  writeFileSync(file, code.replace(/\b(env|file):(?!SHOP_URL)[\w/.-]+/g, "env:SECRET"));
+  const secrets = { SECRET: SENDER_SECRETS.standard, SHOP_URL: "postgres://relay@127.0.0.1/shop" };
+  const { settings } = loadSettings({ ONCEWARD_CONFIG: file, ...secrets }, parseYaml);
   expect(settings.http_listen !== "", "has a listener").toBe(/^(http|webhooks):/m.test(code));
 });

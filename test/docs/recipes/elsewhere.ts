@@ -71,6 +71,10 @@ export const ELSEWHERE: Readonly<Record<string, readonly [test: string, blocks: 
   // A handler whose retries come from the inbox. Its test runs the block's text behind one, up to day 40.
   "docs/reference/inbox.md#a-handler-that-calls-once": ["test/docs/inbox-handler.ci.test.ts", 1],
 
+  // A target whose retries come from a sender's inbox. Its trial runs the block's text, with kills, up to day 40.
+  "docs/reference/guarded-receiver.md#the-handler": ["test/docs/receiver/trial.ci.test.ts", 1],
+  "docs/reference/guarded-receiver.md#a-middleware-instead-of-the-guard": ["test/docs/receiver/trial.ci.test.ts", 1],
+
   // An insert into the outbox. Its test runs the block's text, and counts rows and deliveries.
   "docs/workflows.md#publishing-an-event": ["test/docs/outbox.ci.test.ts", 3],
   "docs/outbox.md#quick-start": ["test/docs/outbox.ci.test.ts", 1],
