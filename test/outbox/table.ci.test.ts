@@ -23,7 +23,7 @@ async function openDatabase(script: string) {
     onTestFinished(() => table.close());
     return table;
   };
-  return { sql, open };
+  return { sql, open, database };
 }
 
 function take(table: PostgresOutbox, set: RowSet, verdict: Verdict = { kind: "delete" }) {
@@ -39,6 +39,20 @@ it("gives a topic to one sidecar at a time", async () => {
     return new Map();
   });
   expect([...taken, await take(second, ORDERS)]).toEqual([0, 1, 200]);
+});
+
+it.for([
+  ["a batch", (table: PostgresOutbox) => take(table, ORDERS)],
+  ["the check of its privileges", (table: PostgresOutbox) => table.verify()],
+] as const)("lets a migration create an index and then alter the table during %s", async ([, use]) => {
+  const { sql, open, database } = await openDatabase(rowsOf("orders", 1));
+  const migration = await server().connect(database);
+  onTestFinished(() => migration.end());
+  await migration.query("BEGIN; CREATE INDEX ON onceward_outbox (key)");
+  const used = Promise.allSettled([use(open())]);
+  await expect.poll(() => sql("SELECT FROM pg_locks WHERE NOT granted"), POLL).toHaveLength(1);
+  await migration.query("ALTER TABLE onceward_outbox ADD note text; COMMIT");
+  expect(await used).toMatchObject([{ status: "fulfilled" }]);
 });
 
 it("ends a batch with the row that reaches 4 MiB", async () => {
