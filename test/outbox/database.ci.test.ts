@@ -44,7 +44,7 @@ it.for([
   ["ALTER created_at TYPE timestamp(3)", "change it to timestamp with time zone"],
   ["DROP CONSTRAINT onceward_outbox_pkey, ADD PRIMARY KEY (id, created_at)", "make id alone the primary key"],
   ["SET UNLOGGED", "SET LOGGED"],
-  ["ENABLE ROW LEVEL SECURITY", "grant BYPASSRLS"],
+  ["ENABLE ROW LEVEL SECURITY", "rows: grant BYPASSRLS, or move the table to a private schema"],
 ])("names the fix after %s", async ([change, fix = ""]) => {
   const lab = await openOutbox(server(), { script: `${WITH_ROW} ALTER TABLE onceward_outbox ${change}` });
   await expectWarning(lab, fix);
