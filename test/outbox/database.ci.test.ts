@@ -2,6 +2,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
+import { outboxScript } from "../../src/store/postgres/outbox/schema.ts";
 import { onceward } from "../cli/process.ts";
 import { POLL } from "../service/inbox/lab.ts";
 import { PASSWORD, ROLE } from "../support/postgres-server.ts";
@@ -12,7 +13,7 @@ const server = usePostgres();
 const WITH_ROW = `${SCRIPT} ${insertOf("1")};`;
 
 async function expectWarning(lab: OutboxLab, fix: string) {
-  await expect.poll(() => lab.warnings(), POLL).toEqual({ OUTBOX_UNAVAILABLE: expect.stringContaining(fix) });
+  await expect.poll(() => lab.warnings(), POLL).toMatchObject({ OUTBOX_UNAVAILABLE: expect.stringContaining(fix) });
   const { OUTBOX_UNAVAILABLE: message = "" } = await lab.warnings();
   expect((await fetch(`http://${lab.sidecar().ops}/readyz`)).status).toBe(200);
   expect([await lab.metric("outbox_up"), await lab.metric("outbox_rows")]).toEqual([0, 0]);
@@ -59,6 +60,25 @@ it.for([
   await server().sql(`CREATE DATABASE ${name} ${options}`);
   await server().sql(`${WITH_ROW} ALTER DATABASE ${name} SET default_transaction_read_only = ${readOnly}`, name);
   await expectWarning(await openOutbox(server(), { environment: { SHOP_URL: server().url(name) } }), fix);
+});
+
+it("names the application's schema, before and after a second table is created in the default one", async () => {
+  const lab = await openOutbox(server(), {
+    script: `CREATE SCHEMA shop; ${outboxScript("shop.onceward_outbox", ROLE)}`,
+  });
+  const warning = { OUTBOX_TABLE: expect.stringContaining("does not relay shop.onceward_outbox") };
+  await expectWarning(lab, "does not exist");
+  expect(await lab.warnings()).toMatchObject(warning);
+  await lab.sql(`${SCRIPT} SET search_path = shop; ${insertOf("1")}`);
+  await expect.poll(() => lab.warnings(), POLL).toEqual(warning);
+  await lab.deploy({ outbox: { table: "shop.onceward_outbox" } });
+  await expectRecovery(lab);
+});
+
+it("relays without the indexes, and warns", async () => {
+  const lab = await openOutbox(server(), { script: WITH_ROW.replace(/CREATE INDEX.*/g, "") });
+  await lab.receives(["1"]);
+  expect(await lab.warnings()).toEqual({ OUTBOX_TABLE: expect.stringContaining("onceward schema --outbox") });
 });
 
 it("starts while the database is down", async () => {

@@ -2,8 +2,10 @@
 import { expect, it, onTestFinished } from "vitest";
 import { parsePostgresUrl } from "../../src/config/postgres/url.ts";
 import type { OutboxRow, RowSet, Verdict } from "../../src/store/outbox-port.ts";
+import { outboxScript } from "../../src/store/postgres/outbox/schema.ts";
 import { PostgresOutbox } from "../../src/store/postgres/outbox/table.ts";
 import { POLL } from "../service/inbox/lab.ts";
+import { ROLE } from "../support/postgres-server.ts";
 import { SCRIPT, usePostgres } from "./lab.ts";
 
 const server = usePostgres();
@@ -17,9 +19,9 @@ async function openDatabase(script: string) {
   await sql(`${SCRIPT} ALTER TABLE onceward_outbox SET (autovacuum_enabled = false)`);
   await sql("VACUUM ANALYZE onceward_outbox");
   await sql(script);
-  const open = () => {
+  const open = (name = "onceward_outbox") => {
     const login = { url: parsePostgresUrl(server().url(database)), passwordFile: "", timeoutMs: POLL.timeout };
-    const table = new PostgresOutbox(login, "onceward_outbox");
+    const table = new PostgresOutbox(login, name);
     onTestFinished(() => table.close());
     return table;
   };
@@ -88,4 +90,36 @@ it.for(["", "ANALYZE onceward_outbox"])("reads only about a batch of a large bac
   const [{ read } = {}] = await sql(`SELECT (seq_tup_read + (SELECT sum(idx_tup_read) FROM pg_stat_user_indexes))::int
     AS read FROM pg_stat_user_tables`);
   expect(read).toBeLessThan(2000);
+});
+
+it("doubts a table without a schema only if another schema has an outbox of that name", async () => {
+  const { sql, open } = await openDatabase("CREATE SCHEMA other; CREATE TABLE other.onceward_outbox (id int)");
+  expect(await open().doubts()).toEqual([]);
+  await sql(`CREATE SCHEMA shop; ${outboxScript("shop.onceward_outbox", undefined)}`);
+  expect(await open().doubts()).toEqual([expect.stringContaining("does not relay shop.onceward_outbox")]);
+  expect(await open("public.onceward_outbox").doubts()).toEqual([]);
+});
+
+it("names each index that is missing or invalid, and accepts a renamed one", async () => {
+  const { sql, open } = await openDatabase("ALTER INDEX onceward_outbox_topic_check_at_id_idx RENAME TO kept");
+  const table = open();
+  expect(await table.doubts()).toEqual([]);
+  await sql("UPDATE pg_index SET indisvalid = false WHERE indexrelid = 'kept'::regclass");
+  expect(await table.doubts()).toEqual([expect.stringContaining("for kept rows is missing")]);
+  await sql("DROP INDEX onceward_outbox_topic_coalesce_id_idx, onceward_outbox_topic_idx");
+  expect(await table.doubts()).toEqual([expect.stringContaining("for new and kept and rejected rows")]);
+});
+
+it("looks for the indexes of a partitioned table in each partition", async () => {
+  const partition = (n: number) => `CREATE TABLE part${n} PARTITION OF parts FOR VALUES FROM (${n}) TO (${n + 1});`;
+  const script = outboxScript("parts", ROLE)
+    .replace(/WITH \(.*/, `PARTITION BY RANGE (id); ${partition(1)}`)
+    .replaceAll('INDEX ON "parts"', "INDEX ON part1");
+  const { sql, open } = await openDatabase(script);
+  const table = open("parts");
+  expect(await table.doubts()).toEqual([]);
+  await sql(partition(2));
+  expect(await table.doubts()).toHaveLength(1);
+  await sql(outboxScript("parts", undefined).replace(/.*?;/s, ""));
+  expect(await table.doubts()).toEqual([]);
 });

@@ -1,0 +1,36 @@
+/** Finds likely mistakes that do not stop the relay. */
+import { escapeLiteral } from "pg";
+import { quoteTable } from "./schema.ts";
+
+/** Limits the warning if each tenant's schema has a table. */
+const NAMED_TABLES_MAX = 3;
+/** Patterns for the definitions of the printed indexes, whatever their names are. */
+const INDEXES = { new: "[(]topic, COALESCE[(]not_before", kept: "[(]topic, check_at", rejected: "error IS NOT NULL" };
+
+/** Each row's `doubt` names its fix. The table may be missing. */
+export function selectDoubts(name: string): string {
+  const table = `to_regclass(${escapeLiteral(quoteTable(name))})`;
+  return [missingIndexes(name, table), ...(name.includes(".") ? [] : [namesakes(name, table)])].join(" UNION ALL ");
+}
+
+/** Each partition needs the indexes, whether or not its parent has them. */
+function missingIndexes(name: string, table: string): string {
+  const wanted = Object.entries(INDEXES).map(([state, pattern]) => `('${state}', '${pattern}')`);
+  const doubt = `the index for %s rows is missing, which slows the relay: see "onceward schema --outbox ${name}"`;
+  return `SELECT format(${escapeLiteral(doubt)}, string_agg(state, ' and ')) AS doubt
+    FROM (VALUES ${wanted.join(", ")}) wanted (state, pattern) WHERE EXISTS (
+      SELECT FROM pg_class part WHERE relkind = 'r'
+        AND oid = ANY (ARRAY(SELECT relid FROM pg_partition_tree(${table})) || ${table})
+        AND NOT EXISTS (SELECT FROM pg_index
+          WHERE indrelid = part.oid AND indisvalid AND pg_get_indexdef(indexrelid) ~ pattern))
+    HAVING count(*) > 0`;
+}
+
+/** The application may write to another schema, as with `?schema=`. Other libraries' tables lack `check_at`. */
+function namesakes(name: string, table: string): string {
+  const doubt = "this sidecar does not relay %s.%s: name the intended schema in outbox.table";
+  return `(SELECT format('${doubt}', relnamespace::regnamespace, relname)
+    FROM pg_class JOIN pg_attribute ON attrelid = oid AND attname = 'check_at'
+    WHERE relname = ${escapeLiteral(name)} AND relkind IN ('r', 'p') AND oid IS DISTINCT FROM ${table}
+    ORDER BY 1 LIMIT ${NAMED_TABLES_MAX})`;
+}
