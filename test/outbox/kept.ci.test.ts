@@ -10,8 +10,8 @@ const redis = redisLab();
 const BOTH = { targets: ["a", "b"] };
 const NOT_KEPT = { inbox: { keep: "0s" } };
 const STORES = {
-  Redis: async () => (await redis.server()).url(),
-  PostgreSQL: async () => server().url(await server().newDatabase()),
+  Redis: async (): Promise<string> => (await redis.server()).url(),
+  PostgreSQL: async (): Promise<string> => server().url(await server().newDatabase()),
 };
 
 async function trimmed(lab: OutboxLab) {
@@ -128,6 +128,26 @@ for (const [name, newStore] of Object.entries(STORES)) {
     });
   });
 }
+
+describe("a key whose event the inbox has deleted", () => {
+  it.for([
+    ["the embedded store", async (): Promise<undefined> => undefined, false],
+    ["Redis, encrypted", STORES.Redis, true],
+    ["PostgreSQL", STORES.PostgreSQL, false],
+  ] as const)("is rejected with another body, and dropped with the same: %s", async ([, newStore, isSecured]) => {
+    const lab = await openOutbox(server(), { topic: NOT_KEPT, store: await newStore(), isSecured });
+    const rows = (body: string) => [null, "s"].map((stream) => ({ body, stream, key: "order-17" }));
+    await lab.insert(...rows("paid"));
+    await lab.receives(["paid", "paid"]);
+    await trimmed(lab);
+    await lab.insert(...rows("refunded"), ...rows("paid"));
+    await lab.relayed();
+    await lab.settle();
+    await lab.check();
+    await lab.rows(rows("refunded").map((row) => ({ ...row, error: expect.stringContaining("another body") })));
+    expect(lab.bodies()).toEqual(["paid", "paid"]);
+  });
+});
 
 describe("after the store has lost an event", () => {
   it("restores it only for the target that lacks it", async () => {
