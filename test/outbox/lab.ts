@@ -44,7 +44,7 @@ export async function openOutbox(server: PostgresServer, config: OutboxConfig = 
     expect.poll(() => sql(`SELECT ${columns} FROM onceward_outbox WHERE ${where} ORDER BY id`), POLL).toEqual(expected);
   const relayed = () => until("id", "check_at IS NULL AND error IS NULL", []);
   return Object.assign(lab, {
-    ...{ sql, connect, relayed },
+    ...{ sql, connect, relayed, url: server.url(database) },
     queue: (target: string) => `${lab.namespace}/orders/${target}`,
     /** A row whose event an earlier store has taken with it. */
     lost: { body: "lost", pending: `{${lab.namespace}/orders/a}`, check_at: "epoch" },

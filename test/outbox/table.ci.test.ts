@@ -5,6 +5,7 @@ import type { OutboxRow, RowSet, Verdict } from "../../src/store/outbox-port.ts"
 import { outboxScript } from "../../src/store/postgres/outbox/schema.ts";
 import { PostgresOutbox } from "../../src/store/postgres/outbox/table.ts";
 import { POLL } from "../service/inbox/lab.ts";
+import { DAY } from "../support/commands.ts";
 import { ROLE } from "../support/postgres-server.ts";
 import { SCRIPT, usePostgres } from "./lab.ts";
 
@@ -57,6 +58,33 @@ it.for([
   expect(await used).toMatchObject([{ status: "fulfilled" }]);
 });
 
+it("gives no sidecar a new row of a topic until each marked row has a verdict", async () => {
+  const kept = "UPDATE onceward_outbox SET pending = '{a}', check_at = now() + (300 - id) * interval '1 hour';";
+  const { open } = await openDatabase(rowsOf("orders", 201) + kept + rowsOf("orders", 1) + rowsOf("mails", 1));
+  const [first, second] = [open(), open()];
+  expect((await first.sample("orders", "newest")).map(({ id }) => id)).not.toContain("1");
+  await second.process(ORDERS, async () => {
+    expect(await first.markAll("orders")).toBeUndefined();
+    return new Map();
+  });
+  expect(await first.markAll("orders")).toBe(201);
+  const { lagMs } = (await first.backlogs(["orders"])).find(({ topic }) => topic === "orders") ?? {};
+  expect(lagMs, "the mark is not the start of the lag").toBeLessThan(DAY);
+  const check = () => take(first, { ...ORDERS, state: "kept" }, { kind: "keep", pending: ["a"] });
+  expect([await check(), await take(second, ORDERS)]).toEqual([200, 0]);
+  expect(await second.due(["orders", "mails"])).toEqual([
+    { ...ORDERS, state: "kept" },
+    { ...ORDERS, topic: "mails" },
+  ]);
+  expect([await check(), await take(second, ORDERS)]).toEqual([1, 1]);
+});
+
+it("marks more rows than one statement takes", async () => {
+  const { open } = await openDatabase(`INSERT INTO onceward_outbox (topic, body, pending, check_at)
+    SELECT 'orders', '', '{a}', now() FROM generate_series(1, 20001)`);
+  expect(await open().markAll("orders")).toBe(20_001);
+});
+
 it("ends a batch with the row that reaches 4 MiB", async () => {
   const table = (await openDatabase(rowsOf("orders", 5, "repeat('x', 1500000)"))).open();
   expect([await take(table, ORDERS), await take(table, ORDERS)]).toEqual([3, 2]);
@@ -79,6 +107,7 @@ it.for(["", "ANALYZE onceward_outbox"])("reads only about a batch of a large bac
   const table = open();
   await table.verify();
   await table.backlogs(["orders", "empty"]);
+  expect([(await table.sample("orders", "any")).length, await table.sample("mails", "any")]).toEqual([1, []]);
   expect(await table.due(["orders", "empty"])).toEqual(
     ["kept", "delayed", "new"].map((state) => ({ ...ORDERS, state })),
   );
