@@ -5,11 +5,13 @@ import { labels } from "../cli/process.ts";
 import { INNER, OUTER } from "../contract/billing.ts";
 import { backupFile, copy, embedded, folder, POLL, readySidecar, redis, runCopy, runEffects } from "../copy/lab.ts";
 import { keySettings } from "../encryption/keys.ts";
+import { MINUTE } from "../support/commands.ts";
 import { lapseAll } from "../support/end-lease.ts";
 import { PostgresServer, ROLE } from "../support/postgres-server.ts";
 import { untilReady } from "../support/ready.ts";
 import { killAll, startProcess } from "../support/sidecar.ts";
 import { hasTool } from "../support/tools.ts";
+import { operatorAt } from "./lab.ts";
 
 const STORES = (["embedded", "redis", "postgres"] as const).filter((name) => name !== "postgres" || hasTool(name));
 
@@ -90,4 +92,30 @@ it("a search by parent hides checkpoint data, as find does", async () => {
   const list = (parentKey: string) => call("AdminService/ListRecords", { namespace: INNER.namespace, parentKey });
   expect(await list("")).toMatchObject({ records: [{ checkpoint: { data } }] });
   expect(await list(OUTER.key)).toMatchObject({ records: [{ checkpoint: { data: "" } }] });
+});
+
+it.each(STORES)("find lists ten inner calls among 15,000 unfinished records of the %s store", async (name) => {
+  const { call, address } = await readySidecar(await newStore(name));
+  const outer = { operation: "pay", key: "invoice-17" };
+  await call("IdempotencyService/Begin", { address: outer, leaseMs: 10 * MINUTE });
+  for (let part = 0; part < 10; part++) {
+    for (const batch of [0, 1, 2]) {
+      const keys = Array.from({ length: 500 }, (_, n) => `other-${part}-${batch}-${n}`);
+      await call("IdempotencyService/BeginBatch", { items: keys.map((key) => ({ address: { key } })) });
+    }
+    await call("IdempotencyService/Begin", { address: { operation: `part-${part}`, key: `k${part}` }, parent: outer });
+  }
+  const { stdout } = await operatorAt(address).type("onceward find invoice-17");
+  expect(new Set(stdout.match(/part-\d/g)).size).toBe(10);
+  expect(stdout).not.toContain("stopped early");
+}, 180_000);
+
+it.each([
+  [{ moreParentKeys: ["a"] }, "requires parent_key"],
+  [{ parentKey: "a", moreParentKeys: Array(1001).fill("b") }, "at most 1000 keys"],
+  [{ parentKey: "a", moreParentKeys: [""] }, "1 to 512 bytes"],
+  [{ parentKey: "a", moreParentKeys: ["é".repeat(257)] }, "1 to 512 bytes"],
+])("an invalid more_parent_keys is rejected: %#", async (request, problem) => {
+  const { call } = await readySidecar(embedded());
+  await expect(call("AdminService/ListRecords", request)).rejects.toThrow(problem);
 });

@@ -619,9 +619,11 @@ type ListRecordsRequest struct {
 	// latest attempt. It always does if `states` has `UNKNOWN`.
 	MatchCauses bool `protobuf:"varint,13,opt,name=match_causes,json=matchCauses,proto3" json:"match_causes,omitempty"`
 	// Only records whose `Record.parent` has exactly this key. They have no checkpoint data. 0..512 bytes. Empty = all.
-	ParentKey     string `protobuf:"bytes,14,opt,name=parent_key,json=parentKey,proto3" json:"parent_key,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	ParentKey string `protobuf:"bytes,14,opt,name=parent_key,json=parentKey,proto3" json:"parent_key,omitempty"`
+	// Also the records whose parent has one of these keys. It requires `parent_key`. At most 1000, of 1..512 bytes each.
+	MoreParentKeys []string `protobuf:"bytes,15,rep,name=more_parent_keys,json=moreParentKeys,proto3" json:"more_parent_keys,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ListRecordsRequest) Reset() {
@@ -752,6 +754,13 @@ func (x *ListRecordsRequest) GetParentKey() string {
 	return ""
 }
 
+func (x *ListRecordsRequest) GetMoreParentKeys() []string {
+	if x != nil {
+		return x.MoreParentKeys
+	}
+	return nil
+}
+
 // One page of unfinished records.
 type ListRecordsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -770,8 +779,10 @@ type ListRecordsResponse struct {
 	SupportsMaybeExecuted bool `protobuf:"varint,5,opt,name=supports_maybe_executed,json=supportsMaybeExecuted,proto3" json:"supports_maybe_executed,omitempty"`
 	// True if the sidecar supports `parent_key`.
 	SupportsParent bool `protobuf:"varint,6,opt,name=supports_parent,json=supportsParent,proto3" json:"supports_parent,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// True if the sidecar supports `more_parent_keys`.
+	SupportsMoreParents bool `protobuf:"varint,7,opt,name=supports_more_parents,json=supportsMoreParents,proto3" json:"supports_more_parents,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *ListRecordsResponse) Reset() {
@@ -842,6 +853,13 @@ func (x *ListRecordsResponse) GetSupportsMaybeExecuted() bool {
 func (x *ListRecordsResponse) GetSupportsParent() bool {
 	if x != nil {
 		return x.SupportsParent
+	}
+	return false
+}
+
+func (x *ListRecordsResponse) GetSupportsMoreParents() bool {
+	if x != nil {
+		return x.SupportsMoreParents
 	}
 	return false
 }
@@ -6294,7 +6312,7 @@ var File_onceward_v1_admin_proto protoreflect.FileDescriptor
 
 const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\n" +
-	"\x17onceward/v1/admin.proto\x12\vonceward.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x17google/rpc/status.proto\x1a\x17onceward/v1/types.proto\"\x93\x04\n" +
+	"\x17onceward/v1/admin.proto\x12\vonceward.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x17google/rpc/status.proto\x1a\x17onceward/v1/types.proto\"\xbd\x04\n" +
 	"\x12ListRecordsRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x121\n" +
 	"\x06states\x18\x02 \x03(\x0e2\x19.onceward.v1.Record.StateR\x06states\x12\"\n" +
@@ -6312,16 +6330,18 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\rexclude_inbox\x18\f \x01(\bR\fexcludeInbox\x12!\n" +
 	"\fmatch_causes\x18\r \x01(\bR\vmatchCauses\x12\x1d\n" +
 	"\n" +
-	"parent_key\x18\x0e \x01(\tR\tparentKeyB\f\n" +
+	"parent_key\x18\x0e \x01(\tR\tparentKey\x12(\n" +
+	"\x10more_parent_keys\x18\x0f \x03(\tR\x0emoreParentKeysB\f\n" +
 	"\n" +
-	"_operation\"\xa1\x02\n" +
+	"_operation\"\xd5\x02\n" +
 	"\x13ListRecordsResponse\x12-\n" +
 	"\arecords\x18\x01 \x03(\v2\x13.onceward.v1.RecordR\arecords\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12)\n" +
 	"\x10supports_filters\x18\x03 \x01(\bR\x0fsupportsFilters\x12'\n" +
 	"\x0fsupports_search\x18\x04 \x01(\bR\x0esupportsSearch\x126\n" +
 	"\x17supports_maybe_executed\x18\x05 \x01(\bR\x15supportsMaybeExecuted\x12'\n" +
-	"\x0fsupports_parent\x18\x06 \x01(\bR\x0esupportsParent\"\xc2\x03\n" +
+	"\x0fsupports_parent\x18\x06 \x01(\bR\x0esupportsParent\x122\n" +
+	"\x15supports_more_parents\x18\a \x01(\bR\x13supportsMoreParents\"\xc2\x03\n" +
 	"\x13GroupRecordsRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x121\n" +
 	"\x06states\x18\x02 \x03(\x0e2\x19.onceward.v1.Record.StateR\x06states\x12\"\n" +

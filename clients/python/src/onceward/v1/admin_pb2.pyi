@@ -41,6 +41,7 @@ class ListRecordsRequest(google.protobuf.message.Message):
     EXCLUDE_INBOX_FIELD_NUMBER: builtins.int
     MATCH_CAUSES_FIELD_NUMBER: builtins.int
     PARENT_KEY_FIELD_NUMBER: builtins.int
+    MORE_PARENT_KEYS_FIELD_NUMBER: builtins.int
     namespace: builtins.str
     """The namespace, as in `RecordAddress.namespace`. Empty = `default`."""
     @property
@@ -80,6 +81,9 @@ class ListRecordsRequest(google.protobuf.message.Message):
     """
     parent_key: builtins.str
     """Only records whose `Record.parent` has exactly this key. They have no checkpoint data. 0..512 bytes. Empty = all."""
+    @property
+    def more_parent_keys(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+        """Also the records whose parent has one of these keys. It requires `parent_key`. At most 1000, of 1..512 bytes each."""
     def __init__(
         self,
         *,
@@ -97,9 +101,10 @@ class ListRecordsRequest(google.protobuf.message.Message):
         exclude_inbox: builtins.bool = ...,
         match_causes: builtins.bool = ...,
         parent_key: builtins.str = ...,
+        more_parent_keys: collections.abc.Iterable[builtins.str] | None = ...,
     ) -> None: ...
     def HasField(self, field_name: typing_extensions.Literal["_operation", b"_operation", "operation", b"operation"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing_extensions.Literal["_operation", b"_operation", "error_contains", b"error_contains", "exclude_inbox", b"exclude_inbox", "group", b"group", "key_contains", b"key_contains", "match_causes", b"match_causes", "namespace", b"namespace", "older_than_ms", b"older_than_ms", "operation", b"operation", "page_size", b"page_size", "page_token", b"page_token", "parent_key", b"parent_key", "started_after_ms", b"started_after_ms", "started_before_ms", b"started_before_ms", "states", b"states"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["_operation", b"_operation", "error_contains", b"error_contains", "exclude_inbox", b"exclude_inbox", "group", b"group", "key_contains", b"key_contains", "match_causes", b"match_causes", "more_parent_keys", b"more_parent_keys", "namespace", b"namespace", "older_than_ms", b"older_than_ms", "operation", b"operation", "page_size", b"page_size", "page_token", b"page_token", "parent_key", b"parent_key", "started_after_ms", b"started_after_ms", "started_before_ms", b"started_before_ms", "states", b"states"]) -> None: ...
     def WhichOneof(self, oneof_group: typing_extensions.Literal["_operation", b"_operation"]) -> typing_extensions.Literal["operation"] | None: ...
 
 global___ListRecordsRequest = ListRecordsRequest
@@ -116,6 +121,7 @@ class ListRecordsResponse(google.protobuf.message.Message):
     SUPPORTS_SEARCH_FIELD_NUMBER: builtins.int
     SUPPORTS_MAYBE_EXECUTED_FIELD_NUMBER: builtins.int
     SUPPORTS_PARENT_FIELD_NUMBER: builtins.int
+    SUPPORTS_MORE_PARENTS_FIELD_NUMBER: builtins.int
     @property
     def records(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[onceward.v1.types_pb2.Record]:
         """The records. `fencing_token` is 0 for a role below `operator`, and checkpoint data is empty for `observer`. An
@@ -134,6 +140,8 @@ class ListRecordsResponse(google.protobuf.message.Message):
     """True if the sidecar sets `Record.maybe_executed`, and groups by it."""
     supports_parent: builtins.bool
     """True if the sidecar supports `parent_key`."""
+    supports_more_parents: builtins.bool
+    """True if the sidecar supports `more_parent_keys`."""
     def __init__(
         self,
         *,
@@ -143,8 +151,9 @@ class ListRecordsResponse(google.protobuf.message.Message):
         supports_search: builtins.bool = ...,
         supports_maybe_executed: builtins.bool = ...,
         supports_parent: builtins.bool = ...,
+        supports_more_parents: builtins.bool = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing_extensions.Literal["next_page_token", b"next_page_token", "records", b"records", "supports_filters", b"supports_filters", "supports_maybe_executed", b"supports_maybe_executed", "supports_parent", b"supports_parent", "supports_search", b"supports_search"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["next_page_token", b"next_page_token", "records", b"records", "supports_filters", b"supports_filters", "supports_maybe_executed", b"supports_maybe_executed", "supports_more_parents", b"supports_more_parents", "supports_parent", b"supports_parent", "supports_search", b"supports_search"]) -> None: ...
 
 global___ListRecordsResponse = ListRecordsResponse
 
