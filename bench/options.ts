@@ -99,7 +99,7 @@ npm run bench -- --against DIR [options]
   inbox           the inbox's CPU per event and its memory with a large backlog;
                   its calls to Redis, also of the build of --against;
                   --only accepts parts: ${INBOX_PARTS.join(", ")}
-  outbox          the outbox's deliveries per second beside Graphile Worker, and its time and memory with a large
+  outbox          the outbox's rates and delay beside Graphile Worker, and its time and memory with a large
                   backlog; accepts --against; --only accepts stores: ${STORES.join(", ")}
   encryption      the sidecar's CPU with and without encryption
   postgres        the PostgreSQL store's CPU beside INSERT … ON CONFLICT and UPDATE, and with the two largest record

@@ -19,8 +19,10 @@ export interface Subject {
   readonly pid: number;
   readonly redisPid?: number | undefined;
   readonly database: string;
-  /** SQL that publishes each `body` of the relation `events`. */
+  /** SQL that publishes each `body` of the relation `events`. Those with the same `stream` are sent one at a time. */
   readonly publish: string;
+  /** SQL to run after a backlog is published. */
+  readonly prepare?: string;
   /** SQL that makes any cleanup due, and returns the `count` of the remaining rows. */
   readonly cleanUp: string;
 }
@@ -50,10 +52,10 @@ export async function startGraphile({ workspace, server, targetUrl }: Setup): Pr
     name,
     pid: started.pid,
     database,
-    // Statistics from between two rounds describe an empty table, which would put it at a disadvantage.
     publish: `SELECT count(*) FROM graphile_worker.add_jobs(ARRAY(
-      SELECT ('post', body, NULL, NULL, NULL, NULL, NULL, NULL)::graphile_worker.job_spec FROM events));
-      ANALYZE graphile_worker._private_jobs`,
+      SELECT ('post', body, stream, NULL, NULL, NULL, NULL, NULL)::graphile_worker.job_spec FROM events))`,
+    // Statistics from between two rounds describe an empty table, which would put it at a disadvantage.
+    prepare: "ANALYZE graphile_worker._private_jobs",
     cleanUp: "SELECT count(*) FROM graphile_worker.jobs",
   };
 }
@@ -87,7 +89,7 @@ export async function startOutbox({ workspace, server, targetUrl }: Setup, optio
     pid,
     redisPid: redis?.pid,
     database,
-    publish: "INSERT INTO onceward_outbox (topic, body) SELECT 'orders', body FROM events",
+    publish: "INSERT INTO onceward_outbox (topic, stream, body) SELECT 'orders', stream, body FROM events",
     cleanUp: "UPDATE onceward_outbox SET check_at = now() WHERE check_at > now(); SELECT count(*) FROM onceward_outbox",
   };
 }

@@ -5,6 +5,8 @@ import type { AddressInfo } from "node:net";
 /** An HTTP target that must receive each expected event exactly once. An event is a JSON object with a numeric `id`. */
 export class Target implements Disposable {
   readonly #pending = new Set<number>();
+  /** While it is set, it gets the `performance.now()` of each arrival, by id. */
+  arrivals: Map<number, number> | undefined;
   #nextId = 0;
   #unexpected: number | undefined;
   readonly #server = createServer({ keepAliveTimeout: 0 }, (incoming, response) => {
@@ -15,6 +17,7 @@ export class Target implements Disposable {
     incoming.on("end", () => {
       const { id } = JSON.parse(text);
       if (!this.#pending.delete(id)) this.#unexpected = id;
+      this.arrivals?.set(id, performance.now());
       response.end();
     });
   });
