@@ -1,4 +1,5 @@
 import { it } from "vitest";
+import { RedisServer } from "../../support/redis-server.ts";
 import { callsOf, event, eventually, onBothStores, openLab, openReceiver, PATH } from "./lab.ts";
 
 onBothStores("many idle queues", (store) => {
@@ -25,4 +26,46 @@ onBothStores("many idle queues", (store) => {
     expect(target.ids().sort()).toEqual(["a", "b"]);
     expect(steps.filter(([{ source }]) => source !== PATH)).toHaveLength(topics.length);
   });
+
+  it("cost the store one poll, one status and one trim a second", async (context) => {
+    const topics = Array.from({ length: 9 }, (_, n) => ({ name: `idle-${n}`, targets: ["a"] }));
+    const targets = { a: { url: (await openReceiver(context)).url, sign: "none" } };
+    const options = { webhook: { targets: ["a"] }, targets, isPaused: true, override: () => ({ random: () => 0.5 }) };
+    const lab = await openLab(context, store(), options);
+    await lab.restart({ ...options, file: { topics: topics.map((one) => ({ ...one, namespace: lab.namespace })) } });
+    const inbox = await lab.inbox();
+    const [steps, statuses, trims] = ["step", "sources", "trim"].map((name) => callsOf(inbox, name));
+    const startedAt = performance.now();
+    await lab.dispatch();
+    await eventually(() => trims.length >= 4);
+    const seconds = (performance.now() - startedAt) / 1000;
+    // Each kind of call is also made at the start. A slow machine only makes fewer calls.
+    context.expect(steps.length).toBeLessThanOrEqual(10 + seconds);
+    context.expect(statuses.length + trims.length).toBeLessThanOrEqual(2 * (seconds + 2));
+  });
+});
+
+it("an idle sidecar takes its share of another sidecar's backlog", async (context) => {
+  const redis = await RedisServer.start();
+  context.onTestFinished(() => redis.remove());
+  const target = await openReceiver(context);
+  const released = Promise.withResolvers();
+  target.respond = () => released.promise.then(() => 200);
+  const settings = (name: string) => ({
+    webhook: { targets: ["a"], namespace: "shared" },
+    targets: { a: { url: `${target.url}/${name}`, sign: "none", concurrency: 2, timeout: "1h" } },
+    // Only the upkeep can wake the queue before the test ends.
+    override: () => ({ random: () => 10_000 }),
+    isPaused: true,
+  });
+  const idle = await openLab(context, redis.url(), settings("idle"));
+  const busy = await openLab(context, redis.url(), settings("busy"));
+  const steps = callsOf(await idle.inbox(), "step");
+  await Promise.all([idle.dispatch(), busy.dispatch()]);
+  await eventually(() => steps.length > 0);
+  await busy.accept(..."abcdef".split("").map((id) => event(id)));
+  const senders = () => target.received.map(({ url }) => url).sort();
+  await eventually(() => context.expect(senders()).toEqual(["/in/busy", "/in/busy", "/in/idle", "/in/idle"]));
+  released.resolve();
+  await eventually(() => context.expect(target.ids().sort()).toEqual([..."abcdef"]));
 });
