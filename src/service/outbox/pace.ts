@@ -1,0 +1,32 @@
+/** How long the relay pauses after a poll that found nothing. Times are in ms, on any monotonic clock. */
+
+/** An old snapshot keeps deleted rows in the index, and every poll passes over them. Slow polls therefore get rarer. */
+export const PAUSE_PER_POLL_TIME = 20;
+const PAUSE_MS_MAX = 5000;
+/** After new rows, more are likely. The pause starts at this share of `poll`, and adds as much of the time since. */
+const BUSY_SHARE = 1 / 16;
+
+export class PollPace {
+  readonly #idleMs: number;
+  /** The durations of the last two polls. One slow poll says little. */
+  #pollMs = [0, 0];
+  #publishedAt = Number.NEGATIVE_INFINITY;
+
+  /** @param idleMs the setting `poll` */
+  constructor(idleMs: number) {
+    this.#idleMs = idleMs;
+  }
+
+  notePoll(durationMs: number): void {
+    this.#pollMs = [...this.#pollMs.slice(1), durationMs];
+  }
+
+  notePublished(now: number): void {
+    this.#publishedAt = now;
+  }
+
+  pauseMs(now: number): number {
+    const wanted = Math.min(this.#idleMs, BUSY_SHARE * (this.#idleMs + now - this.#publishedAt));
+    return Math.max(wanted, Math.min(PAUSE_PER_POLL_TIME * Math.min(...this.#pollMs), PAUSE_MS_MAX));
+  }
+}
