@@ -7,13 +7,14 @@ import type { SourceSettings } from "../../src/service/inbox/hub.ts";
 import { wasDeliveredWithOtherBody } from "../../src/service/outbox/reused-key.ts";
 
 const TOPIC = { namespace: "shop", source: "orders", targets: ["a", "b"] } as unknown as SourceSettings;
-const EVENT = { details: { key: "k" }, digest: "new" } as IncomingEvent;
 
 /** Only the second target has a record. */
-function compareWith(fields: object): Promise<boolean> {
+function compareWith(fields: object, { type = "created", order = "arrival" } = {}): Promise<boolean> {
   const get = async ({ operation }: RecordAddress) =>
     operation === "orders#b" ? { kind: "found", record: { state: "succeeded", ...fields } } : { kind: "not_found" };
-  return wasDeliveredWithOtherBody({ store: { get } } as unknown as ServiceDeps, TOPIC, EVENT);
+  const deps = { store: { get }, inbox: { target: () => ({ events: ["created"] }) } } as unknown as ServiceDeps;
+  const event = { details: { key: "k", stream: "s", type }, digest: "new" } as IncomingEvent;
+  return wasDeliveredWithOtherBody(deps, { ...TOPIC, order }, event);
 }
 
 it.for([
@@ -28,4 +29,10 @@ it.for([
 
 it("does not guess while the record's encryption key is missing", async () => {
   await expect(compareWith({ unreadable: new OncewardError("KEY_MISSING", "no key") })).rejects.toThrow("no key");
+});
+
+it("ignores a target that filters the event out, unless the event has to advance its stream", async () => {
+  const record = { result: { metadata: [["webhook-sha256", "old"]] } };
+  expect(await compareWith(record, { type: "paid" })).toBe(false);
+  expect(await compareWith(record, { type: "paid", order: "next" })).toBe(true);
 });

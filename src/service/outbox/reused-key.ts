@@ -1,3 +1,4 @@
+import { needsQueueing } from "../../domain/inbox/filter.ts";
 import { streamDetails } from "../../domain/inbox/records.ts";
 import { DIGEST_METADATA } from "../../domain/inbox/response.ts";
 import { isFinished } from "../../domain/record.ts";
@@ -12,12 +13,15 @@ import type { SourceSettings } from "../inbox/hub.ts";
  * @throws {OncewardError} if a record cannot be read for now. A guess could drop the event as a duplicate.
  */
 export async function wasDeliveredWithOtherBody(
-  deps: Pick<ServiceDeps, "store">,
-  { namespace, source, targets }: SourceSettings,
-  { details: { key, stream }, digest }: IncomingEvent,
+  deps: Pick<ServiceDeps, "store" | "inbox">,
+  { namespace, source, targets, order }: SourceSettings,
+  { details: { key, stream, type }, digest }: IncomingEvent,
 ): Promise<boolean> {
   const details = { key, ...(stream !== undefined && streamDetails(source, stream)) };
-  const records = targets.map((target) => deliveryRecord(deps, { namespace, source, target }, { details }, ""));
+  // Only a target that would get this event could drop it.
+  const event = { type, order: stream === undefined ? undefined : order };
+  const queuedFor = targets.filter((name) => needsQueueing(deps.inbox.target(name), event));
+  const records = queuedFor.map((target) => deliveryRecord(deps, { namespace, source, target }, { details }, ""));
   return (await Promise.all(records)).some(({ outcome }) => {
     if (outcome.kind !== "found" || !isFinished(outcome.record)) return false;
     const { result, unreadable } = outcome.record;
