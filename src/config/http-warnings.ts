@@ -1,5 +1,7 @@
 /** Proxy settings that are valid but probably wrong. `serve` logs these warnings, and `onceward config` prints them. */
 
+import { X509Certificate } from "node:crypto";
+import { systemClock } from "../base/clock.ts";
 import { readKeyFile } from "./jwks.ts";
 import type { Settings } from "./settings.ts";
 import { STORE_TRAITS } from "./store-setting.ts";
@@ -15,6 +17,7 @@ export interface ConfigWarning extends Hint {
 /** @param isNamespaceSet whether `http_namespace` is set explicitly, even if to `default` */
 export function proxyWarnings(settings: Settings, isNamespaceSet: boolean): readonly ConfigWarning[] {
   const warnings = [...keyFileWarnings(settings.http.jwks), ...tokenWarnings(settings), ...keyWarnings(settings)];
+  warnings.push(...certificateWarnings(settings));
   const warn = (name: string, text: string) => warnings.push({ name, text: `${name} ${text}` });
   if (settings.http_observations !== "" && !settings.http.routes.some(({ mode }) => mode === "observe")) {
     warn("ONCEWARD_HTTP_OBSERVATIONS", "has no effect: no route in http.routes has mode: observe");
@@ -92,4 +95,13 @@ function keyWarnings({ targets }: Settings): readonly ConfigWarning[] {
       return { name, text: `${name} can be equal for two events, and the target would drop one. Use event:delivery` };
     }),
   );
+}
+
+function certificateWarnings({ targets }: Settings): readonly ConfigWarning[] {
+  return [...targets.values()].flatMap((target) => {
+    const end = target.tls.cert && new X509Certificate(target.tls.cert).validToDate;
+    if (!end || end.getTime() > systemClock.now()) return [];
+    const name = `targets.${target.name}.certificate`;
+    return { name, text: `${name} expired at ${end.toISOString()}: renew it`, failsCheck: true };
+  });
 }

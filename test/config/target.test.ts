@@ -113,6 +113,24 @@ it.each([
   expect(read(fields).problems).toEqual([expect.stringMatching(expected)]);
 });
 
+it.each([
+  [
+    "2021-01-01",
+    [{ text: "targets.audit.certificate expired at 2021-01-01T00:00:00.000Z: renew it", failsCheck: true }],
+  ],
+  ["2049-01-01", []],
+])("a certificate that ends on %s fails the check if it has expired, but not the startup", (day, expected) => {
+  const { certificate, privateKey } = CA.issue("sidecar", { notAfter: new Date(day) });
+  const audit = {
+    url: "https://localhost/",
+    sign: "none",
+    certificate: file(certificate),
+    private_key: file(privateKey),
+  };
+  const path = file(JSON.stringify({ topics: [{ name: "orders", targets: ["audit"] }], targets: { audit } }));
+  expect(loadSettings({ ONCEWARD_CONFIG: path }, parseYaml).hints).toMatchObject(expected);
+});
+
 it("reads one file with certificate and key, as Windows saves it", () => {
   const both = file(Buffer.from(`\ufeff${FIRST.privateKey}${FIRST.certificate}`.replaceAll("\n", "\r\n"), "utf16le"));
   expect(read({ ca: both, certificate: both, private_key: both }).problems).toEqual([]);

@@ -9,6 +9,7 @@ import { authority } from "../../support/certificates.ts";
 import { event, eventually, openLab, openReceiver, QUICK } from "./lab.ts";
 
 const STORES = { embedded: embeddedStore, Redis: () => shardedStore(0), PostgreSQL: postgresStore };
+const REJECTED = "the target: TLS alert: certificate required. Check the client certificate";
 const TOKENS = { first: "Zq7tokenOfTheFirst", second: "Vx3secondsOwnToken" };
 
 /** A target that requires a client certificate, and the files that a sidecar needs for it. */
@@ -54,7 +55,7 @@ it.each(Object.keys(STORES).flatMap((kind) => ["plain", "encrypted"].map((mode) 
     const env = mode === "encrypted" ? keySettings(folder()) : {};
     const lab = await openLab({ onTestFinished }, store.url, { ...settings(plain), env });
     await lab.accept(event("waiting"));
-    await eventually(() => expect(JSON.stringify(lab.logged)).toContain("certificate required"));
+    await eventually(() => expect(JSON.stringify(lab.logged)).toContain(REJECTED));
     await lab.reload(settings(whole));
     await lab.settled();
     await lab.accept(event("invalid"));

@@ -154,7 +154,7 @@ onBothStores("a url target", (store) => {
     const [webhook, target] = [{ targets: ["audit"] }, { ...QUICK, url: audit.url, sign: "none" }];
     const lab = await openLab(context, store(), { webhook, targets: { audit: target } });
     await lab.accept(event("a"));
-    const cause = expect.stringMatching(/^cannot connect to the target: unable to verify/);
+    const cause = expect.stringMatching(/^cannot connect to the target: unable to verify.* this target's ca$/);
     await eventually(() => expect(lab.logged).toContainEqual(expect.objectContaining({ target: "audit", cause })));
     writeFileSync(join(lab.folder, "ca.pem"), ca.certificate);
     await lab.reload({ webhook, targets: { audit: { ...target, ca: join(lab.folder, "ca.pem") } } });
