@@ -1,4 +1,5 @@
 import { it } from "vitest";
+import { sleep } from "../../../src/base/wait.ts";
 import { RedisServer } from "../../support/redis-server.ts";
 import { callsOf, event, eventually, onBothStores, openLab, openReceiver, PATH } from "./lab.ts";
 
@@ -45,7 +46,7 @@ onBothStores("many idle queues", (store) => {
   });
 });
 
-it("an idle sidecar takes its share of another sidecar's backlog", async (context) => {
+it("an idle sidecar takes its share of another sidecar's backlog, even during a long trim", async (context) => {
   const redis = await RedisServer.start();
   context.onTestFinished(() => redis.remove());
   const target = await openReceiver(context);
@@ -60,9 +61,10 @@ it("an idle sidecar takes its share of another sidecar's backlog", async (contex
   });
   const idle = await openLab(context, redis.url(), settings("idle"));
   const busy = await openLab(context, redis.url(), settings("busy"));
-  const steps = callsOf(await idle.inbox(), "step");
+  const inbox = Object.assign(await idle.inbox(), { trim: () => sleep(10).then(() => ({ deleted: 1, more: true })) });
+  const trims = callsOf(inbox, "trim");
   await Promise.all([idle.dispatch(), busy.dispatch()]);
-  await eventually(() => steps.length > 0);
+  await eventually(() => trims.length > 1);
   await busy.accept(..."abcdef".split("").map((id) => event(id)));
   const senders = () => target.received.map(({ url }) => url).sort();
   await eventually(() => context.expect(senders()).toEqual(["/in/busy", "/in/busy", "/in/idle", "/in/idle"]));
