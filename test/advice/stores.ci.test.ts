@@ -94,21 +94,28 @@ it("a search by parent hides checkpoint data, as find does", async () => {
   expect(await list(OUTER.key)).toMatchObject({ records: [{ checkpoint: { data: "" } }] });
 });
 
-it.each(STORES)("find lists ten inner calls among 15,000 unfinished records of the %s store", async (name) => {
-  const { call, address } = await readySidecar(await newStore(name));
-  const outer = { operation: "pay", key: "invoice-17" };
-  await call("IdempotencyService/Begin", { address: outer, leaseMs: 10 * MINUTE });
-  for (let part = 0; part < 10; part++) {
-    for (const batch of [0, 1, 2]) {
-      const keys = Array.from({ length: 500 }, (_, n) => `other-${part}-${batch}-${n}`);
-      await call("IdempotencyService/BeginBatch", { items: keys.map((key) => ({ address: { key } })) });
+it.each(STORES)(
+  "find lists ten inner calls among 15,000 unfinished records of the %s store",
+  async (name) => {
+    const { call, address } = await readySidecar(await newStore(name));
+    const outer = { operation: "pay", key: "invoice-17" };
+    await call("IdempotencyService/Begin", { address: outer, leaseMs: 10 * MINUTE });
+    for (let part = 0; part < 10; part++) {
+      for (const batch of [0, 1, 2]) {
+        const keys = Array.from({ length: 500 }, (_, n) => `other-${part}-${batch}-${n}`);
+        await call("IdempotencyService/BeginBatch", { items: keys.map((key) => ({ address: { key } })) });
+      }
+      await call("IdempotencyService/Begin", {
+        address: { operation: `part-${part}`, key: `k${part}` },
+        parent: outer,
+      });
     }
-    await call("IdempotencyService/Begin", { address: { operation: `part-${part}`, key: `k${part}` }, parent: outer });
-  }
-  const { stdout } = await operatorAt(address).type("onceward find invoice-17");
-  expect(new Set(stdout.match(/part-\d/g)).size).toBe(10);
-  expect(stdout).not.toContain("stopped early");
-}, 180_000);
+    const { stdout } = await operatorAt(address).type("onceward find invoice-17");
+    expect(new Set(stdout.match(/part-\d/g)).size).toBe(10);
+    expect(stdout).not.toContain("stopped early");
+  },
+  180_000,
+);
 
 it.each([
   [{ moreParentKeys: ["a"] }, "requires parent_key"],

@@ -134,7 +134,7 @@ it("names each index that is missing or invalid, and accepts a renamed one", asy
   const table = open();
   expect(await table.doubts()).toEqual([]);
   await sql("UPDATE pg_index SET indisvalid = false WHERE indexrelid = 'kept'::regclass");
-  expect(await table.doubts()).toEqual([expect.stringContaining("for kept rows is missing")]);
+  expect(await table.doubts()).toEqual([expect.stringContaining("no index for kept rows")]);
   await sql("DROP INDEX onceward_outbox_topic_coalesce_id_idx, onceward_outbox_topic_idx");
   expect(await table.doubts()).toEqual([expect.stringContaining("for new and kept and rejected rows")]);
 });

@@ -16,7 +16,7 @@ export function selectDoubts(name: string): string {
 /** Each partition needs the indexes, whether or not its parent has them. */
 function missingIndexes(name: string, table: string): string {
   const wanted = Object.entries(INDEXES).map(([state, pattern]) => `('${state}', '${pattern}')`);
-  const doubt = `the index for %s rows is missing, which slows the relay: see "onceward schema --outbox ${name}"`;
+  const doubt = `there is no index for %s rows, which slows the relay: see "onceward schema --outbox ${name}"`;
   return `SELECT format(${escapeLiteral(doubt)}, string_agg(state, ' and ')) AS doubt
     FROM (VALUES ${wanted.join(", ")}) wanted (state, pattern) WHERE EXISTS (
       SELECT FROM pg_class part WHERE relkind = 'r'
