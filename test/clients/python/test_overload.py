@@ -4,6 +4,7 @@ import asyncio
 from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
 
 import pytest
+from support import example
 
 from onceward import NotRun, testing
 from onceward._transport import begin_window, sidecar
@@ -287,3 +288,21 @@ def test_a_timeout_does_not_scan_the_whole_backlog():
         mailbox.retire()
     assert mailbox.ended
     assert Counted.checks < 3 * len(answers)
+
+
+async def test_the_readme_bounds_a_burst_and_runs_each_item_once(aclient, key):
+    names = {"asyncio": asyncio}
+    exec(example("burst", "README.md"), names)
+    running, peaks, charged = set(), [], []
+
+    async def charge(item):
+        charged.append(item)
+
+    async def handle(item):
+        running.add(item)
+        peaks.append(len(running))
+        await aclient.once("charge", f"{key}-{item}", charge, item)
+        running.remove(item)
+
+    await names["for_each"](range(450), handle)
+    assert (max(peaks), sorted(charged)) == (200, list(range(450)))
