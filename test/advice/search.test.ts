@@ -60,12 +60,15 @@ it("does not search for a key that is too long for a parent", async () => {
 /** Three pages of one record each. `versions` says which sidecar serves each call. */
 function searchPages(records: readonly Stored[], versions: (call: number) => string) {
   let calls = 0;
-  const listRecords = async ({ parentKey, moreParentKeys, pageToken }) => {
+  const listRecords = async (request: { parentKey: string; moreParentKeys: string[]; pageToken: string }) => {
+    const { parentKey, moreParentKeys, pageToken } = request;
     const version = versions(calls++);
     const keys = version === "0.9.0" ? [parentKey, ...moreParentKeys] : [parentKey];
     const page = Number(pageToken);
     return {
-      records: records.filter(({ parent }, n) => n % 3 === page && (version < "0.8" || keys.includes(parent?.key))),
+      records: records.filter(
+        ({ parent }, n) => n % 3 === page && (version < "0.8" || keys.includes(parent?.key ?? "")),
+      ),
       nextPageToken: page < 2 ? String(page + 1) : "",
       supportsParent: version > "0.8",
       supportsMoreParents: version === "0.9.0",
@@ -80,7 +83,7 @@ const FAMILY = ["b", "c", "d"].flatMap((key) => [record(key, "a"), record(`${key
 it.each([
   ["once per level", () => "0.9.0", 9],
   ["once per call on 0.8.0", () => "0.8.0", 21],
-  ["again if one page came from 0.8.0", (call) => (call === 4 ? "0.8.0" : "0.9.0"), 12],
+  ["again if one page came from 0.8.0", (call: number) => (call === 4 ? "0.8.0" : "0.9.0"), 12],
 ])("finds the same inner calls, and scans %s", async (_, versions, expected) => {
   const { search, calls } = searchPages(FAMILY, versions);
   const { inner, isIncomplete } = await search.innerOf([record("a")]);

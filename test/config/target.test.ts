@@ -28,14 +28,14 @@ const pair = () => ({ certificate: file(FIRST.certificate), private_key: file(FI
 const ENVIRONMENT = { SECRET: "a value of some length", TOKEN: "t0ken", WHOLE: "Bearer t0ken" };
 
 function read(fields: object, name = "audit") {
-  const problems = [];
+  const problems: string[] = [];
   const webhook = { path: "/hooks", scheme: "github", secrets: "env:SECRET", targets: [name] };
   const targets = { [name]: { ...(name === "audit" && { url: "https://localhost/", sign: "none" }), ...fields } };
   const inbox = readInbox({ targets }, readWebhooks([webhook], ENVIRONMENT, problems), ENVIRONMENT, problems);
   return { problems: problems.map((text) => text.replace(`targets.${name}.`, "")), target: inbox.targets.get(name) };
 }
 
-it.each([
+it.each<readonly [object, RegExp]>([
   [{ "X-Id": "event:name" }, /^headers: X-Id must be one of event:id, event:delivery, .*event:sequence$/],
   [{ "ce-specversion": 1 }, /^headers: ce-specversion must be .* use text:VALUE or event:FIELD$/],
   [{ Authorization: "Basic env:TOKEN" }, /Only Bearer may precede it/],
@@ -45,7 +45,7 @@ it.each([
   [{ Authorization: "text:t0ken" }, /Authorization may be a credential.*: use env:NAME or file:PATH$/],
   [{ "X-API-KEY": "text:t0ken" }, /X-API-KEY may be a credential/],
   [{ "Idempotency-Key": "text:1" }, /Idempotency-Key must differ for each event: use event:delivery$/],
-  ...["", "a\r\nb: c", "Zürich", "x".repeat(8193)].map((text) => [
+  ...["", "a\r\nb: c", "Zürich", "x".repeat(8193)].map((text): [object, RegExp] => [
     { "X-City": `text:${text}` },
     /^headers: X-City must have one line of at most 8192 printable ASCII characters after text:$/,
   ]),
@@ -138,8 +138,8 @@ it("reads one file with certificate and key, as Windows saves it", () => {
 
 it("reads the TLS files again after 10 s, and keeps the CA or the pair while its files are invalid", () => {
   const paths = { ca: file(CA.certificate), ...pair() };
-  const { target } = read(paths);
-  const logged = [];
+  const target = read(paths).target ?? expect.unreachable();
+  const logged: string[] = [];
   const files = new SecretFiles(openLogger({ level: "warn", out: { write: (line) => void logged.push(line) } }));
   const now = vi.spyOn(performance, "now");
   onTestFinished(() => now.mockRestore());

@@ -14,7 +14,7 @@ function compareWith(fields: object, { type = "created", order = "arrival" } = {
     operation === "orders#b" ? { kind: "found", record: { state: "succeeded", ...fields } } : { kind: "not_found" };
   const deps = { store: { get }, inbox: { target: () => ({ events: ["created"] }) } } as unknown as ServiceDeps;
   const event = { details: { key: "k", stream: "s", type }, digest: "new" } as IncomingEvent;
-  return wasDeliveredWithOtherBody(deps, { ...TOPIC, order }, event);
+  return wasDeliveredWithOtherBody(deps, { ...TOPIC, order } as SourceSettings, event);
 }
 
 it.for([

@@ -1,6 +1,8 @@
 /** A target with a token, a client certificate, event headers and `dead_letter_on`, on every store. */
 import { writeFileSync } from "node:fs";
+import type { Server } from "node:https";
 import { join } from "node:path";
+import type { TLSSocket } from "node:tls";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { folder } from "../../copy/lab.ts";
 import { keySettings } from "../../encryption/keys.ts";
@@ -15,29 +17,29 @@ const TOKENS = { first: "Zq7tokenOfTheFirst", second: "Vx3secondsOwnToken" };
 /** A target that requires a client certificate, and the files that a sidecar needs for it. */
 async function openTarget() {
   const receiver = await openReceiver({ onTestFinished }, authority("unused").issue("localhost"));
-  receiver.server.requestCert = true;
-  receiver.server.rejectUnauthorized = true;
+  const server = Object.assign(receiver.server as Server, { requestCert: true, rejectUnauthorized: true });
   const path = folder();
   const files = { ca: join(path, "ca.crt"), certificate: join(path, "tls.crt"), private_key: join(path, "tls.key") };
   const secrets = Object.values(TOKENS).map((token) => token.slice(0, 10));
-  const trusted = [];
+  const trusted: string[] = [];
   /** Both sides get a new CA. Open connections stay. */
   const rotate = (name: keyof typeof TOKENS) => {
     const ca = authority(`CA of ${name}`);
-    const [server, client] = ["localhost", name].map((subject) => ca.issue(subject));
+    const own = ca.issue("localhost");
+    const client = ca.issue(name);
     trusted.push(ca.certificate);
-    receiver.server.setSecureContext({ cert: server.certificate, key: server.privateKey, ca: trusted });
+    server.setSecureContext({ cert: own.certificate, key: own.privateKey, ca: trusted });
     writeFileSync(files.ca, ca.certificate);
     writeFileSync(files.certificate, client.certificate);
     writeFileSync(files.private_key, client.privateKey);
     writeFileSync(join(path, "token"), `${TOKENS[name]}\n`);
-    secrets.push(client.privateKey.split("\n")[2]);
+    secrets.push(client.privateKey.split("\n")[2] ?? "");
   };
   rotate("first");
   const headers = { Authorization: `Bearer file:${path}/token`, "Event-Key": "event:key", "X-Region": "text:eu" };
-  const seen = [];
+  const seen: string[] = [];
   receiver.respond = ({ id, headers: got }, response) => {
-    const { CN } = response.socket.getPeerCertificate().subject;
+    const { CN } = (response.socket as TLSSocket).getPeerCertificate().subject;
     seen.push([got["event-key"], got["x-region"], CN, got.authorization].join(" "));
     response.writeHead(id === "invalid" ? 422 : 200).end(`eu: ${got.authorization}`);
   };
@@ -47,10 +49,10 @@ async function openTarget() {
 
 const settings = (audit: object) => ({ webhook: { targets: ["audit"] }, targets: { audit } });
 
-it.each(Object.keys(STORES).flatMap((kind) => ["plain", "encrypted"].map((mode) => [kind, mode])))(
-  "the settings apply after a reload, and no credential is logged or stored: %s, %s",
-  async (kind, mode) => {
-    const store = await STORES[kind]();
+it.each(Object.entries(STORES).flatMap(([kind, open]) => ["plain", "encrypted"].map((mode) => ({ kind, mode, open }))))(
+  "the settings apply after a reload, and no credential is logged or stored: $kind, $mode",
+  async ({ mode, open }) => {
+    const store = await open();
     const { seen, secrets, plain, whole } = await openTarget();
     const env = mode === "encrypted" ? keySettings(folder()) : {};
     const lab = await openLab({ onTestFinished }, store.url, { ...settings(plain), env });
@@ -72,7 +74,7 @@ it("a new token, certificate and CA apply without a reload, although the old con
   const { receiver, seen, rotate, whole } = await openTarget();
   const lab = await openLab({ onTestFinished }, undefined, settings({ ...whole, concurrency: 1 }));
   const { respond } = receiver;
-  const queued = Promise.withResolvers();
+  const queued = Promise.withResolvers<void>();
   receiver.respond = (request, response) => queued.promise.then(() => respond(request, response));
   await lab.accept(event("a"));
   await eventually(() => receiver.received.length > 0);

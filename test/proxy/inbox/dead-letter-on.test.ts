@@ -5,7 +5,7 @@ import { WHO } from "../../support/operator.ts";
 
 const TARGET = { dead_letter_on: [410, 422], max_attempts: 0 };
 const REDRIVE = { ...ORDERS, ...WHO };
-const invalid = ({ body }) => (String(body).startsWith("invalid") ? 422 : 200);
+const invalid = ({ body }: { body: Buffer }) => (String(body).startsWith("invalid") ? 422 : 200);
 
 onBothStores("dead_letter_on", (open) => {
   it("makes an ordinary dead letter after one request, and the stream continues", async () => {
@@ -42,8 +42,11 @@ onBothStores("dead_letter_on", (open) => {
 
   it("retries another status, and a listed one with Retry-After", async () => {
     const lab = await open({ target: TARGET });
-    const responses = [[400], [422, { "Retry-After": "0" }], [500], [422]];
-    lab.receiver.respond = (_, response) => void response.writeHead(...responses.shift()).end();
+    const statuses = [400, 422, 500, 422];
+    lab.receiver.respond = (_, response) => {
+      if (statuses.length === 3) response.setHeader("Retry-After", "0");
+      return statuses.shift();
+    };
     await lab.enqueue("e1");
     await lab.settle({ dead: 1 });
     expect(lab.receiver.attempts()).toEqual(["@1", "@2", "@3", "@4"]);

@@ -1,6 +1,7 @@
 /** A target's `event:` and `text:` headers. */
 import { readFileSync } from "node:fs";
-import { HTTP } from "cloudevents";
+import type { IncomingHttpHeaders } from "node:http";
+import { type CloudEvent, HTTP } from "cloudevents";
 import { expect, it } from "vitest";
 import { parse } from "yaml";
 import { openLab as openTopic } from "../../service/inbox/lab.ts";
@@ -18,34 +19,34 @@ const FROM_APP = {
 };
 const LARGE = "x".repeat(300_000);
 
-function fieldsOf({ headers }) {
-  const own = Object.entries(headers).filter(([name]) => /^event[-_]/.test(name));
-  return Object.fromEntries(own.map(([name, value]) => [name.slice("event-".length), decodeURIComponent(value)]));
+function fieldsOf(request: { headers: IncomingHttpHeaders } | undefined) {
+  const own = Object.entries(request?.headers ?? {}).filter(([name]) => /^event[-_]/.test(name));
+  return Object.fromEntries(own.map(([name, value]) => [name.slice("event-".length), decodeURIComponent(`${value}`)]));
 }
 
 it("a CloudEvents SDK reads a delivery that has the manual's headers", async () => {
   const page = readFileSync(new URL("../../../docs/reference/targets.md", import.meta.url), "utf8");
-  const lab = await openTopic({ target: parse(/### CloudEvents.*?```yaml([^`]*)/s.exec(page)[1]) });
+  const lab = await openTopic({ target: parse(/### CloudEvents.*?```yaml([^`]*)/s.exec(page)?.[1] ?? "") });
   const data = { type: "order.paid", city: "Zürich" };
   await lab.client().enqueue("orders", "e1", data, { namespace: lab.namespace, stream: "order 17" });
   await lab.settle();
-  const [received] = lab.accepted;
-  const read = HTTP.toEvent({ headers: received.headers, body: received.body.toString() });
+  const received = lab.accepted[0] ?? expect.unreachable();
+  const read = HTTP.toEvent({ headers: received.headers, body: received.body.toString() }) as CloudEvent;
   expect(read.validate()).toBe(true);
   const id = received.headers["webhook-id"];
   expect(read).toMatchObject({ specversion: "1.0", id, source: "orders", type: "order.paid", data });
-  expect(decodeURIComponent(read.subject)).toBe("order 17");
+  expect(decodeURIComponent(read.subject ?? "")).toBe("order 17");
 });
 
 it("users' text arrives whole and adds no header, at the longest that a topic allows", async () => {
   const lab = await openTopic({ topic: { order: "newer" }, target: { headers: ALL } });
   const start = ' a\r\nX-Injected: "1"+%41\t😀';
-  const [key, stream, type] = [512, 256, 256].map((bytes) => start + "é".repeat((bytes - 28) / 2));
+  const [key = "", stream, type] = [512, 256, 256].map((bytes) => start + "é".repeat((bytes - 28) / 2));
   const sequence = 2n ** 63n - 1n;
   await lab.client().enqueue("orders", key, { type }, { namespace: lab.namespace, stream, sequence });
   await lab.settle();
   expect(fieldsOf(lab.accepted[0])).toMatchObject({ source: "orders", key, stream, type, sequence: String(sequence) });
-  expect(lab.accepted[0].headers).not.toHaveProperty("x-injected");
+  expect(lab.accepted[0]?.headers).not.toHaveProperty("x-injected");
 });
 
 it("a value that the event lacks is omitted, but a sequence number of 0 is sent", async () => {
@@ -57,10 +58,10 @@ it("a value that the event lacks is omitted, but a sequence number of 0 is sent"
   await lab.restart({ topic: { order: "newer" }, target: { headers: ALL } });
   await lab.enqueue("first", "t", 0);
   await lab.settle();
-  const [plain, byArrival, first] = lab.accepted.map(fieldsOf);
+  const [plain = {}, byArrival = {}, first] = lab.accepted.map(fieldsOf);
   expect(Object.keys(plain)).toEqual(["id", "delivery", "source", "key"]);
   expect(Object.keys(byArrival)).toEqual(["id", "delivery", "source", "key", "stream"]);
-  expect(first.sequence).toBe("0");
+  expect(first?.sequence).toBe("0");
 });
 
 it("the delivery key survives a retry and a redrive, and differs by event, target and replay run", async () => {
@@ -102,7 +103,7 @@ it("a large webhook gets its type, which is stored if the header was set before 
   await lab.accept(sendNow("standard", { type: "invoice.paid", LARGE }, "before"));
   await lab.restart({ ...settings(ALL), isPaused: true });
   await lab.accept(sendNow("standard", { type: "invoice.paid", LARGE }, "after"));
-  const { items } = await (await lab.inbox()).events(lab.queue(), { limit: 10 });
+  const { items } = await (await lab.inbox()).events(lab.queue(), { limit: 10, cursor: "" });
   const stored = Object.fromEntries(items.map(({ details }) => [details.key, details.type]));
   expect(stored).toEqual({ before: undefined, after: "invoice.paid" });
   await lab.dispatch();
@@ -121,7 +122,7 @@ it("a webhook has the sender's id and stream, and a long stream's digest", async
   }
   const [short, ...long] = audit.received.map(fieldsOf);
   expect(short).toMatchObject({ source: PATH, key: "a", type: "push", stream: "short" });
-  expect(short.sequence).toBe("1785251365000000001");
+  expect(short?.sequence).toBe("1785251365000000001");
   expect([...new Set(long.map(({ stream }) => stream))]).toEqual(Array(2).fill(expect.stringMatching(/^sha256:/)));
 });
 
@@ -135,8 +136,8 @@ it("a sender cannot supply such a header, in any spelling, even if the event lac
   const forged = ["x-github-line", "x-github-own-zone", "x-github-own_zone", "x-region", "x_region"];
   await lab.accept(event("a", {}, Object.fromEntries(forged.map((name) => [name, "forged"]))));
   await lab.settled();
-  const matching = ({ received }, names: RegExp) =>
-    Object.entries(received[0].headers).filter(([name]) => names.test(name));
+  const matching = ({ received }: typeof audit, names: RegExp) =>
+    Object.entries(received[0]?.headers ?? {}).filter(([name]) => names.test(name));
   expect(matching(audit, /line|zone/)).toEqual([["x-github-own_zone", "eu"]]);
   expect(matching(lab.upstream, /region/)).toEqual([["x-region", "eu"]]);
 });

@@ -35,7 +35,9 @@ onBothStores("many idle queues", (store) => {
     const lab = await openLab(context, store(), options);
     await lab.restart({ ...options, file: { topics: topics.map((one) => ({ ...one, namespace: lab.namespace })) } });
     const inbox = await lab.inbox();
-    const [steps, statuses, trims] = ["step", "sources", "trim"].map((name) => callsOf(inbox, name));
+    const steps = callsOf(inbox, "step");
+    const statuses = callsOf(inbox, "sources");
+    const trims = callsOf(inbox, "trim");
     const startedAt = performance.now();
     await lab.dispatch();
     await eventually(() => trims.length >= 4);
@@ -50,7 +52,7 @@ it("an idle sidecar takes its share of another sidecar's backlog, even during a 
   const redis = await RedisServer.start();
   context.onTestFinished(() => redis.remove());
   const target = await openReceiver(context);
-  const released = Promise.withResolvers();
+  const released = Promise.withResolvers<void>();
   target.respond = () => released.promise.then(() => 200);
   const settings = (name: string) => ({
     webhook: { targets: ["a"], namespace: "shared" },

@@ -73,7 +73,7 @@ it("gives a slot back at once if the record's shard is down", async (context) =>
 
 it("a tenant's burst in eight streams does not delay another tenant", async () => {
   const lab = await openTopic({ target: FOREVER });
-  const burst = Promise.withResolvers();
+  const burst = Promise.withResolvers<void>();
   lab.respond = ({ body }) => (String(body) === "other" ? 200 : burst.promise.then(() => 200));
   await Promise.all(ids(100).map((id, n) => lab.enqueue(id, `tenant-7/${n % 8}`)));
   await lab.enqueue("other", "tenant-8/0");

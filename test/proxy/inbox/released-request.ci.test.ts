@@ -28,7 +28,7 @@ it.skipIf(tree === undefined)("a webhook and a topic's event reach each kind of 
     sender: { ...target("sender"), sign: "sender" },
   };
   const topics = [{ name: "orders", targets: ["standard", "none"] }];
-  const requests = [];
+  const requests: string[] = [];
   for (const receiver of [audit, upstream]) {
     receiver.respond = ({ method, url, body }, { req: { rawHeaders } }) => {
       const lines = rawHeaders.map((text, n) => (n % 2 === 0 ? `${text}: ` : `${text}\n`)).join("");
@@ -52,6 +52,6 @@ it.skipIf(tree === undefined)("a webhook and a topic's event reach each kind of 
       .map((text) => text.replace(sidecar.ready.http, "the proxy"))
       .sort();
   };
-  const released = await requestsOf(tree.path, "released");
+  const released = await requestsOf(tree?.path ?? "", "released");
   expect(await requestsOf(ROOT, "current")).toEqual(released);
 });
