@@ -8,7 +8,8 @@ const KEEP: Verdict = { kind: "keep", pending: ["a"] };
 const RESTORE: Verdict = { kind: "restore", pending: ["a"] };
 const REJECT: Verdict = { kind: "reject", pending: ["a"], error: "too old" };
 const row = (id: string, isMarked = false) => ({ id, isMarked }) as OutboxRow;
-const store = (state: string) => ({ shards: [{ state } as ShardStatus], gaps: [] });
+const GAPS = [{ shard: "main", from: epochMs(0), to: epochMs(1) }];
+const status = (state: string, gaps: typeof GAPS = []) => ({ shards: [{ state } as ShardStatus], gaps });
 
 function open(sampled = ["orders"]) {
   const calls: string[] = [];
@@ -17,26 +18,38 @@ function open(sampled = ["orders"]) {
     sample: async (_: string, kind: string) => (calls.push(kind) ? [row("1")] : []),
     markAll: async () => (calls.push("mark") && table.isBusy ? undefined : 7),
   };
-  const recovery = new Recovery(table, sampled);
-  return { recovery, calls, table, probe: (verdict = KEEP) => recovery.probe("orders", async () => verdict) };
+  const store = { now: status("serving"), status: () => store.now };
+  const recovery = new Recovery(table, store, sampled);
+  recovery.noteStore();
+  return { recovery, calls, table, store, probe: (verdict = KEEP) => recovery.probe("orders", async () => verdict) };
 }
 
 it("checks the newest rows at startup, after an outage and after a gap window, and otherwise one row", async () => {
-  const { recovery, calls, probe } = open();
-  const gaps = [{ shard: "main", from: epochMs(0), to: epochMs(1) }];
-  const [up, down] = [store("serving"), store("unavailable")];
-  for (const statuses of [[up], [up], [down, up], [{ ...up, gaps }]]) {
-    for (const status of statuses) recovery.noteStore(status);
+  const { recovery, calls, store, probe } = open();
+  const up = status("serving");
+  for (const statuses of [[up], [up], [status("unavailable"), up], [status("serving", GAPS)]]) {
+    for (store.now of statuses) recovery.noteStore();
     expect(await probe()).toBeUndefined();
   }
   expect([calls, recovery.unsettled.size]).toEqual([["newest", "any", "newest", "newest"], 0]);
 });
 
+it("checks the newest rows if the store reports its gap only during the check of one row", async () => {
+  const { recovery, calls, store, probe } = open();
+  await probe();
+  const held = await recovery.probe("orders", async () => {
+    store.now = status("serving", GAPS);
+    return calls.at(-1) === "newest" ? RESTORE : KEEP;
+  });
+  expect([held?.changed, calls]).toEqual([7, ["newest", "any", "newest", "mark"]]);
+});
+
 it("relays nothing while the sample cannot be checked, and then checks the newest rows", async () => {
   const { recovery, calls, probe } = open();
+  await probe();
   const held = await recovery.probe("orders", () => Promise.reject(new Error("down")));
   expect([held, [...recovery.unsettled]]).toEqual([{ changed: 0, obstacle: "down" }, ["orders"]]);
-  expect([await probe(), calls]).toEqual([undefined, ["any", "newest"]]);
+  expect([await probe(), calls]).toEqual([undefined, ["newest", "any", "newest"]]);
 });
 
 it.for([RESTORE, REJECT])("remembers a sample's $kind until no other sidecar has the topic", async (verdict) => {
@@ -45,7 +58,7 @@ it.for([RESTORE, REJECT])("remembers a sample's $kind until no other sidecar has
   expect([await probe(verdict), [...recovery.unsettled]]).toEqual([{ changed: 0, obstacle: "" }, ["orders"]]);
   table.isBusy = false;
   expect([await probe(), await probe()]).toEqual([{ changed: 7, obstacle: "" }, undefined]);
-  expect(calls).toEqual(["any", "mark", "mark", "any"]);
+  expect(calls).toEqual(["newest", "mark", "mark", "any"]);
 });
 
 it("restores only marked rows, and marks the topic for any other lost row", async () => {
