@@ -13,7 +13,7 @@ export function causeOf(error: unknown): string {
   if (alert !== undefined && ABOUT_CLIENT.test(alert)) {
     // A metric's label shows the system's code.
     const systemCode = code === "EPROTO" ? ` (${code})` : "";
-    return `TLS alert: ${alert}${systemCode}. Check the client certificate in this target's certificate and private_key`;
+    return `TLS alert: ${alert}${systemCode}. Check the client certificate: this target's certificate and private_key`;
   }
   if (UNTRUSTED.test(code)) return `${message}. Check this target's ca`;
   // Connecting to a name with several addresses fails with an error that has only a code.

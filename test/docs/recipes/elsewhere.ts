@@ -16,6 +16,7 @@ export const ELSEWHERE: Readonly<Record<string, readonly [test: string, blocks: 
   "README.md#onceward": [NO_EFFECT, 1],
   "clients/go/README.md#install": [NO_EFFECT, 1],
   "clients/java/README.md#install": [NO_EFFECT, 1],
+  "clients/python/README.md#concurrency": [NO_EFFECT, 1],
   "clients/python/README.md#python-client": [NO_EFFECT, 1],
   "clients/typescript/README.md#oncewardclient": [NO_EFFECT, 1],
   "clients/typescript/README.md#results-and-fingerprints": [NO_EFFECT, 1],
