@@ -33,7 +33,7 @@ export function tablesOf(variants: readonly Variant[], rows: Record<"small" | "l
   const delays = variants.map(({ name, streams, delaysMs }) => {
     const sorted = delaysMs.toSorted((a, b) => a - b);
     const ms = [0.5, 0.95].map((share) => whole(percentile(sorted, share)));
-    return [name, ...ms, whole(rows.stream / median(streams, "seconds"))];
+    return [name, ...ms, streams.length > 0 ? whole(rows.stream / median(streams, "seconds")) : ""];
   });
   const growth = variants.flatMap(({ name, samples, large }) => {
     if (large === undefined) return [];

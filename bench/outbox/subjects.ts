@@ -19,8 +19,9 @@ export interface Subject {
   readonly pid: number;
   readonly redisPid?: number | undefined;
   readonly database: string;
-  /** SQL that publishes each `body` of the relation `events`. Those with the same `stream` are sent one at a time. */
+  /** SQL that publishes each `body` of the relation `events`, in its `stream` if `hasStreams`. */
   readonly publish: string;
+  readonly hasStreams: boolean;
   /** SQL to run after a backlog is published. */
   readonly prepare?: string;
   /** SQL that makes any cleanup due, and returns the `count` of the remaining rows. */
@@ -53,7 +54,9 @@ export async function startGraphile({ workspace, server, targetUrl }: Setup): Pr
     pid: started.pid,
     database,
     publish: `SELECT count(*) FROM graphile_worker.add_jobs(ARRAY(
-      SELECT ('post', body, stream, NULL, NULL, NULL, NULL, NULL)::graphile_worker.job_spec FROM events))`,
+      SELECT ('post', body, NULL, NULL, NULL, NULL, NULL, NULL)::graphile_worker.job_spec FROM events))`,
+    // With its default settings, a named queue ran 3 jobs a second, which would take most of the run.
+    hasStreams: false,
     // Statistics from between two rounds describe an empty table, which would put it at a disadvantage.
     prepare: "ANALYZE graphile_worker._private_jobs",
     cleanUp: "SELECT count(*) FROM graphile_worker.jobs",
@@ -90,6 +93,7 @@ export async function startOutbox({ workspace, server, targetUrl }: Setup, optio
     redisPid: redis?.pid,
     database,
     publish: "INSERT INTO onceward_outbox (topic, stream, body) SELECT 'orders', stream, body FROM events",
+    hasStreams: true,
     cleanUp: "UPDATE onceward_outbox SET check_at = now() WHERE check_at > now(); SELECT count(*) FROM onceward_outbox",
   };
 }

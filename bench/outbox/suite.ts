@@ -41,7 +41,8 @@ export async function outbox(options: Options, suiteDeps: SuiteDeps): Promise<Su
     const phase = `round ${round} of ${rounds}`;
     for (const { subject, samples, streams, delaysMs } of round % 2 === 0 ? runs.toReversed() : runs) {
       samples.push(await measureBacklog(subject, { rows: small }, phase, deps));
-      streams.push(await measureBacklog(subject, { rows: stream, isOrdered: true }, `${phase}, one stream`, deps));
+      const ordered = { rows: stream, isOrdered: true };
+      if (subject.hasStreams) streams.push(await measureBacklog(subject, ordered, `${phase}, one stream`, deps));
       delaysMs.push(...(await measureDelays(subject, { rows: SINGLE_ROWS, seed: options.seed + round }, phase, deps)));
     }
   }
