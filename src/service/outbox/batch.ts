@@ -14,6 +14,11 @@ export interface BatchOutcome {
   readonly obstacle: string;
 }
 
+/** Keeps each stream in order: its rows share one line. Each row without a stream has its own, and waits for none. */
+export function linesByStream(rows: readonly OutboxRow[]): Iterable<readonly OutboxRow[]> {
+  return Map.groupBy(rows, (row) => (row.stream === "" ? row : row.stream)).values();
+}
+
 /**
  * Lines run concurrently, and the rows of each in turn. A line stops at its first failure, because a full inbox may
  * reject a large row and accept the next.
