@@ -81,8 +81,8 @@ describe("the manual", () => {
     expect(released.filter((target) => !isThere("docs/README.md", target))).toEqual([]);
   });
 
-  it("names only source files that exist in the design decisions and CONTRIBUTING.md", () => {
-    const named = sources("docs/adr/*.md", "CONTRIBUTING.md").flatMap(({ text }) =>
+  it("names only source files that exist in the pages for contributors", () => {
+    const named = sources("docs/adr/*.md", "docs/architecture.md", "CONTRIBUTING.md").flatMap(({ text }) =>
       [...text.matchAll(/`((?:src|test|scripts|clients|charts)\/[\w./-]*)`/g)].map(([, path = ""]) => path),
     );
     expect(named).not.toEqual([]);

@@ -6,14 +6,14 @@ import { ROOT } from "./followed.ts";
 /** A row that names a file, and then a word that is in it. */
 const ROW = /^\|.*?\| `([^`]+\.[a-z]+)` \| `([^`]+)` \|/;
 
-const rows = readFileSync(join(ROOT, "CONTRIBUTING.md"), "utf8")
+const rows = readFileSync(join(ROOT, "docs/architecture.md"), "utf8")
   .split("\n")
   .flatMap((line) => {
     const [, file, word] = ROW.exec(line) ?? [];
     return file === undefined || word === undefined ? [] : [[file, word] as const];
   });
 
-describe("the way through the code that CONTRIBUTING.md shows", () => {
+describe("the way through the code that the architecture page shows", () => {
   it.each(rows)("leads to %s, which has %s", (file, word) => {
     expect(existsSync(join(ROOT, file))).toBe(true);
     expect(readFileSync(join(ROOT, file), "utf8")).toContain(word);
