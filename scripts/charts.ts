@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import { parse } from "yaml";
 import { SETTINGS } from "../src/config/settings.ts";
+import { code, type Row, table } from "./support/markdown.ts";
 
 /** A value as its schema says it, as far as a table needs it. */
 interface Schema {
@@ -39,17 +40,17 @@ export function librarySchema(): string {
 export function valuesTable(chart: string): string {
   const values = parse(readFileSync(`charts/${chart}/values.yaml`, "utf8"));
   const schema: Schema = JSON.parse(readFileSync(`charts/${chart}/values.schema.json`, "utf8"));
-  return ["| value | default | meaning |", "|---|---|---|", ...rowsOf(schema, values, [])].join("\n");
+  return table(["value", "default", "meaning"], rowsOf(schema, values, []));
 }
 
-function rowsOf({ properties = {} }: Schema, values: unknown, path: readonly string[]): string[] {
+function rowsOf({ properties = {} }: Schema, values: unknown, path: readonly string[]): Row[] {
   return Object.entries(properties).flatMap(([name, schema]) => {
     if (name === "global") return [];
     const here = [...path, name];
     const value = (values as Readonly<Record<string, unknown>> | undefined)?.[name];
     const inner = Object.keys(value ?? {}).length > 0 ? rowsOf(schema, value, here) : [];
-    if (inner.length > 0) return [`| \`${here.join(".")}\` | | ${schema.description ?? ""} |`, ...inner];
-    return [`| \`${here.join(".")}\` | ${shown(value)} | ${schema.description ?? ""}${choices(schema)} |`];
+    if (inner.length > 0) return [[code(here.join(".")), "", schema.description ?? ""], ...inner];
+    return [[code(here.join(".")), shown(value), `${schema.description ?? ""}${choices(schema)}`]];
   });
 }
 

@@ -3,10 +3,11 @@ import { dashboard } from "../monitoring/source/dashboard.ts";
 import { metricsPage } from "../monitoring/source/metrics-page.ts";
 import { rulesFile } from "../monitoring/source/rules.ts";
 import { ERRORS } from "../src/base/errors.ts";
-import { describeSettings } from "../src/config/describe.ts";
 import { ANNOTATIONS, PREFIX } from "../src/injector/annotations.ts";
 import { LIBRARY_SCHEMA, librarySchema, valuesTable } from "./charts.ts";
 import { cliPage } from "./cli-page.ts";
+import { configurationPage } from "./configuration-page.ts";
+import { code, table } from "./support/markdown.ts";
 
 /** A page that is written by the program itself, so that it cannot say anything else than the program does. */
 export interface Document {
@@ -27,7 +28,7 @@ const COPIES: Readonly<Record<string, string>> = {
 
 const WRITTEN: readonly Document[] = [
   { path: "docs/reference/cli.md", render: cliPage },
-  { path: "docs/reference/configuration.md", render: describeSettings },
+  { path: "docs/reference/configuration.md", render: configurationPage },
   { path: "docs/reference/errors.md", render: describeErrors },
   { path: "docs/reference/metrics.md", render: metricsPage },
   { path: "monitoring/grafana-dashboard.json", render: dashboard },
@@ -54,8 +55,8 @@ const PARTS: Readonly<Record<string, () => string>> = {
 };
 
 function annotationsTable(): string {
-  const rows = Object.entries(ANNOTATIONS).map(([name, { meaning }]) => `| \`${PREFIX}${name}\` | ${meaning} |`);
-  return ["| annotation | meaning |", "|---|---|", ...rows].join("\n");
+  const rows = Object.entries(ANNOTATIONS).map(([name, { meaning }]) => [code(`${PREFIX}${name}`), meaning]);
+  return table(["annotation", "meaning"], rows);
 }
 
 function fill(path: string): string {
@@ -68,9 +69,9 @@ function fill(path: string): string {
 }
 
 function describeErrors(): string {
-  const rows = Object.entries(ERRORS).map(
-    ([reason, { status, meaning, remedy }]) => `| \`${reason}\` | \`${status}\` | ${meaning} | ${remedy} |`,
-  );
+  const rows = Object.entries(ERRORS).map(([reason, { status, meaning, remedy }]) => {
+    return [code(reason), code(status), meaning, remedy];
+  });
   return [
     "# Errors",
     "",
@@ -83,9 +84,7 @@ function describeErrors(): string {
     "Only errors from the gRPC library itself have no details: an exceeded deadline, a message over 4 MiB, an",
     "unknown RPC or a broken connection.",
     "",
-    "| reason | gRPC status | what happened | what to do |",
-    "|---|---|---|---|",
-    ...rows,
+    table(["reason", "gRPC status", "what happened", "what to do"], rows),
     "",
   ].join("\n");
 }

@@ -1,3 +1,4 @@
+import { code, type Row, table } from "../../scripts/support/markdown.ts";
 import { REJECTIONS } from "../../src/telemetry/access.ts";
 import { NOTABLE } from "../../src/telemetry/call-counters.ts";
 import { HTTP_ANSWERS } from "../../src/telemetry/http-counters.ts";
@@ -47,9 +48,7 @@ The ops listener, \`ONCEWARD_OPS_LISTEN\`, serves over HTTP:
 To export traces and metrics by OTLP as well, set the standard OpenTelemetry variables. Without them, the
 OpenTelemetry SDK is not loaded.
 
-| variable | effect |
-|---|---|
-${rows(VARIABLES)}
+${namesTable(["variable", "effect"], VARIABLES)}
 
 An unsupported variable or value is logged at startup, along with the fallback.
 
@@ -58,9 +57,7 @@ full. A Grafana dashboard and Prometheus alerts are in [monitoring](../../monito
 
 ## Common queries
 
-| question | PromQL |
-|---|---|
-${QUESTIONS.map(questionRow).join("\n")}
+${table(["question", "PromQL"], QUESTIONS.map(questionRow))}
 
 ## Metrics
 
@@ -84,45 +81,31 @@ In Prometheus, dots become underscores: \`onceward.namespace\` is
 \`${prometheusLabel("onceward.namespace")}\`. The namespace is the only attribute that
 clients control. No metric or span contains a key or a payload; for logs, see [Stored data](data.md#logs).
 
-| attribute | meaning |
-|---|---|
-${rows(ATTRIBUTES)}
+${namesTable(["attribute", "meaning"], ATTRIBUTES)}
 
 \`onceward.event\` is one of:
 
-| event | meaning |
-|---|---|
-${rows(NOTABLE)}
+${namesTable(["event", "meaning"], NOTABLE)}
 
 \`onceward.rejection\` is one of:
 
-| reason | meaning |
-|---|---|
-${rows(REJECTIONS)}
+${namesTable(["reason", "meaning"], REJECTIONS)}
 
 \`onceward.webhook.result\` is one of:
 
-| result | meaning |
-|---|---|
-${rows(WEBHOOK_RESULTS)}
+${namesTable(["result", "meaning"], WEBHOOK_RESULTS)}
 
 \`onceward.inbox.result\` is one of these in \`onceward.inbox.events\`:
 
-| result | meaning |
-|---|---|
-${rows(ACCEPT_RESULTS)}
+${namesTable(["result", "meaning"], ACCEPT_RESULTS)}
 
 In \`onceward.inbox.deliveries\` it is one of:
 
-| result | meaning |
-|---|---|
-${rows(DELIVERY_RESULTS)}
+${namesTable(["result", "meaning"], DELIVERY_RESULTS)}
 
 \`onceward.http.answer\` is one of:
 
-| value | meaning |
-|---|---|
-${rows(HTTP_ANSWERS)}
+${namesTable(["value", "meaning"], HTTP_ANSWERS)}
 
 ## Traces
 
@@ -159,9 +142,7 @@ POST /orders/{id}/refunds                   server span: the method and the rout
 
 ### Span attributes
 
-| attribute | meaning |
-|---|---|
-${rows(SPAN_ATTRIBUTES)}
+${namesTable(["attribute", "meaning"], SPAN_ATTRIBUTES)}
 
 ## Alerts
 
@@ -173,9 +154,7 @@ about one sidecar also keeps \`pod\` and \`instance\`, and its summary names the
 \`pod\` label. If you collect metrics another way, add these labels there. Each alert's \`runbook_url\` annotation
 links to its procedure in the [runbook](../runbook.md).
 
-| alert | severity | when | what to do |
-|---|---|---|---|
-${RULES.map(alertRow).join("\n")}
+${table(["alert", "severity", "when", "what to do"], RULES.map(alertRow))}
 `;
 }
 
@@ -187,23 +166,25 @@ function metricSection(metric: Metric): string {
   return `### \`${name}\`\n${kind}, \`${unit}\`; in Prometheus \`${scraped}\`. ${meaning}${by}${buckets}\n`;
 }
 
-function rows(table: Readonly<Record<string, string>>): string {
-  return Object.entries(table)
-    .map(([name, meaning]) => `| \`${name}\` | ${meaning} |`)
-    .join("\n");
+function namesTable(header: Row, meanings: Readonly<Record<string, string>>): string {
+  const rows = Object.entries(meanings).map(([name, meaning]) => [code(name), meaning]);
+  return table(header, rows);
 }
 
-function questionRow([question, expression]: (typeof QUESTIONS)[number]): string {
-  return `| ${question} | ${code(expression)} |`;
+function questionRow([question, expression]: (typeof QUESTIONS)[number]): Row {
+  return [question, code(expression)];
 }
 
-function alertRow({ name, section, severity, summary, remedy }: Rule): string {
-  const texts = `${summary} | ${remedy}`.replaceAll(SIDECAR_NAME, "<pod>");
-  const link = `[\`${name}\`](../runbook.md#${section})`;
-  return `| ${link} | ${severity} | ${texts.replaceAll(/\{\{ \$(?:labels\.)?(\w+) \}\}/g, "<$1>")} |`;
+function alertRow({ name, section, severity, summary, remedy }: Rule): Row {
+  return [`[${code(name)}](../runbook.md#${section})`, severity, withPlaceholders(summary), withPlaceholders(remedy)];
 }
 
-/** In a table a bar ends the cell, inside code too. */
-function code(expression: string): string {
-  return `\`${expression.replaceAll("|", "\\|")}\``;
+/** Shows each value of a Prometheus template as `<name>`, and leaves out the queries that look values up. */
+function withPlaceholders(template: string): string {
+  const text = template
+    .replaceAll(SIDECAR_NAME, "<pod>")
+    .replace(/\{\{ (?:\$labels\.|\.Labels\.|\$)(?:onceward_(?:inbox_)?)?(\w+) \}\}/g, "<$1>")
+    .replace(/\{\{ (?:range .*?|end) \}\}/g, "");
+  if (text.includes("{{")) throw new Error(`withPlaceholders does not know a template action in: ${text}`);
+  return text;
 }

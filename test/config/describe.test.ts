@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { describeSettings, settingsTable } from "../../src/config/describe.ts";
+import { configurationPage, settingsTable } from "../../scripts/configuration-page.ts";
 import { loadSettings, variableName } from "../../src/config/load.ts";
 import { POLICIES, SETTINGS } from "../../src/config/settings.ts";
 
@@ -18,7 +18,7 @@ describe("docs/reference/configuration.md", () => {
       meaning.replaceAll("`", ""),
     ]);
     expect(told).toEqual(expected);
-    expect(describeSettings()).toContain(settingsTable());
+    expect(configurationPage()).toContain(settingsTable());
   });
 
   it("marks those that a namespace may set for itself", () => {

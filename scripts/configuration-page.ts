@@ -1,16 +1,18 @@
-import { formatJsonPointer } from "../base/json-pointer.ts";
-import { HTTP_PRESETS, type HttpRoute, httpFields, matchFields, PRESET_DEFAULTS, routeFields } from "./http-routes.ts";
-import { limitFields, topicFields } from "./inbox.ts";
-import { INJECTOR_SETTINGS, injectorVariable } from "./injector-settings.ts";
-import { variableName } from "./load.ts";
-import { outboxFields } from "./outbox.ts";
-import type { Setting } from "./setting.ts";
-import { POLICIES, SETTINGS } from "./settings.ts";
-import { targetFields } from "./target.ts";
-import { showDuration } from "./values.ts";
-import { hmacFields, tokenFields } from "./webhook-custom.ts";
-import { type EventField, SENDERS } from "./webhook-senders.ts";
-import { fieldsOfWebhook } from "./webhooks.ts";
+/** Generates docs/reference/configuration.md from the tables of settings. */
+import { formatJsonPointer } from "../src/base/json-pointer.ts";
+import { HTTP_PRESETS, type HttpRoute, httpFields, matchFields, PRESET_DEFAULTS, routeFields } from "../src/config/http-routes.ts";
+import { limitFields, topicFields } from "../src/config/inbox.ts";
+import { INJECTOR_SETTINGS, injectorVariable } from "../src/config/injector-settings.ts";
+import { variableName } from "../src/config/load.ts";
+import { outboxFields } from "../src/config/outbox.ts";
+import type { Setting } from "../src/config/setting.ts";
+import { POLICIES, SETTINGS } from "../src/config/settings.ts";
+import { targetFields } from "../src/config/target.ts";
+import { showDuration } from "../src/config/values.ts";
+import { hmacFields, tokenFields } from "../src/config/webhook-custom.ts";
+import { type EventField, SENDERS } from "../src/config/webhook-senders.ts";
+import { fieldsOfWebhook } from "../src/config/webhooks.ts";
+import { code, table } from "./support/markdown.ts";
 
 const PRESET_MEANINGS: Readonly<Record<HttpRoute["preset"], string>> = {
   ietf: "The IETF `Idempotency-Key` draft. Errors are `application/problem+json`.",
@@ -20,49 +22,48 @@ const PRESET_MEANINGS: Readonly<Record<HttpRoute["preset"], string>> = {
 
 /** Describes every setting as a row of a Markdown table. */
 export function settingsTable(): string {
-  const rows = Object.entries(SETTINGS).map(([name, { default: fallback, meaning }]) => {
-    const policy = name in POLICIES ? "yes" : "";
-    return `| \`${variableName(name)}\` | ${fallback === "" ? "–" : `\`${fallback}\``} | ${policy} | ${meaning} |`;
+  const rows = Object.entries(SETTINGS).map(([name, one]) => {
+    return [code(variableName(name)), defaultOf(one), name in POLICIES ? "yes" : "", one.meaning];
   });
-  return ["| environment | default | per namespace | meaning |", "|---|---|---|---|", ...rows].join("\n");
+  return table(["environment", "default", "per namespace", "meaning"], rows);
+}
+
+function defaultOf(one: Setting<unknown>): string {
+  return one.default === "" ? "–" : code(one.default);
 }
 
 function injectorSettingsTable(): string {
-  const rows = Object.entries(INJECTOR_SETTINGS).map(([name, { default: fallback, meaning }]) => {
-    return `| \`${injectorVariable(name)}\` | \`${fallback}\` | ${meaning} |`;
+  const rows = Object.entries(INJECTOR_SETTINGS).map(([name, one]) => {
+    return [code(injectorVariable(name)), defaultOf(one), one.meaning];
   });
-  return ["| environment | default | meaning |", "|---|---|---|", ...rows].join("\n");
+  return table(["environment", "default", "meaning"], rows);
 }
 
 function fieldsTable(fields: Readonly<Record<string, Setting<unknown>>>): string {
-  const rows = Object.entries(fields).map(([name, { default: fallback, meaning }]) => {
-    return `| \`${name}\` | ${fallback === "" ? "–" : `\`${fallback}\``} | ${meaning} |`;
-  });
-  return ["| field | default | meaning |", "|---|---|---|", ...rows].join("\n");
+  const rows = Object.entries(fields).map(([name, one]) => [code(name), defaultOf(one), one.meaning]);
+  return table(["field", "default", "meaning"], rows);
 }
 
 function presetsTable(): string {
   const rows = HTTP_PRESETS.map((name) => {
-    const defaults = Object.entries(PRESET_DEFAULTS[name] ?? {}).map(([field, value]) => `\`${field}: ${value}\``);
-    return `| \`${name}\` | ${defaults.join(", ") || "–"} | ${PRESET_MEANINGS[name]} |`;
+    const defaults = Object.entries(PRESET_DEFAULTS[name] ?? {}).map(([field, value]) => code(`${field}: ${value}`));
+    return [code(name), defaults.join(", ") || "–", PRESET_MEANINGS[name]];
   });
-  return ["| preset | changed defaults | meaning |", "|---|---|---|", ...rows].join("\n");
+  return table(["preset", "changed defaults", "meaning"], rows);
 }
 
 function showEventField({ kind, names }: EventField): string {
-  return (kind === "json" ? [formatJsonPointer(names)] : names).map((name) => `\`${name}\``).join(" or ");
+  return (kind === "json" ? [formatJsonPointer(names)] : names).map(code).join(" or ");
 }
 
 function sendersTable(): string {
   const rows = Object.entries(SENDERS).map(([name, { secretName, id, type, waitMs }]) => {
-    const wait = showDuration(waitMs);
-    return `| \`${name}\` | ${secretName} | ${showEventField(id)} | ${showEventField(type)} | \`${wait}\` |`;
+    return [code(name), secretName, showEventField(id), showEventField(type), code(showDuration(waitMs))];
   });
-  return ["| scheme | secret | event id | event type | default `wait` |", "|---|---|---|---|---|", ...rows].join("\n");
+  return table(["scheme", "secret", "event id", "event type", "default `wait`"], rows);
 }
 
-/** Writes `docs/reference/configuration.md` from the table of settings. */
-export function describeSettings(): string {
+export function configurationPage(): string {
   return `# Configuration
 
 Generated from \`src/config/settings.ts\` by \`npm run generate\`; do not edit.
