@@ -4,9 +4,11 @@ import { metricsPage } from "../monitoring/source/metrics-page.ts";
 import { rulesFile } from "../monitoring/source/rules.ts";
 import { ERRORS } from "../src/base/errors.ts";
 import { ANNOTATIONS, PREFIX } from "../src/injector/annotations.ts";
+import { apiPage } from "./api-page.ts";
 import { LIBRARY_SCHEMA, librarySchema, valuesTable } from "./charts.ts";
 import { cliPage } from "./cli-page.ts";
 import { configurationPage } from "./configuration-page.ts";
+import type { ProtoFile } from "./support/descriptors.ts";
 import { code, table } from "./support/markdown.ts";
 
 /** A page that is written by the program itself, so that it cannot say anything else than the program does. */
@@ -14,7 +16,7 @@ export interface Document {
   /** Where it belongs, from the project's folder. */
   readonly path: string;
   /** The whole text, with a newline at the end. */
-  readonly render: () => string;
+  readonly render: (protos: readonly ProtoFile[]) => string;
 }
 
 /** Pages with parts that are generated. */
@@ -27,6 +29,7 @@ const COPIES: Readonly<Record<string, string>> = {
 };
 
 const WRITTEN: readonly Document[] = [
+  { path: "docs/reference/api.md", render: apiPage },
   { path: "docs/reference/cli.md", render: cliPage },
   { path: "docs/reference/configuration.md", render: configurationPage },
   { path: "docs/reference/errors.md", render: describeErrors },

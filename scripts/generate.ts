@@ -52,20 +52,20 @@ function produce(folder: string): void {
   for (const name of COPIED) cpSync(join(ROOT, "src/api", name), join(folder, CLIENT, name));
   for (const { path, render } of DOCUMENTS) {
     mkdirSync(join(folder, dirname(path)), { recursive: true });
-    writeFileSync(join(folder, path), render());
+    writeFileSync(join(folder, path), render(files));
   }
 }
 
-/** Writes the descriptors of all that a sidecar speaks, and hands them out without their comments. */
+/** Writes the descriptors of all that a sidecar speaks, and returns them. */
 function describe(descriptors: string): readonly ProtoFile[] {
   const folder = mkdtempSync(join(tmpdir(), "onceward-described-"));
   try {
-    const [sources, plain] = [join(folder, "proto"), join(folder, "files.json")];
+    const [sources, json] = [join(folder, "proto"), join(folder, "files.json")];
     cpSync(join(ROOT, "proto/onceward"), join(sources, "onceward"), { recursive: true });
     for (const [name, path] of Object.entries(STANDARD)) cpSync(join(ROOT, path), join(sources, name));
     tool("buf", ["build", sources, "--as-file-descriptor-set", "-o", descriptors]);
-    tool("buf", ["build", sources, "--as-file-descriptor-set", "--exclude-source-info", "-o", plain]);
-    return JSON.parse(readFileSync(plain, "utf8")).file;
+    tool("buf", ["build", sources, "--as-file-descriptor-set", "-o", json]);
+    return JSON.parse(readFileSync(json, "utf8")).file;
   } finally {
     rmSync(folder, { recursive: true });
   }

@@ -2,9 +2,26 @@
 
 /** A file of a descriptor set. What is empty is left out. */
 export interface ProtoFile {
+  /** Its path below `proto/`. */
+  readonly name: string;
   readonly package: string;
   readonly messageType?: readonly MessageType[];
   readonly service?: readonly { readonly name: string; readonly method: readonly Method[] }[];
+  readonly sourceCodeInfo?: { readonly location: readonly Location[] };
+}
+
+interface Location {
+  readonly path?: readonly number[];
+  readonly leadingComments?: string;
+}
+
+/** Field numbers in descriptor.proto. A declaration's path has, for each level, one of these and an index. */
+export const TAGS = { message: 4, field: 2, nestedEnum: 4, enumValue: 2, service: 6, method: 2 } as const;
+
+/** The comment above a declaration; empty if it has none. */
+export function commentAt({ sourceCodeInfo }: ProtoFile, path: readonly number[]): string {
+  const location = sourceCodeInfo?.location.find((one) => one.path?.join() === path.join());
+  return (location?.leadingComments ?? "").replace(/^ /gm, "").trim();
 }
 
 export interface MessageType {
