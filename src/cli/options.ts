@@ -26,7 +26,7 @@ export interface AddressOptions {
 
 export const DEFAULT_ADDRESS = "127.0.0.1:7600";
 const DEFAULT_TIMEOUT = durationMs(5000);
-const TIMEOUT_MS_MAX = 600_000;
+export const TIMEOUT_MS_MAX = 600_000;
 /** Highest uint64. */
 const TOKEN_MAX = 2n ** 64n - 1n;
 

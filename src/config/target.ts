@@ -16,7 +16,7 @@ export const NAME_RULE = "up to 63 lowercase letters, digits and . _ -";
  * A server with few workers queues requests, and runs them even after the sidecar has timed out and retried. So the
  * upstream gets as long as on a synchronous path.
  */
-const UPSTREAM_TIMEOUT = durationMs(600_000);
+export const UPSTREAM_TIMEOUT = durationMs(600_000);
 /** An expired credential, a timeout, a request that came too early, and a rate limit. */
 const TEMPORARY_STATUSES = ["401", "408", "425", "429"];
 

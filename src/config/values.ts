@@ -53,9 +53,18 @@ interface Bounds {
   readonly max: number;
 }
 
+/** The bounds of every duration, size and integer schema, which `docs/reference/limits.md` shows. */
+export const BOUNDS = new WeakMap<z.ZodType, Bounds>();
+
+function boundedSchema<T>(bounds: Bounds, parse: (text: string) => T): z.ZodType<T> {
+  const schema = plainInputSchema(parse);
+  BOUNDS.set(schema, bounds);
+  return schema;
+}
+
 /** A duration with its unit, such as `30s` or `24h`. Both bounds are in ms and inclusive. */
 export function duration(bounds: Bounds): z.ZodType<DurationMs> {
-  return plainInputSchema((text) => {
+  return boundedSchema(bounds, (text) => {
     // M may mean minutes or months.
     const [, months] = /^(\d+) ?M$/.exec(text) ?? [];
     if (months !== undefined && bounds.max > DAY) {
@@ -85,7 +94,7 @@ function normalizeTime(text: string): string {
 
 /** A size with its unit, such as `256KiB`. Both bounds are in bytes and inclusive. */
 export function size(bounds: Bounds): z.ZodType<number> {
-  return plainInputSchema((text) => {
+  return boundedSchema(bounds, (text) => {
     // K may mean 1000 or 1024.
     const [, number, unit = ""] = /^(\d+) ?([km])b?$/i.exec(text) ?? [];
     if (number !== undefined) throw new Error(`${text}: write ${number}${unit.toUpperCase()}iB`);
@@ -121,7 +130,7 @@ function parseAmount({ min, max }: Bounds, { text, units, guesses, example }: Am
 }
 
 export function integer({ min, max }: Bounds): z.ZodType<number> {
-  return plainInputSchema((text) => {
+  return boundedSchema({ min, max }, (text) => {
     // YAML and programs may write numbers as 1e3, 1e+06 or 0x10.
     const readings = /^(\d+e\+?\d+|0[xo][\da-f]+)$/i.test(text) ? [Number(text)] : possibleNumbers(text);
     const whole = readings.filter((reading) => Number.isInteger(reading));

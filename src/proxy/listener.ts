@@ -26,7 +26,7 @@ import { openWebhooks } from "./webhooks/webhooks.ts";
 /** How long a connection stays open for the next request, ms: longer than balancers in front keep theirs. */
 const IDLE_MS_MAX = 75_000;
 /** Longest head of a request that is taken, bytes: no shorter than that of any service behind. */
-const HEAD_BYTES_MAX = 256 * 1024;
+export const HEAD_BYTES_MAX = 256 * 1024;
 /** How long a client may take to send a request's headers, ms. Node checks it every 30 s. */
 const HEAD_MS_MAX = 60_000;
 

@@ -13,7 +13,7 @@ import type { RequestScope } from "./scope.ts";
 import { storedRedirect } from "./stored-response.ts";
 
 /** Maximum length of a lease, ms. After a crash of the sidecar, duplicates see "in progress" until the lease lapses. */
-const LEASE_MS_MAX = 10_000;
+export const LEASE_MS_MAX = 10_000;
 
 interface KeyedRequest {
   readonly request: IncomingMessage;

@@ -4,7 +4,7 @@ import { formValues, parseJsonBody } from "../http/content.ts";
 import type { Problem } from "../http/problem.ts";
 
 /** Maximum length of a key, characters. It leaves room for the hash of the client's identity in the record's key. */
-const KEY_LENGTH_MAX = 255;
+export const KEY_LENGTH_MAX = 255;
 const PRINTABLE = /^[ -~]+$/;
 
 /** The key in a header's values; undefined if the header is absent. */
