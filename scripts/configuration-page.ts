@@ -1,6 +1,13 @@
 /** Generates docs/reference/configuration.md from the tables of settings. */
 import { formatJsonPointer } from "../src/base/json-pointer.ts";
-import { HTTP_PRESETS, type HttpRoute, httpFields, matchFields, PRESET_DEFAULTS, routeFields } from "../src/config/http-routes.ts";
+import {
+  HTTP_PRESETS,
+  type HttpRoute,
+  httpFields,
+  matchFields,
+  PRESET_DEFAULTS,
+  routeFields,
+} from "../src/config/http-routes.ts";
 import { limitFields, topicFields } from "../src/config/inbox.ts";
 import { INJECTOR_SETTINGS, injectorVariable } from "../src/config/injector-settings.ts";
 import { variableName } from "../src/config/load.ts";

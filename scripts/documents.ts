@@ -8,6 +8,7 @@ import { apiPage } from "./api-page.ts";
 import { LIBRARY_SCHEMA, librarySchema, valuesTable } from "./charts.ts";
 import { cliPage } from "./cli-page.ts";
 import { configurationPage } from "./configuration-page.ts";
+import { limitsPage } from "./limits-page.ts";
 import type { ProtoFile } from "./support/descriptors.ts";
 import { code, table } from "./support/markdown.ts";
 
@@ -33,6 +34,7 @@ const WRITTEN: readonly Document[] = [
   { path: "docs/reference/cli.md", render: cliPage },
   { path: "docs/reference/configuration.md", render: configurationPage },
   { path: "docs/reference/errors.md", render: describeErrors },
+  { path: "docs/reference/limits.md", render: limitsPage },
   { path: "docs/reference/metrics.md", render: metricsPage },
   { path: "monitoring/grafana-dashboard.json", render: dashboard },
   { path: "monitoring/prometheus-rules.yaml", render: rulesFile },
