@@ -1,7 +1,7 @@
-/** The ACL rules that docs/reference/stores.md gives, so that tests show that they are enough. */
+/** The ACL rules that docs/reference/redis.md gives, so that tests show that they are enough. */
 import { readFileSync } from "node:fs";
 
-const PAGE = readFileSync(new URL("../../docs/reference/stores.md", import.meta.url), "utf8");
+const PAGE = readFileSync(new URL("../../docs/reference/redis.md", import.meta.url), "utf8");
 
 /** The store's basic rules without the login, and those of the table's rows whose feature contains a given word. */
 export function documentedAcl(...features: readonly string[]): string {
@@ -10,7 +10,7 @@ export function documentedAcl(...features: readonly string[]): string {
   const added = features.map((feature) => {
     const row = section.find((line) => line.split("|")[1]?.toLowerCase().includes(feature));
     const rules = /\| `(\+.*?)`/.exec(row ?? "")?.[1];
-    if (rules === undefined) throw new Error(`docs/reference/stores.md has no ACL rules for "${feature}"`);
+    if (rules === undefined) throw new Error(`docs/reference/redis.md has no ACL rules for "${feature}"`);
     return rules.replaceAll("\\|", "|");
   });
   return [...basic, ...added].join(" ");

@@ -177,7 +177,7 @@ function releasedBin(folder: string): string {
   return bin;
 }
 
-/** The Redis user has only the permissions that docs/reference/stores.md lists. */
+/** The Redis user has only the permissions that docs/reference/redis.md lists. */
 async function startStores(cleanup: AsyncDisposableStack) {
   const config = [`user onceward on >${PASSWORD} ${documentedAcl("inbox", "copy")}`];
   const redis = cleanup.adopt(await RedisServer.start({ tcp: true, args: AOF_ALWAYS, config }), (one) => one.remove());

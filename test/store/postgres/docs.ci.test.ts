@@ -42,7 +42,7 @@ it("restores a dump while a sidecar serves, and keeps the effects since the loss
   const sidecar = await readySidecar(db.url(live), patient);
   await runEffects(sidecar, 2, "after");
 
-  const [, block = ""] = /tried: restore -->\n```sh\n([^`]*)```/.exec(page("docs/reference/stores.md")) ?? [];
+  const [, block = ""] = /tried: restore -->\n```sh\n([^`]*)```/.exec(page("docs/reference/postgres.md")) ?? [];
   const commands = block
     .replace("OWNER onceward", `OWNER ${ROLE}`)
     .replace(/^psql/m, `'${toolPath("psql")}'`)

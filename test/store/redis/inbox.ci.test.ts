@@ -36,7 +36,7 @@ async function useEverything(queue: TestQueue): Promise<void> {
 }
 
 describe("the Redis inbox under an ACL", () => {
-  const manual = readFileSync(new URL("../../../docs/reference/stores.md", import.meta.url), "utf8");
+  const manual = readFileSync(new URL("../../../docs/reference/redis.md", import.meta.url), "utf8");
   const storeLines = manual.split("\n").filter((line) => line.startsWith("ACL SETUSER onceward "));
   const inboxLines = [`ACL SETUSER onceward ${documentedAcl("inbox")}`];
   const lines = [...storeLines, ...inboxLines];

@@ -231,6 +231,6 @@ describe("the warnings for a Redis that hides CONFIG", () => {
       expect(message).toContain("docs/reference/stores.md#managed-redis-services");
       expect(message).not.toMatch(/CONFIG SET|appendfsync|redis\.conf|replicas:1/);
     }
-    expect(page("docs/reference/stores.md")).toContain("\n### Managed Redis services\n");
+    expect(page("docs/reference/redis.md")).toContain("\n## Managed Redis services\n");
   });
 });

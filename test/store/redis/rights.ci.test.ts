@@ -14,7 +14,7 @@ const lab = redisLab();
 
 /** Creates a user with exactly the ACL from the manual, and returns its URL. */
 async function withUser(server: RedisServer, name: string): Promise<string> {
-  const manual = readFileSync(new URL("../../../docs/reference/stores.md", import.meta.url), "utf8");
+  const manual = readFileSync(new URL("../../../docs/reference/redis.md", import.meta.url), "utf8");
   const lines = manual.split("\n").filter((text) => text.startsWith(`ACL SETUSER ${name} `));
   expect(lines.length).toBeGreaterThan(0);
   for (const line of lines) await lab.client(server).call("ACL", ...line.split(" ").slice(1));
