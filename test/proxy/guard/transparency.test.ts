@@ -17,7 +17,7 @@ const SIZES = [0, 16 * KIB, 64 * KIB, STORED_MAX, 1024 * KIB].flatMap((size) => 
 const LARGE = 6 * 1024 * KIB;
 const NOISE = createCipheriv("aes-128-ctr", Buffer.alloc(16), Buffer.alloc(16)).update(Buffer.alloc(LARGE + KIB));
 
-/** The headers that docs/reference/limits.md names as changed. */
+/** The headers that docs/reference/guard.md names as changed. */
 const CHANGED = /^(connection|keep-alive|transfer-encoding|content-length|onceward-(attempt|fencing-token))$/i;
 const NOT_REPLAYED = /^(set-cookie|date|idempotent-replayed|x-should-retry)$/;
 
