@@ -23,7 +23,7 @@ export function adviceLines(result: Reconciliation, options: ReconcileOptions): 
     ...keyHints.slice(0, ALTERNATIVES_MAX).map(keyLine),
     missing.length > 0 &&
       options.retryMissing === undefined &&
-      "To release the records without a row, add --retry-missing with the period that the export covers.",
+      "To allow a retry of the records without a row, add --retry-missing with the period that the export covers.",
     undecided.length > 0 && "If no option decides a record, check it with the provider and use onceward resolve.",
   ].filter((line) => typeof line === "string");
 }
