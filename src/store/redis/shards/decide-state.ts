@@ -30,6 +30,7 @@ import { utcText } from "../../../base/clock.ts";
 import { type EpochMs, epochMs } from "../../../base/units.ts";
 import { CONFIRM, EMPTY_STORE, MERGE_FIRST } from "../../advice.ts";
 import { ACCEPT_LOSS_KEY } from "../scripts/keys.ts";
+import type { UnrecordedWindow } from "./loss-rule.ts";
 import type { DataLoss, ShardIdentity } from "./marker.ts";
 import { isTableComplete, type ShardProbe } from "./probe.ts";
 import { ADVISORY_FINDINGS, EVICTED } from "./server-info.ts";
@@ -41,11 +42,10 @@ export interface ShardEvidence {
   /** The time from which acknowledged writes are missing; undefined if this process's last write is there. */
   readonly missingSince: EpochMs | undefined;
   /**
-   * For a shard that another sidecar has stamped after a loss: the start of the gap window to record, if the stored
-   * ones do not cover all that this process knows to be lost. `isNew` is true if the loss came after the last stored
-   * window, so that no operator has accepted it.
+   * For a shard that another sidecar has stamped after a loss: the gap window to record, if the stored ones do not
+   * cover all that this process knows to be lost.
    */
-  readonly unrecorded?: { readonly from: EpochMs; readonly isNew: boolean } | undefined;
+  readonly unrecorded?: UnrecordedWindow | undefined;
   /**
    * False just after a restart or replacement of the server, until all sidecars have had time to check their writes.
    */

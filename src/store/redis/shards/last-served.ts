@@ -3,11 +3,12 @@
  * changes after a loss. Each write has a number, its time in µs, which the shard stores per sidecar.
  */
 import { monotonicMs } from "../../../base/clock.ts";
-import { type EpochMs, epochMs, type FencingToken } from "../../../base/units.ts";
+import type { FencingToken } from "../../../base/units.ts";
 import { readLosses } from "../../losses.ts";
 import type { GapWindow } from "../../port.ts";
 import type { ShardEvidence } from "./decide-state.ts";
 import type { LastWrites } from "./last-writes.ts";
+import { decideCoverage, decideMissingWrites } from "./loss-rule.ts";
 import { INSPECT_EVERY_MS } from "./node.ts";
 import type { ShardProbe } from "./probe.ts";
 import { WriteHistory } from "./write-history.ts";
@@ -16,8 +17,6 @@ import { WriteHistory } from "./write-history.ts";
 const SETTLE_MS = 2000;
 /** The same if a proxy has kept the connection. The other sidecars then check only at their next inspection, ms. */
 const PROXIED_SETTLE_MS = 2 * INSPECT_EVERY_MS;
-/** A write number further ahead of the server's clock follows a high token, and is not the write's time, ms. */
-const AHEAD_MS_MAX = 5000;
 
 /** What this process remembers of a shard that it has served, so that it can detect a loss. */
 export class LastServed {
@@ -118,44 +117,17 @@ export class LastServed {
   > {
     if (probe.identity.kind !== "empty") this.#emptySince = undefined;
     const { id, settlesAt, isProxied } = this.#run;
-    const { lastRun } = probe;
+    const { lastRun, writes, now } = probe;
     this.#isSettled = lastRun === undefined || id === "" || lastRun.id === id || monotonicMs() >= settlesAt;
+    const ownWrites = { own: writes.own, next: this.#writes.after(writes.own), lastWrite };
+    const losses = readLosses(probe.losses.toString());
     return {
       servedGeneration: this.#generation === "" ? undefined : this.#generation,
-      missingSince: this.#missingSince(probe.writes, lastWrite),
-      unrecorded: this.#unrecorded(probe, lastWrite),
+      missingSince: decideMissingWrites(ownWrites, writes).since,
+      unrecorded: decideCoverage(ownWrites, { losses, lastGapEnd: this.#lastGapEnd, now }).unrecorded,
       isStillEmpty: this.#emptySince !== undefined && monotonicMs() - this.#emptySince >= emptyForMs,
       isSettled: this.#isSettled,
       isProxied,
     };
   }
-
-  /**
-   * Since when acknowledged writes may be missing; undefined if this process's last write is there, and so all earlier
-   * ones. Otherwise everything after the latest older write that survived may be missing. A write with a higher number
-   * than ours was made after the loss, and proves nothing.
-   */
-  #missingSince({ own, before, latest }: LastWrites, lastWrite: number): EpochMs | undefined {
-    if (own >= lastWrite) return undefined;
-    const kept = [before, latest].find((number) => number > 0 && number <= lastWrite) ?? own;
-    // Behind a proxy or without a run id, `kept` can be a write to the new server, made while we used the old one.
-    return timeOf(Math.max(own, Math.min(kept, this.#writes.after(own))));
-  }
-
-  #unrecorded({ losses, writes: { own }, now }: ShardProbe, lastWrite: number): ShardEvidence["unrecorded"] {
-    const stored = readLosses(losses.toString()).filter(({ what }) => what !== "");
-    const last = stored.at(-1);
-    // Another failover has lost the record of a loss.
-    if (last === undefined || timeOf(last.to) < this.#lastGapEnd) return { from: epochMs(0), isNew: true };
-    if (own >= lastWrite) return undefined;
-    // A restored store has no write numbers, although it has the writes from before its window.
-    const firstLost = own === 0 ? last.from : this.#writes.after(own);
-    if (stored.some(({ from, to }) => from <= firstLost && lastWrite <= to)) return undefined;
-    const isNew = lastWrite > last.to && timeOf(lastWrite) <= now + AHEAD_MS_MAX;
-    return { from: timeOf(Math.min(firstLost, last.from)), isNew };
-  }
-}
-
-function timeOf(number: number): EpochMs {
-  return epochMs(Math.floor(number / 1000));
 }
