@@ -215,7 +215,7 @@ const WAIT_MS_MAX = 5000;
 const POLL_MS = 50;
 
 function lossConfirmationOf(shards: ShardSet): LossConfirmation {
-  const waiting = () => shards.all.filter(({ monitor }) => awaitsConfirmation(monitor.state.reason));
+  const waiting = () => shards.all.filter(({ monitor }) => awaitsConfirmation(monitor.state.cause));
   return {
     waiting: () => waiting().map(({ name, monitor }) => ({ name, reason: monitor.state.reason })),
     async accept(names) {

@@ -1,9 +1,18 @@
-import { describe, expect, it } from "vitest";
+import { assert, describe, expect, it } from "vitest";
+import { systemClock } from "../../../src/base/clock.ts";
 import { epochMs } from "../../../src/base/units.ts";
-import { decideShardState, type ShardEvidence } from "../../../src/store/redis/shards/decide-state.ts";
+import { CONFIRM } from "../../../src/store/advice.ts";
+import {
+  awaitsConfirmation,
+  decideShardState,
+  type ShardEvidence,
+} from "../../../src/store/redis/shards/decide-state.ts";
 import type { LastWrites } from "../../../src/store/redis/shards/last-writes.ts";
 import type { ShardIdentity } from "../../../src/store/redis/shards/marker.ts";
 import type { Finding, ServerFacts, ServerRun } from "../../../src/store/redis/shards/server-info.ts";
+import { StateTracker } from "../../../src/store/redis/shards/state.ts";
+import { Refusal } from "../../../src/store/redis-client/refusal.ts";
+import { silentLogger } from "../../../src/telemetry/logger.ts";
 
 // decideShardState decides whether a Redis shard may be served. The shard "table" is the list of shard names. Its
 // digest, the "stamp", is stored in a header key on every shard. A sidecar "claims" an unused shard by writing the
@@ -205,7 +214,8 @@ describe("a shard without its header", () => {
 
 describe("a shard with the stamp of another table", () => {
   it("is rejected, and the reason names the shards of that table", () => {
-    expect(decide({ identity: FOREIGN })).toEqual({ kind: "refuse", reason: "it is stamped for the table of x, y" });
+    const reason = "it is stamped for the table of x, y";
+    expect(decide({ identity: FOREIGN })).toEqual({ kind: "refuse", cause: "foreign", reason });
   });
 
   it.each([EMPTY, PARTIAL])("keeps the other shards from being stamped", (identity) => {
@@ -264,12 +274,39 @@ describe("a strict sidecar", () => {
   });
 
   it("claims an empty shard only after confirmation, because a shard that lost its data looks the same", () => {
-    const refused = { kind: "refuse", reason: expect.stringContaining("SET onceward:accept-loss yes on it") };
+    const reason = expect.stringContaining("SET onceward:accept-loss yes on it");
+    const refused = { kind: "refuse", cause: "empty", reason };
     for (const others of [[], [EMPTY], [CLAIMED], [UNSEEN]]) {
       expect(decide({ identity: EMPTY, strict: true, others })).toEqual(refused);
     }
     expect(decide({ identity: EMPTY, strict: true, acceptLoss: true })).toEqual({ kind: "claim" });
     expect(decide({ identity: EMPTY, strict: true, others: [OURS] })).toMatchObject({ kind: "wait", soon: true });
+  });
+});
+
+describe("an operator's confirmation", () => {
+  it.each<[string, boolean, Parts]>([
+    ["is empty", true, { identity: EMPTY }],
+    ["is an empty lane", true, { identity: EMPTY, isLane: true }],
+    ["has lost its header", true, { identity: PARTIAL }],
+    ["has lost writes of this sidecar", true, { servedGeneration: "one", missingSince: SINCE }],
+    ["has evicted keys", true, { hasEvicted: true }],
+    ["belongs to another table", false, { identity: FOREIGN }],
+    ["is empty on an unsafe server", false, { identity: EMPTY, findings: [{ code: "NO_PERSISTENCE", message: "" }] }],
+  ])("is awaited exactly if the reason asks for it, when a strict shard %s (%s)", (_what, isAwaited, parts) => {
+    const decision = decide({ ...parts, strict: true });
+    assert(decision.kind === "refuse" || decision.kind === "block");
+    expect(awaitsConfirmation(decision.cause)).toBe(isAwaited);
+    expect(decision.reason.includes(CONFIRM)).toBe(isAwaited);
+  });
+
+  it("is still awaited after a disconnection, until the connection fails for a reason of its own", () => {
+    const tracker = new StateTracker({ name: "main", address: () => "", logger: silentLogger, clock: systemClock });
+    tracker.set({ kind: "refused", cause: "loss", reason: "it has lost writes" });
+    tracker.setDown(new Refusal("", "the connection closed"));
+    expect(awaitsConfirmation(tracker.state.cause)).toBe(true);
+    tracker.setDown(new Refusal("ECONNREFUSED", "it cannot be reached"));
+    expect(awaitsConfirmation(tracker.state.cause)).toBe(false);
   });
 });
 

@@ -34,6 +34,7 @@ import type { UnrecordedWindow } from "./loss-rule.ts";
 import type { DataLoss, ShardIdentity } from "./marker.ts";
 import { isTableComplete, type ShardProbe } from "./probe.ts";
 import { ADVISORY_FINDINGS, EVICTED } from "./server-info.ts";
+import type { RefusalCause } from "./state.ts";
 
 export interface ShardEvidence {
   readonly probe: Pick<ShardProbe, "identity" | "facts" | "findings" | "acceptLoss" | "writes" | "lastRun">;
@@ -87,9 +88,9 @@ export type ShardDecision =
   | { readonly kind: "wait"; readonly reason: string; readonly soon: boolean; readonly isRoutine?: boolean }
   /** Reconnect, because the address may lead to another server by now. */
   | { readonly kind: "reconnect"; readonly reason: string }
-  | { readonly kind: "refuse"; readonly reason: string }
+  | { readonly kind: "refuse"; readonly cause: RefusalCause; readonly reason: string }
   /** Refuse, and also stop all other sidecars from serving, because they cannot detect this loss themselves. */
-  | { readonly kind: "block"; readonly reason: string; readonly loss: DataLoss };
+  | { readonly kind: "block"; readonly cause: "loss"; readonly reason: string; readonly loss: DataLoss };
 
 /**
  * A sidecar counts as active at a server's restart if its last surviving write is within this time of the newest one,
@@ -97,9 +98,9 @@ export type ShardDecision =
  */
 const ACTIVE_MS = { log: 60_000, snapshots: 3_600_000 };
 
-/** True if a shard that is refused for this reason only waits for an operator's confirmation. */
-export function awaitsConfirmation(reason: string): boolean {
-  return reason.includes(CONFIRM);
+/** True if a shard that is refused for this cause only waits for an operator's confirmation. */
+export function awaitsConfirmation(cause: RefusalCause | undefined): boolean {
+  return cause === "empty" || cause === "loss";
 }
 
 function howToConfirm({ isLane }: ShardEvidence): string {
@@ -120,11 +121,12 @@ export function decideShardState(evidence: ShardEvidence): ShardDecision {
     const soon = evidence.before.length === 0 || others.some(({ kind }) => kind === "ours");
     return { kind: "wait", reason: identity.what, soon };
   }
-  if (identity.kind === "foreign") return { kind: "refuse", reason: identity.what };
+  if (identity.kind === "foreign") return { kind: "refuse", cause: "foreign", reason: identity.what };
   if (evidence.isReplica) return { kind: "reconnect", reason: "it is a read-only replica" };
   const blocking = probe.findings.filter(({ code }) => !ADVISORY_FINDINGS.includes(code));
   if (strict && blocking.length > 0) {
-    return { kind: "refuse", reason: `strict: ${blocking.map(({ message }) => message).join("; ")}` };
+    const reason = `strict: ${blocking.map(({ message }) => message).join("; ")}`;
+    return { kind: "refuse", cause: "unsafe_server", reason };
   }
   if ((identity.kind !== "ours" || !identity.tableWon) && others.some(({ kind }) => kind === "foreign")) {
     const copied = others.find((other) => other.kind === "foreign" && other.copy !== undefined);
@@ -138,7 +140,8 @@ export function decideShardState(evidence: ShardEvidence): ShardDecision {
   const accepted = probe.acceptLoss || (identity.kind === "ours" && identity.accepted && loss.stampedAnew);
   if (strict && !accepted) {
     const reason = `strict: ${loss.what}; ${MERGE_FIRST}; to accept the loss, ${howToConfirm(evidence)}`;
-    return loss.onlyWeKnow ? { kind: "block", reason, loss: dataLossOf(loss) } : { kind: "refuse", reason };
+    if (loss.onlyWeKnow) return { kind: "block", cause: "loss", reason, loss: dataLossOf(loss) };
+    return { kind: "refuse", cause: "loss", reason };
   }
   const dataLoss = dataLossOf(loss);
   const tableWon = evidence.servedGeneration !== undefined || [identity, ...others].some(isTableComplete);
@@ -162,7 +165,7 @@ function decideWithoutLoss(evidence: ShardEvidence): ShardDecision {
         return { kind: "wait", reason: "it is empty while other shards have data; checking again", soon: true };
       }
       if (strict && !probe.acceptLoss) {
-        return { kind: "refuse", reason: `strict: ${EMPTY_STORE}, ${howToConfirm(evidence)}` };
+        return { kind: "refuse", cause: "empty", reason: `strict: ${EMPTY_STORE}, ${howToConfirm(evidence)}` };
       }
       if (others.every((other) => other.kind === "empty" || isOurs(other))) {
         if (before.every(isOurs)) return { kind: "claim" };

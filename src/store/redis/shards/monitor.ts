@@ -335,7 +335,7 @@ export class ShardMonitor implements NodeListener {
         return this.#timer.reconnect();
       case "block":
       case "refuse":
-        this.#setState({ kind: "refused", reason: decision.reason });
+        this.#setState({ kind: "refused", cause: decision.cause, reason: decision.reason });
         this.#timer.probeIn(PROBE_AGAIN_MS);
         return decision.kind === "block" ? this.#stamper.block(probe, decision.loss) : undefined;
       default:

@@ -13,6 +13,13 @@ import { RETRY_AFTER_MS } from "../../redis-client/connection.ts";
 import { LOGIN_CODES, type Refusal } from "../../redis-client/refusal.ts";
 import type { ShardIdentity } from "./marker.ts";
 
+/**
+ * Why a shard is refused. `foreign`: it belongs to another table, version or store. Only in strict mode:
+ * `unsafe_server`: its server's settings can lose data. `empty`: it may be new, or have lost its data
+ * unnoticed. `loss`: it has lost writes, or may have.
+ */
+export type RefusalCause = "foreign" | "unsafe_server" | "empty" | "loss";
+
 export interface ShardState {
   /**
    * `down`: it is not connected. `waiting`: it is connected, and will soon be probed again. `refused`: it responds, but
@@ -21,6 +28,8 @@ export interface ShardState {
   readonly kind: "down" | "probing" | "waiting" | "refused" | "serving";
   /** Why it is not served, or why it rejects writes although it is served; empty if nothing is wrong. */
   readonly reason: string;
+  /** Set if the reason is that a probe refused the shard. It stays with the reason while the shard is down. */
+  readonly cause?: RefusalCause | undefined;
   /** The Redis or system error code behind the reason, if there is one. */
   readonly code?: string | undefined;
   /** True if the reason is that the server cannot run the scripts. */
