@@ -140,5 +140,11 @@ export type ShardIdentity =
   /**
    * It must not be used, and `what` explains why: it belongs to another table or version, or is another shard of this
    * table. With `copy`, `onceward copy` is filling it (`importing`) or has moved its data to another store (`moved`).
+   * With `needsKeyFile`, it has a format that this sidecar supports only with a key file.
    */
-  | { readonly kind: "foreign"; readonly what: string; readonly copy?: "importing" | "moved" };
+  | {
+      readonly kind: "foreign";
+      readonly what: string;
+      readonly copy?: "importing" | "moved";
+      readonly needsKeyFile?: true;
+    };

@@ -7,7 +7,6 @@ import type { Clock } from "../../../base/clock.ts";
 import { OncewardError } from "../../../base/errors.ts";
 import type { EpochMs } from "../../../base/units.ts";
 import type { Logger } from "../../../telemetry/logger.ts";
-import { NEEDS_KEY_FILE } from "../../advice.ts";
 import type { Warning } from "../../port.ts";
 import { RETRY_AFTER_MS } from "../../redis-client/connection.ts";
 import { LOGIN_CODES, type Refusal } from "../../redis-client/refusal.ts";
@@ -48,7 +47,7 @@ export const PROBING: ShardState = { kind: "probing", reason: "it is being check
  */
 export function tableChanged(shard: string, identity?: ShardIdentity): OncewardError {
   const message =
-    identity?.kind === "foreign" && (identity.copy !== undefined || identity.what === NEEDS_KEY_FILE)
+    identity?.kind === "foreign" && (identity.copy !== undefined || identity.needsKeyFile)
       ? `shard ${shard}: ${identity.what}`
       : `shard ${shard} is stamped for a different shard table than this sidecar's`;
   return new OncewardError("SHARD_TABLE_CHANGED", message, { shard, retryAfterMs: RETRY_AFTER_MS });

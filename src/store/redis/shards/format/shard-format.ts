@@ -58,7 +58,8 @@ export class ShardFormat {
 
   /** A shard in a format above the range counts as foreign: it is not stamped or served, and never fails open. */
   restrict(identity: ShardIdentity): ShardIdentity {
-    return (formatOf(identity) ?? 1) > this.range.max ? { kind: "foreign", what: NEEDS_KEY_FILE } : identity;
+    if ((formatOf(identity) ?? 1) <= this.range.max) return identity;
+    return { kind: "foreign", what: NEEDS_KEY_FILE, needsKeyFile: true };
   }
 
   /** Why the scripts reject every call in a format below the range; undefined for any other. */
