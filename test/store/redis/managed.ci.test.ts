@@ -228,7 +228,7 @@ describe("the warnings for a Redis that hides CONFIG", () => {
     await store.inbox.open();
     expect(codes(store).sort()).toEqual(expected);
     for (const { message } of store.status().warnings) {
-      expect(message).toContain("docs/reference/stores.md#managed-redis-services");
+      expect(message).toContain("docs/reference/redis.md#managed-redis-services");
       expect(message).not.toMatch(/CONFIG SET|appendfsync|redis\.conf|replicas:1/);
     }
     expect(page("docs/reference/redis.md")).toContain("\n## Managed Redis services\n");

@@ -163,7 +163,7 @@ describe("the facts that the store collects about a Redis server", () => {
     const message =
       "INFO does not report maxmemory_policy: cannot check whether a full Redis evicts records; " +
       "CONFIG is unavailable: cannot check whether snapshots are enabled; " +
-      "see docs/reference/stores.md#managed-redis-services for what your service offers";
+      "see docs/reference/redis.md#managed-redis-services for what your service offers";
     expect(found).toEqual([{ code: "NOT_INSPECTED", message }]);
   });
 

@@ -107,7 +107,7 @@ const SKEW_MS_MAX = 1000;
 export const TURN_ON_AOF = "run CONFIG SET appendonly yes first, and only then set it in redis.conf";
 
 /** Replaces advice that a managed service may forbid. */
-export const SEE_SERVICES = "see docs/reference/stores.md#managed-redis-services for what your service offers";
+export const SEE_SERVICES = "see docs/reference/redis.md#managed-redis-services for what your service offers";
 
 /** True if CONFIG does not show how the server persists data, as on most managed services. */
 export function hidesConfig(persistence: Persistence | undefined): boolean {

@@ -103,6 +103,6 @@ function refusedOnly(fault: unknown): unknown[] {
 }
 
 function cannotRun(code: string, why: string): Refusal {
-  const fix = "Use Redis 6.2 or later, or Valkey, and allow the commands in docs/reference/stores.md#acl-permissions";
+  const fix = "Use Redis 6.2 or later, or Valkey, and allow the commands in docs/reference/redis.md#acl-permissions";
   return new Refusal(code, `Redis cannot run onceward's scripts: ${why}. ${fix}`, { isUnsupported: true });
 }
