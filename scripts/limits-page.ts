@@ -79,7 +79,7 @@ function timeoutRows(): Row[] {
   const delivery = field("timeout", targetFields().timeout, time);
   const row = (what: string, { value, max, name }: Shown): Row => [what, value, max, name];
   return [
-    row("Lease of an attempt", {
+    row("Lease: the time without a renewal before an attempt counts as crashed", {
       ...lease,
       value: `${lease.value}; at most ${time(PROXY_LEASE_MS_MAX)} for the guard, webhooks and the inbox`,
     }),
