@@ -1,6 +1,7 @@
 /**
- * `npm run mutate`: Stryker changes one expression of the record and stream decisions at a time, and runs their tests.
- * Fails if a mutant passes them, unless mutation/equivalent.yaml says why no input can tell. Arguments select files.
+ * `npm run mutate`: Stryker changes one expression at a time in the record and stream decisions and in Redis's loss
+ * rule, and runs their tests. Fails if a mutant passes them, unless mutation/equivalent.yaml says why no input can
+ * tell. Arguments select files.
  */
 import { existsSync, readFileSync } from "node:fs";
 import { join, relative } from "node:path";
@@ -13,6 +14,7 @@ import { ROOT, run } from "./support/run.ts";
 const FOLDER = join(ROOT, "scripts", "mutation");
 /** The store syncs every write, which is much faster in memory. */
 const MEMORY = "/dev/shm";
+const LOSS_RULE = "src/store/redis/shards/loss-rule.ts";
 
 function fail(message: string): never {
   process.stderr.write(`FAILED ${message}\n`);
@@ -20,9 +22,10 @@ function fail(message: string): never {
 }
 
 const files = process.argv.slice(2).map((file) => relative(ROOT, file));
-const wrong = files.find((file) => !/^src\/domain\/[\w-]+\.ts$/.test(file) || !existsSync(file));
+const isDomainFile = (file: string) => /^src\/domain\/[\w-]+\.ts$/.test(file) && existsSync(file);
+const wrong = files.find((file) => file !== LOSS_RULE && !isDomainFile(file));
 if (wrong !== undefined)
-  fail(`"${wrong}" is no file of src/domain/. Usage: npm run mutate -- [src/domain/FILE.ts ...]`);
+  fail(`"${wrong}" is neither a file of src/domain/ nor ${LOSS_RULE}. Usage: npm run mutate -- [FILE ...]`);
 
 const installed = run("npm", ["ci"], { cwd: FOLDER, output: "pipe", minutesMax: 10 });
 if (!installed.ok) fail(`to install Stryker:\n${installed.output}`);
@@ -40,6 +43,7 @@ const mutants = Object.values(report.files).flatMap((file) => file.mutants);
 const counts = [...Map.groupBy(mutants, ({ status }) => status)].map(([status, all]) => `${status}: ${all.length}`);
 process.stdout.write(`${counts.join(", ")}\n`);
 if (problems.length > 0) {
-  fail("Add a case to test/conformance/, delete the condition, or update scripts/mutation/equivalent.yaml.");
+  const add = "Add a case to test/conformance/ (for the loss rule, to test/store/redis/loss-rule.test.ts)";
+  fail(`${add}, delete the condition, or update scripts/mutation/equivalent.yaml.`);
 }
 process.stdout.write("Every survivor is explained.\n");

@@ -13,6 +13,7 @@ registerHooks({
 for (const name of ["backoff", "fingerprint", "loss", "record", "result", "transition-context"]) {
   await import(`../../test/domain/${name}.test.ts`);
 }
+await import("../../test/store/redis/loss-rule.test.ts");
 const { conformance, decisionCases } = await import("../../test/conformance/suite.ts");
 const { openEmbedded } = await import("../../test/support/embedded-harness.ts");
 conformance("embedded", () => openEmbedded(), decisionCases);
