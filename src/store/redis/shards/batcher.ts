@@ -1,9 +1,7 @@
 /**
  * Sends one shard's calls to Redis in batches, and gives each call its reply.
  *
- * The stamp is a digest of the list of shard names (the shard table), stored in each shard's header key. A lane is a
- * group of Redis Cluster slots that acts as one shard. The barrier delays replies until the replicas have the write
- * (ONCEWARD_DURABILITY).
+ * The barrier delays replies until the replicas have the write (ONCEWARD_DURABILITY).
  */
 import { OncewardError } from "../../../base/errors.ts";
 import type { DurationMs } from "../../../base/units.ts";

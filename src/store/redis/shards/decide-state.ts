@@ -21,8 +21,7 @@
  * One loss cannot be detected: a shard that was emptied while no sidecar was running looks like a new one. In strict
  * mode, an operator must therefore confirm each empty shard, including once for a new store.
  *
- * A probe reads a shard's metadata and its server's settings. A shard's marker is a JSON value with a random id of its
- * data, the generation, which changes after a loss.
+ * A shard's marker is a JSON value with a random id of its data, the generation, which changes after a loss.
  */
 
 import { assertNever } from "../../../base/assert.ts";

@@ -1,7 +1,4 @@
-/**
- * A lane is a group of Redis Cluster slots that acts as one shard. The barrier delays replies until the replicas have
- * the write (ONCEWARD_DURABILITY).
- */
+/** The barrier delays replies until the replicas have the write (ONCEWARD_DURABILITY). */
 import { runAfter } from "../../../base/wait.ts";
 import type { Connection } from "../../redis-client/connection.ts";
 import type { Script } from "../../redis-client/script.ts";

@@ -1,6 +1,6 @@
 /**
- * A probe reads a shard's metadata and its server's settings. The generation is a random id of a shard's data, which
- * changes after a loss. Each write has a number, its time in µs, which the shard stores per sidecar.
+ * The generation is a random id of a shard's data, which changes after a loss. Each write has a number, its time in µs,
+ * which the shard stores per sidecar.
  */
 import { monotonicMs } from "../../../base/clock.ts";
 import type { FencingToken } from "../../../base/units.ts";

@@ -1,8 +1,4 @@
-/**
- * A probe reads a shard's metadata and its server's settings. The stamp is a digest of the list of shard names (the
- * shard table), stored in each shard's header key. A shard's marker is a JSON value with a random id of its data, the
- * generation, which changes after a loss. A lane is a group of Redis Cluster slots that acts as one shard.
- */
+/** A shard's marker is a JSON value with a random id of its data, the generation, which changes after a loss. */
 
 import { assertNever } from "../../../base/assert.ts";
 import { monotonicMs } from "../../../base/clock.ts";

@@ -1,7 +1,3 @@
-/**
- * A lane is a group of Redis Cluster slots that acts as one shard. A probe reads a shard's metadata and its server's
- * settings.
- */
 import type { Clock } from "../../../base/clock.ts";
 import { runEvery } from "../../../base/wait.ts";
 import type { Durability } from "../../../config/redis/durability.ts";

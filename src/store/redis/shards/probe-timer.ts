@@ -1,4 +1,3 @@
-/** A probe reads a shard's metadata and its server's settings. */
 import { monotonicMs } from "../../../base/clock.ts";
 import { runAfter } from "../../../base/wait.ts";
 

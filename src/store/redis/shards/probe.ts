@@ -1,8 +1,7 @@
 /**
- * Finds out which data a shard holds, whether it is intact, and what its server reports about itself. The stamp is a
- * digest of the list of shard names (the shard table), stored in each shard's header key. A shard's marker is a JSON
- * value with a random id of its data, the generation, which changes after a loss. A run is the time from one start of a
- * Redis server to the next.
+ * Finds out which data a shard holds, whether it is intact, and what its server reports about itself. A shard's marker
+ * is a JSON value with a random id of its data, the generation, which changes after a loss. A run is the time from one
+ * start of a Redis server to the next.
  */
 
 import { OncewardError } from "../../../base/errors.ts";

@@ -1,4 +1,3 @@
-/** A probe reads a shard's metadata and its server's settings. */
 import type { Random } from "../../../base/random.ts";
 import type { DurationMs } from "../../../base/units.ts";
 import type { ShardKeys } from "../scripts/keys.ts";

@@ -1,7 +1,3 @@
-/**
- * The stamp is a digest of the list of shard names (the shard table), stored in each shard's header key. A probe reads
- * a shard's metadata and its server's settings.
- */
 import type { Clock } from "../../../base/clock.ts";
 import type { Random } from "../../../base/random.ts";
 import type { DurationMs, Slot } from "../../../base/units.ts";

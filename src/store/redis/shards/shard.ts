@@ -1,4 +1,4 @@
-/** The shard table is the list of shard names. A lane is a group of Redis Cluster slots that acts as one shard. */
+/** The shard table is the list of shard names. */
 import type { ShardStatus } from "../../port.ts";
 import { type Argument, encodeScript } from "../../redis-client/encoded.ts";
 import type { Script } from "../../redis-client/script.ts";

@@ -1,6 +1,6 @@
 /**
- * A probe reads a shard's metadata and its server's settings. A run is the time from one start of a Redis server to the
- * next. The stamp is stored in the shard's header key, without which no sidecar serves it.
+ * A run is the time from one start of a Redis server to the next. The stamp is stored in the shard's header key,
+ * without which no sidecar serves it.
  */
 import { earliestOf, epochMs, epochUs } from "../../../base/units.ts";
 import type { StoreFormat } from "../../../domain/store-format.ts";

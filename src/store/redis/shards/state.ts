@@ -1,8 +1,3 @@
-/**
- * A probe reads a shard's metadata and its server's settings. A lane is a group of Redis Cluster slots that acts as one
- * shard.
- */
-
 import type { Clock } from "../../../base/clock.ts";
 import { OncewardError } from "../../../base/errors.ts";
 import type { EpochMs } from "../../../base/units.ts";

@@ -3,7 +3,7 @@
  * of writes, so one write followed by WAIT on the same connection confirms everything that earlier commands wrote or
  * read. The write is necessary: from Redis 7.2 on, WAIT after a read succeeds even if the replicas are frozen.
  *
- * That write and its WAIT are called the barrier. A lane is a group of Redis Cluster slots that acts as one shard.
+ * That write and its WAIT are called the barrier.
  */
 
 import { OncewardError } from "../../../../base/errors.ts";
