@@ -50,9 +50,11 @@ const LOG_TAIL_LENGTH = 4000;
 export async function runStoreChaos(options: StoreChaosOptions): Promise<StoreChaosReport> {
   const { store: kind, durability, pauseMs } = options;
   const isPostgres = kind === "postgres";
+  // A sidecar before 0.9.0 keeps writing to the old master, whose spare replica confirms those writes.
+  const stopsWritesFirst = kind === "sentinel-spare" && options.released === true;
   const store = await (isPostgres
     ? FaultyPostgres.start({ isSynchronous: durability !== "none" })
-    : FaultyStore.start(kind));
+    : FaultyStore.start(kind, { stopsWritesFirst }));
   const sidecars = new Sidecars(options.released);
   let load: Load | undefined;
   try {
