@@ -51,7 +51,8 @@ export async function runStoreChaos(options: StoreChaosOptions): Promise<StoreCh
   const { store: kind, durability, pauseMs } = options;
   const isPostgres = kind === "postgres";
   // A sidecar before 0.9.0 keeps writing to the old master, whose spare replica confirms those writes.
-  const stopsWritesFirst = kind === "sentinel-spare" && options.released === true;
+  // Without durability the losses are wanted, to check that both versions report them.
+  const stopsWritesFirst = kind === "sentinel-spare" && options.released === true && durability !== "none";
   const store = await (isPostgres
     ? FaultyPostgres.start({ isSynchronous: durability !== "none" })
     : FaultyStore.start(kind, { stopsWritesFirst }));
