@@ -3,27 +3,21 @@ import { globSync } from "node:fs";
 import { ROOT } from "./run.ts";
 
 export interface LongPart {
-  /** The arguments of scripts/ensure.ts, `image` for the built image, or `images` for both architectures. */
-  readonly tools: readonly string[];
   /** The starts of its files' paths. A long file belongs to the first part that matches. */
   readonly paths: readonly string[];
+  /** The architectures for which the image is built first. */
+  readonly image?: "own" | "both";
   /** Also runs its `*.ci.test.ts` files again, and runs both kinds with all versions. */
   readonly allVersions?: true;
 }
 
-const DATABASES = ["redis", "postgres", "mariadb"];
-
 export const LONG_PARTS: Readonly<Record<string, LongPart>> = {
-  kubernetes: {
-    tools: ["redis", "kubernetes", "kube-apiserver", "images"],
-    paths: ["test/kubernetes/admission/", "test/kubernetes/image/"],
-  },
-  cluster: { tools: ["postgres", "image"], paths: ["test/kubernetes/cluster/"] },
-  clients: { tools: [...DATABASES, "java"], paths: ["test/clients/", "test/package/"] },
-  checkout: { tools: ["postgres", "java"], paths: ["test/checkout/"] },
-  brokers: { tools: [...DATABASES, "java", "kafka", "rabbitmq", "elasticmq"], paths: ["test/queues/"] },
+  kubernetes: { paths: ["test/kubernetes/admission/", "test/kubernetes/image/"], image: "both" },
+  cluster: { paths: ["test/kubernetes/cluster/"], image: "own" },
+  clients: { paths: ["test/clients/", "test/package/"] },
+  checkout: { paths: ["test/checkout/"] },
+  brokers: { paths: ["test/queues/"] },
   versions: {
-    tools: [...DATABASES, "java", "kubernetes"],
     paths: [
       "test/kubernetes/chart/",
       "test/clients/java/program.",
@@ -32,7 +26,7 @@ export const LONG_PARTS: Readonly<Record<string, LongPart>> = {
     ],
     allVersions: true,
   },
-  programs: { tools: [...DATABASES, "php", "network", "proxies", "chromium"], paths: ["test/"] },
+  programs: { paths: ["test/"] },
 };
 
 export function filesOf(part: LongPart): string[] {
