@@ -113,7 +113,7 @@ run_node() {
 
 case $verb in
   up)
-    install_tools
+    (flock 9; install_tools) 9>"$tools.lock" # test files start their nodes concurrently
     mkdir "$dir" && cd "$dir"
     build_pause_image
     write_settings
@@ -132,9 +132,11 @@ case $verb in
         env -i -C "$PWD" PATH="$PATH" HOME="$dir" KUBECONFIG="$KUBECONFIG" CLUSTER_TOOLS="$tools" "$@" ;;
   load) "$self" in "$dir" ctr -n k8s.io images import - <"${1:?an image archive}" ;;
   down)
-    pid=$(cat "$dir/pid")
-    if [ "$(ps -o args= -p "$pid")" = "sleep infinity" ]; then kill -KILL "$pid"; fi
-    retry test ! -d "/proc/$pid"
+    if [ -s "$dir/pid" ]; then # it is missing if `up` failed early
+      pid=$(cat "$dir/pid")
+      if [ "$(ps -o args= -p "$pid")" = "sleep infinity" ]; then kill -KILL "$pid"; fi
+      retry test ! -d "/proc/$pid"
+    fi
     rm -rf "$dir"
     ;;
 esac
