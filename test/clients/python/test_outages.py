@@ -183,6 +183,23 @@ def test_close_makes_a_last_try(shard, caplog):
     assert (shard.stored(), caplog.text) == (100, "")
 
 
+def test_close_makes_a_last_try_during_a_failing_round(shard, caplog):
+    client = fail_to_store(shard, ["1"])
+    background, in_flight = client._sidecar().recovery, threading.Event()
+
+    async def fail_after_close(*_):
+        del shard.ask
+        in_flight.set()
+        until(lambda: background._is_closing)
+        shard.down = "none"
+        raise CallError(grpc.StatusCode.UNAVAILABLE, "the shard was down")
+
+    with client:
+        shard.ask = fail_after_close
+        until(in_flight.is_set)
+    assert (shard.stored(), caplog.text) == (1, "")
+
+
 @pytest.mark.parametrize(("bound", "kept"), [("ENTRIES_MAX", 3), ("BYTES_MAX", 0), ("AGE_MAX", 0)])
 def test_the_background_work_is_bounded(shard, caplog, monkeypatch, bound, kept):
     monkeypatch.setattr(recovery, bound, kept)

@@ -91,12 +91,14 @@ class Recovery:
 
     async def _work(self) -> None:
         while entry := self._take():
+            was_open = not self._is_closing
             is_done = await self._try(entry)
             with self._lock:
                 if is_done:
                     self._remove(entry)
                 else:
                     self._queue.append(entry)
+                    self._tries_left += was_open and self._is_closing  # The last try starts after `close`.
 
     def _take(self) -> _Entry | None:
         """The next call of this round. The last worker to get None schedules the next round."""
@@ -149,6 +151,8 @@ class Recovery:
             if self._next_round is not None:
                 self._next_round.cancel()
                 self._start_round()
+            else:  # A running round is the last one, and its tries may all have failed already.
+                self._tries_left = max(self._tries_left, min(len(self._queue), _PROBES))
         await self._runtime.close()
         with self._lock:
             self._queue.clear()
