@@ -200,6 +200,24 @@ def test_close_makes_a_last_try_during_a_failing_round(shard, caplog):
     assert (shard.stored(), caplog.text) == (1, "")
 
 
+def test_close_makes_a_last_try_at_the_end_of_a_failed_round(shard, caplog):
+    client = fail_to_store(shard, ["1"])
+    background, has_failed = client._sidecar().recovery, threading.Event()
+
+    def take_after_close():
+        if not background._tries_left:
+            del background._take
+            has_failed.set()
+            until(lambda: background._is_closing)
+            shard.down = "none"
+        return recovery.Recovery._take(background)
+
+    with client:
+        background._take = take_after_close
+        until(has_failed.is_set)
+    assert (shard.stored(), caplog.text) == (1, "")
+
+
 @pytest.mark.parametrize(("bound", "kept"), [("ENTRIES_MAX", 3), ("BYTES_MAX", 0), ("AGE_MAX", 0)])
 def test_the_background_work_is_bounded(shard, caplog, monkeypatch, bound, kept):
     monkeypatch.setattr(recovery, bound, kept)
