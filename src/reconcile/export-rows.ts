@@ -2,6 +2,7 @@
 import { CsvError, type CsvRow, columnIndex } from "../csv/read.ts";
 import { type Conditions, foldedValue, type Meaning, type NamedValues, rowMeaning } from "./conditions.ts";
 import { isAlwaysStatus, isNoStatus, isPlainSuccess, roleOf } from "./status-columns.ts";
+import { withoutCodes } from "./terminal-codes.ts";
 
 export interface Columns extends Conditions {
   readonly keyColumn: string;
@@ -88,7 +89,7 @@ export class ExportRows {
     return {
       cells,
       key: cellAt(keyIndex),
-      result: this.#result === undefined ? "" : cellAt(this.#result),
+      result: this.#result === undefined ? "" : withoutCodes(cellAt(this.#result)),
       meaning: this.#meaningOf(this.namedIndexes.map((index) => foldedValue(cellAt(index)))),
       isCutOff: !isTerminated && cells.length < header.length,
     };

@@ -2,6 +2,7 @@
 import { sha256 } from "@noble/hashes/sha2.js";
 import { bytesToHex } from "@noble/hashes/utils.js";
 import { CsvError, type CsvRow, readCsv } from "../csv/read.ts";
+import { hasCodes, rejoined, withoutCodes } from "./terminal-codes.ts";
 
 export interface ExportFile {
   readonly name: string;
@@ -32,8 +33,8 @@ export async function readFile(
   try {
     for await (const rows of readCsv(hashed(), column)) {
       for (const row of rows) {
-        if (add === undefined) add = open(row.cells.map(detached));
-        else add(row);
+        if (add === undefined) add = open(rejoined(row.cells).map(withoutCodes).map(detached));
+        else add(hasCodes(row.cells) ? { ...row, cells: rejoined(row.cells) } : row);
       }
     }
   } catch (error) {

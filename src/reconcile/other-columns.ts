@@ -8,6 +8,7 @@ import { type KeyIndex, type KeyOptions, optionsToMatch } from "./record-keys.ts
 import type { Similarity, SimilarKeys } from "./similar-keys.ts";
 import { unwrapped, withoutNumberFormat } from "./spreadsheet.ts";
 import { isAmountName, isId } from "./status-columns.ts";
+import { withoutCodes } from "./terminal-codes.ts";
 
 /** Most cells of a column that are remembered because they resemble several keys. */
 const SEARCHED_MAX = 1000;
@@ -103,7 +104,7 @@ export class OtherColumns {
   }
 
   #addCell(cell: string, column: Column, row: SearchedRow): void {
-    const text = unwrapped(cell);
+    const text = unwrapped(withoutCodes(cell));
     // Japanese and Chinese exports may have full-width digits.
     const plain = /[\uff00-\uffef]/.test(text) ? text.normalize("NFKC") : text;
     const isMoney = MONEY.test(plain);

@@ -2,6 +2,7 @@
 import type { Address } from "./bulk.ts";
 import { downstreamKeyOf } from "./downstream-key.ts";
 import { unwrapped } from "./spreadsheet.ts";
+import { withoutCodes } from "./terminal-codes.ts";
 import { wholeWords } from "./whole-words.ts";
 
 export interface KeyOptions {
@@ -64,9 +65,12 @@ export class KeyIndex<Item> {
 
   /** Reads a key cell. Spaces and quotes around it are not part of the key unless a record has them too. */
   match(cell: string): KeyMatch<Item> {
-    const key = this.#folded(this.get(cell).length > 0 ? cell : unwrapped(cell));
-    const items = this.get(key);
-    if (items.length > 0 || !this.#options.keyInText) return { key, items };
+    const written = this.#folded(this.get(cell).length > 0 ? cell : unwrapped(cell));
+    const items = this.get(written);
+    if (items.length > 0) return { key: written, items };
+    const plain = withoutCodes(cell);
+    const key = plain === cell ? written : this.#folded(unwrapped(plain));
+    if (!this.#options.keyInText) return { key, items };
     const keys = wholeWords(key, this.#lengths, (word) => this.#items.has(word));
     // An empty JSON field is `{}` or `[]`.
     const first = keys[0] ?? (/[\p{L}\p{N}]/u.test(key) ? key : "");
@@ -83,7 +87,7 @@ export class KeyIndex<Item> {
 }
 
 interface KeyMatch<Item> {
-  /** The key that was found, or else the cell's text. Empty if the cell has no key. */
+  /** The key that was found, or else the cell's text without terminal codes. Empty if the cell has no key. */
   readonly key: string;
   readonly items: readonly Item[];
   /** The cell, if it was searched as a text. */
