@@ -117,6 +117,15 @@ it.each(STORES)(
   180_000,
 );
 
+it("a search for three parents lists the inner call of each, and of no other", async () => {
+  const { call } = await readySidecar(embedded());
+  for (const key of ["a", "b", "c", "other"]) {
+    await call("IdempotencyService/Begin", { address: { key: `inner-${key}` }, parent: { key } });
+  }
+  const { records } = await call("AdminService/ListRecords", { parentKey: "a", moreParentKeys: ["b", "c"] });
+  expect(records.map(({ address }) => address?.key).sort()).toEqual(["inner-a", "inner-b", "inner-c"]);
+});
+
 it.each([
   [{ moreParentKeys: ["a"] }, "requires parent_key"],
   [{ parentKey: "a", moreParentKeys: Array(1001).fill("b") }, "at most 1000 keys"],
