@@ -17,6 +17,7 @@ import { shiftWallClock } from "../support/wall-clock.ts";
 import { sendNow } from "../support/webhook-lab.ts";
 import { SENDER_SECRETS } from "../support/webhook-senders.ts";
 import { BLOCKS, evaluate } from "./recipes/blocks.ts";
+import { resendAll } from "./spellings.ts";
 
 const [SETTINGS = "", HANDLER = ""] = BLOCKS.filter(({ anchor }) => anchor === "a-handler-that-calls-once").map(
   ({ code }) => code,
@@ -75,15 +76,13 @@ async function failOnce(fault: "timeout" | "lost response", { settings = SETTING
   const record = async () =>
     (await onceward.call("InboxService/GetEvent", { source: QUEUE.source, key: "evt_1" })).targets[0]?.record;
   const invoice = { id: "in_1", customer: "cus_1", customer_email: "a@shop.example", amount_paid: 100 };
-  await post(
-    `127.0.0.1:${port}`,
-    sendNow("stripe", { id: "evt_1", type: "invoice.paid", data: { object: invoice } }),
-    QUEUE.source,
-  );
+  const sent = sendNow("stripe", { id: "evt_1", type: "invoice.paid", data: { object: invoice } });
+  await post(`127.0.0.1:${port}`, sent, QUEUE.source);
   await expect.poll(record).toMatchObject({ state: "RETRYABLE" });
   return {
     sidecar,
     responses,
+    resend: () => resendAll(`127.0.0.1:${port}`, QUEUE.source, sent),
     counts: async () => ({ credits: (await pool.query("SELECT FROM credits")).rowCount, mails }),
     /** Lets the inbox retry on this day, and waits until the queue is in that state. */
     async retryOn(day: number, state: object) {
@@ -101,8 +100,9 @@ async function failOnce(fault: "timeout" | "lost response", { settings = SETTING
 const HELD = { lastError: "the target returned 409" };
 const EMPTY = { waiting: "0", dead: "0" };
 
-it("repeats no finished step on day 8", async () => {
+it("repeats no finished step on day 8, or for another spelling of the webhook's path", async () => {
   const shop = await failOnce("lost response");
+  expect(new Set(Object.values(await shop.resend()))).toEqual(new Set([200]));
   await shop.retryOn(8, EMPTY);
   expect([shop.responses, await shop.counts()]).toEqual([["504", "204"], { credits: 1, mails: 1 }]);
 });

@@ -7,8 +7,10 @@ import { eventually } from "../support/eventually.ts";
 import { reservePort } from "../support/ports.ts";
 import { programFolder } from "../support/postgres-server.ts";
 import { freshFolder } from "../support/sidecar.ts";
+import { sendAs } from "../support/webhook-senders.ts";
 import { blockOf, blocksOf, exampleOf, page, ROOT, run } from "./followed.ts";
 import { followQuickStart } from "./quick-start.ts";
+import { resendAll } from "./spellings.ts";
 
 const folder = freshFolder();
 const database = await startDatabase("postgres");
@@ -44,6 +46,12 @@ it("writes one row and one event for three webhooks, and shows why a fourth fail
   await shell(send.replace("evt_1 evt_1 evt_2", "evt_3").replace('"amount_paid":100', '"amount_paid":200'));
   await eventually(async () => expect(await show("evt_3")).toContain("already used for a different request"));
   expect(await show("evt_3")).not.toContain("<html");
+
+  const paid = { id: "evt_1", type: "invoice.paid", data: { object: { id: "in_1", amount_paid: 100 } } };
+  const signed = { body: JSON.stringify(paid), at: Math.floor(Date.now() / 1000) };
+  const captured = sendAs("stripe", signed, "whsec_only_for_trying_it_out");
+  const statuses = await resendAll(`127.0.0.1:${ports[8080]}`, "/hooks/stripe", captured);
+  expect(statuses).toMatchObject({ "POST /Hooks/stripe": 200 });
 
   const result = blockOf(text, "result");
   await eventually(async () =>

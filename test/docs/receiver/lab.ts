@@ -179,8 +179,8 @@ async function openProxy(address: string, relay: Relay): Promise<string> {
     try {
       const body = await buffer(incoming);
       const relayed = await relay(incoming, body, async () => {
-        const options = { method: "POST", headers: incoming.headers, agent: false };
-        const outgoing = request(`http://${address}${incoming.url}`, options).on("error", () => {});
+        const options = { method: incoming.method, path: incoming.url, headers: incoming.headers, agent: false };
+        const outgoing = request(`http://${address}`, options).on("error", () => {});
         const [head] = await once(outgoing.end(body), "response");
         return [head, await buffer(head)];
       });

@@ -38,6 +38,12 @@ export async function repairAll(lab: Lab): Promise<Record<string, string>> {
   return done;
 }
 
+/** Runs the command that the page's list of gaps prints. */
+export async function skipDiscarded({ grpc }: Lab): Promise<void> {
+  const listed = labels(await shell(blockOf(PAGE, "gaps"), grpc.sender));
+  await shell(listed["to continue"] ?? "false", grpc.sender);
+}
+
 type Findings = { readonly state: string | undefined } & Readonly<Record<"isBooked" | "isValid" | "isStuck", boolean>>;
 
 function commandsFor({ state, isBooked, isValid, isStuck }: Findings): string[] {

@@ -1,8 +1,9 @@
 /** Follows docs/reference/guarded-receiver.md from an ORM's transaction to the receiver's bookings. */
 import { expect, it } from "vitest";
 import { usePostgres } from "../../outbox/lab.ts";
-import { openLab, payment } from "./lab.ts";
-import { repairAll } from "./operator.ts";
+import { resendAll } from "../spellings.ts";
+import { openLab, PAGE, payment } from "./lab.ts";
+import { repairAll, skipDiscarded } from "./operator.ts";
 import { doubled, redriveLate, runFaults } from "./trial.ts";
 
 const postgres = usePostgres();
@@ -50,4 +51,30 @@ it("books a payment that a middleware has rejected only after forget", { timeout
 
   expect(await repairAll(lab)).toEqual({ rejected: "forget redrive" });
   expect([await lab.settled(), await lab.booked()]).toEqual([[], ["lost", "rejected"]]);
+
+  await resendAll(lab.http.handler, "/events", lab.sent("handler", "lost")[0]!);
+  expect(await lab.booked()).toEqual(["lost", "rejected"]);
+});
+
+it("books nothing for a delivery that is resent to another spelling of its path", { timeout: 300_000 }, async () => {
+  const lab = await openLab(postgres());
+  await lab.publish("one", [payment("paid")]);
+  await lab.settled();
+  const statuses = await resendAll(lab.http.guard, "/events", lab.sent("guard", "paid")[0]!);
+  expect(await lab.booked()).toEqual(["paid"]);
+  expect(statuses).toMatchObject({ "POST /events": 204, "POST /Events": 404 });
+});
+
+it("continues a stream with order: next after its dead letter is discarded", { timeout: 300_000 }, async () => {
+  const lab = await openLab(postgres(), { text: PAGE.replace("targets: [ledger]", "$&, order: next") });
+  const payments = [payment("invalid", { cents: -100 }), payment("second"), payment("third")];
+  const rows = payments.map((one, n) => `('payments', 'one', ${n + 1}, '${JSON.stringify(one)}')`);
+  await lab.sql(`INSERT INTO onceward_outbox (topic, stream, sequence, body) VALUES ${rows}`);
+  const queues = async () => (await lab.sender.call("InboxService/ListQueues", {})).queues;
+  await expect.poll(queues).toMatchObject([{ dead: "1" }]);
+  await expect.poll(() => lab.sql("SELECT id FROM onceward_outbox")).toEqual([]);
+  expect(await repairAll(lab)).toEqual({ invalid: "discard" });
+  expect(await lab.booked()).toEqual([]);
+  await skipDiscarded(lab);
+  await expect.poll(lab.booked).toEqual(["second", "third"]);
 });
