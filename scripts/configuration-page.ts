@@ -158,6 +158,20 @@ ${presetsTable()}
 also guards a DELETE that has a key, without requiring one. A preset's error format applies to every request on the
 route's path.
 
+**\`stripe\` holds no key after a 5xx or a disconnect of the upstream, so \`onceward list\` omits that request.**
+Retries get the stored error. After a disconnect, that is a 502 that asks the client to contact you. Find the record by
+the client's \`Idempotency-Key\`, with its scope in the file \`scope.txt\`. By default, the scope is the whole
+\`Authorization\` value, such as \`Bearer sk_…\`:
+
+<!-- tried: stored-error -->
+\`\`\`sh
+onceward find "$KEY" --scope-file scope.txt --all-namespaces
+\`\`\`
+
+If the request had a \`Stripe-Account\`, add \`--scope-part header:stripe-account=VALUE\`, and likewise for
+\`Stripe-Context\`. The state \`SUCCEEDED\` means only that a response is stored, so check in your service whether the
+effect happened. To have such keys held and listed instead, set \`ambiguous: hold\`.
+
 ## Webhooks
 
 Each entry of \`webhooks\` in the file configures one path for [webhooks](../webhooks.md). With \`targets\`, it can also
