@@ -4,6 +4,8 @@ interface CommandEntry {
   readonly name: string;
   readonly group: string;
   readonly summary: string;
+  /** Replaces the line that follows a usage error. */
+  readonly usageHint?: string;
   /** Its factory; loaded when the command is asked for. */
   load(): Promise<() => Command>;
 }
@@ -18,6 +20,7 @@ export const COMMANDS: readonly CommandEntry[] = [
     name: "serve",
     group: SIDECAR,
     summary: "run the sidecar until SIGTERM",
+    usageHint: "serve is configured by variables, such as ONCEWARD_LISTEN=127.0.0.1:8000. Add --help for usage.",
     load: async () => (await import("./commands/serve.ts")).serveCommand,
   },
   {

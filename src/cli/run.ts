@@ -61,9 +61,10 @@ export async function program(given: readonly string[]): Promise<Command> {
     .helpCommand(true)
     .addHelpText("after", ABOUT);
   const wanted = given[0] === "help" ? given[1] : given[0];
-  for (const { name, group, summary, load } of COMMANDS) {
+  for (const { name, group, summary, usageHint, load } of COMMANDS) {
     const command = name === wanted ? (await load())() : new Command(name);
     root.addCommand(command.copyInheritedSettings(root).summary(summary).helpGroup(group));
+    if (usageHint !== undefined) command.showHelpAfterError(usageHint);
     for (const part of command.commands) part.copyInheritedSettings(root);
   }
   return root;

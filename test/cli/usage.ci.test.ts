@@ -34,6 +34,8 @@ const COMMAND_NAMES = COMMANDS.map(({ name }) => name);
 /** Arguments that are rejected before any call, with the expected message. */
 const REFUSED: readonly (readonly [args: string, why: RegExp])[] = [
   ["bgin k", /unknown command 'bgin'\n\(Did you mean begin\?\)/],
+  ["serve --port 8000", /unknown option '--port'\n.*ONCEWARD_LISTEN=/],
+  ["serve 8000", /too many arguments.*\n.*ONCEWARD_LISTEN=/],
   ["begin", /missing required argument 'key'/],
   ["begin k k2", /too many arguments/],
   ["begin k --leese 5s", /unknown option '--leese'\n\(Did you mean --lease\?\)/],
@@ -100,6 +102,10 @@ describe("the command line", () => {
     expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
     expect(stdout).toMatch(new RegExp(`^Usage: onceward ${name} `));
     expect(stdout).toMatch(new RegExp(`Example:\\n {2}\\$ .*onceward ${name}`));
+  });
+
+  it("names the variable and the default of the sidecar's address in the help of serve", async () => {
+    expect((await inProcess(["serve", "--help"])).stdout).toMatch(/ONCEWARD_LISTEN .*127\.0\.0\.1:7600/);
   });
 
   it("prints the same for `help get` and `get --help`", async () => {
