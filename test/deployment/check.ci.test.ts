@@ -1,46 +1,21 @@
 /** `onceward info --check` against real sidecars and stores. */
 import { mkdtempSync, renameSync, rmSync } from "node:fs";
 import { afterEach, describe, expect, it, onTestFinished } from "vitest";
-import { openOnceward } from "../../clients/typescript/src/index.ts";
 import { onceward } from "../cli/process.ts";
 import { encryptionOf, LATEST_RELEASE } from "../contract/releases.ts";
 import { PostgresServer } from "../support/postgres-server.ts";
-import { untilReady } from "../support/ready.ts";
 import { RedisCluster } from "../support/redis-cluster.ts";
 import { redisLab } from "../support/redis-lab.ts";
 import { AOF_ALWAYS } from "../support/redis-server.ts";
 import { accessFileText, ENTRIES, TOKENS } from "../support/secured.ts";
-import { killAll, startProcess } from "../support/sidecar.ts";
+import { killAll } from "../support/sidecar.ts";
 import { GUARD, pod, settingsFile, topicWith } from "./fleet.ts";
-
-type Env = Record<string, string>;
+import { type Env, start } from "./processes.ts";
 
 const lab = redisLab();
 afterEach(killAll);
 
 const redis = () => lab.server({ args: AOF_ALWAYS });
-
-async function start(store: string, env: Env = {}, token?: string) {
-  const process = await startProcess({ ONCEWARD_STORE: store, ...env });
-  await untilReady(process.ready.ops);
-  const address = process.ready.listen;
-  const client = openOnceward({ address, timeoutMs: 60_000, ...(token && { token }) });
-  onTestFinished(client.close);
-  const compare = () =>
-    expect
-      .poll(() => client.call("AdminService/GetServerInfo", { listSidecars: true }))
-      .toMatchObject({ compared: true });
-  await compare();
-  return {
-    ...process,
-    client,
-    async use(namespace = "default") {
-      await client.call("IdempotencyService/Begin", { address: { namespace, key: "k" }, lapsePolicy: "HOLD" });
-      await compare();
-    },
-    check: (...args: string[]) => onceward(["info", "--check", "--address", address, ...args]),
-  };
-}
 
 describe("the check fails, with the cause and the fix, if two sidecars differ in", () => {
   const replica = { ...GUARD, ONCEWARD_DEPLOYMENT: "shop" };
@@ -204,7 +179,11 @@ it("shows a token for one namespace nothing of another namespace or sidecar", as
   const store = (await redis()).url();
   const access = settingsFile(JSON.parse(accessFileText(ENTRIES.filter(({ tokens }) => tokens)))).ONCEWARD_CONFIG;
   const [one, other] = await Promise.all([
-    start(store, { ONCEWARD_ACCESS: access, ONCEWARD_DEPLOYMENT: "shop", ONCEWARD_HIDDEN: "1" }, TOKENS.root),
+    start(
+      store,
+      { ONCEWARD_ACCESS: access, ONCEWARD_DEPLOYMENT: "shop", ONCEWARD_HIDDEN: "1" },
+      { token: TOKENS.root },
+    ),
     start(store, { ...pod("hidden-0"), ONCEWARD_DEPLOYMENT: "hidden", ONCEWARD_TOMBSTONE_RETENTION: "77d" }),
   ]);
   for (const sidecar of [other, one]) for (const namespace of ["payments", "hidden"]) await sidecar.use(namespace);

@@ -5,6 +5,7 @@ import { onTestFinished, vi } from "vitest";
 import { systemClock } from "../../src/base/clock.ts";
 import { epochMs } from "../../src/base/units.ts";
 import { type Environment, loadSettings } from "../../src/config/load.ts";
+import { parseYaml } from "../../src/config/yaml.ts";
 import { ANYONE } from "../../src/service/access/identity.ts";
 import { DeploymentChecks } from "../../src/service/deployment/checks.ts";
 import { InboxHub } from "../../src/service/inbox/hub.ts";
@@ -34,9 +35,9 @@ export function topicWith(targets: Record<string, object>, topic: object = {}) {
 }
 
 export async function joinFleet(indexes: IndexStore, environment: Environment = {}, version = "0.9.0") {
-  const { settings, hints, unknown } = loadSettings(
+  const { settings, hints, unknown, mayBeCut } = loadSettings(
     { ONCEWARD_STORE: "redis+unix:///nonexistent", ...environment },
-    JSON.parse,
+    parseYaml,
   );
   const link = { calls: 0, rowsRead: 0, failing: [] as string[] };
   const count = <Result>(name: string, call: () => Promise<Result>) => {
@@ -58,11 +59,13 @@ export async function joinFleet(indexes: IndexStore, environment: Environment = 
   const logger = { ...silentLogger, warn: vi.fn() };
   const clock = { ...systemClock, now: () => epochMs(Date.now()) };
   const inbox = new InboxHub(settings);
-  const checks = new DeploymentChecks({ settings, inbox, store: { indexes: counted }, clock, logger, version });
+  const store = { indexes: counted, status: () => ({ shards: [] }) };
+  const checks = new DeploymentChecks({ settings, inbox, store, clock, logger, version });
   await checks.start({
     environment,
     listen: settings.listen,
     unknown: hints.filter(({ name }) => unknown.includes(name)),
+    mayBeCut,
   });
   return {
     checks,

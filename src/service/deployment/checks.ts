@@ -5,19 +5,21 @@ import type { Clock } from "../../base/clock.ts";
 import { uniqueId } from "../../base/random.ts";
 import { runAfter, runEvery, within } from "../../base/wait.ts";
 import type { HttpRoute } from "../../config/http-routes.ts";
-import type { Environment } from "../../config/load.ts";
+import type { Environment, Loaded } from "../../config/load.ts";
 import { SETTINGS } from "../../config/settings.ts";
 import { parseStore, STORE_TRAITS } from "../../config/store-setting.ts";
 import type { Hint } from "../../config/suggest-setting.ts";
-import type { IdempotencyStore, Warning } from "../../store/port.ts";
+import type { IdempotencyStore, StoreStatus, Warning } from "../../store/port.ts";
 import type { Logger } from "../../telemetry/logger.ts";
 import { isExposed } from "../access/access.ts";
 import { type Identity, isGranted } from "../access/identity.ts";
 import { RENEW_MS } from "./board.ts";
 import { claimsOf, type Setup } from "./claims.ts";
 import type { Finding } from "./finding.ts";
-import { missingLapsePolicies, unknownSettings, volatileStore } from "./local.ts";
+import { missingLapsePolicies, unheardFailovers, unknownSettings, volatileStore } from "./local.ts";
 import { Peers, type SeenSidecar } from "./peers.ts";
+import { replicaClaims } from "./replicas.ts";
+import { INCOMPLETE_FILE, pendingProtections } from "./settings-file.ts";
 import { Usage } from "./usage.ts";
 
 /** How soon a new namespace or a reloaded file is compared, ms. */
@@ -28,7 +30,7 @@ const RETRY_MS = 5000;
 const CLOSE_MS = 500;
 
 interface Deps extends Pick<Setup, "settings" | "inbox"> {
-  readonly store: Pick<IdempotencyStore, "indexes">;
+  readonly store: Pick<IdempotencyStore, "indexes"> & { status(): Pick<StoreStatus, "shards"> };
   readonly clock: Clock;
   readonly logger: Logger;
   readonly version: string;
@@ -40,6 +42,7 @@ interface StartOptions {
   readonly listen: string;
   /** The variables that look like settings, but are none. */
   readonly unknown: readonly Hint[];
+  readonly mayBeCut?: Loaded["mayBeCut"];
 }
 
 export class DeploymentChecks {
@@ -48,6 +51,8 @@ export class DeploymentChecks {
   #routes: readonly HttpRoute[];
   #name = hostname();
   #atStartup: ReadonlyArray<Finding & Warning> = [];
+  #mayBeCut = false;
+  #pending: readonly Finding[] = [];
   #current = new Map<string, Finding & Warning>();
   /** Undefined for an embedded store. */
   #peers: Peers | undefined;
@@ -62,13 +67,17 @@ export class DeploymentChecks {
   }
 
   /** Never rejects, and does not wait for a shared store. */
-  async start({ environment, listen, unknown }: StartOptions): Promise<void> {
+  async start({ environment, listen, unknown, mayBeCut = false }: StartOptions): Promise<void> {
     const { settings, inbox, store, clock } = this.#deps;
     const { K8S_NAMESPACE_NAME: place, K8S_POD_NAME: podName } = environment;
     this.#name = place && podName ? `${place}/${podName}` : `${hostname()} ${listen}`;
     // A sidecar that other pods can call, such as the shared deployment, cannot tell from its pod whom it serves.
     const pod = isExposed(settings.listen) ? {} : environment;
-    const claims = () => claimsOf({ settings, inbox, pod, routes: this.#routes, usage: this.usage });
+    const claims = () => {
+      const setup = { settings, inbox, pod, environment, routes: this.#routes, usage: this.usage };
+      return [...claimsOf(setup), ...replicaClaims(setup)];
+    };
+    this.#mayBeCut = mayBeCut && settings.http_listen !== "";
     if (STORE_TRAITS[settings.store.kind].isShared) {
       this.#peers = new Peers({ indexes: store.indexes, clock, claims, self: { ...this.#self(), id: uniqueId() } });
     }
@@ -90,12 +99,22 @@ export class DeploymentChecks {
     this.#checkAfter(SOON_MS);
   }
 
+  /** Call it with each valid version of the settings file, whether or not that is applied. */
+  noteSettingsFile({ settings, mayBeCut }: Pick<Loaded, "settings" | "mayBeCut">): void {
+    // An edit that deletes the last webhook can leave `webhooks:`, so only a start raises this warning.
+    this.#mayBeCut &&= mayBeCut;
+    this.#pending = pendingProtections(this.#deps.settings, settings);
+    this.findings();
+  }
+
   /** Reads no store. A finding is logged when it first appears here. */
   findings(): ReadonlyArray<Finding & Warning> {
-    const { settings, clock, logger } = this.#deps;
+    const { settings, store, clock, logger } = this.#deps;
+    const local = [...missingLapsePolicies(settings, this.usage), ...unheardFailovers(store.status().shards)];
+    const ofFile = [...(this.#mayBeCut ? [INCOMPLETE_FILE] : []), ...this.#pending];
     const known = this.#current;
     this.#current = new Map();
-    for (const finding of [...missingLapsePolicies(settings, this.usage), ...(this.#peers?.findings ?? [])]) {
+    for (const finding of [...local, ...ofFile, ...(this.#peers?.findings ?? [])]) {
       const since = known.get(finding.id)?.since;
       if (since === undefined) logger.warn({ code: finding.code }, finding.message);
       this.#current.set(finding.id, { ...finding, since: since ?? clock.now() });

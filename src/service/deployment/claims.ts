@@ -16,7 +16,7 @@ export interface Fact {
   readonly name: string;
   readonly value: string;
   /** Selects the advice. */
-  readonly kind: "leases" | "policy" | "address" | "targets" | "declared" | "guessed";
+  readonly kind: "leases" | "policy" | "address" | "mode" | "targets" | "declared" | "guessed";
   /** The namespace whose callers may see a difference. Undefined = all callers. */
   readonly namespace?: string;
   /** True if no call has needed the value yet. */
@@ -27,6 +27,8 @@ export interface Fact {
 export interface Claim {
   readonly subject: string;
   readonly facts: readonly Fact[];
+  /** For the replicas of a proxy: the pod's `revision`, and each webhook path with its namespace. */
+  readonly replica?: Content["values"];
 }
 
 export interface Setup {
@@ -37,6 +39,8 @@ export interface Setup {
   readonly usage: Usage;
   /** The variables that name the pod of this sidecar's only caller, if there is such a pod. */
   readonly pod: Environment;
+  /** Has the variables that name this sidecar's own pod. */
+  readonly environment: Environment;
 }
 
 export const WHOLE_STORE = "this store";
@@ -62,14 +66,14 @@ export function claimsOf(setup: Setup): Claim[] {
   ];
 }
 
-export function contentOf({ facts }: Claim): Content {
+export function contentOf({ facts, replica }: Claim): Content {
   return {
-    values: Object.fromEntries(facts.map(({ name, value }) => [name, value])),
+    values: { ...Object.fromEntries(facts.map(({ name, value }) => [name, value])), ...replica },
     unused: facts.filter(({ isUnused }) => isUnused).map(({ name }) => name),
   };
 }
 
-function fact(kind: Fact["kind"], name: string, value: string): Fact {
+export function fact(kind: Fact["kind"], name: string, value: string): Fact {
   const isLong = value.length > VALUE_LENGTH_MAX;
   return {
     kind,
@@ -78,7 +82,7 @@ function fact(kind: Fact["kind"], name: string, value: string): Fact {
   };
 }
 
-function workloadOf({ K8S_NAMESPACE_NAME: place = "", K8S_POD_NAME: name = "" }: Environment): string {
+export function workloadOf({ K8S_NAMESPACE_NAME: place = "", K8S_POD_NAME: name = "" }: Environment): string {
   return name === "" || name.length >= POD_NAME_MAX ? "" : `${place}/${name.replace(POD_SUFFIX, "")}`;
 }
 
@@ -90,10 +94,14 @@ function leaseFacts({ settings: { lease_nodes, lease_ttl_max }, usage }: Setup):
 
 /** False if no request can reach a guarded route, as when a proxy for webhooks turns all paths off. */
 function hasGuard({ http_upstream }: Settings, routes: readonly HttpRoute[]): boolean {
-  const isReached = (route: HttpRoute, method: string) =>
-    route === routes.find((one) => one === route || (one.path === "/*" && one.methods.includes(method)));
-  const guarded = http_upstream === "" ? [] : routes.filter(({ mode }) => mode === "guard");
-  return guarded.some((route) => route.methods.some((method) => isReached(route, method)));
+  return http_upstream !== "" && routes.some((route) => route.mode === "guard" && isReached(routes, route));
+}
+
+/** False if earlier routes for all paths take every method of this one. */
+export function isReached(routes: readonly HttpRoute[], route: HttpRoute): boolean {
+  const firstFor = (method: string) =>
+    routes.find((one) => one === route || (one.path === "/*" && one.methods.includes(method)));
+  return route.methods.some((method) => firstFor(method) === route);
 }
 
 /** The namespaces that the settings choose, and not the callers. */

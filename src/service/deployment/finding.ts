@@ -2,7 +2,15 @@
 export interface Finding {
   /** Stays the same while the mistake lasts. */
   readonly id: string;
-  readonly code: "SETTINGS_DIFFER" | "NAMESPACE_SHARED" | "UNKNOWN_SETTING" | "VOLATILE_STORE" | "NO_LAPSE_POLICY";
+  readonly code:
+    | "SETTINGS_DIFFER"
+    | "NAMESPACE_SHARED"
+    | "UNKNOWN_SETTING"
+    | "VOLATILE_STORE"
+    | "NO_LAPSE_POLICY"
+    | "UNHEARD_FAILOVER"
+    | "INCOMPLETE_SETTINGS"
+    | "PROTECTION_PENDING";
   readonly message: string;
   /** Replaces `message` for a caller that is not granted all namespaces. */
   readonly tenantMessage?: string;
@@ -10,6 +18,8 @@ export interface Finding {
   readonly namespace?: string | undefined;
   /** False if it rests on a guess, or on a setting that no call has needed yet. */
   readonly isCertain: boolean;
+  /** True if the other sidecar belongs to another revision, so that a rollout may be about to replace this one. */
+  readonly mayBeRollout?: boolean;
 }
 
 /** Ends a message. Changing a setting in the wrong order can double effects, so each message links to a procedure. */

@@ -2,6 +2,7 @@
 import { statfs } from "node:fs/promises";
 import { choosesLapsePolicy, type Settings } from "../../config/settings.ts";
 import type { Hint } from "../../config/suggest-setting.ts";
+import type { ShardStatus } from "../../store/port.ts";
 import { type Finding, seeRunbook } from "./finding.ts";
 import type { Usage } from "./usage.ts";
 
@@ -34,6 +35,15 @@ export async function volatileStore({ store, ephemeral_store, event_loss_acknowl
     "any inbox, and copy the store to a volume before you replace this container or restart its host. " +
     seeRunbook("the-store-is-volatile");
   return [{ id: "store", code: "VOLATILE_STORE", message, isCertain: true }];
+}
+
+export function unheardFailovers(shards: readonly ShardStatus[]): Finding[] {
+  return shards.flatMap(({ name, unheardFailover }) => {
+    if (unheardFailover === undefined) return [];
+    const problem = `shard ${name}: SENTINEL FAILOVER can lose results, because ${unheardFailover}`;
+    const message = `${problem}. ${seeRunbook("a-planned-failover-can-lose-results")}`;
+    return { id: `failover ${name}`, code: "UNHEARD_FAILOVER", message, isCertain: true };
+  });
 }
 
 export function missingLapsePolicies(settings: Settings, usage: Usage): Finding[] {

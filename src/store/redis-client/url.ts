@@ -29,6 +29,8 @@ export interface Discovery {
   readonly Connector: NonNullable<RedisOptions["Connector"]>;
   /** What is wrong with a sentinel; undefined = nothing. */
   readonly problem: { readonly message: string } | undefined;
+  /** Why the start of a failover can be missed, with the fix; undefined if every sentinel's is heard. */
+  readonly unheard: string | undefined;
   /** Call it before the first connection. */
   watchFailovers(listener: FailoverListener): void;
   close(): void;

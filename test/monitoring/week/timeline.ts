@@ -46,10 +46,10 @@ export class Timeline {
     });
   }
 
-  check(folder: string): ReturnType<typeof promtool> {
+  check(folder: string, rules = join(ROOT, "monitoring/prometheus-rules.yaml")): ReturnType<typeof promtool> {
     const input_series = [...this.#series].map(([series, values]) => ({ series, values: values.join(" ") }));
     const tests = [{ interval: "1m", input_series, promql_expr_test: this.#checks }];
-    const rule_files = [join(ROOT, "monitoring/prometheus-rules.yaml")];
+    const rule_files = [rules];
     writeFileSync(join(folder, "week.yaml"), stringify({ rule_files, evaluation_interval: "1m", tests }));
     return promtool(["test", "rules", "week.yaml"], "", folder);
   }

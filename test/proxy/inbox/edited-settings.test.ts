@@ -14,7 +14,7 @@ const TOPIC = "topics: [{name: orders, targets: [a]}]\ntargets: {a: {url: 'http:
 const STORE = "store: redis://:first@redis.invalid\n";
 
 /** Returns a function that replaces the file, and returns the number of sources in use and the warnings' codes. */
-async function watched(first: string, { isApplied = true } = {}) {
+async function watched(first: string, { isApplied = true, logger = silentLogger } = {}) {
   const folder = freshFolder();
   onTestFinished(folder.remove);
   const file = join(folder.path, "settings");
@@ -26,7 +26,7 @@ async function watched(first: string, { isApplied = true } = {}) {
   const apply = vi.fn();
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
-  const deps = { environment, settings, logger: silentLogger, access };
+  const deps = { environment, settings, logger, access, deployment: { noteSettingsFile() {} } };
   onTestFinished(watchSettingsFile(deps, isApplied ? apply : undefined));
   return async (content: string | Buffer) => {
     writeFileSync(`${file}.new`, content);
@@ -67,6 +67,23 @@ describe("an emptied settings file", () => {
   it("is reported by a sidecar that only checks its file", async () => {
     const edit = await watched(STORE, { isApplied: false });
     expect(await edit("")).toEqual([0, "RELOAD_FAILED"]);
+  });
+});
+
+describe("a settings file without its webhooks", () => {
+  const HEAD = "log_level: info\n";
+  it.each([
+    ["is cut before them", HEAD, 1],
+    ["is cut at them", `${HEAD}webhooks:\n`, 1],
+    ["is cut before the first one", `${HEAD}webhooks:\n  `, 1],
+    ["lists none", `${HEAD}webhooks: []\n`, 0],
+  ])("is applied if it %s, and warns unless that is explicit", async (_, content, warnings) => {
+    const logger = { ...silentLogger, warn: vi.fn() };
+    const edit = await watched(HEAD + WEBHOOK, { logger });
+    expect(await edit(content)).toEqual([0]);
+    expect(await edit(`${content}\n`)).toEqual([0]);
+    const logged = logger.warn.mock.calls.filter(([, message]) => message.includes("webhooks: []"));
+    expect(logged.map(([fields]) => fields.webhooks)).toEqual(Array(warnings).fill(["/hook"]));
   });
 });
 

@@ -21,7 +21,8 @@ it("applies changed settings once the files that they name exist, and logs each 
   const applied: Reloaded[] = [];
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
-  onTestFinished(watchSettingsFile({ environment, settings, logger, access }, (reloaded) => applied.push(reloaded)));
+  const watched = { environment, settings, logger, access, deployment: { noteSettingsFile() {} } };
+  onTestFinished(watchSettingsFile(watched, (reloaded) => applied.push(reloaded)));
   const wait = async () => {
     for (let second = 0; second < 10; second++) {
       await vi.advanceTimersByTimeAsync(1000);

@@ -17,7 +17,8 @@ it("reloads a regular file, but not a pipe", async () => {
   const [apply, access] = [vi.fn(), { noteSettingsFile: vi.fn(), noteRestartNeeded: vi.fn() }];
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
-  onTestFinished(watchSettingsFile({ environment, settings, logger: silentLogger, access }, apply));
+  const watched = { environment, settings, logger: silentLogger, access, deployment: { noteSettingsFile() {} } };
+  onTestFinished(watchSettingsFile(watched, apply));
   const poll = async () => {
     await vi.advanceTimersByTimeAsync(1000);
     await vi.dynamicImportSettled();

@@ -172,33 +172,47 @@ it("serves with the ACL of 0.8.0, logs what it lacks, and listens once the docum
   expect(logged("grant &+try-failover")).toBe(3);
 });
 
-it("loses nothing in the guide's procedure, even with a sidecar that does not pause", async () => {
-  const group = await startGroup();
-  const { store, effect } = await openSidecar(group, { failoverTimes: { pauseMs: 0, renewalMs: 0, guardedMs: 0 } });
-  const acknowledged: string[] = [];
-  let isRunning = true;
-  onTestFinished(() => {
-    isRunning = false;
-  });
-  const traffic = (async () => {
-    for (let n = 0; isRunning; n++) {
-      const [begun] = await Promise.allSettled([effect(`k${n}`).start(), sleep(20)]);
-      if (begun.status === "fulfilled") acknowledged.push(`k${n}`);
+const GUIDE = readFileSync(new URL("../../../docs/redis.md", import.meta.url), "utf8");
+const PAUSED = [...GUIDE.matchAll(/^redis-cli -h (master|sentinel)-host (?:-p \d+ )?(\w+) (.*)$/gm)];
+const COORDINATED = [...GUIDE.matchAll(/`((SENTINEL) (FAILOVER \w+ COORDINATED))`/g)];
+const PROCEDURES = [
+  { name: "procedure", steps: PAUSED, length: 2 },
+  // `npm run test:redis-versions` selects Valkey.
+  ...(process.env.TEST_REDIS?.startsWith("valkey")
+    ? [{ name: "command for Valkey", steps: COORDINATED, length: 1 }]
+    : []),
+];
+
+it.each(PROCEDURES)(
+  "loses nothing in the guide's $name, even if a sidecar does not pause",
+  async ({ steps, length }) => {
+    const group = await startGroup();
+    const { store, effect } = await openSidecar(group, { failoverTimes: { pauseMs: 0, renewalMs: 0, guardedMs: 0 } });
+    const acknowledged: string[] = [];
+    let isRunning = true;
+    onTestFinished(() => {
+      isRunning = false;
+    });
+    const traffic = (async () => {
+      for (let n = 0; isRunning; n++) {
+        const [begun] = await Promise.allSettled([effect(`k${n}`).start(), sleep(20)]);
+        if (begun.status === "fulfilled") acknowledged.push(`k${n}`);
+      }
+    })();
+    await eventually(() => acknowledged.length > 5);
+    const old = await group.master();
+    expect(steps).toHaveLength(length);
+    for (const [, host, command = "", args = ""] of steps) {
+      await group
+        .client(host === "master" ? old : (group.sentinels[0] as RedisServer))
+        .call(command, ...args.split(" "));
     }
-  })();
-  await eventually(() => acknowledged.length > 5);
-  const old = await group.master();
-  const guide = readFileSync(new URL("../../../docs/redis.md", import.meta.url), "utf8");
-  const steps = [...guide.matchAll(/^redis-cli -h (master|sentinel)-host (?:-p \d+ )?(\w+) (.*)$/gm)];
-  expect(steps).toHaveLength(2);
-  for (const [, host, command = "", args = ""] of steps) {
-    await group.client(host === "master" ? old : (group.sentinels[0] as RedisServer)).call(command, ...args.split(" "));
-  }
-  await eventually(() => store.status().shards[0]?.address !== `127.0.0.1:${old.port}`);
-  const atSwitch = acknowledged.length;
-  await eventually(() => acknowledged.length > atSwitch + 5);
-  isRunning = false;
-  await traffic;
-  expect(await Promise.all(acknowledged.map((key) => effect(key).state()))).not.toContain("absent");
-  expect(store.status().gaps).toEqual([]);
-});
+    await eventually(() => store.status().shards[0]?.address !== `127.0.0.1:${old.port}`);
+    const atSwitch = acknowledged.length;
+    await eventually(() => acknowledged.length > atSwitch + 5);
+    isRunning = false;
+    await traffic;
+    expect(await Promise.all(acknowledged.map((key) => effect(key).state()))).not.toContain("absent");
+    expect(store.status().gaps).toEqual([]);
+  },
+);

@@ -5,10 +5,12 @@ import { formatHostPort, type SeedUrl } from "../../../config/redis/seed-url.ts"
 import { Refusal } from "../refusal.ts";
 import { announcedEndpoint, type Discovery, type FailoverListener, type RedisEndpoint, seedEndpoint } from "../url.ts";
 import { connectorFor } from "./connector.ts";
-import { type MasterView, Sentinel, type SentinelDeps } from "./sentinel.ts";
+import { GRANT_LEADER_CHANNELS, type MasterView, Sentinel, type SentinelDeps } from "./sentinel.ts";
 
 /** Failovers are announced by a message. Polling covers a lost message and a changed configuration, ms. */
 const POLL_MS = 5000;
+/** A sentinel never forgets a replaced one, so a URL with this many counts as complete. */
+const USUAL_SENTINELS = 3;
 
 export interface SentinelMasterDeps extends Omit<SentinelDeps, "endpoint" | "masterName" | "onNews" | "failovers"> {
   readonly addressMap?: AddressMap | undefined;
@@ -65,6 +67,17 @@ export class SentinelMaster implements RedisEndpoint, Discovery {
     const isAllDown = refusal.isUnreachable && failing.length === this.#sentinels.length;
     const message = `${isAllDown ? "no sentinel can be reached; " : ""}sentinel ${address}: ${refusal.message}`;
     return new Refusal(refusal.code, message);
+  }
+
+  get unheard(): string | undefined {
+    const listed = this.#sentinels.length;
+    const known = Math.max(0, ...this.#sentinels.map((sentinel) => viewOf(sentinel)?.sentinels ?? 0));
+    if (listed < Math.min(known, USUAL_SENTINELS)) {
+      const fix = "list each sentinel's own address, and not a Service or load balancer";
+      return `ONCEWARD_STORE has ${listed} of ${known} sentinels: ${fix}`;
+    }
+    const hidden = this.#sentinels.filter((one) => one.lacksLeaderChannels).map(({ address }) => address);
+    return hidden.length > 0 ? `an ACL hides its start: ${GRANT_LEADER_CHANNELS} on ${hidden.join(", ")}` : undefined;
   }
 
   /** Calls `listener` whenever another server becomes the master. */

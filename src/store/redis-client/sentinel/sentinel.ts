@@ -11,6 +11,7 @@ const LOGIN_SETTINGS = "ONCEWARD_REDIS_SENTINEL_PASSWORD_FILE and, for an ACL us
 const SWITCH_CHANNEL = "+switch-master";
 /** Only the sentinel that leads a failover publishes these. The first comes at least 100 ms before the promotion. */
 const LEADER_CHANNELS = ["+try-failover", "+promoted-slave"];
+export const GRANT_LEADER_CHANNELS = `grant &${LEADER_CHANNELS.join(" &")}`;
 
 export interface SentinelDeps extends Pick<DriverDeps, "commandTimeout" | "connectTimeout" | "random" | "secrets"> {
   readonly endpoint: RedisEndpoint;
@@ -26,6 +27,8 @@ export interface MasterView extends HostPort {
   readonly epoch: number;
   /** True while the sentinel replaces this master although it is up, as for `SENTINEL FAILOVER`. */
   readonly isLeaving: boolean;
+  /** How many sentinels it knows, including itself and any that were replaced. */
+  readonly sentinels: number;
 }
 
 /** One sentinel: a connection for queries, and one that listens for failovers. */
@@ -71,6 +74,11 @@ export class Sentinel {
     return this.#deps.endpoint.address;
   }
 
+  /** True if this sentinel's ACL hides the start of a failover. */
+  get lacksLeaderChannels(): boolean {
+    return this.#lacksLeaderChannels;
+  }
+
   /** Asks for the master, and updates {@link latest}. Never rejects. */
   async query(): Promise<void> {
     await this.#firstAttempt.promise;
@@ -108,7 +116,8 @@ export class Sentinel {
     // From the promotion until the failover ends, the two replies name different servers.
     const isPromoted = host !== fieldOf(state.value, "ip") || port !== fieldOf(state.value, "port");
     const isLeaving = flags.includes("failover_in_progress") && !flags.includes("s_down") && !isPromoted;
-    return { host: host.toLowerCase(), port: Number(port), epoch, isLeaving };
+    const sentinels = Number(fieldOf(state.value, "num-other-sentinels")) + 1;
+    return { host: host.toLowerCase(), port: Number(port), epoch, isLeaving, sentinels };
   }
 
   async #unknownMaster(): Promise<Refusal> {
@@ -151,7 +160,7 @@ export class Sentinel {
     const { failovers } = this.#deps;
     if (failovers === undefined) return;
     const lacks = await this.#subscriber.subscribe(...LEADER_CHANNELS).then(() => false, isDenied);
-    const fix = `grant &${LEADER_CHANNELS.join(" &")} on this sentinel`;
+    const fix = `${GRANT_LEADER_CHANNELS} on this sentinel`;
     if (lacks && !this.#lacksLeaderChannels) failovers.cannotListen(this.address, fix);
     this.#lacksLeaderChannels = lacks;
   }

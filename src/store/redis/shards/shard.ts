@@ -38,7 +38,9 @@ export class Shard {
     const state = isRefused ? "refused" : kind === "serving" ? "serving" : "unavailable";
     const removed = this.monitor.facts?.removed;
     const { masterName } = this.monitor.node;
-    return { ...about, state, reason, ...(removed && { removed }), ...(masterName && { masterName }) };
+    const unheardFailover = this.monitor.node.unheardFailover(this.monitor.facts?.replicas ?? 0);
+    const ofSentinel = { ...(masterName && { masterName }), ...(unheardFailover && { unheardFailover }) };
+    return { ...about, state, reason, ...(removed && { removed }), ...ofSentinel };
   }
 
   /** Runs a script outside of a batch. @throws STORE_UNAVAILABLE unless the shard is served. */

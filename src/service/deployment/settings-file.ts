@@ -1,0 +1,64 @@
+/** What the settings file says about protection that the running sidecar lacks. It does no I/O. */
+import { formatDurability } from "../../config/redis/durability.ts";
+import { policiesOf, type Settings } from "../../config/settings.ts";
+import { showDuration } from "../../config/values.ts";
+import { type Finding, seeRunbook } from "./finding.ts";
+
+export const INCOMPLETE_FILE: Finding = {
+  id: "settings file",
+  code: "INCOMPLETE_SETTINGS",
+  message:
+    "the settings file is blank, or nothing follows its webhooks:, so the proxy checks no signature. Restore the " +
+    `file, or write webhooks: [] if there are none. ${seeRunbook("the-settings-file-is-incomplete")}`,
+  isCertain: false,
+};
+
+/** The settings that need a restart, and that protect more in the file than in this process. */
+export function pendingProtections(running: Settings, file: Settings): Finding[] {
+  // No namespace has an empty name, so that one has the default policies.
+  const general = [...saferStore(running, file), ...saferPolicies(running, file, "")];
+  const namespaces = new Set([...running.namespaces.keys(), ...file.namespaces.keys()]);
+  const ofNamespace = (namespace: string) => {
+    const own = saferPolicies(running, file, namespace).filter((change) => !general.includes(change));
+    return pending(own, namespace);
+  };
+  return [...pending(general), ...[...namespaces].flatMap(ofNamespace)];
+}
+
+function pending(changes: readonly string[], namespace?: string): Finding[] {
+  if (changes.length === 0) return [];
+  const where = namespace === undefined ? "" : `in namespace ${namespace}, `;
+  const message = `${where}${changes.join("; ")}. Restart the sidecar. ${seeRunbook("a-safer-setting-is-not-applied")}`;
+  return [{ id: `pending ${where}`, code: "PROTECTION_PENDING", message, namespace, isCertain: true }];
+}
+
+function change(name: string, inFile: string, inUse: string): string {
+  return `${name} is ${inFile} in the settings file, but still ${inUse} here`;
+}
+
+function saferPolicies(running: Settings, file: Settings, namespace: string): string[] {
+  const inEffect = (settings: Settings) => {
+    const policies = policiesOf(settings, namespace);
+    return { ...policies, tombstone_retention: Math.max(policies.retention, policies.tombstone_retention) };
+  };
+  const old = inEffect(running);
+  const next = inEffect(file);
+  const changes = (["retention", "tombstone_retention", "unfinished_retention"] as const)
+    .filter((name) => next[name] > old[name])
+    .map((name) => change(name, showDuration(next[name]), showDuration(old[name])));
+  if (next.lapse_policy === "hold" && old.lapse_policy !== "hold") {
+    changes.push(change("lapse_policy", next.lapse_policy, old.lapse_policy));
+  }
+  if (old.fail_open && !next.fail_open) changes.push(change("fail_open", "false", "true"));
+  return changes;
+}
+
+function saferStore({ store, strict, durability: old }: Settings, file: Settings): string[] {
+  const next = file.durability;
+  const isStronger = next.replicas > old.replicas || (next.kind === "synced" && old.kind !== "synced");
+  const changes = file.strict && !strict ? [change("strict", "true", "false")] : [];
+  if (isStronger && store.kind === "redis") {
+    changes.push(change("durability", formatDurability(next), formatDurability(old)));
+  }
+  return changes;
+}
