@@ -4,6 +4,16 @@ const rejected = (reason: string) => `onceward_access_rejections_total{${PROCESS
 const validity = `onceward_tls_certificate_validity_seconds{${PROCESS},onceward_file="tls_certificate"}`;
 const reloadFailed = `onceward_access_reload_failed{${PROCESS},onceward_file="access"}`;
 const certificate = { instance: "a", onceward_file: "tls_certificate" };
+const targetValidity = `onceward_target_certificate_validity_seconds{${PROCESS},onceward_inbox_target="ledger"}`;
+const TARGET_ALERT = {
+  labels: { onceward_inbox_target: "ledger" },
+  summary: "The client certificate for the target ledger expires soon, or has expired",
+};
+
+function targetCase(story: string, values: string, at: string, fires: boolean): RuleCase {
+  const series = { [targetValidity]: values };
+  return { rule: "OncewardTargetCertificateExpiring", story, series, at, fires: fires ? [TARGET_ALERT] : [] };
+}
 
 export const ACCESS_CASES: readonly RuleCase[] = [
   {
@@ -67,4 +77,11 @@ export const ACCESS_CASES: readonly RuleCase[] = [
     at: "7m",
     fires: [],
   },
+  // The first sample stands for the validity of 14 days earlier.
+  targetCase("six days are left", "1728000 518400-60x30", "20m", true),
+  targetCase("eight days are left", "1900800 691200-60x30", "20m", false),
+  targetCase("the sidecar starts with an expired certificate", "-600-60x30", "20m", true),
+  targetCase("a one-hour certificate is not renewed", "3600-60x60", "57m", true),
+  targetCase("a one-hour certificate is renewed five minutes after two thirds", "3600-60x45 3300-60x45", "45m", false),
+  targetCase("an expired certificate is replaced", "-600-60x20 7776000-60x10", "25m", false),
 ];

@@ -10,9 +10,15 @@ export const ACCESS: readonly Panel[] = [
   },
   {
     title: "Certificate validity",
-    meaning: "Time until the first server certificate or client CA expires.",
+    meaning: "Time until the first server certificate, client CA or certificate for a target expires.",
     unit: "s",
-    queries: [query(`min by (onceward_file) (${select("certificateValidity", HERE)})`, "{{onceward_file}}")],
+    queries: [
+      query(`min by (onceward_file) (${select("certificateValidity", HERE)})`, "{{onceward_file}}"),
+      query(
+        `min by (onceward_inbox_target) (${select("targetCertificateValidity", HERE)})`,
+        "target {{onceward_inbox_target}}",
+      ),
+    ],
   },
   {
     title: "Failed reloads and open listeners",

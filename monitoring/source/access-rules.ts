@@ -1,11 +1,13 @@
 import { REJECTIONS } from "../../src/telemetry/access.ts";
-import { increase, type Scope, SIDECAR, SIDECAR_NAME, select } from "./expressions.ts";
+import { increase, type Scope, SIDECAR, SIDECAR_NAME, select, WORKLOAD } from "./expressions.ts";
 import type { Rule } from "./rule.ts";
 
 const QUARTER: Scope = { all: "", namespaced: "", range: "15m" };
 const BY_FILE = `by (${SIDECAR}, onceward_file)`;
 const VALIDITY = `min ${BY_FILE} (${select("certificateValidity", QUARTER)})`;
 const HOUR = 3600;
+const BY_TARGET = `by (${WORKLOAD}, onceward_inbox_target)`;
+const TARGET_VALIDITY = select("targetCertificateValidity", QUARTER);
 
 /** Failed handshakes are left out, because TCP health checks can cause them. */
 const REASONS = Object.keys(REJECTIONS).filter((reason) => reason !== "handshake");
@@ -48,6 +50,21 @@ export const ACCESS: readonly Rule[] = [
     severity: "critical",
     summary: `The {{ $labels.onceward_file }} of ${SIDECAR_NAME} has expired or expires within 15 minutes`,
     remedy: "New connections fail after the expiry. Replace the file; no restart is needed.",
+  },
+  {
+    name: "OncewardTargetCertificateExpiring",
+    section: "a-credential-is-rejected-or-expires",
+    // A long-lived certificate has a third of its validity of 14 days ago when 7 days are left. A fixed threshold
+    // would always fire for a short-lived one, whose issuer renews it by that third.
+    measure: `min ${BY_TARGET} (${TARGET_VALIDITY}) - max ${BY_TARGET} (max_over_time(${TARGET_VALIDITY}[14d])) / 3`,
+    comparison: "<",
+    threshold: 0,
+    lasts: "15m",
+    severity: "warning",
+    summary: "The client certificate for the target {{ $labels.onceward_inbox_target }} expires soon, or has expired",
+    remedy:
+      "Less than a third of its longest validity in 14 days is left: 7 days, unless it is short-lived or the metric " +
+      "is new. Replace the file; no restart is needed. If it has expired, redrive the target's dead letters.",
   },
   {
     name: "OncewardReloadFailed",

@@ -12,6 +12,7 @@ import { METRICS } from "../../src/telemetry/metrics.ts";
 import { prometheusName } from "../../src/telemetry/prometheus.ts";
 import { keySettings } from "../encryption/keys.ts";
 import { keepBusy, SECRET, type Work } from "../support/busy-sidecar.ts";
+import { CERTIFICATE, KEY } from "../support/certificates.ts";
 import { eventually } from "../support/eventually.ts";
 import { openClient } from "../support/grpc.ts";
 import { openService } from "../support/guarded.ts";
@@ -64,8 +65,13 @@ beforeAll(async () => {
     openService((_, response) => void response.end()),
     (one) => one.close(),
   );
-  const topic = `topics: [{ name: devices, order: next, targets: [log] }]
-targets: { log: { url: "http://${service.address}/", sign: none } }
+  // Only its certificate is measured: nothing is sent to the second target.
+  const pem = join(folder.path, "client.pem");
+  writeFileSync(pem, CERTIFICATE + KEY);
+  const topic = `topics: [{ name: devices, order: next, targets: [log] }, { name: idle, targets: [secure] }]
+targets:
+  log: { url: "http://${service.address}/", sign: none }
+  secure: { url: "https://${service.address}/", sign: none, certificate: "${pem}", private_key: "${pem}" }
 outbox: { url: env:SHOP_URL, topics: [devices] }`;
   writeFileSync(join(folder.path, "onceward.yaml"), `namespaces: { payments: {} }\nwebhooks: [${webhook}]\n${topic}\n`);
   const env = {
