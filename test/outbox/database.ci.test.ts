@@ -6,6 +6,7 @@ import { outboxScript } from "../../src/store/postgres/outbox/schema.ts";
 import { onceward } from "../cli/process.ts";
 import { POLL } from "../service/inbox/lab.ts";
 import { PASSWORD, ROLE } from "../support/postgres-server.ts";
+import { TOKENS } from "../support/secured.ts";
 import { freshFolder } from "../support/sidecar.ts";
 import { insertOf, type OutboxLab, openOutbox, SCRIPT, usePostgres } from "./lab.ts";
 
@@ -73,6 +74,17 @@ it("names the application's schema, before and after a second table is created i
   await expect.poll(() => lab.warnings(), POLL).toEqual(warning);
   await lab.deploy({ outbox: { table: "shop.onceward_outbox" } });
   await expectRecovery(lab);
+});
+
+it("shows another schema's name only to a caller with all namespaces", async () => {
+  const script = `${SCRIPT.replace(/CREATE INDEX.*/g, "")} CREATE SCHEMA rival; ${outboxScript("rival.onceward_outbox", ROLE)}`;
+  const lab = await openOutbox(server(), { script, isSecured: true });
+  const OUTBOX_TABLE = expect.stringMatching(/no index for .*does not relay onceward_outbox in another schema/);
+  await expect.poll(() => lab.warnings(), POLL).toEqual({ OUTBOX_TABLE });
+  const infoFor = async (token: string) =>
+    (await onceward(["info"], { env: { ONCEWARD_ADDRESS: lab.sidecar().listen, ONCEWARD_TOKEN: token } })).stdout;
+  expect(await infoFor(TOKENS.operator)).toMatch(/^(?!.*rival).*OUTBOX_TABLE/s);
+  expect(await infoFor(TOKENS.root)).toContain("does not relay rival.onceward_outbox");
 });
 
 it("relays without the indexes, and warns", async () => {

@@ -125,7 +125,9 @@ it("doubts a table without a schema only if another schema has an outbox of that
   const { sql, open } = await openDatabase("CREATE SCHEMA other; CREATE TABLE other.onceward_outbox (id int)");
   expect(await open().doubts()).toEqual([]);
   await sql(`CREATE SCHEMA shop; ${outboxScript("shop.onceward_outbox", undefined)}`);
-  expect(await open().doubts()).toEqual([expect.stringContaining("does not relay shop.onceward_outbox")]);
+  expect(await open().doubts()).toMatchObject([
+    { message: expect.stringContaining("does not relay shop.onceward_outbox") },
+  ]);
   expect(await open("public.onceward_outbox").doubts()).toEqual([]);
 });
 
@@ -134,9 +136,11 @@ it("names each index that is missing or invalid, and accepts a renamed one", asy
   const table = open();
   expect(await table.doubts()).toEqual([]);
   await sql("UPDATE pg_index SET indisvalid = false WHERE indexrelid = 'kept'::regclass");
-  expect(await table.doubts()).toEqual([expect.stringContaining("no index for kept rows")]);
+  expect(await table.doubts()).toMatchObject([{ message: expect.stringContaining("no index for kept rows") }]);
   await sql("DROP INDEX onceward_outbox_topic_coalesce_id_idx, onceward_outbox_topic_idx");
-  expect(await table.doubts()).toEqual([expect.stringContaining("for new and kept and rejected rows")]);
+  expect(await table.doubts()).toMatchObject([
+    { message: expect.stringContaining("for new and kept and rejected rows") },
+  ]);
 });
 
 it("looks for the indexes of a partitioned table in each partition", async () => {

@@ -7,7 +7,7 @@ const NAMED_TABLES_MAX = 3;
 /** Patterns for the definitions of the printed indexes, whatever their names are. */
 const INDEXES = { new: "[(]topic, COALESCE[(]not_before", kept: "[(]topic, check_at", rejected: "error IS NOT NULL" };
 
-/** Each row's `doubt` names its fix. The table may be missing. */
+/** Each row's `doubt` names its fix, and has a `redacted` form if it names another schema. The table may be missing. */
 export function selectDoubts(name: string): string {
   const table = `to_regclass(${escapeLiteral(quoteTable(name))})`;
   return [missingIndexes(name, table), ...(name.includes(".") ? [] : [namesakes(name, table)])].join(" UNION ALL ");
@@ -17,7 +17,7 @@ export function selectDoubts(name: string): string {
 function missingIndexes(name: string, table: string): string {
   const wanted = Object.entries(INDEXES).map(([state, pattern]) => `('${state}', '${pattern}')`);
   const doubt = `there is no index for %s rows, which slows the relay: see "onceward schema --outbox ${name}"`;
-  return `SELECT format(${escapeLiteral(doubt)}, string_agg(state, ' and ')) AS doubt
+  return `SELECT format(${escapeLiteral(doubt)}, string_agg(state, ' and ')) AS doubt, NULL AS redacted
     FROM (VALUES ${wanted.join(", ")}) wanted (state, pattern) WHERE EXISTS (
       SELECT FROM pg_class part WHERE relkind = 'r'
         AND oid = ANY (ARRAY(SELECT relid FROM pg_partition_tree(${table})) || ${table})
@@ -29,7 +29,8 @@ function missingIndexes(name: string, table: string): string {
 /** The application may write to another schema, as with `?schema=`. Other libraries' tables lack `check_at`. */
 function namesakes(name: string, table: string): string {
   const doubt = "this sidecar does not relay %s.%s: name the intended schema in outbox.table";
-  return `(SELECT format('${doubt}', relnamespace::regnamespace, relname)
+  const redacted = "this sidecar does not relay %s in another schema: name the intended schema in outbox.table";
+  return `(SELECT format('${doubt}', relnamespace::regnamespace, relname), format('${redacted}', relname)
     FROM pg_class JOIN pg_attribute ON attrelid = oid AND attname = 'check_at'
     WHERE relname = ${escapeLiteral(name)} AND relkind IN ('r', 'p') AND oid IS DISTINCT FROM ${table}
     ORDER BY 1 LIMIT ${NAMED_TABLES_MAX})`;
