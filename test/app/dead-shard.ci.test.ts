@@ -98,6 +98,8 @@ it("rejects only the webhooks whose record must be read first", async (context) 
     ...storing.map(() => [200]),
   ]);
   expect(keys(15).filter((_, n) => statuses[0]?.[n] === 503)).toEqual(shard.divide("/0", keys(15)).dead);
+  // After the test, its servers are removed first, and the sidecar would wait for them.
+  await lab.stop();
 });
 
 it("delivers the events of the other shards, and serves inbox status but not inbox list", async () => {
