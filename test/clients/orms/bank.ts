@@ -5,6 +5,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { delimiter, join } from "node:path";
 import { buffer } from "node:stream/consumers";
+import { isDeepStrictEqual } from "node:util";
 import { parse } from "yaml";
 import { blockOf, run } from "../../docs/followed.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -22,6 +23,8 @@ const WALLETS = `CREATE TABLE wallets (id text PRIMARY KEY, balance bigint NOT N
   CREATE CONSTRAINT TRIGGER overdraft AFTER UPDATE ON wallets INITIALLY DEFERRED
     FOR EACH ROW WHEN (NEW.balance < 0) EXECUTE FUNCTION reject();
   GRANT SELECT, UPDATE ON wallets TO app`;
+const COLUMNS = `SELECT column_name, data_type, is_nullable, column_default, identity_generation
+  FROM information_schema.columns WHERE table_name = 'outbox' ORDER BY ordinal_position`;
 const BLOCKED = "SELECT FROM pg_stat_activity WHERE usename = 'app' AND wait_event_type = 'Lock'";
 
 export const eventOf = (wallet: string, body: string) =>
@@ -69,6 +72,7 @@ export async function openBank() {
     folder: folder.path,
     sql,
     write,
+    columns: () => sql(COLUMNS),
     startSidecar: () =>
       startProcess({
         ONCEWARD_STORE: `embedded:${mkdtempSync(join(folder.path, "store"))}`,
@@ -76,6 +80,16 @@ export async function openBank() {
         SHOP_URL: server.url("shop", "outbox_relay"),
       }),
     balance: async (wallet: string) => Number((await sql(`SELECT * FROM wallets WHERE id = '${wallet}'`))[0]?.balance),
+
+    /** The writer owns the table, and runs its ORM's automatic migration first. */
+    async migrateAndWrite(writer: Writer, deposit: Deposit) {
+      const before = await sql(COLUMNS);
+      await sql("ALTER TABLE events.outbox OWNER TO app");
+      const errors = await write(["env", "MIGRATE=1", ...writer], [deposit]);
+      await sql("ALTER TABLE events.outbox OWNER TO admin; GRANT INSERT, SELECT ON events.outbox TO app");
+      const changed = (await sql(COLUMNS)).filter((column, index) => !isDeepStrictEqual(column, before[index]));
+      return { errors, changed };
+    },
 
     /** A rival sets the balance to 100, and inserts its event and commits only when the writer waits for it. */
     async race(writer: Writer, deposit: Deposit, rivalAlsoRuns = ""): Promise<string[]> {

@@ -43,4 +43,13 @@ describe.each(ORMS)("the outbox with %s", (orm) => {
       expect(await bank.balance(wallet)).toBe(DEPOSITS_PER_WALLET);
     }
   });
+
+  if (orm === "GORM" || orm === "Hibernate") {
+    it("keeps the table's columns in an automatic migration, and delivers a long event", async () => {
+      const deposit: Deposit = [`${orm}-migrated`, 1, "long".repeat(100)];
+      expect(await bank.migrateAndWrite(writer, deposit)).toEqual({ errors: [], changed: [] });
+      expect(balancesOf(await bank.delivered(deposit[0]))).toEqual([1]);
+      expect(await bank.balance(deposit[0])).toBe(1);
+    });
+  }
 });

@@ -3,10 +3,11 @@
  * between two commits would hide a wrong order.
  */
 import { afterAll, afterEach, expect, it, onTestFinished, vi } from "vitest";
+import { blockOf } from "../../docs/followed.ts";
 import { killAll } from "../../support/sidecar.ts";
 import { GO_MS_MAX } from "../go/go.ts";
 import { balancesOf, eventOf, openBank } from "./bank.ts";
-import { type Edit, ORMS, type Orm, writerOf } from "./writers.ts";
+import { type Edit, ORMS, type Orm, PAGE, writerOf } from "./writers.ts";
 
 vi.setConfig({ testTimeout: GO_MS_MAX });
 const bank = await openBank();
@@ -77,6 +78,32 @@ it("the table rejects an id from a sequence of Hibernate", async () => {
   await bank.sql("CREATE SEQUENCE outbox_seq INCREMENT 50; GRANT USAGE ON outbox_seq TO app");
   const errors = await bank.write(await writer("Hibernate", ["IDENTITY", "SEQUENCE"]), [[newWallet(), 1, "id"]]);
   expect(errors).toEqual([expect.stringContaining('cannot insert a non-DEFAULT value into column "id"')]);
+});
+
+it.each<[Orm, Edit, object, object]>([
+  [
+    "Hibernate",
+    [/@Column.*/g, ""],
+    {
+      errors: [expect.stringContaining("value too long")],
+      changed: Array(3).fill({ data_type: "character varying" }),
+    },
+    { events: [1], row: 1 },
+  ],
+  [
+    "GORM",
+    [/`gorm:.*/, ""],
+    { errors: [], changed: Array(2).fill({ is_nullable: "YES" }) },
+    { events: [1, 2], row: 2 },
+  ],
+])("%s alters the table without the column settings, and the page's SQL restores it", async (orm, edit, harm, end) => {
+  const deposit = [newWallet(), 1, "long".repeat(100)] as const;
+  const columns = await bank.columns();
+  expect(await bank.migrateAndWrite(await writer(orm, edit), deposit)).toMatchObject(harm);
+  await bank.sql(blockOf(PAGE, "columns"));
+  expect(await bank.columns()).toEqual(columns);
+  expect(await bank.migrateAndWrite(await writer(orm), deposit)).toEqual({ errors: [], changed: [] });
+  expect(await outcomeOf(deposit[0])).toEqual(end);
 });
 
 it.each(ORMS)("%s needs the SELECT grant, unless it is Drizzle", async (orm) => {

@@ -23,9 +23,10 @@ type Wallet struct {
 }
 
 type OutboxEvent struct {
-	ID                  int64
-	Topic, Stream, Body string
-	NotBefore           *time.Time
+	ID          int64
+	Topic, Body string `gorm:"not null"`
+	Stream      string
+	NotBefore   *time.Time
 }
 
 func (OutboxEvent) TableName() string { return "events.outbox" }
@@ -58,6 +59,11 @@ func must[T any](value T, err error) T {
 func main() {
 	db := must(gorm.Open(postgres.Open(""), &gorm.Config{Logger: logger.Discard}))
 	must(db.DB()).SetMaxOpenConns(8)
+	if os.Getenv("MIGRATE") != "" {
+		if err := db.AutoMigrate(&OutboxEvent{}); err != nil {
+			fmt.Println("failed:", err)
+		}
+	}
 	var writers sync.WaitGroup
 	for _, line := range strings.Split(string(must(os.ReadFile(os.Args[1]))), "\n") {
 		fields := strings.Split(line, "\t")

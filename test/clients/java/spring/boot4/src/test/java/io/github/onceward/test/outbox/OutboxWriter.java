@@ -1,6 +1,7 @@
 package io.github.onceward.test.outbox;
 
 import com.zaxxer.hikari.HikariDataSource;
+import jakarta.persistence.Column;
 import jakarta.persistence.Entity;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
@@ -36,6 +37,9 @@ class OutboxWriter {
     factory.setDataSource(pool);
     factory.setJpaVendorAdapter(new HibernateJpaVendorAdapter());
     factory.setPackagesToScan(OutboxWriter.class.getPackageName());
+    if (System.getenv("MIGRATE") != null) {
+      factory.getJpaPropertyMap().put("hibernate.hbm2ddl.auto", "update");
+    }
     return factory;
   }
 
@@ -92,8 +96,13 @@ class OutboxEvent {
   @GeneratedValue(strategy = GenerationType.IDENTITY)
   Long id;
 
+  @Column(columnDefinition = "text")
   String topic;
+
+  @Column(columnDefinition = "text")
   String stream;
+
+  @Column(columnDefinition = "text")
   String body;
 }
 
