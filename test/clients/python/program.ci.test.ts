@@ -39,7 +39,8 @@ const FILES = [
   "test_databases.py test_transactions.py test_fingerprint_rows.py test_frameworks.py test_workers.py",
   // The first two fail on any warning, which the garbage of an earlier file could cause.
   "test_call_groups.py test_recipes.py test_other_libraries.py test_sqlalchemy_writes.py test_stored_responses.py",
-  "test_django.py test_providers.py test_parts.py test_causes.py test_fast_paths.py test_ordering_recipes.py",
+  "test_django.py test_providers.py test_parts.py test_causes.py test_fast_paths.py test_ordering_recipes.py " +
+    "test_commit_hooks.py",
 ];
 
 describe("Python's client beside a sidecar", () => {
