@@ -101,14 +101,16 @@ namespaces:
 \`\`\`
 
 Changes to \`http.routes\`, \`webhooks\`, \`topics\` and \`targets\`, and to their secret files, apply within seconds.
-Other settings need a restart, and the sidecar names them in a warning. An invalid file is ignored, and
-\`onceward info\` shows the error. If it only names a secret file that is missing or invalid, it applies as soon as that
-file is in place.
+Other settings need a restart, and the sidecar logs their names. If the new value is
+[safer](deployment.md#choosing-the-safer-value), \`onceward info\` also reports \`PROTECTION_PENDING\`. An invalid file
+is ignored, and \`onceward info\` shows the error. If it only names a secret file that is missing or invalid, it
+applies as soon as that file is in place.
 
 **Replace the file by a rename**, as in \`render > onceward.new && mv onceward.new onceward.yaml\`, because a partly
 written file can be valid. If a file that had settings becomes blank or has only comments, a running sidecar keeps the
-settings and reports \`RELOAD_FAILED\`. A sidecar that starts with that file only logs a warning, and checks no webhook
-signatures. To remove all settings, write \`{}\`.
+settings and reports \`RELOAD_FAILED\`. A proxy that starts with that file, or with nothing after \`webhooks:\`,
+checks no webhook signatures, and reports \`INCOMPLETE_SETTINGS\`. To remove all settings, write \`{}\`. To remove the
+last webhook, write \`webhooks: []\`: a file that just omits the webhooks is applied too, but logs a warning.
 
 ## Ports
 

@@ -77,7 +77,8 @@ it("names the application's schema, before and after a second table is created i
 });
 
 it("shows another schema's name only to a caller with all namespaces", async () => {
-  const script = `${SCRIPT.replace(/CREATE INDEX.*/g, "")} CREATE SCHEMA rival; ${outboxScript("rival.onceward_outbox", ROLE)}`;
+  const rival = `CREATE SCHEMA rival; ${outboxScript("rival.onceward_outbox", ROLE)}`;
+  const script = SCRIPT.replace(/CREATE INDEX.*/g, "") + rival;
   const lab = await openOutbox(server(), { script, isSecured: true });
   const OUTBOX_TABLE = expect.stringMatching(/no index for .*does not relay onceward_outbox in another schema/);
   await expect.poll(() => lab.warnings(), POLL).toEqual({ OUTBOX_TABLE });

@@ -102,7 +102,7 @@ export class RedisNode {
     if (this.#deps.durable?.waitsForReplicas) this.#deps.endpoint.discovery?.watchFailovers(listener);
   }
 
-  /** Why a failover can lose confirmed writes. After a promotion, only a spare replica can confirm the old master's writes. */
+  /** Why a failover can lose confirmed writes. After a promotion, only a spare replica confirms the old master's. */
   unheardFailover(replicas: number): string | undefined {
     const required = this.#deps.durability?.replicas ?? 0;
     return required > 0 && replicas > required ? this.#deps.endpoint.discovery?.unheard : undefined;
