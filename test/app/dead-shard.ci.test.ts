@@ -102,6 +102,34 @@ it("rejects only the webhooks whose record must be read first", async (context) 
   await lab.stop();
 });
 
+it("serves the guard, a webhook without targets and leases only for the other shards", async () => {
+  const { store, kill } = await startShards();
+  const lab = await openLab({ store, webhook: { scheme: "github", targets: undefined } });
+  const { live } = (await kill(lab.namespace)).divide("/hook", keys(30));
+  const guarded = async (key: string) => {
+    const init = { method: "POST", headers: { "idempotency-key": key, authorization: "a" } };
+    return (await fetch(`http://${lab.sidecar().http}/pay`, init)).status;
+  };
+  const acquired = async (resource: string) => {
+    const init = {
+      method: "POST",
+      headers: { "content-type": "application/json" },
+      body: JSON.stringify({ resource }),
+    };
+    return (await fetch(`http://${lab.sidecar().web}/onceward.v1.LeaseService/Acquire`, init)).status;
+  };
+  const posted = (id: string) => lab.post(sendNow("github", { id }, id));
+  const statuses = await Promise.all([guarded, acquired, posted].map((send) => Promise.all(keys(30).map(send))));
+  expect(statuses.map((all) => [...new Set(all)].sort())).toEqual(Array(3).fill([200, 503]));
+  expect(lab.bodies("pay")).toHaveLength(statuses[0]!.filter((status) => status === 200).length);
+  expect(
+    lab
+      .bodies("hook")
+      .map((body) => JSON.parse(body).id)
+      .sort(),
+  ).toEqual(live.sort());
+});
+
 it("delivers the events of the other shards, and serves inbox status but not inbox list", async () => {
   const { store, kill } = await startShards();
   const lab = await openLab({ store });
