@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { page } from "../../docs/followed.ts";
+import { blockOf, page } from "../../docs/followed.ts";
 import { startInbox } from "./inbox.ts";
 import { build, HAS_JAVA, JAVA_MS_MAX, maven } from "./java.ts";
 import { startSecuredSidecars } from "./secured.ts";
@@ -28,4 +28,9 @@ it("the documented Spring endpoint is the one that the starter's tests run", () 
   const endpoint = /```java\n([\s\S]*?)```/.exec(page("clients/java/spring.md"))?.[1];
   const tested = "test/clients/java/spring/src/test/java/io/github/onceward/test/spring/ShopController.java";
   expect(page(tested)).toContain(endpoint);
+});
+
+it("the documented retried method is the one that the starter's tests run", () => {
+  const tested = page("test/clients/java/spring/src/test/java/io/github/onceward/test/spring/RestoreEntitiesTest.java");
+  expect(tested.replace(/^ {4}/gm, "")).toContain(blockOf(page("clients/java/spring.md"), "retried"));
 });

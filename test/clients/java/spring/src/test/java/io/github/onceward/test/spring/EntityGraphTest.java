@@ -135,6 +135,10 @@ class EntityGraphTest extends EntityCase {
         });
     assertEquals(
         6, jdbc.queryForObject("SELECT weight FROM parcel WHERE id = ?", Integer.class, ref));
+    String cause = overflowsStack ? "StackOverflowError" : "Exception";
+    assertTrue(
+        log.messages.stream().anyMatch(each -> each.matches("(?s).*stay lazy.*" + cause + ".*")),
+        log.messages.toString());
   }
 
   @Test

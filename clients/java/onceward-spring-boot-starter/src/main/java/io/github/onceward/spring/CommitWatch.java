@@ -1,0 +1,161 @@
+package io.github.onceward.spring;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import javax.sql.DataSource;
+import org.springframework.jdbc.datasource.ConnectionHolder;
+import org.springframework.orm.jpa.EntityManagerHolder;
+import org.springframework.orm.jpa.JpaTransactionManager;
+import org.springframework.transaction.CannotCreateTransactionException;
+import org.springframework.transaction.PlatformTransactionManager;
+import org.springframework.transaction.TransactionExecution;
+import org.springframework.transaction.TransactionExecutionListener;
+import org.springframework.transaction.support.AbstractPlatformTransactionManager;
+import org.springframework.transaction.support.ResourceTransactionManager;
+import org.springframework.transaction.support.TransactionSynchronization;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+
+/**
+ * Follows one transaction. During {@code afterCommit}, Spring still reports it as active and lets a
+ * method join it, although no commit or rollback will follow.
+ */
+final class CommitWatch implements TransactionSynchronization {
+  /** The transactions that are in {@code afterCommit}, by their resource holder. */
+  private static final Map<Object, CommitWatch> COMMITTED = new ConcurrentHashMap<>();
+
+  /** The manager's DataSource or EntityManagerFactory. */
+  private final Object factory;
+
+  private final Object holder;
+  private final boolean isReadOnly;
+  private boolean wasOpen;
+  private boolean hasSavepoint;
+
+  private CommitWatch(Object factory, Object holder, boolean isReadOnly) {
+    this.factory = factory;
+    this.holder = holder;
+    this.isReadOnly = isReadOnly;
+  }
+
+  /** Follows the transactions that the manager begins from now on. */
+  static synchronized void install(PlatformTransactionManager manager) {
+    if (manager instanceof AbstractPlatformTransactionManager found
+        && manager instanceof ResourceTransactionManager resources) {
+      // The list may be immutable, or in use on another thread.
+      List<TransactionExecutionListener> listeners =
+          new ArrayList<>(found.getTransactionExecutionListeners());
+      if (listeners.stream().noneMatch(Listener.class::isInstance)) {
+        listeners.add(0, new Listener(resources));
+        found.setTransactionExecutionListeners(listeners);
+      }
+    }
+  }
+
+  private record Listener(ResourceTransactionManager manager)
+      implements TransactionExecutionListener {
+    @Override
+    public void afterBegin(TransactionExecution transaction, Throwable failure) {
+      Object holder = holderOf(manager);
+      if (failure == null
+          && holder != null
+          && transaction.isNewTransaction()
+          && TransactionSynchronizationManager.isSynchronizationActive()) {
+        TransactionSynchronizationManager.registerSynchronization(
+            new CommitWatch(manager.getResourceFactory(), holder, transaction.isReadOnly()));
+      }
+    }
+  }
+
+  private static Object holderOf(PlatformTransactionManager manager) {
+    return manager instanceof ResourceTransactionManager resources
+        ? TransactionSynchronizationManager.getResource(resources.getResourceFactory())
+        : null;
+  }
+
+  /** Null unless the transaction that the manager would join has already committed. */
+  static CommitWatch committed(PlatformTransactionManager manager) {
+    Object holder = holderOf(manager);
+    return holder == null ? null : COMMITTED.get(holder);
+  }
+
+  /** Before the application's callbacks. */
+  @Override
+  public int getOrder() {
+    return HIGHEST_PRECEDENCE;
+  }
+
+  @Override
+  public void afterCommit() {
+    wasOpen = holder instanceof ConnectionHolder jdbc && jdbc.isOpen();
+    hasSavepoint = false;
+    COMMITTED.put(holder, this);
+  }
+
+  @Override
+  public void savepoint(Object savepoint) {
+    hasSavepoint = true;
+  }
+
+  @Override
+  public void afterCompletion(int status) {
+    COMMITTED.remove(holder);
+  }
+
+  /** Whether a commit could destroy a savepoint or a cursor that the callback has opened. */
+  boolean isInUse() {
+    return holder instanceof ConnectionHolder jdbc && (hasSavepoint || jdbc.isOpen() && !wasOpen);
+  }
+
+  /**
+   * Lets the manager begin its next transactions on the committed one's connection, because the
+   * pool may have no other. A read-only transaction keeps its connection.
+   *
+   * @return the action that undoes this
+   */
+  Runnable lendConnection(PlatformTransactionManager manager, DataSource database) {
+    Object idle =
+        holder instanceof ConnectionHolder jdbc
+            ? idleHolder(jdbc.getConnection())
+            : !isReadOnly && CallerEntities.HAS_JPA ? Jpa.idleHolder(manager, holder) : null;
+    if (idle == null) {
+      return () -> {};
+    }
+    Map<Object, Object> ended = new HashMap<>();
+    for (Object key : List.of(factory, database)) {
+      ended.computeIfAbsent(key, TransactionSynchronizationManager::unbindResourceIfPossible);
+    }
+    TransactionSynchronizationManager.bindResource(factory, idle);
+    return () -> {
+      TransactionSynchronizationManager.unbindResourceIfPossible(factory);
+      ended.forEach(TransactionSynchronizationManager::bindResource);
+    };
+  }
+
+  private ConnectionHolder idleHolder(Connection connection) {
+    try {
+      if (isReadOnly && connection.isReadOnly()) { // Some drivers ignore the hint.
+        return null;
+      }
+      if (!connection.getAutoCommit()) {
+        connection.commit(); // A rollback must spare the callback's earlier writes.
+      }
+      return new ConnectionHolder(connection);
+    } catch (SQLException e) {
+      throw new CannotCreateTransactionException("cannot begin a transaction in afterCommit", e);
+    }
+  }
+
+  /** Loaded only if the application has JPA. */
+  private static final class Jpa {
+    static Object idleHolder(PlatformTransactionManager manager, Object holder) {
+      return manager instanceof JpaTransactionManager && holder instanceof EntityManagerHolder jpa
+          ? new EntityManagerHolder(jpa.getEntityManager())
+          : null;
+    }
+  }
+}

@@ -1,0 +1,201 @@
+package io.github.onceward.test.spring;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import jakarta.persistence.EntityManager;
+import jakarta.persistence.EntityManagerFactory;
+import java.util.List;
+import java.util.UUID;
+import javax.sql.DataSource;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.core.RowCallbackHandler;
+import org.springframework.jdbc.datasource.DelegatingDataSource;
+import org.springframework.jdbc.support.JdbcTransactionManager;
+import org.springframework.orm.jpa.JpaTransactionManager;
+import org.springframework.orm.jpa.SharedEntityManagerCreator;
+import org.springframework.transaction.PlatformTransactionManager;
+import org.springframework.transaction.support.TransactionSynchronization;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.transaction.support.TransactionTemplate;
+
+/** A method in {@code afterCommit} debits, charges and credits. Its provider fails once. */
+class AfterCommitTest {
+  private static final int DEBIT = 1;
+  private static final int CREDIT = 2;
+  private static final int OTHER = 3;
+
+  @RegisterExtension final Warnings log = new Warnings();
+  private final String ref = UUID.randomUUID().toString();
+  private ConfigurableApplicationContext app;
+  private JdbcTemplate jdbc;
+  private TransactionTemplate transaction;
+  private int failures = 1;
+  private int charges;
+
+  private void start(String properties) {
+    app = Ledger.start(properties.split(" "));
+    jdbc = new JdbcTemplate(app.getBean(DataSource.class));
+    transaction = new TransactionTemplate(app.getBean(PlatformTransactionManager.class));
+  }
+
+  @AfterEach
+  void stop() {
+    app.close();
+  }
+
+  private void afterCommit(Runnable callback) {
+    transaction.executeWithoutResult(
+        status ->
+            TransactionSynchronizationManager.registerSynchronization(
+                new TransactionSynchronization() {
+                  @Override
+                  public void afterCommit() {
+                    callback.run();
+                  }
+                }));
+  }
+
+  private void insert(int cents) {
+    jdbc.update("INSERT INTO payments (ref, cents) VALUES (?, ?)", ref, cents);
+  }
+
+  private void work() {
+    insert(DEBIT);
+    if (failures-- > 0) {
+      throw new IllegalStateException("the provider is unavailable");
+    }
+    charges++;
+    if (app.containsBean("jpa")) {
+      entities().persist(new Payment(new Order(ref, CREDIT)));
+    } else {
+      insert(CREDIT);
+    }
+  }
+
+  private EntityManager entities() {
+    return SharedEntityManagerCreator.createSharedEntityManager(
+        app.getBean(EntityManagerFactory.class));
+  }
+
+  private void book() {
+    app.getBean(Ledger.Methods.class).book(ref, this::work);
+  }
+
+  private void assertFails(Runnable call) {
+    Exception thrown = assertThrows(IllegalStateException.class, call::run);
+    assertEquals("the provider is unavailable", thrown.getMessage());
+  }
+
+  private void assertOneCharge(Integer... amounts) {
+    assertEquals(List.of(amounts), Ledger.amounts(ref));
+    assertEquals(1, charges);
+  }
+
+  private void assertRetryBooksOnce(Runnable callback) {
+    assertFails(() -> afterCommit(callback));
+    assertEquals(List.of(), Ledger.amounts(ref));
+    afterCommit(callback);
+    afterCommit(callback);
+    Shop.forget("book", ref);
+    afterCommit(callback);
+    assertOneCharge(DEBIT, CREDIT);
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {"jpa=false", "auto-commit=false", "jpa=true", "jpa=true auto-commit=false"})
+  void theCallersRetryBooksOnceWithAPoolOfOne(String properties) {
+    start(properties);
+    assertRetryBooksOnce(this::book);
+    assertEquals(List.of(), log.messages);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"jpa=false", "jpa=true"})
+  void aRetryAnnotationRollsBackEachTry(String properties) {
+    start(properties);
+    afterCommit(() -> app.getBean(Ledger.Methods.class).retried(ref, ref, unused -> work()));
+    assertOneCharge(DEBIT, CREDIT);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"jpa=false", "jpa=true"})
+  void aFailureKeepsTheCallbacksOwnWrites(String properties) {
+    start(properties);
+    afterCommit(
+        () -> {
+          insert(OTHER);
+          assertFails(this::book);
+          book();
+          insert(OTHER);
+        });
+    assertOneCharge(OTHER, DEBIT, CREDIT, OTHER);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"pool-size=2", "jpa=true pool-size=2"})
+  void afterAReadOnlyTransactionItTakesASecondConnection(String properties) {
+    start(properties);
+    transaction.setReadOnly(true);
+    assertRetryBooksOnce(this::book);
+  }
+
+  @Test
+  void aTransactionOnAnotherDatabaseDoesNotHideTheCommit() {
+    start("pool-size=2");
+    var other = new JdbcTransactionManager(new DelegatingDataSource(jdbc.getDataSource()));
+    assertRetryBooksOnce(() -> new TransactionTemplate(other).executeWithoutResult(s -> book()));
+  }
+
+  @Test
+  void itJoinsATransactionThatTheCallbackHasBegun() {
+    start("pool-size=2");
+    failures = 0;
+    var separate = new TransactionTemplate(transaction.getTransactionManager());
+    separate.setPropagationBehavior(TransactionTemplate.PROPAGATION_REQUIRES_NEW);
+    afterCommit(
+        () ->
+            separate.executeWithoutResult(
+                status -> {
+                  book();
+                  status.setRollbackOnly();
+                }));
+    assertEquals(List.of(), Ledger.amounts(ref));
+    assertEquals(1, charges);
+  }
+
+  @Test
+  void theCallbacksSavepointStaysValid() {
+    start("jpa=false");
+    var nested = new TransactionTemplate(transaction.getTransactionManager());
+    nested.setPropagationBehavior(TransactionTemplate.PROPAGATION_NESTED);
+    assertRetryBooksOnce(() -> nested.executeWithoutResult(status -> book()));
+  }
+
+  @Test
+  void theCallbacksCursorStaysOpen() {
+    start("jpa=false");
+    jdbc.setFetchSize(1);
+    assertRetryBooksOnce(
+        () -> jdbc.query("SELECT generate_series(1, 3)", (RowCallbackHandler) row -> book()));
+    assertTrue(log.messages.get(0).contains("REQUIRES_NEW"), log.messages.toString());
+  }
+
+  @Test
+  void onlyTheManagerOfAnInTxMethodGetsAListener() {
+    start("jpa=true");
+    assertEquals(
+        List.of(1, 0),
+        List.of(
+            app.getBean(JpaTransactionManager.class).getTransactionExecutionListeners().size(),
+            app.getBean(JdbcTransactionManager.class).getTransactionExecutionListeners().size()));
+  }
+}
