@@ -2,6 +2,7 @@ package io.github.onceward.spring;
 
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.sql.Statement;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -15,6 +16,7 @@ import org.springframework.transaction.CannotCreateTransactionException;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.TransactionExecution;
 import org.springframework.transaction.TransactionExecutionListener;
+import org.springframework.transaction.TransactionSystemException;
 import org.springframework.transaction.support.AbstractPlatformTransactionManager;
 import org.springframework.transaction.support.ResourceTransactionManager;
 import org.springframework.transaction.support.TransactionSynchronization;
@@ -35,6 +37,7 @@ final class CommitWatch implements TransactionSynchronization {
   private final boolean isReadOnly;
   private boolean wasOpen;
   private boolean hasSavepoint;
+  private boolean isJoined;
 
   private CommitWatch(Object factory, Object holder, boolean isReadOnly) {
     this.factory = factory;
@@ -104,11 +107,42 @@ final class CommitWatch implements TransactionSynchronization {
   @Override
   public void afterCompletion(int status) {
     COMMITTED.remove(holder);
+    // This precedes the storing of the results. Spring would at most restore auto-commit, later.
+    if (isJoined && holder instanceof ConnectionHolder jdbc) {
+      try {
+        jdbc.getConnection().commit();
+      } catch (SQLException e) {
+        throw new TransactionSystemException("cannot commit the writes of afterCommit", e);
+      }
+    }
   }
 
-  /** Whether a commit could destroy a savepoint or a cursor that the callback has opened. */
-  boolean isInUse() {
-    return holder instanceof ConnectionHolder jdbc && (hasSavepoint || jdbc.isOpen() && !wasOpen);
+  /**
+   * Whether the method must join the callback's work, because a commit could end the callback's
+   * locks, local settings, savepoints or cursors. That work is then committed after the callbacks.
+   */
+  boolean joinIfInUse() {
+    boolean isInUse =
+        holder instanceof ConnectionHolder jdbc
+            && (hasSavepoint || jdbc.isOpen() && !wasOpen || !isIdle(jdbc.getConnection()));
+    isJoined |= isInUse;
+    return isInUse;
+  }
+
+  /** False if a statement has run since the commit, or if the database cannot tell. */
+  private boolean isIdle(Connection connection) {
+    try (Statement statement = connection.createStatement()) {
+      if (connection.getAutoCommit() || isReadOnly && connection.isReadOnly()) {
+        return true; // Nothing is open, or the method will use another connection.
+      }
+      // Inside a transaction, PostgreSQL's driver rejects the first of these and MySQL the second.
+      connection.setReadOnly(false);
+      statement.execute("SET TRANSACTION READ WRITE");
+      connection.commit();
+      return true;
+    } catch (SQLException e) {
+      return false;
+    }
   }
 
   /**
@@ -138,13 +172,8 @@ final class CommitWatch implements TransactionSynchronization {
 
   private ConnectionHolder idleHolder(Connection connection) {
     try {
-      if (isReadOnly && connection.isReadOnly()) { // Some drivers ignore the hint.
-        return null;
-      }
-      if (!connection.getAutoCommit()) {
-        connection.commit(); // A rollback must spare the callback's earlier writes.
-      }
-      return new ConnectionHolder(connection);
+      // Some drivers ignore the hint.
+      return isReadOnly && connection.isReadOnly() ? null : new ConnectionHolder(connection);
     } catch (SQLException e) {
       throw new CannotCreateTransactionException("cannot begin a transaction in afterCommit", e);
     }

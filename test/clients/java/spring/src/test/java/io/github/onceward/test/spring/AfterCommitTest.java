@@ -4,8 +4,10 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import io.github.onceward.Onceward;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
 import javax.sql.DataSource;
@@ -127,7 +129,7 @@ class AfterCommitTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"jpa=false", "jpa=true"})
+  @ValueSource(strings = {"jpa=false", "auto-commit=false", "jpa=true"})
   void aFailureKeepsTheCallbacksOwnWrites(String properties) {
     start(properties);
     afterCommit(
@@ -178,6 +180,39 @@ class AfterCommitTest {
     var nested = new TransactionTemplate(transaction.getTransactionManager());
     nested.setPropagationBehavior(TransactionTemplate.PROPAGATION_NESTED);
     assertRetryBooksOnce(() -> nested.executeWithoutResult(status -> book()));
+  }
+
+  @Test
+  void theCallbacksLocalSettingCoversEachMethodAndTheRestOfTheCallback() {
+    start("jpa=false");
+    List<String> seen = new ArrayList<>();
+    Runnable read = () -> seen.add(jdbc.queryForObject("SHOW app.tenant", String.class));
+    afterCommit(
+        () -> {
+          jdbc.execute("SET LOCAL app.tenant = 'shop'");
+          app.getBean(Ledger.Methods.class).book(ref + "a", read);
+          app.getBean(Ledger.Methods.class).book(ref + "b", read);
+          read.run();
+        });
+    assertEquals(List.of("shop", "shop", "shop"), seen);
+  }
+
+  @Test
+  void onMariaDbItCommitsOnlyIfTheCallbackHasNoLock() {
+    start("database=1");
+    jdbc.execute(Onceward.SCHEMA);
+    List<Integer> open = new ArrayList<>();
+    for (String first : List.of("", "SELECT id FROM onceward_effects WHERE id = '' FOR UPDATE")) {
+      afterCommit(
+          () -> {
+            if (!first.isEmpty()) {
+              jdbc.queryForList(first);
+            }
+            app.getBean(Ledger.Methods.class).book(ref + open.size(), () -> {});
+            open.add(jdbc.queryForObject("SELECT @@in_transaction", Integer.class));
+          });
+    }
+    assertEquals(List.of(0, 1), open);
   }
 
   @Test

@@ -76,7 +76,8 @@ class Ledger {
   @Bean
   HikariDataSource pool(Environment environment) {
     var pool = new HikariDataSource();
-    pool.setJdbcUrl(System.getenv("TEST_DATABASES").split(" ")[0]);
+    String[] urls = System.getenv("TEST_DATABASES").split(" ");
+    pool.setJdbcUrl(urls[environment.getProperty("database", Integer.class, 0)]);
     pool.setMaximumPoolSize(environment.getProperty("pool-size", Integer.class, 1));
     pool.setAutoCommit(environment.getProperty("auto-commit", Boolean.class, true));
     return pool;
