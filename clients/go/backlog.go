@@ -26,6 +26,8 @@ const (
 // leave keys unresolved although the client knows their outcome. The zero value is ready to use.
 type backlog struct {
 	warnings shared.Warnings
+	// trying is locked during a background round, and during the last rounds of flush.
+	trying sync.Mutex
 
 	mu sync.Mutex
 	// fresh entries come first, so that they do not wait behind those of a shard that is down.
@@ -74,7 +76,10 @@ const probePauseMax = 2 * time.Second
 
 func (b *backlog) run() {
 	for size := roundDraining; b.keepRunning(); {
-		if b.round(size) {
+		b.trying.Lock()
+		progressed := b.round(size)
+		b.trying.Unlock()
+		if progressed {
 			size = roundDraining
 		} else {
 			size = roundProbing
@@ -90,8 +95,17 @@ func (b *backlog) keepRunning() bool {
 	return b.running
 }
 
-// flush tries the waiting entries immediately, until a whole round fails or ctx ends.
+// flush tries the waiting entries immediately. It then waits for a running background round, whose entries it could not
+// take, and tries what is left.
 func (b *backlog) flush(ctx context.Context) {
+	b.drain(ctx)
+	b.trying.Lock()
+	defer b.trying.Unlock()
+	b.drain(ctx)
+}
+
+// drain runs rounds until a whole round fails or ctx ends.
+func (b *backlog) drain(ctx context.Context) {
 	for ctx.Err() == nil && b.round(roundDraining) {
 	}
 }

@@ -137,9 +137,13 @@ export class Backlog {
   async #tryOnce(entry: Entry): Promise<void> {
     if (performance.now() > entry.until) return this.#warn(entry, "the sidecar was unavailable for too long");
     this.#connection ??= this.#open();
+    const wasOpen = this.#state === "open";
     await entry.send(this.#connection.calls).catch((error: unknown) => {
-      if (this.#state === "closed" || (error instanceof OncewardError && isTransient(error))) throw error;
-      this.#warn(entry, messageOf(error));
+      const canRetry = error instanceof OncewardError && isTransient(error);
+      // The last try must start after `close`.
+      if (canRetry && wasOpen && this.#state === "closing") return this.#tryOnce(entry);
+      if (canRetry || this.#state === "closed") throw error;
+      return this.#warn(entry, messageOf(error));
     });
   }
 

@@ -24,6 +24,8 @@ type outage struct {
 	retryDelay time.Duration
 	// afterLoss, if set, is called for each lost response.
 	afterLoss func()
+	// beforeComplete, if set, is called before each Complete is sent.
+	beforeComplete func()
 }
 
 type outageStream struct {
@@ -32,7 +34,11 @@ type outageStream struct {
 }
 
 func (s outageStream) SendMsg(message any) error {
-	if request := message.(*oncewardv1.SessionRequest); request.GetComplete() != nil && s.completes.Load() {
+	request := message.(*oncewardv1.SessionRequest)
+	if request.GetComplete() != nil && s.beforeComplete != nil {
+		s.beforeComplete()
+	}
+	if request.GetComplete() != nil && s.completes.Load() {
 		// The sidecar rejects a call without content, and that becomes the outage's error.
 		message = &oncewardv1.SessionRequest{CorrelationId: request.CorrelationId}
 	}
@@ -122,4 +128,35 @@ func TestCloseReportsTheOutcomesThatItCouldNotStore(t *testing.T) {
 	equal(t, errors.As(err, new(*onceward.NotStored)), true)
 	client.Close()
 	equal(t, logs.count("keys=1"), 1)
+}
+
+func TestCloseStoresAResultWhoseBackgroundTryIsRunning(t *testing.T) {
+	for name, failingTries := range map[string]int32{"the try succeeds": 1, "the try fails": 2} {
+		t.Run(name, func(t *testing.T) {
+			logs, o := captureLogs(t), &outage{retryDelay: time.Minute}
+			running, closed := make(chan struct{}), make(chan struct{})
+			var tries atomic.Int32
+			o.beforeComplete = func() {
+				try := tries.Add(1)
+				if try == 2 {
+					close(running)
+					select {
+					case <-closed:
+					case <-time.After(100 * time.Millisecond):
+					}
+				}
+				o.completes.Store(try <= failingTries)
+			}
+			client := o.client(t)
+			_, err := call(t, client, returning(1))
+			if !errors.As(err, new(*onceward.NotStored)) {
+				t.Fatalf("got %v, want NotStored", err)
+			}
+			<-running
+			client.Close()
+			close(closed)
+			equal(t, logs.count("keys=1"), 0)
+			equal(t, need(call(t, dial(t), returning(2))), 1)
+		})
+	}
 }

@@ -173,6 +173,17 @@ describe("the list", () => {
     await expect.poll(() => warn.mock.calls.join(), EVENTUALLY).toContain(why);
   });
 
+  it("repeats a try that was in flight at close and then fails", async () => {
+    const { list, add } = openList();
+    const inFlight = Promise.withResolvers<void>();
+    const send = vi.fn(async () => {}).mockReturnValueOnce(inFlight.promise);
+    add(send);
+    const closed = list.close();
+    inFlight.reject(down());
+    await closed;
+    expect([send.mock.calls.length, warn.mock.calls]).toEqual([2, []]);
+  });
+
   it("tries once more when it is closed", async () => {
     const { list, add } = openList();
     const send = vi.fn(async () => {}).mockRejectedValueOnce(down());

@@ -39,6 +39,10 @@ final class Backlog {
 
   private long bytes;
   private boolean isRunning;
+  private boolean isStopped;
+
+  /** Completes when the latest background round has ended. */
+  private CompletableFuture<?> background = CompletableFuture.completedFuture(null);
 
   Backlog(LockFreeTimer timer) {
     this.timer = timer;
@@ -77,18 +81,43 @@ final class Backlog {
             Calls.WORKERS);
   }
 
+  /** Stops the background rounds, waits for a running one, and tries what is left. */
+  CompletableFuture<?> finish() {
+    return lock.get(this::stop).thenComposeAsync(ended -> flush(), Calls.WORKERS);
+  }
+
+  private CompletableFuture<?> stop() {
+    isStopped = true;
+    return background;
+  }
+
   int size() {
     return lock.get(() -> count);
   }
 
   private void schedule(int size, long pauseMs) {
-    Runnable start =
-        () -> round(size).thenAccept(hasProgressed -> lock.run(() -> continueAfter(hasProgressed)));
+    Runnable start = () -> runInBackground(size);
     try {
       timer.schedule(() -> Calls.WORKERS.execute(start), pauseMs, TimeUnit.MILLISECONDS);
     } catch (RejectedExecutionException closed) {
       // The client has reported what is left.
     }
+  }
+
+  private void runInBackground(int size) {
+    CompletableFuture<Void> ended = new CompletableFuture<>();
+    if (lock.get(() -> startUnlessStopped(ended))) {
+      round(size)
+          .thenAccept(hasProgressed -> lock.run(() -> continueAfter(hasProgressed)))
+          .whenComplete((nothing, error) -> ended.complete(null));
+    }
+  }
+
+  private boolean startUnlessStopped(CompletableFuture<?> round) {
+    if (!isStopped) {
+      background = round;
+    }
+    return !isStopped;
   }
 
   private void continueAfter(boolean hasProgressed) {

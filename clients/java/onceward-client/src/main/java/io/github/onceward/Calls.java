@@ -81,8 +81,10 @@ final class Calls {
     pauses.forEach(pause -> pause.complete(false));
     begins.close();
     beforeClose(backlog.flush());
-    CompletableFuture<Void> finished =
-        CompletableFuture.allOf(unfinished.toArray(CompletableFuture<?>[]::new));
+    CompletableFuture<?> finished =
+        CompletableFuture.allOf(unfinished.toArray(CompletableFuture<?>[]::new))
+            .exceptionally(error -> null)
+            .thenCompose(ended -> backlog.finish());
     try {
       finished.get(CALL_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
     } catch (InterruptedException e) {

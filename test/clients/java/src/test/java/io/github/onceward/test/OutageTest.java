@@ -36,11 +36,15 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.RepeatedTest;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** An outage that outlasts the lease and the caller's patience leaves no key unresolved. */
 class OutageTest extends ClientTestBase {
@@ -197,6 +201,29 @@ class OutageTest extends ClientTestBase {
   void aConsumerReportsARetryableErrorBeforeItBeginsAgain() throws Exception {
     expectHandled(
         Verdict.Outcome.DONE, 2, new RetryableException("busy", null, Duration.ofMillis(1)));
+  }
+
+  /** The second try is the first in the background, and either succeeds or fails. */
+  @ParameterizedTest
+  @ValueSource(ints = {1, 2})
+  void closeStoresAResultWhoseBackgroundTryIsRunning(int failingTries) {
+    CompletableFuture<Void> running = new CompletableFuture<>();
+    CompletableFuture<Void> closed = new CompletableFuture<>();
+    AtomicInteger tries = new AtomicInteger();
+    isDropped =
+        request -> {
+          if (request.hasComplete() && tries.incrementAndGet() == 2) {
+            running.complete(null);
+            closed.completeOnTimeout(null, 100, TimeUnit.MILLISECONDS).join();
+          }
+          return request.hasComplete() && tries.get() <= failingTries;
+        };
+    assertThrows(OncewardNotStoredException.class, () -> charge().run(attempt -> "receipt"));
+    running.join();
+    client.close();
+    closed.complete(null);
+    assertEquals(0, warnings.stream().filter(text -> text.contains("outcome of 1 keys")).count());
+    assertEquals(Optional.of("receipt"), once().peek());
   }
 
   /** Repeated, because every client must report its own keys. */
