@@ -76,6 +76,24 @@
         message: !pattern ".*an earlier attempt may have run it.*: the call has version 7, but the stream is at version 2"
         effect_runs: 0
 
+- name: an error says that an earlier call may have run the effect, unless it names that call's attempt
+  cases:
+    - call: { once: { key: mismatch, fingerprint: b, effect: { returns: a second refund } } }
+      sidecar: [{ expect: { begin: {} }, answer: { outcome: MISMATCH, record: { state: SUCCEEDED } } }]
+      result:
+        outcome: MISMATCH
+        message: !pattern '(onceward: )?the effect was not run: the key was [a-z ]+ request \(an earlier call may have run it\)'
+        effect_runs: 0
+    - call: { once: { key: unrecognized, effect: { returns: a second refund } } }
+      sidecar: [{ expect: { begin: {} }, answer: { outcome: 99 } }]
+      result: { outcome: UNKNOWN, message: &earlier !pattern '.*not run: .* \(an earlier call may have run it\)', effect_runs: 0 }
+    - call: { once: { key: backoff, effect: { returns: a second refund } } }
+      sidecar: [{ expect: { begin: {} }, answer: { outcome: BACKING_OFF, retry_after_ms: 4000 } }]
+      result: { outcome: BACKING_OFF, message: !pattern '(?!.*may have run).*the last attempt.*', effect_runs: 0 }
+    - call: { once: { key: outage, effect: { returns: a second refund } } }
+      sidecar: [{ expect: { begin: {} }, answer: { status: UNAVAILABLE, reason: STORE_UNAVAILABLE, retry_after_ms: 60000 } }]
+      result: { outcome: NO_ANSWER, message: *earlier, effect_runs: 0 }
+
 - name: a wait that is longer than the sidecar allows takes several calls
   call: { once: { key: k, wait_ms: 60000, effect: { returns: a second charge } } }
   sidecar:

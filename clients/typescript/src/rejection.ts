@@ -32,3 +32,10 @@ export function headlineOf(outcome: string): string {
   const isOvertaken = outcome === "stale" || outcome === "conflict";
   return `the effect was not run${isOvertaken ? " by this call, but an earlier attempt may have run it" : ""}`;
 }
+
+export const EARLIER_CALL = " (an earlier call may have run it)";
+
+/** The end of a message whose outcome can follow a run of the effect, and does not mention an earlier attempt. */
+export function earlierCallNote(outcome: string): string {
+  return ["mismatch", "noAnswer", "denied", "unknown"].includes(outcome) ? EARLIER_CALL : "";
+}

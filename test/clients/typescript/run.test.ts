@@ -83,6 +83,7 @@ describe("run", () => {
     await started(lab.client, address, { fingerprint: { payload: "a" } });
     const other = lab.client.run(address, { fingerprint: { payload: "b" } }, never);
     expect(await thrownBy(other)).toMatchObject({ name: "RunError", outcome: { kind: "mismatch" }, effectRan: false });
+    await expect(other).rejects.toThrow("the effect was not run: mismatch (an earlier call may have run it)");
     const busy = lab.client.run(address, { waitMs: 0 }, never);
     expect(await thrownBy(busy)).toMatchObject({ outcome: { kind: "inProgress" } });
   });

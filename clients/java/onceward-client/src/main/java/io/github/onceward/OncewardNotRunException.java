@@ -38,7 +38,14 @@ public final class OncewardNotRunException extends OncewardException {
     if (!retryAfter.isZero()) {
       message += "; retry in " + retryAfter.toMillis() + " ms";
     }
-    return reason == null ? message : message + ": " + reason;
+    if (reason != null) {
+      message += ": " + reason;
+    }
+    // The explanations of these outcomes do not mention an earlier attempt.
+    return switch (outcome) {
+      case MISMATCH, NO_ANSWER, UNKNOWN -> message + " (an earlier call may have run it)";
+      default -> message;
+    };
   }
 
   /** Why the effect did not run. */
