@@ -33,3 +33,11 @@ it.each([
 ])("the recipe %s is the tested one", (name, tested) => {
   expect(withoutIndents(page(tested))).toContain(withoutIndents(blockOf(page("docs/workflows.md"), name)));
 });
+
+it.each([
+  ["clients/go/servers.md", "test/clients/go/grpc_test.go", "ChargeRequest"],
+  ["clients/java/README.md", `${JAVA}/RequestIdTest.java`, "RequestInfo"],
+])("the key function of %s for an optional request id is the tested one", (shown, tested, type) => {
+  const code = blockOf(page(shown), "request-id").replace("ChargeRequest", type);
+  expect(withoutIndents(page(tested))).toContain(withoutIndents(code));
+});

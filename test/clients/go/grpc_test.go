@@ -1,7 +1,9 @@
 package client_test
 
 import (
+	"cmp"
 	"context"
+	"crypto/rand"
 	"net"
 	"sync/atomic"
 	"testing"
@@ -10,6 +12,7 @@ import (
 	"github.com/onceward/onceward/clients/go"
 	"github.com/onceward/onceward/clients/go/oncewardgrpc"
 	"github.com/onceward/onceward/clients/go/oncewardtest"
+	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
@@ -97,6 +100,23 @@ func callGuarded(t *testing.T, client *onceward.Client, handler grpc.UnaryHandle
 	request, info := &healthv1.HealthCheckRequest{Service: keyOf(t)}, &grpc.UnaryServerInfo{FullMethod: "/health/Check"}
 	_, err := oncewardgrpc.UnaryServerInterceptor(client, oneUser, method)(t.Context(), request, info, handler)
 	return err
+}
+
+func TestOnlyACallWithARequestIDIsProtected(t *testing.T) {
+	type ChargeRequest = errdetails.RequestInfo
+	key := oncewardgrpc.Key(func(r *ChargeRequest) string {
+		return cmp.Or(r.RequestId, rand.Text()) // crypto/rand
+	})
+	guard := oncewardgrpc.UnaryServerInterceptor(dial(t), oneUser, key)
+	info, charges := &grpc.UnaryServerInfo{FullMethod: "/Pay/Charge"}, map[string]int{}
+	for _, id := range []string{keyOf(t), keyOf(t), "", ""} {
+		need(guard(t.Context(), &ChargeRequest{RequestId: id}, info, func(_ context.Context, request any) (any, error) {
+			charges[id]++
+			return request, nil
+		}))
+	}
+	equal(t, charges[keyOf(t)], 1)
+	equal(t, charges[""], 2)
 }
 
 func TestARetryableStatusIsNotStored(t *testing.T) {

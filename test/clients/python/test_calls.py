@@ -5,12 +5,15 @@ import math
 import subprocess
 import sys
 import threading
+import uuid
 from concurrent.futures import ThreadPoolExecutor
 from uuid import uuid4
 
+import grpc
 import pytest
+from google.rpc.error_details_pb2 import RequestInfo
 from opentelemetry.sdk.trace import TracerProvider
-from support import LONG_LEASE, record_of
+from support import LONG_LEASE, example, record_of
 
 import onceward
 from onceward import attempt
@@ -19,6 +22,27 @@ from onceward import attempt
 @pytest.mark.parametrize("id_", [0, 17, uuid4()])
 def test_an_integer_or_uuid_is_the_same_key_as_its_string(client, key, id_):
     assert client.once(key, id_, lambda: 1) == client.once(key, str(id_), lambda: 2)
+
+
+async def test_only_a_grpc_call_with_a_request_id_is_protected(aclient, key):
+    names, charges = {"uuid": uuid}, []
+    exec(example("request-id"), names)
+
+    async def charge(request, context):
+        charges.append(request.request_id)
+        return request
+
+    handler = grpc.unary_unary_rpc_method_handler(charge, RequestInfo.FromString, RequestInfo.SerializeToString)
+    service = grpc.method_handlers_generic_handler("pay.v1.Payments", {"Charge": handler})
+    guard = onceward.grpc.AsyncOnce(aclient, names["methods"], lambda context: key)
+    server = grpc.aio.server(handlers=[service], interceptors=[guard])
+    port = server.add_insecure_port("127.0.0.1:0")
+    await server.start()
+    async with grpc.aio.insecure_channel(f"127.0.0.1:{port}") as channel:
+        call = channel.unary_unary("/pay.v1.Payments/Charge", RequestInfo.SerializeToString)
+        codes = {await call(RequestInfo(request_id=id_)).code() for id_ in ("17", "17", "", "")}
+    await server.stop(None)
+    assert (codes, charges) == ({grpc.StatusCode.OK}, ["17", "", ""])
 
 
 def test_integrations_are_imported_on_first_use():

@@ -26,9 +26,14 @@ interface Answer {
 }
 
 /** Serves a handler; the scope of a call is what its metadata says. */
-export async function serveCharges(onceward: Onceward, handler: Handler, options: Options = {}) {
+export async function serveCharges(
+  onceward: Onceward,
+  handler: Handler,
+  options: Options = {},
+  keyOf = ({ value }: Text) => value,
+) {
   const scope = (metadata: grpc.Metadata) => metadata.get("user")[0]?.toString();
-  const guard = idempotencyKey(onceward, scope, [keyIn(service.Charge, ({ value }) => value, options)]);
+  const guard = idempotencyKey(onceward, scope, [keyIn(service.Charge, keyOf, options)]);
   const server = new grpc.Server({ interceptors: [guard] });
   server.addService(service, { Charge: handler });
   const port = await new Promise<number>((resolve, reject) => {

@@ -1,6 +1,8 @@
+import { runInNewContext } from "node:vm";
 import { type ServerUnaryCall, status } from "@grpc/grpc-js";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { attemptOf, idempotencyKey } from "../../../clients/typescript/src/grpc.ts";
+import { blockOf, page } from "../../docs/followed.ts";
 import { serveCharges, type Text } from "./charges.ts";
 import { type Lab, openLab } from "./lab.ts";
 
@@ -32,6 +34,28 @@ async function openCounter(code = status.OK, ambiguous?: "store" | "retry") {
 }
 
 describe("a gRPC server", () => {
+  it("protects only a call with a request id, under the manual's key function", async () => {
+    const shown = blockOf(page("clients/typescript/frameworks.md"), "request-id");
+    const keyOf = runInNewContext(`${shown} charge`, {
+      crypto,
+      Payments: {},
+      keyIn: (_: unknown, key: unknown) => key,
+    });
+    const charged: string[] = [];
+    const { ask, close } = await serveCharges(
+      lab.client,
+      ({ request }, done) => {
+        charged.push(request.value);
+        done(null, request);
+      },
+      {},
+      ({ value }) => keyOf({ requestId: value }),
+    );
+    closing.push(close);
+    for (const id of ["request-17", "request-17", "", ""]) expect((await ask(id)).code).toBe("OK");
+    expect(charged).toEqual(["request-17", "", ""]);
+  });
+
   it.each([
     ["a message is repeated", status.OK, undefined, "OK", 1],
     ["a final error is repeated", status.NOT_FOUND, undefined, "NOT_FOUND", 1],
