@@ -144,7 +144,7 @@ it("reads the TLS files again after 10 s, and keeps the CA or the pair while its
   const now = vi.spyOn(performance, "now");
   onTestFinished(() => now.mockRestore());
   const at = (ms: number) => now.mockReturnValue(ms) && files.tlsOf(target);
-  const first = { ca: CA.certificate, cert: FIRST.certificate, key: FIRST.privateKey };
+  const first = { ca: CA.certificate, allowPartialTrustChain: false, cert: FIRST.certificate, key: FIRST.privateKey };
   const { certificate: ca } = authority("new CA");
   expect(at(0)).toEqual(first);
 
@@ -155,7 +155,7 @@ it("reads the TLS files again after 10 s, and keeps the CA or the pair while its
 
   writeFileSync(paths.certificate, SECOND.certificate);
   rmSync(paths.ca);
-  expect(at(20_000)).toEqual({ ca, cert: SECOND.certificate, key: SECOND.privateKey });
+  expect(at(20_000)).toEqual({ ...first, ca, cert: SECOND.certificate, key: SECOND.privateKey });
   expect(logged).toEqual([expect.stringContaining("matching pair"), expect.stringContaining("cannot read")]);
   expect(logged.join()).not.toContain(SECOND.privateKey.split("\n")[2]);
 });

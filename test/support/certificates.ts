@@ -100,8 +100,8 @@ export const { certificate: CERTIFICATE, privateKey: KEY } = sign("localhost", u
 });
 
 /** A self-signed CA. */
-export function authority(name: string): Authority {
-  return authorityOf(sign(name, undefined, {}));
+export function authority(name: string, options: Pick<Issued, "notAfter"> = {}): Authority {
+  return authorityOf(sign(name, undefined, options));
 }
 
 function authorityOf(own: Signer): Authority {

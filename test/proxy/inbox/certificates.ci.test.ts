@@ -58,6 +58,14 @@ describe("a target whose certificate comes from an intermediate CA", () => {
     await eventually(() => expect(JSON.stringify(lab.logged)).toMatch(error));
     expect(receiver.ids()).toEqual([]);
   });
+
+  it("gets nothing if ca also has the root, which has expired", async () => {
+    const oldRoot = authority("Old root", PAST);
+    const orphan = oldRoot.intermediate("Orphan");
+    const { lab, receiver } = await deliver(orphan, "localhost", orphan, oldRoot);
+    await eventually(() => expect(JSON.stringify(lab.logged)).toMatch(/expired/));
+    expect(receiver.ids()).toEqual([]);
+  });
 });
 
 it("reports an expired client certificate while its target is idle, until the advice is followed", async () => {
