@@ -52,6 +52,8 @@ describe("a planned failover that the sidecar cannot hear", () => {
   it("is reported until the URL lists each sentinel, and strict mode serves meanwhile", async () => {
     const group = await startGroup();
     await expectFailure(await start(firstOf(group, 2), DURABLE), "UNHEARD_FAILOVER", /has 2 of 3 sentinels/);
+    const repeated = firstOf(group, 1).replace(/127[^/]+/, "$&,$&,$&");
+    await expectFailure(await start(repeated, DURABLE), "UNHEARD_FAILOVER", /has 1 of 3 sentinels/);
     const strict = await start(firstOf(group, 1), { ...DURABLE, ONCEWARD_STRICT: "true" });
     await expectFailure(strict, "UNHEARD_FAILOVER", /has 1 of 3 sentinels: list each sentinel's own address/);
     expect(await strict.client.once("pay", "order-17", () => "paid")).toBe("paid");

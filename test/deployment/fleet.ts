@@ -69,6 +69,7 @@ export async function joinFleet(indexes: IndexStore, environment: Environment = 
   });
   return {
     checks,
+    inbox,
     link,
     logger,
     begin: (namespace = "default") => checks.usage.noteBegin(namespace, true),

@@ -69,6 +69,7 @@ describe("an edit that needs a restart", () => {
     ["lapse_policy: hold", "{}"],
     ["strict: true", "{}"],
     ["durability: synced:2", "durability: replicas:1"],
+    ["durability: synced:2", "durability: synced:1"],
     ["retention: 30d", "{ retention: 30d, tombstone_retention: 20d }"],
   ])("from %s to %s is no warning", async (first, second) => {
     expect((await startWith(first)).edit(second)).toEqual([]);

@@ -21,4 +21,5 @@ it("does not name another namespace's topic whose rows wait in the same table", 
   expect(namedTo("*", "payroll", "typo")).toEqual(["payroll, typo"]);
   expect(namedTo(new Set(["default"]), "payroll", "typo")).toEqual(["typo"]);
   expect(namedTo(new Set(["default"]), "payroll")).toEqual([]);
+  expect(namedTo(new Set(["other"]), "typo")).toEqual([]);
 });

@@ -18,7 +18,7 @@ import { claimsOf, type Setup } from "./claims.ts";
 import type { Finding } from "./finding.ts";
 import { missingLapsePolicies, unheardFailovers, unknownSettings, volatileStore } from "./local.ts";
 import { Peers, type SeenSidecar } from "./peers.ts";
-import { replicaClaims } from "./replicas.ts";
+import { Replica } from "./replicas.ts";
 import { INCOMPLETE_FILE, pendingProtections } from "./settings-file.ts";
 import { Usage } from "./usage.ts";
 
@@ -73,9 +73,10 @@ export class DeploymentChecks {
     this.#name = place && podName ? `${place}/${podName}` : `${hostname()} ${listen}`;
     // A sidecar that other pods can call, such as the shared deployment, cannot tell from its pod whom it serves.
     const pod = isExposed(settings.listen) ? {} : environment;
+    const replica = new Replica(clock);
     const claims = () => {
       const setup = { settings, inbox, pod, environment, routes: this.#routes, usage: this.usage };
-      return [...claimsOf(setup), ...replicaClaims(setup)];
+      return [...claimsOf(setup), ...replica.claims(setup)];
     };
     this.#mayBeCut = mayBeCut && settings.http_listen !== "";
     if (STORE_TRAITS[settings.store.kind].isShared) {

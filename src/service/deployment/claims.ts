@@ -16,7 +16,7 @@ export interface Fact {
   readonly name: string;
   readonly value: string;
   /** Selects the advice. */
-  readonly kind: "leases" | "policy" | "address" | "mode" | "targets" | "declared" | "guessed";
+  readonly kind: "leases" | "policy" | "address" | "route" | "targets" | "declared" | "guessed";
   /** The namespace whose callers may see a difference. Undefined = all callers. */
   readonly namespace?: string;
   /** True if no call has needed the value yet. */
@@ -27,8 +27,11 @@ export interface Fact {
 export interface Claim {
   readonly subject: string;
   readonly facts: readonly Fact[];
-  /** For the replicas of a proxy: the pod's `revision`, and each webhook path with its namespace. */
-  readonly replica?: Content["values"];
+  /**
+   * For the replicas of a proxy: the pod's `revision` and `age`, and each webhook path with its namespace. The paths
+   * that a recent reload has added count as unused.
+   */
+  readonly replica?: Content;
 }
 
 export interface Setup {
@@ -68,8 +71,8 @@ export function claimsOf(setup: Setup): Claim[] {
 
 export function contentOf({ facts, replica }: Claim): Content {
   return {
-    values: { ...Object.fromEntries(facts.map(({ name, value }) => [name, value])), ...replica },
-    unused: facts.filter(({ isUnused }) => isUnused).map(({ name }) => name),
+    values: { ...Object.fromEntries(facts.map(({ name, value }) => [name, value])), ...replica?.values },
+    unused: [...facts.filter(({ isUnused }) => isUnused).map(({ name }) => name), ...(replica?.unused ?? [])],
   };
 }
 

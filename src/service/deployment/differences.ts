@@ -21,8 +21,8 @@ const ADVICE = {
   address:
     "A retry that reaches the other sidecar runs again. Give all of them the older value; retries of requests that " +
     `used the newer one then run again. ${seeRunbook("a-namespace-or-scope-differs")}`,
-  mode:
-    "A retry that reaches the replica without the guard runs again. Give every replica the same mode, or finish the " +
+  route:
+    "A retry that reaches the other replica can run again. Give every replica the same value, or finish the " +
     `rollout. ${seeRunbook("replicas-differ")}`,
   targets:
     "An event is queued only for the targets of the sidecar that accepts it. Drain the queues first, then give all " +
@@ -43,8 +43,7 @@ export function differences({ subject, facts }: Claim, other: Note): Finding[] {
         message: `in ${subject}, ${name} is ${value} here, but ${other.values[name]} on ${other.name}. ${ADVICE[kind]}`,
         tenantMessage: `in ${subject}, ${name} is ${value} here, but differs on another sidecar. ${ADVICE[kind]}`,
         namespace,
-        // A rollout changes a mode on purpose.
-        isCertain: kind !== "guessed" && kind !== "mode" && !fact.isUnused && !other.unused.includes(name),
+        isCertain: kind !== "guessed" && kind !== "route" && !fact.isUnused && !other.unused.includes(name),
       };
     });
 }

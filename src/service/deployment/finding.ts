@@ -18,8 +18,6 @@ export interface Finding {
   readonly namespace?: string | undefined;
   /** False if it rests on a guess, or on a setting that no call has needed yet. */
   readonly isCertain: boolean;
-  /** True if the other sidecar belongs to another revision, so that a rollout may be about to replace this one. */
-  readonly mayBeRollout?: boolean;
 }
 
 /** Ends a message. Changing a setting in the wrong order can double effects, so each message links to a procedure. */

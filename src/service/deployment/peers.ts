@@ -9,8 +9,6 @@ import { missingPaths } from "./replicas.ts";
 
 /** The subject on which each sidecar has its own note. Only an operator's request reads it. */
 const SIDECARS = "sidecars";
-/** How long a rollout may take to replace a sidecar: Kubernetes' default progress deadline, ms. */
-const ROLLOUT_MS = 600_000;
 
 export interface SeenSidecar {
   readonly name: string;
@@ -30,8 +28,6 @@ export class Peers {
   readonly #deps: PeersDeps;
   readonly #board: Board;
   #compared: { readonly findings: readonly Finding[]; readonly at: number } = { findings: [], at: 0 };
-  /** When each finding that a rollout may explain is due, by id. Undefined before the first comparison. */
-  #dueAt: ReadonlyMap<string, number> | undefined;
   #sweptAt = -Infinity;
   /** The latest comparison. It never rejects. */
   #last: Promise<unknown> = Promise.resolve();
@@ -75,7 +71,7 @@ export class Peers {
   async #compare(): Promise<void> {
     const { clock, self } = this.#deps;
     const claims = this.#deps.claims();
-    const all: Finding[] = [];
+    const found = new Map<string, Finding>();
     let sweeps = false;
     for (const claim of claims) {
       if (this.#isClosed) throw new Error("the sidecar is stopping");
@@ -83,21 +79,12 @@ export class Peers {
       const others = notes.filter(({ id }) => id !== self.id);
       // Only a few of many equal sidecars are the authors of their rows. A full index may have no such row.
       if (claim.subject === WHOLE_STORE) sweeps = others.length < notes.length || notes.length === 0;
-      all.push(...others.flatMap((note) => [...differences(claim, note), ...missingPaths(claim, note)]));
+      for (const finding of others.flatMap((note) => [...differences(claim, note), ...missingPaths(claim, note)])) {
+        if (!found.get(finding.id)?.isCertain) found.set(finding.id, finding);
+      }
     }
-    const found = new Map<string, Finding>();
-    for (const finding of this.#due(all)) if (!found.get(finding.id)?.isCertain) found.set(finding.id, finding);
     this.#compared = { findings: [...found.values()], at: clock.now() };
     await this.#tidy(claims, sweeps);
-  }
-
-  /** A difference that the first comparison finds came with this sidecar. A later one may end with the rollout. */
-  #due(findings: readonly Finding[]): Finding[] {
-    const now = this.#deps.clock.now();
-    const known = this.#dueAt;
-    const dueAt = (id: string) => (known === undefined ? now : (known.get(id) ?? now + ROLLOUT_MS));
-    this.#dueAt = new Map(findings.filter(({ mayBeRollout }) => mayBeRollout).map(({ id }) => [id, dueAt(id)]));
-    return findings.filter(({ id, mayBeRollout }) => !mayBeRollout || dueAt(id) <= now);
   }
 
   /** Withdraws outdated notes, and renews this sidecar's entry in the list. */

@@ -8,7 +8,7 @@ export const INCOMPLETE_FILE: Finding = {
   id: "settings file",
   code: "INCOMPLETE_SETTINGS",
   message:
-    "the settings file is blank, or nothing follows its webhooks:, so the proxy checks no signature. Restore the " +
+    "the proxy checks no signature, because the settings file is blank or its webhooks have no value. Restore the " +
     `file, or write webhooks: [] if there are none. ${seeRunbook("the-settings-file-is-incomplete")}`,
   isCertain: false,
 };

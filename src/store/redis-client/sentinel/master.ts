@@ -70,7 +70,7 @@ export class SentinelMaster implements RedisEndpoint, Discovery {
   }
 
   get unheard(): string | undefined {
-    const listed = this.#sentinels.length;
+    const listed = new Set(this.#sentinels.map(({ address }) => address)).size;
     const known = Math.max(0, ...this.#sentinels.map((sentinel) => viewOf(sentinel)?.sentinels ?? 0));
     if (listed < Math.min(known, USUAL_SENTINELS)) {
       const fix = "list each sentinel's own address, and not a Service or load balancer";
