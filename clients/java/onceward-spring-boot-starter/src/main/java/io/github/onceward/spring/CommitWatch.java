@@ -1,71 +1,72 @@
 package io.github.onceward.spring;
 
-import java.sql.Connection;
-import java.sql.SQLException;
-import java.sql.Statement;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import javax.sql.DataSource;
+import org.springframework.core.PriorityOrdered;
 import org.springframework.jdbc.datasource.ConnectionHolder;
 import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.orm.jpa.JpaTransactionManager;
-import org.springframework.transaction.CannotCreateTransactionException;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.TransactionExecution;
 import org.springframework.transaction.TransactionExecutionListener;
-import org.springframework.transaction.TransactionSystemException;
 import org.springframework.transaction.support.AbstractPlatformTransactionManager;
 import org.springframework.transaction.support.ResourceTransactionManager;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /**
- * Follows one transaction. During {@code afterCommit}, Spring still reports it as active and lets a
- * method join it, although no commit or rollback will follow.
+ * Follows one transaction from its commit. During {@code afterCommit}, Spring still reports it as
+ * active and lets a method join it, although no commit or rollback will follow.
  */
-final class CommitWatch implements TransactionSynchronization {
+final class CommitWatch implements TransactionSynchronization, PriorityOrdered {
   /** The transactions that are in {@code afterCommit}, by their resource holder. */
   private static final Map<Object, CommitWatch> COMMITTED = new ConcurrentHashMap<>();
+
+  /** Null unless the manager is a JDBC one. */
+  final CallbackWork work;
 
   /** The manager's DataSource or EntityManagerFactory. */
   private final Object factory;
 
   private final Object holder;
   private final boolean isReadOnly;
-  private boolean wasOpen;
-  private boolean hasSavepoint;
-  private boolean isJoined;
 
   private CommitWatch(Object factory, Object holder, boolean isReadOnly) {
     this.factory = factory;
     this.holder = holder;
     this.isReadOnly = isReadOnly;
+    work = holder instanceof ConnectionHolder jdbc ? new CallbackWork(jdbc) : null;
   }
 
-  /** Follows the transactions that the manager begins from now on. */
+  /** Follows the transactions that the manager commits from now on. */
   static synchronized void install(PlatformTransactionManager manager) {
     if (manager instanceof AbstractPlatformTransactionManager found
         && manager instanceof ResourceTransactionManager resources) {
-      // The list may be immutable, or in use on another thread.
-      List<TransactionExecutionListener> listeners =
-          new ArrayList<>(found.getTransactionExecutionListeners());
-      if (listeners.stream().noneMatch(Listener.class::isInstance)) {
-        listeners.add(0, new Listener(resources));
-        found.setTransactionExecutionListeners(listeners);
+      try {
+        // The list may be immutable, or in use on another thread.
+        List<TransactionExecutionListener> listeners =
+            new ArrayList<>(found.getTransactionExecutionListeners());
+        if (listeners.stream().noneMatch(Listener.class::isInstance)) {
+          listeners.add(new Listener(resources));
+          found.setTransactionExecutionListeners(listeners);
+        }
+      } catch (RuntimeException e) {
+        // A mock or a class proxy has no list, which must not fail the startup.
       }
     }
   }
 
   private record Listener(ResourceTransactionManager manager)
       implements TransactionExecutionListener {
+    /** Only a real commit comes here, unlike a test that triggers the callbacks itself. */
     @Override
-    public void afterBegin(TransactionExecution transaction, Throwable failure) {
+    public void beforeCommit(TransactionExecution transaction) {
       Object holder = holderOf(manager);
-      if (failure == null
-          && holder != null
+      if (holder != null
           && transaction.isNewTransaction()
           && TransactionSynchronizationManager.isSynchronizationActive()) {
         TransactionSynchronizationManager.registerSynchronization(
@@ -75,9 +76,9 @@ final class CommitWatch implements TransactionSynchronization {
   }
 
   private static Object holderOf(PlatformTransactionManager manager) {
-    return manager instanceof ResourceTransactionManager resources
-        ? TransactionSynchronizationManager.getResource(resources.getResourceFactory())
-        : null;
+    Object factory =
+        manager instanceof ResourceTransactionManager found ? found.getResourceFactory() : null;
+    return factory == null ? null : TransactionSynchronizationManager.getResource(factory);
   }
 
   /** Null unless the transaction that the manager would join has already committed. */
@@ -86,7 +87,7 @@ final class CommitWatch implements TransactionSynchronization {
     return holder == null ? null : COMMITTED.get(holder);
   }
 
-  /** Before the application's callbacks. */
+  /** Before the application's callbacks, and before the client stores the results. */
   @Override
   public int getOrder() {
     return HIGHEST_PRECEDENCE;
@@ -94,68 +95,25 @@ final class CommitWatch implements TransactionSynchronization {
 
   @Override
   public void afterCommit() {
-    wasOpen = holder instanceof ConnectionHolder jdbc && jdbc.isOpen();
-    hasSavepoint = false;
     COMMITTED.put(holder, this);
   }
 
   @Override
-  public void savepoint(Object savepoint) {
-    hasSavepoint = true;
-  }
-
-  @Override
   public void afterCompletion(int status) {
-    COMMITTED.remove(holder);
-    // This precedes the storing of the results. Spring would at most restore auto-commit, later.
-    if (isJoined && holder instanceof ConnectionHolder jdbc) {
-      try {
-        jdbc.getConnection().commit();
-      } catch (SQLException e) {
-        throw new TransactionSystemException("cannot commit the writes of afterCommit", e);
-      }
+    COMMITTED.remove(holder, this);
+    if (work != null) {
+      work.commit();
     }
   }
 
   /**
-   * Whether the method must join the callback's work, because a commit could end the callback's
-   * locks, local settings, savepoints or cursors. That work is then committed after the callbacks.
-   */
-  boolean joinIfInUse() {
-    boolean isInUse =
-        holder instanceof ConnectionHolder jdbc
-            && (hasSavepoint || jdbc.isOpen() && !wasOpen || !isIdle(jdbc.getConnection()));
-    isJoined |= isInUse;
-    return isInUse;
-  }
-
-  /** False if a statement has run since the commit, or if the database cannot tell. */
-  private boolean isIdle(Connection connection) {
-    try (Statement statement = connection.createStatement()) {
-      if (connection.getAutoCommit() || isReadOnly && connection.isReadOnly()) {
-        return true; // Nothing is open, or the method will use another connection.
-      }
-      // Inside a transaction, PostgreSQL's driver rejects the first of these and MySQL the second.
-      connection.setReadOnly(false);
-      statement.execute("SET TRANSACTION READ WRITE");
-      connection.commit();
-      return true;
-    } catch (SQLException e) {
-      return false;
-    }
-  }
-
-  /**
-   * Lets the manager begin its next transactions on the committed one's connection, because the
+   * Lets a JPA manager begin its next transactions on the committed one's connection, because the
    * pool may have no other. A read-only transaction keeps its connection.
    *
    * @return the action that undoes this
    */
-  Runnable lendConnection(PlatformTransactionManager manager, DataSource database) {
-    Object idle =
-        holder instanceof ConnectionHolder jdbc
-            ? idleHolder(jdbc.getConnection())
-            : !isReadOnly && CallerEntities.HAS_JPA ? Jpa.idleHolder(manager, holder) : null;
+  Runnable lendEntityManager(PlatformTransactionManager manager, DataSource database) {
+    Object idle = !isReadOnly && CallerEntities.HAS_JPA ? Jpa.idleHolder(manager, holder) : null;
     if (idle == null) {
       return () -> {};
     }
@@ -168,15 +126,6 @@ final class CommitWatch implements TransactionSynchronization {
       TransactionSynchronizationManager.unbindResourceIfPossible(factory);
       ended.forEach(TransactionSynchronizationManager::bindResource);
     };
-  }
-
-  private ConnectionHolder idleHolder(Connection connection) {
-    try {
-      // Some drivers ignore the hint.
-      return isReadOnly && connection.isReadOnly() ? null : new ConnectionHolder(connection);
-    } catch (SQLException e) {
-      throw new CannotCreateTransactionException("cannot begin a transaction in afterCommit", e);
-    }
   }
 
   /** Loaded only if the application has JPA. */

@@ -4,7 +4,6 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import io.github.onceward.Onceward;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
 import java.util.ArrayList;
@@ -17,6 +16,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.dao.DataAccessException;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.core.RowCallbackHandler;
 import org.springframework.jdbc.datasource.DelegatingDataSource;
@@ -26,6 +26,7 @@ import org.springframework.orm.jpa.SharedEntityManagerCreator;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.transaction.support.TransactionSynchronizationUtils;
 import org.springframework.transaction.support.TransactionTemplate;
 
 /** A method in {@code afterCommit} debits, charges and credits. Its provider fails once. */
@@ -120,10 +121,9 @@ class AfterCommitTest {
     assertEquals(List.of(), log.messages);
   }
 
-  @ParameterizedTest
-  @ValueSource(strings = {"jpa=false", "jpa=true"})
-  void aRetryAnnotationRollsBackEachTry(String properties) {
-    start(properties);
+  @Test
+  void withJpaARetryAnnotationRollsBackEachTry() {
+    start("jpa=true");
     afterCommit(() -> app.getBean(Ledger.Methods.class).retried(ref, ref, unused -> work()));
     assertOneCharge(DEBIT, CREDIT);
   }
@@ -142,10 +142,9 @@ class AfterCommitTest {
     assertOneCharge(OTHER, DEBIT, CREDIT, OTHER);
   }
 
-  @ParameterizedTest
-  @ValueSource(strings = {"pool-size=2", "jpa=true pool-size=2"})
-  void afterAReadOnlyTransactionItTakesASecondConnection(String properties) {
-    start(properties);
+  @Test
+  void withJpaItTakesASecondConnectionAfterAReadOnlyTransaction() {
+    start("jpa=true pool-size=2");
     transaction.setReadOnly(true);
     assertRetryBooksOnce(this::book);
   }
@@ -198,21 +197,77 @@ class AfterCommitTest {
   }
 
   @Test
-  void onMariaDbItCommitsOnlyIfTheCallbackHasNoLock() {
-    start("database=1");
-    jdbc.execute(Onceward.SCHEMA);
-    List<Integer> open = new ArrayList<>();
-    for (String first : List.of("", "SELECT id FROM onceward_effects WHERE id = '' FOR UPDATE")) {
-      afterCommit(
-          () -> {
-            if (!first.isEmpty()) {
-              jdbc.queryForList(first);
-            }
-            app.getBean(Ledger.Methods.class).book(ref + open.size(), () -> {});
-            open.add(jdbc.queryForObject("SELECT @@in_transaction", Integer.class));
-          });
-    }
-    assertEquals(List.of(0, 1), open);
+  void aLaterStatementCanSatisfyADeferredConstraint() {
+    start("jpa=false");
+    jdbc.execute("CREATE TEMP TABLE parents (id int PRIMARY KEY)");
+    jdbc.execute("CREATE TEMP TABLE children (id int REFERENCES parents INITIALLY DEFERRED)");
+    afterCommit(
+        () -> {
+          app.getBean(Ledger.Methods.class)
+              .book(ref, () -> jdbc.update("INSERT INTO children VALUES (1)"));
+          jdbc.update("INSERT INTO parents VALUES (1)");
+        });
+    assertEquals(1, jdbc.queryForObject("SELECT count(*) FROM children", Integer.class));
+  }
+
+  private void catchInnerFailure() {
+    assertThrows(
+        ArithmeticException.class,
+        () ->
+            transaction.executeWithoutResult(
+                status -> {
+                  throw new ArithmeticException();
+                }));
+  }
+
+  @Test
+  void aCaughtFailureOfAJoinedTransactionChangesNothing() {
+    start("jpa=false");
+    Runnable body =
+        () -> {
+          work();
+          catchInnerFailure();
+        };
+    assertRetryBooksOnce(
+        () -> {
+          catchInnerFailure();
+          app.getBean(Ledger.Methods.class).book(ref, body);
+        });
+  }
+
+  @Test
+  void aLaterSqlErrorLeavesTheKeyToARetry() {
+    start("jpa=false");
+    failures = 0;
+    Runnable failing =
+        () -> {
+          book();
+          jdbc.execute("SELECT 1 / 0");
+        };
+    assertThrows(DataAccessException.class, () -> afterCommit(failing));
+    assertEquals(List.of(), Ledger.amounts(ref));
+    afterCommit(this::book);
+    assertEquals(List.of(DEBIT, CREDIT), Ledger.amounts(ref));
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"jpa=false", "jpa=true"})
+  void aCallbackThatATestTriggersStaysInTheTestsTransaction(String properties) {
+    start(properties);
+    failures = 0;
+    transaction.executeWithoutResult(
+        status -> {
+          TransactionSynchronizationUtils.triggerAfterCommit();
+          book();
+          status.setRollbackOnly();
+        });
+    assertEquals(List.of(List.of(), 1), List.of(Ledger.amounts(ref), charges));
+  }
+
+  @Test
+  void aProxiedManagerDoesNotFailTheStartup() {
+    start("proxied=true");
+    assertTrue(app.isRunning());
   }
 
   @Test
@@ -221,7 +276,6 @@ class AfterCommitTest {
     jdbc.setFetchSize(1);
     assertRetryBooksOnce(
         () -> jdbc.query("SELECT generate_series(1, 3)", (RowCallbackHandler) row -> book()));
-    assertTrue(log.messages.get(0).contains("REQUIRES_NEW"), log.messages.toString());
   }
 
   @Test

@@ -7,6 +7,7 @@ import jakarta.persistence.EntityManagerFactory;
 import java.util.List;
 import java.util.function.Consumer;
 import javax.sql.DataSource;
+import org.springframework.aop.framework.ProxyFactory;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
 import org.springframework.boot.test.util.TestPropertyValues;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
@@ -76,16 +77,21 @@ class Ledger {
   @Bean
   HikariDataSource pool(Environment environment) {
     var pool = new HikariDataSource();
-    String[] urls = System.getenv("TEST_DATABASES").split(" ");
-    pool.setJdbcUrl(urls[environment.getProperty("database", Integer.class, 0)]);
+    pool.setJdbcUrl(System.getenv("TEST_DATABASES").split(" ")[0]);
     pool.setMaximumPoolSize(environment.getProperty("pool-size", Integer.class, 1));
     pool.setAutoCommit(environment.getProperty("auto-commit", Boolean.class, true));
     return pool;
   }
 
   @Bean
-  JdbcTransactionManager jdbc(DataSource pool) {
-    return new JdbcTransactionManager(pool);
+  JdbcTransactionManager jdbc(DataSource pool, Environment environment) {
+    var manager = new JdbcTransactionManager(pool);
+    if (!environment.containsProperty("proxied")) {
+      return manager;
+    }
+    var factory = new ProxyFactory(manager);
+    factory.setProxyTargetClass(true);
+    return (JdbcTransactionManager) factory.getProxy();
   }
 
   @Bean
