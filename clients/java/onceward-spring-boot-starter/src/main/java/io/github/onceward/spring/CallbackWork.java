@@ -3,11 +3,9 @@ package io.github.onceward.spring;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.Savepoint;
-import java.util.List;
 import java.util.concurrent.Callable;
 import org.springframework.jdbc.datasource.ConnectionHolder;
 import org.springframework.transaction.TransactionSystemException;
-import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /**
@@ -17,12 +15,7 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
  */
 final class CallbackWork {
   private final ConnectionHolder holder;
-
-  /** The savepoint of the first method; null until one has run. */
-  private Savepoint first;
-
-  /** Kept for a failed commit, because Spring has cleared its own list by then. */
-  private List<TransactionSynchronization> synchronizations = List.of();
+  private boolean hasRun;
 
   CallbackWork(ConnectionHolder holder) {
     this.holder = holder;
@@ -40,7 +33,7 @@ final class CallbackWork {
     } catch (SQLException e) {
       return method.call(); // The driver has no savepoints, or the first statement fails too.
     }
-    first = first == null ? savepoint : first;
+    hasRun = true;
     TransactionSynchronizationManager.getSynchronizations().forEach(s -> s.savepoint(savepoint));
     try {
       return method.call();
@@ -54,7 +47,6 @@ final class CallbackWork {
       }
       throw thrown;
     } finally {
-      synchronizations = TransactionSynchronizationManager.getSynchronizations();
       try {
         connection.releaseSavepoint(savepoint);
       } catch (SQLException e) {
@@ -63,9 +55,12 @@ final class CallbackWork {
     }
   }
 
-  /** Spring would at most restore auto-commit, after the results are stored. */
+  /**
+   * Spring would at most restore auto-commit, after the results are stored. It logs a failure of
+   * this commit. The results are stored even then, or each duplicate would repeat a charge.
+   */
   void commit() {
-    if (first == null) {
+    if (!hasRun) {
       return;
     }
     try {
@@ -73,7 +68,6 @@ final class CallbackWork {
       connection.setSavepoint(); // After an SQL error, PostgreSQL turns COMMIT into ROLLBACK.
       connection.commit();
     } catch (SQLException e) {
-      synchronizations.forEach(each -> each.savepointRollback(first));
       throw new TransactionSystemException("cannot commit the writes of afterCommit", e);
     }
   }

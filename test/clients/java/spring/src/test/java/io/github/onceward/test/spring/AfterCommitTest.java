@@ -236,7 +236,7 @@ class AfterCommitTest {
   }
 
   @Test
-  void aLaterSqlErrorLeavesTheKeyToARetry() {
+  void aLaterSqlErrorLosesTheRowsButRepeatsNoCharge() {
     start("jpa=false");
     failures = 0;
     Runnable failing =
@@ -247,7 +247,7 @@ class AfterCommitTest {
     assertThrows(DataAccessException.class, () -> afterCommit(failing));
     assertEquals(List.of(), Ledger.amounts(ref));
     afterCommit(this::book);
-    assertEquals(List.of(DEBIT, CREDIT), Ledger.amounts(ref));
+    assertOneCharge();
   }
 
   @ParameterizedTest
