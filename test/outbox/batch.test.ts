@@ -1,16 +1,21 @@
 import { expect, it, onTestFinished, vi } from "vitest";
-import { BATCH_MS_MAX, decideBatch } from "../../src/service/outbox/batch.ts";
-import type { OutboxRow } from "../../src/store/outbox-port.ts";
+import { BATCH_MS_MAX, type Batch, decideBatch } from "../../src/service/outbox/batch.ts";
 
-const line = (...ids: string[]) => ids.map((id) => ({ id }) as OutboxRow);
-
-it("returns the verdicts that it has if the store does not respond for one stream", async () => {
+it("ends with the verdicts that it has if the store does not respond for one stream", async () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
-  const outcome = decideBatch([line("stuck", "behind"), line("other")], ({ id }) =>
-    id === "stuck" ? new Promise(() => {}) : Promise.resolve({ kind: "delete" }),
-  );
-  await vi.advanceTimersByTimeAsync(BATCH_MS_MAX);
+  let stuck: Batch | undefined;
+  const outcome = decideBatch(["stuck", "other"], async (id, batch) => {
+    if (id === "stuck") {
+      stuck = batch;
+      await new Promise(() => {});
+    }
+    batch.verdicts.set(id, { kind: "delete" });
+  });
+  await vi.advanceTimersByTimeAsync(BATCH_MS_MAX - 1);
+  expect(stuck?.hasEnded()).toBe(false);
+  await vi.advanceTimersByTimeAsync(1);
   const { verdicts, obstacle } = await outcome;
   expect([[...verdicts.keys()], obstacle]).toEqual([["other"], expect.stringContaining("the store is slow")]);
+  expect([stuck?.isLate(), stuck?.hasEnded()]).toEqual([true, true]);
 });

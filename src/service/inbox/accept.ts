@@ -9,13 +9,15 @@ import { needsQueueing, TYPE_BYTES_MAX } from "../../domain/inbox/filter.ts";
 import { ownAddress, streamDetails } from "../../domain/inbox/records.ts";
 import { MISSING_TYPE, typeFingerprint } from "../../domain/inbox/type-digest.ts";
 import { isFinished } from "../../domain/record.ts";
-import type { AddOptions, AddOutcome, Full } from "../../store/inbox-port.ts";
+import type { Add, AddOutcome, Full } from "../../store/inbox-port.ts";
 import type { ServiceDeps } from "../context.ts";
 import { deliveryRecord } from "./delivery-record.ts";
 import type { SourceSettings } from "./hub.ts";
 
 /** How long a sender should wait after a full backlog, ms. */
 export const FULL_RETRY_MS = 30_000;
+
+const MISMATCH: AddOutcome = { kind: "mismatch" };
 
 type Deps = Pick<ServiceDeps, "inbox" | "inboxCounters" | "store">;
 
@@ -26,59 +28,89 @@ export interface IncomingEvent extends Pick<NewEvent, "digest" | "request" | "bo
   readonly sequence: bigint | undefined;
 }
 
+/** An event with the store's options for it. */
+export interface PlannedAdd extends Add {
+  /** The targets that no filter excludes. */
+  readonly queuedFor: readonly string[];
+  readonly filteredFor: readonly string[];
+}
+
 export interface Accepted {
   readonly eventId: string;
   readonly outcome: AddOutcome;
-  /** The targets that no filter excludes. */
-  readonly queuedFor: readonly string[];
 }
 
-/** Like {@link storeEvent}, and counts the outcome. */
+/**
+ * Resolves once the event is stored, and counts the outcome. An id that comes again with another event type is a
+ * mismatch, not a duplicate.
+ * @throws {OncewardError} STORE_UNAVAILABLE if the outcome is unknown. Repeating the call is safe.
+ */
 export async function acceptEvent(deps: Deps, source: SourceSettings, incoming: IncomingEvent): Promise<Accepted> {
   const { events } = deps.inboxCounters.source(source.source);
   try {
-    const accepted = await storeEvent(deps, source, incoming);
-    events[accepted.outcome.kind]++;
-    return accepted;
+    const add = planAdd(deps, source, incoming);
+    const type = typeFingerprint(add.event.digest);
+    const isReused = type !== undefined && (await wasDeliveredAsOtherType(deps, source, add.event, type));
+    const outcome = isReused ? MISMATCH : await addEvent(deps, source, add);
+    events[outcome.kind]++;
+    return { eventId: add.event.eventId, outcome };
   } catch (error) {
     events.unavailable++;
     throw error;
   }
 }
 
-/**
- * Resolves once the event is stored, and wakes the dispatcher.
- * @throws {OncewardError} STORE_UNAVAILABLE if the outcome is unknown. Repeating the call is safe.
- */
-export async function storeEvent(deps: Deps, source: SourceSettings, incoming: IncomingEvent): Promise<Accepted> {
+export function planAdd(deps: Deps, source: SourceSettings, incoming: IncomingEvent): PlannedAdd {
   const event = newEvent(source, incoming);
   const { targets, limits, order } = source;
   const queuedFor = targets.filter((name) => needsQueueing(deps.inbox.target(name), event.details));
   const withoutEntries = queuedFor.length === 0;
   const options = { targets: withoutEntries ? targets : queuedFor, limits, order, withoutEntries };
-  const outcome = await addUnlessReused(deps, source, event, options);
-  for (const name of outcome.kind === "accepted" ? targets : []) {
-    if (!queuedFor.includes(name)) deps.inboxCounters.source(source.source).queue(name).deliveries.filtered++;
-  }
-  if (outcome.kind === "accepted" || outcome.kind === "duplicate") deps.inbox.nudge(source);
-  return { eventId: event.eventId, outcome, queuedFor };
+  return { event, options, queuedFor, filteredFor: targets.filter((name) => !queuedFor.includes(name)) };
 }
 
-/** An id that comes again with another event type is a mismatch, not a duplicate. */
-async function addUnlessReused(
+/**
+ * Stores the first event, and as many of the next ones as the store can add in the same commit. Returns their outcomes,
+ * of which only the last can be `full`. Stores nothing once `isCancelled` returns true.
+ * @throws {OncewardError} as {@link acceptEvent} does
+ */
+export async function addInOrder(
   deps: Deps,
   source: SourceSettings,
-  event: NewEvent,
-  options: AddOptions,
-): Promise<AddOutcome> {
-  const digest = typeFingerprint(event.digest);
-  if (digest !== undefined && (await wasDeliveredAsOtherType(deps, source, event, digest))) return { kind: "mismatch" };
+  adds: readonly PlannedAdd[],
+  isCancelled: () => boolean,
+): Promise<AddOutcome[]> {
   const inbox = await deps.store.inbox.open();
-  const outcome = await inbox.add(source, event, options);
-  if (outcome.kind !== "duplicate" || !event.details.type) return outcome;
-  // Built-in senders have no type digest, and neither have events that 0.3.0 stored under `id: body`.
-  const stored = (await inbox.head(source, event.eventId))?.details.type;
-  return stored && stored !== event.details.type ? { kind: "mismatch" } : outcome;
+  const [first] = adds;
+  if (first === undefined || isCancelled()) return [];
+  if (inbox.addInOrder === undefined || adds.length === 1) return [await addEvent(deps, source, first)];
+  const outcomes = await inbox.addInOrder(source, adds, isCancelled);
+  return Promise.all(adds.flatMap((add, n) => (outcomes[n] ? afterAdd(deps, source, add, outcomes[n]) : [])));
+}
+
+async function addEvent(deps: Deps, source: SourceSettings, add: PlannedAdd): Promise<AddOutcome> {
+  const inbox = await deps.store.inbox.open();
+  return afterAdd(deps, source, add, await inbox.add(source, add.event, add.options));
+}
+
+/** Wakes the dispatcher, and returns the final outcome. */
+async function afterAdd(
+  deps: Deps,
+  source: SourceSettings,
+  { event, filteredFor }: PlannedAdd,
+  outcome: AddOutcome,
+): Promise<AddOutcome> {
+  if (outcome.kind === "duplicate" && event.details.type) {
+    // Built-in senders have no type digest, and neither have events that 0.3.0 stored under `id: body`.
+    const inbox = await deps.store.inbox.open();
+    const stored = (await inbox.head(source, event.eventId))?.details.type;
+    if (stored && stored !== event.details.type) return MISMATCH;
+  }
+  for (const name of outcome.kind === "accepted" ? filteredFor : []) {
+    deps.inboxCounters.source(source.source).queue(name).deliveries.filtered++;
+  }
+  if (outcome.kind === "accepted" || outcome.kind === "duplicate") deps.inbox.nudge(source);
+  return outcome;
 }
 
 /** The inbox compares only with the events that it still keeps. Records are remembered for longer. */

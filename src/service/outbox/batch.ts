@@ -3,7 +3,7 @@ import { monotonicMs } from "../../base/clock.ts";
 import { within } from "../../base/wait.ts";
 import type { OutboxRow, Verdict } from "../../store/outbox-port.ts";
 
-/** A batch starts no row after this time, ms. */
+/** A batch starts no further work on a line after this time, ms. */
 const START_MS_MAX = 500;
 /** A batch commits what it has after this time, because the database would soon end its transaction, ms. */
 export const BATCH_MS_MAX = 5000;
@@ -14,32 +14,37 @@ export interface BatchOutcome {
   readonly obstacle: string;
 }
 
+/** What the lines of a batch share. */
+export interface Batch {
+  /** By the row's id. A row without a verdict stays as it is. */
+  readonly verdicts: Map<string, Verdict>;
+  /** Whether a line should stop, once it has made some progress. */
+  isLate(): boolean;
+  /** Whether the rows' locks are being released. The application may then cancel a row, so none may be added. */
+  hasEnded(): boolean;
+}
+
 /** Keeps each stream in order: its rows share one line. Each row without a stream has its own, and waits for none. */
 export function linesByStream(rows: readonly OutboxRow[]): Iterable<readonly OutboxRow[]> {
   return Map.groupBy(rows, (row) => (row.stream === "" ? row : row.stream)).values();
 }
 
-/**
- * Lines run concurrently, and the rows of each in turn. A line stops at its first failure, because a full inbox may
- * reject a large row and accept the next.
- */
-export async function decideBatch(
-  lines: Iterable<readonly OutboxRow[]>,
-  decide: (row: OutboxRow) => Promise<Verdict>,
+/** Lines run concurrently. One that fails does not stop the others. */
+export async function decideBatch<Line>(
+  lines: Iterable<Line>,
+  decide: (line: Line, batch: Batch) => Promise<void>,
 ): Promise<BatchOutcome> {
   const verdicts = new Map<string, Verdict>();
-  const endsAt = monotonicMs() + START_MS_MAX;
+  const lateAt = monotonicMs() + START_MS_MAX;
+  let hasEnded = false;
   let obstacle = "";
-  const running = Array.from(lines, async (line) => {
-    try {
-      for (const row of line) {
-        verdicts.set(row.id, await decide(row));
-        if (monotonicMs() > endsAt) return;
-      }
-    } catch (error) {
+  const batch = { verdicts, isLate: () => hasEnded || monotonicMs() > lateAt, hasEnded: () => hasEnded };
+  const running = Array.from(lines, (line) =>
+    decide(line, batch).catch((error: unknown) => {
       obstacle ||= error instanceof Error ? error.message : String(error);
-    }
-  });
+    }),
+  );
   if (!(await within(Promise.all(running), BATCH_MS_MAX))) obstacle ||= "the store is slow: see onceward info";
+  hasEnded = true;
   return { verdicts: new Map(verdicts), obstacle };
 }

@@ -76,6 +76,28 @@ export function addChange(
   };
 }
 
+/** Applies {@link addChange}s in their order, as `InboxStore.addInOrder` describes. */
+export function inOrderChange(
+  adds: ReadonlyArray<Change<AddOutcome | undefined>>,
+  isCancelled: () => boolean,
+): Change<AddOutcome[]> {
+  return {
+    bytes: adds.reduce((sum, { bytes }) => sum + bytes, 0),
+    eventIds: adds.flatMap(({ eventIds }) => eventIds),
+    reach: (locked) => adds.flatMap((add) => add.reach(locked)),
+    apply(locked) {
+      const outcomes: AddOutcome[] = [];
+      for (const add of adds) {
+        const outcome = isCancelled() ? undefined : add.apply(locked).result();
+        if (outcome === undefined) break;
+        outcomes.push(outcome);
+        if (outcome.kind === "full") break;
+      }
+      return is(outcomes);
+    },
+  };
+}
+
 export function replayChange(eventId: string, options: AddOptions & { readonly run: string }): Change<ReplayOutcome> {
   let head: EventHead | undefined;
   return {

@@ -1,7 +1,7 @@
 import { uniqueId } from "../../../base/random.ts";
 import { epochUs, toEpochMs } from "../../../base/units.ts";
 import { type Entry, eventIdIn, type InboxQueue, type InboxSource, sourceIdOf } from "../../../domain/inbox/entry.ts";
-import { CHUNK_BYTES, type EventHead, type NewEvent } from "../../../domain/inbox/event.ts";
+import { CHUNK_BYTES, chunkCount, type EventHead, type NewEvent } from "../../../domain/inbox/event.ts";
 import { unpackHead } from "../../format/event-head.ts";
 import type { InboxHealth, LoadedInbox } from "../../inbox/access.ts";
 import { type IndexRange, readEntryPage, readEventPage } from "../../inbox/page.ts";
@@ -9,6 +9,7 @@ import { encodePayload, newHead } from "../../inbox/payload.ts";
 import { isTrimmable, type TrimRule, trimRule } from "../../inbox/retention.ts";
 import { decideStep } from "../../inbox/step.ts";
 import {
+  type Add,
   type AddOptions,
   type AddOutcome,
   type EntrySet,
@@ -24,7 +25,16 @@ import type { Query } from "../connection.ts";
 import { storeClosed } from "../errors.ts";
 import { Batches } from "../job-batches.ts";
 import type { Session } from "../session.ts";
-import { addChange, applyChanges, type Change, eraseChange, pauseChange, replayChange, stepChange } from "./changes.ts";
+import {
+  addChange,
+  applyChanges,
+  type Change,
+  eraseChange,
+  inOrderChange,
+  pauseChange,
+  replayChange,
+  stepChange,
+} from "./changes.ts";
 import { LockedSource, type LockRow, lockStatements } from "./locked-source.ts";
 import { poll } from "./poll.ts";
 import { Pool } from "./pool.ts";
@@ -116,6 +126,20 @@ export class PostgresInbox implements LoadedInbox {
       return stored;
     };
     return this.#session.write(upload, { connection: this.#pool.uploads });
+  }
+
+  /** An event of several chunks needs an upload of its own, so it is added alone. */
+  async addInOrder(at: InboxSource, adds: readonly Add[], isCancelled: () => boolean): Promise<AddOutcome[]> {
+    const changes: Change<AddOutcome | undefined>[] = [];
+    for (const { event, options } of adds) {
+      if (chunkCount(event.body.length) > 1) {
+        if (changes.length > 0 || isCancelled()) break;
+        return [await this.add(at, event, options)];
+      }
+      const { chunks, ...payload } = encodePayload(event);
+      changes.push(addChange(newHead(event, { ...payload, uploadId: uniqueId() }), chunks[0], options));
+    }
+    return this.#change(at, inOrderChange(changes, isCancelled));
   }
 
   replay(at: InboxSource, eventId: string, options: AddOptions & { readonly run: string }) {

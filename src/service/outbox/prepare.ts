@@ -1,0 +1,76 @@
+/** Turns a row into the event to add. It only reads the store, so a stream's rows can be prepared concurrently. */
+import { OncewardError } from "../../base/errors.ts";
+import { MESSAGE_BYTES_MAX } from "../../base/limits.ts";
+import { showSize } from "../../config/values.ts";
+import type { OutboxRow } from "../../store/outbox-port.ts";
+import { SPANS } from "../../telemetry/spans.ts";
+import { readTraceparent } from "../../telemetry/traceparent.ts";
+import type { Span } from "../../telemetry/tracing.ts";
+import type { ServiceDeps } from "../context.ts";
+import { type PlannedAdd, planAdd } from "../inbox/accept.ts";
+import { topicEvent } from "../inbox/enqueue.ts";
+import type { SourceSettings } from "../inbox/hub.ts";
+import { queueName } from "./pending.ts";
+import { wasDeliveredWithOtherBody } from "./reused-key.ts";
+
+/** A retried request can insert its event again with a new timestamp. Another key would deliver that event twice. */
+const KEY_REUSED =
+  "key was used for an event with another body: compare them with onceward inbox show, or at the target. " +
+  "If it is the same event, delete this row. Otherwise set another key, and set error to NULL";
+const GAP_AFTER_DELETE =
+  ". A deleted row leaves a gap under order: next. Once a later event is parked, onceward inbox gaps prints the " +
+  "command that skips it: see docs/reference/inbox-recovery.md#skipping-a-sequence-number";
+
+export interface ReadyRow {
+  readonly kind: "ready";
+  readonly row: OutboxRow;
+  readonly add: PlannedAdd;
+  /** It is exported only if it is ended, which it is not for a row whose turn does not come. */
+  readonly span: Span | undefined;
+}
+
+export type PreparedRow = ReadyRow | { readonly kind: "rejected"; readonly row: OutboxRow; readonly error: string };
+
+/**
+ * A row that has `pending` goes only to those queues.
+ * @throws {OncewardError} if the row has to be tried again.
+ */
+export async function prepareRow(deps: ServiceDeps, settings: SourceSettings, row: OutboxRow): Promise<PreparedRow> {
+  const reject = (error: string): PreparedRow => ({ kind: "rejected", row, error });
+  const targets = settings.targets.filter((target) => row.pending?.includes(queueName(settings, target)) ?? true);
+  if (targets.length === 0 || targets.length < new Set(row.pending).size) {
+    return reject("pending names a queue that is not in the settings. Check whether its target needs the event");
+  }
+  if (row.body === null) return reject(`body must be text of at most ${showSize(MESSAGE_BYTES_MAX)}`);
+  const topic = { ...settings, targets };
+  const { namespace, source } = topic;
+  const { key, stream, sequence, contentType } = row;
+  const { tracing } = deps;
+  const traceparent = tracing.propagates ? readTraceparent(row.traceparent) : "";
+  const attributes = { "onceward.namespace": namespace, "onceward.inbox.source": source };
+  const start = { name: SPANS.relay, traceparent, tracestate: "", attributes };
+  const span = tracing.samples(traceparent) ? tracing.start(start) : undefined;
+  try {
+    const body = Buffer.from(row.body);
+    const request = { namespace, topic: source, key, stream, contentType, body, ...(sequence && { sequence }) };
+    const { event } = topicEvent(deps, request, span?.traceparent ?? traceparent);
+    if (!(await wasDeliveredWithOtherBody(deps, topic, event))) {
+      return { kind: "ready", row, add: planAdd(deps, topic, event), span };
+    }
+    span?.set({ "onceward.outcome": "mismatch" });
+    span?.end();
+    return reject(keyReused(topic, row));
+  } catch (error) {
+    span?.end(codeOf(error));
+    if (error instanceof OncewardError && error.code === "INVALID_ARGUMENT") return reject(error.message);
+    throw error;
+  }
+}
+
+export function keyReused({ order }: SourceSettings, { stream }: OutboxRow): string {
+  return KEY_REUSED + (order === "next" && stream !== "" ? GAP_AFTER_DELETE : "");
+}
+
+export function codeOf(error: unknown): string {
+  return error instanceof OncewardError ? error.code : "INTERNAL";
+}
