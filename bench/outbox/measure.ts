@@ -6,7 +6,7 @@ import { seeded } from "../random.ts";
 import type { SuiteDeps } from "../suite.ts";
 import { cpuUsedUs } from "../support/cpu.ts";
 import { whole } from "../table.ts";
-import type { Sample } from "./report.ts";
+import type { Sample, StreamSample } from "./report.ts";
 import type { Subject } from "./subjects.ts";
 import type { Target } from "./target.ts";
 
@@ -18,8 +18,8 @@ export type Deps = SuiteDeps & { readonly server: PostgresServer; readonly targe
 
 interface Backlog {
   readonly rows: number;
-  /** Puts all rows into one stream. */
-  readonly isOrdered?: boolean;
+  /** How many of the first rows are in one stream. The others have none. */
+  readonly inStream?: number;
 }
 
 export async function measureBacklog(subject: Subject, backlog: Backlog, phase: string, deps: Deps): Promise<Sample> {
@@ -36,6 +36,16 @@ export async function measureBacklog(subject: Subject, backlog: Backlog, phase: 
   progress.note(`${phase}, ${name}: ${whole(rows)} rows at ${whole(rows / seconds)}/s, ${whole(cpuUs / rows)} µs each`);
   await untilEmpty(subject, phase, deps);
   return { seconds, cpuUs };
+}
+
+/** Commits the rows of one stream, and after them one row without a stream. */
+export async function measureStream(subject: Subject, rows: number, phase: string, deps: Deps): Promise<StreamSample> {
+  const arrivals = new Map<number, number>();
+  deps.target.arrivals = arrivals;
+  const { seconds } = await measureBacklog(subject, { rows: rows + 1, inStream: rows }, phase, deps);
+  deps.target.arrivals = undefined;
+  const unrelatedAt = arrivals.get(Math.max(...arrivals.keys())) ?? Number.NaN;
+  return { seconds, waitSeconds: seconds - (Math.max(...arrivals.values()) - unrelatedAt) / 1000 };
 }
 
 /** The time from each row's commit to its arrival, ms. The gaps between commits are random, unlike those of polls. */
@@ -65,9 +75,9 @@ export async function measureDelays(
   return [...commits].map(([id, at]) => Math.max(0, (arrivals.get(id) ?? Number.NaN) - at));
 }
 
-function publishSql({ publish }: Subject, firstId: number, { rows, isOrdered }: Backlog): string {
-  const stream = isOrdered ? "'one'" : "NULL";
-  return `WITH events AS (SELECT json_build_object('id', id, 'note', repeat('x', 75)) AS body, ${stream}::text AS stream
+function publishSql({ publish }: Subject, firstId: number, { rows, inStream = 0 }: Backlog): string {
+  return `WITH events AS (SELECT id, json_build_object('id', id, 'note', repeat('x', 75)) AS body,
+    CASE WHEN id < ${firstId + inStream} THEN 'one' END AS stream
     FROM generate_series(${firstId}, ${firstId + rows - 1}) id) ${publish}`;
 }
 

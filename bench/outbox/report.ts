@@ -8,12 +8,17 @@ export interface Sample {
   readonly cpuUs: number;
 }
 
+export interface StreamSample extends Pick<Sample, "seconds"> {
+  /** From the commit to the delivery of an unrelated row behind the stream. */
+  readonly waitSeconds: number;
+}
+
 export interface Variant {
   readonly name: string;
   /** One small backlog per round. */
   readonly samples: readonly Sample[];
   /** One backlog of a single stream per round. */
-  readonly streams: readonly Sample[];
+  readonly streams: readonly StreamSample[];
   /** From the commit of each single row to its delivery. */
   readonly delaysMs: readonly number[];
   readonly large: (Sample & { readonly peakMb: number }) | undefined;
@@ -30,10 +35,22 @@ export function tablesOf(variants: readonly Variant[], rows: Record<"small" | "l
     n === 0 ? "1" : ratio(spread(pairedRatios(baseline, all(samples, "seconds")))),
     whole(median(samples, "cpuUs") / rows.small),
   ]);
-  const delays = variants.map(({ name, streams, delaysMs }) => {
+  const delays = variants.map(({ name, delaysMs }) => {
     const sorted = delaysMs.toSorted((a, b) => a - b);
     const ms = [0.5, 0.95].map((share) => whole(percentile(sorted, share)));
-    return [name, ...ms, streams.length > 0 ? whole(rows.stream / median(streams, "seconds")) : ""];
+    return [name, ...ms];
+  });
+  const ordered = variants.flatMap(({ name, streams }) => {
+    if (streams.length === 0) return [];
+    const of = (value: (sample: StreamSample) => number) => spread(streams.map(value)).median;
+    const wait = [
+      whole(1000 * of((one) => one.waitSeconds)),
+      decimals(
+        of((one) => one.waitSeconds / one.seconds),
+        2,
+      ),
+    ];
+    return [[name, whole(rows.stream / of((one) => one.seconds)), ...wait]];
   });
   const growth = variants.flatMap(({ name, samples, large }) => {
     if (large === undefined) return [];
@@ -43,7 +60,8 @@ export function tablesOf(variants: readonly Variant[], rows: Record<"small" | "l
   const sizes = `${whole(rows.large)} / ${whole(rows.small)} rows`;
   return [
     table(["Store or library", "Deliveries/s", "Relative rate (quartiles)", "CPU per row, µs"], rates),
-    table(["Store or library", "Delay p50, ms", "Delay p95, ms", "One stream, deliveries/s"], delays),
+    table(["Store or library", "Delay p50, ms", "Delay p95, ms"], delays),
+    table(["Store", "One stream, deliveries/s", "Wait behind it, ms", "Wait / the stream's time"], ordered),
     table(["Store", `Time, ${sizes}`, `CPU, ${sizes}`, "Sidecar's peak memory, MB"], growth),
   ];
 }

@@ -19,9 +19,10 @@ export interface Subject {
   readonly pid: number;
   readonly redisPid?: number | undefined;
   readonly database: string;
-  /** SQL that publishes each `body` of the relation `events`, in its `stream` if `hasStreams`. */
+  /** SQL that publishes the relation `events`, which has `id`, `body` and `stream`. */
   readonly publish: string;
-  readonly hasStreams: boolean;
+  /** Whether to measure one stream and the large backlog. */
+  readonly measuresAll: boolean;
   /** SQL to run after a backlog is published. */
   readonly prepare?: string;
   /** SQL that makes any cleanup due, and returns the `count` of the remaining rows. */
@@ -38,6 +39,8 @@ interface OutboxOptions {
   readonly name: string;
   readonly store: (typeof STORES)[number];
   readonly program: string;
+  /** The rows are spread evenly over this many topics, which share the target. */
+  readonly topics: number;
   readonly profileDirectory: string | undefined;
 }
 
@@ -56,7 +59,7 @@ export async function startGraphile({ workspace, server, targetUrl }: Setup): Pr
     publish: `SELECT count(*) FROM graphile_worker.add_jobs(ARRAY(
       SELECT ('post', body, NULL, NULL, NULL, NULL, NULL, NULL)::graphile_worker.job_spec FROM events))`,
     // With its default settings, a named queue ran 3 jobs a second, which would take most of the run.
-    hasStreams: false,
+    measuresAll: false,
     // Statistics from between two rounds describe an empty table, which would put it at a disadvantage.
     prepare: "ANALYZE graphile_worker._private_jobs",
     cleanUp: "SELECT count(*) FROM graphile_worker.jobs",
@@ -67,9 +70,10 @@ export async function startOutbox({ workspace, server, targetUrl }: Setup, optio
   const { name, program } = options;
   const database = await server.newDatabase();
   await server.sql(String(execFileSync(process.execPath, [program, "schema", "--outbox", "--role", ROLE])), database);
+  const topics = Array.from({ length: options.topics }, (_, n) => `orders-${n}`);
   const settings = {
-    outbox: { url: "env:SHOP_URL", topics: ["orders"] },
-    topics: [{ name: "orders", targets: ["counter"] }],
+    outbox: { url: "env:SHOP_URL", topics },
+    topics: topics.map((topic) => ({ name: topic, targets: ["counter"] })),
     targets: { counter: { url: targetUrl, sign: "none", concurrency: CONCURRENCY } },
   };
   const file = join(workspace.directory, `${database}.yaml`);
@@ -92,8 +96,9 @@ export async function startOutbox({ workspace, server, targetUrl }: Setup, optio
     pid,
     redisPid: redis?.pid,
     database,
-    publish: "INSERT INTO onceward_outbox (topic, stream, body) SELECT 'orders', stream, body FROM events",
-    hasStreams: true,
+    publish: `INSERT INTO onceward_outbox (topic, stream, body)
+      SELECT 'orders-' || id % ${topics.length}, stream, body FROM events`,
+    measuresAll: topics.length === 1,
     cleanUp: "UPDATE onceward_outbox SET check_at = now() WHERE check_at > now(); SELECT count(*) FROM onceward_outbox",
   };
 }

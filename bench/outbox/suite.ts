@@ -8,8 +8,8 @@ import type { SuiteDeps, SuiteResult } from "../suite.ts";
 import { BUNDLE, buildBundle, checkBuilt, copyBundle } from "../support/bundle.ts";
 import { ensureRedis } from "../support/servers.ts";
 import { whole } from "../table.ts";
-import { type Deps, measureBacklog, measureDelays, ROWS_PER_SECOND } from "./measure.ts";
-import { type Sample, tablesOf, type Variant } from "./report.ts";
+import { type Deps, measureBacklog, measureDelays, measureStream, ROWS_PER_SECOND } from "./measure.ts";
+import { type Sample, type StreamSample, tablesOf, type Variant } from "./report.ts";
 import { CONCURRENCY, LIMIT_MIB, type Subject, startGraphile, startOutbox } from "./subjects.ts";
 import { Target } from "./target.ts";
 
@@ -18,6 +18,7 @@ const NAMES = { embedded: "Embedded", redis: "Redis", postgres: "PostgreSQL" } a
 const WARM_UP_BACKLOGS = 6;
 /** The rows of one round that are committed one by one. */
 const SINGLE_ROWS = 40;
+const MANY_TOPICS = 10;
 
 /** The time from a commit to its HTTP deliveries, for backlogs, one stream and single rows, beside Graphile Worker. */
 export async function outbox(options: Options, suiteDeps: SuiteDeps): Promise<SuiteResult> {
@@ -34,21 +35,22 @@ export async function outbox(options: Options, suiteDeps: SuiteDeps): Promise<Su
   cleanup.defer(() => workspace.reset()); // the subjects stop before their database
   const stream = small / 20;
   const runs = (await startSubjects(options, deps)).map((subject) => {
-    return { subject, samples: [] as Sample[], streams: [] as Sample[], delaysMs: [] as number[] };
+    return { subject, samples: [] as Sample[], streams: [] as StreamSample[], delaysMs: [] as number[] };
   });
   for (const { subject } of runs) await measureBacklog(subject, { rows: WARM_UP_BACKLOGS * small }, "warm-up", deps);
   for (let round = 1; round <= rounds; round++) {
     const phase = `round ${round} of ${rounds}`;
     for (const { subject, samples, streams, delaysMs } of round % 2 === 0 ? runs.toReversed() : runs) {
       samples.push(await measureBacklog(subject, { rows: small }, phase, deps));
-      const ordered = { rows: stream, isOrdered: true };
-      if (subject.hasStreams) streams.push(await measureBacklog(subject, ordered, `${phase}, one stream`, deps));
+      if (subject.measuresAll) streams.push(await measureStream(subject, stream, `${phase}, one stream`, deps));
       delaysMs.push(...(await measureDelays(subject, { rows: SINGLE_ROWS, seed: options.seed + round }, phase, deps)));
     }
   }
   const variants: Variant[] = [];
-  for (const [n, { subject, ...measured }] of runs.entries()) {
-    const sample = n > 0 ? await measureBacklog(subject, { rows: large }, "large backlog", deps) : undefined;
+  for (const { subject, ...measured } of runs) {
+    const sample = subject.measuresAll
+      ? await measureBacklog(subject, { rows: large }, "large backlog", deps)
+      : undefined;
     const { name, pid } = subject;
     variants.push({ name, ...measured, large: sample && { ...sample, peakMb: peakResidentMb(pid) } });
   }
@@ -69,9 +71,12 @@ async function startSubjects({ only = STORES, against, profileDirectory }: Optio
   const other = against && copyBundle(against, join(deps.workspace.directory, "other"));
   const subjects = [await startGraphile(setup)];
   for (const store of STORES.filter((one) => only.includes(one))) {
-    const own = { name: NAMES[store], store, program: BUNDLE, profileDirectory };
-    subjects.push(await startOutbox(setup, own));
-    if (other) subjects.push(await startOutbox(setup, { ...own, name: `${own.name}, other build`, program: other }));
+    for (const topics of [1, MANY_TOPICS]) {
+      const name = topics === 1 ? NAMES[store] : `${NAMES[store]}, ${topics} topics`;
+      const own = { name, store, topics, program: BUNDLE, profileDirectory };
+      subjects.push(await startOutbox(setup, own));
+      if (other) subjects.push(await startOutbox(setup, { ...own, name: `${name}, other build`, program: other }));
+    }
   }
   return subjects;
 }
