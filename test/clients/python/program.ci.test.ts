@@ -60,6 +60,7 @@ describe("everything in Python", () => {
     "examples/queues/sqs.py",
     "examples/redrive",
     "test/clients/python",
+    "test/docs/agents",
     "test/queues/kafka",
     ...globSync("test/contract/*.py", { cwd: ROOT }),
   ];

@@ -77,6 +77,10 @@ export const ELSEWHERE: Readonly<Record<string, readonly [test: string, blocks: 
   "docs/reference/guarded-receiver.md#the-handler": ["test/docs/receiver/trial.ci.test.ts", 1],
   "docs/reference/guarded-receiver.md#a-middleware-instead-of-the-guard": ["test/docs/receiver/trial.ci.test.ts", 1],
 
+  // Code that LangGraph or Temporal runs again. Its test runs the block's text in both, with timeouts and kills.
+  "docs/agents.md#the-shared-code": ["test/docs/agents/guide.long.test.ts", 1],
+  "docs/agents.md#a-temporal-activity": ["test/docs/agents/guide.long.test.ts", 1],
+
   // An insert into the outbox. Its test runs the block's text, and counts rows and deliveries.
   "docs/workflows.md#publishing-an-event": ["test/docs/outbox.ci.test.ts", 3],
   "docs/outbox.md#quick-start": ["test/docs/outbox.ci.test.ts", 1],
