@@ -20,7 +20,7 @@ export const DOCKERFILE: Step = {
 const SHELL: Step = {
   name: "lint of shell scripts",
   command: "shellcheck",
-  args: [".ci/run", "test/kubernetes/cluster/node.sh", ...globSync("examples/checkout/*/start", { cwd: ROOT })],
+  args: [".ci/run", "test/kubernetes/cluster/node.sh", ...globSync("examples/{agent,checkout/*}/start", { cwd: ROOT })],
 };
 
 export const STATIC: readonly Step[] = [
