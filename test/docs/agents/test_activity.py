@@ -226,3 +226,17 @@ async def test_after_the_deadline_a_resolved_key_and_a_reset_finish_the_workflow
     await shop.reset()
     assert await shop.result() == FIRST
     assert len(lab.provider.refunds) == 1
+
+
+async def test_a_reset_after_the_hold_has_expired_refunds_again_as_the_page_warns(lab, shop):
+    lab.load("refunds", SHORT_DEADLINE)
+    await shop.hold()
+    worker = await shop.start_worker()
+    await shop.start()
+    await shop.failure()
+    await kill(worker)
+    lab.advance_days(31)
+    lab.load("refunds")
+    await shop.start_worker()
+    await shop.reset()
+    assert await shop.result() == {"id": "re_2"}
