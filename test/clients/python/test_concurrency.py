@@ -6,6 +6,7 @@ import sys
 import traceback
 from concurrent.futures import ThreadPoolExecutor
 
+import anyio
 import pytest
 from support import record_of, until
 
@@ -23,6 +24,33 @@ async def test_a_caller_who_leaves(aclient: onceward.AsyncClient, key: str) -> N
     caller = asyncio.ensure_future(aclient.once("charge", key, effect, detached=True))
     with pytest.raises(asyncio.CancelledError):
         await caller
+    assert await aclient.once("charge", key, effect) == "receipt"
+
+
+async def test_a_detached_effect_waits_quietly_under_anyio(aclient: onceward.AsyncClient, key: str) -> None:
+    """AnyIO repeats its cancellation in every turn of the loop, as long as the task is not shielded."""
+    cancellations = 0
+
+    class Counted(asyncio.Task):
+        def cancel(self, msg=None):
+            nonlocal cancellations
+            cancellations += 1
+            return super().cancel(msg)
+
+    async def effect() -> str:
+        scope.cancel()
+        for _ in range(100):
+            await asyncio.sleep(0)
+        return "receipt"
+
+    async def call() -> None:
+        with scope:
+            await aclient.once("charge", key, effect, detached=True)
+
+    scope = anyio.CancelScope()
+    await Counted(call())
+    assert scope.cancelled_caught
+    assert 1 <= cancellations <= 3
     assert await aclient.once("charge", key, effect) == "receipt"
 
 

@@ -4,13 +4,21 @@ from __future__ import annotations
 
 import asyncio
 import inspect
+import sys
 import threading
 from collections.abc import Callable
+from contextlib import AbstractContextManager, nullcontext
 from types import TracebackType
 from typing import Any
 
 from .._errors import LeaseLost
 from .runtime import CLOSE_TIMEOUT, Connection, Handle, Latch, Stop, T, Work, checked_result
+
+
+def _anyio_shield() -> AbstractContextManager[object]:
+    """AnyIO cancels a task again in every turn of the loop, which uses a whole core unless the task shields itself."""
+    scope = getattr(sys.modules.get("anyio"), "CancelScope", None)
+    return scope(shield=True) if isinstance(scope, type) else nullcontext()
 
 
 class AioRuntime:
@@ -54,7 +62,8 @@ class AioRuntime:
         left: asyncio.CancelledError | None = None
         while not task.done():
             try:
-                await self._end_of(task)
+                with nullcontext() if left is None else _anyio_shield():
+                    await self._end_of(task)
             except asyncio.CancelledError as error:
                 left = error
         if left is not None:
