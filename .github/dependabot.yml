@@ -2,7 +2,7 @@
 version: 2
 updates:
   - package-ecosystem: npm
-    directory: /
+    directories: [/, /examples/agent]
     schedule:
       interval: monthly
     groups:
