@@ -52,7 +52,8 @@ beforeAll(async () => {
   const temporal = await ensureTemporal();
   const clockFile = join(folder.path, "clock");
   const closed = await reserveAddress();
-  for (const name of [...FILES, "inspect", "resolve"]) writeFileSync(join(folder.path, name), blockOf(PAGE, name));
+  for (const name of [...FILES, "inspect", "resolve", "forget"])
+    writeFileSync(join(folder.path, name), blockOf(PAGE, name));
   env = {
     ...CLIENT,
     ...NO_TELEMETRY,

@@ -161,6 +161,9 @@ class Lab:
         assert "RESOLVED" in await self._paste(f"{first}\n{decision or second}", KEY=key, SEEN=fields["token"])
         return fields["downstream key"]
 
+    async def forget(self, key: str):
+        assert "FORGOTTEN" in await self._paste((BLOCKS / "forget").read_text(), KEY=key)
+
     async def _paste(self, command: str, **env: str) -> str:
         return await execute("sh", "-ec", f'onceward() {{ "$TEST_NODE" "$TEST_ONCEWARD" "$@"; }}\n{command}', env=env)
 

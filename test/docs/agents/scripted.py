@@ -15,7 +15,7 @@ from langgraph.types import Command
 
 
 class ScriptedModel(BaseChatModel):
-    """Calls the tool with the arguments in the user's message. Each call has a new id and a new reason."""
+    """Calls the tool with each set of arguments in the user's message. Each call has a new id and a new reason."""
 
     @property
     def _llm_type(self):
@@ -27,10 +27,14 @@ class ScriptedModel(BaseChatModel):
     def _generate(self, messages, *_, **__):
         message = AIMessage("Finished.")
         if not isinstance(messages[-1], ToolMessage):
-            call_id = uuid.uuid4().hex
-            args = {"order": "A-17", "cents": 2000, "reason": f"reason {call_id}", **json.loads(messages[-1].content)}
-            message = AIMessage("", tool_calls=[{"name": "refund", "id": call_id, "args": args}])
+            message = AIMessage("", tool_calls=[call_with(args) for args in json.loads(messages[-1].content)])
         return ChatResult(generations=[ChatGeneration(message=message)])
+
+
+def call_with(args):
+    call_id = uuid.uuid4().hex
+    defaults = {"order": "A-17", "cents": 2000, "reason": f"reason {call_id}"}
+    return {"name": "refund", "id": call_id, "args": {**defaults, **args}}
 
 
 class Chat:
@@ -41,7 +45,10 @@ class Chat:
         self._session = page.Session(user, ["A-17", "A-18"])
 
     async def refund(self, **args) -> ToolMessage:
-        return await self.run({"messages": [("user", json.dumps(args))]})
+        return await self.refund_each(args)
+
+    async def refund_each(self, *calls) -> ToolMessage:
+        return await self.run({"messages": [("user", json.dumps(calls))]})
 
     async def run(self, given) -> ToolMessage:
         """Replies to every interrupt, and returns what the model read last. None continues from the checkpoint."""
@@ -50,7 +57,7 @@ class Chat:
             state := await self._agent.ainvoke(given, config, context=self._session, durability="sync")
         ):
             self.interrupts += 1
-            given = Command(resume=self.reply)
+            given = Command(resume={interrupt.id: self.reply for interrupt in state["__interrupt__"]})
         return state["messages"][-2]
 
 

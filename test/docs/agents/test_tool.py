@@ -48,6 +48,11 @@ async def test_the_model_retries_with_a_new_call_id_and_reason(lab, edits, refun
     assert len(lab.provider.refunds) == refunds
 
 
+async def test_one_turn_has_several_calls(lab):
+    await chat_of(lab).refund_each({}, {"order": "A-18"}, {})
+    assert sorted(refund["order"] for refund in lab.provider.refunds) == ["A-17", "A-18"]
+
+
 async def test_the_lookup_recovers_a_lost_response(lab):
     chat = chat_of(lab)
     lab.provider.next_fault = "lose response"
@@ -139,12 +144,15 @@ async def test_without_handle_tool_error_the_middleware_invites_a_retry(lab):
     assert (await chat.refund()).content.endswith("Please try again.")
 
 
-async def test_a_refusal_is_final(lab):
+async def test_a_refusal_is_final_until_an_operator_forgets_it(lab):
     chat = chat_of(lab)
     lab.provider.refuses = True
     for message in (await chat.refund(), await chat.refund()):
         assert (message.status, message.content) == ("error", "This was refused. Do not try again. Tell the user.")
     assert lab.provider.refusals == 1
+    lab.provider.refuses = False
+    await lab.forget(key_of(lab))
+    assert [(await chat.refund()).content for _ in range(2)] == [DONE, REPLAY]
 
 
 async def test_nothing_runs_while_the_sidecar_is_unreachable(lab, monkeypatch):
