@@ -12,10 +12,11 @@ it("ends with the verdicts that it has if the store does not respond for one str
     }
     batch.verdicts.set(id, { kind: "delete" });
   });
+  expect(stuck?.isLate()).toBe(false);
   await vi.advanceTimersByTimeAsync(BATCH_MS_MAX - 1);
-  expect(stuck?.hasEnded()).toBe(false);
+  expect([stuck?.isLate(), stuck?.hasEnded()]).toEqual([true, false]);
   await vi.advanceTimersByTimeAsync(1);
   const { verdicts, obstacle } = await outcome;
   expect([[...verdicts.keys()], obstacle]).toEqual([["other"], expect.stringContaining("the store is slow")]);
-  expect([stuck?.isLate(), stuck?.hasEnded()]).toEqual([true, true]);
+  expect(stuck?.hasEnded()).toBe(true);
 });

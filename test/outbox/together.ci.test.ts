@@ -2,7 +2,7 @@
 import { beforeAll, describe, expect, it, type TestContext, vi } from "vitest";
 import { OncewardError } from "../../src/base/errors.ts";
 import { CHUNK_BYTES } from "../../src/domain/inbox/event.ts";
-import { publishLine } from "../../src/service/outbox/publish.ts";
+import { publishLine, TOGETHER_BYTES_MAX } from "../../src/service/outbox/publish.ts";
 import type { OutboxRow, Verdict } from "../../src/store/outbox-port.ts";
 import { eventually, openLab, openReceiver } from "../proxy/inbox/lab.ts";
 import { usePostgres } from "./lab.ts";
@@ -45,37 +45,42 @@ const CASES: Record<string, Case> = {
   "a delivered event's key": { row: { key: "k" }, earlier: [plain("k")], isDelivered: true, rejects: "another body" },
   "an invalid row": { row: { sequence: "1" }, rejects: "is not used" },
   "a row that never fits": { row: { body: LARGE }, inbox: () => ({ backlog_bytes: "16KiB" }), rejects: "too large" },
-  "the largest row of one chunk": { row: { body: "x".repeat(CHUNK_BYTES) } },
+  "a row that is too large to share a commit": { row: { body: "x".repeat(TOGETHER_BYTES_MAX) } },
   "a row of two chunks": { row: { body: "x".repeat(CHUNK_BYTES + 1) } },
   "a full inbox": { earlier: [plain("k")], inbox: (place) => ({ backlog_entries: place + 1 }), stops: "would exceed" },
   "an inbox that has room only for the later rows": {
-    ...{ row: { body: LARGE }, earlier: [{ key: "k", body: LARGE }] },
-    ...{ inbox: () => ({ backlog_bytes: "32KiB" }), stops: "would exceed" },
+    row: { body: "x".repeat(58_000) },
+    earlier: [{ key: "k", body: "x".repeat(8000) }],
+    inbox: () => ({ backlog_bytes: "64KiB" }),
+    stops: "would exceed",
   },
   "a record that cannot be read": { fault: "read", stops: "no response" },
   "the deadline": { fault: "deadline", stops: "" },
 };
 
 /** A sidecar that delivers nothing until `dispatch`. */
-async function openRelay(context: TestContext, isSerial: boolean, limits: object = {}) {
+async function openRelay(context: TestContext, isSerial: boolean, limits: object = {}, targets = ["a"]) {
   const database = isSerial ? databases.serial : databases.together;
   const namespace = namespaceOf(context);
   const target = await openReceiver(context);
   const lab = await openLab(context, server().url(database), {
     isPaused: true,
-    file: { topics: [{ name: "orders", namespace, targets: ["a"], inbox: limits }] },
-    targets: { a: { url: target.url, sign: "none" } },
+    file: { topics: [{ name: "orders", namespace, targets, inbox: limits }] },
+    targets: Object.fromEntries(targets.map((name) => [name, { url: target.url, sign: "none" }])),
   });
   const { deps } = lab;
   const inbox = await lab.inbox();
   if (isSerial) Object.assign(inbox, { addInOrder: undefined });
   const topic = deps.inbox.source("orders") ?? expect.unreachable();
   const counts = { relayed: 0, duplicate: 0, restored: 0, rejected: 0 };
-  const publish = async (rows: readonly Row[], { hasEnded = () => false, isLate = hasEnded }: Times = {}) => {
+  const publish = async (
+    rows: readonly Row[],
+    { hasEnded = () => false, isLate = hasEnded, share = 1 }: BatchParts = {},
+  ) => {
     const verdicts = new Map<string, Verdict>();
     const common = { stream: "s", sequence: null, contentType: "text/plain", traceparent: "", pending: null };
     const line = rows.map((row, n) => ({ ...common, id: String(n), ...row }) as OutboxRow);
-    const error = await publishLine({ deps, topic, counts }, line, { verdicts, isLate, hasEnded }).then(
+    const error = await publishLine({ deps, topic, counts }, line, { verdicts, isLate, hasEnded }, share).then(
       () => "",
       String,
     );
@@ -84,10 +89,11 @@ async function openRelay(context: TestContext, isSerial: boolean, limits: object
   const stored = async () => (await inbox.events(topic, { limit: 100, cursor: "" })).items;
   const drained = () =>
     eventually(async () => expect((await inbox.sources(namespace))[0]?.backlogEntries ?? 0).toBe(0));
-  return { lab, target, database, counts, publish, stored, drained };
+  return { lab, inbox, target, database, counts, publish, stored, drained };
 }
 
-interface Times {
+interface BatchParts {
+  readonly share?: number;
   readonly hasEnded?: () => boolean;
   readonly isLate?: () => boolean;
 }
@@ -165,4 +171,35 @@ it("adds nothing if the batch ends while the source is locked by another transac
   hasEnded = true;
   await other.query("COMMIT");
   expect([await publishing, (await stored()).length]).toEqual([{ verdicts: [], error: "" }, 1]);
+});
+
+it.for([
+  ["small rows", {}, 1, "x", 59],
+  ["large rows, in bytes", {}, 1, "é".repeat(10_000), 3],
+  ["a tenth of the batch", {}, 0.1, "x", 5],
+  ["a quarter of backlog_entries", { backlog_entries: 40 }, 1, "x", 11],
+  ["a quarter of backlog_bytes", { backlog_bytes: "64KiB" }, 1, "x".repeat(5000), 3],
+] as const)("limits one commit: %s", async ([, limits, share, body, count], context) => {
+  const { publish } = await openRelay(context, false, limits);
+  const rows = Array.from({ length: 100 }, (_, n) => ({ key: String(n), body: body.padEnd(80) }));
+  expect((await publish(rows, { share, isLate: () => true })).verdicts).toHaveLength(count);
+});
+
+it("adds one row at a time once the store has stopped early", async (context) => {
+  const { inbox, publish } = await openRelay(context, false, { backlog_entries: 6 });
+  const together = vi.spyOn(inbox, "addInOrder");
+  expect((await publish(KEYS.map(plain))).verdicts).toHaveLength(5);
+  expect(together).toHaveBeenCalledOnce();
+});
+
+it("wakes the dispatcher, and queues each row for its own targets", async (context) => {
+  const { lab, inbox, publish } = await openRelay(context, false, {}, ["a", "b"]);
+  const namespace = namespaceOf(context);
+  const only = (target: string, key: string) => ({ ...plain(key), pending: [`${namespace}/orders/${target}`] });
+  await publish([only("b", "1")]);
+  const nudge = vi.spyOn(lab.deps.inbox, "nudge");
+  await publish([only("a", "2"), only("b", "3")]);
+  expect(nudge).toHaveBeenCalled();
+  const { claims } = await inbox.step({ namespace, source: "orders", target: "b" }, { results: [], count: 5 });
+  expect(claims.map(({ head }) => head?.details.key)).toEqual(["1"]);
 });

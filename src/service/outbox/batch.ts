@@ -38,7 +38,7 @@ export async function decideBatch<Line>(
   const lateAt = monotonicMs() + START_MS_MAX;
   let hasEnded = false;
   let obstacle = "";
-  const batch = { verdicts, isLate: () => hasEnded || monotonicMs() > lateAt, hasEnded: () => hasEnded };
+  const batch = { verdicts, isLate: () => monotonicMs() > lateAt, hasEnded: () => hasEnded };
   const running = Array.from(lines, (line) =>
     decide(line, batch).catch((error: unknown) => {
       obstacle ||= error instanceof Error ? error.message : String(error);

@@ -25,18 +25,25 @@ export interface ReadyRow {
   readonly kind: "ready";
   readonly row: OutboxRow;
   readonly add: PlannedAdd;
-  /** It is exported only if it is ended, which it is not for a row whose turn does not come. */
   readonly span: Span | undefined;
 }
 
-export type PreparedRow = ReadyRow | { readonly kind: "rejected"; readonly row: OutboxRow; readonly error: string };
+interface RejectedRow {
+  readonly kind: "rejected";
+  readonly row: OutboxRow;
+  readonly error: string;
+  readonly endSpan: (() => void) | undefined;
+}
+
+/** Its span is still open. If the row's turn does not come, the span is never ended, and therefore not exported. */
+export type PreparedRow = ReadyRow | RejectedRow;
 
 /**
  * A row that has `pending` goes only to those queues.
  * @throws {OncewardError} if the row has to be tried again.
  */
 export async function prepareRow(deps: ServiceDeps, settings: SourceSettings, row: OutboxRow): Promise<PreparedRow> {
-  const reject = (error: string): PreparedRow => ({ kind: "rejected", row, error });
+  const reject = (error: string, endSpan?: () => void): RejectedRow => ({ kind: "rejected", row, error, endSpan });
   const targets = settings.targets.filter((target) => row.pending?.includes(queueName(settings, target)) ?? true);
   if (targets.length === 0 || targets.length < new Set(row.pending).size) {
     return reject("pending names a queue that is not in the settings. Check whether its target needs the event");
@@ -54,17 +61,20 @@ export async function prepareRow(deps: ServiceDeps, settings: SourceSettings, ro
     const body = Buffer.from(row.body);
     const request = { namespace, topic: source, key, stream, contentType, body, ...(sequence && { sequence }) };
     const { event } = topicEvent(deps, request, span?.traceparent ?? traceparent);
-    if (!(await wasDeliveredWithOtherBody(deps, topic, event))) {
-      return { kind: "ready", row, add: planAdd(deps, topic, event), span };
-    }
-    span?.set({ "onceward.outcome": "mismatch" });
-    span?.end();
-    return reject(keyReused(topic, row));
+    const isReused = await wasDeliveredWithOtherBody(deps, topic, event);
+    if (isReused) return reject(keyReused(topic, row), () => endWith(span, "mismatch"));
+    return { kind: "ready", row, add: planAdd(deps, topic, event), span };
   } catch (error) {
-    span?.end(codeOf(error));
-    if (error instanceof OncewardError && error.code === "INVALID_ARGUMENT") return reject(error.message);
+    const endSpan = () => span?.end(codeOf(error));
+    if (error instanceof OncewardError && error.code === "INVALID_ARGUMENT") return reject(error.message, endSpan);
+    endSpan();
     throw error;
   }
+}
+
+export function endWith(span: Span | undefined, outcome: string): void {
+  span?.set({ "onceward.outcome": outcome });
+  span?.end();
 }
 
 export function keyReused({ order }: SourceSettings, { stream }: OutboxRow): string {

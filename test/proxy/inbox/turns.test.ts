@@ -1,8 +1,11 @@
 /** How the queues of one target share its 16 slots, on a simulated clock. */
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import type { TargetSettings } from "../../../src/config/target.ts";
 import { Delivery } from "../../../src/proxy/inbox/delivery.ts";
 import type { DispatchContext, Route } from "../../../src/proxy/inbox/request.ts";
+import { Turns } from "../../../src/proxy/inbox/turns.ts";
 import { TargetWorker } from "../../../src/proxy/inbox/worker.ts";
+import type { StepOutcome } from "../../../src/store/inbox-port.ts";
 import { InboxCounters } from "../../../src/telemetry/inbox-counters.ts";
 
 const STEP_MS = 2;
@@ -104,4 +107,19 @@ it("gives the last slot to a busy queue while two others hang", async () => {
   await run(1000);
   expect(target.running).toBeGreaterThanOrEqual(14);
   expect(total(await run(1000))).toBeGreaterThan(40);
+});
+
+it("takes turns for 250 ms after a claim of several entries, once a backlog has filled the concurrency", () => {
+  const turns = new Turns();
+  const claim = (count: number, now: number, nextInMs = 0) => {
+    const outcome = { claims: Array(count), nextInMs } as unknown as StepOutcome;
+    turns.noteClaim(outcome, { concurrency: 16, rate: 0 } as TargetSettings, now);
+    return turns.until;
+  };
+  turns.noteDelivery(49);
+  expect([claim(14, 1), claim(1, 2), claim(2, 3), claim(1, 4), claim(2, 5)]).toEqual([0, 0, 253, 253, 255]);
+  // The backlog ends, and a new one begins.
+  expect([claim(2, 6, 1), claim(14, 7), claim(2, 8)]).toEqual([0, 0, 258]);
+  turns.noteDelivery(50);
+  expect(claim(2, 9)).toBe(0);
 });

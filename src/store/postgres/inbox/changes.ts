@@ -15,6 +15,12 @@ import type {
 import type { Reach } from "./load-entries.ts";
 import type { LockedSource } from "./locked-source.ts";
 
+/**
+ * Events are added together only up to this share of the source's limits. That is much faster than one stream is
+ * delivered, and would otherwise fill the inbox, which then rejects the source's other events.
+ */
+const IN_ORDER_FILL_MAX = 1 / 4;
+
 export interface Change<Result> {
   /** About how much it sends. */
   readonly bytes: number;
@@ -78,7 +84,7 @@ export function addChange(
 
 /** Applies {@link addChange}s in their order, as `InboxStore.addInOrder` describes. */
 export function inOrderChange(
-  adds: ReadonlyArray<Change<AddOutcome | undefined>>,
+  adds: ReadonlyArray<Change<AddOutcome | undefined> & Pick<AddOptions, "limits">>,
   isCancelled: () => boolean,
 ): Change<AddOutcome[]> {
   return {
@@ -91,7 +97,9 @@ export function inOrderChange(
         const outcome = isCancelled() ? undefined : add.apply(locked).result();
         if (outcome === undefined) break;
         outcomes.push(outcome);
-        if (outcome.kind === "full") break;
+        const { backlogBytes, backlogEntries } = locked.source.record;
+        const fill = Math.max(backlogBytes / add.limits.backlogBytes, backlogEntries / add.limits.backlogEntries);
+        if (outcome.kind === "full" || fill > IN_ORDER_FILL_MAX) break;
       }
       return is(outcomes);
     },

@@ -1,7 +1,8 @@
+import { invariant } from "../../../base/assert.ts";
 import { uniqueId } from "../../../base/random.ts";
 import { epochUs, toEpochMs } from "../../../base/units.ts";
 import { type Entry, eventIdIn, type InboxQueue, type InboxSource, sourceIdOf } from "../../../domain/inbox/entry.ts";
-import { CHUNK_BYTES, chunkCount, type EventHead, type NewEvent } from "../../../domain/inbox/event.ts";
+import { CHUNK_BYTES, type EventHead, type NewEvent } from "../../../domain/inbox/event.ts";
 import { unpackHead } from "../../format/event-head.ts";
 import type { InboxHealth, LoadedInbox } from "../../inbox/access.ts";
 import { type IndexRange, readEntryPage, readEventPage } from "../../inbox/page.ts";
@@ -128,17 +129,13 @@ export class PostgresInbox implements LoadedInbox {
     return this.#session.write(upload, { connection: this.#pool.uploads });
   }
 
-  /** An event of several chunks needs an upload of its own, so it is added alone. */
-  async addInOrder(at: InboxSource, adds: readonly Add[], isCancelled: () => boolean): Promise<AddOutcome[]> {
-    const changes: Change<AddOutcome | undefined>[] = [];
-    for (const { event, options } of adds) {
-      if (chunkCount(event.body.length) > 1) {
-        if (changes.length > 0 || isCancelled()) break;
-        return [await this.add(at, event, options)];
-      }
+  addInOrder(at: InboxSource, adds: readonly Add[], isCancelled: () => boolean): Promise<AddOutcome[]> {
+    const changes = adds.map(({ event, options }) => {
       const { chunks, ...payload } = encodePayload(event);
-      changes.push(addChange(newHead(event, { ...payload, uploadId: uniqueId() }), chunks[0], options));
-    }
+      invariant(chunks.length === 1, "an event that is added with others has one chunk");
+      const template = newHead(event, { ...payload, uploadId: uniqueId() });
+      return { ...addChange(template, chunks[0], options), limits: options.limits };
+    });
     return this.#change(at, inOrderChange(changes, isCancelled));
   }
 
