@@ -101,6 +101,8 @@ export class RedisSentinel {
       this.nodes.push(await group.startNode(await reservePort(), [`replicaof 127.0.0.1 ${master.port}`]));
     }
     await group.replicated(master, replicas); // a sentinel looks for new replicas only every 10 s
+    // After its first sync, a replica can be online for a second before it gets writes. `settled` waits for this one.
+    await this.client(master).publish("replicated", "");
     const peers: { id: string; port: number }[] = [];
     for (let n = 1; n <= SENTINELS; n++) peers.push({ id: String(n).repeat(40), port: await reservePort() });
     for (const self of peers) {

@@ -200,6 +200,7 @@ it.each(PROCEDURES)(
       }
     })();
     await eventually(() => acknowledged.length > 5);
+    await group.settled(2); // the guide requires replicas that are in sync
     const old = await group.master();
     expect(steps).toHaveLength(length);
     for (const [, host, command = "", args = ""] of steps) {
