@@ -23,6 +23,8 @@ const SHELL: Step = {
   args: [".ci/run", "test/kubernetes/cluster/node.sh", ...globSync("examples/{agent,checkout/*}/start", { cwd: ROOT })],
 };
 
+const WORKFLOWS: Step = { name: "lint of the GitHub workflows", command: "actionlint", args: ["-no-color"] };
+
 export const STATIC: readonly Step[] = [
   {
     name: "format and lint",
@@ -68,5 +70,5 @@ export const CI = { name: "the *.ci.test.ts files", projects: ["ci"], minutesMax
 export function staticChecksOf(shard = "1/1"): Step[] {
   const [index = 0, count = 0] = /^\d+\/\d+$/.test(shard) ? shard.split("/").map(Number) : [];
   if (index < 1 || index > count) throw new Error(`--shard=${shard} is not a shard: pass 1/4 to 4/4 for four shards`);
-  return [...STATIC, SHELL, DOCKERFILE].filter((_, n) => n % count === index - 1);
+  return [...STATIC, SHELL, DOCKERFILE, WORKFLOWS].filter((_, n) => n % count === index - 1);
 }

@@ -34,3 +34,16 @@ it.each([
   expect(ok).toBe(false);
   expect(output).toMatch(new RegExp(`^FAILED the argument "${unmatched}" selects no .*\\n0 passed, 1 failed\\n$`));
 });
+
+it.each([
+  [["--all", "--since=no-such-commit"], 'git does not know the commit "no-such-commit"'],
+  [["--all", "--since="], 'git does not know the commit ""'],
+  [["--since=HEAD"], "--since works only as"],
+  [["--long", "--since=HEAD"], "--since works only as"],
+  [["--all", "--tools", "--since=HEAD"], "--since works only as"],
+  [["--all", "--rest", "--since=HEAD"], "--since works only as"],
+])("rejects %j before it runs anything", (args, problem) => {
+  const { ok, output } = run("node", ["scripts/verify.ts", ...args], { output: "pipe", minutesMax: 1 });
+  expect(ok).toBe(false);
+  expect(output).toMatch(new RegExp(`^FAILED ${problem}.*\\n0 passed, 1 failed\\n$`));
+});
