@@ -46,7 +46,7 @@ const RUN_NAMES: Readonly<Record<string, string>> = {
 const RUN_COUNTS = {
   succeeded: "resolved as succeeded",
   failed: "resolved as failed",
-  released: "released for a retry",
+  released: "allowed to retry",
   forgotten: "forgotten",
   skipped: "skipped",
   left: "left",

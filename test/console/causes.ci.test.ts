@@ -29,9 +29,9 @@ it("leads to the held records by cause, and leaves out those that a retry may ru
   await user.follow("POST /orders/*: TypeError");
   await user.sees("POST /orders/o2: TypeError");
   await user.press("Retry all…");
-  await user.sees("2 records will be released for a retry");
+  await user.sees("2 records will be allowed to retry");
   await user.confirm("Allow retries", "it throws before the charge");
-  await user.close("2 records released for a retry.");
+  await user.close("2 records allowed to retry.");
   const { records } = await lab.call("AdminService/ListRecords", { namespace: "payments", states: ["UNKNOWN"] });
   expect(records.map(({ address }) => address?.key)).toEqual(["o3"]);
 
@@ -64,7 +64,7 @@ it("labels and skips a record with an earlier unknown outcome, and stores a resu
   await user.press("Retry all…");
   await user.sees("1 record is skipped");
   await user.confirm("Allow retries", "it precedes the charge");
-  await user.close("1 record released for a retry.");
+  await user.close("1 record allowed to retry.");
   expect((await lab.call("IdempotencyService/Get", at("order-1"))).record?.maybeExecuted).toBe(true);
 
   await user.page.goto(`${lab.url}#/reconcile?ns=payments&operation=charge`);

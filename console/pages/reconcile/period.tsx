@@ -1,4 +1,4 @@
-/** Asks for the period that the export covers, which releases the records without a row. */
+/** Asks for the period that the export covers, which allows a retry of the records without a row. */
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import type { RetryOptions } from "../../../src/reconcile/evidence.ts";
@@ -49,7 +49,7 @@ export function PeriodForm({
   };
   return (
     <Card
-      title="Release records without a row (optional)"
+      title="Allow a retry of records without a row (optional)"
       about="This is safe only if the export has every operation of that time, whatever its status."
     >
       <Form class="stack padded" onSubmit={submit}>
@@ -64,7 +64,7 @@ export function PeriodForm({
           </button>
           {value.retryMissing && (
             <button type="button" class="button quiet" onClick={() => onChange({})}>
-              Do not release them
+              Do not allow a retry
             </button>
           )}
         </div>

@@ -82,16 +82,11 @@ export function Report({ report, options, progress, onApplied }: ReportProps): V
           tone="good"
           icon="ok"
         />
-        <Tile
-          label="Did not happen"
-          value={formatCount(failed.length)}
-          note="Will be released for a retry"
-          icon="retry"
-        />
+        <Tile label="Did not happen" value={formatCount(failed.length)} note="Will be allowed to retry" icon="retry" />
         <Tile
           label="Not in the file"
           value={formatCount(missing.length)}
-          note={retried > 0 ? `${formatCount(retried)} will be released for a retry` : "Stay unknown"}
+          note={retried > 0 ? `${formatCount(retried)} will be allowed to retry` : "Stay unknown"}
           tone="warn"
           icon="unknown"
         />
@@ -110,7 +105,11 @@ export function Report({ report, options, progress, onApplied }: ReportProps): V
         rows={missing}
         columns={[
           key,
-          ["Outcome", "wide", (one) => <Text of={one.retry ? "Will be released" : one.note || "Stays unknown"} />],
+          [
+            "Outcome",
+            "wide",
+            (one) => <Text of={one.retry ? "Will be allowed to retry" : one.note || "Stays unknown"} />,
+          ],
         ]}
       />
       <Part title="Did not happen" rows={failed} columns={noted} />
@@ -146,7 +145,7 @@ function applyAction(namespace: string, { report, options, onApplied }: Omit<Rep
       period !== undefined && ["Period", period],
     ],
     effect:
-      "A succeeded effect will not run again. A released one runs when its caller next retries. " +
+      "A succeeded effect will not run again. If a retry is allowed, the effect runs when its caller next retries. " +
       "A record that has changed since the comparison is skipped.",
     warning: [...(report.found.length > 0 ? [SKIPPED_WORK_WARNING] : []), ...warningsOf(report)].join(" "),
     confirm: "Apply",
@@ -180,7 +179,7 @@ function applyAction(namespace: string, { report, options, onApplied }: Omit<Rep
         decisions,
         (decision) => changeOf(decision, context.audit.reason, options),
         context,
-        ({ done }) => sentence(summaryOf(done, ["resolved", "released"])),
+        ({ done }) => sentence(summaryOf(done, ["resolved", "allowed"])),
       ).finally(onApplied),
   };
 }
