@@ -34,12 +34,24 @@ export async function listGaps(deps: ServiceDeps, request: ListGapsRequest__Outp
 async function pageOfAllStates(inbox: InboxStore, { queue, streamId, cursor }: Selected): Promise<Page<ListedEntry>> {
   const range = { streamId, cursor, limit: LIST_SCAN_MAX / 2 };
   const pages = await Promise.all([inbox.list(queue, "line", range), inbox.list(queue, "dead", range)]);
-  const [end] = pages.flatMap(({ items, next }) => (next === "" ? [] : [items.at(-1)?.entry ?? next])).sort();
+  const end = commonEnd(pages);
   const items = pages.flatMap((page) => page.items).filter(({ entry }) => end === undefined || entry <= end);
   const sorted = items.sort((a, b) => (a.entry < b.entry ? -1 : 1));
   // The next page takes its cursor's sequence number as present, which an entry of a replay run does not prove.
   const last = sorted.findLast(({ entry }) => runOf(entry) === "");
   return { items: sorted, next: end === undefined ? "" : (last?.entry ?? end) };
+}
+
+/**
+ * The last entry up to which all lists have been read; undefined if all were read completely. Beyond it, an entry that
+ * one list has not returned yet would look like a gap.
+ */
+function commonEnd(pages: readonly Page<ListedEntry>[]): string | undefined {
+  const partialPages = pages.filter(({ next }) => next !== "");
+  // An empty page can still have a next page. Its cursor then shows how far the list was read.
+  const ends = partialPages.map(({ items, next }) => items.at(-1)?.entry ?? next);
+  const [earliest] = ends.sort();
+  return earliest;
 }
 
 async function gapOf(
@@ -59,7 +71,7 @@ async function gapOf(
     isDead: item.state === "dead",
     isSelected: isSelected(item.head, selected),
   }));
-  const { missing, dead } = findGaps(queued, seen !== undefined && seen > (start ?? -1n) ? seen : start);
+  const { missing, dead } = findGaps(queued, accountedUpTo({ start, seen }));
   if (missing.length === 0 && dead.length === 0) return undefined;
   return {
     stream: head.details.stream ?? "",
@@ -68,4 +80,18 @@ async function gapOf(
     dead: dead.map(String),
     ...(last !== undefined && last >= 0n && { last: String(last) }),
   };
+}
+
+interface Progress {
+  /** The stream's position. Undefined if the stream is new and may start at any sequence number. */
+  readonly start: bigint | undefined;
+  /** The sequence number at which the previous page ended. Undefined unless that page ended in this stream. */
+  readonly seen: bigint | undefined;
+}
+
+/** The search for gaps starts after the stream's position or the end of the previous page, whichever is later. */
+function accountedUpTo({ start, seen }: Progress): bigint | undefined {
+  if (seen === undefined) return start;
+  const position = start ?? -1n; // a stream without a position is before sequence number 0
+  return seen > position ? seen : start;
 }
