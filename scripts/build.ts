@@ -1,9 +1,12 @@
 /**
- * Makes the packaged program in `dist/`: a few bundled files, and beside them what they read, laid out as in the
- * repository. What is native stays a dependency of the package. With `--image` it lies there too, so that the
- * folder needs nothing but Node. With `--package` nothing is made for this very Node, and so
- * nothing is started: npm builds like that wherever it installs from a checkout or from git.
- * `--out=` names another folder than `dist/`. `--arch=` is the image's architecture, by default this machine's.
+ * Builds the program into `dist/`: the JavaScript bundles, and the files that they read at run time, at the same
+ * relative paths as in the repository. Native packages are not bundled, and remain dependencies of the npm package.
+ *
+ * --image      Also copies the native packages, so that the output needs only Node to run.
+ * --package    Skips V8's code cache, which is specific to one Node version and is filled by starting the program.
+ *              npm builds with this flag when it installs from a checkout or from git.
+ * --out=DIR    The output folder, instead of `dist/`.
+ * --arch=ARCH  The image's architecture. By default, this machine's.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -32,12 +35,12 @@ import { ROOT } from "./support/run.ts";
 
 const option = (prefix: string) => process.argv.find((arg) => arg.startsWith(prefix))?.slice(prefix.length);
 const OUT = option("--out=") ?? join(ROOT, "dist");
-/** As Node names it. A builder that does not know the target passes an empty value. */
+/** The target architecture, spelled as in `process.arch`. `--arch=` is empty if the builder sets no TARGETARCH. */
 const ARCH = option("--arch=")?.replace("amd64", "x64") || process.arch;
 
-/** Where the demo's payloads come from; no image has them. */
+/** The package with the demo's webhook payloads. They are left out of the image. */
 const PAYLOADS = "node_modules/@octokit/webhooks-examples";
-/** What of a native package is used at run time, on the target architecture. */
+/** The files to copy from a native package: its code, its licence and its addon for the target architecture. */
 const USED = [
   "package.json",
   "**/*.js",
@@ -45,7 +48,7 @@ const USED = [
   `prebuilds/${process.platform}-${ARCH}/!(*.musl).node`,
 ];
 
-/** What the program reads at run time, from the project's folder. */
+/** The files that the program reads at run time, relative to the repository's root. */
 const ASSETS = [
   "package.json",
   "proto/onceward.binpb",
@@ -55,15 +58,18 @@ const ASSETS = [
   "node_modules/@grpc/reflection/build/proto/grpc/**/*.proto",
 ];
 
-/** Where the program looks for what V8 makes of it: see src/onceward.js. */
+/** The folder of V8's code cache, which src/onceward.js loads. */
 const COMPILED = join(OUT, "compiled");
-/** How long one start may take that fills it, ms. */
+/** The timeout for each run of the program that fills the code cache, ms. */
 const START_MS_MAX = 60_000;
 
-/** Runs at the head of every file of the bundle; all have one place. */
+/**
+ * The code at the top of every bundled file. bundling.ts resolves asset paths against `bundleUrl`, which works from any
+ * of these files because they are all in one folder.
+ */
 const HEAD = [
   'import { createRequire as makeRequire } from "node:module";',
-  "const require = makeRequire(import.meta.url);", // packages that are CommonJS inside still ask for Node's own modules
+  "const require = makeRequire(import.meta.url);", // bundled CommonJS packages `require` Node's built-in modules
   "const bundleUrl = import.meta.url;",
 ].join("\n");
 
@@ -112,13 +118,13 @@ async function bundle(entryPoints: Record<string, string>, plugins: readonly Plu
     outExtension: { ".js": ".mjs" },
     bundle: true,
     metafile: true,
-    splitting: true, // what a command does not need is not read
-    chunkNames: "[name]-[hash]", // beside the entry: all have one place
+    splitting: true, // a command loads only the chunks that it needs
+    chunkNames: "[name]-[hash]", // no subfolder, because `bundleUrl` in HEAD relies on a single folder
     platform: "node",
     format: "esm",
     target: "node24",
     legalComments: "linked",
-    // `debug` loads `supports-color` if it is installed, and only a development dependency brings it.
+    // `debug` loads `supports-color` if it is installed. It is only here through a development dependency.
     external: [...NATIVE, "supports-color"],
     plugins: [...plugins],
     minify: true,
@@ -128,13 +134,13 @@ async function bundle(entryPoints: Record<string, string>, plugins: readonly Plu
   return Object.keys(metafile.inputs);
 }
 
-/** Puts a file of the project where it has the same place under `dist/`. */
+/** Copies a file from the repository to the same relative path in the output folder. */
 function place(file: string): void {
   mkdirSync(dirname(join(OUT, file)), { recursive: true });
   cpSync(join(ROOT, file), join(OUT, file));
 }
 
-/** By default, image scanners find a package by its package.json, and do not read the SBOM. */
+/** Writes a minimal package.json for a bundled package. By default, image scanners read those and not the SBOM. */
 function writeScannerManifest({ name, version: given }: Package): void {
   const version = given.replace(/^v/, "");
   const folder = join(OUT, "bundled", `${name}@${version}`);
@@ -142,7 +148,7 @@ function writeScannerManifest({ name, version: given }: Package): void {
   writeFileSync(join(folder, "package.json"), `${JSON.stringify({ name, version })}\n`);
 }
 
-/** The command on the image's PATH. It names Node's path, because the image has no `env` to find it. */
+/** Writes the `onceward` command for the image's PATH. Its shebang has Node's full path, as the image has no `env`. */
 function writeCommand(): void {
   mkdirSync(join(OUT, "bin"));
   writeFileSync(join(OUT, "bin/onceward"), '#!/nodejs/bin/node\nimport("../onceward.mjs");\n', { mode: 0o755 });
@@ -163,7 +169,7 @@ function placeNative(): Package[] {
   return native;
 }
 
-/** Writes what the demo reads of a package of 9 MB, in 36 kB: much is in all of the payloads. */
+/** Compresses the payloads that the demo uses from a 9 MB package. They are so similar that they fit in 36 kB. */
 function packPayloads(): Package {
   const file = join(OUT, relative(ROOT, fileURLToPath(PACKED_PAYLOADS)));
   mkdirSync(dirname(file), { recursive: true });
@@ -172,24 +178,24 @@ function packPayloads(): Package {
   return readPackage(PAYLOADS);
 }
 
-/** Starts the program once in each way that matters. */
+/** Fills V8's code cache by running `serve` with the embedded store, `serve` with Redis, and `--version`. */
 async function fillCompiled(): Promise<void> {
   mkdirSync(COMPILED);
   const folder = mkdtempSync(join(tmpdir(), "onceward-build-"));
   try {
-    // Nobody listens on that socket: a sidecar starts without its Redis.
+    // The Redis socket does not exist. The build needs no Redis, because a sidecar starts even if Redis is down.
     for (const store of [`embedded:${join(folder, "store")}`, `redis+unix://${join(folder, "none.sock")}`]) {
       await startOnce(["serve"], { ONCEWARD_STORE: store, ONCEWARD_OPS_LISTEN: "127.0.0.1:0" });
     }
     await startOnce(["--version"], {});
-    // Node writes the files for their owner only, and the image runs as another user.
+    // Node makes the cache files readable only by their owner, but the image runs as a different user.
     for (const file of globSync("*/*", { cwd: COMPILED })) chmodSync(join(COMPILED, file), 0o644);
   } finally {
     rmSync(folder, { recursive: true });
   }
 }
 
-/** Node keeps what V8 made of everything that was used, when it ends. */
+/** Runs the built program once. On exit, Node writes the code cache for every module that the program loaded. */
 async function startOnce(args: readonly string[], settings: Readonly<Record<string, string>>): Promise<void> {
   const others = Object.entries(process.env).filter(([name]) => !/^(ONCEWARD_|NODE_)/.test(name));
   const env = { ...Object.fromEntries(others), ...settings, ONCEWARD_LISTEN: "127.0.0.1:0" };
@@ -199,7 +205,7 @@ async function startOnce(args: readonly string[], settings: Readonly<Record<stri
     timeout: START_MS_MAX,
     killSignal: "SIGKILL",
   });
-  // A sidecar says that it is ready, and is stopped; a command ends by itself.
+  // Stop `serve` at its first output, which reports that it is ready. Other commands exit without a signal.
   child.stdout.once("data", () => args[0] === "serve" && child.kill("SIGTERM"));
   const [code, signal] = await once(child, "exit");
   if (code !== 0) throw new Error(`onceward ${args.join(" ")} ended with ${signal ?? code}`);

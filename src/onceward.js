@@ -1,11 +1,11 @@
 #!/usr/bin/env node
 /**
- * The command `onceward`. In a checkout it runs the sources, elsewhere the built program. It is plain JavaScript that
- * old versions of Node can read, so that it can say which version is needed.
+ * The entry point of the `onceward` command. It runs the TypeScript sources in a checkout, and the bundle elsewhere.
+ * It is plain JavaScript so that an unsupported version of Node can still parse it and print the required version.
  */
 import { createRequire } from "node:module";
 
-// `require` is used because an import reads all exports of Node's modules, which takes 2 ms of each start.
+// Importing a built-in module evaluates all of its exports, which adds 2 ms to every start. `require` does not.
 const require = createRequire(import.meta.url);
 const { existsSync } = require("node:fs");
 const { enableCompileCache } = require("node:module");
@@ -13,9 +13,9 @@ const { fileURLToPath } = require("node:url");
 
 /** The oldest supported version of Node, as in `engines` of package.json. */
 const NODE_MIN = [24, 12];
-/** Possible places of the program: the sources, a copy of this file in the build's folder, an installed package. */
+/** The main module's path in a checkout, from this file's copy in `dist/`, and in an installed package. */
 const PROGRAMS = ["./main.ts", "./main.mjs", "../dist/main.mjs"];
-/** Exit code for everything that is wrong with the environment, as for settings. */
+/** The exit code if Node is too old or the program is missing. Invalid settings exit with the same code. */
 const EXIT_CONFIGURATION = 78;
 
 const [major, minor] = process.versions.node.split(".").map(Number);
@@ -25,7 +25,7 @@ const program = PROGRAMS.map((path) => new URL(path, import.meta.url)).find((url
 if (isNodeTooOld) fail(`it needs Node ${NODE_MIN.join(".")} or later, and this is Node ${process.versions.node}`);
 else if (program === undefined) fail("it was never built; install it from a tarball, or without --ignore-scripts");
 else {
-  // Compiled code from the build, which makes the start faster.
+  // Use V8's code cache for a faster start, if the build has written one.
   const compiled = new URL("./compiled", import.meta.url);
   if (existsSync(compiled)) enableCompileCache({ directory: fileURLToPath(compiled), portable: true });
   await import(program.href);

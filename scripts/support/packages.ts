@@ -1,4 +1,4 @@
-/** The packages that are inside the packaged program: which, from where, and on what terms. */
+/** Reads the names, versions and licences of the third-party packages that the build includes. */
 import { existsSync, globSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { ROOT } from "./run.ts";
@@ -6,24 +6,24 @@ import { ROOT } from "./run.ts";
 /** The packages that are not bundled, and that the release tarball therefore depends on. */
 export const NATIVE = ["classic-level"] as const;
 
-/** A package as it lies in `node_modules`. */
+/** A package that is installed in `node_modules`. */
 export interface Package {
-  /** From the project's folder: `node_modules/a`, or `node_modules/a/node_modules/b` where versions differ. */
+  /** Relative to the repository's root: `node_modules/a`, or `node_modules/a/node_modules/b` if it is nested. */
   readonly folder: string;
   readonly name: string;
   readonly version: string;
   readonly license: string;
-  /** Who made it, and where. */
+  /** The author and the repository's URL. */
   readonly credit: string;
   readonly needs: readonly string[];
 }
 
-/** The folder of the package that a file belongs to; undefined for a file of our own. */
+/** The folder of the package that a file belongs to; undefined for a file outside `node_modules`. */
 export function folderOf(path: string): string | undefined {
   return /^.*node_modules\/(?:@[^/]+\/)?[^/]+(?=\/)/.exec(path)?.[0];
 }
 
-/** Anybody's package.json: of what is read here, only the name and the version are certain. */
+/** The fields that are read from a third-party package.json. Only the name and the version are always present. */
 interface Manifest {
   readonly name: string;
   readonly version: string;
@@ -41,7 +41,7 @@ export function readPackage(folder: string): Package {
   return { folder, name, version, license, credit: `${who}, ${where}`, needs: Object.keys(dependencies) };
 }
 
-/** Where Node finds a package when code in `from` asks for it. */
+/** Returns the folder that Node resolves the package `name` to, when code in the folder `from` imports it. */
 function find(name: string, from: string): string {
   for (let at = from; at !== "."; at = dirname(at)) {
     const folder = join(at, "node_modules", name);
@@ -50,7 +50,7 @@ function find(name: string, from: string): string {
   return join("node_modules", name);
 }
 
-/** Those packages, and all that they need at run time. */
+/** Returns the named packages and their transitive run-time dependencies. */
 export function withNeeds(names: readonly string[]): Package[] {
   const found = new Map<string, Package>();
   const visit = (folder: string) => {
@@ -63,10 +63,10 @@ export function withNeeds(names: readonly string[]): Package[] {
   return [...found.values()];
 }
 
-/** What every text of the MIT licence says below its line of copyright. */
+/** Matches the MIT licence without its copyright line. That text is reused for MIT packages with no licence file. */
 const MIT_TERMS = /^Permission is hereby granted, free of charge[\s\S]*?SOFTWARE\.$/m;
 
-/** What their licences ask to be passed on with them. */
+/** Returns the text of THIRD-PARTY.txt: the licences and notices that must be distributed with the packages. */
 export function noticesOf(packages: readonly Package[]): string {
   const texts = packages.map(({ folder }) => {
     const files = globSync(join(folder, "{LICEN[CS]E,licen[cs]e,COPYING,NOTICE}*"), { cwd: ROOT }).sort();

@@ -1,4 +1,4 @@
-/** The contract as gRPC has it, read from `proto/`, with the field names that scenarios use. */
+/** Loads the gRPC services from `proto/`, and encodes a scenario's responses and errors. Fields keep snake_case. */
 import { fileURLToPath } from "node:url";
 import * as grpc from "@grpc/grpc-js";
 import { loadSync } from "@grpc/proto-loader";
@@ -16,7 +16,7 @@ export const LEASES = definitions["onceward.v1.LeaseService"] as grpc.ServiceDef
 const STATUS = writerOf("google.rpc.Status");
 const DETAILS = { ErrorInfo: writerOf("google.rpc.ErrorInfo"), RetryInfo: writerOf("google.rpc.RetryInfo") };
 
-/** An error status as the sidecar sends it: on a call of its own in the trailers, on a stream as a message. */
+/** A `google.rpc.Status`. The sidecar sends it in the trailers of a unary call, or as a message on a stream. */
 export interface ErrorStatus {
   readonly code: grpc.status;
   readonly message: string;
@@ -29,7 +29,7 @@ interface Failure {
   readonly retry_after_ms?: bigint;
 }
 
-/** A status by its name, with the details that a scenario gives it. */
+/** Builds the status for a scenario's failure, from its gRPC code name and its optional reason and retry delay. */
 export function errorStatus({ status, reason, retry_after_ms: retryAfterMs }: Failure): ErrorStatus {
   const details: { type_url: string; value: Buffer }[] = [];
   const add = (type: keyof typeof DETAILS, value: object) =>
@@ -44,17 +44,17 @@ export function errorStatus({ status, reason, retry_after_ms: retryAfterMs }: Fa
   return { code, message: "as the scenario says", details };
 }
 
-/** The same for a call of its own. */
+/** Converts a status to the error of a unary call, which carries the details in a trailer. */
 export function serviceError(status: ErrorStatus): Partial<grpc.ServiceError> {
   const metadata = new grpc.Metadata();
   if (status.details.length > 0) metadata.set("grpc-status-details-bin", STATUS(status));
   return { code: status.code, details: status.message, metadata };
 }
 
-/** Fields of type `bytes`: scenarios write them as text, or as `!!binary`. */
+/** The names of the `bytes` fields. A scenario gives their values as strings, or with YAML's `!!binary` tag. */
 const BYTES = /^(body|payload|digest|data|body_sha256)$/;
 
-/** A message as a scenario has it, in the form that gRPC sends. */
+/** Prepares a scenario's message for gRPC: strings in `bytes` fields become buffers, and bigints become strings. */
 export function withBytes(value: unknown): unknown {
   if (typeof value === "bigint") return String(value);
   if (typeof value !== "object" || value === null || value instanceof Uint8Array) return value;
@@ -66,7 +66,7 @@ export function withBytes(value: unknown): unknown {
   return Object.fromEntries(members);
 }
 
-/** Writes messages of a type that no RPC of ours has. */
+/** Returns the serializer of a message type, for the error types that no RPC has as its request or response. */
 function writerOf(name: string): (value: object) => Buffer {
   const type = definitions[name];
   if (type === undefined || !("serialize" in type)) throw new Error(`${name} is no message`);

@@ -1,4 +1,9 @@
-"""Calls by themselves: long ones, those of a sampled trace, which a stream shared by many cannot tell, and leases."""
+"""Helpers for unary gRPC calls.
+
+Most idempotency calls share one Session stream. A call is sent as a unary RPC instead if it is too large for the
+stream, or if it belongs to a sampled trace, because the stream cannot carry a `traceparent` header for each call.
+Calls to the lease, sequence and inbox services are always unary.
+"""
 
 from __future__ import annotations
 
@@ -17,12 +22,15 @@ _SAMPLED = frozenset("13579bdf")
 
 
 def goes_alone(size: int, traceparent: str) -> bool:
-    """Whether a call of so many bytes is made by itself."""
+    """Whether a call must be unary: its `size` in bytes is too large for the stream, or its trace is sampled.
+
+    The sampled flag is the lowest bit of `traceparent`, so it is set if the last hex digit is odd.
+    """
     return size > BYTES_MAX or traceparent[-1:] in _SAMPLED
 
 
 def call_alone(stub: IdempotencyServiceStub, request: SessionRequest) -> tuple[str, Any, Any]:
-    """The name of the answer, the method and its message."""
+    """Converts a Session request to a unary call: returns the response's field name, the method and its request."""
     name = request.WhichOneof("call")
     if name is None:
         raise ValueError("the request contains no call")
@@ -30,7 +38,7 @@ def call_alone(stub: IdempotencyServiceStub, request: SessionRequest) -> tuple[s
 
 
 def unary_method(channel: grpc.Channel | grpc.aio.Channel, method: str) -> Any:
-    """A method such as `LeaseService/Acquire`."""
+    """Returns a callable for a unary RPC, given a name such as `LeaseService/Acquire`."""
     service, name = method.split("/")
     messages = _MESSAGES[service]
     descriptor = messages.DESCRIPTOR.services_by_name[service].methods_by_name[name]
@@ -42,6 +50,6 @@ def unary_method(channel: grpc.Channel | grpc.aio.Channel, method: str) -> Any:
 
 
 def metadata_of(token: str, traceparent: str = "") -> tuple[tuple[str, str], ...]:
-    """The headers of a call or stream."""
+    """Returns the gRPC metadata for a call or stream, without the headers that would be empty."""
     headers = (("authorization", token and f"Bearer {token}"), ("traceparent", traceparent))
     return tuple(header for header in headers if header[1])
