@@ -119,19 +119,31 @@ export function packJavaCopy(out: string, copy: string, env: Readonly<Record<str
   });
 }
 
+export const CHARTS = ["onceward-lib", "onceward"];
+
 /** In a subfolder, because the chart's archive has the same name as the sidecar's package. */
+export function chartFile(chart: string): string {
+  return `charts/${chart}-${version}.tgz`;
+}
+
+/** Returns the path of Helm, which is downloaded if it is missing. */
+export async function findHelm(): Promise<string> {
+  const helm = onPath("helm") ?? HELM_4.helm;
+  if (helm === HELM_4.helm) await HELM_4.install();
+  return helm;
+}
+
 function packCharts(out: string): Promise<string[]> {
   return inTemporaryFolder(async (folder) => {
-    const helm = onPath("helm") ?? HELM_4.helm;
-    if (helm === HELM_4.helm) await HELM_4.install();
+    const helm = await findHelm();
     copySources(folder, "charts");
     mkdirSync(join(out, "charts"), { recursive: true });
     // With an empty configuration, Helm contacts none of the user's chart repositories.
     const env = { HELM_CONFIG_HOME: folder, HELM_CACHE_HOME: folder, HELM_DATA_HOME: folder };
-    return ["onceward-lib", "onceward"].map((chart) => {
+    return CHARTS.map((chart) => {
       const args = ["package", join(folder, "charts", chart), "--dependency-update"];
       step(helm, [...args, "--destination", join(out, "charts")], { env });
-      return `charts/${chart}-${version}.tgz`;
+      return chartFile(chart);
     });
   });
 }
