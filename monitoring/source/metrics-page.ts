@@ -8,6 +8,7 @@ import { prometheusLabel, prometheusName } from "../../src/telemetry/prometheus.
 import { EVENTS, SPAN_ATTRIBUTES, SPANS } from "../../src/telemetry/spans.ts";
 import { WEBHOOK_RESULTS } from "../../src/telemetry/webhook-counters.ts";
 import { SIDECAR_NAME } from "./expressions.ts";
+import { metricGroups } from "./metric-groups.ts";
 import { QUESTIONS } from "./questions.ts";
 import type { Rule } from "./rule.ts";
 import { RULES } from "./rules.ts";
@@ -33,6 +34,7 @@ const VARIABLES = {
 } as const;
 
 export function metricsPage(): string {
+  const groups = metricGroups();
   return `# Metrics, traces, logs
 
 Generated from \`src/telemetry/metrics.ts\` and \`monitoring/source\` by \`npm run generate\`; do not edit.
@@ -61,7 +63,9 @@ ${table(["question", "PromQL"], QUESTIONS.map(questionRow))}
 
 ## Metrics
 
-${Object.values(METRICS).map(metricSection).join("\n")}
+${groups.map(([title]) => `* [${title}](#${anchorOf(title)})`).join("\n")}
+
+${groups.map(groupSection).join("\n")}
 ## Counting unfinished records
 
 Each sidecar counts the unfinished records of up to 1,000 namespaces in the background, whether or not it has served
@@ -154,8 +158,15 @@ about one sidecar also keeps \`pod\` and \`instance\`, and its summary names the
 \`pod\` label. If you collect metrics another way, add these labels there. Each alert's \`runbook_url\` annotation
 links to its procedure in the [runbook](../runbook.md).
 
-${table(["alert", "severity", "when", "what to do"], RULES.map(alertRow))}
+The metrics column lists every metric in the alert's expression. Some expressions read \`onceward_gap_windows\` only to
+get a zero for a sidecar that has no other matching series.
+
+${table(["alert", "severity", "when", "metrics", "what to do"], RULES.map(alertRow))}
 `;
+}
+
+function groupSection([title, metrics]: readonly [string, readonly Metric[]]): string {
+  return `### ${title}\n\n${metrics.map(metricSection).join("\n")}`;
 }
 
 function metricSection(metric: Metric): string {
@@ -163,7 +174,7 @@ function metricSection(metric: Metric): string {
   const by = attributes.length === 0 ? "" : ` Attributes: ${attributes.map((one) => `\`${one}\``).join(", ")}.`;
   const buckets = bounds === undefined ? "" : ` Buckets: ${bounds.join(", ")}.`;
   const scraped = prometheusName(metric);
-  return `### \`${name}\`\n${kind}, \`${unit}\`; in Prometheus \`${scraped}\`. ${meaning}${by}${buckets}\n`;
+  return `#### \`${name}\`\n${kind}, \`${unit}\`; in Prometheus \`${scraped}\`. ${meaning}${by}${buckets}\n`;
 }
 
 function namesTable(header: Row, meanings: Readonly<Record<string, string>>): string {
@@ -175,8 +186,26 @@ function questionRow([question, expression]: (typeof QUESTIONS)[number]): Row {
   return [question, code(expression)];
 }
 
-function alertRow({ name, section, severity, summary, remedy }: Rule): Row {
-  return [`[${code(name)}](../runbook.md#${section})`, severity, withPlaceholders(summary), withPlaceholders(remedy)];
+function alertRow(rule: Rule): Row {
+  const { name, section, severity, summary, remedy } = rule;
+  const alert = `[${code(name)}](../runbook.md#${section})`;
+  const metrics = metricsOf(rule).map((metric) => `[${code(prometheusName(metric))}](#${anchorOf(metric.name)})`);
+  return [alert, severity, withPlaceholders(summary), metrics.join(", "), withPlaceholders(remedy)];
+}
+
+/** The metrics that an alert's expression reads. A histogram appears there with a suffix such as `_bucket`. */
+function metricsOf({ name, measure }: Rule): Metric[] {
+  const metrics = Object.values(METRICS).filter((metric) =>
+    new RegExp(`\\b${prometheusName(metric)}(_bucket|_count|_sum)?\\b`).test(measure),
+  );
+  if (metrics.length === 0) throw new Error(`the expression of ${name} reads no known metric: ${measure}`);
+  return metrics;
+}
+
+/** The anchor that GitHub gives a heading. */
+function anchorOf(heading: string): string {
+  const words = heading.toLowerCase().replace(/[^\w -]/g, "");
+  return words.replaceAll(" ", "-");
 }
 
 /** Shows each value of a Prometheus template as `<name>`, and leaves out the queries that look values up. */
