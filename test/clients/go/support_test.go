@@ -19,8 +19,8 @@ import (
 	_ "modernc.org/sqlite"
 )
 
-// The vitest file beside this one starts what the variables name.
-const help = "not set: run npx vitest run test/clients/go"
+// That command starts the servers that the variables name.
+const help = "is not set: run npm run test:client -- go [arguments of go test]"
 
 func variable(t *testing.T, name string) string {
 	t.Helper()

@@ -40,9 +40,13 @@ export function execute(
   });
 }
 
-const MODULES = join(ROOT, "clients/java");
-const MAVEN = { MAVEN_OPTS: QUICK_JVM.join(" ") };
+export const MODULES = join(ROOT, "clients/java");
+export const MAVEN = { MAVEN_OPTS: QUICK_JVM.join(" ") };
 const QUIET = ["--batch-mode", "--quiet"];
+/** Runs the tests of all modules. They are skipped by default, because they need servers. */
+export const MAVEN_TEST = ["test", "-Ptests,spring,kafka", "-DskipTests=false"];
+/** Leaves the results of {@link build} unchanged. */
+export const KEEP_BUILD = ["-Dmaven.main.skip", "-Dmaven.resources.skip"];
 
 /** Runs Maven on all modules. It must not change what {@link build} has made, because other tests are using that. */
 export function maven(env: Readonly<Record<string, string>>, ...args: readonly string[]): Promise<string> {

@@ -14,7 +14,7 @@
     <module.name>io.github.onceward.test</module.name>
     <maven.install.skip>true</maven.install.skip>
     <maven.deploy.skip>true</maven.deploy.skip>
-    <!-- They need servers: test/clients/java/program.ci.test.ts starts them, and says -DskipTests=false. -->
+    <!-- They need servers: `npm run test:client` starts them, and sets -DskipTests=false. -->
     <skipTests>true</skipTests>
     <argLine>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC</argLine>
   </properties>

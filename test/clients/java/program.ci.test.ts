@@ -1,25 +1,19 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { blockOf, page } from "../../docs/followed.ts";
-import { startInbox } from "./inbox.ts";
-import { build, HAS_JAVA, JAVA_MS_MAX, maven } from "./java.ts";
-import { startSecuredSidecars } from "./secured.ts";
-import { startServers } from "./servers.ts";
+import { type Servers, startJavaServers } from "../servers.ts";
+import { build, HAS_JAVA, JAVA_MS_MAX, KEEP_BUILD, MAVEN_TEST, maven } from "./java.ts";
 
-let servers: readonly { readonly env: Record<string, string>; stop(): Promise<void> }[] = [];
+let servers: Servers | undefined;
 beforeAll(async () => {
   if (!HAS_JAVA) return;
   await build("spring", "kafka");
-  servers = await Promise.all([startSecuredSidecars(), startInbox(), startServers()]);
+  servers = await startJavaServers();
 }, JAVA_MS_MAX);
-afterAll(async () => {
-  for (const server of servers) await server.stop();
-});
+afterAll(() => servers?.stop());
 
 describe.skipIf(!HAS_JAVA)("Java's client beside a sidecar (skipped where a JDK or Maven is not installed)", () => {
   it("passes its tests, and javac and the format have nothing to find", { timeout: JAVA_MS_MAX }, async () => {
-    const env = Object.assign({}, ...servers.map((server) => server.env));
-    const onlyTests = ["-Dmaven.main.skip", "-Dmaven.resources.skip", "-DskipTests=false"];
-    const printed = await maven(env, "test", "spotless:check", "-Ptests,spring,kafka", ...onlyTests);
+    const printed = await maven({ ...servers?.env }, ...MAVEN_TEST, "spotless:check", ...KEEP_BUILD);
     expect(printed).not.toContain("WARNING");
   });
 });

@@ -1,15 +1,27 @@
 """What the tests of the Python client are given: a sidecar at ONCEWARD_ADDRESS, and databases by their sockets."""
 
 import os
+import sys
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import closing
 from pathlib import Path
 from uuid import uuid4
 
 import pytest
+
+# Every harness sets at least one of these. The check precedes the imports that fail without a harness.
+if not {"TEST_POSTGRES", "TEST_NATS", "TEST_RABBITMQ"} & os.environ.keys():
+    sys.exit("These tests need servers. Run them with: npm run test:client -- python [pytest's arguments]")
+
 from connections import BLOCKING, ask
 
 import onceward
+
+
+@pytest.hookimpl(trylast=True)
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    """Tests that fail on any warning run first, because the garbage of an earlier file could cause one."""
+    items.sort(key=lambda item: all(mark.args != ("error",) for mark in item.iter_markers("filterwarnings")))
 
 
 @pytest.fixture(scope="session")

@@ -1,53 +1,27 @@
 import { globSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { ROOT } from "../../../scripts/support/run.ts";
-import { startDatabase } from "../../support/database.ts";
-import { RedisServer } from "../../support/redis-server.ts";
-import { killAll } from "../../support/sidecar.ts";
-import { startSidecars } from "../sidecars.ts";
+import { type Servers, startPythonServers } from "../servers.ts";
+import { groupsIn } from "./files.ts";
 import { CLIENT, execute, PYTHON_MS_MAX, pythonWithTools } from "./python.ts";
 
-const servers: { stop(): Promise<void> }[] = [];
-let redis: RedisServer | undefined;
+let servers: Servers | undefined;
 let python = "";
-let env: Record<string, string> = {};
 beforeAll(async () => {
   python = await pythonWithTools();
-  const [postgres, mariadb] = [await startDatabase("postgres"), await startDatabase("mariadb")];
-  servers.push(postgres, mariadb);
-  redis = await RedisServer.start();
-  const sidecars = await startSidecars();
-  servers.push(sidecars);
-  env = {
-    ...CLIENT,
-    ...sidecars.env,
-    TEST_POSTGRES: postgres.place.path,
-    TEST_REDIS: redis.socket,
-    TEST_MARIADB: mariadb.place.path,
-  };
+  servers = await startPythonServers();
 }, PYTHON_MS_MAX);
-afterAll(async () => {
-  for (const server of servers) await server.stop();
-  await redis?.remove();
-  await killAll();
-});
-
-/** Files on one line share a process, which saves their imports. */
-const FILES = [
-  "test_client.py test_results.py test_concurrency.py test_leases.py test_outages.py test_overload.py",
-  "test_surroundings.py test_calls.py test_replays.py test_access.py test_enqueue.py test_imports.py",
-  "test_databases.py test_transactions.py test_fingerprint_rows.py test_frameworks.py test_workers.py",
-  // The first two fail on any warning, which the garbage of an earlier file could cause.
-  "test_call_groups.py test_recipes.py test_other_libraries.py test_sqlalchemy_writes.py test_stored_responses.py",
-  "test_django.py test_providers.py test_parts.py test_causes.py test_fast_paths.py test_ordering_recipes.py " +
-    "test_commit_hooks.py",
-];
+afterAll(() => servers?.stop());
 
 describe("Python's client beside a sidecar", () => {
-  it.each(FILES)("passes %s", { timeout: PYTHON_MS_MAX }, async (files) => {
-    const printed = await execute({ cwd: import.meta.dirname, env }, python, "-m", "pytest", ...files.split(" "));
+  const groups = groupsIn(import.meta.dirname).map((files) => files.join(" "));
+
+  it.each(groups)("passes %s", { timeout: PYTHON_MS_MAX }, async (files) => {
+    const place = { cwd: import.meta.dirname, env: { ...CLIENT, ...servers?.env } };
+    const printed = await execute(place, python, "-m", "pytest", ...files.split(" "));
     expect(printed).toMatch(/\d+ passed/);
-    expect(printed).not.toMatch(/failed|skipped|error/i);
+    // A file may be called test_errors.py.
+    expect(printed.replaceAll(/test_\w+\.py/g, "")).not.toMatch(/failed|skipped|error/i);
   });
 });
 

@@ -13,6 +13,9 @@ const OUTPUT_BYTES_MAX = 16 * 1024 * 1024;
 /** The client as it lies in the checkout. */
 export const CLIENT = { PYTHONPATH: join(ROOT, "clients/python/src") };
 
+/** pytest finds the client's fixtures automatically only where the client is installed. */
+export const PLUGIN = ["-p", "onceward.pytest_plugin"];
+
 /** What the client needs, in the versions that it is tested with. */
 export const REQUIREMENTS = ["grpcio==1.86.1", "protobuf==7.37.1", "googleapis-common-protos==1.76.0"];
 

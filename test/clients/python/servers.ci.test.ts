@@ -3,7 +3,8 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { ROOT } from "../../../scripts/support/run.ts";
 import { type RunningNats, startNats } from "../../support/nats.ts";
 import { freshFolder, killAll, startProcess } from "../../support/sidecar.ts";
-import { CLIENT, execute, PYTHON_MS_MAX, pythonFor, pythonWithTools } from "./python.ts";
+import { WITH_PLUGIN } from "./files.ts";
+import { CLIENT, execute, PLUGIN, PYTHON_MS_MAX, pythonFor, pythonWithTools } from "./python.ts";
 
 const folder = freshFolder();
 let address: string;
@@ -19,15 +20,10 @@ afterAll(async () => {
   folder.remove();
 });
 
-/** The fixtures are found by themselves where the client is installed. */
-const PYTEST = ["-m", "pytest", "-q", "-p", "no:cacheprovider", "-p", "onceward.pytest_plugin"];
+const PYTEST = ["-m", "pytest", "-q", "-p", "no:cacheprovider", ...PLUGIN];
 
 describe("Python's client", () => {
-  it.each([
-    ["answers repeated requests under the servers that people use", "test_servers.py"],
-    ["does without a sidecar in tests", "test_testing.py"],
-    ["handles messages of NATS once and in order", "test_nats.py"],
-  ])("%s", { timeout: PYTHON_MS_MAX }, async (_title, file) => {
+  it.each(Object.entries(WITH_PLUGIN))("%s: %s", { timeout: PYTHON_MS_MAX }, async (file) => {
     const python = await pythonWithTools();
     const env = { ...CLIENT, ONCEWARD_ADDRESS: address, TEST_NATS: nats.url };
     const printed = await execute({ env }, python, ...PYTEST, join(ROOT, "test/clients/python", file));

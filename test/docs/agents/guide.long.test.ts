@@ -3,6 +3,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { ensureTemporal } from "../../../scripts/support/temporal.ts";
+import { testFilesIn } from "../../clients/python/files.ts";
 import { CLIENT, execute, PYTHON_MS_MAX, pythonFor } from "../../clients/python/python.ts";
 import { eventually } from "../../support/eventually.ts";
 import { reserveAddress, reservePort } from "../../support/ports.ts";
@@ -76,7 +77,7 @@ afterAll(async () => {
 });
 
 describe("the guide for agent tools and workflow activities", { timeout: PYTHON_MS_MAX }, () => {
-  it.each(["test_effects.py", "test_tool.py", "test_activity.py"])("passes %s", async (file) => {
+  it.each(testFilesIn(import.meta.dirname))("passes %s", async (file) => {
     // Unlike `execute`, this passes on none of the machine's variables, such as a proxy or a tracing key.
     const options = [`--basetemp=${join(folder.path, "pytest")}`, "--tb=short"];
     const pytest = spawnSidecar(env, [python, "-m", "pytest", ...options, join(import.meta.dirname, file)]);

@@ -1,6 +1,7 @@
 /** The Python adapter's in-process tests. */
 import { join } from "node:path";
 import { expect, it } from "vitest";
+import { testFilesIn } from "../../clients/python/files.ts";
 import { CLIENT, execute, PYTHON_MS_MAX, pythonWithTools } from "../../clients/python/python.ts";
 import { treeOf } from "../../contract/tree.ts";
 import { openLab } from "../lab.ts";
@@ -22,15 +23,7 @@ export function pythonCases(brokerOf: () => Broker): void {
         TEST_NODE: process.execPath,
         ...(tree && { TEST_RELEASED: join(tree.path, "clients/python/src") }),
       };
-      const args = [
-        "-m",
-        "pytest",
-        "-q",
-        "-c",
-        join(SUPPORT, "pytest.ini"),
-        "test_python.py",
-        "test_python_batches.py",
-      ];
+      const args = ["-m", "pytest", "-q", "-c", join(SUPPORT, "pytest.ini"), ...testFilesIn(import.meta.dirname)];
       expect(await execute({ cwd: import.meta.dirname, env }, python, ...args)).toMatch(/^\d+ passed/m);
     } finally {
       await lab.stop();
