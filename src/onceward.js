@@ -13,7 +13,7 @@ const { fileURLToPath } = require("node:url");
 
 /** The oldest supported version of Node, as in `engines` of package.json. */
 const NODE_MIN = [24, 12];
-/** The main module's path in a checkout, from this file's copy in `dist/`, and in an installed package. */
+/** Where the main module is: in a checkout, in `dist/`, and in an installed package. */
 const PROGRAMS = ["./main.ts", "./main.mjs", "../dist/main.mjs"];
 /** The exit code if Node is too old or the program is missing. Invalid settings exit with the same code. */
 const EXIT_CONFIGURATION = 78;

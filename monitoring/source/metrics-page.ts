@@ -39,6 +39,8 @@ export function metricsPage(): string {
 
 Generated from \`src/telemetry/metrics.ts\` and \`monitoring/source\` by \`npm run generate\`; do not edit.
 
+[Metrics](#metrics) lists the metrics by topic, and [Alerts](#alerts) names the metrics behind each alert.
+
 The ops listener, \`ONCEWARD_OPS_LISTEN\`, serves over HTTP:
 
 | path | reports |

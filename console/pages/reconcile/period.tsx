@@ -64,7 +64,7 @@ export function PeriodForm({
           </button>
           {value.retryMissing && (
             <button type="button" class="button quiet" onClick={() => onChange({})}>
-              Do not allow a retry
+              Clear this period
             </button>
           )}
         </div>

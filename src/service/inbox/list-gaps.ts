@@ -30,14 +30,15 @@ export async function listGaps(deps: ServiceDeps, request: ListGapsRequest__Outp
   return { gaps, nextPageToken: next };
 }
 
-/** Merges the line and the dead letters, up to the point that both were read to. The page ends on its last item. */
+/** Merges the queued entries and the dead letters, up to {@link commonEnd}. The page ends on its last item. */
 async function pageOfAllStates(inbox: InboxStore, { queue, streamId, cursor }: Selected): Promise<Page<ListedEntry>> {
   const range = { streamId, cursor, limit: LIST_SCAN_MAX / 2 };
   const pages = await Promise.all([inbox.list(queue, "line", range), inbox.list(queue, "dead", range)]);
   const end = commonEnd(pages);
   const items = pages.flatMap((page) => page.items).filter(({ entry }) => end === undefined || entry <= end);
   const sorted = items.sort((a, b) => (a.entry < b.entry ? -1 : 1));
-  // The next page takes its cursor's sequence number as present, which an entry of a replay run does not prove.
+  // The next page assumes that its cursor's sequence number is present. A replayed entry does not prove that, so it
+  // is skipped as a cursor.
   const last = sorted.findLast(({ entry }) => runOf(entry) === "");
   return { items: sorted, next: end === undefined ? "" : (last?.entry ?? end) };
 }
