@@ -62,7 +62,8 @@ export async function findPublished(): Promise<Release | undefined> {
 
 export async function checkTagUnmoved(): Promise<void> {
   const [tag, commit] = [variable("GITHUB_REF_NAME"), variable("GITHUB_SHA")];
-  const { sha } = await call<{ sha: string }>("GET", `commits/tags/${tag}`);
+  // GitHub documents the shorter `commits/tags/TAG`, but can respond to it with 422 for an annotated tag.
+  const { sha } = await call<{ sha: string }>("GET", `commits/refs/tags/${tag}`);
   if (sha !== commit) throw new Failed(`${tag} has moved from ${commit} to ${sha}. Use the run of that commit.`);
 }
 

@@ -100,7 +100,8 @@ export function startGitHub(repository: Repository): Promise<Server> {
     const release = repository.releases.find(({ id }) => id === Number(path.split("/")[1]));
     const [size, page] = [Number(url.searchParams.get("per_page")), Number(url.searchParams.get("page"))];
     const pageOf = (items: readonly unknown[]) => items.slice((page - 1) * size, page * size);
-    if (path.startsWith("commits/tags/")) return [200, { sha: repository.tagged }];
+    if (path.startsWith("commits/refs/tags/")) return [200, { sha: repository.tagged }];
+    if (path.startsWith("commits/")) return [422, { message: "No commit found" }];
     if (/^actions\/runs\/\d+\/jobs$/.test(path)) return [200, { jobs: pageOf(repository.jobs) }];
     if (path === "releases" && method === "GET") return [200, pageOf(repository.releases)];
     if (path === "releases") {
