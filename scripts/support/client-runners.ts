@@ -1,5 +1,5 @@
 /** What `npm run test:client` does for each language. Each runner resolves to the command's exit status. */
-import { spawn } from "node:child_process";
+import { type StdioOptions, spawn } from "node:child_process";
 import { once } from "node:events";
 import { globSync, readFileSync, statSync } from "node:fs";
 import { constants, tmpdir } from "node:os";
@@ -25,6 +25,8 @@ interface Command {
   readonly line: readonly [program: string, ...args: string[]];
   readonly cwd: string;
   readonly env: Readonly<Record<string, string>>;
+  /** Also receives the standard output, which is then no terminal. */
+  readonly onOutput?: (chunk: Buffer) => void;
 }
 
 function ensure(...tools: readonly string[]): void {
@@ -34,10 +36,12 @@ function ensure(...tools: readonly string[]): void {
 }
 
 /** Stops the servers afterwards. */
-async function runWith(servers: Servers, { line: [program, ...args], cwd, env }: Command): Promise<number> {
+async function runWith(servers: Servers, { line: [program, ...args], cwd, env, onOutput }: Command): Promise<number> {
   try {
-    const child = spawn(program, args, { cwd, env: { ...process.env, ...env, ...servers.env }, stdio: "inherit" });
-    const [code, signal] = await once(child, "exit");
+    const stdio: StdioOptions = ["inherit", onOutput === undefined ? "inherit" : "pipe", "inherit"];
+    const child = spawn(program, args, { cwd, env: { ...process.env, ...env, ...servers.env }, stdio });
+    if (onOutput !== undefined) child.stdout?.on("data", onOutput).pipe(process.stdout);
+    const [code, signal] = await once(child, "close");
     return code ?? 128 + constants.signals[signal as NodeJS.Signals]; // A process without a code had a signal.
   } finally {
     await servers.stop();
@@ -65,7 +69,18 @@ async function go(args: readonly string[]): Promise<number> {
   if (!HAS_GO) throw new Error("go is not on the PATH: install Go 1.26");
   ensure("postgres", "mariadb", "nats");
   const cwd = join(ROOT, "test/clients/go");
-  return runWith(await startGoServers(), { line: ["go", ...GO_TEST, ...args], cwd, env: GO_ENV });
+  const chunks: Buffer[] = [];
+  const onOutput = (chunk: Buffer): void => void chunks.push(chunk);
+  const status = await runWith(await startGoServers(), {
+    line: ["go", ...GO_TEST, ...args],
+    cwd,
+    env: GO_ENV,
+    onOutput,
+  });
+  // Go succeeds even if -run matches nothing. It prints one such line for each package.
+  const results = String(Buffer.concat(chunks)).match(/^ok\s.*/gm);
+  if (status !== 0 || !results?.every((line) => line.endsWith("[no tests to run]"))) return status;
+  throw new Error("no test in test/clients/go has that name. Those in clients/go need no server: run go test there.");
 }
 
 function hasJavaTestRunSince(startMs: number): boolean {

@@ -67,6 +67,10 @@ describe("npm run test:client", { timeout: GO_MS_MAX }, () => {
     expect(ended.printed).not.toContain("SKIP");
   });
 
+  it("fails if no Go test has the name", async () => {
+    expect(await start("go", "-run", "TestMisspelled").ended()).toEqual(endedWith(1, "no test in test/clients/go"));
+  });
+
   it("runs one Java test, and fails if no test has the name", async () => {
     await build("spring", "kafka"); // Other test files use this build concurrently.
     const java = (...args: readonly string[]) => start("java", ...args, ...KEEP_BUILD).ended();
