@@ -58,13 +58,6 @@ export function linesOf(text: string, name: string): readonly string[] {
     .filter((line) => line !== "");
 }
 
-/** The command in docs/reference/release-files.md that installs this file of a release. */
-export function releaseCommand(file: string): string {
-  const command = blocksOf(page("docs/reference/release-files.md"), "release").find((lines) => lines.includes(file));
-  if (command === undefined) throw new Error(`docs/reference/release-files.md does not show how to install ${file}`);
-  return command;
-}
-
 /** The program that a page tells people to try. */
 export function exampleOf(text: string, language = "ts"): string {
   return new RegExp(`<!-- tried -->\\n\`\`\`${language}\\n([\\s\\S]*?)\`\`\``).exec(text)?.[1] ?? "";
