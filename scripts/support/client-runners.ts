@@ -20,6 +20,8 @@ import { ROOT, run } from "./run.ts";
 
 const INSTALL_MINUTES_MAX = 30;
 const PYTEST_FOUND_NO_TEST = 5;
+/** Go succeeds even if -run matches nothing. This is a package's result then, without and with a package argument. */
+const GO_RAN_NO_TEST = /^testing: warning: no tests to run\nPASS\nok\s.*|^ok\s.*\[no tests to run\]$/gm;
 
 interface Command {
   readonly line: readonly [program: string, ...args: string[]];
@@ -77,9 +79,10 @@ async function go(args: readonly string[]): Promise<number> {
     env: GO_ENV,
     onOutput,
   });
-  // Go succeeds even if -run matches nothing. It prints one such line for each package.
-  const results = String(Buffer.concat(chunks)).match(/^ok\s.*/gm);
-  if (status !== 0 || !results?.every((line) => line.endsWith("[no tests to run]"))) return status;
+  const printed = String(Buffer.concat(chunks));
+  const results = printed.match(/^ok\s/gm) ?? [];
+  const emptyResults = printed.match(GO_RAN_NO_TEST) ?? [];
+  if (status !== 0 || emptyResults.length === 0 || emptyResults.length < results.length) return status;
   throw new Error("no test in test/clients/go has that name. Those in clients/go need no server: run go test there.");
 }
 
