@@ -179,7 +179,7 @@ function applyAction(namespace: string, { report, options, onApplied }: Omit<Rep
         decisions,
         (decision) => changeOf(decision, context.audit.reason, options),
         context,
-        ({ done }) => sentence(summaryOf(done, ["resolved", "allowed"])),
+        ({ done }) => sentence(summaryOf(done, ["resolved", "released"])),
       ).finally(onApplied),
   };
 }

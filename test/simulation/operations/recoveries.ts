@@ -61,8 +61,7 @@ export async function applyExport({ site, startedAt, decisions }: Rehearsal) {
   // Pending payments stay undecided, which sets the exit status.
   const output = await site.operator.run("reconcile", values, { statuses: [EXIT_CODE.done, EXIT_CODE.no] });
   const count = (pattern: RegExp) => Number(pattern.exec(output)?.[1] ?? 0);
-  // The operator may be running an earlier version, which prints "released 7 records for a retry".
-  const [resolved, released] = [count(/Resolved (\d+)/), count(/(?:[Aa]llowed a retry of|released) (\d+)/)];
+  const [resolved, released] = [count(/Resolved (\d+)/), count(/released (\d+)/)];
   if (resolved + released > 0) {
     decisions.push({ action: "run", reason, count: 1 }, { action: "resolve", reason, count: resolved + released });
   }
