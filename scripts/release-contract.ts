@@ -11,6 +11,8 @@ import { isDeepStrictEqual } from "node:util";
 import { saveBackup } from "../test/contract/backup.ts";
 import { storeBilling } from "../test/contract/billing.ts";
 import { type Build, buildIn } from "../test/contract/builds.ts";
+import { storeNotes } from "../test/contract/notes.ts";
+import { saveOutbox } from "../test/contract/outbox.ts";
 import { PLACES, type PlaceName } from "../test/contract/places.ts";
 import { storePortal } from "../test/contract/portal.ts";
 import { promises } from "../test/contract/promises.ts";
@@ -51,6 +53,7 @@ async function writeStore(build: Build, name: PlaceName, folder: string) {
     await storePortal(writing);
     await storeBilling(writing);
     const stored = await storeAll(writing);
+    if (name !== "embedded") await storeNotes(writing);
     await writing.stop();
     await place.compact?.(build, stored.nowUs, addressOf("compact"));
     // Opening the store again also makes LevelDB compress its log.
@@ -94,6 +97,7 @@ try {
   const build = await buildIn(source);
   const formats = await build.from<typeof import("../src/domain/store-format.ts")>("src/domain/store-format.ts");
   await writeStores(build, { commit, format: formats.DEFAULT_FORMAT }, temporary.path);
+  await saveOutbox(build, temporary.path);
   const encrypted = join(temporary.path, "encrypted");
   mkdirSync(encrypted);
   const keyFile = execFileSync(process.execPath, [join(source, "src/main.ts"), "key"], { stdio: "pipe" });

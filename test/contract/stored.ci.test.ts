@@ -7,6 +7,8 @@ import { restoreBackup } from "./backup.ts";
 import { billingCases } from "./billing.cases.ts";
 import { storeBilling } from "./billing.ts";
 import { buildIn } from "./builds.ts";
+import { notesCases } from "./notes.cases.ts";
+import { storeNotes } from "./notes.ts";
 import { PLACES, type Place, type PlaceName } from "./places.ts";
 import { portalCases } from "./portal.cases.ts";
 import { storePortal } from "./portal.ts";
@@ -45,6 +47,7 @@ for (const release of [...RELEASES, ...ENCRYPTED]) {
   const hasSupport = !version.startsWith("0.1.");
   const hasPortal = hasSupport && !version.startsWith("0.2.");
   const hasBilling = !/^0\.[1-7]\./.test(version);
+  const hasNotes = !/^0\.\d\./.test(version);
   const byStore = isEarly ? {} : JSON.parse(readFileSync(join(folder, "by-store.json"), "utf8"));
   const recordedOn = (isEarly ? ["embedded", "redis"] : Object.keys(byStore)) as PlaceName[];
   const moreCases: typeof shopCases = (on, writtenBy) => {
@@ -60,7 +63,12 @@ for (const release of [...RELEASES, ...ENCRYPTED]) {
       await place.load(folder);
       return { ...stored, ...byStore[name], serving: await place.serve(today, stored.nowUs) };
     };
-    storedCases(`that ${version} has written`, "the older build", recorded, moreCases);
+    // Copies and backups leave the notes out, and the embedded store has none.
+    const casesOfStore: typeof moreCases = (on, writtenBy) => {
+      if (hasNotes && name !== "embedded") notesCases(on);
+      moreCases(on, writtenBy);
+    };
+    storedCases(`that ${version} has written`, "the older build", recorded, casesOfStore);
 
     if (isEarly) {
       storedCases(`that ${version} has written, after an upgrade`, "the older build", async () => {
@@ -81,10 +89,11 @@ for (const release of [...RELEASES, ...ENCRYPTED]) {
         if (hasPortal) await storePortal(writing);
         await storeBilling(writing);
         const written = { ...(await storeAll(writing)), ...(isEarly ? {} : { shop: await describeShop(writing) }) };
+        if (hasNotes && name !== "embedded") await storeNotes(writing);
         await writing.stop();
         return { ...written, serving: await place.serve(await buildIn(tree?.path ?? "", encryption), written.nowUs) };
       };
-      storedCases(`that today's code has written, served by ${version}`, "the newer", rolledBack, moreCases);
+      storedCases(`that today's code has written, served by ${version}`, "the newer", rolledBack, casesOfStore);
     });
   });
 
