@@ -24,6 +24,8 @@ import org.springframework.jdbc.support.JdbcTransactionManager;
 import org.springframework.orm.jpa.JpaTransactionManager;
 import org.springframework.orm.jpa.SharedEntityManagerCreator;
 import org.springframework.transaction.PlatformTransactionManager;
+import org.springframework.transaction.event.TransactionPhase;
+import org.springframework.transaction.event.TransactionalApplicationListener;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.transaction.support.TransactionSynchronizationUtils;
@@ -37,6 +39,7 @@ class AfterCommitTest {
 
   @RegisterExtension final Warnings log = new Warnings();
   private final String ref = UUID.randomUUID().toString();
+  private final List<String> received = new ArrayList<>();
   private ConfigurableApplicationContext app;
   private JdbcTemplate jdbc;
   private TransactionTemplate transaction;
@@ -140,6 +143,97 @@ class AfterCommitTest {
           insert(OTHER);
         });
     assertOneCharge(OTHER, DEBIT, CREDIT, OTHER);
+  }
+
+  private void listen(TransactionPhase phase) {
+    app.addApplicationListener(
+        TransactionalApplicationListener.forPayload(phase, e -> received.add(phase + " " + e)));
+  }
+
+  private void bookAndPublish() {
+    app.getBean(Ledger.Methods.class)
+        .book(
+            ref,
+            () -> {
+              app.publishEvent(failures > 0 ? "failed" : "booked");
+              work();
+            });
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"jpa=false", "auto-commit=false", "jpa=true"})
+  void onlyTheEventOfTheSuccessfulRunIsReportedAsCommitted(String properties) {
+    start(properties);
+    listen(TransactionPhase.AFTER_COMMIT);
+    assertRetryBooksOnce(this::bookAndPublish);
+    assertEquals(List.of("AFTER_COMMIT booked"), received);
+  }
+
+  @Test
+  void aFailedRunsEventReachesOnlyCompletionListenersAfterTheCallback() {
+    start("jpa=false");
+    List.of(TransactionPhase.values()).forEach(this::listen);
+    afterCommit(
+        () -> {
+          assertFails(this::bookAndPublish);
+          book();
+          received.add("end of callback");
+        });
+    assertEquals(List.of("end of callback", "AFTER_COMPLETION failed"), received);
+  }
+
+  @Test
+  void aFailedRunsEventStillGetsTheRollbackOfAnotherDatabase() {
+    start("pool-size=2");
+    listen(TransactionPhase.AFTER_ROLLBACK);
+    var other = new JdbcTransactionManager(new DelegatingDataSource(jdbc.getDataSource()));
+    Runnable callback =
+        () -> new TransactionTemplate(other).executeWithoutResult(s -> bookAndPublish());
+    assertFails(() -> afterCommit(callback));
+    assertEquals(List.of("AFTER_ROLLBACK failed"), received);
+  }
+
+  @Test
+  void aFailureDiscardsTheEventsOfInnerMethodsAndKeepsThoseOfOuterOnes() {
+    start("jpa=false");
+    listen(TransactionPhase.AFTER_COMMIT);
+    Ledger.Methods methods = app.getBean(Ledger.Methods.class);
+    Runnable failing =
+        () -> {
+          methods.book(ref + "inner", () -> app.publishEvent("inner"));
+          bookAndPublish();
+        };
+    Runnable outer =
+        () -> {
+          app.publishEvent("before");
+          assertFails(() -> methods.book(ref + "failing", failing));
+          app.publishEvent("after");
+        };
+    afterCommit(() -> methods.book(ref + "outer", outer));
+    assertEquals(List.of("AFTER_COMMIT before", "AFTER_COMMIT after"), received);
+  }
+
+  @Test
+  void aSynchronizationThatAFailedRunRegisteredStillServesTheCallback() {
+    start("jpa=false");
+    List<String> buffer = new ArrayList<>();
+    Runnable failing =
+        () -> {
+          TransactionSynchronizationManager.registerSynchronization(
+              new TransactionSynchronization() {
+                @Override
+                public void afterCompletion(int status) {
+                  received.addAll(status == STATUS_COMMITTED ? buffer : List.of());
+                }
+              });
+          work();
+        };
+    afterCommit(
+        () -> {
+          assertFails(() -> app.getBean(Ledger.Methods.class).book(ref, failing));
+          buffer.add("audit");
+        });
+    assertEquals(List.of("audit"), received);
   }
 
   @Test
