@@ -37,6 +37,20 @@ export function runAfter(ms: number, act: () => void): () => void {
 }
 
 /**
+ * Runs `act` like {@link runAfter}, but first reads the input that is waiting, whose handler may cancel `act`. After
+ * the process was frozen, timers fire before any input is read.
+ * @param mayRead returns false if `act` must prevent further I/O, and so runs immediately
+ */
+export function timeOutAfter(ms: number, act: () => void, mayRead: () => boolean = () => true): () => void {
+  let cancel = runAfter(ms, () => {
+    if (!mayRead()) return act();
+    const immediate = setImmediate(act);
+    cancel = () => clearImmediate(immediate);
+  });
+  return () => cancel();
+}
+
+/**
  * Runs `act` like {@link runAfter}, when the wall clock reaches `epochMs`, however far ahead that is. It notices within
  * a minute if the clock is set forward.
  */

@@ -1,7 +1,7 @@
 /** Sends a guarded request to the upstream, and records its outcome. */
 import type { IncomingMessage, InformationEvent, ServerResponse } from "node:http";
 import type { TurnBatch } from "../../base/turn-batch.ts";
-import { runAfter, within } from "../../base/wait.ts";
+import { timeOutAfter, within } from "../../base/wait.ts";
 import type { HttpRoute } from "../../config/http-routes.ts";
 import { causeName } from "../../domain/cause.ts";
 import type { GuardedAttempt } from "../../service/attempt.ts";
@@ -100,7 +100,7 @@ function limitAbandonedStream(upstreamResponse: IncomingMessage, response: Serve
     if (!upstreamResponse.closed)
       upstreamResponse.once(
         "close",
-        runAfter(ABANDONED_STREAM_MS_MAX, () => upstreamResponse.destroy()),
+        timeOutAfter(ABANDONED_STREAM_MS_MAX, () => upstreamResponse.destroy()),
       );
   };
   if (response.closed) limit();

@@ -2,6 +2,7 @@ import { once } from "node:events";
 import type { ServerResponse } from "node:http";
 import { afterEach, expect, it, vi } from "vitest";
 import { guardedService } from "../../support/guarded.ts";
+import { freeze } from "../freeze.ts";
 import { connectTo, encode, message, responseOn } from "../raw-http.ts";
 
 afterEach(() => void vi.useRealTimers());
@@ -47,6 +48,15 @@ it("an event stream that does not end within a minute after its client has left 
   vi.useRealTimers();
   await closed;
   expect(await retry()).toBe("409 outcome-unknown, 1 executed");
+});
+
+it("an abandoned event stream that ended while the sidecar was frozen counts as executed", async () => {
+  const { stream, leave, retry } = await openStream();
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  await leave();
+  await freeze(60_000, () => stream.end("data: 2\n\n"));
+  vi.useRealTimers();
+  expect(await retry()).toBe("409 answer-not-kept, 1 executed");
 });
 
 it("an event stream that the upstream aborts has an unknown outcome", async () => {

@@ -9,6 +9,7 @@ import { beginAttempt } from "../../../src/service/attempt.ts";
 import { address, HOUR, SECOND } from "../../support/commands.ts";
 import { openReference } from "../../support/reference-store.ts";
 import { caller, serviceOver } from "../../support/service.ts";
+import { freeze } from "../freeze.ts";
 
 /** Starts a delivery without an incoming request, and returns when the upstream has received it. */
 async function startDelivery(body: Buffer, timeoutMs = HOUR) {
@@ -32,6 +33,15 @@ it("sends the request and records the success", async () => {
   expect([request.method, request.url, await text(request)]).toEqual(["PUT", "/in?a=1", "one two"]);
   expect(request.headers).toMatchObject({ "x-kept": "yes", "onceward-attempt": "1" });
   response.end();
+  expect(await delivered).toMatchObject({ status: 200 });
+  expect(store.recordAt(at)).toMatchObject({ state: "succeeded" });
+});
+
+it("records a response that arrived while the sidecar was frozen past the timeout", async () => {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const { store, at, delivered, response } = await startDelivery(Buffer.from("{}"), SECOND);
+  await freeze(SECOND, () => response.end());
   expect(await delivered).toMatchObject({ status: 200 });
   expect(store.recordAt(at)).toMatchObject({ state: "succeeded" });
 });
