@@ -1,12 +1,14 @@
-/** The sidecar, with its defaults, while another host vanishes or a name server is silent. */
+/** The sidecar, with its defaults, while it is frozen, another host vanishes, or a name moves or is silent. */
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
-import { createServer, request } from "node:http";
+import { createServer, request, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
+import { setTimeout as pause } from "node:timers/promises";
 import { afterAll, describe, it, type TestContext } from "vitest";
 import { openOnceward } from "../../clients/typescript/src/index.ts";
+import { within } from "../../src/base/wait.ts";
 import { PASSWORD, PostgresServer, ROLE } from "../support/postgres-server.ts";
 import { MAIN } from "../support/program.ts";
 import { killAll, spawnSidecar, startProcess } from "../support/sidecar.ts";
@@ -43,13 +45,18 @@ async function openLab({ onTestFinished }: TestContext) {
         client.close();
         sidecar.signal("SIGKILL");
       });
-      return client;
+      return { client, sidecar };
     },
     /** An application that adds the start of each request's body to `ledger`. Returns its port. */
-    async startApplication(host: Host, ledger: string[], port = 0) {
+    async startApplication(
+      host: Host,
+      ledger: string[],
+      port = 0,
+      respond = (response: ServerResponse): unknown => response.end(),
+    ) {
       const application = createServer(async (incoming, response) => {
         ledger.push((await text(incoming)).slice(0, 20).trim());
-        response.end();
+        respond(response);
       });
       const server = (await host.listen(port)).on("connection", (socket) => application.emit("connection", socket));
       onTestFinished(() => void server.close());
@@ -60,7 +67,98 @@ async function openLab({ onTestFinished }: TestContext) {
 
 const targetAt = (host: string, port: number) => ({ url: `http://${host}:${port}/`, secrets: "env:SECRET" });
 
+/** Sends a guarded request whose body is its key, and returns the status. */
+const payingAt = (socketPath: string) => async (key: string) => {
+  const sent = request({ socketPath, method: "POST", headers: { "idempotency-key": key }, agent: false }).end(key);
+  return (await once(sent, "response"))[0].resume().statusCode;
+};
+
 describe.runIf(HAS_NAMESPACES).concurrent(NEEDS_NAMESPACES, { timeout: 240_000 }, () => {
+  it("steady deliveries and guarded requests follow a name whose old server stays up", async (context) => {
+    const { expect } = context;
+    const { network, startSidecar, startApplication, pathOf } = await openLab(context);
+    const [host, first, second] = [await network.addHost(), await network.addHost(), await network.addHost()];
+    const [before, after]: [string[], string[]] = [[], []];
+    const port = await startApplication(first, before);
+    await startApplication(second, after, port);
+    network.names.addresses.set("shop.test", first.address);
+    const socketPath = pathOf(host, "http.sock");
+    const env = { ONCEWARD_HTTP_LISTEN: `unix:${socketPath}`, ONCEWARD_HTTP_UPSTREAM: `shop.test:${port}` };
+    const inbox = { topics: [{ name: "orders", targets: ["shop"] }], targets: { shop: targetAt("shop.test", port) } };
+    const { client } = await startSidecar(host, env, { http_scope: "shared", ...inbox });
+    const sent: string[] = [];
+    const statuses = new Set<number>();
+    /** Sends one event and one request, and returns which kinds have reached a server. */
+    const sendTo = (ledger: string[]) => async () => {
+      const [event, payment] = [`event-${sent.length}`, `payment-${sent.length}`];
+      sent.push(event, payment);
+      await client.enqueue("orders", event, event);
+      statuses.add(await payingAt(socketPath)(payment));
+      return new Set(ledger.map((body) => body.split("-")[0]));
+    };
+    const [steadily, both] = [{ timeout: 90_000, interval: 200 }, new Set(["event", "payment"])];
+
+    await expect.poll(sendTo(before), steadily).toEqual(both);
+    network.names.addresses.set("shop.test", second.address);
+    await expect.poll(sendTo(after), steadily).toEqual(both);
+
+    await expect.poll(() => [...before, ...after].sort(), WITHIN_A_MINUTE).toEqual(sent.sort());
+    expect([...statuses]).toEqual([200]);
+  });
+
+  it("two busy targets whose names go silent delay neither a third target nor the exit", async (context) => {
+    const { expect } = context;
+    const { network, startSidecar, startApplication } = await openLab(context);
+    const [inbox, target] = [await network.addHost(), await network.addHost()];
+    const ledger: string[] = [];
+    const held: ServerResponse[] = [];
+    const holdBusy = (response: ServerResponse) => (ledger.at(-1) === "busy" ? held.push(response) : response.end());
+    const port = await startApplication(target, ledger, 0, holdBusy);
+    const silent = ["one", "two"];
+    const names = [...silent, "healthy"];
+    for (const name of names) network.names.addresses.set(`${name}.test`, target.address);
+    const topics = names.map((name) => ({ name, targets: [name] }));
+    const targets = names.map((name) => [name, { ...targetAt(`${name}.test`, port), timeout: "10m", concurrency: 1 }]);
+    const { client, sidecar } = await startSidecar(inbox, {}, { topics, targets: Object.fromEntries(targets) });
+
+    for (const name of silent) for (const key of ["first", "busy"]) await client.enqueue(name, key, key);
+    await expect.poll(() => held.length, WITHIN_A_MINUTE).toBe(2);
+    for (const name of silent) network.names.addresses.delete(`${name}.test`);
+    await pause(38_000); // the names are checked after 30 s, and count as silent 5 s later
+
+    await client.enqueue("healthy", "order-1", "order-1");
+    await expect.poll(() => ledger, WITHIN_A_MINUTE).toContain("order-1");
+    for (const response of held) response.end();
+    sidecar.signal("SIGTERM");
+    expect(await within(sidecar.exited, WITHIN_A_MINUTE.timeout)).toMatchObject({ code: 0 });
+  });
+
+  it("a sidecar that was frozen past the timeout does not repeat deliveries that got a 200", async (context) => {
+    const { expect } = context;
+    const { network, startSidecar, startApplication } = await openLab(context);
+    const [inbox, target] = [await network.addHost(), await network.addHost()];
+    const ledger: string[] = [];
+    const held: ServerResponse[] = [];
+    const keys = ["a", "b", "c", "d", "e"];
+    const holdFirst = (response: ServerResponse) => (held.length < keys.length ? held.push(response) : response.end());
+    const shop = targetAt(target.address, await startApplication(target, ledger, 0, holdFirst));
+    const file = { topics: [{ name: "orders", targets: ["shop"] }], targets: { shop } };
+    const { client, sidecar } = await startSidecar(inbox, {}, file);
+
+    for (const key of keys) await client.enqueue("orders", key, key);
+    await expect.poll(() => held.length, WITHIN_A_MINUTE).toBe(keys.length);
+    sidecar.signal("SIGSTOP");
+    await pause(1000);
+    for (const response of held) response.end();
+    await pause(31_000);
+    sidecar.signal("SIGCONT");
+
+    const waiting = async () => (await client.call("InboxService/ListQueues", {})).queues[0]?.waiting;
+    await expect.poll(waiting, WITHIN_A_MINUTE).toBe("0");
+    expect(ledger.sort()).toEqual(keys);
+    expect(sidecar.stdout()).not.toMatch(/a delivery failed|breaker opened/);
+  });
+
   it("the guard holds a payment whose upstream vanished before it acknowledged the request", async (context) => {
     const { expect } = context;
     const { network, startSidecar, startApplication, pathOf } = await openLab(context);
@@ -73,10 +171,7 @@ describe.runIf(HAS_NAMESPACES).concurrent(NEEDS_NAMESPACES, { timeout: 240_000 }
     const socketPath = pathOf(guard, "http.sock");
     const env = { ONCEWARD_HTTP_LISTEN: `unix:${socketPath}`, ONCEWARD_HTTP_UPSTREAM: `shop.test:${port}` };
     await startSidecar(guard, env, { http_scope: "shared" });
-    const pay = async (key: string) => {
-      const sent = request({ socketPath, method: "POST", headers: { "idempotency-key": key }, agent: false }).end(key);
-      return (await once(sent, "response"))[0].resume().statusCode;
-    };
+    const pay = payingAt(socketPath);
 
     first.drop("tcp flags & syn == 0");
     const lost = pay("first");
@@ -100,7 +195,7 @@ describe.runIf(HAS_NAMESPACES).concurrent(NEEDS_NAMESPACES, { timeout: 240_000 }
     network.names.addresses.set("healthy.test", target.address);
     const topics = ["silent", "healthy"].map((name) => ({ name, targets: [name] }));
     const targets = { silent: targetAt("silent.test", port), healthy: targetAt("healthy.test", port) };
-    const client = await startSidecar(inbox, {}, { topics, targets });
+    const { client } = await startSidecar(inbox, {}, { topics, targets });
 
     for (const key of ["a", "b", "c", "d"]) await client.enqueue("silent", key, key);
     await expect.poll(() => network.names.asked, WITHIN_A_MINUTE).toContain("silent.test");
@@ -133,8 +228,8 @@ describe.runIf(HAS_NAMESPACES).concurrent(NEEDS_NAMESPACES, { timeout: 240_000 }
       topics: [{ name: "orders", targets: ["shop"] }],
       targets: { shop: targetAt(database.address, port) },
     };
-    const vanishing = await startSidecar(first, env, file);
-    const surviving = await startSidecar(second, env, file);
+    const { client: vanishing } = await startSidecar(first, env, file);
+    const { client: surviving } = await startSidecar(second, env, file);
     const enqueue = (key: string) => surviving.enqueue("orders", key, key).then(() => "stored", String);
     await expect.poll(() => enqueue("before"), WITHIN_A_MINUTE).toBe("stored");
     const waiting = async () => (await surviving.call("InboxService/ListQueues", {})).queues[0]?.waiting;

@@ -1,0 +1,189 @@
+/** Steady requests to a name that changes, over real connections, with a fake clock and a fake resolver. */
+import dns from "node:dns";
+import { once } from "node:events";
+import { createServer, type RequestListener } from "node:http";
+import { createServer as createTlsServer, type ServerOptions } from "node:https";
+import { isIP, type LookupFunction, Server } from "node:net";
+import { join } from "node:path";
+import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
+import { readInbox } from "../../../src/config/inbox.ts";
+import { send } from "../../../src/proxy/http/send.ts";
+import { Upstream } from "../../../src/proxy/http/upstream.ts";
+import { Endpoint } from "../../../src/proxy/inbox/endpoint.ts";
+import { authority } from "../../support/certificates.ts";
+import { needsLinux } from "../../support/linux.ts";
+import { reservePort } from "../../support/ports.ts";
+import { freshFolder } from "../../support/sidecar.ts";
+
+const NAME = "shop.invalid";
+const [OLD, NEW, DEAD] = ["127.0.0.1", "127.0.0.2", "127.0.0.3"];
+const CA = authority("shop");
+const [SERVER, CLIENT] = [CA.issue(NAME), CA.issue("sidecar")];
+const TLS = { cert: SERVER.certificate, key: SERVER.privateKey, ca: CA.certificate, requestCert: true };
+const REQUEST = { method: "POST", path: "/", body: Buffer.alloc(0) };
+
+type Kind = "upstream" | "http" | "https";
+
+// Other systems have only one loopback address.
+beforeEach((context) => needsLinux(context));
+
+/** Each lookup takes the next of `answers`, and the last one repeats. An empty answer is a failure. */
+function fakeResolver() {
+  const resolver = { answers: [[OLD]], isSilent: false, lookups: 0, queries: 0 };
+  const lookup: LookupFunction = (name, { all }, done) => {
+    if (isIP(name) !== 0) return void setImmediate(done, null, all ? [{ address: name, family: 4 }] : name, 4);
+    resolver.lookups++;
+    const found = (resolver.answers.length > 1 ? resolver.answers.shift() : resolver.answers[0]) ?? [];
+    const error = Object.assign(new Error("getaddrinfo EAI_AGAIN"), { code: "EAI_AGAIN", syscall: "getaddrinfo" });
+    const addresses = found.map((address) => ({ address, family: 4 }));
+    setImmediate(done, found.length === 0 ? error : null, addresses);
+  };
+  const query = (_: string, done: (error: unknown) => void) => {
+    resolver.queries++;
+    setImmediate(done, { code: resolver.isSilent ? dns.TIMEOUT : dns.NOTFOUND });
+  };
+  vi.spyOn(dns, "lookup").mockImplementation(lookup as typeof dns.lookup);
+  vi.spyOn(dns.Resolver.prototype, "resolve4").mockImplementation(query as never); // only the error is read
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
+  onTestFinished(() => void vi.useRealTimers().restoreAllMocks());
+  return resolver;
+}
+
+/** Returns a function that sends one request, and returns its status or its failure. */
+function openPool(kind: Kind, address: string): () => Promise<unknown> {
+  if (kind === "upstream") {
+    const upstream = new Upstream(address);
+    onTestFinished(() => upstream.close());
+    const options = { ...REQUEST, responseBytesMax: 0 };
+    return async () => {
+      const response = await send(upstream, { ...REQUEST, headers: [] }, options);
+      return "status" in response ? response.status : response.error.code;
+    };
+  }
+  const targets = { shop: { url: `${kind}://${address}/`, sign: "none", timeout: "10m" } };
+  const endpoint = new Endpoint(readInbox({ targets }, [], {}, []).targets.get("shop") ?? expect.unreachable(), "");
+  onTestFinished(() => endpoint.close());
+  const tls = { ca: CA.certificate, cert: CLIENT.certificate, key: CLIENT.privateKey };
+  const headers = ["Host", address, "Content-Length", "0"];
+  return async () => {
+    const response = await endpoint.send({ ...REQUEST, headers, tls }, () => {});
+    return response.kind === "status" ? response.status : response.reason;
+  };
+}
+
+/** A pool with one connection to the old server. The new server is up too. */
+async function openLab(kind: Kind, { host = NAME, newTls = {} as ServerOptions } = {}) {
+  const folder = freshFolder();
+  onTestFinished(() => folder.remove());
+  const [port, path] = [await reservePort(), join(folder.path, "shop.sock")];
+  /** The server of each connection that carried a request. */
+  const connections = new Map<unknown, string>();
+  const listen = async (address: string, tls: ServerOptions) => {
+    const listener: RequestListener = ({ socket }, response) => {
+      connections.set(socket, address);
+      response.end();
+    };
+    const server = kind === "https" ? createTlsServer(tls, listener) : createServer(listener);
+    await once(server.listen(host === "unix" && address === OLD ? { path } : { port, host: address }), "listening");
+    onTestFinished(() => void server.close());
+    return server;
+  };
+  const [oldServer, newServer] = [await listen(OLD, TLS), await listen(NEW, { ...TLS, ...newTls })];
+  const resolver = fakeResolver();
+  const request = openPool(kind, host === "unix" ? `unix:${path}` : `${host}:${port}`);
+  const outcomes = new Set([await request()]);
+  /** Sends requests without a pause through the next check of the name, and returns what has happened so far. */
+  const keepBusy = async (skipMs = 29_000) => {
+    vi.advanceTimersByTime(skipMs);
+    for (let step = 0; step < 40; step++) {
+      vi.advanceTimersByTime(100);
+      outcomes.add(await request());
+    }
+    return { outcomes: [...outcomes], connections: [...connections.values()] };
+  };
+  return { resolver, oldServer, newServer, keepBusy };
+}
+
+const MOVED = { outcomes: [200], connections: [OLD, NEW] };
+const STAYED = { outcomes: [200], connections: [OLD] };
+
+describe.for(["upstream", "http", "https"] as const)("a busy %s connection", (kind) => {
+  it("follows its name to a new server", async () => {
+    const { resolver, keepBusy } = await openLab(kind);
+    resolver.answers = [[NEW]];
+    expect(await keepBusy()).toEqual(MOVED);
+  });
+
+  it.for([
+    ["a DNS outage", []],
+    ["a name that points to a dead address", [DEAD]],
+    ["an answer that has its address among others", [NEW, OLD]],
+  ] as const)("keeps working through %s", async ([, addresses]) => {
+    const { resolver, keepBusy } = await openLab(kind);
+    resolver.answers = [[...addresses]];
+    expect(await keepBusy()).toEqual(STAYED);
+  });
+
+  it("keeps working after its server has closed the listener", async () => {
+    const { oldServer, keepBusy } = await openLab(kind);
+    Server.prototype.close.call(oldServer); // the HTTP server's own method also closes idle connections
+    expect(await keepBusy()).toEqual(STAYED);
+  });
+
+  it("stays if the new address closes each connection that it accepts", async () => {
+    const { resolver, newServer, keepBusy } = await openLab(kind);
+    newServer.on("connection", (socket) => socket.destroy());
+    resolver.answers = [[NEW]];
+    expect(await keepBusy()).toEqual(STAYED);
+  });
+});
+
+describe("a busy connection", () => {
+  it.for([
+    ["has a dead address too", [[DEAD, NEW]]],
+    ["then returns a dead address", [[NEW], [DEAD]]],
+    ["then fails", [[NEW], []]],
+  ] as const)("moves without a failure to a name that %s", async ([, answers]) => {
+    const { resolver, keepBusy } = await openLab("upstream");
+    resolver.answers = answers.map((addresses) => [...addresses]);
+    expect(await keepBusy()).toEqual(MOVED);
+  });
+
+  it("moves once a dead name points to a server", async () => {
+    const { resolver, keepBusy } = await openLab("upstream");
+    resolver.answers = [[DEAD], [NEW]];
+    expect(await keepBusy()).toEqual(STAYED);
+    expect(await keepBusy()).toEqual(MOVED);
+  });
+
+  it("that opens after a move keeps the address of its own lookup", async () => {
+    const { resolver, newServer, keepBusy } = await openLab("upstream");
+    resolver.answers = [[NEW], [OLD]];
+    await keepBusy();
+    newServer.prependOnceListener("request", (_, response) => response.setHeader("connection", "close"));
+    expect(await keepBusy(0)).toEqual({ outcomes: [200], connections: [OLD, NEW, OLD] });
+  });
+
+  it.for([
+    ["has a certificate for another name", { cert: CLIENT.certificate, key: CLIENT.privateKey }],
+    ["rejects the client's certificate", { ca: authority("other").certificate }],
+  ] as const)("stays if the new server %s", async ([, newTls]) => {
+    const { resolver, keepBusy } = await openLab("https", { newTls });
+    resolver.answers = [[NEW]];
+    expect(await keepBusy()).toEqual(STAYED);
+  });
+
+  it("takes no thread for a name whose server is silent", async () => {
+    const { resolver, keepBusy } = await openLab("upstream");
+    Object.assign(resolver, { isSilent: true, lookups: 0 });
+    expect(await keepBusy()).toEqual(STAYED);
+    expect(resolver.lookups).toBe(0);
+  });
+
+  it.for([OLD, "unix", "localhost"])("to %s causes no lookup", async (host) => {
+    const { resolver, keepBusy } = await openLab("upstream", { host });
+    resolver.lookups = 0;
+    expect(await keepBusy()).toEqual(STAYED);
+    expect(resolver).toMatchObject({ lookups: 0, queries: 0 });
+  });
+});
