@@ -25,13 +25,25 @@ const program = PROGRAMS.map((path) => new URL(path, import.meta.url)).find((url
 if (isNodeTooOld) fail(`it needs Node ${NODE_MIN.join(".")} or later, and this is Node ${process.versions.node}`);
 else if (program === undefined) fail("it was never built; install it from a tarball, or without --ignore-scripts");
 else {
+  restoreVariables(process);
   // Use V8's code cache for a faster start, if the build has written one.
   const compiled = new URL("./compiled", import.meta.url);
   if (existsSync(compiled)) enableCompileCache({ directory: fileURLToPath(compiled), portable: true });
   await import(program.href);
 }
 
+/** Restores the variables that the shell of scripts/bin/onceward dropped, so that `onceward run` passes them on. */
+function restoreVariables({ env }) {
+  const dropped = Buffer.from(env.onceward_dropped || "", "base64").toString();
+  delete env.onceward_dropped;
+  for (const entry of dropped.split("\0")) {
+    const end = entry.indexOf("=");
+    if (end > 0) env[entry.slice(0, end)] = entry.slice(end + 1);
+  }
+}
+
 function fail(why) {
-  process.stderr.write(`onceward cannot start: ${why}\n`);
+  // A closed stderr must not change the exit code.
+  process.stderr.on("error", () => {}).write(`onceward cannot start: ${why}\n`);
   process.exitCode = EXIT_CONFIGURATION;
 }

@@ -20,7 +20,12 @@ export const DOCKERFILE: Step = {
 const SHELL: Step = {
   name: "lint of shell scripts",
   command: "shellcheck",
-  args: [".ci/run", "test/kubernetes/cluster/node.sh", ...globSync("examples/{agent,checkout/*}/start", { cwd: ROOT })],
+  args: [
+    ".ci/run",
+    "scripts/bin/onceward",
+    "test/kubernetes/cluster/node.sh",
+    ...globSync("examples/{agent,checkout/*}/start", { cwd: ROOT }),
+  ],
 };
 
 const WORKFLOWS: Step = { name: "lint of the GitHub workflows", command: "actionlint", args: ["-no-color"] };
