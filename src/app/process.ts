@@ -1,12 +1,10 @@
 /** What all long-running processes share: signals and errors at the start. */
-import { writeSync } from "node:fs";
 import { isatty } from "node:tty";
 import { EXIT_CODE } from "../base/exit-code.ts";
+import { flushStderr } from "../base/stderr.ts";
 import { onOneLine } from "../base/text.ts";
 import { ConfigError, type Environment } from "../config/load.ts";
 import { StoreOpenError } from "../store/port.ts";
-
-const STDERR = 2;
 
 /**
  * Resolves at the first SIGTERM or SIGINT. It keeps listening, because npm and a terminal send a signal twice, and the
@@ -46,13 +44,11 @@ export function signalledAgain(): AbortSignal {
   return hurry.signal;
 }
 
-/** Explains on stderr why a process cannot start, and returns its exit code. */
-export function reportStartFailure(error: unknown): number {
-  if (error instanceof ConfigError) {
-    for (const problem of error.problems) writeSync(STDERR, `${onOneLine(problem)}\n`);
-    return EXIT_CODE.config;
-  }
-  const why = onOneLine(error instanceof Error ? error.message : String(error));
-  writeSync(STDERR, `onceward cannot start: ${why}\n`);
-  return error instanceof StoreOpenError ? EXIT_CODE.config : EXIT_CODE.no;
+/** Explains on stderr why a process cannot start, and returns its exit code. A signal ends the wait for the reader. */
+export async function reportStartFailure(error: unknown): Promise<number> {
+  const why = error instanceof Error ? error.message : String(error);
+  const lines = error instanceof ConfigError ? error.problems : [`onceward cannot start: ${why}`];
+  for (const line of lines) process.stderr.write(`${onOneLine(line)}\n`);
+  await Promise.race([flushStderr(), waitForSignal()]);
+  return error instanceof ConfigError || error instanceof StoreOpenError ? EXIT_CODE.config : EXIT_CODE.no;
 }

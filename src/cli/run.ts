@@ -1,5 +1,6 @@
 import { Command, CommanderError } from "commander";
 import { EXIT_CODE, type ExitCode } from "../base/exit-code.ts";
+import { ignoreStderrErrors } from "../base/stderr.ts";
 import { readVersion } from "../base/version.ts";
 import { COMMANDS } from "./commands.ts";
 import { CommandFailed, printError } from "./exit.ts";
@@ -41,6 +42,8 @@ export async function runCommandLine(given: readonly string[]): Promise<void> {
   } catch (error) {
     process.exitCode = report(error);
   }
+  // After a success, a closed stderr remains an error, because `token` prints its secret there.
+  if (process.exitCode) ignoreStderrErrors();
 }
 
 /** Only the command that is asked for is loaded: what `begin` needs does not slow down `--version`. */

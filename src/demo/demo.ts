@@ -2,6 +2,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { flushStderr } from "../base/stderr.ts";
 import { playOnce, playOrder } from "./acts.ts";
 import { Sidecar } from "./processes.ts";
 import { type ActReport, actJson, actTable, guardedRun, problemsOf, verdictOf } from "./report.ts";
@@ -50,6 +51,7 @@ export async function runDemo(options: DemoOptions): Promise<boolean> {
       console.error(`onceward: the demo timed out after ${minutes} minutes: try fewer --events, or a faster machine`);
     } else {
       console.error("onceward: cancelled; everything that the demo started was cleaned up");
+      await flushStderr();
       process.kill(process.pid, reason); // so that it ends as a process ends that this signal ends
     }
     return false;

@@ -47,6 +47,13 @@ describe("buffered stdout lines", () => {
     expect(state.text).toBe("one\ntwo\nthree\nfour\n");
   });
 
+  it("are written once a full pipe has room, without a further line", async () => {
+    const { state, out } = pipe(0);
+    openStdoutBuffer(out).begin("ready\n");
+    state.room = 1000;
+    await expect.poll(() => state.text).toBe("ready\n");
+  });
+
   it("are dropped without an error once the buffer is full, if the pipe's reader is gone", () => {
     const { state, out } = pipe(-1);
     const lines = openStdoutBuffer(out);

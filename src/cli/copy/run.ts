@@ -5,6 +5,7 @@ import { redisFiles } from "../../app/stores.ts";
 import { invariant } from "../../base/assert.ts";
 import { monotonicMs, systemClock } from "../../base/clock.ts";
 import { systemRandom } from "../../base/random.ts";
+import { flushStderr } from "../../base/stderr.ts";
 import { durationMs, longestOf } from "../../base/units.ts";
 import type { Settings } from "../../config/settings.ts";
 import type { StoreSetting } from "../../config/store-setting.ts";
@@ -125,7 +126,7 @@ export async function runCopy({ from, to, flags, settings }: CopyRequest): Promi
     .catch(async (error: unknown) => {
       if (paused === undefined) throw error;
       const explained = await endPause(error, paused, deps);
-      signals.exitIfReceived(explained.message);
+      await signals.exitIfReceived(explained.message);
       throw explained;
     })
     .finally(() => {
@@ -162,9 +163,10 @@ class PauseSignals {
   }
 
   /** The process ends by its signal, which a calling shell needs to see. */
-  exitIfReceived(message: string): void {
+  async exitIfReceived(message: string): Promise<void> {
     if (this.#received === undefined) return;
     this.#print(message);
+    await flushStderr();
     process.kill(process.pid, this.#received);
   }
 

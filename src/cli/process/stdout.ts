@@ -1,5 +1,6 @@
 import { constants, openSync, write } from "node:fs";
 import { Writable } from "node:stream";
+import { ignoreStderrErrors } from "../../base/stderr.ts";
 import { sleep } from "../../base/wait.ts";
 
 /** The pause before a write to a blocked terminal is retried, ms. */
@@ -21,7 +22,7 @@ function stopWhenNobodyReads(error: NodeJS.ErrnoException): void {
  */
 export function openStdout(): Writable {
   process.stdout.off("error", stopWhenNobodyReads);
-  process.stderr.on("error", () => {});
+  ignoreStderrErrors();
   return (process.stdout.isTTY && openTerminal()) || process.stdout;
 }
 
