@@ -66,16 +66,25 @@ export function withNeeds(names: readonly string[]): Package[] {
 /** Matches the MIT licence without its copyright line. That text is reused for MIT packages with no licence file. */
 const MIT_TERMS = /^Permission is hereby granted, free of charge[\s\S]*?SOFTWARE\.$/m;
 
+const readText = (file: string) => readFileSync(join(ROOT, file), "utf8").trim();
+
+/** The licences of the code that a package includes from other projects, such as LevelDB and Snappy in the addon. */
+function embeddedNotices(folder: string): string[] {
+  const options = { cwd: join(ROOT, folder), exclude: ["node_modules"] };
+  const files = globSync("*/**/{LICEN[CS]E,COPYING,NOTICE}{,.txt,.md}", options).sort();
+  return files.map((file) => `This package includes ${dirname(file)}:\n\n${readText(join(folder, file))}`);
+}
+
 /** Returns the text of THIRD-PARTY.txt: the licences and notices that must be distributed with the packages. */
 export function noticesOf(packages: readonly Package[]): string {
   const texts = packages.map(({ folder }) => {
     const files = globSync(join(folder, "{LICEN[CS]E,licen[cs]e,COPYING,NOTICE}*"), { cwd: ROOT }).sort();
-    return files.map((file) => readFileSync(join(ROOT, file), "utf8").trim()).join("\n\n");
+    return files.map(readText).join("\n\n");
   });
   const mit = texts.map((text) => MIT_TERMS.exec(text)?.[0]).find((terms) => terms !== undefined) ?? "";
-  const notices = packages.map(({ name, version, license, credit }, index) => {
+  const notices = packages.map(({ folder, name, version, license, credit }, index) => {
     const text = texts[index] || `By ${credit}\n\n${license === "MIT" ? mit : "No text comes with this package."}`;
-    return `${name} ${version} (${license})\n\n${text}\n`;
+    return `${name} ${version} (${license})\n\n${[text, ...embeddedNotices(folder)].join("\n\n")}\n`;
   });
   return `onceward contains these packages.\n\n${notices.join(`\n${"-".repeat(80)}\n\n`)}`;
 }

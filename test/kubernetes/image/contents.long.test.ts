@@ -98,6 +98,7 @@ describe("the image", () => {
     const notices = readInImage("app/THIRD-PARTY.txt");
     const untold = bill.components.filter(({ name }: { name: string }) => !notices.includes(`\n${name} `));
     expect(untold).toEqual([]);
+    expect(notices).toMatch(/The LevelDB Authors.*includes deps\/snappy/s);
   });
 
   it("has one package.json for each package in the SBOM, where image scanners find it", () => {
