@@ -65,6 +65,13 @@ onBothStores("a target's events filter", (store) => {
     expect(lab.metrics("audit").deliveries).toMatchObject({ filtered: 1, delivered: 2 });
   });
 
+  it("counts a filtered event once, however often it is sent", async (context) => {
+    const { lab } = await openFiltered(context, store());
+    await lab.accept(typed("a", "other"), typed("a", "other"));
+    expect(lab.deps.inboxCounters.source(PATH).events).toMatchObject({ accepted: 1, duplicate: 1 });
+    expect(lab.metrics("audit").deliveries.filtered).toBe(1);
+  });
+
   it("keeps an event that no target wants outside the backlog, for a later replay", async (context) => {
     const webhook = { inbox: { backlog_bytes: "4KiB" } };
     const { lab, audit, settings } = await openFiltered(context, store(), { webhook });
