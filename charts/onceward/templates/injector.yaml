@@ -31,6 +31,11 @@ metadata:
     app.kubernetes.io/component: injector
 spec:
   replicas: {{ int $injector.replicas }}
+  {{- /* An upgrade needs no delay, and a slower rollout would serve a replaced certificate for longer. */}}
+  {{- if .Release.IsInstall }}
+  # Gives kube-proxy time to route the new Service. Until then, labeled pods are rejected.
+  minReadySeconds: 5
+  {{- end }}
   selector:
     matchLabels:
       {{- include "onceward.selector" . | nindent 6 }}

@@ -127,6 +127,11 @@ describe("the injector", () => {
     expect(checksum({})).not.toBe(checksum({ sidecar: { ...SIDECAR, logLevel: "debug" } }));
   });
 
+  it("gives its new Service time to accept connections, but does not delay an upgrade", () => {
+    expect(deployment.spec.minReadySeconds).toBe(5);
+    expect(only(render({}, { isUpgrade: true }), "Deployment").spec).not.toHaveProperty("minReadySeconds");
+  });
+
   it("keeps serving until it has left its Service", () => {
     expect(container.lifecycle).toEqual({ preStop: { sleep: { seconds: 5 } } });
     const [old] = podOf(only(render({}, { kubeVersion: "1.29" }), "Deployment")).containers;

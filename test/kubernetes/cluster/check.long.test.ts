@@ -23,7 +23,9 @@ beforeAll(async () => {
   await node.startRedis();
   await node.addNamespace("staging");
   await node.redis("config set appendfsync always");
-  await node.sh(`${block("install").replace("--wait", "--set injector.replicas=1 $&")}
+  // With Helm 4, `--wait` alone must be enough for `helm test`.
+  const install = block("install").replace(/^kubectl rollout.*/m, "");
+  await node.sh(`${install.replace("--wait", "--set injector.replicas=1 $&")}
     kubectl create secret generic onceward-store -n staging --from-literal=store=redis://redis.staging:6379`);
 });
 afterAll(() => node.stop());

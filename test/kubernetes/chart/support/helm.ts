@@ -26,6 +26,7 @@ export interface RenderOptions {
   readonly namespace?: string;
   readonly values?: object;
   readonly apiVersions?: readonly string[];
+  readonly isUpgrade?: boolean;
 }
 
 export interface Ended {
@@ -60,6 +61,7 @@ export class Charts {
     const { chart = "onceward", helm = HELM_4.helm, kubeVersion = "1.36", release = "test", values = {} } = options;
     const wanted = (options.apiVersions ?? []).flatMap((one) => ["--api-versions", one]);
     const given = ["--namespace", options.namespace ?? "onceward", "--kube-version", kubeVersion, ...wanted];
+    if (options.isUpgrade) given.push("--is-upgrade");
     return this.#withInput(helm, ["template", release, chart, ...given, "--values", "-"], JSON.stringify(values));
   }
 
