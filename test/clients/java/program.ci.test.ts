@@ -24,7 +24,10 @@ it("the documented Spring endpoint is the one that the starter's tests run", () 
   expect(page(tested)).toContain(endpoint);
 });
 
-it("the documented retried method is the one that the starter's tests run", () => {
-  const tested = page("test/clients/java/spring/src/test/java/io/github/onceward/test/spring/RestoreEntitiesTest.java");
-  expect(tested.replace(/^ {4}/gm, "")).toContain(blockOf(page("clients/java/spring.md"), "retried"));
+it.each([
+  ["retried", "RestoreEntitiesTest"],
+  ["after-commit", "AfterCommitGuideTest"],
+])("the documented example %s is the one that %s runs", (name, test) => {
+  const tested = page(`test/clients/java/spring/src/test/java/io/github/onceward/test/spring/${test}.java`);
+  expect(tested.replace(/^ {4}/gm, "")).toContain(blockOf(page("clients/java/spring.md"), name));
 });

@@ -63,6 +63,7 @@ export const ELSEWHERE: Readonly<Record<string, readonly [test: string, blocks: 
   "clients/go/servers.md#a-route-that-calls-a-provider": ["test/clients/go/provider_route_test.go", 1],
   "clients/java/spring.md#a-route-that-calls-a-provider": ["test/clients/recipes.test.ts", 1],
   "clients/java/spring.md#a-payment-endpoint": ["test/clients/java/program.ci.test.ts", 1],
+  "clients/java/spring.md#aftercommit-callbacks": ["test/clients/java/program.ci.test.ts", 1],
   "clients/java/spring.md#jpa-entities": ["test/clients/java/program.ci.test.ts", 1],
   "clients/python/frameworks.md#celery": ["test/clients/python/test_workers.py", 1],
   "clients/python/frameworks.md#django": ["test/clients/python/test_django.py", 3],

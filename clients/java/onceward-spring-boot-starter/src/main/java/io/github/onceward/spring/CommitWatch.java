@@ -110,12 +110,12 @@ final class CommitWatch implements TransactionSynchronization, PriorityOrdered {
    * Lets a JPA manager begin its next transactions on the committed one's connection, because the
    * pool may have no other. A read-only transaction keeps its connection.
    *
-   * @return the action that undoes this
+   * @return the action that undoes this, or null if nothing was lent
    */
   Runnable lendEntityManager(PlatformTransactionManager manager, DataSource database) {
     Object idle = !isReadOnly && CallerEntities.HAS_JPA ? Jpa.idleHolder(manager, holder) : null;
     if (idle == null) {
-      return () -> {};
+      return null;
     }
     Map<Object, Object> ended = new HashMap<>();
     for (Object key : List.of(factory, database)) {

@@ -1,6 +1,7 @@
 package io.github.onceward.test.spring;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertLinesMatch;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -121,7 +122,20 @@ class AfterCommitTest {
   void theCallersRetryBooksOnceWithAPoolOfOne(String properties) {
     start(properties);
     assertRetryBooksOnce(this::book);
-    assertEquals(List.of(), log.messages);
+    assertEquals(app.containsBean("jpa") ? 1 : 0, log.messages.size());
+  }
+
+  @Test
+  void withJpaEachMethodWarnsOnceOfTheSharedPersistenceContext() {
+    start("jpa=true");
+    Ledger.Methods methods = app.getBean(Ledger.Methods.class);
+    for (int call = 0; call < 2; call++) {
+      String key = ref + call;
+      afterCommit(() -> methods.book(key + "a", () -> {}));
+      afterCommit(() -> methods.retried(key + "b", key, unused -> {}));
+    }
+    String warning = ".*lost update.*@TransactionalEventListener.*REQUIRES_NEW.*";
+    assertLinesMatch(List.of(".*book" + warning, ".*retried" + warning), log.messages);
   }
 
   @Test
@@ -241,6 +255,7 @@ class AfterCommitTest {
     start("jpa=true pool-size=2");
     transaction.setReadOnly(true);
     assertRetryBooksOnce(this::book);
+    assertEquals(List.of(), log.messages);
   }
 
   @Test

@@ -34,6 +34,8 @@ import org.springframework.context.annotation.AnnotationConfigApplicationContext
 import org.springframework.core.env.MapPropertySource;
 import org.springframework.mock.web.MockHttpServletRequest;
 import org.springframework.mock.web.MockHttpServletResponse;
+import org.springframework.transaction.annotation.Propagation;
+import org.springframework.transaction.annotation.Transactional;
 import org.springframework.web.context.support.AnnotationConfigWebApplicationContext;
 
 /** What the starter takes from the application, and which mistakes it reports. */
@@ -64,6 +66,24 @@ class ConfigurationTest {
                         Unreachable.class, OncewardAutoConfiguration.class))
             .getMessage();
     assertTrue(message.contains("final method"), message);
+  }
+
+  static class Separate {
+    @Once(operation = "book", key = "#p0", inTx = true)
+    @Transactional(propagation = Propagation.REQUIRES_NEW)
+    public void book(String key) {}
+  }
+
+  @Test
+  void theStartupErrorForRequiresNewNamesTheCallingMethod() {
+    String message =
+        assertThrows(
+                BeanCreationException.class,
+                () ->
+                    new AnnotationConfigApplicationContext(
+                        Separate.class, OncewardAutoConfiguration.class))
+            .getMessage();
+    assertTrue(message.contains("Put REQUIRES_NEW on a calling method"), message);
   }
 
   static class Late {

@@ -58,12 +58,17 @@ class Ledger {
   }
 
   static AnnotationConfigApplicationContext start(String... properties) {
+    return start(List.of(), properties);
+  }
+
+  static AnnotationConfigApplicationContext start(List<Class<?>> beans, String... properties) {
     Shop.context(); // Creates the tables.
     var context = new AnnotationConfigApplicationContext();
     TestPropertyValues.of("onceward.lease-time=1h", "onceward.wait-at-most=1m")
         .and(properties)
         .applyTo(context);
     context.register(Ledger.class, Methods.class, OncewardAutoConfiguration.class);
+    beans.forEach(context::register);
     context.refresh();
     return context;
   }
@@ -102,7 +107,9 @@ class Ledger {
     factory.setJpaVendorAdapter(new HibernateJpaVendorAdapter());
     factory.setManagedTypes(
         PersistenceManagedTypes.of(
-            Payment.class.getName(), RestoreEntitiesTest.Purchase.class.getName()));
+            Payment.class.getName(),
+            RestoreEntitiesTest.Purchase.class.getName(),
+            AfterCommitGuideTest.Wallet.class.getName()));
     return factory;
   }
 
