@@ -85,7 +85,7 @@ export class PostgresServer {
     template ??= (async () => {
       const first = new PostgresServer(undefined);
       process.once("exit", () => rmSync(first.folder, { recursive: true, force: true }));
-      await first.#run("initdb", "-D", first.data, "-U", ADMIN, "--auth", "trust", "--no-sync", "-E", "UTF8");
+      await first.#initialize();
       return first.data;
     })();
     await promisify(execFile)("cp", ["-a", await template, server.data]);
@@ -227,11 +227,22 @@ export class PostgresServer {
   }
 
   /** A base backup, which is not started. As a replica, it follows this server under the name `standby`. */
-  async baseBackup({ asReplica = false } = {}): Promise<PostgresServer> {
+  async baseBackup({ asReplica = false, host }: { asReplica?: boolean; host?: Host } = {}): Promise<PostgresServer> {
     const copy = new PostgresServer(undefined);
+    copy.#host = host;
     const from = ["-d", `host=${this.folder} port=${this.port} user=${ADMIN} application_name=standby`];
     await copy.#run("pg_basebackup", ...from, "-D", copy.data, "--no-sync", "-c", "fast", ...(asReplica ? ["-R"] : []));
     return copy;
+  }
+
+  /** Stops this server, and moves its data with `pg_upgrade` to a new one of the same version. */
+  async upgraded(): Promise<PostgresServer> {
+    const next = new PostgresServer(undefined);
+    await this.stop("SIGINT");
+    await next.#initialize();
+    await next.#run("pg_upgrade", "-b", programFolder(), "-d", this.data, "-D", next.data, "-U", ADMIN);
+    await next.resume();
+    return next;
   }
 
   /** Not with `pg_promote()`, because a replica may cancel that query while it replays its log. */
@@ -248,6 +259,10 @@ export class PostgresServer {
     await this.stop();
     process.off("exit", this.#onExit);
     rmSync(this.folder, { recursive: true, force: true });
+  }
+
+  async #initialize(): Promise<void> {
+    await this.#run("initdb", "-D", this.data, "-U", ADMIN, "--auth", "trust", "--no-sync", "-E", "UTF8");
   }
 
   #options() {

@@ -95,6 +95,8 @@ export async function withMeta<Result>(
     WHERE current_setting('synchronous_commit') IN ('off', 'local'); SELECT FROM onceward.meta FOR UPDATE`;
   const locked = async (query: Query) => {
     const found = await readMeta(query);
+    // A write to `meta` would erase the evidence, and the row would be valid again.
+    if (found.hasFalseRun) await query("DELETE FROM onceward.run");
     if (!found.isBlank) return work(query, found);
     await query(`INSERT INTO onceward.meta VALUES (${NEW_VERSION}, '${NEW_STATE}') ON CONFLICT DO NOTHING; ${lock}`);
     return work(query, await readMeta(query));
@@ -130,19 +132,36 @@ async function readMetaRow(query: Query) {
 }
 
 /** @throws {NewerSchema} */
-export async function readMeta(query: Query): Promise<Found & { readonly isBlank: boolean }> {
+export async function readMeta(query: Query): Promise<Found & Readonly<Record<"isBlank" | "hasFalseRun", boolean>>> {
   if ((await query("SELECT WHERE pg_is_in_recovery()")).length > 0) throw new OnReplica();
   const row = await readMetaRow(query);
   if (row.version > SCHEMA_VERSIONS[3]) {
     const versions = `has version ${row.version}, and this onceward supports ${SCHEMA_VERSIONS[3]}`;
     throw new NewerSchema(`the schema onceward ${versions}: update onceward`);
   }
-  const [run] = await query<{ now: string; is_same: boolean }>(
-    "SELECT onceward.now_us() AS now, EXISTS (SELECT FROM onceward.run WHERE xid = xmin) AS is_same",
-  );
+  const [run] = await query<{ now: string; is_same: boolean; is_with_meta: boolean }>(`
+    SELECT onceward.now_us() AS now, EXISTS (SELECT FROM onceward.run WHERE xid = xmin) AS is_same,
+      EXISTS (SELECT FROM onceward.run r, onceward.meta m WHERE m.xmin = r.xmin) AS is_with_meta`);
+  const meta: Meta = JSON.parse(row.state);
+  const looksSame = run?.is_same === true;
+  const hasFalseRun = looksSame && run.is_with_meta && !meta.isNew && (await wasRestored(query));
   const isBlank = row.is_blank === true;
   const format = row.version === SCHEMA_VERSIONS[3] ? 3 : 2;
-  return { meta: JSON.parse(row.state), format, nowUs: Number(run?.now), isSameRun: run?.is_same === true, isBlank };
+  return { meta, format, nowUs: Number(run?.now), isSameRun: looksSame && !hasFalseRun, isBlank, hasFalseRun };
+}
+
+/**
+ * Whether the transaction that wrote `run` and a used `meta` also created the tables, which only a restore does. On a
+ * server that was set up like the old one, it can get the id that once created the schema, so `run` looks valid.
+ * False once a released sidecar has served the restored store: a gap window would then come too late to help.
+ */
+async function wasRestored(query: Query): Promise<boolean> {
+  // Otherwise a role without this privilege could not use the store after a recovery.
+  if ((await query("SELECT WHERE has_table_privilege('pg_attribute', 'SELECT')")).length === 0) return false;
+  const rows = await query(`SELECT FROM onceward.run r
+    WHERE EXISTS (SELECT FROM pg_attribute a WHERE attrelid = r.tableoid AND attname = 'xid' AND a.xmin = r.xmin)
+      AND NOT EXISTS (SELECT FROM onceward.writers w WHERE w.xmin <> r.xmin)`);
+  return rows.length > 0;
 }
 
 /** Stores `meta` without notifying the sidecars. */

@@ -65,9 +65,13 @@ export async function replicaOf(primary: PostgresServer, isSynchronous = false):
   return replica;
 }
 
-/** Like {@link storeAt}, with the code of 0.2.0. Undefined if the clone has no history. */
-export async function releasedStoreAt(url: string, parts?: PostgresParts): Promise<IdempotencyStore | undefined> {
-  const tree = treeOf({ commit: "cbf7019" });
+/** Like {@link storeAt}, with the code of a release, by default 0.2.0. Undefined if the clone has no history. */
+export async function releasedStoreAt(
+  url: string,
+  parts?: PostgresParts,
+  commit = "cbf7019",
+): Promise<IdempotencyStore | undefined> {
+  const tree = treeOf({ commit });
   if (tree === undefined) return undefined;
   const released: { openPostgresAt: typeof openPostgresAt } = await import(
     `${tree.path}/test/support/postgres-harness.ts`
