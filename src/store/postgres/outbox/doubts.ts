@@ -7,10 +7,28 @@ const NAMED_TABLES_MAX = 3;
 /** Patterns for the definitions of the printed indexes, whatever their names are. */
 const INDEXES = { new: "[(]topic, COALESCE[(]not_before", kept: "[(]topic, check_at", rejected: "error IS NOT NULL" };
 
+/** Has a row if the role may read the catalogs that the check of the ids needs. Relaying works without them. */
+export const IF_SEQUENCES_READABLE = `SELECT FROM unnest('{pg_sequence,pg_depend,pg_attrdef}'::text[]) name
+  HAVING bool_and(has_table_privilege(name, 'SELECT'))`;
+
 /** Each row's `doubt` names its fix, and has a `redacted` form if it names another schema. The table may be missing. */
-export function selectDoubts(name: string): string {
+export function selectDoubts(name: string, checksIds: boolean): string {
   const table = `to_regclass(${escapeLiteral(quoteTable(name))})`;
-  return [missingIndexes(name, table), ...(name.includes(".") ? [] : [namesakes(name, table)])].join(" UNION ALL ");
+  const selects = [missingIndexes(name, table)];
+  if (checksIds) selects.push(cachedIds(table));
+  if (!name.includes(".")) selects.push(namesakes(name, table));
+  return selects.join(" UNION ALL ");
+}
+
+/** Each connection would take its own range of ids. The sequence belongs to an identity, or is in the default. */
+function cachedIds(table: string): string {
+  const doubt = "ids are cached, which reorders streams: run ALTER SEQUENCE %s CACHE 1";
+  return `SELECT format('${doubt}', seqrelid::regclass), NULL FROM pg_attribute, pg_sequence
+    WHERE attrelid = ${table} AND attname = 'id' AND seqcache > 1 AND seqrelid IN (
+      SELECT objid FROM pg_depend WHERE classid = 'pg_class'::regclass AND refclassid = classid
+        AND refobjid = attrelid AND refobjsubid = attnum AND deptype = 'i'
+      UNION ALL SELECT refobjid FROM pg_attrdef JOIN pg_depend ON classid = 'pg_attrdef'::regclass AND objid = oid
+      WHERE adrelid = attrelid AND adnum = attnum AND refclassid = 'pg_class'::regclass)`;
 }
 
 /** Each partition needs the indexes, whether or not its parent has them. */

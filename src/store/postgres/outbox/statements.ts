@@ -37,8 +37,11 @@ export function checkAccess(table: string): string {
 export function lockTopic(table: string, topic: string): string {
   return `LOCK ${table} IN ROW EXCLUSIVE MODE;
     SELECT pg_try_advisory_xact_lock(${escapeLiteral(table)}::regclass::oid::int, hashtext(${escapeLiteral(topic)}))
-    AS locked`;
+    AS locked, current_setting('synchronous_commit') = 'off' AS "isAsynchronous"`;
 }
+
+/** With `on`, the commit would also wait for a synchronous replica, which the application has chosen not to do. */
+export const SYNC_AT_COMMIT = "SET LOCAL synchronous_commit = local";
 
 export function selectDueSets(table: string, topics: readonly string[]): string {
   const list = unnest(topics);
@@ -48,8 +51,8 @@ export function selectDueSets(table: string, topics: readonly string[]): string 
 }
 
 /** Reads the first rows of a set, whose topic is `$1`. Row locks let the application cancel. */
-export function lockBatch(table: string, { state, before }: RowSet): string {
-  const firstOf = (rows: string, order: string) => `SELECT ${COLUMNS} FROM (
+export function lockBatch(table: string, { state, before }: RowSet, columns = COLUMNS): string {
+  const firstOf = (rows: string, order: string) => `SELECT ${columns} FROM (
       SELECT *, row_number() OVER earlier AS place, sum(octet_length(body)) OVER earlier AS bytes_before
       FROM (${rows} LIMIT ${BATCH_ROWS} FOR UPDATE SKIP LOCKED) locked
       WINDOW earlier AS (ORDER BY ${order} ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING)
