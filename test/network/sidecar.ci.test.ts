@@ -1,71 +1,15 @@
 /** The sidecar, with its defaults, while it is frozen, another host vanishes, or a name moves or is silent. */
 import { once } from "node:events";
-import { writeFileSync } from "node:fs";
-import { createServer, request, type ServerResponse } from "node:http";
-import type { AddressInfo } from "node:net";
-import { join } from "node:path";
-import { text } from "node:stream/consumers";
+import { request, type ServerResponse } from "node:http";
 import { setTimeout as pause } from "node:timers/promises";
-import { afterAll, describe, it, type TestContext } from "vitest";
-import { openOnceward } from "../../clients/typescript/src/index.ts";
+import { afterAll, describe, it } from "vitest";
 import { within } from "../../src/base/wait.ts";
 import { PASSWORD, PostgresServer, ROLE } from "../support/postgres-server.ts";
-import { MAIN } from "../support/program.ts";
-import { killAll, spawnSidecar, startProcess } from "../support/sidecar.ts";
-import { SENDER_SECRETS } from "../support/webhook-senders.ts";
-import { HAS_NAMESPACES, type Host, NEEDS_NAMESPACES, Network } from "./network.ts";
-
-const WITHIN_A_MINUTE = { timeout: 60_000, interval: 250 };
+import { killAll, spawnSidecar } from "../support/sidecar.ts";
+import { openLab, targetAt, WITHIN_A_MINUTE } from "./lab.ts";
+import { HAS_NAMESPACES, NEEDS_NAMESPACES } from "./network.ts";
 
 afterAll(killAll);
-
-async function openLab({ onTestFinished }: TestContext) {
-  const network = await Network.start();
-  onTestFinished(() => network.stop());
-  const pathOf = (host: Host, name: string) => join(network.folder.path, `${host.pid}-${name}`);
-  const serve = (host: Host) => host.command(process.execPath, MAIN, "serve");
-  return {
-    network,
-    serve,
-    pathOf,
-    /** Unix sockets are reachable from every namespace. */
-    async startSidecar(host: Host, env: Record<string, string>, file: object) {
-      writeFileSync(pathOf(host, "settings.yaml"), JSON.stringify(file));
-      const address = `unix:${pathOf(host, "grpc.sock")}`;
-      const all = {
-        ONCEWARD_STORE: `embedded:${pathOf(host, "store")}`,
-        ONCEWARD_LISTEN: address,
-        ONCEWARD_CONFIG: pathOf(host, "settings.yaml"),
-        SECRET: SENDER_SECRETS.standard,
-        ...env,
-      };
-      const sidecar = await startProcess(all, serve(host));
-      const client = openOnceward({ address });
-      onTestFinished(() => {
-        client.close();
-        sidecar.signal("SIGKILL");
-      });
-      return { client, sidecar };
-    },
-    /** An application that adds the start of each request's body to `ledger`. Returns its port. */
-    async startApplication(
-      host: Host,
-      ledger: string[],
-      port = 0,
-      respond = (response: ServerResponse): unknown => response.end(),
-    ) {
-      const application = createServer(async (incoming, response) => {
-        ledger.push((await text(incoming)).slice(0, 20).trim());
-        respond(response);
-      });
-      const server = (await host.listen(port)).on("connection", (socket) => application.emit("connection", socket));
-      onTestFinished(() => void server.close());
-      return (server.address() as AddressInfo).port;
-    },
-  };
-}
-
-const targetAt = (host: string, port: number) => ({ url: `http://${host}:${port}/`, secrets: "env:SECRET" });
 
 /** Sends a guarded request whose body is its key, and returns the status. */
 const payingAt = (socketPath: string) => async (key: string) => {
