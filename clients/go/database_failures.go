@@ -9,6 +9,9 @@ import (
 // abortedState is PostgreSQL's SQLSTATE for any statement in a transaction that has failed.
 const abortedState = "25P02"
 
+// PostgreSQL's SQLSTATEs for a table that a statement cannot reach.
+const noTableState, noPrivilegeState = "42P01", "42501"
+
 var (
 	// A lost connection, a replica, an aborted transaction, a conflict, a limit, a lock, a cancellation.
 	temporaryState = regexp.MustCompile(`^((08|40|53|57)...|25006|25P02|55P03)$`)

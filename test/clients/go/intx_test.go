@@ -120,6 +120,28 @@ func TestARollbackIsRetryableOnlyUnderRepeatable(t *testing.T) {
 	}
 }
 
+func TestAnEffectThatHidesItsRowGetsTheWayThatWorks(t *testing.T) {
+	for cause, statement := range map[string]string{
+		"does not exist":        "SET LOCAL search_path = nothing",
+		"permission denied":     "SET LOCAL ROLE pg_monitor",
+		"the transaction ended": "CREATE TEMP TABLE onceward_effects (id TEXT, result TEXT)",
+	} {
+		t.Run(cause, func(t *testing.T) {
+			l := postgresLedger(t)
+			_, err := call(t, dial(t), func(ctx context.Context, a *onceward.Attempt) (string, error) {
+				return onceward.InTx(ctx, a, l.DB, func(ctx context.Context, tx *sql.Tx) (string, error) {
+					receipt := need(l.pay(ctx, tx))
+					need(tx.ExecContext(ctx, statement))
+					return receipt, nil
+				})
+			})
+			expect(t, fmt.Sprint(err), cause)
+			expect(t, fmt.Sprint(err), "sets search_path or the role")
+			equal(t, l.rows(), 0)
+		})
+	}
+}
+
 func TestAnEffectThatEndsItsTransactionHasAnUnknownOutcome(t *testing.T) {
 	for name, end := range map[string]txWork{
 		"commit":   func(_ context.Context, tx onceward.Tx) error { return need(onceward.Retryable(errBroken), tx.Commit()) },

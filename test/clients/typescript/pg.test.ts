@@ -54,6 +54,18 @@ describe.skipIf(!hasTool("postgres"))("a single pg connection", () => {
     expect(await stateOf(lab.client, { operation: "charge", key })).toBe("unknown");
   });
 
+  it.each([
+    ["SET LOCAL search_path = nothing", "does not exist"],
+    ["SET LOCAL ROLE pg_monitor", "permission denied"],
+    [`CREATE SCHEMA tenant; SET LOCAL search_path = tenant; ${SCHEMA}`, "the transaction ended"],
+  ])("names the way that works if the effect hides its row: %s", async (statement, cause) => {
+    const hidden = once((attempt) =>
+      attempt.inTx(client, () => pay().then(() => client.query(statement).then(String))),
+    );
+    await expect(hidden).rejects.toThrow(new RegExp(`${cause}.*sets search_path or the role.*call onceIn`));
+    expect(await rows()).toBe(0);
+  });
+
   it("notices a failed query when the COMMIT is already queued behind it", async () => {
     const swallowed = once(async (attempt) => {
       await client.query("BEGIN");

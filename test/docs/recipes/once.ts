@@ -3,6 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type pg from "pg";
 import type Stripe from "stripe";
+import { SCHEMA } from "../../../clients/typescript/src/index.ts";
 import { loadSettings } from "../../../src/config/load.ts";
 import { outboxScript } from "../../../src/store/postgres/outbox/schema.ts";
 import { evaluate, recipeOf } from "./blocks.ts";
@@ -74,6 +75,20 @@ const transaction: Recipe = {
     ["5", "900"],
     ["5", "870"],
   ],
+};
+
+const ownTransaction: Recipe = {
+  ...named("own-transaction"),
+  open: calling("debit"),
+  intents: [
+    { ...PAYMENTS[0], tenant: "Acme" },
+    { ...PAYMENTS[1], tenant: "Acme" },
+  ],
+  tables: `DROP SCHEMA IF EXISTS "Acme" CASCADE; CREATE SCHEMA "Acme";
+    CREATE TABLE "Acme".debits (account INT, cents INT);
+    ${SCHEMA.replace("onceward_effects", '"Acme".$&')}`,
+  read: `SELECT 'row ' || cents FROM "Acme".debits`,
+  rows: [["row 100"], ["row 100", "row 30"]],
 };
 
 export const provider: Recipe = {
@@ -229,4 +244,16 @@ const fromRedis: Recipe = {
   cannotPass: EXPIRES,
 };
 
-export const ONCE = [transaction, provider, hold, ask, inner, workflow, enqueue, publish, fromTable, fromRedis];
+export const ONCE = [
+  transaction,
+  ownTransaction,
+  provider,
+  hold,
+  ask,
+  inner,
+  workflow,
+  enqueue,
+  publish,
+  fromTable,
+  fromRedis,
+];

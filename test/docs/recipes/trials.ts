@@ -29,8 +29,8 @@ export class Trials {
     const { pool } = database;
     await pool.query(`DROP SCHEMA public CASCADE; CREATE SCHEMA public; ${SCHEMA}; ${PROVIDER_TABLE}`);
     await pool.query(recipe.tables ?? "");
-    const { rows } = await pool.query("SELECT tablename FROM pg_tables WHERE schemaname = 'public'");
-    trials.#clear = rows.map(({ tablename }) => `DELETE FROM ${tablename};`).join("");
+    const { rows } = await pool.query("SELECT relid::regclass AS name FROM pg_stat_user_tables");
+    trials.#clear = rows.map(({ name }) => `DELETE FROM ${name};`).join("");
     await trials.#scene(async (scene) => {
       const caller = await scene.caller();
       expect(await caller.try(recipe.intents[0])).toBe("done");

@@ -2,7 +2,7 @@
 import { hash, randomUUID } from "node:crypto";
 import { messageOf } from "../errors.ts";
 import { andThen, type Maybe, orElse } from "../maybe.ts";
-import { isAborted } from "./failures.ts";
+import { isAborted, isHidden } from "./failures.ts";
 import { type Dialect, type Reply, type Session, UsageError, unsupported } from "./session.ts";
 
 /** The SQL that creates the table for `inTx`, `onceIn` and `firstTime`, in PostgreSQL, MySQL, MariaDB and SQLite. */
@@ -40,6 +40,8 @@ export type ClassifyError = (error: unknown) => unknown;
 export const ENDED_EARLY =
   "the transaction ended before the effect returned, so the outcome is unknown: do not commit or roll back inside " +
   "inTx or onceIn";
+const ROW_HIDDEN =
+  ". If the effect sets search_path or the role, set them first in your own transaction, and call onceIn";
 
 /**
  * The SQL expression for `StoredRow.origin`. PostgreSQL uses the row's creation time, which has microseconds. The
@@ -76,11 +78,11 @@ export function effectRow(
   { id, fingerprint }: Pick<RowContext, "id" | "fingerprint">,
   classify: ClassifyError,
 ): EffectRow {
-  const fail = (cause: unknown): never => {
+  const fail = (cause: unknown, advice = ""): never => {
     const problem = isAborted(cause)
       ? "an earlier SQL error aborted the transaction (let that error propagate, or use a savepoint)"
       : "cannot read or write onceward_effects (SCHEMA creates the table)";
-    throw classify(new Error(`${problem}: ${messageOf(cause)}`, { cause }));
+    throw classify(new Error(`${problem}: ${messageOf(cause)}${isHidden(cause) ? advice : ""}`, { cause }));
   };
   const query: Query = (sql, text) => orElse(() => session.run(sql, text), fail);
   const rows = { id, fingerprint, dialect: session.dialect, query };
@@ -94,12 +96,16 @@ export function effectRow(
       return andThen(inserted, (isNew) => isNew && andThen(upsertFingerprint(rows), () => true));
     },
     save(result) {
-      const updated = query(`UPDATE onceward_effects SET result = ? WHERE id = '${id}' AND result IS NULL`, result);
+      const update = `UPDATE onceward_effects SET result = ? WHERE id = '${id}' AND result IS NULL`;
+      const updated = orElse(
+        () => session.run(update, result),
+        (cause) => fail(cause, ROW_HIDDEN),
+      );
       const isSaved = andThen(updated, ({ count }) =>
         session.isAdapter ? andThen(read(), (row) => row?.result === result) : count !== 0,
       );
       return andThen(isSaved, (isDone) => {
-        if (!isDone) throw new UsageError(ENDED_EARLY);
+        if (!isDone) throw new UsageError(ENDED_EARLY + ROW_HIDDEN);
         saved = result;
       });
     },

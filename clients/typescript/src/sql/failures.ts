@@ -32,6 +32,11 @@ export function isAborted(error: unknown): boolean {
   return codesOf(error).includes(IN_FAILED_TRANSACTION);
 }
 
+/** Whether PostgreSQL found no table of that name, or no privilege for it. */
+export function isHidden(error: unknown): boolean {
+  return codesOf(error).some((code) => code === "42P01" || code === "42501");
+}
+
 /**
  * Call it before the rollback. Drivers have no common error for a lost connection, so a query shows whether the
  * transaction is still reachable.

@@ -39,6 +39,7 @@ _MYSQL_SYNTAX_ERROR = re.compile(r"\b1064\b")
 """MySQL's syntax error, which does not abort the transaction."""
 _OLD_SQLITE_ERROR = 'near "RETURNING"'
 """SQLite has RETURNING since 3.35."""
+_ROW_HIDDEN = ". If the effect sets search_path or the role, set them first in your own transaction, and call once_in"
 _HEX = re.compile("'([0-9a-f]{64})'")
 _PLACEHOLDERS = {
     "qmark": "?",
@@ -172,9 +173,16 @@ class Row:
 
     async def save(self, result: str) -> None:
         """Stores the effect's result in the row."""
-        if not await self._update(result, " AND result IS NULL"):
+        try:
+            is_saved = await self._update(result, " AND result IS NULL")
+        except RowError as error:
+            if ABORTED.search(repr(error.__cause__)):
+                raise
+            raise RowError(f"{error}{_ROW_HIDDEN}") from error.__cause__
+        if not is_saved:
             raise TransactionMisuse(
                 "the effect's row is gone: do not roll back inside in_tx or once_in; raise an error or use a savepoint"
+                + _ROW_HIDDEN
             )
 
     async def _update(self, result: str, condition: str = "") -> bool:

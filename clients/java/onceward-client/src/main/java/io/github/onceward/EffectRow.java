@@ -12,6 +12,13 @@ import java.util.regex.Pattern;
 final class EffectRow {
   private static final String READ = "SELECT result FROM onceward_effects WHERE id = ?";
   private static final String UPDATE = "UPDATE onceward_effects SET result = ? WHERE id = ?";
+  private static final String ROW_HIDDEN =
+      ". If the effect sets search_path or the role, set them first in your own transaction, and"
+          + " call onceIn";
+
+  /** PostgreSQL's SQLSTATEs for a missing table and a missing privilege. */
+  private static final List<String> HIDDEN_TABLE = List.of("42P01", "42501");
+
   private static final String INTO = " INTO onceward_effects (id, result) VALUES ";
 
   /** Returns a row in a transaction that has written something. */
@@ -137,13 +144,15 @@ final class EffectRow {
       }
       return isNew;
     } catch (SQLException e) {
-      throw explained("cannot insert into onceward_effects (create it with Onceward.SCHEMA)", e);
+      String problem = "cannot insert into onceward_effects (create it with Onceward.SCHEMA)";
+      throw explained(problem, e, "");
     }
   }
 
-  private static SQLException explained(String problem, SQLException e) {
+  private static SQLException explained(String problem, SQLException e, String advice) {
     String reason = IN_FAILED_TRANSACTION.equals(e.getSQLState()) ? ABORTED : problem;
-    return new SQLException(reason + ": " + e.getMessage(), e.getSQLState(), e.getErrorCode(), e);
+    String message = reason + ": " + e.getMessage() + advice;
+    return new SQLException(message, e.getSQLState(), e.getErrorCode(), e);
   }
 
   /** Inserts both rows in one round trip. */
@@ -207,11 +216,13 @@ final class EffectRow {
       update.setString(2, id);
       count = update.executeUpdate();
     } catch (SQLException e) {
-      throw explained("cannot save the result in onceward_effects", e);
+      boolean isHidden = e.getSQLState() != null && HIDDEN_TABLE.contains(e.getSQLState());
+      throw explained("cannot save the result in onceward_effects", e, isHidden ? ROW_HIDDEN : "");
     }
     if (count != 1) {
       throw new SQLException(
-          "the effect's row is missing from its transaction: do not roll back inside the effect");
+          "the effect's row is missing from its transaction: do not roll back inside the effect"
+              + ROW_HIDDEN);
     }
   }
 

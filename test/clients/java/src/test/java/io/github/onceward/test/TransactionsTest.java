@@ -22,6 +22,7 @@ import javax.sql.DataSource;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Effects in a database, whose attempts end in all the ways in which they can. */
@@ -99,6 +100,29 @@ class TransactionsTest {
           });
     }
     assertEquals(List.of(true, true, false), answers);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "SET LOCAL search_path = nothing, does not exist",
+    "SET LOCAL ROLE pg_monitor, permission denied",
+    "'CREATE TEMP TABLE onceward_effects (id TEXT, result TEXT)', row is missing"
+  })
+  void anEffectThatHidesItsRowGetsTheWayThatWorks(String sql, String cause) {
+    DataSource postgres = databases().get(0);
+    Effect<String, Exception> effect =
+        attempt ->
+            attempt.inTx(
+                postgres,
+                String.class,
+                tx -> {
+                  try (Statement statement = tx.createStatement()) {
+                    return String.valueOf(statement.execute(sql));
+                  }
+                });
+    String message =
+        assertThrows(Exception.class, () -> run(Servers.keyOf(sql), effect)).toString();
+    assertTrue(message.matches("(?s).*" + cause + ".*sets search_path or the role.*"), message);
   }
 
   @ParameterizedTest
