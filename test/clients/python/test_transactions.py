@@ -200,17 +200,17 @@ def test_a_rollback_inside_in_tx_commits_nothing(once, session, key, rows):
     assert rows() == 0
 
 
-@pytest.mark.parametrize(
-    ("statement", "cause"),
-    [
-        ("SET LOCAL search_path = nothing", "does not exist"),
-        ("SET LOCAL ROLE pg_monitor", "permission denied"),
-        ("CREATE TEMP TABLE onceward_effects (id TEXT, result TEXT)", "row is gone"),
-    ],
-)
-def test_an_effect_that_hides_its_row_gets_the_way_that_works(once, session, key, rows, statement, cause):
+HIDING = {
+    "does not exist": "SET LOCAL search_path = nothing",
+    "permission denied": "SET LOCAL ROLE pg_monitor",
+    "row is gone": "CREATE TEMP TABLE onceward_effects (id TEXT, result TEXT)",
+}
+
+
+@pytest.mark.parametrize("cause", HIDING)
+def test_an_effect_that_hides_its_row_gets_the_way_that_works(once, session, key, rows, cause):
     with pytest.raises(Exception, match=f"(?s){cause}.*sets search_path or the role.*call once_in"):
-        once(lambda: attempt().in_tx(session, lambda: [ask(session, insert(key)), ask(session, statement)]))
+        once(lambda: attempt().in_tx(session, lambda: [ask(session, insert(key)), ask(session, HIDING[cause])]))
     assert rows() == 0
 
 
