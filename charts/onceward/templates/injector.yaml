@@ -31,8 +31,12 @@ metadata:
     app.kubernetes.io/component: injector
 spec:
   replicas: {{ int $injector.replicas }}
-  {{- /* An upgrade needs no delay, and a slower rollout would serve a replaced certificate for longer. */}}
-  {{- if .Release.IsInstall }}
+  {{- /*
+  A slower rollout would serve a replaced certificate for longer. So upgrades have no delay, and neither does
+  `helm template` if it generates a certificate on every run. Its lookups return nothing.
+  */}}
+  {{- $isLive := lookup "admissionregistration.k8s.io/v1" "MutatingWebhookConfiguration" "" "" }}
+  {{- if and .Release.IsInstall (or $isLive (ne $injector.certificate.source "helm")) }}
   # Gives kube-proxy time to route the new Service. Until then, labeled pods are rejected.
   minReadySeconds: 5
   {{- end }}

@@ -93,6 +93,7 @@ describe("mode webhook", () => {
     const output = await cluster.sh(commands("install"));
     expect(output).toMatch(/onceward-test-sidecar[\s\S]*Phase: +Succeeded/);
     expect(output).not.toContain("WARNING");
+    expect(await cluster.sh("kubectl get deployment -n onceward -o yaml")).toContain("minReadySeconds: 5");
   });
 
   it("gives staging and production separate records", async () => {

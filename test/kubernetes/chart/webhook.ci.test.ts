@@ -127,9 +127,12 @@ describe("the injector", () => {
     expect(checksum({})).not.toBe(checksum({ sidecar: { ...SIDECAR, logLevel: "debug" } }));
   });
 
-  it("gives its new Service time to accept connections, but does not delay an upgrade", () => {
-    expect(deployment.spec.minReadySeconds).toBe(5);
-    expect(only(render({}, { isUpgrade: true }), "Deployment").spec).not.toHaveProperty("minReadySeconds");
+  it("gives its new Service time to accept connections, but does not delay a new certificate", () => {
+    const delay = (source: string, options?: RenderOptions) =>
+      only(render({ injector: { certificate: { source } } }, options), "Deployment").spec.minReadySeconds;
+    expect(delay("certManager")).toBe(5);
+    expect(delay("certManager", { isUpgrade: true })).toBeUndefined();
+    expect(delay("helm")).toBeUndefined();
   });
 
   it("keeps serving until it has left its Service", () => {

@@ -110,7 +110,9 @@ export class LocalNode {
       const url = `http://${process?.ready.ops}${local.container(name).readinessProbe.httpGet.path}`;
       await eventually(async () => (await fetch(url)).ok, SOON);
     }
-    await this.#report(object, { phase: "Running", conditions: [{ type: "Ready", status: "True" }] });
+    // A Deployment's `minReadySeconds` counts from this time.
+    const ready = { type: "Ready", status: "True", lastTransitionTime: new Date().toISOString() };
+    await this.#report(object, { phase: "Running", conditions: [ready] });
   }
 
   /** A pod that cannot start stays pending, as with a kubelet. */
