@@ -125,7 +125,10 @@ describe.each(AVAILABLE)("after an upgrade from the TypeScript client of $versio
         return `exports-${file}`;
       });
     const include = [...reexports, "examples", "src/cli", ...publicTests(path, entries)];
-    writeFileSync(join(path, "tsconfig.json"), JSON.stringify({ extends: join(ROOT, "tsconfig.json"), include }));
+    // The release leaves out the examples that need libraries of their own.
+    const { exclude } = JSON.parse(readFileSync(join(tree!.path, "tsconfig.json"), "utf8"));
+    const config = { extends: join(ROOT, "tsconfig.json"), include, exclude };
+    writeFileSync(join(path, "tsconfig.json"), JSON.stringify(config));
     const { status, stdout } = spawnSync(join(ROOT, "node_modules/.bin/tsc"), { cwd: path, encoding: "utf8" });
     expect({ status, stdout }).toEqual({ status: 0, stdout: "" });
   }, 300_000);
