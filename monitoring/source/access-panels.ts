@@ -18,6 +18,10 @@ export const ACCESS: readonly Panel[] = [
         `min by (onceward_inbox_target) (${select("targetCertificateValidity", HERE)})`,
         "target {{onceward_inbox_target}}",
       ),
+      query(
+        `min by (onceward_inbox_target) (${select("targetCertificateLifetime", HERE)})`,
+        "lifetime for target {{onceward_inbox_target}}",
+      ),
     ],
   },
   {

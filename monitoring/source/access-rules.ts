@@ -8,6 +8,8 @@ const VALIDITY = `min ${BY_FILE} (${select("certificateValidity", QUARTER)})`;
 const HOUR = 3600;
 const BY_TARGET = `by (${WORKLOAD}, onceward_inbox_target)`;
 const TARGET_VALIDITY = select("targetCertificateValidity", QUARTER);
+/** Leaves out certificates with a third of their lifetime left. Sidecars before 0.11.0 report none, and stay in. */
+const AGING = `${TARGET_VALIDITY} unless ${TARGET_VALIDITY} >= ${select("targetCertificateLifetime", QUARTER)} / 3`;
 
 /** Failed handshakes are left out, because TCP health checks can cause them. */
 const REASONS = Object.keys(REJECTIONS).filter((reason) => reason !== "handshake");
@@ -55,16 +57,20 @@ export const ACCESS: readonly Rule[] = [
     name: "OncewardTargetCertificateExpiring",
     section: "a-credential-is-rejected-or-expires",
     // A long-lived certificate has a third of its validity of 14 days ago when 7 days are left. A fixed threshold
-    // would always fire for a short-lived one, whose issuer renews it by that third.
-    measure: `min ${BY_TARGET} (${TARGET_VALIDITY}) - max ${BY_TARGET} (max_over_time(${TARGET_VALIDITY}[14d])) / 3`,
+    // would always fire for a short-lived one, whose issuer renews it by that third. Without an aging certificate,
+    // the measure is the validity itself.
+    measure:
+      `(min ${BY_TARGET} (${AGING}) - max ${BY_TARGET} (max_over_time(${TARGET_VALIDITY}[14d])) / 3 ` +
+      `or min ${BY_TARGET} (${TARGET_VALIDITY}))`,
     comparison: "<",
     threshold: 0,
     lasts: "15m",
     severity: "warning",
     summary: "The client certificate for the target {{ $labels.onceward_inbox_target }} expires soon, or has expired",
     remedy:
-      "Less than a third of its longest validity in 14 days is left: 7 days, unless it is short-lived or the metric " +
-      "is new. Replace the file; no restart is needed. If it has expired, redrive the target's dead letters.",
+      "Less than a third of its lifetime is left, and of the longest validity in 14 days. That is 7 days, unless it " +
+      "is short-lived or the metric is new. Replace the file; no restart is needed. If it has expired, " +
+      "redrive the target's dead letters.",
   },
   {
     name: "OncewardReloadFailed",

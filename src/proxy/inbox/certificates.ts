@@ -10,7 +10,10 @@ export function targetCertificates({ deps: { inbox }, secrets }: DispatchContext
   return [...new Set(inbox.sources.flatMap(({ targets }) => targets))].flatMap((target) => {
     const settings = inbox.target(target);
     const cert = settings?.certificate && secrets.tlsOf(settings).cert;
-    return cert ? { target, expiresAt: epochMs(new X509Certificate(cert).validToDate.getTime()) } : [];
+    if (!cert) return [];
+    const { validFromDate, validToDate } = new X509Certificate(cert);
+    const expiresAt = epochMs(validToDate.getTime());
+    return { target, expiresAt, lifetimeMs: expiresAt - validFromDate.getTime() };
   });
 }
 

@@ -91,6 +91,8 @@ it("reports an expired client certificate while its target is idle, until the ad
   expect(await sidecar.check()).toMatchObject({ code: 1 });
   const series = 'onceward_target_certificate_validity_seconds{onceward_inbox_target="ledger"}';
   expect(await validity()).toEqual([expect.stringContaining(`${series} -`)]);
+  const lifetime = /^onceward_target_certificate_lifetime_seconds\{onceward_inbox_target="ledger"\} (\d+)$/m;
+  expect(Number(lifetime.exec(await sidecar.scrape())?.[1])).toBe(366 * 24 * 3600);
 
   await sidecar.client.enqueue("orders", "a", { id: "a" }, { namespace: "shop" });
   const queues = async () => (await sidecar.client.call("InboxService/ListQueues", { namespace: "shop" })).queues;
