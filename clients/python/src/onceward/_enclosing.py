@@ -81,5 +81,5 @@ class Enclosing:
 
     def _clear_earlier_failure(self) -> None:
         for parts in self.parts():
-            if parts.blocked or parts.retryable:
+            if parts.blocked or parts.retryable or parts.errors:
                 parts.note_call(self._settings.begin.address.SerializeToString(), None)

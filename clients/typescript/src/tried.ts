@@ -1,0 +1,27 @@
+/** The result of `tryOnce`. */
+import type { VerdictOutcome } from "./verdict.ts";
+
+interface Reason {
+  /** Why the call has this status. Later versions may add values. */
+  readonly outcome: VerdictOutcome | "resultGone";
+  readonly error?: unknown;
+}
+
+/** How a call of `tryOnce` ended. */
+export type Tried<T> = Reason &
+  (
+    | {
+        /** The effect succeeded. If `error` is set, that success may not be stored, so do not repeat the call. */
+        readonly status: "done";
+        /** Undefined if the outcome is `resultGone`. */
+        readonly result: T | undefined;
+        /** False if this call ran your function. Only for wording: for some keys no call, or two, get false. */
+        readonly replayed: boolean;
+      }
+    /** Repeat the same call after the delay, until a deadline of your own. The effect may have happened. */
+    | { readonly status: "later"; readonly delayMs: number }
+    /** The record is failed, so the effect does not run again. An earlier part or attempt may still have paid. */
+    | { readonly status: "failed" }
+    /** Stop, and have a person check. The effect may have happened, even twice. */
+    | { readonly status: "review" }
+  );
