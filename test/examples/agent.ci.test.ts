@@ -27,15 +27,13 @@ const REACTION_MS = 300;
 vi.setConfig({ maxConcurrency: 12 });
 
 const failure = (text: string): Reply => ({ text, isError: true });
-const LATER = "Call again in a minute with the same order and cents. Do not change them.";
 const INVALID =
   "This call refunded nothing. Call again with the order's id, cents as a positive integer, and a reason.";
 const EARLIER = "An earlier call refunded this. Nothing was refunded again.";
 const REFUSED = failure("This refund was refused. Do not try it again with any arguments. Tell the user.");
-const RUNNING = failure(`This refund may still be running. ${LATER}`);
-const UNCONFIRMED = failure(`This refund is not confirmed, but may have happened. ${LATER}`);
-const UNAVAILABLE = failure(
-  `Refunds are unavailable. This call refunded nothing, but an earlier call may have. ${LATER}`,
+const LATER = failure(
+  "This refund is not confirmed, but may have happened. Call again in a minute with the same order and cents. " +
+    "Do not change them. After 5 calls, stop and tell the user to have it checked.",
 );
 const HELD = failure(
   "This refund may have happened. Do not try it again with any arguments. Tell the user to have it checked.",
@@ -73,11 +71,11 @@ async function start(language: Language, env: Settings["env"] = {}): Promise<Hos
 const keyOf = (order: string) => `alice/${encodeURIComponent(order)}/20`;
 const argumentsFor = (order: string, others: object = {}) => ({ order, cents: 20, reason: "broken", ...others });
 
-/** Calls again while the reply is one of `passing`. On a busy machine, any call can miss the sidecar's deadline. */
-function refund(host: Host, order: string, others: object = {}, passing = [UNAVAILABLE, RUNNING]): Promise<Reply> {
+/** Calls again while the reply says so. On a busy machine, any call can miss the sidecar's deadline. */
+function refund(host: Host, order: string, others: object = {}): Promise<Reply> {
   const attempt = async () => {
     const reply = await host.call(argumentsFor(order, others));
-    return !passing.some(({ text }) => text === reply.text) && reply;
+    return reply.text !== LATER.text && reply;
   };
   return eventually(attempt, { timeout: TEST_MS_MAX / 2 });
 }
@@ -105,7 +103,8 @@ async function expectStored(host: Host, order: string): Promise<void> {
 
 /** Expects an unknown outcome, and then skips the wait for its lease. */
 async function failRefund(host: Host, order: string): Promise<void> {
-  expect(await refund(host, order)).toEqual(UNCONFIRMED);
+  do expect(await host.call(argumentsFor(order))).toEqual(LATER);
+  while (provider.requestsFor(order).length === 0);
   await endLease(address, { operation: "refund", key: keyOf(order) });
 }
 
@@ -160,6 +159,21 @@ describe.concurrent.for(LANGUAGES)("the %s server", { timeout: TEST_MS_MAX }, (l
     expectOneRefund(order, await reply, "Refunded.");
   });
 
+  it("tells the model to have the refund checked after its attempt was fenced", async () => {
+    // With this lease, no renewal comes between the test's steps.
+    const env = { ONCEWARD_STORE: `embedded:${clone.path}/${language}-fenced`, ONCEWARD_LEASE: "30m" };
+    const { listen } = (await startProcess(env)).ready;
+    const [host, order] = [await start(language, { ONCEWARD_ADDRESS: listen }), `${language}-fenced`];
+    const { release, reply } = await beginRefund(host, order);
+    await endLease(listen, { operation: "refund", key: keyOf(order) });
+    await resolve(keyOf(order), "--retry", `--address=${listen}`); // an operator's mistake
+    provider.faults.delete(order);
+    expect((await refund(host, order)).text).toMatch(/^Refunded\./);
+    release();
+    expect(await reply).toEqual(HELD);
+    expect(provider.refundsOf(order)).toHaveLength(2);
+  });
+
   it("refunds once if the provider pays and never responds", async () => {
     const order = `${language}-silent`;
     provider.hold(order);
@@ -170,13 +184,13 @@ describe.concurrent.for(LANGUAGES)("the %s server", { timeout: TEST_MS_MAX }, (l
   it("tells the model to wait while another process runs the refund", async () => {
     const order = `${language}-running`;
     await sidecar.begin({ address: { operation: "refund", key: keyOf(order) }, leaseMs: TEST_MS_MAX });
-    expect(await refund(shared[language], order, {}, [UNAVAILABLE])).toEqual(RUNNING);
+    expect(await shared[language].call(argumentsFor(order))).toEqual(LATER);
     expect(provider.requestsFor(order)).toEqual([]);
   });
 
   it("refunds nothing while the sidecar is unreachable", async () => {
     const [host, order] = [await start(language, { ONCEWARD_ADDRESS: await reserveAddress() }), `${language}-alone`];
-    expect(await host.call(argumentsFor(order))).toEqual(UNAVAILABLE);
+    expect(await host.call(argumentsFor(order))).toEqual(LATER);
     expect(provider.requestsFor(order)).toEqual([]);
   });
 
@@ -287,7 +301,7 @@ describe.concurrent.for(LANGUAGES)("the %s server", { timeout: TEST_MS_MAX }, (l
   it("refunds once when a provider that was down is back", async ({ onTestFinished }) => {
     const [port, order] = [await reservePort(), `${language}-down`];
     const host = await start(language, { PROVIDER_URL: `http://127.0.0.1:${port}/` });
-    expect(await host.call(argumentsFor(order))).toEqual(UNAVAILABLE);
+    expect(await host.call(argumentsFor(order))).toEqual(LATER);
     const late = await startProvider(port);
     onTestFinished(late.close);
     expectOneRefund(order, await refund(host, order), "Refunded.", late);
@@ -329,6 +343,12 @@ describe.concurrent.for(LANGUAGES)("the %s server", { timeout: TEST_MS_MAX }, (l
     });
   });
 
+  it("has the other server's key for an order whose key is hashed", async () => {
+    const order = language + "😀".repeat(42);
+    expectOneRefund(order, await refund(shared[language], order), "Refunded.");
+    expectOneRefund(order, await refund(shared[other], order), EARLIER);
+  });
+
   it.for<[string, object]>([
     ...["20", true, null, 20.5, 0, -20, 2 ** 53, [20]].map((cents): [string, object] => [
       `${JSON.stringify(cents)} as cents`,
@@ -338,8 +358,6 @@ describe.concurrent.for(LANGUAGES)("the %s server", { timeout: TEST_MS_MAX }, (l
     ["no reason", { reason: undefined }],
     ["an empty order", { order: "" }],
     ["a number as the order", { order: 17 }],
-    ["513 bytes of key", { order: "x".repeat(513 - "alice//20".length) }],
-    ["a short order with a long encoding", { order: "😀".repeat(42) }],
   ])("rejects %s, and tells the model how to call", async ([name, changed]) => {
     const args = argumentsFor(`${language} ${name}`, changed);
     expect(await shared[language].call(args)).toEqual(failure(expect.stringContaining(INVALID)));
@@ -358,7 +376,7 @@ describe.concurrent("the example", { timeout: PYTHON_MS_MAX }, () => {
     // As the model would, repeat a call that has missed the sidecar's deadline on a busy machine.
     const patient = script.replace(/^examples.*/gm, "$& || $& || $&");
     const printed = await follow(patient, `http://127.0.0.1:${PORT}`);
-    expect(printed.replaceAll(`${UNAVAILABLE.text}\n`, "")).toBe(shown);
+    expect(printed.replaceAll(`${LATER.text}\n`, "")).toBe(shown);
     demo.signal("SIGTERM");
     await demo.exited;
     expect(demo.stdout().match(/^re_.*/gm)).toEqual(["re_1: refunded 2000 cents of A-17"]);

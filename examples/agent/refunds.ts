@@ -1,0 +1,40 @@
+/** The effect and its `ask`, for the provider at PROVIDER_URL. The server, and the manual's tool and job, use them. */
+import { z } from "zod";
+import { Fatal, type OnceAttempt, Retryable } from "../../clients/typescript/src/index.ts";
+
+const env = z.object({ PROVIDER_URL: z.url({ protocol: /^https?$/ }) }).parse(process.env);
+
+const PROVIDER_TIMEOUT_MS = 20_000;
+/** After these errors, the provider has certainly received nothing. */
+const NOT_CONNECTED = ["ECONNREFUSED", "ENOTFOUND", "EAI_AGAIN", "UND_ERR_CONNECT_TIMEOUT"];
+
+export const Refund = z.object({ id: z.string() });
+type Refund = z.infer<typeof Refund>;
+
+/** It does not get the caller's signal, because a cancellation must not interrupt a refund. */
+async function callProvider(path: string, request?: RequestInit): Promise<unknown> {
+  const signal = AbortSignal.timeout(PROVIDER_TIMEOUT_MS);
+  const url = env.PROVIDER_URL.replace(/\/$/, "") + path;
+  const response = await fetch(url, { ...request, signal, redirect: "error" }).catch((error) => {
+    throw NOT_CONNECTED.includes(error.cause?.code) ? new Retryable("the provider is unreachable") : error;
+  });
+  if (response.status === 402) throw new Fatal("the provider refused the refund");
+  if (!response.ok) throw new Error(`the provider responded with ${response.status}`);
+  return response.json();
+}
+
+/** Returns the effect that refunds this amount. */
+export function sendRefund(order: string, cents: number): (attempt: OnceAttempt) => Promise<Refund> {
+  return async (attempt) => {
+    const body = JSON.stringify({ order, cents, reference: attempt.downstreamKeyOf("refund") });
+    const headers = { "content-type": "application/json" };
+    return Refund.parse(await callProvider("/refunds", { method: "POST", headers, body }));
+  };
+}
+
+/** Finding nothing keeps the key held, because the request may still arrive. */
+export async function findRefund(attempt: OnceAttempt): Promise<{ happened: true; result: Refund } | undefined> {
+  const found = await callProvider(`/refunds?reference=${attempt.downstreamKeyOf("refund")}`);
+  const [result] = Refund.array().parse(found);
+  return result && { happened: true, result };
+}
