@@ -33,8 +33,10 @@ describe("everything in Python", () => {
     "examples/python/payments.py",
     "examples/queues/sqs.py",
     "examples/redrive",
+    "test/clients/python/tried_types.py",
     "test/clients/python",
     "test/docs/agents",
+    "test/docs/tools-and-jobs",
     "test/queues/kafka",
     ...globSync("test/contract/*.py", { cwd: ROOT }),
   ];
@@ -47,6 +49,6 @@ describe("everything in Python", () => {
 
   it("has its types in order for mypy", { timeout: PYTHON_MS_MAX }, async () => {
     const args = ["--config-file=clients/python/pyproject.toml", "--cache-dir=/dev/null"];
-    await execute({ env: { MYPYPATH: CLIENT.PYTHONPATH } }, python, "-m", "mypy", ...args, ...PLACES.slice(0, 5));
+    await execute({ env: { MYPYPATH: CLIENT.PYTHONPATH } }, python, "-m", "mypy", ...args, ...PLACES.slice(0, 6));
   });
 });
