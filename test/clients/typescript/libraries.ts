@@ -1,6 +1,6 @@
-/** Installs the package in libraries/ into the tests' cache. It is too large for the root `npm ci`. */
+/** Installs a package such as libraries/ into the tests' cache. It is too large for the root `npm ci`. */
 import { hash } from "node:crypto";
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { CACHE, makeOnce } from "../../../scripts/support/cache.ts";
 import { ROOT, run } from "../../../scripts/support/run.ts";
@@ -25,25 +25,36 @@ export function runIn(cwd: string, command: string, ...args: string[]): void {
   if (!ok) throw new Error(`${command} ${args.join(" ")} failed:\n${output}`);
 }
 
-async function install(): Promise<string> {
-  const id = hash("sha256", INSTALLED.map((name) => readFileSync(join(SOURCE, name), "utf8")).join());
+/** `generate` runs in the new installation. */
+async function install(source: string, generate: (folder: string) => void): Promise<string> {
+  const files = INSTALLED.filter((name) => existsSync(join(source, name)));
+  const id = hash("sha256", files.map((name) => readFileSync(join(source, name), "utf8")).join());
   const folder = join(CACHE, `node-${id.slice(0, 16)}`);
   await makeOnce(folder, (fresh) => {
-    for (const name of INSTALLED) cpSync(join(SOURCE, name), join(fresh, name));
+    for (const name of files) cpSync(join(source, name), join(fresh, name));
     runIn(fresh, "npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--no-update-notifier");
-    const schema = readFileSync(join(SOURCE, "schema.prisma"), "utf8");
-    for (const provider of ["postgresql", "mysql"]) {
-      writeFileSync(join(fresh, "schema.prisma"), schema.replaceAll("postgresql", provider));
-      runIn(fresh, "node_modules/.bin/prisma", "generate", "--no-hints");
-    }
+    generate(fresh);
   });
   return folder;
 }
 
-/** A copy of libraries/ that can import the libraries, Prisma's clients in its parent, and a build of the client. */
-export async function openLibraries() {
-  const path = mkdtempSync(join(await install(), "run-"));
-  cpSync(SOURCE, path, { recursive: true, filter: (file) => !INSTALLED.some((name) => file.endsWith(name)) });
+function generatePrismaClients(folder: string): void {
+  const schema = readFileSync(join(SOURCE, "schema.prisma"), "utf8");
+  for (const provider of ["postgresql", "mysql"]) {
+    writeFileSync(join(folder, "schema.prisma"), schema.replaceAll("postgresql", provider));
+    runIn(folder, "node_modules/.bin/prisma", "generate", "--no-hints");
+  }
+}
+
+/** A copy of libraries/ that can also import Prisma's clients, from its parent. */
+export function openLibraries() {
+  return openPackage(SOURCE, generatePrismaClients);
+}
+
+/** A copy of the package in `source` that can import its libraries, and a build of the client. */
+export async function openPackage(source: string, generate: (folder: string) => void = () => {}) {
+  const path = mkdtempSync(join(await install(source, generate), "run-"));
+  cpSync(source, path, { recursive: true, filter: (file) => !INSTALLED.some((name) => file.endsWith(name)) });
   const client = join(path, "node_modules/@onceward/client");
   cpSync(join(ROOT, "clients/typescript/package.json"), join(client, "package.json"));
   runIn(ROOT, "tsc", "-p", "clients/typescript", "--noCheck", "--outDir", join(client, "dist"));
