@@ -14,7 +14,7 @@ export interface LongPart {
 export const LONG_PARTS: Readonly<Record<string, LongPart>> = {
   kubernetes: { paths: ["test/kubernetes/admission/", "test/kubernetes/image/"], image: "both" },
   cluster: { paths: ["test/kubernetes/cluster/"], image: "own" },
-  clients: { paths: ["test/clients/", "test/package/", "test/docs/agents/"] },
+  clients: { paths: ["test/clients/", "test/package/", "test/docs/agents/", "test/docs/tools-and-jobs/"] },
   checkout: { paths: ["test/checkout/"] },
   brokers: { paths: ["test/queues/"] },
   versions: {

@@ -53,5 +53,10 @@ export function treeOf({ commit }: Pick<Release, "commit">): { readonly path: st
   return { path };
 }
 
+/** A page of the manual at that commit, which must exist. The trees have no `docs/`. */
+export function pageAt(commit: string, path: string): string {
+  return execFileSync("git", ["show", `${commit}:${path}`], { cwd: ROOT, encoding: "utf8" });
+}
+
 // scripts/verify.ts runs this file before the tests start.
 if (import.meta.main) for (const release of RELEASES) treeOf(release);

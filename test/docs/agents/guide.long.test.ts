@@ -1,10 +1,11 @@
 /** Runs the code of docs/agents.md in LangGraph and on a Temporal server. The cases are in the Python files here. */
-import { readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { ensureTemporal } from "../../../scripts/support/temporal.ts";
 import { testFilesIn } from "../../clients/python/files.ts";
 import { CLIENT, execute, PYTHON_MS_MAX, pythonFor } from "../../clients/python/python.ts";
+import { pageAt, treeOf } from "../../contract/tree.ts";
 import { eventually } from "../../support/eventually.ts";
 import { reserveAddress, reservePort } from "../../support/ports.ts";
 import { COMPILE_CACHE, MAIN } from "../../support/program.ts";
@@ -12,7 +13,10 @@ import { freshFolder, killAll, spawnSidecar, startProcess } from "../../support/
 import { blockOf, page } from "../followed.ts";
 
 const PAGE = page("docs/agents.md");
-const FILES = ["effects.py", "provider.py", "agent.py", "refunds.py"];
+const FILES = ["effects.py", "agent.py", "refunds.py"];
+const COMMANDS = ["inspect", "resolve", "forget"];
+/** The guide of 0.10.0 had its own `run_once` and `key_of`, which users have copied. */
+const COPIED = "df2405bc";
 const REQUIREMENTS = readFileSync(join(import.meta.dirname, "requirements.txt"), "utf8").match(/^\w\S+/gm) ?? [];
 const NO_TELEMETRY = {
   LANGSMITH_TRACING: "false",
@@ -48,20 +52,34 @@ async function startTemporal(program: string): Promise<string> {
   return address;
 }
 
+/** Returns a new folder with these files of the page, and its commands. */
+function writeBlocks(name: string, text: string, files: readonly string[]): string {
+  const path = join(folder.path, name);
+  mkdirSync(path);
+  for (const block of [...files, ...COMMANDS]) writeFileSync(join(path, block), blockOf(text, block));
+  return path;
+}
+
+/** Unlike `execute`, this passes on none of the machine's variables, such as a proxy or a tracing key. */
+async function runPytest(file: string, others: Record<string, string> = {}) {
+  const options = [`--basetemp=${join(folder.path, "pytest")}`, "--tb=short"];
+  const pytest = spawnSidecar({ ...env, ...others }, [python, "-m", "pytest", ...options, file]);
+  const { code } = await pytest.exited;
+  return { code, output: pytest.stdout() + pytest.stderr() };
+}
+
 beforeAll(async () => {
   python = await pythonFor(...REQUIREMENTS);
   const temporal = await ensureTemporal();
   const clockFile = join(folder.path, "clock");
   const closed = await reserveAddress();
-  for (const name of [...FILES, "inspect", "resolve", "forget"])
-    writeFileSync(join(folder.path, name), blockOf(PAGE, name));
   env = {
     ...CLIENT,
     ...NO_TELEMETRY,
     LANGSMITH_ENDPOINT: `http://${closed}`,
     PYTHONDONTWRITEBYTECODE: "1",
     ONCEWARD_ADDRESS: await startSidecar(clockFile),
-    TEST_BLOCKS: folder.path,
+    TEST_BLOCKS: writeBlocks("today", PAGE, FILES),
     TEST_CLOCK_FILE: clockFile,
     TEST_CLOSED_ADDRESS: closed,
     TEST_NODE: process.execPath,
@@ -78,19 +96,16 @@ afterAll(async () => {
 
 describe("the guide for agent tools and workflow activities", { timeout: PYTHON_MS_MAX }, () => {
   it.each(testFilesIn(import.meta.dirname))("passes %s", async (file) => {
-    // Unlike `execute`, this passes on none of the machine's variables, such as a proxy or a tracing key.
-    const options = [`--basetemp=${join(folder.path, "pytest")}`, "--tb=short"];
-    const pytest = spawnSidecar(env, [python, "-m", "pytest", ...options, join(import.meta.dirname, file)]);
-    const { code } = await pytest.exited;
-    expect(code, pytest.stdout() + pytest.stderr()).toBe(0);
-    expect(pytest.stdout()).toMatch(/= \d+ passed in /);
+    const { code, output } = await runPytest(join(import.meta.dirname, file));
+    expect(code, output).toBe(0);
+    expect(output).toMatch(/= \d+ passed in /);
   });
 
   it("has code that passes ruff", async () => {
     const args = [
       "--no-cache",
       "--config=clients/python/pyproject.toml",
-      ...FILES.map((name) => join(folder.path, name)),
+      ...FILES.map((name) => join(folder.path, "today", name)),
     ];
     await execute({}, python, "-m", "ruff", "format", "--diff", ...args);
     await execute({}, python, "-m", "ruff", "check", ...args);
@@ -98,5 +113,30 @@ describe("the guide for agent tools and workflow activities", { timeout: PYTHON_
 
   it("names the versions that are tested", () => {
     for (const pin of REQUIREMENTS.slice(0, 3)) expect(PAGE.toLowerCase()).toContain(pin.replace("==", " "));
+  });
+});
+
+const released = treeOf({ commit: COPIED });
+
+describe.skipIf(released === undefined)("the 0.10.0 guide from git's history", { timeout: PYTHON_MS_MAX }, () => {
+  let TEST_BLOCKS = "";
+
+  beforeAll(() => {
+    TEST_BLOCKS = writeBlocks("copied", pageAt(COPIED, "docs/agents.md"), [...FILES, "provider.py"]);
+  });
+
+  it.each(["test_effects.py", "test_tool.py", "test_activity.py"])(
+    "passes its %s with today's client",
+    async (file) => {
+      const { code, output } = await runPytest(join(released!.path, "test/docs/agents", file), { TEST_BLOCKS });
+      expect(code, output).toBe(0);
+      expect(output).toMatch(/= \d+ passed in /);
+    },
+  );
+
+  it("stores results that today's code replays, so switching refunds nothing again", async () => {
+    const { code, output } = await runPytest(join(import.meta.dirname, "switching.py"), { TEST_COPIED: TEST_BLOCKS });
+    expect(code, output).toBe(0);
+    expect(output).toMatch(/= \d+ passed in /);
   });
 });

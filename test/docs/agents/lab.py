@@ -24,11 +24,18 @@ from onceward.v1.idempotency_pb2_grpc import IdempotencyServiceStub
 from onceward.v1.types_pb2 import Record, RecordAddress
 
 BLOCKS = Path(os.environ["TEST_BLOCKS"])
-MODULES = ("effects", "provider", "agent", "refunds")
+MODULES = ("effects", "agent", "refunds")
 WAIT_SECONDS_MAX = 120
 """Only ends a test that hangs."""
 
-UNPROTECTED = ("    ran = False\n", "    return await effect(*args), True\n    ran = False\n")
+UNPROTECTED = (
+    "def reference()",
+    """from types import SimpleNamespace
+async def unprotected(operation, key, effect, *args, **options):
+    return SimpleNamespace(status=onceward.Status.DONE, result=await effect(*args), replayed=False, error=None)
+client.try_once = unprotected
+def reference()""",
+)
 NO_ATTEMPT = ('onceward.attempt().downstream_key_of("refund")', '"none"')
 WITHOUT_ONCE = (UNPROTECTED, NO_ATTEMPT)
 """The edits of a control, which calls the provider directly."""
@@ -173,8 +180,7 @@ class Lab:
         self.provider.responds.set()
         if effects := sys.modules.get("effects"):
             await effects.client.close()
-        if provider := sys.modules.get("provider"):
-            await provider.http.aclose()
+            await effects.http.aclose()
         for name in MODULES:
             sys.modules.pop(name, None)
         self.provider.shutdown()

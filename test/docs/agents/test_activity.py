@@ -53,18 +53,18 @@ class Shop:
         return (await self.handle.describe()).raw_description.pending_activities
 
     async def until_retried(self):
-        """Waits for an attempt that has failed with UNKNOWN and is retried, and returns its failure."""
+        """Waits for an attempt that has failed with REVIEW and is retried, and returns its failure."""
 
         async def failures():
             last = [one.last_failure for one in await self.pending()]
-            return [failure for failure in last if failure.application_failure_info.type == "UNKNOWN"]
+            return [failure for failure in last if failure.application_failure_info.type == "REVIEW"]
 
         return (await eventually(failures))[0]
 
     async def hold(self, fault="lose response"):
         """Holds the key before a workflow starts, so that no deadline depends on the speed of a first attempt."""
         self.lab.provider.next_fault, self.lab.provider.has_lookup = fault, False
-        with pytest.raises(Exception, match="UNKNOWN"):
+        with pytest.raises(Exception, match="LATER"):
             await importlib.import_module("refunds").refund(self.lab.user, "r-1", "A-17", 2000)
         self.lab.end_lease(self.key)
 
@@ -121,14 +121,15 @@ async def test_a_worker_is_killed_during_the_refund(lab, shop, edits):
     assert len(lab.provider.refunds) > 1 if edits else len(lab.provider.refunds) == 1
 
 
-async def test_a_held_activity_continues_after_the_pages_commands(lab, shop):
-    lab.load("refunds")
+@pytest.mark.parametrize("edits", [(), [(", ask=find_refund)\n    if tried.status", ")\n    if tried.status")]])
+async def test_a_held_activity_continues_after_the_pages_commands(lab, shop, edits):
+    lab.load("refunds", *edits)
     lab.provider.next_fault, lab.provider.has_lookup = "lose response", False
     await shop.start_worker()
     await shop.start()
     await eventually(lambda: (record := lab.record(shop.key)) and record.checkpoint.name)  # The effect has failed.
     lab.end_lease(shop.key)
-    assert (await shop.until_retried()).message == f"refund {shop.key}"
+    assert (await shop.until_retried()).message.startswith(f"refund {shop.key}: ")
     reference = await lab.resolve(shop.key)
     assert await shop.result() == FIRST
     assert [refund["reference"] for refund in lab.provider.refunds] == [reference]
@@ -173,7 +174,7 @@ async def test_a_reused_id_needs_a_review_only_if_its_amount_differs(lab, shop):
         await shop.start(cents)
         assert await shop.result() == FIRST
     await shop.start(21)
-    assert (await shop.failure()).cause.type == "NEEDS_REVIEW"
+    assert (await shop.failure()).cause.type == "REVIEW"
     assert len(lab.provider.refunds) == 1
 
 
@@ -196,7 +197,7 @@ async def test_a_held_activity_stops_at_its_deadline(lab, shop, flags):
     await shop.start_worker(*flags)
     await shop.start()
     failure = await shop.failure()
-    assert isinstance(failure.cause, exceptions.TimeoutError) or failure.cause.type == "UNKNOWN"
+    assert isinstance(failure.cause, exceptions.TimeoutError) or failure.cause.type == "REVIEW"
     assert not await shop.pending()
     assert len(lab.provider.refunds) == 1
 

@@ -9,12 +9,21 @@ from langgraph.checkpoint.memory import InMemorySaver
 from langgraph.checkpoint.sqlite.aio import AsyncSqliteSaver
 from scripted import Chat
 
+from onceward import Status
 from onceward.v1.types_pb2 import Record
 
 DONE = "Done: {'id': 're_1'}"
-REPLAY = "An earlier call did this, and it was not repeated: {'id': 're_1'}"
+REPLAY = "Already done, and not repeated: {'id': 're_1'}"
+LATER = (
+    "This may have happened. Call again in a minute with the same arguments. "
+    "After 5 calls, tell the user that a person must check."
+)
+REVIEW = (
+    "This may have happened. Do not try again, with these or any other arguments, "
+    "and tell the user that a person must check."
+)
 CALL_ID_AS_KEY = ("key_of(runtime.context.user, order, cents)", "runtime.tool_call_id")
-INTERRUPT_AFTER = ('    return f"Done', '    interrupt("Send a mail too?")\n    return f"Done')
+INTERRUPT_AFTER = ('    return f"Already', '    interrupt("Send a mail too?")\n    return f"Already')
 RETRY_MIDDLEWARE = (
     ("import create_agent", "import create_agent, middleware"),
     (
@@ -56,7 +65,7 @@ async def test_one_turn_has_several_calls(lab):
 async def test_the_lookup_recovers_a_lost_response(lab):
     chat = chat_of(lab)
     lab.provider.next_fault = "lose response"
-    assert (await chat.refund()).status == "error"
+    assert (await chat.refund()).content == LATER
     lab.end_lease(key_of(lab))
     assert (await chat.refund()).content == REPLAY
     assert len(lab.provider.refunds) == 1
@@ -104,7 +113,7 @@ async def test_without_detached_a_timeout_holds_the_key(lab):
     await asyncio.wait([await cancel_during_refund(lab, chat)])
     await eventually(lambda: "CancelledError" in lab.record(key_of(lab)).checkpoint.name)
     lab.end_lease(key_of(lab))
-    assert (await chat.refund()).content.startswith("This may have happened.")
+    assert (await chat.refund()).content == REVIEW
 
 
 @pytest.mark.parametrize(("edits", "refunds"), [((), 1), (WITHOUT_ONCE, 2)])
@@ -121,18 +130,16 @@ async def test_a_killed_agent_continues_from_its_checkpoint(lab, edits, refunds)
     assert len(lab.provider.refunds) == refunds
 
 
-@pytest.mark.parametrize("edits", [(), RETRY_MIDDLEWARE, [("cents, ask=find_refund", "cents")]])
-async def test_an_unknown_outcome_forbids_retries_until_an_operator_resolves_it(lab, edits):
+@pytest.mark.parametrize(
+    ("edits", "advice"), [((), LATER), (RETRY_MIDDLEWARE, LATER), ([("cents, ask=find_refund", "cents")], REVIEW)]
+)
+async def test_an_unknown_outcome_forbids_retries_until_an_operator_resolves_it(lab, edits, advice):
     chat = chat_of(lab, *edits)
     lab.provider.next_fault, lab.provider.has_lookup = "lose response", False
     first = await chat.refund()
     lab.end_lease(key_of(lab))
-    for message in (first, await chat.refund()):
-        assert message.status == "error"
-        assert message.content == (
-            "This may have happened. Do not try again, with these or any other arguments. "
-            "Tell the user that a person must check."
-        )
+    second = await chat.refund()
+    assert [(one.status, one.content) for one in (first, second)] == [("error", advice), ("error", REVIEW)]
     await lab.resolve(key_of(lab))
     assert (await chat.refund()).content == REPLAY
     assert len(lab.provider.refunds) == 1
@@ -159,7 +166,7 @@ async def test_nothing_runs_while_the_sidecar_is_unreachable(lab, monkeypatch):
     monkeypatch.setenv("ONCEWARD_ADDRESS", os.environ["TEST_CLOSED_ADDRESS"])
     message = await chat_of(lab).refund()
     assert message.status == "error"
-    assert message.content.startswith("A service is unavailable")
+    assert message.content == LATER
     assert lab.provider.refunds == []
 
 
@@ -179,4 +186,4 @@ async def test_a_call_that_is_not_approved_leaves_no_record(lab):
 
 async def test_each_status_has_a_text(lab):
     page = lab.load("agent")
-    assert set(page.ADVICE) == {*lab.load("effects").STATUS_OF_OUTCOME.values(), "NEEDS_REVIEW"}
+    assert set(page.ADVICE) == set(Status) - {Status.DONE}

@@ -78,9 +78,11 @@ export const ELSEWHERE: Readonly<Record<string, readonly [test: string, blocks: 
   "docs/reference/guarded-receiver.md#the-handler": ["test/docs/receiver/trial.ci.test.ts", 1],
   "docs/reference/guarded-receiver.md#a-middleware-instead-of-the-guard": ["test/docs/receiver/trial.ci.test.ts", 1],
 
-  // Code that LangGraph or Temporal runs again. Its test runs the block's text in both, with timeouts and kills.
-  "docs/agents.md#the-shared-code": ["test/docs/agents/guide.long.test.ts", 1],
+  // Code that an agent framework, Temporal or BullMQ runs again. Its test runs the block's text there, with kills.
+  "docs/agents.md#a-langgraph-tool": ["test/docs/agents/guide.long.test.ts", 1],
   "docs/agents.md#a-temporal-activity": ["test/docs/agents/guide.long.test.ts", 1],
+  "docs/agents.md#an-ai-sdk-tool": ["test/docs/tools-and-jobs/recipes.long.test.ts", 1],
+  "docs/queues.md#job-queues": ["test/docs/tools-and-jobs/recipes.long.test.ts", 1],
 
   // An insert into the outbox. Its test runs the block's text, and counts rows and deliveries.
   "docs/workflows.md#publishing-an-event": ["test/docs/outbox.ci.test.ts", 3],

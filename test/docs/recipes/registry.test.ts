@@ -11,7 +11,7 @@ import { ELSEWHERE, NO_EFFECT } from "./elsewhere.ts";
 const NOT_CODE = new Set(["json", "text", "mermaid", "ini", "xml", "properties"]);
 /** A call that runs or guards an effect, in any client's spelling, or a statement that writes. */
 const CODE_WRITES = [
-  /\b(once|once_?in|(run_?|consume_)?in_?tx|first_?time|handle|step|consume|enqueue) *[(<[]/i,
+  /\b((try_?)?once|once_?in|(run_?|consume_)?in_?tx|first_?time|handle|step|consume|enqueue) *[(<[]/i,
   /\b(advance|acquire|lease|run|resolve|begin) *[(<[]/i,
   /@(\w+\.)?(once|idempotent)|idempotency_?key|middleware|interceptor/i,
   /\b(insert|update|delete|merge|replace) /i,
@@ -52,6 +52,7 @@ it("names only tests that exist", () => {
 
 it.each([
   ["js", 'await onceward.once("charge", order.id, charge);'],
+  ["ts", 'await tryOnce(onceward, "charge", order.id, charge);'],
   ["python", '@client.once("charge", key=lambda order: order)'],
   ["go", "onceward.Once[Receipt](ctx, client, operation, key, charge)"],
   ["ruby", 'db.exec("update accounts set cents = 0")'],

@@ -1,4 +1,4 @@
-/** A payment provider that deduplicates nothing. A test chooses its fault for each order. */
+/** A payment provider that deduplicates only by `Idempotency-Key`. A test chooses its fault for each order. */
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { json } from "node:stream/consumers";
@@ -22,7 +22,7 @@ export type Provider = Awaited<ReturnType<typeof startProvider>>;
 
 export async function startProvider(port = 0) {
   const requests: Refund[] = [];
-  const paid: (Refund & { id: string })[] = [];
+  const paid: (Refund & { id: string; key: unknown })[] = [];
   const lookups: (string | null)[] = [];
   const faults = new Map<string, Fault>();
 
@@ -36,8 +36,11 @@ export async function startProvider(port = 0) {
     }
     const refund = (await json(request)) as Refund;
     const { pays = true, until, status = 200 } = faults.get(refund.order) ?? {};
-    const id = `re_${requests.push(refund)}`;
-    if (pays) paid.push({ ...refund, id });
+    requests.push(refund);
+    const key = request.headers["idempotency-key"];
+    const earlier = key === undefined ? undefined : paid.find((one) => one.key === key);
+    const id = earlier?.id ?? `re_${requests.length}`;
+    if (pays && earlier === undefined) paid.push({ ...refund, id, key });
     await until;
     if (status === "disconnect") return response.destroy();
     // A redirect leads back here, so a client that follows it pays again.
