@@ -50,7 +50,8 @@ function promotedBy(map: string): number {
     gc(); // from here on the table is old
     console.log("BEGUN");
     await work(20_000);`;
-  const flags = ["--expose-gc", "--trace-gc-nvp", "--max-semi-space-size=1"];
+  // The large old space prevents full collections, whose timing would change the result.
+  const flags = ["--expose-gc", "--trace-gc-nvp", "--max-semi-space-size=1", "--initial-old-space-size=512"];
   const said = execFileSync(process.execPath, [...flags, "--input-type=module", "--eval", program], {
     encoding: "utf8",
     timeout: PROGRAM_MS_MAX,
