@@ -19,6 +19,7 @@ SHORT_DEADLINE = ("timedelta(days=25)", "timedelta(seconds=4)")
 NO_DEADLINE = ("schedule_to_close_timeout=timedelta(days=25),", "")
 RUN_ID_AS_KEY = ("key_of(user, refund_id)", "activity.info().workflow_run_id")
 UUID_AS_ID = ("args=[user, refund_id,", "args=[user, str(workflow.uuid4()),")
+FLOAT_IN_FINGERPRINT = ("fingerprint=request", "fingerprint=[order, cents / 100]")
 
 
 class Shop:
@@ -165,6 +166,17 @@ async def test_a_refusal_is_not_retried(lab, shop):
     await shop.start()
     assert (await shop.failure()).cause.type == "FAILED"
     assert lab.provider.refusals == 1
+
+
+async def test_an_invalid_call_is_not_retried(lab, shop):
+    lab.load("refunds", FLOAT_IN_FINGERPRINT)
+    await shop.start_worker()
+    await shop.start(2050)
+    failure = await shop.failure()
+    assert failure.retry_state is exceptions.RetryState.NON_RETRYABLE_FAILURE
+    assert failure.cause.type == "NotRun"
+    assert "fingerprint" in failure.cause.message
+    assert lab.provider.refunds == []
 
 
 async def test_a_reused_id_needs_a_review_only_if_its_amount_differs(lab, shop):

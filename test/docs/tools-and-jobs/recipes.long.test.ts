@@ -1,4 +1,5 @@
 /** The tool for the AI SDK and the jobs for BullMQ and Celery, with the real libraries and their default timers. */
+import { renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, type TestContext, vi } from "vitest";
 import { LIBRARIES_MS_MAX, runIn } from "../../clients/typescript/libraries.ts";
@@ -6,6 +7,7 @@ import { DAY } from "../../support/commands.ts";
 import { eventually } from "../../support/eventually.ts";
 import { openClient } from "../../support/grpc.ts";
 import { reserveAddress } from "../../support/ports.ts";
+import { COMPILE_CACHE } from "../../support/program.ts";
 import { freshFolder, startProcess } from "../../support/sidecar.ts";
 import { page, ROOT } from "../followed.ts";
 import { CELERY_RECIPE, type Lab, openLab, RECIPES, type Recipe } from "./lab.ts";
@@ -28,6 +30,19 @@ let orders = 0;
 
 function startSidecar(store: string, env: Record<string, string> = {}) {
   return startProcess({ ONCEWARD_STORE: `embedded:${join(folder.path, store)}`, ...env });
+}
+
+/** Starts a sidecar whose clock a test can set ahead. */
+async function startSidecarWithClock(store: string) {
+  const CLOCK_FILE = join(folder.path, `${store}.clock`);
+  function setAhead(ms: number): void {
+    writeFileSync(`${CLOCK_FILE}.next`, String(ms));
+    renameSync(`${CLOCK_FILE}.next`, CLOCK_FILE);
+  }
+  setAhead(0);
+  const clock = JSON.stringify(join(import.meta.dirname, "../receiver/shared-clock.cjs"));
+  const NODE_OPTIONS = `${COMPILE_CACHE.NODE_OPTIONS} --require=${clock}`;
+  return { sidecar: (await startSidecar(store, { CLOCK_FILE, NODE_OPTIONS })).ready.listen, setAhead };
 }
 
 interface Setup {
@@ -168,7 +183,18 @@ describe.concurrent("the tool for the AI SDK", () => {
 });
 
 describe.concurrent("a BullMQ job", () => {
-  const addedAgo = (ms: number) => JSON.stringify({ timestamp: Date.now() - ms, attempts: 3 });
+  const addedAgo = (ms: number, delay?: number) => JSON.stringify({ timestamp: Date.now() - ms, delay, attempts: 3 });
+
+  it("does not wait behind jobs whose key is in progress", async (test) => {
+    const run = start("BullMQ", test, { workerArgs: ["serial"] });
+    await occupy("refund", `alice/${run.order}`);
+    void run.call(8);
+    await until(() => run.tries().length > 0);
+    const started = performance.now();
+    expectOneRefund(run, await run.call(1, "{}", `${run.order}-healthy`));
+    // With the default wait, each of the 8 jobs would block the worker for 10 s.
+    expect(performance.now() - started).toBeLessThan(60_000);
+  });
 
   it("stops retrying at its deadline", async (test) => {
     const run = start("BullMQ", test);
@@ -182,6 +208,33 @@ describe.concurrent("a BullMQ job", () => {
     expect(await run.call(1, addedAgo(26 * DAY))).toEqual(failure("the deadline has passed"));
     expect(lab.provider.requestsFor(run.order)).toEqual([]);
     expectOneRefund(run, await run.call(1, addedAgo(24 * DAY)));
+  });
+
+  it("runs and retries after a delay of 26 days", async (test) => {
+    const run = start("BullMQ", test);
+    lab.provider.faults.set(run.order, { status: "disconnect" });
+    expectOneRefund(run, await run.call(1, addedAgo(26 * DAY, 26 * DAY)));
+    expect(run.tries().length).toBeGreaterThan(1);
+  });
+
+  it("does not run 26 days after its delay has ended", async (test) => {
+    const run = start("BullMQ", test);
+    expect(await run.call(1, addedAgo(52 * DAY, 26 * DAY))).toEqual(failure("the deadline has passed"));
+    expect(lab.provider.requestsFor(run.order)).toEqual([]);
+  });
+
+  it("has a hold that expires about 5 days after the deadline, as the page warns", async (test) => {
+    expect(page("docs/queues.md")).toContain("only about 5 of the hold's 30 days may be left");
+    const { sidecar, setAhead } = await startSidecarWithClock("hold");
+    const run = start("BullMQ", test, { sidecar });
+    lab.provider.faults.set(run.order, { pays: false, status: 500 });
+    expect(await run.call()).toEqual(failure("review"));
+    lab.provider.faults.delete(run.order);
+    setAhead(29 * DAY);
+    expect(await run.call()).toEqual(failure("review"));
+    setAhead(31 * DAY);
+    expectOneRefund(run, await run.call());
+    expect(lab.provider.requestsFor(run.order)).toHaveLength(2);
   });
 
   it("fails with plain once after a lost response, although it has paid", async (test) => {
@@ -214,12 +267,26 @@ describe.concurrent("a Celery task", () => {
     expect(await run.call(1, SOFT_LIMIT)).toEqual(failure("SoftTimeLimitExceeded"));
   });
 
-  it("stops retrying at its deadline", async (test) => {
-    const celeryRecipe = CELERY_RECIPE.replace("expires=25 * 86_400", "expires=30");
-    const run = start("Celery", test, { celeryRecipe });
-    await occupy("charge", run.order);
-    expect(await run.call()).toEqual(failure("expired"));
-    expect(lab.provider.requestsFor(run.order)).toEqual([]);
+  it("runs after a countdown of 26 days", async (test) => {
+    const run = start("Celery", test);
+    expectOneRefund(run, await run.call(1, JSON.stringify({ countdown: 26 * 86_400 }), "26"));
+  });
+
+  it.for([
+    ["retries inside its retry window", 22, { id: expect.any(String) }, 2],
+    ["fails after its retry window instead of charging again", 24, { error: expect.stringContaining("UNRESOLVED") }, 1],
+  ] as const)("%s", async ([, hours, ending, requests], test) => {
+    const { sidecar, setAhead } = await startSidecarWithClock(`window-${hours}`);
+    const run = start("Celery", test, { sidecar });
+    const { promise, resolve: loseResponse } = Promise.withResolvers<void>();
+    lab.provider.faults.set(run.order, { until: promise, status: "disconnect" });
+    const endings = run.call();
+    await untilPaid(run);
+    lab.provider.faults.delete(run.order);
+    setAhead((hours * DAY) / 24);
+    loseResponse();
+    expect(await endings).toEqual([ending]);
+    expect(lab.provider.requestsFor(run.order)).toHaveLength(requests);
   });
 });
 

@@ -1,11 +1,12 @@
 """The page's Celery task, from RECIPE. As a program, it sends tasks and prints how each ended.
 
-Arguments: the order, the number of tasks, and optionally their options as JSON.
+Arguments: the order, the number of tasks, and optionally their options as JSON and how many days ago they were sent.
 """
 
 import json
 import os
 import sys
+from datetime import timedelta
 from types import SimpleNamespace
 from urllib.request import Request, urlopen
 
@@ -34,7 +35,9 @@ provider = SimpleNamespace(charge=pay)
 exec(os.environ["RECIPE"])
 
 
-def main(order: str, count: str, options: str = "{}") -> None:
+def main(order: str, count: str, options: str = "{}", days_ago: str = "0") -> None:
+    sent_at = app.now() - timedelta(days=int(days_ago))
+    app.now = lambda: sent_at
     task = globals()["charge"]
     for sent in [task.apply_async([order, 20], **json.loads(options)) for _ in range(int(count))]:
         value = sent.get(propagate=False)

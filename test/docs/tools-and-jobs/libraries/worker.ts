@@ -1,4 +1,7 @@
-/** A BullMQ worker for the page's processor. With the argument `plain`, it calls `once` instead, as a control. */
+/**
+ * A BullMQ worker for the page's processor. With the argument `plain`, it calls `once` instead, as a control.
+ * With `serial`, it has BullMQ's default concurrency.
+ */
 import { openOnceward } from "@onceward/client";
 import { Worker } from "bullmq";
 import { refund } from "./processor.ts";
@@ -11,5 +14,7 @@ const onceward = openOnceward({ namespace: "shop" });
 const plain: typeof refund = ({ data: { order, cents } }) =>
   onceward.once("refund", order, sendRefund(order, cents), { ask: findRefund });
 
-const worker = new Worker(QUEUE, process.argv[2] === "plain" ? plain : refund, { connection, concurrency: 20 });
+const mode = process.argv[2];
+const options = mode === "serial" ? { connection } : { connection, concurrency: 20 };
+const worker = new Worker(QUEUE, mode === "plain" ? plain : refund, options);
 worker.on("active", () => console.log(`try ${process.pid}`));
