@@ -1,6 +1,8 @@
 /** The sidecar, with its defaults, while it is frozen, another host vanishes, or a name moves or is silent. */
 import { once } from "node:events";
+import { appendFileSync } from "node:fs";
 import { request, type ServerResponse } from "node:http";
+import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { afterAll, describe, it } from "vitest";
 import { within } from "../../src/base/wait.ts";
@@ -62,7 +64,11 @@ describe.runIf(HAS_NAMESPACES).concurrent(NEEDS_NAMESPACES, { timeout: 240_000 }
     const names = [...silent, "healthy"];
     for (const name of names) network.names.addresses.set(`${name}.test`, target.address);
     const topics = names.map((name) => ({ name, targets: [name] }));
-    const targets = names.map((name) => [name, { ...targetAt(`${name}.test`, port), timeout: "10m", concurrency: 1 }]);
+    // The second name is short, so only its query with the search domain goes silent.
+    appendFileSync(join(network.folder.path, "resolv.conf"), "search test\n");
+    network.names.missing.add("two");
+    const hostOf = (name: string) => (name === "two" ? name : `${name}.test`);
+    const targets = names.map((name) => [name, { ...targetAt(hostOf(name), port), timeout: "10m", concurrency: 1 }]);
     const { client, sidecar } = await startSidecar(inbox, {}, { topics, targets: Object.fromEntries(targets) });
 
     for (const name of silent) for (const key of ["first", "busy"]) await client.enqueue(name, key, key);

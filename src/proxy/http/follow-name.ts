@@ -6,10 +6,12 @@ import { type ConnectionOptions, connect as connectTls } from "node:tls";
 import { monotonicMs } from "../../base/clock.ts";
 import { runAfter } from "../../base/wait.ts";
 import { IDLE_MS_MAX } from "./agent.ts";
-import { lookUpInBackground } from "./lookup.ts";
+import { isSilent, lookUpInBackground } from "./lookup.ts";
 
 /** How often a name is looked up while it has connections, ms. */
 const RECHECK_MS = 30_000;
+/** An address is gone only if this many answers lack it, because each may have only some of the addresses. */
+const LOOKUPS = 32;
 /** Time limit for a probe's connection and TLS handshake, ms. */
 const PROBE_MS_MAX = 5000;
 /**
@@ -21,33 +23,33 @@ const LOCALHOST = /(^|\.)localhost\.?$/i;
 
 type Addresses = readonly [LookupAddress, ...LookupAddress[]];
 
+interface Move {
+  readonly outdated: WeakSet<Socket>;
+  /** The name's answers, each starting with an address that has passed a probe. */
+  readonly answers: readonly Addresses[];
+}
+
 /**
- * Closes a connection, between two requests, if the name no longer has its address and a new address has passed a
- * probe. No request waits for the lookup or the probe, or fails with them.
+ * Closes a connection, between two requests, if the name no longer has its address and the new addresses have passed a
+ * probe. No request waits for the lookups or the probes, or fails with them.
  * @param tls returns the pool's current TLS options; undefined for plain HTTP
  */
 export function followName(agent: Agent, { host, port }: ClientRequestArgs, tls?: () => ConnectionOptions): void {
   if (!host || isIP(host) !== 0 || LOCALHOST.test(host)) return;
-  /** What the last check found, if the name has moved. The first address has passed the probe. */
-  let move: { readonly addresses: Addresses; readonly outdated: WeakSet<Socket> } | undefined;
+  /** What the last check found, if the name has moved. */
+  let move: Move | undefined;
+  let replacements = 0;
   let replacesUntil = 0;
   let isWatching = false;
 
   const sockets = () => [agent.sockets, agent.freeSockets].flatMap(Object.values).flat();
-  const findMove = async () => {
-    // A connection that opens later knows more about the name than this lookup.
-    const open: Socket[] = sockets();
-    const [first, ...others] = await lookUpInBackground(host);
-    if (first === undefined || outside(open, [first, ...others]).length === 0) return undefined;
-    const addresses = await probe({ host, port: Number(port) }, tls?.(), [first, ...others]);
-    return addresses && { addresses, outdated: new WeakSet(outside(open, addresses)) };
-  };
+  const check = (addresses: Addresses) => probe({ host, port: Number(port) }, tls?.(), addresses);
   const recheck = async () => {
     if (sockets().length === 0) {
       [isWatching, move] = [false, undefined];
       return;
     }
-    move = await findMove().catch(() => undefined);
+    move = await findMove(host, sockets(), check).catch(() => undefined);
     runAfter(RECHECK_MS, () => void recheck());
   };
 
@@ -61,12 +63,40 @@ export function followName(agent: Agent, { host, port }: ClientRequestArgs, tls?
   };
   // A request that would have reused a closed connection needs no lookup, which could fail or return a dead address.
   agent.createConnection = (options, done) => {
-    const known = move !== undefined && monotonicMs() < replacesUntil && { lookup: returning(move.addresses) };
-    return createConnection.call(agent, known ? { ...options, ...known } : options, done);
+    const answer = monotonicMs() < replacesUntil && move?.answers[replacements++ % move.answers.length];
+    return createConnection.call(agent, answer ? { ...options, lookup: returning(answer) } : options, done);
   };
 }
 
-function outside(sockets: readonly Socket[], addresses: Addresses): Socket[] {
+/**
+ * The replacements take the answers in turn, so they spread over the servers as new connections would. Nothing moves
+ * while a probe fails, because the other servers would then get that share too.
+ * @param open the connections from before the lookups. A later one knows more about the name
+ */
+async function findMove(
+  host: string,
+  open: readonly Socket[],
+  check: (addresses: Addresses) => Promise<Addresses | undefined>,
+): Promise<Move | undefined> {
+  if (await isSilent(host)) return undefined;
+  const found: Addresses[] = [];
+  while (found.length < LOOKUPS) {
+    const [first, ...others] = await lookUpInBackground(host);
+    if (first === undefined) return undefined;
+    found.push([first, ...others]);
+    if (outside(open, found.flat()).length === 0) return undefined;
+  }
+  const probes = new Map<string, ReturnType<typeof check>>();
+  const probed = found.map((addresses) => {
+    const [{ address }] = addresses;
+    if (!probes.has(address)) probes.set(address, check(addresses));
+    return probes.get(address);
+  });
+  const answers = (await Promise.all(probed)).filter((answer) => answer !== undefined);
+  return answers.length < LOOKUPS ? undefined : { answers, outdated: new WeakSet(outside(open, found.flat())) };
+}
+
+function outside(sockets: readonly Socket[], addresses: readonly LookupAddress[]): Socket[] {
   const isListed = (socket: Socket) => addresses.some(({ address }) => address === socket.remoteAddress);
   return sockets.filter((socket) => !socket.destroyed && !socket.connecting && !isListed(socket));
 }

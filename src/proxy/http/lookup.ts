@@ -1,5 +1,6 @@
 /** Name lookups. Node has two threads for all of them, cannot cancel one, and waits for them before it exits. */
 import dns, { type LookupAddress } from "node:dns";
+import { readFileSync } from "node:fs";
 import type { LookupFunction } from "node:net";
 
 /** How long each name server has to respond before it counts as silent, ms. It is the system resolver's default. */
@@ -26,11 +27,10 @@ export const lookup: LookupFunction = (name, options, done) => {
 };
 
 /**
- * Looks up a name that no request waits for, and returns no address if that fails. These lookups run one at a time,
- * and not at all for a silent name, so that they leave the threads to requests and to the store.
+ * Looks up a name that no request waits for, and returns no address if that fails. These lookups run one at a time, so
+ * that they leave a thread to requests and to the store. Check {@link isSilent} first.
  */
-export async function lookUpInBackground(name: string): Promise<readonly LookupAddress[]> {
-  if (await isSilent(name)) return [];
+export function lookUpInBackground(name: string): Promise<readonly LookupAddress[]> {
   // A connection passes the same options, so it shares this lookup.
   const options = { hints: dns.ADDRCONFIG, all: true };
   const run = () =>
@@ -42,9 +42,24 @@ export async function lookUpInBackground(name: string): Promise<readonly LookupA
   return result;
 }
 
-/** A direct query needs no thread. Its addresses are not used, because it ignores the hosts file and search domains. */
-function isSilent(name: string): Promise<boolean> {
-  return new Promise((resolve) =>
-    new dns.Resolver({ timeout: SILENCE_MS, tries: 1 }).resolve4(name, (error) => resolve(error?.code === dns.TIMEOUT)),
-  );
+/**
+ * Whether a lookup could hang, on the name itself or with a search domain. A direct query needs no thread. Its
+ * addresses are not used, because it ignores the hosts file.
+ */
+export async function isSilent(name: string): Promise<boolean> {
+  const domains = name.endsWith(".") ? [] : searchDomains();
+  const resolver = new dns.Resolver({ timeout: SILENCE_MS, tries: 1 });
+  const timesOut = (queried: string) =>
+    new Promise<boolean>((resolve) => resolver.resolve4(queried, (error) => resolve(error?.code === dns.TIMEOUT)));
+  return (await Promise.all([name, ...domains.map((domain) => `${name}.${domain}`)].map(timesOut))).includes(true);
+}
+
+function searchDomains(): string[] {
+  try {
+    // The last such line applies.
+    const lines = readFileSync("/etc/resolv.conf", "utf8").match(/(?<=^(search|domain)[ \t]).*/gm);
+    return lines?.at(-1)?.match(/\w\S*/g) ?? [];
+  } catch {
+    return []; // the system has no such file
+  }
 }

@@ -5,6 +5,7 @@ import { createServer, type RequestListener } from "node:http";
 import { createServer as createTlsServer, type ServerOptions } from "node:https";
 import { isIP, type LookupFunction, Server } from "node:net";
 import { join } from "node:path";
+import { setImmediate as turn } from "node:timers/promises";
 import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { readInbox } from "../../../src/config/inbox.ts";
 import { send } from "../../../src/proxy/http/send.ts";
@@ -16,7 +17,7 @@ import { reservePort } from "../../support/ports.ts";
 import { freshFolder } from "../../support/sidecar.ts";
 
 const NAME = "shop.invalid";
-const [OLD, NEW, DEAD] = ["127.0.0.1", "127.0.0.2", "127.0.0.3"];
+const [OLD, NEW, DEAD, OTHER] = ["127.0.0.1", "127.0.0.2", "127.0.0.3", "127.0.0.4"];
 const CA = authority("shop");
 const [SERVER, CLIENT] = [CA.issue(NAME), CA.issue("sidecar")];
 const TLS = { cert: SERVER.certificate, key: SERVER.privateKey, ca: CA.certificate, requestCert: true };
@@ -71,8 +72,8 @@ function openPool(kind: Kind, address: string): () => Promise<unknown> {
   };
 }
 
-/** A pool with one connection to the old server. The new server is up too. */
-async function openLab(kind: Kind, { host = NAME, newTls = {} as ServerOptions } = {}) {
+/** A pool with one connection per caller to the old server. The new server is up too. */
+async function openLab(kind: Kind, { host = NAME, callers = 1, newTls = {} as ServerOptions } = {}) {
   const folder = freshFolder();
   onTestFinished(() => folder.remove());
   const [port, path] = [await reservePort(), join(folder.path, "shop.sock")];
@@ -91,18 +92,23 @@ async function openLab(kind: Kind, { host = NAME, newTls = {} as ServerOptions }
   const [oldServer, newServer] = [await listen(OLD, TLS), await listen(NEW, { ...TLS, ...newTls })];
   const resolver = fakeResolver();
   const request = openPool(kind, host === "unix" ? `unix:${path}` : `${host}:${port}`);
-  const outcomes = new Set([await request()]);
+  const requests = () => Promise.all(Array.from({ length: callers }, request));
+  const outcomes = new Set(await requests());
   /** Sends requests without a pause through the next check of the name, and returns what has happened so far. */
   const keepBusy = async (skipMs = 29_000) => {
     vi.advanceTimersByTime(skipMs);
     for (let step = 0; step < 40; step++) {
       vi.advanceTimersByTime(100);
-      outcomes.add(await request());
+      for (let turns = 0; turns < 40; turns++) await turn(); // each fake lookup takes one
+      for (const outcome of await requests()) outcomes.add(outcome);
     }
     return { outcomes: [...outcomes], connections: [...connections.values()] };
   };
-  return { resolver, oldServer, newServer, keepBusy };
+  return { resolver, oldServer, newServer, listen, keepBusy };
 }
+
+/** The answers of one check. */
+const confirmed = (...addresses: string[]) => Array.from({ length: 32 }, (_, n) => [addresses[n % addresses.length]!]);
 
 const MOVED = { outcomes: [200], connections: [OLD, NEW] };
 const STAYED = { outcomes: [200], connections: [OLD] };
@@ -141,24 +147,42 @@ describe.for(["upstream", "http", "https"] as const)("a busy %s connection", (ki
 describe("a busy connection", () => {
   it.for([
     ["has a dead address too", [[DEAD, NEW]]],
-    ["then returns a dead address", [[NEW], [DEAD]]],
-    ["then fails", [[NEW], []]],
+    ["then returns a dead address", [...confirmed(NEW), [DEAD]]],
+    ["then fails", [...confirmed(NEW), []]],
   ] as const)("moves without a failure to a name that %s", async ([, answers]) => {
     const { resolver, keepBusy } = await openLab("upstream");
     resolver.answers = answers.map((addresses) => [...addresses]);
     expect(await keepBusy()).toEqual(MOVED);
   });
 
+  it.for([
+    ["returns its address only now and then", [...confirmed(NEW).slice(1), [OLD]]],
+    ["has a server that is not ready among its answers", confirmed(NEW, DEAD)],
+    ["fails before the move is confirmed", [[NEW], []]],
+  ] as const)("stays if the name %s", async ([, answers]) => {
+    const { resolver, keepBusy } = await openLab("upstream");
+    resolver.answers = answers.map((addresses) => [...addresses]);
+    expect(await keepBusy()).toEqual(STAYED);
+  });
+
+  it("and its siblings spread over the new servers as the answers do", async () => {
+    const { resolver, listen, keepBusy } = await openLab("upstream", { callers: 4 });
+    await listen(OTHER, TLS);
+    resolver.answers = confirmed(NEW, OTHER);
+    const { outcomes, connections } = await keepBusy();
+    expect([outcomes, connections.toSorted()]).toEqual([[200], [OLD, OLD, OLD, OLD, NEW, NEW, OTHER, OTHER]]);
+  });
+
   it("moves once a dead name points to a server", async () => {
     const { resolver, keepBusy } = await openLab("upstream");
-    resolver.answers = [[DEAD], [NEW]];
+    resolver.answers = [...confirmed(DEAD), [NEW]];
     expect(await keepBusy()).toEqual(STAYED);
     expect(await keepBusy()).toEqual(MOVED);
   });
 
   it("that opens after a move keeps the address of its own lookup", async () => {
     const { resolver, newServer, keepBusy } = await openLab("upstream");
-    resolver.answers = [[NEW], [OLD]];
+    resolver.answers = [...confirmed(NEW), [OLD]];
     await keepBusy();
     newServer.prependOnceListener("request", (_, response) => response.setHeader("connection", "close"));
     expect(await keepBusy(0)).toEqual({ outcomes: [200], connections: [OLD, NEW, OLD] });
