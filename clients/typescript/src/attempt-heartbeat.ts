@@ -35,6 +35,7 @@ export class AttemptHeartbeat {
   /** Resolves when every Renew and Checkpoint sent so far has ended. */
   #inFlight: Promise<void> | undefined;
   #isEnding = false;
+  #isCauseRejected = false;
   /** Set it once the effect has returned or thrown. */
   hasEffectEnded = false;
   /** Aborted when the attempt is somebody else's or over; its reason says which. And with the caller's. */
@@ -87,7 +88,13 @@ export class AttemptHeartbeat {
     const { client, address, attempt } = this.#held;
     if (this.#step > 0n || attempt.unguarded || this.#heartbeat.signal.aborted) return;
     const saving = client.checkpoint(address, { token: attempt.token, name, leaseMs, timeoutMs: CAUSE_TIMEOUT_MS });
-    await this.#track(saving).catch(() => {});
+    const outcome = await this.#track(saving).catch(() => undefined);
+    this.#isCauseRejected = outcome !== undefined && renewalOf(outcome).kind === "lost";
+  }
+
+  /** Whether a response has shown that the record no longer belongs to this attempt. */
+  get isLost(): boolean {
+    return this.#isCauseRejected || this.#heartbeat.signal.aborted;
   }
 
   #track<T>(call: Promise<T>): Promise<T> {

@@ -324,3 +324,15 @@ def test_an_old_effect_row_gives_another_request_422(serve, browser, key, rows):
     headers = {"idempotency-key": key, "x-csrftoken": CSRF}
     other = browser.post(f"/{key}", {"cents": 999}, content_type="application/json", headers=headers)
     assert (other.status_code, post().json(), rows()) == (422, first.json(), 1)
+
+
+@pytest.mark.parametrize("is_rolled_back", [False, True])
+def test_try_once_raises_if_its_caller_would_commit_half_of_the_effect(client, key, rows, is_rolled_back):
+    def half():
+        with transaction.atomic() if is_rolled_back else contextlib.nullcontext():
+            create(key)
+            raise onceward.Retryable
+
+    with contextlib.nullcontext() if is_rolled_back else pytest.raises(onceward.Retryable), transaction.atomic():
+        assert client.try_once(key, key, half).status is onceward.Status.LATER
+    assert rows() == 0

@@ -200,6 +200,19 @@ def test_a_rollback_inside_in_tx_commits_nothing(once, session, key, rows):
     assert rows() == 0
 
 
+@pytest.mark.parametrize("is_rolled_back", [False, True])
+def test_try_once_raises_if_its_caller_would_commit_half_of_the_effect(client, session, key, rows, is_rolled_back):
+    def half():
+        with session.begin() if is_rolled_back else contextlib.nullcontext():
+            ask(session, insert(key))
+            raise onceward.Fatal
+
+    with contextlib.nullcontext() if is_rolled_back else pytest.raises(onceward.Fatal):
+        assert client.try_once(key, key, half).status is onceward.Status.FAILED
+        session.commit()
+    assert rows() == 0
+
+
 HIDING = {
     "does not exist": "SET LOCAL search_path = nothing",
     "permission denied": "SET LOCAL ROLE pg_monitor",

@@ -1,5 +1,6 @@
 """What is specific to `try_once` and `key_of` in Python, with the test clients. ../try-once has the statuses."""
 
+import asyncio
 import json
 from dataclasses import dataclass
 from enum import Enum
@@ -118,3 +119,30 @@ def test_a_nested_call_warns_once_and_still_runs(caplog):
         client.once("order", key, lambda key: client.try_once("nested-mail", key, mail).result, key)
     assert ["Use once there" in message for message in caplog.messages] == [True]
     assert mail.call_count == 3
+
+
+def test_the_error_that_the_caller_is_handling_is_no_cause():
+    client = testing.client()
+    try:
+        client.once("ship", "k", Mock(side_effect=Fatal("sold out")))
+    except Fatal:
+        direct = client.try_once("refund", "k", Mock(side_effect=Retryable))
+        inner = partial(client.once, "pay", "k", Mock(side_effect=Retryable))
+        nested = client.try_once("refund", "nested", inner, repeatable=True)
+    assert (direct.status, nested.status) == (Status.LATER, Status.LATER)
+
+
+async def test_a_final_error_in_a_group_is_a_cause():
+    client = testing.async_client()
+
+    async def decline() -> None:
+        raise Fatal("declined")
+
+    async def order() -> None:
+        try:
+            async with asyncio.TaskGroup() as group:
+                group.create_task(client.once("pay", "k", decline))
+        except Exception as errors:
+            raise Retryable from errors
+
+    assert (await client.try_once("order", "k", order)).status is Status.REVIEW

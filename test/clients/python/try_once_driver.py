@@ -40,6 +40,21 @@ def report(call, name):
         provider.getresponse().read()
 
 
+def busy():
+    raise Retryable("busy", after=60)
+
+
+def write_in_own(call, kind):
+    if kind != "firstTime" or onceward.attempt().first_time(call["own"]):
+        report(call, "row")
+    try:
+        if kind != "firstTime":
+            onceward.attempt().once_in(call["own"], busy)
+    finally:
+        if kind == "rolledBack":
+            call["own"].rollback()
+
+
 @for_client
 async def perform(client, call, name, effect):
     attempt = onceward.attempt()
@@ -47,7 +62,7 @@ async def perform(client, call, name, effect):
     if (inner := effect.get("inner")) is not None:
         key, args = attempt.downstream_key_of("inner"), (client, call, "inner", inner.get("effect", {}))
         try:
-            await value_of(client.once("inner", key, perform, *args, **PATIENT))
+            await value_of(client.once("inner", key, perform, *args, **PATIENT, **inner.get("options", {})))
         except Exception as error:
             if inner.get("caught") == "wrapped":
                 raise Retryable("a part failed") from error
@@ -58,11 +73,13 @@ async def perform(client, call, name, effect):
             if effect["row"] == "corrupt":
                 database.executescript("UPDATE onceward_effects SET result = '{'")
             attempt.in_tx(database, report, call, "row", part="debit")
+    if "open" in effect:
+        write_in_own(call, effect["open"])
     match effect.get("ends"):
         case "fatal":
             raise Fatal("declined")
         case "retryable":
-            raise Retryable("busy", after=60)
+            busy()
         case "error":
             raise OSError("the response was lost")
         case "cancelled":
@@ -121,8 +138,10 @@ def fields_of(tried):
 async def drive(address, call):
     client = (onceward.AsyncClient if IS_ASYNC else onceward.Client)(address)
     try:
-        work = make_call(client, call)
-        return fields_of(await (asyncio.create_task(work) if IS_ASYNC else work))
+        with closing(sqlite3.connect(call["database"])) as own, own:
+            own.execute("BEGIN")
+            work = make_call(client, call | {"own": own})
+            return fields_of(await (asyncio.create_task(work) if IS_ASYNC else work))
     except (asyncio.CancelledError, KeyboardInterrupt):
         return {"throws": "cancelled"}
     except Exception as error:

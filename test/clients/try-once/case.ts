@@ -8,9 +8,11 @@ export type ClientName = "typescript" | "asyncio" | "blocking";
 /** An effect reports its run, does its `inner` call and its `row`, and then `ends`, by default with "receipt". */
 export interface Effect {
   /** A call of `once` with a downstream key. Its error passes, is `ignored`, or is `wrapped` in a `Retryable`. */
-  readonly inner?: { readonly effect?: Effect; readonly caught?: "ignored" | "wrapped" };
+  readonly inner?: { readonly effect?: Effect; readonly options?: object; readonly caught?: "ignored" | "wrapped" };
   /** A transaction with an effect row. With `corrupt`, the row of an earlier attempt is first made unreadable. */
   readonly row?: "write" | "corrupt";
+  /** Writes in the caller's transaction, which commits unless the call throws. The last two then throw `Retryable`. */
+  readonly open?: "firstTime" | "onceIn" | "rolledBack";
   readonly ends?: "unencodable" | "fatal" | "retryable" | "error" | "cancelled";
 }
 

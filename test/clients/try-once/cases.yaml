@@ -182,6 +182,23 @@ Any other error, or an inner call's temporary one, with `ask` or `repeatable`:
       - { effect: *inner, meanwhile: [outage], expect: *later }
     runs: { effect: 1 }
 
+The same with `ask` alone, if the client notices that another attempt took over:
+  - name: an error
+    options: { ask: happened }
+    calls:
+      - { effect: { ends: error }, meanwhile: [retryHeld], expect: { status: review, outcome: fenced, error: true } }
+    runs: { effect: 1, rival: 1 }
+  - name: but not a Retryable
+    options: { ask: happened }
+    calls:
+      - { effect: { ends: retryable }, meanwhile: [retryHeld], expect: { status: later } }
+    runs: { effect: 1, rival: 1 }
+  - name: but not with repeatable
+    options: { repeatable: true }
+    calls:
+      - { effect: { ends: error }, meanwhile: [takeOver], expect: *later }
+    runs: { effect: 1, rival: 1 }
+
 The same with neither:
   - name: an error
     calls:
@@ -232,7 +249,7 @@ The same with neither:
       - { before: [lapse], expect: *held }
     runs: { effect: 1 }
 
-An inner call's `Fatal`, `failed`, `unresolved` or `resultGone`:
+An inner call's `Fatal`, `failed`, `mismatch`, `unresolved` or `resultGone`:
   - name: Fatal and failed
     options: { repeatable: true }
     calls:
@@ -275,6 +292,50 @@ An inner call's `Fatal`, `failed`, `unresolved` or `resultGone`:
       - { effect: *replaced, before: [lapse], expect: *review }
       - { effect: *retried, before: [lapse], expect: *review }
     runs: { effect: 4, inner: 1 }
+  - name: mismatch, also if the effect catches it
+    options: { repeatable: true }
+    calls:
+      - { effect: { inner: { options: { fingerprint: a } }, ends: error }, expect: *later }
+      - { effect: { inner: &other { options: { fingerprint: b }, caught: ignored }, ends: error }, expect: *review }
+      - { effect: { inner: *other, ends: retryable }, expect: *review }
+    runs: { effect: 3, inner: 1 }
+  - name: Fatal and failed two levels down, replaced by an error without a cause
+    options: { repeatable: true }
+    calls:
+      - effect: &deep
+          inner:
+            options: { repeatable: true }
+            effect: { inner: { effect: { ends: fatal }, caught: ignored }, ends: error }
+        expect: *review
+      - { effect: *deep, before: [lapse], expect: *review }
+    runs: { effect: 2, inner: 3 }
+  - name: unresolved two levels down, but not the error before it
+    options: { repeatable: true }
+    calls:
+      - effect: &deepError
+          inner:
+            options: { repeatable: true }
+            effect: { inner: { effect: { ends: error }, caught: ignored }, ends: retryable }
+        expect: *later
+      - { effect: *deepError, before: [lapse], expect: *review }
+    runs: { effect: 2, inner: 3 }
+
+The effect throws, and leaves its writes in an open transaction:
+  - name: after firstTime
+    options: { repeatable: true }
+    calls:
+      - { effect: { open: firstTime, ends: retryable }, expect: { throws: Retryable } }
+      - { effect: { open: firstTime }, before: [lapse], expect: { status: done } }
+    runs: { effect: 2, row: 2 }
+  - name: in onceIn
+    calls:
+      - { effect: { open: onceIn }, expect: { throws: Retryable } }
+    runs: { effect: 1, row: 1 }
+  - name: but not after a rollback
+    options: { repeatable: true }
+    calls:
+      - { effect: { open: rolledBack }, expect: { status: later } }
+    runs: { effect: 1, row: 1 }
 
 An earlier part's row is unreadable:
   - name: with repeatable

@@ -20,12 +20,17 @@ interface Context {
   readonly client: Onceward;
   readonly call: DriverCall;
   readonly caller: AbortController;
+  /** The caller's connection. */
+  readonly own: DatabaseSync;
 }
 
 export async function drive(address: string, call: DriverCall): Promise<object> {
   const client = openOnceward({ address, timeoutMs: MINUTE });
+  using own = new DatabaseSync(call.database);
   try {
-    const tried = await makeCall({ client, call, caller: new AbortController() });
+    own.exec("BEGIN");
+    const tried = await makeCall({ client, call, caller: new AbortController(), own });
+    if (own.isTransaction) own.exec("COMMIT");
     return { ...tried, result: ("result" in tried && tried.result) || null, error: tried.error !== undefined };
   } catch (error) {
     return { throws: error instanceof NotRun ? error.outcome : Object(error).name };
@@ -55,6 +60,10 @@ function makeCall(context: Context): Promise<Tried<unknown>> {
   return client.once("outer", call.key, (attempt) => tryKey(attempt.downstreamKeyOf("inner")), PATIENT);
 }
 
+function busy(): never {
+  throw new Retryable("busy", { retryAfterMs: MINUTE });
+}
+
 function cancel(caller: AbortController, attempt: OnceAttempt): never {
   caller.abort();
   throw attempt.signal.reason;
@@ -67,10 +76,12 @@ async function perform(context: Context, name: string, effect: Effect, attempt: 
   await report(name);
   if (inner !== undefined) {
     const part = (own: OnceAttempt) => perform(context, "inner", inner.effect ?? {}, own);
-    await client.once("inner", attempt.downstreamKeyOf("inner"), part, PATIENT).catch((cause: unknown) => {
-      if (inner.caught === "wrapped") throw new Retryable("a part failed", { cause });
-      if (inner.caught !== "ignored") throw cause;
-    });
+    await client
+      .once("inner", attempt.downstreamKeyOf("inner"), part, { ...PATIENT, ...inner.options })
+      .catch((cause: unknown) => {
+        if (inner.caught === "wrapped") throw new Retryable("a part failed", { cause });
+        if (inner.caught !== "ignored") throw cause;
+      });
   }
   if (row !== undefined) {
     using database = new DatabaseSync(call.database);
@@ -82,8 +93,16 @@ async function perform(context: Context, name: string, effect: Effect, attempt: 
     await attempt.inTx(database, write, "debit");
     await reported;
   }
+  if (effect.open !== undefined) {
+    if (effect.open !== "firstTime" || attempt.firstTime(context.own)) await report("row");
+    try {
+      if (effect.open !== "firstTime") attempt.onceIn(context.own, busy);
+    } finally {
+      if (effect.open === "rolledBack") context.own.exec("ROLLBACK");
+    }
+  }
   if (ends === "fatal") throw new Fatal("declined");
-  if (ends === "retryable") throw new Retryable("busy", { retryAfterMs: MINUTE });
+  if (ends === "retryable") busy();
   if (ends === "error") throw new Error("the response was lost");
   if (ends === "cancelled") cancel(caller, attempt);
   return ends === "unencodable" ? { toJSON: () => JSON.parse("{") } : "receipt";

@@ -69,6 +69,13 @@ export async function openStage() {
       await lapse();
       await rival.once(ADDRESS.operation, ADDRESS.key, () => count("rival"), { repeatable: true });
     },
+    /** An operator wrongly allows a retry of the held key. */
+    async retryHeld() {
+      await lapse();
+      await rival.admin.resolve(ADDRESS, { resolution: "retry" });
+      await lapse();
+      await rival.once(ADDRESS.operation, ADDRESS.key, () => count("rival"));
+    },
     storeSuccess: complete("succeeded"),
     storeFailure: complete("failed"),
     /** `fail_open` then applies to a repeatable call. */

@@ -63,6 +63,12 @@ describe("tryOnce with the test client", () => {
     expect(tried).toMatchObject({ status: "later", outcome: "retryable" });
   });
 
+  it("needs a review if the cause of a Retryable is a group with an inner call's Fatal", async () => {
+    const pay = () => client.once("pay", KEY, () => Promise.reject(new Fatal("declined")));
+    const order = () => Promise.any([pay()]).catch((cause) => Promise.reject(new Retryable("failed", { cause })));
+    expect(await tryOnce(client, "order", KEY, order)).toMatchObject({ status: "review" });
+  });
+
   it("warns once if it is nested, and still runs the effect", async () => {
     const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
     onTestFinished(() => warn.mockRestore());

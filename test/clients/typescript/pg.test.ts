@@ -5,7 +5,7 @@ import express from "express";
 import { Client } from "pg";
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { attemptOf, idempotencyKey } from "../../../clients/typescript/src/express.ts";
-import { type OnceAttempt, SCHEMA } from "../../../clients/typescript/src/index.ts";
+import { type OnceAttempt, SCHEMA, tryOnce } from "../../../clients/typescript/src/index.ts";
 import { DATABASE, startDatabase } from "../../support/database.ts";
 import { hasTool } from "../../support/tools.ts";
 import { openLab, stateOf } from "./lab.ts";
@@ -64,6 +64,18 @@ describe.skipIf(!hasTool("postgres"))("a single pg connection", () => {
     );
     await expect(hidden).rejects.toThrow(new RegExp(`${cause}.*sets search_path or the role.*call onceIn`));
     expect(await rows()).toBe(0);
+  });
+
+  it("tryOnce throws only if its caller could still commit the failed effect's row", async () => {
+    const tryIn = async (ref: string, effect: () => Promise<unknown>) => {
+      await client.query("BEGIN");
+      const tried = tryOnce(lab.client, "charge", ref, (attempt) => attempt.onceIn(client, effect), {
+        repeatable: true,
+      });
+      return tried.finally(() => client.query("ROLLBACK"));
+    };
+    await expect(tryIn(key, fail)).rejects.toThrow("injected");
+    expect(await tryIn(`${key}-2`, () => client.query("SELECT 1 / 0"))).toMatchObject({ status: "later" });
   });
 
   it("notices a failed query when the COMMIT is already queued behind it", async () => {

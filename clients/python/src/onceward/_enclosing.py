@@ -58,8 +58,11 @@ class Enclosing:
         """The trackers of the effects that this call is a part of."""
         return [outer._parts for outer in (self._current, self._key_issuer) if outer is not None]
 
-    def note_start(self) -> None:
+    def note_start(self, attempt: Attempt) -> None:
         self._clear_earlier_failure()
+        for outer in (self._current, self._key_issuer):
+            if outer is not None and outer._parts.errors is not None:
+                attempt._parts.errors = {}
         if self._member is not None:
             self._member.started()
 

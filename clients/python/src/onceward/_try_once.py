@@ -10,7 +10,9 @@ from ._attempt import CURRENT, Attempt
 from ._call_groups import OWNERS
 from ._errors import Fatal, NotRun, NotStored, Outcome, Retryable, log_once
 from ._handle import Action, verdict_of
+from ._once import has_open_writes
 from ._options import Key
+from ._parts import Parts
 from ._tried import Done, Failed, Later, Review, Tried
 from .v1.idempotency_pb2 import CompleteResponse
 from .v1.types_pb2 import Record
@@ -40,6 +42,7 @@ class _Watched(partial[Any]):
         self.attempt = CURRENT.get()
         if self.attempt is not None:
             self.attempt._parts.errors = {}
+            self.attempt._transactions.watched = {}
         return super().__call__(*args, **named)
 
 
@@ -61,11 +64,11 @@ class Trial:
     def of_result(self, result: T) -> Tried[T]:
         attempt = self.effect.attempt if isinstance(self.effect, _Watched) else None
         if attempt is not None and attempt.unguarded:
-            return self.of_error(NotStored(Outcome.NO_ANSWER, "fail_open applied", result))
+            return _of_not_stored(NotStored(Outcome.NO_ANSWER, "fail_open applied", result))
         return Done(Outcome.DONE, None, result, replayed=attempt is None)
 
-    def of_error(self, error: Exception) -> Tried[Any]:
-        """Converts an error of `once`. Raises it if the call is invalid."""
+    async def of_error(self, error: Exception) -> Tried[Any]:
+        """Converts an error of `once`. Raises it if the call is invalid, or if the caller must roll back."""
         if not isinstance(self.effect, _Watched):  # With `charge(payment)` as the effect, each retry would charge.
             raise error
         attempt = self.effect.attempt
@@ -75,16 +78,28 @@ class Trial:
             is_gone = error.outcome is Outcome.RESULT_GONE
             return Done(error.outcome, None, None, replayed=True) if is_gone else _of_verdict(error)
         if isinstance(error, NotStored):
-            if error.outcome in _MAY_RUN_TWICE:
-                return Review(error.outcome, error)
-            return Done(error.outcome, error, error.result, replayed=False)
-        if isinstance(error, Fatal):
-            return _of_fatal(error, attempt)
+            return _of_not_stored(error)
+        # After a status, the caller would commit half of the effect, and a retry would skip or repeat that half.
+        if await has_open_writes(attempt):
+            raise error
+        return _of_fatal(error, attempt) if isinstance(error, Fatal) else self._of_raised(error, attempt)
+
+    def _of_raised(self, error: Exception, attempt: Attempt) -> Tried[Any]:
         if attempt._transactions.is_mismatch:
             return Review(Outcome.MISMATCH, error)
-        if (self._can_retry or isinstance(error, Retryable)) and not _is_stuck(error, attempt):
+        is_retryable = isinstance(error, Retryable)
+        # The next call would replay the other attempt's result, although this one may have paid too.
+        if (attempt.lost or attempt._is_cause_rejected) and not (is_retryable or attempt._repeatable):
+            return Review(Outcome.FENCED, error)
+        if (self._can_retry or is_retryable) and not _is_stuck(error, attempt._parts):
             return _of_verdict(error)
         return Review(Outcome.UNKNOWN, error)
+
+
+def _of_not_stored(error: NotStored) -> Tried[Any]:
+    if error.outcome in _MAY_RUN_TWICE:
+        return Review(error.outcome, error)
+    return Done(error.outcome, error, error.result, replayed=False)
 
 
 def _of_verdict(error: Exception) -> Tried[Any]:
@@ -105,17 +120,20 @@ def _of_fatal(error: Fatal, attempt: Attempt) -> Tried[Any]:
     return Later(Outcome.NO_ANSWER, error, verdict_of(Retryable()).delay)
 
 
-def _is_stuck(error: Exception, attempt: Attempt) -> bool:
-    """Whether a part would fail again until its record expires, and would then run again.
+def _is_stuck(error: Exception, parts: Parts) -> bool:
+    """Whether an inner call, at any depth, would fail again until its record expires, and would then run again.
 
-    A part that may have paid counts even if the effect has caught its error. So does a failed part, unless the effect
+    A call that may have paid counts even if the effect has caught its error. So does a failed call, unless the effect
     then raised a `Retryable` for another reason.
     """
-    for inner in list((attempt._parts.errors or {}).values()):
+    for inner, inner_parts in list((parts.errors or {}).values()):
         outcome = inner.outcome if isinstance(inner, NotRun) else None
-        if outcome in (Outcome.UNRESOLVED, Outcome.RESULT_GONE):
+        if outcome in (Outcome.UNRESOLVED, Outcome.RESULT_GONE, Outcome.MISMATCH):
             return True
-        if (outcome is Outcome.FAILED or isinstance(inner, Fatal)) and not isinstance(error, Retryable):
+        if outcome is Outcome.FAILED or isinstance(inner, Fatal):
+            if not isinstance(error, Retryable):
+                return True
+        elif inner is not None and inner_parts is not None and _is_stuck(inner, inner_parts):
             return True
     return _has_final_cause(error)
 
@@ -127,4 +145,8 @@ def _has_final_cause(error: BaseException | None, depth: int = 0) -> bool:
         return error.outcome is not Outcome.NO_ANSWER
     if isinstance(error, Fatal) and error._told:
         return True
-    return error is not None and depth < _CAUSES_MAX and _has_final_cause(error.__cause__, depth + 1)
+    # Without a cause of its own, the copy of a `Retryable` has the error that was being handled, perhaps by the caller.
+    if error is None or depth == _CAUSES_MAX or not getattr(error, "_has_own_cause", True):
+        return False
+    group = getattr(error, "exceptions", ()) if type(error).__name__ == "ExceptionGroup" else ()
+    return any(_has_final_cause(cause, depth + 1) for cause in (error.__cause__, *group))
