@@ -1,4 +1,7 @@
-/** The effect and its `ask`, for the provider at PROVIDER_URL. The server, and the manual's tool and job, use them. */
+/**
+ * The effect and its `ask`. The server, and the manual's tool and job, use them. In your copy, import the client from
+ * `@onceward/client`. It also needs the package `zod`, and the provider's address in PROVIDER_URL.
+ */
 import { z } from "zod";
 import { Fatal, type OnceAttempt, Retryable } from "../../clients/typescript/src/index.ts";
 
