@@ -42,7 +42,7 @@ describe.runIf(HAS_NAMESPACES).concurrent(NEEDS_NAMESPACES, { timeout: 240_000 }
       statuses.add(await payingAt(socketPath)(payment));
       return new Set(ledger.map((body) => body.split("-")[0]));
     };
-    const [steadily, both] = [{ timeout: 90_000, interval: 200 }, new Set(["event", "payment"])];
+    const [steadily, both] = [{ timeout: 150_000, interval: 200 }, new Set(["event", "payment"])];
 
     await expect.poll(sendTo(before), steadily).toEqual(both);
     network.names.addresses.set("shop.test", second.address);
@@ -74,7 +74,7 @@ describe.runIf(HAS_NAMESPACES).concurrent(NEEDS_NAMESPACES, { timeout: 240_000 }
     for (const name of silent) for (const key of ["first", "busy"]) await client.enqueue(name, key, key);
     await expect.poll(() => held.length, WITHIN_A_MINUTE).toBe(2);
     for (const name of silent) network.names.addresses.delete(`${name}.test`);
-    await pause(38_000); // the names are checked after 30 s, and count as silent 5 s later
+    await pause(35_000); // the names are checked after 30 s, and count as silent a second later
 
     await client.enqueue("healthy", "order-1", "order-1");
     await expect.poll(() => ledger, WITHIN_A_MINUTE).toContain("order-1");

@@ -6,7 +6,7 @@ import { type ConnectionOptions, connect as connectTls } from "node:tls";
 import { monotonicMs } from "../../base/clock.ts";
 import { runAfter } from "../../base/wait.ts";
 import { IDLE_MS_MAX } from "./agent.ts";
-import { isSilent, lookUpInBackground } from "./lookup.ts";
+import { isSlow, lookUpInBackground } from "./lookup.ts";
 
 /** How often a name is looked up while it has connections, ms. */
 const RECHECK_MS = 30_000;
@@ -40,6 +40,8 @@ export function followName(agent: Agent, { host, port }: ClientRequestArgs, tls?
   let move: Move | undefined;
   let replacements = 0;
   let replacesUntil = 0;
+  /** The address of the connection that was closed last. It serves if the new ones have stopped since the probe. */
+  let previous: LookupAddress[] = [];
   let isWatching = false;
 
   const sockets = () => [agent.sockets, agent.freeSockets].flatMap(Object.values).flat();
@@ -59,12 +61,15 @@ export function followName(agent: Agent, { host, port }: ClientRequestArgs, tls?
     isWatching = true;
     if (!move?.outdated.has(socket)) return keepSocketAlive.call(agent, socket);
     replacesUntil = monotonicMs() + IDLE_MS_MAX;
+    const { remoteAddress: address } = socket;
+    previous = address === undefined ? [] : [{ address, family: isIP(address) }];
     return false;
   };
   // A request that would have reused a closed connection needs no lookup, which could fail or return a dead address.
   agent.createConnection = (options, done) => {
     const answer = monotonicMs() < replacesUntil && move?.answers[replacements++ % move.answers.length];
-    return createConnection.call(agent, answer ? { ...options, lookup: returning(answer) } : options, done);
+    const replacing = answer ? { ...options, lookup: returning([...answer, ...previous]) } : options;
+    return createConnection.call(agent, replacing, done);
   };
 }
 
@@ -78,7 +83,7 @@ async function findMove(
   open: readonly Socket[],
   check: (addresses: Addresses) => Promise<Addresses | undefined>,
 ): Promise<Move | undefined> {
-  if (await isSilent(host)) return undefined;
+  if (await isSlow(host)) return undefined;
   const found: Addresses[] = [];
   while (found.length < LOOKUPS) {
     const [first, ...others] = await lookUpInBackground(host);

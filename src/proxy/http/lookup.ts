@@ -2,9 +2,10 @@
 import dns, { type LookupAddress } from "node:dns";
 import { readFileSync } from "node:fs";
 import type { LookupFunction } from "node:net";
+import { within } from "../../base/wait.ts";
 
-/** How long each name server has to respond before it counts as silent, ms. It is the system resolver's default. */
-const SILENCE_MS = 5000;
+/** With a slower name server, a lookup in the background would delay the exit, ms. */
+const ANSWER_MS_MAX = 1000;
 
 /** The callbacks that wait for each running lookup. */
 const lookups = new Map<string, Parameters<LookupFunction>[2][]>();
@@ -28,7 +29,7 @@ export const lookup: LookupFunction = (name, options, done) => {
 
 /**
  * Looks up a name that no request waits for, and returns no address if that fails. These lookups run one at a time, so
- * that they leave a thread to requests and to the store. Check {@link isSilent} first.
+ * that they leave a thread to requests and to the store. Check {@link isSlow} first.
  */
 export function lookUpInBackground(name: string): Promise<readonly LookupAddress[]> {
   // A connection passes the same options, so it shares this lookup.
@@ -43,15 +44,18 @@ export function lookUpInBackground(name: string): Promise<readonly LookupAddress
 }
 
 /**
- * Whether a lookup could hang, on the name itself or with a search domain. A direct query needs no thread. Its
- * addresses are not used, because it ignores the hosts file.
+ * Whether a lookup could be slow or hang, on the name itself or with a search domain. A direct query needs no thread.
+ * Its addresses are not used, because it ignores the hosts file.
  */
-export async function isSilent(name: string): Promise<boolean> {
+export async function isSlow(name: string): Promise<boolean> {
   const domains = name.endsWith(".") ? [] : searchDomains();
-  const resolver = new dns.Resolver({ timeout: SILENCE_MS, tries: 1 });
-  const timesOut = (queried: string) =>
-    new Promise<boolean>((resolve) => resolver.resolve4(queried, (error) => resolve(error?.code === dns.TIMEOUT)));
-  return (await Promise.all([name, ...domains.map((domain) => `${name}.${domain}`)].map(timesOut))).includes(true);
+  const resolver = new dns.Resolver();
+  const queries = [name, ...domains.map((domain) => `${name}.${domain}`)].flatMap((queried) =>
+    ["A", "AAAA"].map((type) => new Promise((resolve) => resolver.resolve(queried, type, resolve))),
+  );
+  const answered = await within(Promise.all(queries), ANSWER_MS_MAX);
+  resolver.cancel();
+  return answered === undefined;
 }
 
 function searchDomains(): string[] {

@@ -30,7 +30,7 @@ beforeEach((context) => needsLinux(context));
 
 /** Each lookup takes the next of `answers`, and the last one repeats. An empty answer is a failure. */
 function fakeResolver() {
-  const resolver = { answers: [[OLD]], isSilent: false, lookups: 0, queries: 0 };
+  const resolver = { answers: [[OLD]], silentType: "", lookups: 0, queries: 0 };
   const lookup: LookupFunction = (name, { all }, done) => {
     if (isIP(name) !== 0) return void setImmediate(done, null, all ? [{ address: name, family: 4 }] : name, 4);
     resolver.lookups++;
@@ -39,12 +39,12 @@ function fakeResolver() {
     const addresses = found.map((address) => ({ address, family: 4 }));
     setImmediate(done, found.length === 0 ? error : null, addresses);
   };
-  const query = (_: string, done: (error: unknown) => void) => {
+  const query = (_: string, type: string, done: (error: unknown) => void) => {
     resolver.queries++;
-    setImmediate(done, { code: resolver.isSilent ? dns.TIMEOUT : dns.NOTFOUND });
+    if (type !== resolver.silentType) setImmediate(done, { code: dns.NOTFOUND });
   };
   vi.spyOn(dns, "lookup").mockImplementation(lookup as typeof dns.lookup);
-  vi.spyOn(dns.Resolver.prototype, "resolve4").mockImplementation(query as never); // only the error is read
+  vi.spyOn(dns.Resolver.prototype, "resolve").mockImplementation(query as never); // the response is not read
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
   onTestFinished(() => void vi.useRealTimers().restoreAllMocks());
   return resolver;
@@ -104,7 +104,7 @@ async function openLab(kind: Kind, { host = NAME, callers = 1, newTls = {} as Se
     }
     return { outcomes: [...outcomes], connections: [...connections.values()] };
   };
-  return { resolver, oldServer, newServer, listen, keepBusy };
+  return { resolver, oldServer, newServer, listen, request, keepBusy };
 }
 
 /** The answers of one check. */
@@ -173,11 +173,28 @@ describe("a busy connection", () => {
     expect([outcomes, connections.toSorted()]).toEqual([[200], [OLD, OLD, OLD, OLD, NEW, NEW, OTHER, OTHER]]);
   });
 
+  it("returns to its old server if the new one stops during a long request", async () => {
+    const { resolver, oldServer, newServer, request, keepBusy } = await openLab("upstream");
+    resolver.answers = [[NEW]];
+    const [handler = () => {}] = oldServer.listeners("request");
+    const arrived = once(oldServer.removeAllListeners("request"), "request");
+    const long = request();
+    const [, response] = await arrived;
+    oldServer.on("request", handler as RequestListener);
+    vi.advanceTimersByTime(30_000);
+    const [probe] = await once(newServer, "connection");
+    while (!probe.closed) await turn().then(() => vi.advanceTimersByTime(10));
+    newServer.close();
+    response.end();
+    await long;
+    expect(await keepBusy(0)).toEqual({ outcomes: [200], connections: [OLD, OLD] });
+  });
+
   it("moves once a dead name points to a server", async () => {
     const { resolver, keepBusy } = await openLab("upstream");
     resolver.answers = [...confirmed(DEAD), [NEW]];
     expect(await keepBusy()).toEqual(STAYED);
-    expect(await keepBusy()).toEqual(MOVED);
+    expect(await keepBusy(26_500)).toEqual(MOVED);
   });
 
   it("that opens after a move keeps the address of its own lookup", async () => {
@@ -197,9 +214,9 @@ describe("a busy connection", () => {
     expect(await keepBusy()).toEqual(STAYED);
   });
 
-  it("takes no thread for a name whose server is silent", async () => {
+  it.for(["A", "AAAA"])("takes no thread for a name whose server ignores %s queries", async (silentType) => {
     const { resolver, keepBusy } = await openLab("upstream");
-    Object.assign(resolver, { isSilent: true, lookups: 0 });
+    Object.assign(resolver, { silentType, lookups: 0 });
     expect(await keepBusy()).toEqual(STAYED);
     expect(resolver.lookups).toBe(0);
   });
