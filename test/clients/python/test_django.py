@@ -24,7 +24,7 @@ from ninja.security import HttpBearer, django_auth
 from rest_framework import serializers, viewsets
 from rest_framework.decorators import api_view
 from rest_framework.response import Response
-from support import LONG_LEASE, example, record_of, serving, until
+from support import LONG_LEASE, example, insert, record_of, serving, until
 
 import onceward.django
 from onceward.v1.types_pb2 import Record
@@ -330,7 +330,7 @@ def test_an_old_effect_row_gives_another_request_422(serve, browser, key, rows):
 def test_try_once_raises_if_its_caller_would_commit_half_of_the_effect(client, key, rows, is_rolled_back):
     def half():
         with transaction.atomic() if is_rolled_back else contextlib.nullcontext():
-            create(key)
+            connection.cursor().execute(f"WITH paid AS ({insert(key)}) SELECT")
             raise onceward.Retryable
 
     with contextlib.nullcontext() if is_rolled_back else pytest.raises(onceward.Retryable), transaction.atomic():

@@ -331,6 +331,17 @@ The effect throws, and leaves its writes in an open transaction:
     calls:
       - { effect: { open: onceIn }, expect: { throws: Retryable } }
     runs: { effect: 1, row: 1 }
+  - name: in an inner call
+    options: { repeatable: true }
+    calls:
+      - effect: { inner: { effect: { open: firstTime, ends: error }, caught: ignored }, ends: retryable }
+        expect: { throws: Retryable }
+    runs: { effect: 1, inner: 1, row: 1 }
+  - name: in the onceIn of an inner call
+    options: { repeatable: true }
+    calls:
+      - { effect: { inner: { effect: { open: onceIn }, caught: wrapped } }, expect: { throws: Retryable } }
+    runs: { effect: 1, inner: 1, row: 1 }
   - name: but not after a rollback
     options: { repeatable: true }
     calls:

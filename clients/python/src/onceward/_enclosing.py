@@ -60,9 +60,10 @@ class Enclosing:
 
     def note_start(self, attempt: Attempt) -> None:
         self._clear_earlier_failure()
-        for outer in (self._current, self._key_issuer):
+        for outer in {self._current, self._key_issuer}:
             if outer is not None and outer._parts.errors is not None:
-                attempt._parts.errors = {}
+                attempt._watch_failures()
+                outer._transactions.inner.append(attempt._transactions)
         if self._member is not None:
             self._member.started()
 

@@ -41,8 +41,7 @@ class _Watched(partial[Any]):
     def __call__(self, /, *args: Any, **named: Any) -> Any:
         self.attempt = CURRENT.get()
         if self.attempt is not None:
-            self.attempt._parts.errors = {}
-            self.attempt._transactions.watched = {}
+            self.attempt._watch_failures()
         return super().__call__(*args, **named)
 
 
@@ -80,7 +79,7 @@ class Trial:
         if isinstance(error, NotStored):
             return _of_not_stored(error)
         # After a status, the caller would commit half of the effect, and a retry would skip or repeat that half.
-        if await has_open_writes(attempt):
+        if await has_open_writes(attempt._transactions):
             raise error
         return _of_fatal(error, attempt) if isinstance(error, Fatal) else self._of_raised(error, attempt)
 

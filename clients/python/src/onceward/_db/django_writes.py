@@ -25,7 +25,7 @@ def django_writes(transactions: Transactions) -> Iterator[None]:
             connection = context["connection"]
             written.add(connection)
             watched = transactions.watched
-            if watched is not None and is_write(sql) and (at := (connection, *connection.savepoint_ids)) not in watched:
+            if watched is not None and (at := (connection, *connection.savepoint_ids)) not in watched:
                 watched[at] = DjangoCommit(connection)
         return execute(sql, params, many, context)
 
