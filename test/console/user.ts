@@ -82,8 +82,11 @@ export class User {
     );
   }
 
-  open(section: string): Promise<void> {
-    return this.follow(section, this.page.getByRole("navigation", { name: "Sections" }));
+  /** Waits for the new page, because it takes the focus, also from a field that is being typed in. */
+  async open(section: string): Promise<void> {
+    const sections = this.page.getByRole("navigation", { name: "Sections" });
+    await this.follow(section, sections);
+    await sections.getByRole("link", { name: section }).and(this.page.locator("[aria-current=page]")).waitFor();
   }
 
   follow(name: string | RegExp, scope = this.page.getByRole("main")): Promise<void> {
