@@ -5,28 +5,26 @@ from __future__ import annotations
 import contextlib
 import sys
 from collections.abc import Callable, Iterator
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from .._errors import UnguardedWrite, warn_once
+from .commit_state import Commit
 from .commits import DjangoCommit
 from .statements import is_write, may_write
 
-if TYPE_CHECKING:
-    from .transactions import Transactions
-
 
 @contextlib.contextmanager
-def django_writes(transactions: Transactions) -> Iterator[None]:
-    """Makes the result depend on each surrounding transaction that the block has written in."""
+def django_writes(depend_on: Callable[[Commit], None], on_write: Callable[[Any], None]) -> Iterator[None]:
+    """Calls `depend_on` for each surrounding transaction that the block has written in.
+
+    `on_write` gets the connection before each such write.
+    """
     written: set[Any] = set()
 
     def observe(execute: Callable[..., Any], sql: Any, params: Any, many: bool, context: Any) -> Any:
         if may_write(sql):
-            connection = context["connection"]
-            written.add(connection)
-            watched = transactions.watched
-            if watched is not None and (at := (connection, *connection.savepoint_ids)) not in watched:
-                watched[at] = DjangoCommit(connection)
+            written.add(context["connection"])
+            on_write(context["connection"])
         return execute(sql, params, many, context)
 
     with contextlib.ExitStack() as wrappers:
@@ -37,7 +35,7 @@ def django_writes(transactions: Transactions) -> Iterator[None]:
                     wrappers.enter_context(connection.execute_wrapper(observe))
         yield
     for connection in written:
-        transactions.depend_on(DjangoCommit(connection))
+        depend_on(DjangoCommit(connection))
 
 
 @contextlib.contextmanager
