@@ -7,6 +7,7 @@ import {
   Fatal,
   keyOf,
   NotRun,
+  NotStored,
   openOnceward,
   Retryable,
   resetOnceward,
@@ -17,6 +18,10 @@ import { HOUR } from "../../support/commands.ts";
 const client = openOnceward();
 const KEY = keyOf("u-7", 2000);
 beforeEach(resetOnceward);
+
+const failWith = (error: unknown) => () => Promise.reject(error);
+const statusOf = async (effect: () => unknown) =>
+  (await tryOnce(client, "order", KEY, effect, { repeatable: true })).status;
 
 describe("tryOnce with the test client", () => {
   it("runs an effect once, and replays its result", async () => {
@@ -69,6 +74,51 @@ describe("tryOnce with the test client", () => {
     expect(await tryOnce(client, "order", KEY, order)).toMatchObject({ status: "review" });
   });
 
+  it("is not done if only an inner call has returned, without storing its result", async () => {
+    const effect = () => {
+      crashAfterEffect();
+      return client.once("charge", KEY, () => 1);
+    };
+    expect(await statusOf(effect)).toBe("later");
+  });
+
+  it.each([
+    ["a fenced call", new NotStored("fenced", { result: 1 }), "review"],
+    ["an unconfirmed call", new NotStored("noAnswer", { result: 1 }), "later"],
+    ["the effect's own Fatal", new Fatal("declined"), "later"],
+  ])("decides by the cause of a Retryable: %s", async (_, cause, status) => {
+    expect(await statusOf(failWith(new Retryable("busy", { cause })))).toBe(status);
+  });
+
+  it("ends a cycle of causes", async () => {
+    const error = new Error("lost");
+    expect(await statusOf(failWith(Object.assign(error, { cause: error })))).toBe("later");
+  });
+
+  it("needs a review if a caught Fatal is followed by another inner call's Retryable", async () => {
+    const effect = async () => {
+      await expect(client.once("pay", KEY, failWith(new Fatal("declined")))).rejects.toThrow(Fatal);
+      await client.once("mail", KEY, failWith(new Retryable("busy")));
+    };
+    expect(await statusOf(effect)).toBe("review");
+  });
+
+  it("needs a review if the effect has caught the error of a held inner run", async () => {
+    await client.begin({ operation: "charge", key: KEY }, { leaseMs: 1000 });
+    advanceTime(1000);
+    const effect = async () => {
+      await client.run({ operation: "charge", key: KEY }, {}, () => ({})).catch(failWith(new Retryable("busy")));
+    };
+    expect(await statusOf(effect)).toBe("review");
+  });
+
+  it("works with a mock of once that only calls the effect or rejects", async () => {
+    const once = vi.fn().mockImplementation((_operation, _key, effect) => effect());
+    expect(await tryOnce({ once }, "pay", KEY, failWith(new Fatal("declined")))).toMatchObject({ status: "failed" });
+    once.mockRejectedValue(new TypeError("invalid"));
+    await expect(tryOnce({ once }, "pay", KEY, () => 1)).rejects.toThrow("invalid");
+  });
+
   it("warns once if it is nested, and still runs the effect", async () => {
     const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
     onTestFinished(() => warn.mockRestore());
@@ -90,5 +140,7 @@ describe("tryOnce with the test client", () => {
     expect([tried.result, tried.delayMs]).toEqual([{ id: "re_1" }, undefined]);
     // @ts-expect-error An ordered call needs `handle`.
     await expect(tryOnce(client, "refund", KEY, () => 1, { stream: "s" })).rejects.toThrow(/use handle/);
+    // @ts-expect-error So does one without a stream.
+    await expect(tryOnce(client, "refund", KEY, () => 1, { ordering: {} })).rejects.toThrow(/use handle/);
   });
 });

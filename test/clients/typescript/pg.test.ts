@@ -5,7 +5,7 @@ import express from "express";
 import { Client } from "pg";
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { attemptOf, idempotencyKey } from "../../../clients/typescript/src/express.ts";
-import { type OnceAttempt, SCHEMA, tryOnce } from "../../../clients/typescript/src/index.ts";
+import { Fatal, type OnceAttempt, SCHEMA, tryOnce } from "../../../clients/typescript/src/index.ts";
 import { DATABASE, startDatabase } from "../../support/database.ts";
 import { hasTool } from "../../support/tools.ts";
 import { openLab, stateOf } from "./lab.ts";
@@ -76,6 +76,26 @@ describe.skipIf(!hasTool("postgres"))("a single pg connection", () => {
     };
     await expect(tryIn(key, fail)).rejects.toThrow("injected");
     expect(await tryIn(`${key}-2`, () => client.query("SELECT 1 / 0"))).toMatchObject({ status: "later" });
+  });
+
+  it.each([
+    ["the caller", "thrown", 0],
+    ["the inner call", "failed", 1],
+  ])("after an inner call has paid in a transaction of %s, tryOnce has %s", async (owner, ending, paid) => {
+    const isOfCaller = owner === "the caller";
+    const debit = async (attempt: OnceAttempt) => {
+      if (!isOfCaller) await client.query("BEGIN");
+      await attempt.onceIn(client, pay);
+      if (!isOfCaller) await client.query("COMMIT");
+    };
+    if (isOfCaller) await client.query("BEGIN");
+    const tried = await tryOnce(lab.client, "order", key, async (attempt) => {
+      await once(() => once(debit, `${key}-2`), attempt.downstreamKeyOf("debit"));
+      throw new Fatal("declined");
+    }).catch((error: unknown) => ({ status: "thrown", error }));
+    await client.query(tried.status === "thrown" ? "ROLLBACK" : "COMMIT");
+    expect(tried).toMatchObject({ status: ending, error: new Fatal("declined") });
+    expect(await rows()).toBe(paid);
   });
 
   it("notices a failed query when the COMMIT is already queued behind it", async () => {
