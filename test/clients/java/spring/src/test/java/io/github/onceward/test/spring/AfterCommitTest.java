@@ -25,7 +25,6 @@ import org.springframework.jdbc.support.JdbcTransactionManager;
 import org.springframework.orm.jpa.JpaTransactionManager;
 import org.springframework.orm.jpa.SharedEntityManagerCreator;
 import org.springframework.transaction.PlatformTransactionManager;
-import org.springframework.transaction.event.TransactionPhase;
 import org.springframework.transaction.event.TransactionalApplicationListener;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
@@ -40,7 +39,7 @@ class AfterCommitTest {
 
   @RegisterExtension final Warnings log = new Warnings();
   private final String ref = UUID.randomUUID().toString();
-  private final List<String> received = new ArrayList<>();
+  private final List<Object> received = new ArrayList<>();
   private ConfigurableApplicationContext app;
   private JdbcTemplate jdbc;
   private TransactionTemplate transaction;
@@ -159,9 +158,8 @@ class AfterCommitTest {
     assertOneCharge(OTHER, DEBIT, CREDIT, OTHER);
   }
 
-  private void listen(TransactionPhase phase) {
-    app.addApplicationListener(
-        TransactionalApplicationListener.forPayload(phase, e -> received.add(phase + " " + e)));
+  private void listen() {
+    app.addApplicationListener(TransactionalApplicationListener.forPayload(received::add));
   }
 
   private void bookAndPublish() {
@@ -174,80 +172,57 @@ class AfterCommitTest {
             });
   }
 
-  @ParameterizedTest
-  @ValueSource(strings = {"jpa=false", "auto-commit=false", "jpa=true"})
-  void onlyTheEventOfTheSuccessfulRunIsReportedAsCommitted(String properties) {
-    start(properties);
-    listen(TransactionPhase.AFTER_COMMIT);
+  @Test
+  void withJdbcAFailedRunsEventsAreReportedAsCommittedWithOneWarning() {
+    start("jpa=false");
+    listen();
+    failures = 2;
+    assertFails(() -> afterCommit(this::bookAndPublish));
     assertRetryBooksOnce(this::bookAndPublish);
-    assertEquals(List.of("AFTER_COMMIT booked"), received);
+    assertEquals(List.of("failed", "failed", "booked"), received);
+    String warning = ".*book.*events as committed.*@TransactionalEventListener.*REQUIRES_NEW.*";
+    assertLinesMatch(List.of(warning), log.messages);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"jpa=false", "jpa=true"})
+  void inANewTransactionOnlyTheSuccessfulRunsEventIsReported(String manager) {
+    start(manager + " pool-size=2");
+    listen();
+    var separate = new TransactionTemplate(app.getBean(PlatformTransactionManager.class));
+    separate.setPropagationBehavior(TransactionTemplate.PROPAGATION_REQUIRES_NEW);
+    assertRetryBooksOnce(() -> separate.executeWithoutResult(status -> bookAndPublish()));
+    assertEquals(List.of("booked"), received);
+    assertEquals(List.of(), log.messages);
   }
 
   @Test
-  void aFailedRunsEventReachesOnlyCompletionListenersAfterTheCallback() {
+  void anEventThatOnlyTheFailedRunPublishesStillArrives() {
     start("jpa=false");
-    List.of(TransactionPhase.values()).forEach(this::listen);
-    afterCommit(
+    listen();
+    Runnable body =
         () -> {
-          assertFails(this::bookAndPublish);
-          book();
-          received.add("end of callback");
-        });
-    assertEquals(List.of("end of callback", "AFTER_COMPLETION failed"), received);
-  }
-
-  @Test
-  void aFailedRunsEventStillGetsTheRollbackOfAnotherDatabase() {
-    start("pool-size=2");
-    listen(TransactionPhase.AFTER_ROLLBACK);
-    var other = new JdbcTransactionManager(new DelegatingDataSource(jdbc.getDataSource()));
-    Runnable callback =
-        () -> new TransactionTemplate(other).executeWithoutResult(s -> bookAndPublish());
-    assertFails(() -> afterCommit(callback));
-    assertEquals(List.of("AFTER_ROLLBACK failed"), received);
-  }
-
-  @Test
-  void aFailureDiscardsTheEventsOfInnerMethodsAndKeepsThoseOfOuterOnes() {
-    start("jpa=false");
-    listen(TransactionPhase.AFTER_COMMIT);
-    Ledger.Methods methods = app.getBean(Ledger.Methods.class);
-    Runnable failing =
-        () -> {
-          methods.book(ref + "inner", () -> app.publishEvent("inner"));
-          bookAndPublish();
-        };
-    Runnable outer =
-        () -> {
-          app.publishEvent("before");
-          assertFails(() -> methods.book(ref + "failing", failing));
-          app.publishEvent("after");
-        };
-    afterCommit(() -> methods.book(ref + "outer", outer));
-    assertEquals(List.of("AFTER_COMMIT before", "AFTER_COMMIT after"), received);
-  }
-
-  @Test
-  void aSynchronizationThatAFailedRunRegisteredStillServesTheCallback() {
-    start("jpa=false");
-    List<String> buffer = new ArrayList<>();
-    Runnable failing =
-        () -> {
-          TransactionSynchronizationManager.registerSynchronization(
-              new TransactionSynchronization() {
-                @Override
-                public void afterCompletion(int status) {
-                  received.addAll(status == STATUS_COMMITTED ? buffer : List.of());
-                }
-              });
+          if (failures > 0) {
+            app.publishEvent("receipt");
+          }
           work();
         };
+    assertRetryBooksOnce(() -> app.getBean(Ledger.Methods.class).book(ref, body));
+    assertEquals(List.of("receipt"), received);
+  }
+
+  @Test
+  void theCallbacksOwnEventsCauseNoWarning() {
+    start("jpa=false");
+    listen();
     afterCommit(
         () -> {
-          assertFails(() -> app.getBean(Ledger.Methods.class).book(ref, failing));
-          buffer.add("audit");
+          app.publishEvent("before");
+          assertFails(this::book);
+          bookAndPublish();
         });
-    assertEquals(List.of("audit"), received);
+    assertEquals(List.of("before", "booked"), received);
+    assertEquals(List.of(), log.messages);
   }
 
   @Test
