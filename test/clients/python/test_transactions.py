@@ -227,6 +227,12 @@ def test_an_effect_that_hides_its_row_gets_the_way_that_works(once, session, key
     assert rows() == 0
 
 
+def test_a_database_failure_is_not_blamed_on_the_search_path(once, session, key):
+    with pytest.raises(Exception, match="read-only transaction") as raised:
+        once(lambda: attempt().in_tx(session, lambda: ask(session, "SET TRANSACTION READ ONLY")))
+    assert "search_path" not in str(raised.value)
+
+
 def test_an_error_after_a_commit_inside_in_tx_is_not_retryable(once, session, key, rows):
     for message in ("do not commit", "has no result"):
         with pytest.raises(RuntimeError, match=message):

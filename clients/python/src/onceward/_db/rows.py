@@ -26,6 +26,7 @@ from .drivers import (
     style_of,
     unwrap,
 )
+from .failures import is_temporary_failure
 from .probe import ABORTED, Probe
 
 SCHEMA = """CREATE TABLE IF NOT EXISTS onceward_effects (
@@ -176,7 +177,7 @@ class Row:
         try:
             is_saved = await self._update(result, " AND result IS NULL")
         except RowError as error:
-            if ABORTED.search(repr(error.__cause__)):
+            if ABORTED.search(repr(error.__cause__)) or is_temporary_failure(error):
                 raise
             raise RowError(f"{error}{_ROW_HIDDEN}") from error.__cause__
         if not is_saved:
