@@ -4,7 +4,7 @@ import type { Agent, ClientRequestArgs } from "node:http";
 import { connect, isIP, type LookupFunction, type Socket } from "node:net";
 import { type ConnectionOptions, connect as connectTls } from "node:tls";
 import { monotonicMs } from "../../base/clock.ts";
-import { runAfter } from "../../base/wait.ts";
+import { runAfter, timeOutAfter } from "../../base/wait.ts";
 import { IDLE_MS_MAX } from "./agent.ts";
 import { isSlow, lookUpInBackground } from "./lookup.ts";
 
@@ -25,13 +25,13 @@ type Addresses = readonly [LookupAddress, ...LookupAddress[]];
 
 interface Move {
   readonly outdated: WeakSet<Socket>;
-  /** The name's answers, each starting with an address that has passed a probe. */
+  /** The name's answers, each starting with an address that has passed a probe, and ending with the fallback. */
   readonly answers: readonly Addresses[];
 }
 
 /**
  * Closes a connection, between two requests, if the name no longer has its address and the new addresses have passed a
- * probe. No request waits for the lookups or the probes, or fails with them.
+ * probe. No request on an open connection waits for the lookups or the probes, or fails with them.
  * @param tls returns the pool's current TLS options; undefined for plain HTTP
  */
 export function followName(agent: Agent, { host, port }: ClientRequestArgs, tls?: () => ConnectionOptions): void {
@@ -40,8 +40,6 @@ export function followName(agent: Agent, { host, port }: ClientRequestArgs, tls?
   let move: Move | undefined;
   let replacements = 0;
   let replacesUntil = 0;
-  /** The address of the connection that was closed last. It serves if the new ones have stopped since the probe. */
-  let previous: LookupAddress[] = [];
   let isWatching = false;
 
   const sockets = () => [agent.sockets, agent.freeSockets].flatMap(Object.values).flat();
@@ -61,14 +59,12 @@ export function followName(agent: Agent, { host, port }: ClientRequestArgs, tls?
     isWatching = true;
     if (!move?.outdated.has(socket)) return keepSocketAlive.call(agent, socket);
     replacesUntil = monotonicMs() + IDLE_MS_MAX;
-    const { remoteAddress: address } = socket;
-    previous = address === undefined ? [] : [{ address, family: isIP(address) }];
     return false;
   };
   // A request that would have reused a closed connection needs no lookup, which could fail or return a dead address.
   agent.createConnection = (options, done) => {
     const answer = monotonicMs() < replacesUntil && move?.answers[replacements++ % move.answers.length];
-    const replacing = answer ? { ...options, lookup: returning([...answer, ...previous]) } : options;
+    const replacing = answer ? { ...options, lookup: returning(answer) } : options;
     return createConnection.call(agent, replacing, done);
   };
 }
@@ -76,6 +72,9 @@ export function followName(agent: Agent, { host, port }: ClientRequestArgs, tls?
 /**
  * The replacements take the answers in turn, so they spread over the servers as new connections would. Nothing moves
  * while a probe fails, because the other servers would then get that share too.
+ *
+ * The old addresses are the fallback if a new server stops after its probe. Node gives every address but the last only
+ * 500 ms to connect, so the fallback must accept connections, and a probe that reaches it has failed.
  * @param open the connections from before the lookups. A later one knows more about the name
  */
 async function findMove(
@@ -91,19 +90,30 @@ async function findMove(
     found.push([first, ...others]);
     if (outside(open, found.flat()).length === 0) return undefined;
   }
+  const outdated = outside(open, found.flat());
+  const [old, ...otherOld] = [...new Set(outdated.map((socket) => socket.remoteAddress))].map(addressOf);
+  const fallback = (old && (await check([old, ...otherOld]))) ?? [];
   const probes = new Map<string, ReturnType<typeof check>>();
   const probed = found.map((addresses) => {
     const [{ address }] = addresses;
-    if (!probes.has(address)) probes.set(address, check(addresses));
+    if (!probes.has(address)) probes.set(address, check([...addresses, ...fallback]));
     return probes.get(address);
   });
-  const answers = (await Promise.all(probed)).filter((answer) => answer !== undefined);
-  return answers.length < LOOKUPS ? undefined : { answers, outdated: new WeakSet(outside(open, found.flat())) };
+  const isNew = (answer?: Addresses): answer is Addresses => answer !== undefined && !has(fallback, answer[0].address);
+  const answers = await Promise.all(probed);
+  return answers.every(isNew) ? { answers, outdated: new WeakSet(outdated) } : undefined;
 }
 
 function outside(sockets: readonly Socket[], addresses: readonly LookupAddress[]): Socket[] {
-  const isListed = (socket: Socket) => addresses.some(({ address }) => address === socket.remoteAddress);
-  return sockets.filter((socket) => !socket.destroyed && !socket.connecting && !isListed(socket));
+  return sockets.filter((socket) => !socket.destroyed && !socket.connecting && !has(addresses, socket.remoteAddress));
+}
+
+function has(addresses: readonly LookupAddress[], wanted: string | undefined): boolean {
+  return addresses.some(({ address }) => address === wanted);
+}
+
+function addressOf(address = ""): LookupAddress {
+  return { address, family: isIP(address) };
 }
 
 function returning(addresses: Addresses): LookupFunction {
@@ -122,10 +132,10 @@ function probe(
     const socket = tls ? connectTls({ ...tls, ...options, servername: server.host }) : connect(options);
     let cancelTimer = runAfter(PROBE_MS_MAX, () => socket.destroy());
     socket.once(tls ? "secureConnect" : "connect", () => {
-      const { remoteAddress: address = "" } = socket;
+      const reached = addressOf(socket.remoteAddress);
       cancelTimer();
-      cancelTimer = runAfter(PROBE_OPEN_MS, () => {
-        resolve([{ address, family: isIP(address) }, ...addresses.filter((other) => other.address !== address)]);
+      cancelTimer = timeOutAfter(PROBE_OPEN_MS, () => {
+        resolve([reached, ...addresses.filter(({ address }) => address !== reached.address)]);
         socket.destroy();
       });
     });
@@ -133,6 +143,6 @@ function probe(
       cancelTimer();
       resolve(undefined);
     };
-    socket.on("error", fail).on("close", fail).resume().unref();
+    socket.on("error", fail).on("end", fail).on("close", fail).resume().unref();
   });
 }

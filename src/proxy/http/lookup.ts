@@ -2,6 +2,7 @@
 import dns, { type LookupAddress } from "node:dns";
 import { readFileSync } from "node:fs";
 import type { LookupFunction } from "node:net";
+import { hostname } from "node:os";
 import { within } from "../../base/wait.ts";
 
 /** With a slower name server, a lookup in the background would delay the exit, ms. */
@@ -58,12 +59,19 @@ export async function isSlow(name: string): Promise<boolean> {
   return answered === undefined;
 }
 
+/** The domains that the system may append: from the environment, its configuration, or else the host's own name. */
 function searchDomains(): string[] {
+  // biome-ignore lint/style/noProcessEnv: the system's resolver reads it, and it is no setting of onceward
+  const listed = process.env.LOCALDOMAIN ?? lastSearchLine() ?? hostname().replace(/^[^.]*/, "");
+  return listed.match(/\w\S*/g) ?? [];
+}
+
+function lastSearchLine(): string | undefined {
   try {
-    // The last such line applies.
-    const lines = readFileSync("/etc/resolv.conf", "utf8").match(/(?<=^(search|domain)[ \t]).*/gm);
-    return lines?.at(-1)?.match(/\w\S*/g) ?? [];
+    return readFileSync("/etc/resolv.conf", "utf8")
+      .match(/(?<=^(search|domain)[ \t]).*/gm)
+      ?.at(-1);
   } catch {
-    return []; // the system has no such file
+    return undefined; // the system has no such file
   }
 }

@@ -3,7 +3,7 @@ import dns from "node:dns";
 import { once } from "node:events";
 import { createServer, type RequestListener } from "node:http";
 import { createServer as createTlsServer, type ServerOptions } from "node:https";
-import { isIP, type LookupFunction, Server } from "node:net";
+import { isIP, type LookupFunction, Server, type Socket } from "node:net";
 import { join } from "node:path";
 import { setImmediate as turn } from "node:timers/promises";
 import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
@@ -30,7 +30,7 @@ beforeEach((context) => needsLinux(context));
 
 /** Each lookup takes the next of `answers`, and the last one repeats. An empty answer is a failure. */
 function fakeResolver() {
-  const resolver = { answers: [[OLD]], silentType: "", lookups: 0, queries: 0 };
+  const resolver = { answers: [[OLD]], silentType: "", lookups: 0, queried: [] as string[] };
   const lookup: LookupFunction = (name, { all }, done) => {
     if (isIP(name) !== 0) return void setImmediate(done, null, all ? [{ address: name, family: 4 }] : name, 4);
     resolver.lookups++;
@@ -39,8 +39,8 @@ function fakeResolver() {
     const addresses = found.map((address) => ({ address, family: 4 }));
     setImmediate(done, found.length === 0 ? error : null, addresses);
   };
-  const query = (_: string, type: string, done: (error: unknown) => void) => {
-    resolver.queries++;
+  const query = (name: string, type: string, done: (error: unknown) => void) => {
+    resolver.queried.push(name);
     if (type !== resolver.silentType) setImmediate(done, { code: dns.NOTFOUND });
   };
   vi.spyOn(dns, "lookup").mockImplementation(lookup as typeof dns.lookup);
@@ -97,7 +97,7 @@ async function openLab(kind: Kind, { host = NAME, callers = 1, newTls = {} as Se
   /** Sends requests without a pause through the next check of the name, and returns what has happened so far. */
   const keepBusy = async (skipMs = 29_000) => {
     vi.advanceTimersByTime(skipMs);
-    for (let step = 0; step < 40; step++) {
+    for (let step = 0; step < 50; step++) {
       vi.advanceTimersByTime(100);
       for (let turns = 0; turns < 40; turns++) await turn(); // each fake lookup takes one
       for (const outcome of await requests()) outcomes.add(outcome);
@@ -181,13 +181,59 @@ describe("a busy connection", () => {
     const long = request();
     const [, response] = await arrived;
     oldServer.on("request", handler as RequestListener);
+    let hasProbed = false;
+    newServer.on("connection", (probe) => probe.on("close", () => (hasProbed = true)));
     vi.advanceTimersByTime(30_000);
-    const [probe] = await once(newServer, "connection");
-    while (!probe.closed) await turn().then(() => vi.advanceTimersByTime(10));
+    while (!hasProbed) await turn().then(() => vi.advanceTimersByTime(10));
     newServer.close();
     response.end();
     await long;
     expect(await keepBusy(0)).toEqual({ outcomes: [200], connections: [OLD, OLD] });
+  });
+
+  it("moves after its old server has closed the listener", async () => {
+    const { resolver, oldServer, keepBusy } = await openLab("upstream");
+    resolver.answers = [[NEW]];
+    Server.prototype.close.call(oldServer);
+    expect(await keepBusy()).toEqual(MOVED);
+  });
+
+  it("stays if the new address closes a connection after half a second", async () => {
+    const { resolver, newServer, keepBusy } = await openLab("upstream");
+    newServer.on("connection", (socket) => setTimeout(() => socket.destroy(), 500));
+    resolver.answers = [[NEW]];
+    expect(await keepBusy()).toEqual(STAYED);
+  });
+
+  it("stays if the new address closed the probe while the process was frozen", async () => {
+    const { resolver, newServer, keepBusy } = await openLab("upstream");
+    const freeze = (socket: Socket) => {
+      socket.destroy();
+      vi.advanceTimersByTime(1000);
+    };
+    newServer.on("connection", (socket) => setTimeout(() => setImmediate(freeze, socket), 200));
+    resolver.answers = [[NEW]];
+    expect(await keepBusy()).toEqual(STAYED);
+  });
+
+  it("causes one lookup per check while its name stays, and two probes when it moves", async () => {
+    const { resolver, oldServer, newServer, keepBusy } = await openLab("upstream");
+    const accepted: string[] = [];
+    for (const server of [oldServer, newServer]) server.on("connection", (one) => accepted.push(one.localAddress));
+    resolver.lookups = 0;
+    await keepBusy();
+    expect([resolver.lookups, accepted]).toEqual([1, []]);
+    resolver.answers = [[NEW]];
+    expect(await keepBusy(25_500)).toEqual(MOVED);
+    expect(accepted).toEqual([OLD, NEW, NEW]);
+  });
+
+  it("tries the search domains of the environment before it takes a thread", async () => {
+    vi.stubEnv("LOCALDOMAIN", "a.invalid b.invalid");
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const { resolver, keepBusy } = await openLab("upstream");
+    await keepBusy();
+    expect(new Set(resolver.queried)).toEqual(new Set([NAME, `${NAME}.a.invalid`, `${NAME}.b.invalid`]));
   });
 
   it("moves once a dead name points to a server", async () => {
@@ -221,10 +267,10 @@ describe("a busy connection", () => {
     expect(resolver.lookups).toBe(0);
   });
 
-  it.for([OLD, "unix", "localhost"])("to %s causes no lookup", async (host) => {
+  it.for([OLD, "unix", "localhost", "shop.localhost"])("to %s causes no lookup", async (host) => {
     const { resolver, keepBusy } = await openLab("upstream", { host });
     resolver.lookups = 0;
     expect(await keepBusy()).toEqual(STAYED);
-    expect(resolver).toMatchObject({ lookups: 0, queries: 0 });
+    expect(resolver).toMatchObject({ lookups: 0, queried: [] });
   });
 });
