@@ -7,8 +7,6 @@ const [A, AAAA] = [1, 28];
 export class NameServer {
   /** The IPv4 address of each name. */
   readonly addresses = new Map<string, string>();
-  /** These names get NXDOMAIN. */
-  readonly missing = new Set<string>();
   /** The name of each query for an IPv4 address. */
   readonly asked: string[] = [];
   readonly #socket: Socket;
@@ -34,13 +32,11 @@ export class NameServer {
     const name = labels.join(".").toLowerCase();
     const type = query.readUInt16BE(at);
     if (type === A) this.asked.push(name);
-    const [id, question] = [query.toString("hex", 0, 2), query.subarray(HEADER_BYTES, at + 4)];
-    if (this.missing.has(name)) return Buffer.concat([Buffer.from(`${id}85830001000000000000`, "hex"), question]);
     const address = this.addresses.get(name);
     if (address === undefined || (type !== A && type !== AAAA)) return undefined;
-    const header = Buffer.from(`${id}85800001000${type === A ? 1 : 0}00000000`, "hex");
+    const header = Buffer.from(`${query.toString("hex", 0, 2)}85800001000${type === A ? 1 : 0}00000000`, "hex");
     // The answer points to the question's name, and has a time to live of 0.
     const answer = [Buffer.from("c00c00010001000000000004", "hex"), Buffer.from(address.split(".").map(Number))];
-    return Buffer.concat([header, question, ...(type === A ? answer : [])]);
+    return Buffer.concat([header, query.subarray(HEADER_BYTES, at + 4), ...(type === A ? answer : [])]);
   }
 }

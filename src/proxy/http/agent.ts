@@ -1,13 +1,33 @@
 /** Pools of outgoing connections, on which a server may respond before it has read the whole request. */
+import dns from "node:dns";
 import type { Agent } from "node:http";
+import type { LookupFunction } from "node:net";
 import type { Duplex } from "node:stream";
-import { lookup } from "./lookup.ts";
 
 /**
  * How long an idle connection stays available for reuse, ms. It is shorter than the default idle timeout of servers. If
  * a server closed a connection just as a request was sent on it, that request's outcome would be unknown.
  */
-export const IDLE_MS_MAX = 1000;
+const IDLE_MS_MAX = 1000;
+
+/** The callbacks that wait for each running lookup. */
+const lookups = new Map<string, Parameters<LookupFunction>[2][]>();
+
+/**
+ * Runs one lookup per name at a time, and caches nothing. Node has two threads for all lookups and cannot cancel one,
+ * so the connections to a name whose server is silent would otherwise delay every other name.
+ */
+const lookup: LookupFunction = (name, options, done) => {
+  const key = JSON.stringify([name, options]);
+  const running = lookups.get(key);
+  if (running !== undefined) return void running.push(done);
+  const waiting = [done];
+  dns.lookup(name, options, (...result) => {
+    lookups.delete(key);
+    for (const callback of waiting) callback(...result);
+  });
+  lookups.set(key, waiting);
+};
 
 export const AGENT_OPTIONS = { keepAlive: true, maxFreeSockets: 1024, timeout: IDLE_MS_MAX, lookup } as const;
 
