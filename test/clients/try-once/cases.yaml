@@ -320,7 +320,7 @@ An inner call's `Fatal`, `failed`, `mismatch`, `unresolved` or `resultGone`:
       - { effect: *deepError, before: [lapse], expect: *review }
     runs: { effect: 2, inner: 3 }
 
-The effect throws, and leaves its writes in an open transaction:
+The effect throws, and the client sees its writes in an open transaction:
   - name: after firstTime
     options: { repeatable: true }
     calls:
