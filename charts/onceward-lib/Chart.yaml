@@ -1,8 +1,8 @@
 apiVersion: v2
 name: onceward-lib
 type: library
-version: 0.11.0
-appVersion: "0.11.0"
+version: 0.12.0
+appVersion: "0.12.0"
 description: Named templates that put the onceward sidecar into a chart of your own.
 kubeVersion: ">=1.28.0-0"
 keywords:

@@ -1,13 +1,13 @@
 apiVersion: v2
 name: onceward
 type: application
-version: 0.11.0
-appVersion: "0.11.0"
+version: 0.12.0
+appVersion: "0.12.0"
 description: Injects the onceward sidecar into labelled pods, and optionally runs onceward as a shared service.
 kubeVersion: ">=1.28.0-0"
 dependencies:
   - name: onceward-lib
-    version: 0.11.0
+    version: 0.12.0
     repository: file://../onceward-lib
     alias: sidecar
 keywords:

@@ -3,7 +3,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>io.github.onceward</groupId>
   <artifactId>onceward-parent</artifactId>
-  <version>0.11.0</version>
+  <version>0.12.0</version>
   <packaging>pom</packaging>
   <name>onceward for Java</name>
   <description>Parent POM of the onceward Java client modules.</description>

@@ -3,8 +3,8 @@ module github.com/onceward/onceward/bench/clients/go
 go 1.26.0
 
 require (
-	github.com/onceward/onceward/clients/go v0.11.0
-	github.com/onceward/onceward/gen/go v0.11.0
+	github.com/onceward/onceward/clients/go v0.12.0
+	github.com/onceward/onceward/gen/go v0.12.0
 	golang.org/x/net v0.62.0
 	google.golang.org/grpc v1.80.0
 	google.golang.org/protobuf v1.36.11

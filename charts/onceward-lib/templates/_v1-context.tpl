@@ -3,7 +3,7 @@ The version of onceward that these templates belong to. Written out: inside a na
 whoever includes it. A test holds it to package.json.
 */}}
 {{- define "onceward.v1.version" -}}
-0.11.0
+0.12.0
 {{- end -}}
 
 {{/*

@@ -4,14 +4,14 @@ go 1.26.0
 
 require (
 	github.com/labstack/echo/v4 v4.16.6
-	github.com/onceward/onceward/clients/go v0.11.0
+	github.com/onceward/onceward/clients/go v0.12.0
 )
 
 require (
 	github.com/labstack/gommon v0.5.0 // indirect
 	github.com/mattn/go-colorable v0.1.15 // indirect
 	github.com/mattn/go-isatty v0.0.24 // indirect
-	github.com/onceward/onceward/gen/go v0.11.0 // indirect
+	github.com/onceward/onceward/gen/go v0.12.0 // indirect
 	github.com/stretchr/testify v1.12.1 // indirect
 	github.com/valyala/bytebufferpool v1.0.0 // indirect
 	github.com/valyala/fasttemplate v1.2.2 // indirect

@@ -3,14 +3,14 @@ module github.com/onceward/onceward/clients/go/oncewardgorm
 go 1.26.0
 
 require (
-	github.com/onceward/onceward/clients/go v0.11.0
+	github.com/onceward/onceward/clients/go v0.12.0
 	gorm.io/gorm v1.31.2
 )
 
 require (
 	github.com/jinzhu/inflection v1.0.0 // indirect
 	github.com/jinzhu/now v1.1.5 // indirect
-	github.com/onceward/onceward/gen/go v0.11.0 // indirect
+	github.com/onceward/onceward/gen/go v0.12.0 // indirect
 	golang.org/x/net v0.62.0 // indirect
 	golang.org/x/sys v0.50.0 // indirect
 	golang.org/x/text v0.43.0 // indirect

@@ -4,7 +4,7 @@
   <parent>
     <groupId>io.github.onceward</groupId>
     <artifactId>onceward-parent</artifactId>
-    <version>0.11.0</version>
+    <version>0.12.0</version>
   </parent>
   <artifactId>onceward-proto</artifactId>
   <name>onceward's contract</name>

@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/jackc/pgx/v5 v5.13.0
-	github.com/onceward/onceward/clients/go v0.11.0
+	github.com/onceward/onceward/clients/go v0.12.0
 	github.com/stripe/stripe-go/v85 v85.2.0
 )
 
@@ -12,7 +12,7 @@ require (
 	github.com/jackc/pgpassfile v1.0.0 // indirect
 	github.com/jackc/pgservicefile v0.0.0-20240606120523-5a60cdf6a761 // indirect
 	github.com/jackc/puddle/v2 v2.2.3 // indirect
-	github.com/onceward/onceward/gen/go v0.11.0 // indirect
+	github.com/onceward/onceward/gen/go v0.12.0 // indirect
 	golang.org/x/net v0.62.0 // indirect
 	golang.org/x/sync v0.24.0 // indirect
 	golang.org/x/sys v0.50.0 // indirect

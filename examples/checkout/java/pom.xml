@@ -20,7 +20,7 @@
     <dependency>
       <groupId>io.github.onceward</groupId>
       <artifactId>onceward-client</artifactId>
-      <version>0.11.0</version>
+      <version>0.12.0</version>
     </dependency>
     <dependency>
       <groupId>com.stripe</groupId>

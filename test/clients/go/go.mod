@@ -9,8 +9,8 @@ require (
 	github.com/jmoiron/sqlx v1.4.0
 	github.com/labstack/echo/v5 v5.4.7
 	github.com/nats-io/nats.go v1.56.0
-	github.com/onceward/onceward/clients/go v0.11.0
-	github.com/onceward/onceward/gen/go v0.11.0
+	github.com/onceward/onceward/clients/go v0.12.0
+	github.com/onceward/onceward/gen/go v0.12.0
 	github.com/uptrace/bun v1.3.0
 	github.com/uptrace/bun/dialect/pgdialect v1.3.0
 	google.golang.org/grpc v1.85.0
@@ -68,11 +68,11 @@ require (
 	github.com/nats-io/nkeys v0.4.16 // indirect
 	github.com/nats-io/nuid v1.0.1 // indirect
 	github.com/ncruces/go-strftime v1.1.0 // indirect
-	github.com/onceward/onceward/clients/go/oncewardecho v0.11.0
-	github.com/onceward/onceward/clients/go/oncewardecho5 v0.11.0
-	github.com/onceward/onceward/clients/go/oncewardgin v0.11.0
-	github.com/onceward/onceward/clients/go/oncewardgorm v0.11.0
-	github.com/onceward/onceward/clients/go/oncewardpgx v0.11.0
+	github.com/onceward/onceward/clients/go/oncewardecho v0.12.0
+	github.com/onceward/onceward/clients/go/oncewardecho5 v0.12.0
+	github.com/onceward/onceward/clients/go/oncewardgin v0.12.0
+	github.com/onceward/onceward/clients/go/oncewardgorm v0.12.0
+	github.com/onceward/onceward/clients/go/oncewardpgx v0.12.0
 	github.com/pelletier/go-toml/v2 v2.2.4 // indirect
 	github.com/quic-go/qpack v0.6.0 // indirect
 	github.com/quic-go/quic-go v0.59.0 // indirect

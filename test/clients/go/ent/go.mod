@@ -7,7 +7,7 @@ tool entgo.io/ent/cmd/ent
 require (
 	entgo.io/ent v0.14.6
 	github.com/jackc/pgx/v5 v5.13.0
-	github.com/onceward/onceward/clients/go v0.11.0
+	github.com/onceward/onceward/clients/go v0.12.0
 )
 
 require (
@@ -35,7 +35,7 @@ require (
 	github.com/olekukonko/errors v1.1.0 // indirect
 	github.com/olekukonko/ll v0.1.4-0.20260115111900-9e59c2286df0 // indirect
 	github.com/olekukonko/tablewriter v1.1.3 // indirect
-	github.com/onceward/onceward/gen/go v0.11.0 // indirect
+	github.com/onceward/onceward/gen/go v0.12.0 // indirect
 	github.com/rogpeppe/go-internal v1.16.0 // indirect
 	github.com/spf13/cobra v1.7.0 // indirect
 	github.com/spf13/pflag v1.0.5 // indirect

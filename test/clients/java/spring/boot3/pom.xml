@@ -4,7 +4,7 @@
   <parent>
     <groupId>io.github.onceward</groupId>
     <artifactId>onceward-spring-tests</artifactId>
-    <version>0.11.0</version>
+    <version>0.12.0</version>
   </parent>
   <artifactId>onceward-boot3-tests</artifactId>
 </project>
