@@ -1,13 +1,13 @@
 /**
- * Records a release in test/contract/: its API, its names and the data that it stores. Run it on the released commit,
- * and commit the result: `npx node scripts/release-contract.ts`. Everything recorded earlier must still hold.
+ * Makes the checked-out commit the latest release in test/contract/, by recording its API and its names. Run it on the
+ * released commit, and commit the result: `npx node scripts/release-contract.ts`.
  *
- * Given the folder of another checkout, it records only the data that the code there stores.
+ * Add `--stores` if the release stores something new. It then also records its data in a new folder of stored/.
  */
 import { execFileSync } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { isDeepStrictEqual } from "node:util";
+import { isDeepStrictEqual, parseArgs } from "node:util";
 import { saveBackup } from "../test/contract/backup.ts";
 import { storeBilling } from "../test/contract/billing.ts";
 import { type Build, buildIn } from "../test/contract/builds.ts";
@@ -16,7 +16,8 @@ import { saveOutbox } from "../test/contract/outbox.ts";
 import { PLACES, type PlaceName } from "../test/contract/places.ts";
 import { storePortal } from "../test/contract/portal.ts";
 import { promises } from "../test/contract/promises.ts";
-import { encryptionOf } from "../test/contract/releases.ts";
+import { writeRecording } from "../test/contract/recording.ts";
+import { encryptionOf, folderOf } from "../test/contract/releases.ts";
 import { addressOf, describeShop, storeShop } from "../test/contract/shop.ts";
 import { FROM_US, storeAll } from "../test/contract/stored.ts";
 import { storeSupport } from "../test/contract/support.ts";
@@ -26,9 +27,10 @@ import { ROOT, run } from "./support/run.ts";
 const CONTRACT = join(ROOT, "test", "contract");
 const DESCRIPTORS = join(CONTRACT, "released.binpb");
 const PROMISES = join(CONTRACT, "released.json");
+const LATEST = join(CONTRACT, "latest-release.json");
 
-function tool(command: string, args: readonly string[], cwd = ROOT): string {
-  const { ok, output } = run(command, args, { output: "pipe", minutesMax: 1, cwd });
+function tool(command: string, args: readonly string[]): string {
+  const { ok, output } = run(command, args, { output: "pipe", minutesMax: 1 });
   if (!ok) throw new Error(`${command} ${args.join(" ")}\n${output}`);
   return output.trim();
 }
@@ -37,7 +39,8 @@ async function writePromises(): Promise<void> {
   const released: readonly string[] = JSON.parse(readFileSync(PROMISES, "utf8"));
   const today = await promises();
   const broken = released.filter((line) => !today.includes(line));
-  if (broken.length > 0) throw new Error(`these do not hold: npm run check says more\n${broken.join("\n")}`);
+  if (broken.length > 0)
+    throw new Error(`These lines of released.json do not hold. Run npm run check for the fix.\n${broken.join("\n")}`);
   tool("buf", ["breaking", "proto", "--against", DESCRIPTORS]);
   tool("buf", ["build", "proto", "--exclude-source-info", "--as-file-descriptor-set", "-o", DESCRIPTORS]);
   writeFileSync(PROMISES, `${JSON.stringify(await promises(), null, 2)}\n`);
@@ -74,7 +77,7 @@ async function writeStores(build: Build, release: { commit: string; format: numb
   const cluster = await writeStore(build, "cluster", folder);
   const postgres = await writeStore(build, "postgres", folder);
   if (!isDeepStrictEqual(embedded.stored, redis.stored)) throw new Error("the two stores return different records");
-  writeFileSync(join(folder, "stored.json"), JSON.stringify({ ...release, ...embedded.stored }));
+  writeRecording(folder, "stored", { ...release, ...embedded.stored });
   // Event ids are random, and each lane of a cluster counts its own tokens.
   const byStore = {
     embedded: { shop: embedded.shop },
@@ -82,31 +85,34 @@ async function writeStores(build: Build, release: { commit: string; format: numb
     cluster: { shop: cluster.shop, ...cluster.stored },
     postgres: { shop: postgres.shop, ...postgres.stored },
   } satisfies Record<PlaceName, object>;
-  writeFileSync(join(folder, "by-store.json"), JSON.stringify(byStore));
+  writeRecording(folder, "by-store", byStore);
 }
 
-const [source = ROOT] = process.argv.slice(2);
-const { version } = JSON.parse(readFileSync(join(source, "package.json"), "utf8"));
-const commit = tool("git", ["rev-parse", "HEAD"], source);
-// Several releases can have one version number.
-const folder = join(CONTRACT, "stored", `${version}-${commit.slice(0, 7)}`);
-if (existsSync(folder)) throw new Error(`This release is already recorded. Remove ${folder} to record it again.`);
-// A failed run must leave no partial release behind.
-const temporary = freshFolder();
-try {
-  const build = await buildIn(source);
-  const formats = await build.from<typeof import("../src/domain/store-format.ts")>("src/domain/store-format.ts");
-  await writeStores(build, { commit, format: formats.DEFAULT_FORMAT }, temporary.path);
-  await saveOutbox(build, temporary.path);
-  const encrypted = join(temporary.path, "encrypted");
-  mkdirSync(encrypted);
-  const keyFile = execFileSync(process.execPath, [join(source, "src/main.ts"), "key"], { stdio: "pipe" });
-  writeFileSync(join(encrypted, "encryption.keys"), keyFile);
-  await writeStores(await buildIn(source, encryptionOf(encrypted)), { commit, format: 3 }, encrypted);
-  if (source === ROOT) await writePromises();
-  cpSync(temporary.path, folder, { recursive: true });
-} finally {
-  temporary.remove();
+async function recordStores(version: string, commit: string): Promise<void> {
+  const folder = folderOf(`${version}-${commit.slice(0, 7)}`);
+  if (existsSync(folder)) throw new Error(`This release is already recorded. Remove ${folder} to record it again.`);
+  // A failed run must leave no partial release behind.
+  const temporary = freshFolder();
+  try {
+    const build = await buildIn(ROOT);
+    await writeStores(build, { commit, format: 2 }, temporary.path);
+    await saveOutbox(build, temporary.path);
+    const encrypted = join(temporary.path, "encrypted");
+    mkdirSync(encrypted);
+    const keyFile = execFileSync(process.execPath, [join(ROOT, "src/main.ts"), "key"], { stdio: "pipe" });
+    writeFileSync(join(encrypted, "encryption.keys"), keyFile);
+    await writeStores(await buildIn(ROOT, encryptionOf(encrypted)), { commit, format: 3 }, encrypted);
+    cpSync(temporary.path, folder, { recursive: true });
+  } finally {
+    temporary.remove();
+  }
+  process.stdout.write(`wrote ${folder}\n`);
 }
-tool("biome", ["format", "--write", folder]);
-process.stdout.write(`wrote ${folder}\n`);
+
+const { stores } = parseArgs({ options: { stores: { type: "boolean" } } }).values;
+const { version } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8"));
+const commit = tool("git", ["rev-parse", "HEAD"]);
+await writePromises();
+if (stores) await recordStores(version, commit);
+writeFileSync(LATEST, `${JSON.stringify({ version, commit }, null, 2)}\n`);
+process.stdout.write(`${version} at ${commit} is now the latest release\n`);

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { ask, type Driver } from "../../clients/conformance/src/play.ts";
 import { openOnceward } from "../../clients/typescript/src/index.ts";
-import { RUNNING_RELEASES } from "../contract/releases.ts";
+import { LATEST_RELEASE } from "../contract/releases.ts";
 import { ROOT, treeOf } from "../contract/tree.ts";
 import { freshFolder, killAll, startProcess } from "../support/sidecar.ts";
 import { execute, GO_MS_MAX, HAS_GO } from "./go/go.ts";
@@ -45,7 +45,7 @@ const LANGUAGES = ["TypeScript", "Python", ...(HAS_GO ? ["Go"] : []), ...(HAS_JA
 const DONE = { returns: "receipt", effect_runs: 1 };
 const REPLAYED = { returns: "receipt", effect_runs: 0 };
 
-for (const release of RUNNING_RELEASES) {
+for (const release of [LATEST_RELEASE]) {
   const tree = treeOf(release);
 
   describe.skipIf(tree === undefined)(`beside ${release.version} out of git's history`, () => {

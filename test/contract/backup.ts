@@ -9,7 +9,7 @@ import { copyStore } from "../../src/store/copy/copy.ts";
 import { noCounts } from "../../src/store/copy/items.ts";
 import { mergeStore } from "../../src/store/copy/merge/merge.ts";
 import { freshFolder } from "../support/sidecar.ts";
-import { type Build, storesOf } from "./builds.ts";
+import type { Build } from "./builds.ts";
 
 const FILE = "onceward.backup.gz";
 
@@ -37,7 +37,7 @@ function depsAt(nowUs: number): SideDeps {
 
 /** Backs up a store with the code of a build. */
 export async function saveBackup({ from }: Build, { folder, url, nowUs }: Backup): Promise<void> {
-  const sides = await storesOf({ from });
+  const sides = await from<typeof import("../../src/app/copy-sides.ts")>("src/app/copy-sides.ts");
   const { writeBackup } = await from<typeof import("../../src/store/copy/backup/write.ts")>(
     "src/store/copy/backup/write.ts",
   );

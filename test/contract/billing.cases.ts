@@ -4,10 +4,10 @@ import { INNER as address, OUTER } from "./billing.ts";
 import type { Opened } from "./stored.cases.ts";
 
 /** Another build continues what `storeBilling` wrote. */
-export function billingCases(on: () => Opened, reportsParent: boolean): void {
+export function billingCases(on: () => Opened): void {
   it("holds an inner call that has a parent, and finishes it after a release", async () => {
     const { client, pass } = on().serving;
-    expect((await client.get({ address })).record?.parent).toEqual(reportsParent ? OUTER : undefined);
+    expect((await client.get({ address })).record?.parent).toEqual(OUTER);
     expect(await client.begin({ address })).toMatchObject({ outcome: "UNRESOLVED" });
     await client.resolve({ address, resolution: "RETRY", reason: "not sent" });
     await pass(SECOND);

@@ -7,7 +7,6 @@ import { type EpochUs, epochMs, epochUs } from "../../src/base/units.ts";
 import type { Settings } from "../../src/config/settings.ts";
 import type { RecordAddress } from "../../src/domain/address.ts";
 import { locationOf } from "../../src/domain/address.ts";
-import { DEFAULT_FORMAT, type StoreFormat } from "../../src/domain/store-format.ts";
 import type { Database } from "../../src/store/embedded/leveldb/database.ts";
 import { lookUp } from "../../src/store/embedded/lookup.ts";
 import type { EmbeddedOptions } from "../../src/store/embedded/open.ts";
@@ -27,6 +26,8 @@ import type { RedisServer } from "../support/redis-server.ts";
 /** A sidecar of a build. */
 export interface Serving {
   readonly client: Client;
+  /** Of its gRPC listener. */
+  readonly address: string;
   readonly store: IdempotencyStore;
   /** Imports a module of the build, by its path in the repository. */
   from<Module>(path: string): Promise<Module>;
@@ -34,15 +35,6 @@ export interface Serving {
   pass(ms: number): Promise<void>;
   nowUs(): number;
   stop(): Promise<void>;
-}
-
-/** The modules that open a build's stores. 295178a had one, at another path, and `compose.ts` had `openStore`. */
-export function storesOf({ from }: Pick<Serving, "from">) {
-  type Stores = typeof import("../../src/app/stores.ts") & typeof import("../../src/app/copy-sides.ts");
-  return Promise.all([from<Stores>("src/app/stores.ts"), from<Stores>("src/app/copy-sides.ts")]).then(
-    ([stores, sides]): Stores => ({ ...stores, ...sides }),
-    () => from<Stores>("src/store/copy/sides.ts"),
-  );
 }
 
 /** Payloads are known by their HMAC under this secret. */
@@ -105,20 +97,19 @@ export async function buildIn(folder: string, encryption?: Encryption) {
       await served.stop();
       await close();
     };
-    return { ...clock, client: served.client, store, from, stop };
+    return { ...clock, client: served.client, address: served.address, store, from, stop };
   }
 
-  // `format` is that of a new store. The first releases ignore it and write format 1.
   return {
     from,
     /** Serves the embedded store of a directory, its clock first at `fromUs`. */
-    async embedded(directory: string, fromUs: number, format: StoreFormat = DEFAULT_FORMAT): Promise<Serving> {
+    async embedded(directory: string, fromUs: number): Promise<Serving> {
       const {
         store,
         advance: pass,
         nowUs,
         close,
-      } = await (encryption ? openDirectory(directory, fromUs) : openEmbedded({ directory, fromUs, format }));
+      } = await (encryption ? openDirectory(directory, fromUs) : openEmbedded({ directory, fromUs }));
       return serve(store, { pass, nowUs }, close);
     },
     /** Runs an embedded store's sweep until it has rewritten this record as a compact tombstone. */
@@ -139,7 +130,7 @@ export async function buildIn(folder: string, encryption?: Encryption) {
       await eventually(async () => sweepsAt() !== before).finally(close);
     },
     /** Serves the store of one Redis, whose clock is set to `fromUs`. */
-    async redis(server: RedisServer, fromUs: number, format: StoreFormat = DEFAULT_FORMAT): Promise<Serving> {
+    async redis(server: RedisServer, fromUs: number): Promise<Serving> {
       let nowUs = fromUs;
       const pass = (ms: number) => {
         nowUs += ms * 1000;
@@ -147,11 +138,11 @@ export async function buildIn(folder: string, encryption?: Encryption) {
       };
       await pass(0);
       const seat = seats++;
-      const options = { format, clockSnippet: CLOCK_SNIPPET, random: () => seat / SIDECAR_INDEX_COUNT, ...formats };
+      const options = { clockSnippet: CLOCK_SNIPPET, random: () => seat / SIDECAR_INDEX_COUNT, ...formats };
       const store = await openRedisStore(storeOptions([{ name: "main", url: server.url() }], options));
       return serve(store, { pass, nowUs: () => nowUs }, () => store.close());
     },
-    /** Serves the store of a Redis Cluster, whose clock is set to `fromUs`. The first releases have no such store. */
+    /** Serves the store of a Redis Cluster, whose clock is set to `fromUs`. */
     async cluster(cluster: RedisCluster, fromUs: number): Promise<Serving> {
       const { clusterShards, lanePlaces } = await from<typeof import("../support/cluster-harness.ts")>(
         "test/support/cluster-harness.ts",
@@ -167,7 +158,7 @@ export async function buildIn(folder: string, encryption?: Encryption) {
       const store = await openRedisStore(storeOptions(clusterShards(cluster.url()), options));
       return serve(store, { pass, nowUs: () => nowUs }, () => store.close());
     },
-    /** Serves the store of a PostgreSQL server, whose clock is set to `fromUs`. Version 0.1.0 has no such store. */
+    /** Serves the store of a PostgreSQL server, whose clock is set to `fromUs`. */
     async postgres(server: PostgresServer, fromUs: number): Promise<Serving> {
       const { openPostgresAt, schemaScript, DatabaseClock } = {
         ...(await from<typeof import("../support/postgres-harness.ts")>("test/support/postgres-harness.ts")),

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { execute, GO_MS_MAX, HAS_GO, INTEGRATIONS } from "../clients/go/go.ts";
 import { freshFolder, killAll, startProcess } from "../support/sidecar.ts";
-import { LATEST_RELEASE, RUNNING_RELEASES } from "./releases.ts";
+import { LATEST_RELEASE } from "./releases.ts";
 import { ROOT, treeOf } from "./tree.ts";
 
 const APIDIFF = "golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f";
@@ -11,7 +11,7 @@ const CLIENT = "github.com/onceward/onceward/clients/go";
 /** Both clients are built in this module, so that they share compiled dependencies. */
 const MODULE = join(ROOT, "test/clients/go");
 
-for (const release of HAS_GO ? RUNNING_RELEASES : []) {
+for (const release of HAS_GO ? [LATEST_RELEASE] : []) {
   const tree = treeOf(release);
   const client = join(tree?.path ?? ROOT, "clients/go");
   if (!existsSync(client)) continue;

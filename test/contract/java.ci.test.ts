@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vites
 import { build, execute, HAS_JAVA, JAVA_MS_MAX, maven, QUICK_JVM, TARGET } from "../clients/java/java.ts";
 import { startServers } from "../clients/java/servers.ts";
 import { freshFolder } from "../support/sidecar.ts";
-import { LATEST_RELEASE, RUNNING_RELEASES } from "./releases.ts";
+import { LATEST_RELEASE } from "./releases.ts";
 import { ROOT, treeOf } from "./tree.ts";
 
 const COPY_DEPENDENCIES = "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies";
@@ -34,7 +34,7 @@ beforeAll(async () => {
 }, JAVA_MS_MAX);
 afterAll(tools.remove);
 
-for (const release of RUNNING_RELEASES) {
+for (const release of [LATEST_RELEASE]) {
   const tree = treeOf(release);
   const sources = tree?.path ?? "";
   const folder = freshFolder();

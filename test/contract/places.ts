@@ -3,12 +3,12 @@ import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { gunzipSync, gzipSync } from "node:zlib";
 import type { RecordAddress } from "../../src/domain/address.ts";
-import type { StoreFormat } from "../../src/domain/store-format.ts";
 import { PostgresServer } from "../support/postgres-server.ts";
 import { RedisCluster } from "../support/redis-cluster.ts";
 import { RedisServer } from "../support/redis-server.ts";
 import { freshFolder } from "../support/sidecar.ts";
 import type { Build, Serving } from "./builds.ts";
+import { readRecording, writeRecording } from "./recording.ts";
 import { dumpOf, fill } from "./redis-dump.ts";
 
 /** LevelDB's log and lock files, which hold no data. */
@@ -20,7 +20,7 @@ const POSTGRES_DUMP = "postgres.sql.gz";
 export interface Place {
   /** As in `ONCEWARD_STORE`. */
   readonly url: string;
-  serve(build: Build, fromUs: number, format?: StoreFormat): Promise<Serving>;
+  serve(build: Build, fromUs: number): Promise<Serving>;
   /** Writes a compact tombstone that is due. Redis has written it with the record. */
   compact?(build: Build, nowUs: number, address: RecordAddress): Promise<void>;
   /** Writes the store's contents at that time to a release's folder. */
@@ -30,10 +30,10 @@ export interface Place {
   remove(): Promise<void>;
 }
 
-function dumpedTo(file: string, server: RedisServer): Pick<Place, "save" | "load"> {
+function dumpedTo(name: string, server: RedisServer): Pick<Place, "save" | "load"> {
   return {
-    save: async (folder, nowUs) => writeFileSync(join(folder, file), JSON.stringify(await dumpOf(server, nowUs))),
-    load: (folder) => fill(server, JSON.parse(readFileSync(join(folder, file), "utf8"))),
+    save: async (folder, nowUs) => writeRecording(folder, name, await dumpOf(server, nowUs)),
+    load: (folder) => fill(server, readRecording(folder, name)),
   };
 }
 
@@ -43,7 +43,7 @@ export const PLACES = {
     const filter = (file: string) => !NO_DATA.test(basename(file));
     return {
       url: `embedded:${path}`,
-      serve: (build, fromUs, format) => build.embedded(path, fromUs, format),
+      serve: (build, fromUs) => build.embedded(path, fromUs),
       compact: (build, nowUs, address) => build.compact(path, nowUs, address),
       save: async (folder) => cpSync(path, join(folder, "embedded"), { recursive: true, filter }),
       load: async (folder) => cpSync(join(folder, "embedded"), path, { recursive: true }),
@@ -54,8 +54,8 @@ export const PLACES = {
     const server = await RedisServer.start();
     return {
       url: server.url(),
-      serve: (build, fromUs, format) => build.redis(server, fromUs, format),
-      ...dumpedTo("redis.json", server),
+      serve: (build, fromUs) => build.redis(server, fromUs),
+      ...dumpedTo("redis", server),
       remove: () => server.remove(),
     };
   },
@@ -65,7 +65,7 @@ export const PLACES = {
     return {
       url: cluster.url(),
       serve: (build, fromUs) => build.cluster(cluster, fromUs),
-      ...dumpedTo("cluster.json", await cluster.masterOf(0)),
+      ...dumpedTo("cluster", await cluster.masterOf(0)),
       remove: () => cluster.remove(),
     };
   },

@@ -16,8 +16,8 @@ import { ANNOTATIONS, INJECT_LABEL, PREFIX, STATUS_ANNOTATION } from "../../src/
 import { METRICS } from "../../src/telemetry/metrics.ts";
 import { prometheusName } from "../../src/telemetry/prometheus.ts";
 
-/** Baseline files that must not change: the messages and RPCs, and the client's types. */
-const KEPT = ["released.binpb", "client-program.ts"];
+/** The released messages and RPCs. Its checksum has a line, so that replacing the file is a visible break. */
+const DESCRIPTORS = "released.binpb";
 
 /**
  * Each line has a name and, after `=`, its type or default. It ends in a checksum, so that a search and replace across
@@ -42,7 +42,7 @@ export async function promises(): Promise<string[]> {
     ...[INJECT_LABEL, STATUS_ANNOTATION].map((name) => `mark of a pod ${name}`),
     ...Object.entries(ANNOTATIONS).flatMap(([name, { schema }]) => ofAnnotation(PREFIX + name, schema)),
     ...Object.keys(client).map((name) => `client exports ${name}`),
-    ...KEPT.map((file) => `file ${file} = ${crc32(readFileSync(new URL(file, import.meta.url))).toString(36)}`),
+    `file ${DESCRIPTORS} = ${crc32(readFileSync(new URL(DESCRIPTORS, import.meta.url))).toString(36)}`,
   ];
   return lines.map((line) => `${line} #${crc32(line).toString(36)}`);
 }

@@ -19,7 +19,7 @@ for (const release of RELEASES) {
   if (tree !== undefined && !existsSync(released)) continue;
 
   describe.skipIf(tree === undefined)(`the Python client of ${release.version}`, { timeout: PYTHON_MS_MAX }, () => {
-    if (release === LATEST_RELEASE) {
+    if (release.commit === LATEST_RELEASE.commit) {
       it("has no API that the current client breaks", async () => {
         const python = await pythonWithTools();
         expect(await execute({}, python, "test/contract/python_api.py", released, CLIENT.PYTHONPATH)).toBe("");

@@ -1,38 +1,37 @@
 import { globSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import type { StoreFormat } from "../../src/domain/store-format.ts";
-import { ALL_VERSIONS } from "../support/versions.ts";
 import type { Encryption } from "./builds.ts";
+import latest from "./latest-release.json" with { type: "json" };
+import { readRecording } from "./recording.ts";
 import type { Stored } from "./stored.ts";
 
-/** A release, by what it was made to store. */
+/** The only release whose programs are run, and whose APIs are compared. It need not have a folder in stored/. */
+export const LATEST_RELEASE: { readonly version: string; readonly commit: string } = latest;
+
+/** A release whose stores are recorded. */
 export interface Release {
+  /** The name of its folder, such as `0.2.0-cbf7019`. */
   readonly version: string;
   readonly commit: string;
   /** Has the recorded stores: see README.md. */
   readonly folder: string;
-  /** The highest format that it reads without a key file, and the format of its plain stores. */
-  readonly format: StoreFormat;
+  /** The format of those stores. */
+  readonly format: 1 | 2 | 3;
   readonly stored: Stored;
 }
 
 export function readRelease(folder: string): Release {
-  const { commit, format = 1, ...stored } = JSON.parse(readFileSync(join(folder, "stored.json"), "utf8"));
+  type Contents = Stored & Pick<Release, "commit"> & Partial<Pick<Release, "format">>;
+  const { commit, format = 1, ...stored } = readRecording<Contents>(folder, "stored");
   return { version: basename(folder), commit, folder, format, stored };
 }
 
-/** All of them, oldest first: what users have stored is opened by every later version. */
-export const RELEASES: readonly Release[] = globSync("stored/*", { cwd: import.meta.dirname })
-  .map((path) => readRelease(join(import.meta.dirname, path)))
+export const folderOf = (version: Release["version"]) => join(import.meta.dirname, "stored", version);
+
+/** Oldest first. Every later version opens all of their data. */
+export const RELEASES: readonly Release[] = globSync("*", { cwd: folderOf("") })
+  .map((version) => readRelease(folderOf(version)))
   .sort((a, b) => a.format - b.format || a.version.localeCompare(b.version, "en", { numeric: true }));
-
-/** It has the API of all earlier releases, so the slow API comparisons need only this one. */
-export const LATEST_RELEASE = RELEASES.at(-1);
-
-/** The releases whose programs are built and run. Tests of recorded stores use all {@link RELEASES}. */
-export const RUNNING_RELEASES = RELEASES.filter(
-  (release) => ALL_VERSIONS || release === LATEST_RELEASE || release.commit.startsWith("295178a"),
-);
 
 /** The settings for a release's `encrypted/` folder. Its key file has one key, after a comment with the id. */
 export function encryptionOf(folder: string): Encryption {

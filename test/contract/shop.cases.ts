@@ -15,15 +15,14 @@ import {
   WHO,
   withShop,
 } from "./shop.ts";
-import type { Opened, Writer } from "./stored.cases.ts";
+import type { Opened } from "./stored.cases.ts";
 
 /** Another build reads and continues what `storeShop` wrote. The last case moves the store's clock by hours. */
-export function shopCases(on: () => Opened, writtenBy: Writer): void {
+export function shopCases(on: () => Opened): void {
   it("returns the same history, audit log, indexes, deliveries and events", async () => {
     const { serving, shop = expect.unreachable() } = on();
     const read = await describeShop(serving);
-    const [older, newer] = writtenBy === "the older build" ? [shop, read] : [read, shop];
-    expect(newer).toMatchObject(older);
+    expect(read).toMatchObject(shop);
     const deliveries = [{ key: "parked" }, { key: "dead", isDead: true }, { key: "retrying" }, { key: "waiting" }];
     const listed = { deliveries: expect.arrayContaining(deliveries.map((one) => expect.objectContaining(one))) };
     expect(read).toMatchObject({

@@ -14,7 +14,7 @@ import { HOUR, SECOND } from "../support/commands.ts";
 import { eventually } from "../support/eventually.ts";
 import { freshFolder } from "../support/sidecar.ts";
 import { SENDER_SECRETS, sendAs } from "../support/webhook-senders.ts";
-import { type Serving, storesOf } from "./builds.ts";
+import type { Serving } from "./builds.ts";
 
 export const namespace = "shop";
 export const WHO = { actor: "on-call", reason: "checked with the provider" };
@@ -81,7 +81,7 @@ async function modulesOf({ from }: Serving) {
     ...(await from<typeof import("../../src/base/clock.ts")>("src/base/clock.ts")),
     ...(await from<typeof import("../../src/config/load.ts")>("src/config/load.ts")),
     ...(await from<typeof import("../../src/app/compose.ts")>("src/app/compose.ts")),
-    ...(await storesOf({ from })),
+    ...(await from<typeof import("../../src/app/stores.ts")>("src/app/stores.ts")),
     ...(await from<typeof import("../../src/telemetry/logger.ts")>("src/telemetry/logger.ts")),
     ...(await from<typeof import("../../src/server/grpc/server.ts")>("src/server/grpc/server.ts")),
     ...(await from<typeof import("../../src/proxy/listener.ts")>("src/proxy/listener.ts")),

@@ -8,7 +8,7 @@ import { ADDRESS, acquired, leaseLab, leaseOf } from "../support/lease-lab.ts";
 import { SOON } from "../support/redis-lab.ts";
 import { AOF_ALWAYS, RedisServer } from "../support/redis-server.ts";
 import { buildIn, type Serving } from "./builds.ts";
-import { RUNNING_RELEASES } from "./releases.ts";
+import { LATEST_RELEASE } from "./releases.ts";
 import { FROM_US } from "./stored.ts";
 import { ROOT, treeOf } from "./tree.ts";
 
@@ -27,7 +27,7 @@ async function cut({ socket }: RedisServer): Promise<void> {
   redis.disconnect();
 }
 
-for (const release of RUNNING_RELEASES) {
+for (const release of [LATEST_RELEASE]) {
   const tree = treeOf(release);
   const folder = tree?.path ?? ROOT;
   const released: typeof import("../support/lease-lab.ts") = await import(

@@ -7,8 +7,6 @@ import type { Serving } from "./builds.ts";
 import { addressOf, FINGERPRINT, FIRST, LONG_RESULT, RESULT } from "./lives.ts";
 import { type Stored, tell } from "./stored.ts";
 
-export type Writer = "the older build" | "the newer";
-
 /** What a store holds, and a sidecar on it of another build than the one that wrote it. */
 export interface Opened extends Stored {
   readonly serving: Serving;
@@ -19,9 +17,8 @@ export interface Opened extends Stored {
 /** Whoever opens a store reads all of it as it was written, and goes on from there. */
 export function storedCases(
   title: string,
-  writtenBy: Writer,
   open: () => Promise<Opened>,
-  moreCases: (on: () => Opened, writtenBy: Writer) => void = () => {},
+  moreCases: (on: () => Opened) => void = () => {},
 ) {
   describe(title, () => {
     let opened: Opened | undefined;
@@ -37,15 +34,14 @@ export function storedCases(
     it("is told as it was: every record, result, stream and lease", async () => {
       const { serving, answers } = on();
       const told = await tell(serving.client, on());
-      // The newer build may tell more.
-      const [less, more] = writtenBy === "the older build" ? [answers, told] : [told, answers];
-      expect(more).toMatchObject(less);
+      // The current code may return more fields.
+      expect(told).toMatchObject(answers);
     });
     unfinished(() => callsOn(on()));
     finished(() => callsOn(on()));
     inStreams(() => callsOn(on()));
     alone(on);
-    moreCases(on, writtenBy);
+    moreCases(on);
   });
 }
 

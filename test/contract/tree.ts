@@ -2,7 +2,7 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { RELEASES, type Release } from "./releases.ts";
+import { LATEST_RELEASE } from "./releases.ts";
 
 /** Today's tree. */
 export const ROOT = fileURLToPath(new URL("../../", import.meta.url));
@@ -43,7 +43,7 @@ function unpack(hash: string, path: string): void {
  * `ONCEWARD_RELEASED` names. All tests share them, so do not change them. Undefined only where the commit is missing,
  * as in a shallow clone; any other failure throws.
  */
-export function treeOf({ commit }: Pick<Release, "commit">): { readonly path: string } | undefined {
+export function treeOf({ commit }: { readonly commit: string }): { readonly path: string } | undefined {
   const given = process.env.ONCEWARD_RELEASED;
   if (given !== undefined) return { path: given };
   const hash = findCommit(commit);
@@ -59,4 +59,4 @@ export function pageAt(commit: string, path: string): string {
 }
 
 // scripts/verify.ts runs this file before the tests start.
-if (import.meta.main) for (const release of RELEASES) treeOf(release);
+if (import.meta.main) treeOf(LATEST_RELEASE);

@@ -1,5 +1,5 @@
 /** What the releases have stored is served whole after a backup and a restore. */
-import { cpSync, readFileSync } from "node:fs";
+import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll } from "vitest";
 import { openSource, openTarget } from "../../src/app/copy-sides.ts";
@@ -8,6 +8,7 @@ import { parseStore } from "../../src/config/store-setting.ts";
 import { writeBackup } from "../../src/store/copy/backup/write.ts";
 import { copyStore } from "../../src/store/copy/copy.ts";
 import { buildIn } from "../contract/builds.ts";
+import { readRecording } from "../contract/recording.ts";
 import { fill } from "../contract/redis-dump.ts";
 import { RELEASES } from "../contract/releases.ts";
 import { storedCases } from "../contract/stored.cases.ts";
@@ -30,14 +31,14 @@ const PLACES: Readonly<Record<string, (release: string, directory: string) => Pr
   "a Redis": async (release) => {
     const server = await RedisServer.start();
     closing.push(() => server.remove());
-    await fill(server, JSON.parse(readFileSync(join(release, "redis.json"), "utf8")));
+    await fill(server, readRecording(release, "redis"));
     return server.url();
   },
 };
 
 for (const { version, folder, stored } of RELEASES) {
   for (const [name, open] of Object.entries(PLACES)) {
-    storedCases(`restored from ${name} that ${version} has written`, "the older build", async () => {
+    storedCases(`restored from ${name} that ${version} has written`, async () => {
       const { path: directory, remove } = freshFolder();
       closing.push(remove);
       const now = epochMs(Math.floor(stored.nowUs / 1000));

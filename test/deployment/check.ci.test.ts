@@ -2,7 +2,7 @@
 import { mkdtempSync, renameSync, rmSync } from "node:fs";
 import { afterEach, describe, expect, it, onTestFinished } from "vitest";
 import { onceward } from "../cli/process.ts";
-import { encryptionOf, LATEST_RELEASE } from "../contract/releases.ts";
+import { encryptionOf, RELEASES } from "../contract/releases.ts";
 import { PostgresServer } from "../support/postgres-server.ts";
 import { RedisCluster } from "../support/redis-cluster.ts";
 import { redisLab } from "../support/redis-lab.ts";
@@ -111,7 +111,7 @@ const STORES: Record<string, () => Promise<[url: string, env?: Env]>> = {
 describe.each(["plain", "encrypted"])("on a %s store", (kind) => {
   it.each(Object.entries(STORES))("%s: a first start logs no warning, and staging is found", async (_, open) => {
     const [store, env] = await open();
-    const keys = kind === "plain" ? {} : encryptionOf(`${LATEST_RELEASE?.folder}/encrypted`);
+    const keys = kind === "plain" ? {} : encryptionOf(`${RELEASES.at(-1)?.folder}/encrypted`);
     const variables = Object.entries(keys).map(([name, value]) => [`ONCEWARD_${name.toUpperCase()}`, value]);
     const as = (name: string) => start(store, { ...env, ...Object.fromEntries(variables), ONCEWARD_DEPLOYMENT: name });
     const production = await as("prod/shop");

@@ -2,17 +2,16 @@ import { expect, it } from "vitest";
 import { promises } from "../contract/promises.ts";
 import released from "../contract/released.json" with { type: "json" };
 
-const WHAT_TO_DO = `callers and operators rely on these lines of test/contract/released.json, and they do not hold.
-Keep what was released as it is, and add the new beside it.
-Where a line differs from today's by its checksum alone, a replacement in all files has reached the released line, too:
-git diff test/contract/released.json shows what it was.
-Where the released value was wrong, put today's line in its place, and say in the commit why it was wrong.
+const WHAT_TO_DO = `these lines of test/contract/released.json describe the latest release, and no longer hold.
+If users gain from the break, replace each line with today's or delete it, and add the upgrade step to CHANGELOG.md.
+Otherwise keep the released name and its default.
+If only the checksum differs, a search and replace has also changed released.json: see its git diff.
 `;
 
 /** What a line is about: without the value and the checksum. */
 const subjectOf = (line: string) => line.replace(/( = .*)? #\w+$/, "");
 
-it("everything that was released is still there, and the same", async () => {
+it("every name of the latest release is unchanged, except for deliberate breaks", async () => {
   const today = await promises();
   const broken = released.filter((line) => !today.includes(line));
   const lines = broken.flatMap((line) => {
