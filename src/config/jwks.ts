@@ -24,15 +24,16 @@ export interface VerificationKey {
   readonly id: unknown;
   readonly key: KeyObject;
   readonly algorithms: readonly string[];
-  readonly isShortRsa: boolean;
 }
 
 interface KeyFile {
   /** Undefined if the file is unreadable or corrupt. A valid set without keys revokes all keys. */
   readonly keys: readonly VerificationKey[] | undefined;
-  /** Why the file provides no key. */
+  /** Why the file provides no key, or which key must be removed. */
   readonly error: string | undefined;
   readonly warnings: readonly string[];
+  /** The file has a short RSA key, which `keys` leaves out. The sidecar does not start with such a file. */
+  readonly hasShortKey?: true;
 }
 
 type KeyEntry = readonly [id: unknown, material: unknown];
@@ -42,14 +43,23 @@ export function readKeyFile(path: string): KeyFile {
   const entries = readEntries(path);
   if (typeof entries === "string") return { keys: undefined, error: entries, warnings: [] };
   const imported = entries.map(importKey);
-  const keys = imported.filter((key) => key !== undefined);
-  const warnings = imported.flatMap((key, index) => {
-    const label = `key ${index + 1} in ${path}`;
-    if (key === undefined) return [`${label} is skipped: it is not a valid RSA, P-256, P-384, P-521 or Ed25519 key`];
-    return key.isShortRsa ? [`${label} has fewer than ${RSA_BITS_MIN} bits, which is insecure: rotate it`] : [];
-  });
+  const keys = imported.filter((key) => key !== undefined).filter((key) => !isShortRsa(key));
+  const label = (index: number) => `key ${index + 1} in ${path}`;
+  const warnings = imported.flatMap((key, index) =>
+    key === undefined ? [`${label(index)} is skipped: it is not a valid RSA, P-256, P-384, P-521 or Ed25519 key`] : [],
+  );
+  const short = imported.findIndex((key) => key !== undefined && isShortRsa(key));
+  if (short >= 0) {
+    const fix = `sign tokens with a key of at least ${RSA_BITS_MIN} bits, and remove this one from the file`;
+    const error = `${label(short)} is an RSA key that is too short to be secure: ${fix}`;
+    return { keys, error, warnings, hasShortKey: true };
+  }
   const error = keys.length === 0 ? `${path} has no usable public key: it must be ${FORMATS}` : undefined;
   return { keys, error, warnings };
+}
+
+function isShortRsa({ key }: VerificationKey): boolean {
+  return (key.asymmetricKeyDetails?.modulusLength ?? RSA_BITS_MIN) < RSA_BITS_MIN;
 }
 
 function readEntries(path: string): readonly KeyEntry[] | string {
@@ -88,9 +98,9 @@ function importKey([id, material]: KeyEntry): VerificationKey | undefined {
     // createPublicKey validates the JWK.
     const jwk = material as JsonWebKeyInput["key"];
     const key = createPublicKey(typeof material === "string" ? material : { key: jwk, format: "jwk" });
-    const { namedCurve, modulusLength = RSA_BITS_MIN } = key.asymmetricKeyDetails ?? {};
+    const { namedCurve } = key.asymmetricKeyDetails ?? {};
     const algorithms = ALGORITHMS[namedCurve ?? key.asymmetricKeyType ?? ""];
-    return algorithms && { id, key, algorithms, isShortRsa: modulusLength < RSA_BITS_MIN };
+    return algorithms && { id, key, algorithms };
   } catch {
     return undefined;
   }

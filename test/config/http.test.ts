@@ -1,3 +1,4 @@
+import { generateKeyPairSync } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
@@ -111,4 +112,13 @@ describe("a warning", () => {
     writeFileSync(jwks, CERTIFICATE);
     expect(warned(`http_scope: ${scope}\nhttp: { jwks: ${jwks}, ${fields} }`)).toEqual(names);
   });
+});
+
+it("rejects a key file that has an RSA key below 2048 bits, and names the fix", () => {
+  const jwks = join(folder.path, "short.pem");
+  const { publicKey } = generateKeyPairSync("rsa", { modulusLength: 1024 });
+  writeFileSync(jwks, `${CERTIFICATE}\n${publicKey.export({ format: "pem", type: "spki" })}`);
+  expect(() => load(`http_scope: jwt:sub\nhttp: { jwks: ${jwks} }`)).toThrow(
+    /http\.jwks: key 2 in .*short\.pem .* at least 2048 bits, and remove this one/,
+  );
 });

@@ -2,8 +2,7 @@
  * Verifies bearer tokens. The upstream never sees a request whose response is replayed, so for such a request this is
  * the only authentication.
  */
-import { constants, type KeyObject, verify } from "node:crypto";
-import { decodeProtectedHeader, errors, type JWTPayload, type JWTVerifyOptions, jwtVerify, UnsecuredJWT } from "jose";
+import { decodeProtectedHeader, errors, type JWTPayload, type JWTVerifyOptions, jwtVerify } from "jose";
 import { fileVersion } from "../../base/file-version.ts";
 import type { HttpSettings } from "../../config/http-routes.ts";
 import { JWT_ALGORITHMS, readKeyFile, type VerificationKey } from "../../config/jwks.ts";
@@ -74,30 +73,15 @@ export class TokenVerifier {
 /** Returns undefined if the key did not sign the token. Throws if the token is invalid for another reason. */
 async function verifyWith(
   token: string,
-  { key, isShortRsa }: VerificationKey,
+  { key }: VerificationKey,
   options: JWTVerifyOptions,
 ): Promise<JWTPayload | undefined> {
   try {
-    return isShortRsa ? verifyWithShortRsa(token, key, options) : (await jwtVerify(token, key, options)).payload;
+    return (await jwtVerify(token, key, options)).payload;
   } catch (error) {
     if (error instanceof errors.JWSSignatureVerificationFailed) return undefined;
     throw error;
   }
-}
-
-/**
- * jose rejects RSA keys below 2048 bits, but earlier releases accepted them, so they must keep working. For such a key,
- * Node verifies the signature, and jose then validates the header and the claims.
- */
-function verifyWithShortRsa(token: string, key: KeyObject, options: JWTVerifyOptions): JWTPayload | undefined {
-  const { alg = "", ...header } = decodeProtectedHeader(token);
-  const end = token.lastIndexOf(".");
-  const signed = Buffer.from(token.slice(0, end));
-  const signature = Buffer.from(token.slice(end + 1), "base64url");
-  const padding = alg.startsWith("PS") ? constants.RSA_PKCS1_PSS_PADDING : constants.RSA_PKCS1_PADDING;
-  if (!verify(`sha${alg.slice(2)}`, signed, { key, padding }, signature)) return undefined;
-  const unsignedHeader = Buffer.from(JSON.stringify({ ...header, alg: "none" })).toString("base64url");
-  return UnsecuredJWT.decode(`${unsignedHeader}.${token.split(".")[1]}.`, options).payload;
 }
 
 function rejectionReason(error: unknown): string {

@@ -1,4 +1,4 @@
-import { constants, generateKeyPairSync, type KeyObject, randomUUID, sign } from "node:crypto";
+import { generateKeyPairSync, type KeyObject, randomUUID, sign } from "node:crypto";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { request } from "node:http";
@@ -78,21 +78,14 @@ describe("a bearer token", () => {
     expect(await response.text()).toContain(reason);
   });
 
-  it("is still verified by a short RSA key, with the same checks", async () => {
+  it("is not verified by a short RSA key that is added later, while the other keys keep working", async () => {
     const short = generateKeyPairSync("rsa", { modulusLength: 1024 });
-    const signed = (header: JWSHeaderParameters, claims: object, key = short.privateKey) => {
-      const input = [header, claims].map((part) => Buffer.from(JSON.stringify(part)).toString("base64url")).join(".");
-      const pss = header.alg === "PS256" ? { padding: constants.RSA_PKCS1_PSS_PADDING, saltLength: 32 } : {};
-      return `${input}.${sign("sha256", Buffer.from(input), { key, ...pss }).toString("base64url")}`;
-    };
-    const { guard, send } = await open({ audience: "payments" }, [jwk(short)]);
-    for (const alg of ["RS256", "PS256"]) {
-      expect(await send(signed({ alg }, VALID))).toBe("1");
-      expect(await send(signed({ alg }, ALICE))).toMatch(/^401 .*http.audience/);
-      expect(await send(signed({ alg }, VALID, RSA.privateKey))).toMatch(/^401 .*not signed/);
-      expect(await send(signed({ alg, crit: ["custom"], custom: 1 }, VALID))).toMatch(/^401 /);
-    }
-    expect(guard.warnings).toEqual([expect.stringContaining("fewer than 2048 bits")]);
+    const input = [{ alg: "RS256" }, ALICE].map((part) => Buffer.from(JSON.stringify(part)).toString("base64url"));
+    const signature = sign("sha256", Buffer.from(input.join(".")), short.privateKey).toString("base64url");
+    const { jwks, send } = await open();
+    writeFileSync(jwks, JSON.stringify({ keys: [jwk(short), jwk(EC, "1")] }));
+    expect(await send([...input, signature].join("."))).toMatch(/^401 .*not signed/);
+    expect(await send(token(ALICE))).toBe("1");
   });
 
   it("may have base64 padding", async () => {
