@@ -19,7 +19,6 @@ function targetCase(story: string, values: string, at: string, fires: boolean, o
 const YEAR = { [targetLifetime]: "31536000x60" };
 const HOUR = { [targetLifetime]: "3600x60" };
 const YEAR_THEN_DAY = { [targetLifetime]: "31536000 86400x60" };
-const onAnotherSidecar = (series: string) => series.replace('instance="a"', 'instance="b"');
 
 export const ACCESS_CASES: readonly RuleCase[] = [
   {
@@ -90,15 +89,11 @@ export const ACCESS_CASES: readonly RuleCase[] = [
   targetCase("a one-hour certificate is not renewed", "3600-60x60", "57m", true),
   targetCase("a one-hour certificate is renewed five minutes after two thirds", "3600-60x45 3300-60x45", "45m", false),
   targetCase("an expired certificate is replaced", "-600-60x20 7776000-60x10", "25m", false),
-  // The cases above have no lifetime, like a sidecar before 0.11.0.
+  // The cases above have no lifetime, so only the validity decides.
   targetCase("six days of a year are left", "1728000 518400-60x30", "20m", true, YEAR),
   targetCase("eight days of a year are left", "1900800 691200-60x30", "20m", false, YEAR),
   targetCase("a one-year certificate has expired", "-600-60x30", "20m", true, YEAR),
   targetCase("three minutes of an hour are left", "3600-60x60", "57m", true, HOUR),
   targetCase("a one-day certificate follows a one-year one", "25920000 45000-60x30", "20m", false, YEAR_THEN_DAY),
   targetCase("that one-day certificate is not renewed", "25920000 28000-60x30", "20m", true, YEAR_THEN_DAY),
-  targetCase("an older sidecar misses the change to one-day certificates", "25920000 45000-60x30", "20m", true, {
-    ...YEAR_THEN_DAY,
-    [onAnotherSidecar(targetValidity)]: "518400-60x30",
-  }),
 ];

@@ -8,7 +8,7 @@ const VALIDITY = `min ${BY_FILE} (${select("certificateValidity", QUARTER)})`;
 const HOUR = 3600;
 const BY_TARGET = `by (${WORKLOAD}, onceward_inbox_target)`;
 const TARGET_VALIDITY = select("targetCertificateValidity", QUARTER);
-/** Leaves out certificates with a third of their lifetime left. Sidecars before 0.11.0 report none, and stay in. */
+/** Leaves out certificates with a third of their lifetime left. */
 const AGING = `${TARGET_VALIDITY} unless ${TARGET_VALIDITY} >= ${select("targetCertificateLifetime", QUARTER)} / 3`;
 
 /** Failed handshakes are left out, because TCP health checks can cause them. */

@@ -93,10 +93,9 @@ export function acrossRestarts(selector: string, shift = ""): string {
   return `last_over_time(${selector}[10m]${shift})`;
 }
 
-/** Each sidecar's count of held records. One before 0.4.0 reports only all unknown records. */
+/** Each sidecar's count of held records. */
 export function heldBySidecar(scope: Scope, shift = ""): string {
-  const unknown = acrossRestarts(select("unfinished", scope, { "onceward.state": "unknown" }), shift);
-  return `${acrossRestarts(select("held", scope), shift)} or ignoring (onceward_state) ${unknown}`;
+  return acrossRestarts(select("held", scope), shift);
 }
 
 /** @param shift such as ` offset 30m` */
@@ -138,7 +137,7 @@ export function webhooksRefusedShare(scope: Scope): string {
   const refused = { "onceward.webhook.result": Object.keys(WEBHOOK_REFUSALS).join("|") };
   const all = `clamp_min(sum ${by} (${increase("webhooks", scope)}), 10)`;
   const sum = (matchers?: Matchers) => `sum ${by} (${increase("webhooks", scope, matchers)})`;
-  // A Basic challenge is a rejection only if no second request follows. Older sidecars have no such series.
+  // A Basic challenge is a rejection only if no second request follows.
   const unanswered = `clamp_min(2 * ${sum({ "onceward.webhook.result": "challenged" })} - ${sum()}, 0)`;
   return `(${sum(refused)} + ${unanswered} or ${sum(refused)}) / ${all}`;
 }
