@@ -41,10 +41,6 @@ func (c *Client) settle(
 	ctx context.Context, s *settings, unresolved *oncewardv1.BeginResponse,
 ) (*oncewardv1.BeginResponse, error) {
 	record := unresolved.Record
-	if record.GetFencingToken() == 0 {
-		// An older sidecar does not return the attempt's token, and the attempt cannot be completed without it.
-		return unresolved, nil
-	}
 	attempt := newAttempt(c, s, &oncewardv1.Attempt{
 		Number: record.Attempts, FencingToken: record.FencingToken, MaybeExecuted: true, Checkpoint: record.Checkpoint,
 	})

@@ -23,9 +23,9 @@ const (
 // attempt.
 func newAttemptID() string { return rand.Text() }
 
-// beginAndWait calls Begin, and waits for up to s.wait while another attempt is running. The first Begin is sent
-// without a wait, which is cheaper and usually enough.
-func (c *Client) beginAndWait(ctx context.Context, s *settings) (*oncewardv1.BeginResponse, error) {
+// begin calls Begin, and waits for up to s.wait while another attempt is running. The first Begin is sent without a
+// wait, which is cheaper and usually enough.
+func (c *Client) begin(ctx context.Context, s *settings) (*oncewardv1.BeginResponse, error) {
 	response, err := c.beginOnce(ctx, s.begin)
 	if response.GetOwnAttempt() {
 		// An earlier try of this Begin started an attempt, but its response was lost and the lease has lapsed. The
@@ -103,7 +103,11 @@ func (c *Client) beginOnce(ctx context.Context, begin *oncewardv1.BeginRequest) 
 	select {
 	case got := <-answered:
 		if got.err == nil {
-			return got.response, nil
+			if !isOlder(got.response.GetSidecarVersion()) {
+				return got.response, nil
+			}
+			c.release(ctx, begin.Address, unusedToken(got.response))
+			got.err = errSidecarTooOld
 		}
 		outcome, err := failureOf(got.err)
 		if isPassing(got.err) {
@@ -142,8 +146,7 @@ func (c *Client) askBegin(
 func (c *Client) giveUp(ctx context.Context, begin *oncewardv1.BeginRequest) {
 	begin = proto.CloneOf(begin)
 	begin.WaitMs = 0
-	// ResumeOnly makes the sidecar look up the attempt without starting one. Sidecars before 0.6.0 ignore the field and
-	// run a normal Begin, so the rest of the request must stay the same as in the original Begin.
+	// ResumeOnly makes the sidecar look up the attempt without starting one.
 	begin.ResumeOnly = true
 	c.backlog.persist(func() error {
 		response, err := c.askBegin(ctx, begin, time.Now().Add(callTimeout))

@@ -70,14 +70,9 @@
   </dependencyManagement>
 
   <profiles>
-    <!-- The client's tests. The install command of versions before 0.5.0 sets this property and excludes this module. -->
+    <!-- The client's tests. -->
     <profile>
       <id>tests</id>
-      <activation>
-        <property>
-          <name>spotless.check.skip</name>
-        </property>
-      </activation>
       <modules>
         <module>../../test/clients/java</module>
       </modules>

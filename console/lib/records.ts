@@ -1,6 +1,5 @@
 /** Reads the unfinished records that match the filter in a URL. */
 import { readGroups } from "../../clients/typescript/src/groups.ts";
-import { searched } from "../../src/reconcile/bulk.ts";
 import { allPages, call, type Messages } from "./api.ts";
 import type { LoadContext } from "./query.ts";
 import { filterRequest } from "./record-filter.ts";
@@ -8,21 +7,20 @@ import type { Params } from "./route.ts";
 
 export type Cause = Messages["RecordGroup"];
 
-export async function listRecords(
+export function listRecords(
   params: Params,
   page: { readonly pageSize: number; readonly pageToken: string },
   signal: AbortSignal,
   { matchCauses = true } = {},
 ): Promise<Messages["ListRecordsResponse"]> {
   const request = { ...filterRequest(params), matchCauses };
-  return searched(request, await call("AdminService/ListRecords", { ...request, ...page }, { signal }));
+  return call("AdminService/ListRecords", { ...request, ...page }, { signal });
 }
 
 /** Shows the causes so far after each part of the index. */
 export async function loadCauses(params: Params, { signal, partial }: LoadContext<Cause[]>): Promise<Cause[]> {
   const { group, ...request } = { ...filterRequest(params), matchCauses: true };
-  const read = async (pageToken: string) =>
-    searched(request, await call("AdminService/GroupRecords", { ...request, pageToken }, { signal }));
+  const read = (pageToken: string) => call("AdminService/GroupRecords", { ...request, pageToken }, { signal });
   let causes: Cause[] = [];
   for await (const page of allPages(read)) {
     const groups = [...causes, ...page.groups.filter(({ id }) => !group || id === group)];

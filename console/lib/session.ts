@@ -28,10 +28,10 @@ export function summaryOf({ namespaces, namespace }: Session): Messages["Namespa
   return namespaces.find((summary) => summary.namespace === namespace);
 }
 
-/** The unknown records that wait for an operator. A sidecar before 0.4.0 reports only all unknown records. */
+/** The unknown records that wait for an operator. */
 export function heldIn(summary: Messages["NamespaceSummary"] | undefined): number {
   const unknown = summary?.unfinished.find(({ state }) => state === "UNKNOWN");
-  return Number(unknown?.held ?? unknown?.count ?? 0);
+  return Number(unknown?.held ?? 0);
 }
 
 export function unfinishedIn(

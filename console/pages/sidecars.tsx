@@ -23,11 +23,9 @@ function listSidecars(): Promise<Messages["GetServerInfoResponse"]> {
 }
 
 export function Sidecars(): VNode {
-  const { caller, lapsePolicy } = useSession().info;
-  const obstacle =
-    (lapsePolicy === "" && "Upgrade this sidecar to 0.9.0 or later to list them.") ||
-    (caller?.namespaces.includes("*") === false && "Only a credential for all namespaces can list them.");
-  const about = "Updated every minute. Versions before 0.9.0 are missing, and a killed sidecar stays for 3 minutes.";
+  const { caller } = useSession().info;
+  const obstacle = caller?.namespaces.includes("*") === false && "Only a credential for all namespaces can list them.";
+  const about = "Updated every minute. A killed sidecar stays for 3 minutes.";
   return (
     <Card title="Sidecars on this store" about={!obstacle && about}>
       {obstacle ? <p class="padded muted">{obstacle}</p> : <List />}

@@ -8,6 +8,8 @@ export const VERSION_PREFIXES: Readonly<Record<string, RegExp>> = {
   "npm manifest": /"name": "(?:onceward|@onceward\/client)",\s+"version": "/,
   "release file": /\bonceward(?:-client|-go|-java|-lib)?-/,
   "release URL": /\/releases\/download\/v/,
+  "client constant": /\b(?:CLIENT_VERSION|ClientVersion) = "/,
+  "sample response": /"sidecarVersion": ?"/,
   "Python project": /^name = "onceward"\nversion = "/,
   "Go requirement": /github\.com\/onceward\/onceward\/\S+[ @]v/,
   "Maven POM": /<artifactId>onceward[\w-]*<\/artifactId>\s+<version>/,
@@ -26,6 +28,7 @@ export function versionAfter(...prefixes: readonly RegExp[]): RegExp {
 
 /** The changelog, the upgrade notes and the recorded releases name earlier versions on purpose. */
 export function versionedFiles(): SourceFile[] {
-  const files = sources("**/*.{json,md,mod,go,xml,toml,yaml,tpl}");
+  const constants = sources("clients/**/{version.ts,_version.py,Version.java,Records.java}");
+  const files = [...sources("**/*.{json,md,mod,go,xml,toml,yaml,tpl}"), ...constants];
   return files.filter(({ path }) => !/^(CHANGELOG\.md|docs\/upgrades\/|test\/contract\/stored\/)/.test(path));
 }

@@ -17,9 +17,9 @@ export function waitForSignal(): Promise<void> {
 }
 
 /**
- * Resolves at the first SIGWINCH, which the pod's `preStop` hook sends and released sidecars ignore. A terminal sends
- * it too, so it counts only in a pod without one. SIGURG is unsuitable: Go's runtime raises it at any time, and
- * launchers that are written in Go forward it.
+ * Resolves at the first SIGWINCH, which the pod's `preStop` hook sends. A terminal sends it too, so it counts only in
+ * a pod without one. SIGURG is unsuitable: Go's runtime raises it at any time, and launchers that are written in Go
+ * forward it.
  */
 export function waitForPreStop({ K8S_POD_NAME }: Environment): Promise<void> {
   return new Promise((resolve) => {

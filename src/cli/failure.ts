@@ -67,6 +67,9 @@ function linesOf(error: OncewardError, call: FailedCall): string[] {
       return [`${late}: ${again}${call.hasConnectionOptions === false ? "" : ", perhaps with a longer --timeout"}`];
     }
     case "UNIMPLEMENTED":
+      if (error.reason === "SIDECAR_TOO_OLD") {
+        return [`the sidecar at ${address} is too old: ${error.message}, or use the command of the sidecar's version`];
+      }
       return [
         `the server at ${address} does not implement this call: check that it is a sidecar of this version`,
         error.message,

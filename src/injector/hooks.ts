@@ -1,11 +1,11 @@
-/** The sidecar's `preStop` hook. It depends on the pod, and 0.4.0's injector rejects a native sidecar that has one. */
+/** The sidecar's `preStop` hook. The injector adds it, because it depends on the pod. */
 import type { Pod } from "./pod.ts";
 import type { SidecarContainer, Variant } from "./template.ts";
 
 /**
  * Sends SIGWINCH to the processes of its own container, which starts the sidecar's Leaving phase. PID 1 may be another
- * program, and with `hostPID` other pods are visible too. Processes without a handler ignore the signal, such as an
- * older sidecar. It never fails. The same script is `onceward.v1.leave` in the library chart.
+ * program, and with `hostPID` other pods are visible too. Processes without a handler ignore the signal. It never
+ * fails. The same script is `onceward.v1.leave` in the library chart.
  */
 const LEAVE =
   "try { for (const pid of fs.readdirSync('/proc')) try { " +

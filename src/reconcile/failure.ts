@@ -4,15 +4,13 @@ import { CAUSE_PREFIX } from "../domain/cause.ts";
 interface Shown {
   readonly state: string;
   readonly lastError: string;
-  readonly startedAt?: string | undefined;
-  readonly checkpoint?: { readonly name: string; readonly savedAt?: string | undefined } | undefined;
+  readonly checkpoint?: { readonly name: string } | undefined;
 }
 
 /** The cause that the latest attempt of an unknown or dead-lettered record saved; otherwise empty. */
-export function causeOf({ state, checkpoint, startedAt = "" }: Shown): string {
+export function causeOf({ state, checkpoint }: Shown): string {
   if ((state !== "UNKNOWN" && state !== "DEAD_LETTERED") || !checkpoint?.name.startsWith(CAUSE_PREFIX)) return "";
-  // A sidecar before 0.4.0 also returns the cause of an earlier attempt.
-  return Date.parse(checkpoint.savedAt ?? "") < Date.parse(startedAt) ? "" : checkpoint.name.slice(CAUSE_PREFIX.length);
+  return checkpoint.name.slice(CAUSE_PREFIX.length);
 }
 
 /** The latest attempt's cause or error. Only a Complete stores an error, so an unknown record's is never its own. */

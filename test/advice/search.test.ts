@@ -21,7 +21,6 @@ function searchIn(records: readonly Stored[], nextToken = (_token: string) => ""
   const listRecords = vi.fn(async ({ parentKey, pageToken }: { parentKey: string; pageToken: string }) => ({
     records: records.filter(({ parent }) => parent?.key === parentKey),
     nextPageToken: nextToken(pageToken),
-    supportsParent: true,
   }));
   const others = { findRecords: async () => ({ records }), listQueues: async () => ({ queues: [] }) };
   const search = new RelatedSearch({ listRecords, ...others });
@@ -57,21 +56,16 @@ it("does not search for a key that is too long for a parent", async () => {
   expect(listRecords.mock.calls).toMatchObject([[{ parentKey: longest }]]);
 });
 
-/** Three pages of one record each. `versions` says which sidecar serves each call. */
-function searchPages(records: readonly Stored[], versions: (call: number) => string) {
+/** Serves the records in three pages. */
+function searchPages(records: readonly Stored[]) {
   let calls = 0;
   const listRecords = async (request: { parentKey: string; moreParentKeys: string[]; pageToken: string }) => {
-    const { parentKey, moreParentKeys, pageToken } = request;
-    const version = versions(calls++);
-    const keys = version === "0.9.0" ? [parentKey, ...moreParentKeys] : [parentKey];
-    const page = Number(pageToken);
+    calls++;
+    const keys = [request.parentKey, ...request.moreParentKeys];
+    const page = Number(request.pageToken);
     return {
-      records: records.filter(
-        ({ parent }, n) => n % 3 === page && (version < "0.8" || keys.includes(parent?.key ?? "")),
-      ),
+      records: records.filter(({ parent }, n) => n % 3 === page && keys.includes(parent?.key ?? "")),
       nextPageToken: page < 2 ? String(page + 1) : "",
-      supportsParent: version > "0.8",
-      supportsMoreParents: version === "0.9.0",
     };
   };
   const others = { findRecords: async () => ({ records }), listQueues: async () => ({ queues: [] }) };
@@ -80,26 +74,16 @@ function searchPages(records: readonly Stored[], versions: (call: number) => str
 
 const FAMILY = ["b", "c", "d"].flatMap((key) => [record(key, "a"), record(`${key}1`, key)]);
 
-it.each([
-  ["once per level", () => "0.9.0", 9],
-  ["once per call on 0.8.0", () => "0.8.0", 21],
-  ["again if one page came from 0.8.0", (call: number) => (call === 4 ? "0.8.0" : "0.9.0"), 12],
-])("finds the same inner calls, and scans %s", async (_, versions, expected) => {
-  const { search, calls } = searchPages(FAMILY, versions);
+it("scans once per level of inner calls", async () => {
+  const { search, calls } = searchPages(FAMILY);
   const { inner, isIncomplete } = await search.innerOf([record("a")]);
   expect([inner.map(({ address }) => address.key).sort(), isIncomplete]).toEqual(["b b1 c c1 d d1".split(" "), false]);
-  expect(calls()).toBe(expected);
-});
-
-it("makes one call to a sidecar that stores no parents, however many records it asks about", async () => {
-  const { search, calls } = searchPages(FAMILY, () => "0.7.0");
-  const many = Array.from({ length: 50 }, (_, n) => record(String(n)));
-  expect([await search.innerOf(many), calls()]).toEqual([{ inner: [], isIncomplete: false }, 1]);
+  expect(calls()).toBe(9);
 });
 
 it("asks for no more parents at once than a sidecar accepts", async () => {
   const children = Array.from({ length: 1500 }, (_, n) => record(String(n), "a"));
-  const { search, calls } = searchPages([...children, record("leaf", "1499")], () => "0.9.0");
+  const { search, calls } = searchPages([...children, record("leaf", "1499")]);
   expect([(await search.innerOf([record("a")])).inner.length, calls()]).toEqual([1501, 12]);
 });
 

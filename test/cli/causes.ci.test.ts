@@ -65,7 +65,7 @@ it("skips a record with an earlier unknown outcome for --error, and acts on it b
   const release = ["resolve", "--all", "--retry", "--yes", "--reason", "checked", ...filter];
   expect(await beside.json(...release)).toMatchObject({
     code: 0,
-    value: { done: 1, skippedMaybeExecuted: 1, unchecked: 0 },
+    value: { done: 1, skippedMaybeExecuted: 1 },
     stderr: expect.stringMatching(/1 record is skipped.*--group-id/),
   });
   const { stdout } = await beside.onceward("list", "--group", ...filter);

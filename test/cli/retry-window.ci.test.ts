@@ -1,6 +1,5 @@
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { ROOT, treeOf } from "../contract/tree.ts";
 import { freshFolder, killAll, startProcess } from "../support/sidecar.ts";
 import { onceward } from "./process.ts";
 
@@ -10,21 +9,18 @@ afterAll(async () => {
   folder.remove();
 });
 
-describe.each([
-  ["this version", ROOT],
-  ["0.3.0, which ignores the field", treeOf({ commit: "bcd9580" })?.path],
-])("--retry-window with a sidecar of %s", (version, tree) => {
+describe("--retry-window", () => {
   let address: string;
   beforeAll(async () => {
-    const env = { ONCEWARD_STORE: `embedded:${join(folder.path, version.slice(0, 4))}`, ONCEWARD_BACKOFF_BASE: "1ms" };
-    address = (await startProcess(env, [process.execPath, join(tree ?? ROOT, "src/main.ts"), "serve"])).ready.listen;
+    const env = { ONCEWARD_STORE: `embedded:${join(folder.path, "window")}`, ONCEWARD_BACKOFF_BASE: "1ms" };
+    address = (await startProcess(env)).ready.listen;
   });
   const cli = (...args: string[]) => onceward(args, { env: { ONCEWARD_ADDRESS: address } });
   const run = (key: string, window: string) =>
     cli("run", key, "--retry-on", "75", "--retry-window", window, "--", "sh", "-c", "echo ran; exit 75");
   const recordOf = async (key: string) => JSON.parse((await cli("get", key, "--json")).stdout).record;
 
-  it.skipIf(tree === undefined)("lets run retry within the window, and dead-letters the record after it", async () => {
+  it("lets run retry within the window, and dead-letters the record after it", async () => {
     expect(await run("job", "1ms")).toMatchObject({ code: 75, stdout: "ran\n" });
     expect(await run("job", "1h")).toMatchObject({ code: 75, stdout: "ran\n" });
     expect(await run("job", "1ms")).toMatchObject({
@@ -35,7 +31,7 @@ describe.each([
     expect(await recordOf("job")).toMatchObject({ state: "DEAD_LETTERED", attempts: 2 });
   });
 
-  it.skipIf(tree === undefined)("makes begin dead-letter the record", async () => {
+  it("makes begin dead-letter the record", async () => {
     await run("manual", "1ms");
     const { code, stdout } = await cli("begin", "manual", "--retry-window", "1ms", "--json");
     expect({ code, ...JSON.parse(stdout) }).toMatchObject({

@@ -1,17 +1,18 @@
-/** Services and their sidecars are not updated at once: today's clients beside every released sidecar. */
+/** The clients and the CLI reject a sidecar that is older than they are. */
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { ask, type Driver } from "../../clients/conformance/src/play.ts";
-import { openOnceward } from "../../clients/typescript/src/index.ts";
+import { type Onceward, openOnceward } from "../../clients/typescript/src/index.ts";
+import { EXIT_CODE } from "../../src/base/exit-code.ts";
+import { onceward } from "../cli/process.ts";
 import { LATEST_RELEASE } from "../contract/releases.ts";
 import { ROOT, treeOf } from "../contract/tree.ts";
+import { openClient } from "../support/grpc.ts";
 import { freshFolder, killAll, startProcess } from "../support/sidecar.ts";
 import { execute, GO_MS_MAX, HAS_GO } from "./go/go.ts";
 import { build, HAS_JAVA, startDriver } from "./java/java.ts";
 import { startDriver as startPythonDriver } from "./python/python.ts";
 import { drive } from "./typescript/driver.ts";
-import { started } from "./typescript/lab.ts";
 import { openRelay } from "./typescript/relay.ts";
 
 const folder = freshFolder();
@@ -42,86 +43,70 @@ beforeAll(async () => {
 }, GO_MS_MAX);
 
 const LANGUAGES = ["TypeScript", "Python", ...(HAS_GO ? ["Go"] : []), ...(HAS_JAVA ? ["Java"] : [])];
-const DONE = { returns: "receipt", effect_runs: 1 };
-const REPLAYED = { returns: "receipt", effect_runs: 0 };
+const UPGRADE = /too old: .*client \d+\.\d+\.\d+ needs .* upgrade the sidecar first/;
+const tree = LATEST_RELEASE && treeOf(LATEST_RELEASE);
 
-for (const release of [LATEST_RELEASE]) {
-  const tree = treeOf(release);
-
-  describe.skipIf(tree === undefined)(`beside ${release.version} out of git's history`, () => {
-    let address: string;
-    beforeAll(async () => {
-      // An effect that takes longer than the lease has to renew it.
-      const settings = { ONCEWARD_STORE: `embedded:${folder.path}/${release.version}`, ONCEWARD_LEASE: "2s" };
-      const command = [process.execPath, join(tree?.path ?? ROOT, "src/main.ts"), "serve"] as const;
-      address = (await startProcess(settings, command)).ready.listen;
-    });
-
-    it.each(LANGUAGES)("%s runs an effect once, and every other client replays it", async (language) => {
-      const once = { operation: "charge", key: language, repeatable: true };
-      const calls = (effect: object, count: number) => JSON.stringify(Array(count).fill({ once: { ...once, effect } }));
-      const relay = await openRelay(address);
-      closing.push(relay.close);
-      relay.fate = ({ rpc }) => (relay.asked.filter((asked) => asked.rpc === rpc).length === 1 ? "lose" : "pass");
-      const charged = await ask(
-        drivers.get(language)!,
-        relay.address,
-        calls({ takes_ms: 2500, returns: "receipt" }, 2),
-      );
-      expect(JSON.parse(charged)).toEqual(expect.arrayContaining([DONE, REPLAYED]));
-      expect(relay.asked.filter(({ rpc }) => rpc.startsWith("Complete")).length).toBeGreaterThan(1);
-      for (const driver of drivers.values()) {
-        const replayed = await ask(driver, address, calls({ returns: "a second charge" }, 1));
-        expect(JSON.parse(replayed)).toEqual([REPLAYED]);
-      }
-    });
-
-    it.each(LANGUAGES)("%s enforces the retry window, although the sidecar may ignore it", async (language) => {
-      const at = { operation: "charge", key: `late-${language}` };
-      const call = async (retry_window_ms: number, effect: object) => {
-        const calls = JSON.stringify([{ once: { ...at, repeatable: true, retry_window_ms, effect } }]);
-        return JSON.parse(await ask(drivers.get(language)!, address, calls))[0];
-      };
-      const timeout = { takes_ms: 20, fails: "the provider timed out" };
-      for (const _ of [1, 2]) expect(await call(3_600_000, timeout)).toMatchObject({ error: "effect", effect_runs: 1 });
-      expect(await call(10, { returns: "a second charge" })).toMatchObject({
-        outcome: "UNRESOLVED",
-        message: expect.stringMatching(/the retry window of (10 ?ms|0.01 s) has passed/),
-        effect_runs: 0,
-      });
-      const client = openOnceward({ address });
-      closing.push(client.close);
-      expect(await client.get(at)).toMatchObject({ record: { state: "deadLettered", attempts: 2 } });
-    });
-
-    it.each(LANGUAGES)("%s runs an inner call once, although the sidecar may ignore its parent", async (language) => {
-      const group = { operation: `outer-${language}`, within: "attempt", calls: [{ name: "mail" }, { name: "mail" }] };
-      const results = await ask(drivers.get(language)!, address, JSON.stringify([{ group }]));
-      expect(JSON.parse(results)).toMatchObject([{ effect_runs: 1 }]);
-    });
-
-    it("TypeScript dead-letters a resumed attempt only if it started after the window", async () => {
-      const client = openOnceward({ address });
-      closing.push(client.close);
-      const resume = async (key: string, isLate: boolean) => {
-        const first = await started(client, { key });
-        await client.complete({ key }, { kind: "retryable", token: first.token, retryAfterMs: 1 });
-        await sleep(5);
-        const begun = await client.begin({ key }, { attemptId: "own", leaseMs: 60_000 });
-        const { record, attempt } = begun as Extract<typeof begun, { kind: "started" }>;
-        const age = record!.updatedAt! - record!.createdAt!;
-        await sleep(20);
-        await client.renew({ key }, { token: attempt.token });
-        return (await client.begin({ key }, { attemptId: "own", retryWindowMs: isLate ? age - 1 : age + 5 })).kind;
-      };
-      expect([await resume("renewed", false), await resume("late", true)]).toEqual(["started", "unresolved"]);
-    });
-
-    it.skipIf(!HAS_GO)("Go holds a lease for longer than it lasts without renewals", async () => {
-      const lease = { resource: "report", ttl_ms: 4000, wait_ms: 0, effect: { takes_ms: 6000, returns: "receipt" } };
-      const told = JSON.parse(await ask(drivers.get("Go")!, address, JSON.stringify([{ lease }, { lease }])));
-      const refused = expect.objectContaining({ error: "not_run", outcome: "IN_PROGRESS" });
-      expect(told).toEqual(expect.arrayContaining([DONE, refused]));
-    });
+describe.skipIf(tree === undefined)("against the latest release, out of git's history,", () => {
+  let address: string;
+  let client: Onceward;
+  beforeAll(async () => {
+    const command = [process.execPath, join(tree?.path ?? ROOT, "src/main.ts"), "serve"] as const;
+    address = (await startProcess({ ONCEWARD_STORE: `embedded:${folder.path}/store` }, command)).ready.listen;
+    client = openOnceward({ address });
+    closing.push(client.close);
   });
-}
+  const cli = (...args: string[]) => onceward(args, { env: { ONCEWARD_ADDRESS: address } });
+  const expectReleased = (key: string, operation = "") =>
+    expect.poll(() => client.get({ operation, key })).toMatchObject({ record: { state: "retryable", attempts: 0 } });
+
+  it.each(LANGUAGES)("%s runs no effect, holds no key and dead-letters no message", async (language) => {
+    const at = (call: string) => ({ [call]: { operation: call, key: language, effect: { returns: "receipt" } } });
+    const results = await ask(drivers.get(language)!, address, JSON.stringify([at("once"), at("handle")]));
+    expect(JSON.parse(results)).toMatchObject([
+      { error: "not_run", outcome: "NO_ANSWER", message: expect.stringMatching(UPGRADE), effect_runs: 0 },
+      { action: "later", effect_runs: 0 },
+    ]);
+    for (const operation of ["once", "handle"]) await expectReleased(language, operation);
+  });
+
+  it("TypeScript releases the attempt of a Begin whose first response was lost", async () => {
+    const relay = await openRelay(address);
+    const relayed = openOnceward({ address: relay.address });
+    closing.push(relay.close, relayed.close);
+    relay.fate = () => (relay.asked.length === 1 ? "lose" : "pass");
+    await expect(relayed.once("", "lost", () => "receipt")).rejects.toThrow(UPGRADE);
+    await expectReleased("lost");
+  });
+
+  it("a running attempt is kept, and can be renewed and completed", async () => {
+    const sidecar = openClient(address);
+    closing.push(sidecar.close);
+    const at = { key: "running" };
+    const { attempt } = await sidecar.begin({ address: at, attemptId: "own" });
+    const token = BigInt(attempt?.fencingToken ?? 0);
+    const kept = { reason: "SIDECAR_TOO_OLD", outcomeUnknown: true };
+    await expect(client.begin(at, { attemptId: "own" })).rejects.toMatchObject(kept);
+    await expect(client.call("IdempotencyService/Begin", { address: at, attemptId: "own" })).rejects.toMatchObject(
+      kept,
+    );
+    expect(await client.renew(at, { token })).toMatchObject({ kind: "renewed" });
+    expect(await client.complete(at, { token, kind: "succeeded" })).toMatchObject({ kind: "stored" });
+  });
+
+  it("the CLI runs no command and changes no record", async () => {
+    const commands = [
+      ["run", "job", "--", "echo", "ran"],
+      ["begin", "job", "--hold"],
+      ["resolve", "job", "--failed", "--reason", "checked"],
+      ["forget", "--all", "--state", "retryable", "--yes", "--reason", "checked"],
+    ];
+    for (const args of commands) {
+      expect(await cli(...args)).toMatchObject({ code: EXIT_CODE.unavailable, stderr: expect.stringMatching(UPGRADE) });
+      await expectReleased("job");
+    }
+  });
+
+  it.each(["info", "wait", "list", "audit", "stats"])("`onceward %s` still works", async (command) => {
+    expect(await cli(command)).toMatchObject({ code: 0 });
+  });
+});

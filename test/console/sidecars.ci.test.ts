@@ -84,11 +84,3 @@ it("requests no list with a tenant's token", async () => {
   expect(await visitAfter(0)).toContain("Only a credential for all namespaces can list them.");
   expect(listed).not.toHaveBeenCalled();
 });
-
-it("requests no list from a sidecar before 0.9.0", async () => {
-  const { page, listed, visitAfter } = await openOverview();
-  await page.route("**/GetServerInfo", (route) => route.fulfill({ json: { version: "0.8.0" } }));
-  await page.reload();
-  expect(await visitAfter(0)).toContain("Upgrade this sidecar to 0.9.0");
-  expect(listed).not.toHaveBeenCalled();
-});

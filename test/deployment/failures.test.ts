@@ -29,7 +29,6 @@ it.each<[string, object, CheckOptions?]>([
   ["master a does not serve all its lanes: it is full", shard("REFUSED", "it is full", "1-3")],
   ["leases are not served: no majority", leases(false, "VOTING")],
   ["lease node b:1 does not vote: it is new", leases(true, "JOINING")],
-  ["a sidecar of 0.8.0 cannot check", { lapsePolicy: "", compared: false }],
   ["the sidecars were not compared", { compared: false }],
   ["only 2 of 3 sidecars", {}, { sidecars: 3 }],
   ["only a caller with the namespace \\*", { sidecars: [] }, { sidecars: 1 }],

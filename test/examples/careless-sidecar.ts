@@ -24,7 +24,11 @@ export async function startCareless(): Promise<Careless> {
   let token = 0;
   const begin = () => {
     token += 1;
-    return { outcome: "STARTED", attempt: { number: 1, fencingToken: String(token), leaseMs: "600" } };
+    return {
+      outcome: "STARTED",
+      attempt: { number: 1, fencingToken: String(token), leaseMs: "600" },
+      sidecarVersion: "99.0.0",
+    };
   };
   const complete = () => ({ outcome: "STORED" });
   const idempotency: UntypedServiceImplementation = {

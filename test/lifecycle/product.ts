@@ -19,7 +19,7 @@ export const PRODUCT = {
   isAttemptOf,
   groupOf,
   errorHidesOutcome,
-  /** False before 0.6.0, where the background cleanup repeats an ordinary Begin. */
+  /** If false, the background cleanup repeats an ordinary Begin. */
   hasResumeOnly: true,
 };
 

@@ -1,5 +1,4 @@
 import { describe, expect, it, vi } from "vitest";
-import { OncewardError as ClientError } from "../../clients/typescript/src/index.ts";
 import { OncewardError } from "../../src/base/errors.ts";
 import { errorOf } from "../../src/cli/bulk/steps.ts";
 import {
@@ -9,7 +8,6 @@ import {
   onlyIfUnchanged,
   runChanges,
   type Seen,
-  searched,
   type Watch,
 } from "../../src/reconcile/bulk.ts";
 import { previewOf } from "../../src/reconcile/preview.ts";
@@ -27,21 +25,16 @@ async function withRecords(count: number) {
   await times(count, (n) => fail({ key: `k${n}` }));
   const targets = await listAll((pageToken) => call("AdminService/ListRecords", { namespace, pageToken }));
   const description = { kind: "reconcile", namespace, ...WHO, details: { file: "a.csv" } };
-  const apply = (changeOf: (target: Seen) => Change, watch: Watch = {}, through = call) =>
-    runChanges({ call: through, errorOf }, description, targets, changeOf, watch);
+  const apply = (changeOf: (target: Seen) => Change, watch: Watch = {}) =>
+    runChanges({ call, errorOf }, description, targets, changeOf, watch);
   return { ...operator, store, targets, apply };
 }
 
 describe("listAll", () => {
-  it("rejects a sidecar that ignores the filters", async () => {
-    await expect(listAll(async () => ({ records: [], nextPageToken: "" }))).rejects.toThrow(/too old/);
-  });
-
   it("lists a record once that two pages have", async () => {
     const page = async (token: string) => ({
       records: [{ address: { key: "a" }, fencingToken: token || "1" }],
       nextPageToken: token === "" ? "2" : "",
-      supportsFilters: true,
     });
     expect(await listAll(page)).toMatchObject([{ fencingToken: "2" }]);
   });
@@ -51,20 +44,16 @@ describe("listAll", () => {
     const records = [later, createdAt, undefined].map((leaseUntil, n) => ({
       ...{ address: { key: `k${n}` }, createdAt, updatedAt, leaseUntil },
     }));
-    expect(await listAll(async () => ({ records, supportsFilters: true }))).toMatchObject(
+    expect(await listAll(async () => ({ records }))).toMatchObject(
       [later, updatedAt, updatedAt].map((activeUntil) => ({ createdAt, activeUntil })),
     );
   });
 });
 
-describe("with a sidecar before 0.2.0", () => {
-  it.each([{ keyContains: "a" }, { startedAfterMs: 1 }, { startedBeforeMs: 1 }])("the filter %j fails", (request) => {
-    expect(() => searched(request, { supportsSearch: false })).toThrow(/too old/);
-  });
-
-  it("the preview leaves out the inbox's records", async () => {
+describe("previewOf", () => {
+  it("leaves out the inbox's records", async () => {
     const records = ["charge", "orders#a"].map((operation) => ({ address: { operation }, state: "UNKNOWN" }));
-    const listed = await listAll(async () => ({ records, supportsFilters: true }));
+    const listed = await listAll(async () => ({ records }));
     expect(previewOf(listed, { operation: undefined, queues: [{ source: "orders", target: "a" }] })).toMatchObject({
       targets: [{ address: { operation: "charge" } }],
       unknown: 1,
@@ -112,14 +101,6 @@ describe("a run", () => {
     const result = { body: new Uint8Array(200_000) };
     const tally = await apply((target) => ({ resolve: { ...onlyIfUnchanged(target), resolution: "FAILED", result } }));
     expect([tally.done.length, tally.error]).toEqual([24, undefined]);
-  });
-
-  it("makes single calls to a sidecar without runs", async () => {
-    const { apply, audit, call, targets } = await withRecords(20);
-    const old: typeof call = (rpc, request) =>
-      rpc.endsWith("Run") ? Promise.reject(new ClientError("UNIMPLEMENTED", rpc)) : call(rpc, request);
-    expect(await apply(retry, {}, old)).toEqual({ runId: undefined, done: targets, skipped: [], left: 0 });
-    expect(await audit({ runs: "COLLAPSED" })).toMatchObject(targets.map(() => ({ action: "resolve", ...WHO })));
   });
 });
 

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { listAll, type Seen } from "../../src/reconcile/bulk.ts";
-import { earlierAttemptWarnings, errorHidesOutcome, previewOf } from "../../src/reconcile/preview.ts";
+import { errorHidesOutcome, previewOf } from "../../src/reconcile/preview.ts";
 
 const BY_ERROR = { operation: undefined, queues: [], error: "refused" };
 const RECORDS = ["RETRYABLE", "DEAD_LETTERED", "UNKNOWN"].map((state) => ({
@@ -10,7 +10,7 @@ const RECORDS = ["RETRYABLE", "DEAD_LETTERED", "UNKNOWN"].map((state) => ({
 }));
 
 it("skips retryable and dead-lettered records only for an error filter, and not at the cost of the limit", async () => {
-  const page = { records: RECORDS, supportsFilters: true, supportsMaybeExecuted: true };
+  const page = { records: RECORDS };
   const isSkipped = (record: Seen): boolean => errorHidesOutcome(record, BY_ERROR);
   const listed = await listAll(async () => page, { limit: 1, isSkipped });
   expect(previewOf(listed, BY_ERROR)).toMatchObject({
@@ -20,14 +20,3 @@ it("skips retryable and dead-lettered records only for an error filter, and not 
   });
   expect(previewOf(listed, { ...BY_ERROR, error: undefined }).targets).toHaveLength(3);
 });
-
-it.for([{ error: "refused" }, { groupId: "0123456789ab" }])(
-  "warns that an older sidecar cannot tell: %o",
-  async (filter) => {
-    const records = RECORDS.map((record) => ({ ...record, maybeExecuted: false }));
-    const listed = await listAll(async () => ({ records, supportsFilters: true }));
-    const preview = previewOf(listed, { operation: undefined, queues: [], ...filter });
-    expect(preview.targets).toHaveLength(3);
-    expect(earlierAttemptWarnings(preview, "")).toEqual([expect.stringContaining("too old to tell")]);
-  },
-);

@@ -133,7 +133,7 @@ seccompProfile:
 
 {{/*
 Liveness ignores the store, because a restart cannot fix it. The sidecar's readiness is also the pod's, so by default it
-needs the store only once. An older image ignores the query, and then needs the store at all times.
+needs the store only once.
 */}}
 {{- define "onceward.v1.probes" -}}
 {{- $o := include "onceward.v1.values" . | fromYaml -}}

@@ -6,7 +6,7 @@
     - &started
       expect: { begin: {} }
       answer: { outcome: STARTED, attempt: { number: 1, fencing_token: 7, lease_ms: 30000 } }
-    - { expect: { end_lease: { fencing_token: 7, lease_ms: 100 } }, answer: { outcome: RENEWED } }
+    - { expect: { end_lease: { fencing_token: 7 } }, answer: { outcome: RENEWED } }
   result: &failed { error: effect, text: connection reset, effect_runs: 1 }
 
 - name: the caller gets the effect's error even if the lease cannot be ended

@@ -7,7 +7,7 @@
         - &begin { expect: { begin: {} }, answer: { outcome: STARTED, attempt: { number: 1, fencing_token: 7, lease_ms: 30000 } } }
         - expect: { checkpoint: { name: "onceward:cause POST /charges: status 429" } }
           answer: &saved { outcome: SAVED, lease_ms: 30000 }
-        - &ended { expect: { end_lease: { lease_ms: 100 } }, answer: { outcome: RENEWED } }
+        - &ended { expect: { end_lease: {} }, answer: { outcome: RENEWED } }
       result: { status: 429, body: slow down, handler_runs: 1 }
     - call: { http: { key: unauthorized, ambiguous_on: *listed, handler: { status: 401 } } }
       sidecar: &held [*begin, { expect: { checkpoint: {} }, answer: *saved }, *ended]

@@ -130,7 +130,7 @@
       sidecar:
         - { expect: { begin: {} }, answer: *started }
         - { expect: { checkpoint: {} }, answer: &saved { outcome: SAVED, lease_ms: 30000 } }
-        - &ended { expect: { end_lease: { lease_ms: 100 } }, answer: { outcome: RENEWED } } # Retries get the final 409 immediately.
+        - &ended { expect: { end_lease: {} }, answer: { outcome: RENEWED } } # Retries get the final 409 immediately.
       result: { status: 503, handler_runs: 1 }
     - call: { http: { key: store, ambiguous: store, handler: { status: 503 } } }
       sidecar:

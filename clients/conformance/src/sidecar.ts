@@ -1,5 +1,6 @@
 /** A sidecar that plays a scenario: it decides nothing, compares what it is asked and answers what is written. */
 import * as grpc from "@grpc/grpc-js";
+import manifest from "../../../package.json" with { type: "json" };
 import { type Bound, differenceOf } from "./match.ts";
 import type { Answer, Message, Scenario, Step } from "./scenario.ts";
 import { type ErrorStatus, errorStatus, IDEMPOTENCY, LEASES, serviceError, withBytes } from "./service.ts";
@@ -84,7 +85,8 @@ class Script {
       return Promise.resolve({ error: errorStatus({ ...answer, status: answer.status }) });
     }
     if (typeof answer === "object" && !("drop" in answer)) {
-      return Promise.resolve({ message: withBytes(answer) as Message });
+      // Only a BeginResponse has `sidecar_version`. The encoder ignores it in other messages.
+      return Promise.resolve({ message: withBytes({ sidecar_version: manifest.version, ...answer }) as Message });
     }
     const together = typeof answer === "object" ? Number(answer.drop) : 1;
     return new Promise((resolve) => {

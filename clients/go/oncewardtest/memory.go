@@ -96,6 +96,7 @@ func (m *memory) Begin(ctx context.Context, request *oncewardv1.BeginRequest) (*
 		m.mu.Lock()
 		response, changed := m.decide(request), m.changed
 		m.mu.Unlock()
+		response.SidecarVersion = shared.ClientVersion
 		if response.Outcome != oncewardv1.BeginResponse_IN_PROGRESS || request.WaitMs == 0 {
 			return response, nil
 		}

@@ -1,5 +1,4 @@
 import type { Address, CallOptions, ResultInput } from "./arguments.ts";
-import { OncewardError } from "./errors.ts";
 import { readGroups } from "./groups.ts";
 import { type ListedRecord, listedRecord } from "./listed-record.ts";
 import { type KindOf, kindOf, nameOf, type Plain, toPlain } from "./native-values.ts";
@@ -125,8 +124,6 @@ function listsOver(call: CallRpc): Lists {
       let pageToken = "";
       do {
         const page = await call("AdminService/ListRecords", { ...fields, states, pageToken }, limits);
-        const needsFilters = options.operation !== undefined || options.errorContains || options.group;
-        if (needsFilters && !page.supportsFilters) throw sidecarTooOld();
         yield* page.records.map(listedRecord);
         pageToken = page.nextPageToken;
       } while (pageToken !== "");
@@ -156,10 +153,6 @@ function listsOver(call: CallRpc): Lists {
       } while (pageToken !== "");
     },
   };
-}
-
-function sidecarTooOld(): OncewardError {
-  return new OncewardError("UNIMPLEMENTED", "the sidecar is too old for these filters: update it");
 }
 
 function actionsOver(call: CallRpc): Omit<Admin, keyof Lists> {

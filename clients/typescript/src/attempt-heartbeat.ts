@@ -4,10 +4,7 @@ import { Heartbeat, type Renewal } from "./heartbeat.ts";
 import type { IdempotencyCalls } from "./idempotency-calls.ts";
 import type { Attempt, CheckpointOutcome, RenewOutcome } from "./outcomes.ts";
 
-/**
- * The shortest lease, ms. It is sent with `endLease`, so that an older sidecar that ignores that field does not renew
- * for a full lease.
- */
+/** The shortest lease, ms. It is sent with an error's cause, because the default would extend the attempt. */
 const LEASE_MS_MIN = 100;
 /**
  * The timeout for saving a cause (see cause.ts), ms. It is short because the effect's error does not reach the caller
@@ -122,7 +119,7 @@ export class AttemptHeartbeat {
     await this.#inFlight; // a renewal that arrived later would revive the lease
     this.stop();
     if (attempt.unguarded || this.#heartbeat.signal.aborted) return;
-    await client.renew(address, { token: attempt.token, leaseMs: LEASE_MS_MIN, endLease: true }).catch(() => {});
+    await client.renew(address, { token: attempt.token, endLease: true }).catch(() => {});
   }
 
   stop(): void {

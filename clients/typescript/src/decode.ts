@@ -22,12 +22,21 @@ import type {
 } from "./outcomes.ts";
 import type { BatchOutcomes } from "./queues.ts";
 import { toAttempt, toRecord } from "./record.ts";
+import { isOlder } from "./version.ts";
 
 const UNKNOWN: Unknown = { kind: "unknown" };
 const OUT_OF_TURN = { STALE: "stale", GAP: "gap", CONFLICT: "conflict" } as const;
 
-export function decodeBeginBatch({ beginBatch, error }: SessionResponse): BatchOutcomes<BeginOutcome> {
-  return decodeBatch(beginBatch?.items, error, decodeBegin);
+/** A Begin's outcome, wrapped if it comes from a sidecar that is older than this client. */
+export type CheckedBegin = BeginOutcome | { readonly kind: "olderSidecar"; readonly outcome: BeginOutcome };
+
+export function decodeCheckedBegin(message: BeginResponse): CheckedBegin {
+  const outcome = decodeBegin(message);
+  return isOlder(message.sidecarVersion) ? { kind: "olderSidecar", outcome } : outcome;
+}
+
+export function decodeBeginBatch({ beginBatch, error }: SessionResponse): BatchOutcomes<CheckedBegin> {
+  return decodeBatch(beginBatch?.items, error, decodeCheckedBegin);
 }
 
 export function decodeCompleteBatch({ completeBatch, error }: SessionResponse): BatchOutcomes<CompleteOutcome> {

@@ -1,8 +1,8 @@
 import { randomBytes } from "node:crypto";
 import type { Connection } from "./connection.ts";
 import {
-  decodeBegin,
   decodeBeginBatch,
+  decodeCheckedBegin,
   decodeCheckpoint,
   decodeComplete,
   decodeCompleteBatch,
@@ -21,7 +21,9 @@ import {
 } from "./gen/responses.ts";
 import type { IdempotencyCalls } from "./idempotency-calls.ts";
 import { BatchQueue, UnaryQueue } from "./queues.ts";
+import { ownToken } from "./release.ts";
 import { SESSION } from "./stream.ts";
+import { rejectAttempt } from "./version.ts";
 
 const SERVICE = "/onceward.v1.IdempotencyService/";
 
@@ -29,13 +31,25 @@ const SERVICE = "/onceward.v1.IdempotencyService/";
 export function idempotencyCalls(connection: Connection, { batches = true } = {}): IdempotencyCalls {
   const queues = openQueues(connection, batches);
   const attemptId = openAttemptIds();
-  return {
+  const calls: IdempotencyCalls = {
     begin(address, options) {
       const given = options ?? {};
       const builder = connection.build();
       encodeBegin(builder, address, given, attemptId);
-      if (given.waitMs) return connection.call(queues.waitingBegin, builder, given);
-      return connection.call(queues.begin, builder, given, "begin");
+      const sent = given.waitMs
+        ? connection.call(queues.waitingBegin, builder, given)
+        : connection.call(queues.begin, builder, given, "begin");
+      // The caller may reuse its objects before the response arrives.
+      const at = { ...address };
+      const { attemptId: ownId, resumeOnly, timeoutMs } = given;
+      return sent.then((begun) => {
+        if (begun.kind !== "olderSidecar") return begun;
+        const { outcome } = begun;
+        if (resumeOnly) return outcome;
+        const token = ownToken(outcome) ?? 0n;
+        const mayBeRunning = Boolean(ownId) && (outcome.kind !== "started" || outcome.attempt.resumed);
+        return rejectAttempt(token, mayBeRunning, () => calls.release(at, { token, timeoutMs }));
+      });
     },
     complete(address, options) {
       const given = options ?? {};
@@ -68,6 +82,7 @@ export function idempotencyCalls(connection: Connection, { batches = true } = {}
       return connection.call(queues.release, builder, given, "attempt");
     },
   };
+  return calls;
 }
 
 /** Generates unique ids from 128 random bits per client and a counter. A UUID per call would be much slower. */
@@ -78,13 +93,15 @@ function openAttemptIds(): () => string {
 }
 
 function openQueues({ stream, send, sendWaiting }: Connection, batches: boolean) {
-  const begin = new UnaryQueue(send, `${SERVICE}Begin`, (reader) => decodeBegin(readBeginResponse(reader)));
+  const begin = new UnaryQueue(send, `${SERVICE}Begin`, (reader) => decodeCheckedBegin(readBeginResponse(reader)));
   const complete = new UnaryQueue(send, `${SERVICE}Complete`, (reader) => decodeComplete(readCompleteResponse(reader)));
   return {
     begin: batches
       ? new BatchQueue({ stream, member: SESSION.beginBatch, single: begin, decode: decodeBeginBatch })
       : begin,
-    waitingBegin: new UnaryQueue(sendWaiting, `${SERVICE}Begin`, (reader) => decodeBegin(readBeginResponse(reader))),
+    waitingBegin: new UnaryQueue(sendWaiting, `${SERVICE}Begin`, (reader) =>
+      decodeCheckedBegin(readBeginResponse(reader)),
+    ),
     complete: batches
       ? new BatchQueue({ stream, member: SESSION.completeBatch, single: complete, decode: decodeCompleteBatch })
       : complete,

@@ -130,7 +130,7 @@ export type BeginOutcome =
   | { readonly kind: "mismatch"; readonly record: OncewardRecord | undefined }
   /**
    * The outcome of an earlier attempt is unknown. An operator must resolve it, or a caller that can query the target
-   * can `complete` it with this token. The token is 0 if the sidecar does not provide it.
+   * can `complete` it with this token.
    */
   | {
       readonly kind: "unresolved";

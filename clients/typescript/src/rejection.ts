@@ -1,7 +1,6 @@
 /** Builds the error messages for a Begin that started no attempt. */
 import type { BeginOptions } from "./arguments.ts";
-import type { BeginOutcome } from "./outcomes.ts";
-import { isPastWindow } from "./retry-window.ts";
+import type { BeginOutcome, OncewardRecord } from "./outcomes.ts";
 
 /**
  * Returns extra detail for the error message of a rejected Begin, such as the option that caused the rejection. Returns
@@ -24,6 +23,12 @@ export function rejectionOf(outcome: BeginOutcome, options: BeginOptions): strin
   const listing = `\`onceward list ${place}\` shows its record`;
   const isLate = state === "deadLettered" && isPastWindow(outcome.record, options);
   return isLate ? `the retry window of ${options.retryWindowMs} ms has passed: ${listing}` : listing;
+}
+
+/** Whether the record's last change came after the retry window. Both timestamps are from the store's clock. */
+function isPastWindow({ createdAt, updatedAt }: OncewardRecord, { retryWindowMs }: BeginOptions): boolean {
+  if (!retryWindowMs || createdAt === undefined || updatedAt === undefined) return false;
+  return updatedAt - createdAt > retryWindowMs;
 }
 
 function shellWord(text: string): string {

@@ -9,8 +9,6 @@ import type { IdempotencyCalls } from "./idempotency-calls.ts";
 import type { BeginOutcome } from "./outcomes.ts";
 import { isTransient } from "./retry.ts";
 
-const STORE_UNAVAILABLE = new OncewardError("UNAVAILABLE", "the store is unavailable");
-
 /** Releases an attempt. If the sidecar does not respond, this rejects, and Release is retried in the background. */
 export async function release(client: IdempotencyCalls, address: Address, token: bigint): Promise<void> {
   const send = (calls: IdempotencyCalls) => calls.release(address, { token });
@@ -24,9 +22,6 @@ export async function release(client: IdempotencyCalls, address: Address, token:
 /**
  * Cleans up after a Begin that failed but may have started an attempt. In the background, it repeats the Begin with
  * `resumeOnly` to get that attempt's token, and releases the attempt.
- *
- * A sidecar before 0.6.0 ignores `resumeOnly` and handles the call as an ordinary Begin. The call therefore keeps the
- * original options, and an attempt that it returns as `started` is released too.
  */
 export function abandon(client: IdempotencyCalls, address: Address, given: BeginOptions, error: unknown): void {
   if (!(error instanceof OncewardError) || !error.outcomeUnknown || wasNeverSent(error)) return;
@@ -34,12 +29,7 @@ export function abandon(client: IdempotencyCalls, address: Address, given: Begin
   const { signal: _, waitMs: __, timeoutMs: ___, ...options } = given;
   let token: bigint | undefined;
   const send = async (calls: IdempotencyCalls) => {
-    if (token === undefined) {
-      const outcome = await calls.begin(address, { ...options, resumeOnly: true });
-      // An unguarded attempt means that `fail_open` applied because the store is still unavailable. Try again later.
-      if (outcome.kind === "started" && outcome.attempt.unguarded) throw STORE_UNAVAILABLE;
-      token = ownToken(outcome);
-    }
+    token ??= ownToken(await calls.begin(address, { ...options, resumeOnly: true }));
     if (token !== undefined) await calls.release(address, { token });
   };
   const parts = Object.values<string | Uint8Array | undefined>(options.fingerprint ?? {});
@@ -47,7 +37,8 @@ export function abandon(client: IdempotencyCalls, address: Address, given: Begin
   backlogOf(client)?.add({ address, bytes, send }, error);
 }
 
-function ownToken(outcome: BeginOutcome): bigint | undefined {
+/** The token of the attempt that a Begin started, now or in an earlier try. */
+export function ownToken(outcome: BeginOutcome): bigint | undefined {
   if (outcome.kind === "started") return outcome.attempt.token;
   return outcome.kind === "unresolved" && outcome.ownAttempt ? outcome.token : undefined;
 }

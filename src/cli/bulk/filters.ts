@@ -1,13 +1,10 @@
 /** The options that select unfinished records, for `list` and the bulk actions. */
 import { InvalidArgumentError, Option } from "commander";
 import { systemClock } from "../../base/clock.ts";
-import type { ExitCode } from "../../base/exit-code.ts";
 import { TOMBSTONE_MS_MAX } from "../../base/limits.ts";
 import type { DurationMs } from "../../base/units.ts";
 import { duration, integer } from "../../config/values.ts";
-import { BulkError } from "../../reconcile/bulk.ts";
 import { parseTime } from "../commands/inbox/time.ts";
-import { CommandFailed } from "../exit.ts";
 import { parseState, parseWith, type UnfinishedState } from "../options.ts";
 
 export interface FilterOptions {
@@ -76,13 +73,6 @@ export const FILTER_FLAGS = {
   key_contains: "--key-contains",
   started_before_ms: "--started-before",
 } as const;
-
-/** Makes a {@link BulkError} end the command. */
-export function failOnOldSidecar(exit: ExitCode): (error: unknown) => never {
-  return (error) => {
-    throw error instanceof BulkError ? new CommandFailed(exit, [error.message], error) : error;
-  };
-}
 
 /** An empty filter, such as an unset shell variable, would select every record. */
 function nonEmpty(text: string): string {

@@ -3,15 +3,7 @@ import { errorOfItem } from "../../../clients/typescript/src/details.ts";
 import type { Messages } from "../../../clients/typescript/src/index.ts";
 import { EXIT_CODE, type ExitCode } from "../../base/exit-code.ts";
 import { PAGE_SIZE_MAX } from "../../base/limits.ts";
-import {
-  type Change,
-  listAll,
-  type RunDescription,
-  runChanges,
-  type Seen,
-  searched,
-  type Tally,
-} from "../../reconcile/bulk.ts";
+import { type Change, listAll, type RunDescription, runChanges, type Seen, type Tally } from "../../reconcile/bulk.ts";
 import { errorHidesOutcome } from "../../reconcile/preview.ts";
 import { CommandFailed, printError } from "../exit.ts";
 import { printable } from "../format.ts";
@@ -19,7 +11,7 @@ import type { ConnectionOptions } from "../options.ts";
 import { table } from "../output.ts";
 import { openProgressLine } from "../progress.ts";
 import { type CallSidecar, withClient } from "../sidecar.ts";
-import { FILTER_FLAGS, type FilterOptions, failOnOldSidecar, filtersOf } from "./filters.ts";
+import { FILTER_FLAGS, type FilterOptions, filtersOf } from "./filters.ts";
 
 const BAR_COLUMNS = 20;
 const STOP_SIGNALS = ["SIGINT", "SIGTERM"] as const;
@@ -30,13 +22,10 @@ export function listSeen(options: ConnectionOptions & FilterOptions): Promise<Se
   const onProgress = (count: number) => progress.show(() => `listed ${count} records`);
   const request = { ...filtersOf(options), excludeInbox: options.operation === undefined, pageSize: PAGE_SIZE_MAX };
   const list = (call: CallSidecar) => {
-    const page = async (pageToken: string) =>
-      searched(request, await call("AdminService/ListRecords", { ...request, pageToken }));
+    const page = (pageToken: string) => call("AdminService/ListRecords", { ...request, pageToken });
     return listAll(page, { onProgress, limit: options.limit, isSkipped: (seen) => errorHidesOutcome(seen, options) });
   };
-  return withClient(options, list, { typed: FILTER_FLAGS })
-    .catch(failOnOldSidecar(EXIT_CODE.no))
-    .finally(() => progress.clear());
+  return withClient(options, list, { typed: FILTER_FLAGS }).finally(() => progress.clear());
 }
 
 export interface Applied<Target> extends Omit<Tally<Target>, "error"> {
@@ -74,9 +63,6 @@ export async function applyToAll<Target>(
     for (const signal of STOP_SIGNALS) process.off(signal, onSignal);
   }
   const { runId, done, skipped, left } = tally;
-  if (runId === undefined && done.length > 0) {
-    printError("warning: this sidecar is too old to audit a run, so the audit log has only an entry for each record");
-  }
   // A rejected request, such as one without the role, would be rejected again.
   const next = exit === EXIT_CODE.usage ? "Fix the error above, and run the command again" : "Run the command again";
   if (left > 0) printError(`stopped with ${records(left)} left. ${next} to continue`);

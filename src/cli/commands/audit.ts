@@ -5,7 +5,7 @@ import { TOMBSTONE_MS_MAX } from "../../base/limits.ts";
 import type { DurationMs } from "../../base/units.ts";
 import { duration, oneOf } from "../../config/values.ts";
 import { AUDIT_ACTIONS, RUN_ID } from "../../domain/operator/audit.ts";
-import { CommandFailed, printError, withExitCode } from "../exit.ts";
+import { printError, withExitCode } from "../exit.ts";
 import { localTime, printable, timestampToMs } from "../format.ts";
 import { shortText } from "../lists/cells.ts";
 import { type Layout, printPages, type RowOptions, withCsv, withLimit } from "../lists/rows.ts";
@@ -89,9 +89,6 @@ async function audit(options: AuditOptions) {
         runs,
         ...page,
       });
-      if (runId !== undefined && response.entries.some((entry) => entry.runId !== runId)) {
-        throw new CommandFailed(EXIT_CODE.unavailable, ["this sidecar is too old for --run: update it first"]);
-      }
       return [response.entries, response.nextPageToken];
     }),
   );

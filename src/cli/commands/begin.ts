@@ -2,7 +2,6 @@ import { Command } from "commander";
 import type { Messages, RpcRequest } from "../../../clients/typescript/src/index.ts";
 import { systemClock } from "../../base/clock.ts";
 import { uniqueId } from "../../base/random.ts";
-import { deadLetterFields } from "../attempt/retry-window.ts";
 import { BEGIN_OUTCOME_TEXTS, type BeginOptions, beginRequest, withBegin } from "../begin-options.ts";
 import { withExitCode } from "../exit.ts";
 import { formatDuration } from "../format.ts";
@@ -10,7 +9,7 @@ import { addressOf, type ConnectionOptions, withAddress, withConnection, withExa
 import { exitHelp, explainOutcome, headline } from "../outcome-text.ts";
 import { formatFields, type OutputField, printAnswer } from "../output.ts";
 import { addressFields, checkpointFields, recordFields } from "../record.ts";
-import { type CallSidecar, withClient } from "../sidecar.ts";
+import { withClient } from "../sidecar.ts";
 
 interface Options extends ConnectionOptions, BeginOptions {
   readonly attemptId?: string;
@@ -42,7 +41,7 @@ async function begin(key: string, options: Options) {
   };
   const response = await withClient(
     options,
-    (call) => beginWithinWindow(call, request),
+    (call) => call("IdempotencyService/Begin", request),
     // Repeated with another id, a call that did start would only find itself in the way.
     { waitMs: options.wait, repeatWith: options.attemptId === undefined ? `--attempt-id ${attemptId}` : undefined },
   );
@@ -53,18 +52,6 @@ async function begin(key: string, options: Options) {
     () => `${headline(response.outcome, text)}\n${formatFields(fieldsOf(response, addressOf(key, options)))}`,
   );
   return text.exit;
-}
-
-async function beginWithinWindow(
-  call: CallSidecar,
-  request: RpcRequest<"IdempotencyService/Begin">,
-): Promise<Messages["BeginResponse"]> {
-  const response = await call("IdempotencyService/Begin", request);
-  const deadLettering = deadLetterFields(request, response);
-  // With --attempt-id, a resumed attempt may already be running its effect.
-  if (deadLettering === undefined || response.attempt?.resumed) return response;
-  await call("IdempotencyService/Release", { address: request.address, fencingToken: response.attempt?.fencingToken });
-  return await beginWithinWindow(call, { ...request, ...deadLettering });
 }
 
 function fieldsOf(response: Messages["BeginResponse"], address: Messages["RecordAddress"]): OutputField[] {

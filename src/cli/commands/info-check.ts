@@ -48,13 +48,12 @@ export function failuresOf(info: Info, { allow = [], sidecars }: CheckOptions): 
   return [...troublesOf(info, { withCause: true }), ...warnings, ...comparisonFailures(info, sidecars)];
 }
 
-function comparisonFailures({ compared, lapsePolicy, version, sidecars }: Info, wanted = 0): string[] {
-  if (lapsePolicy === "") return [`a sidecar of ${version} cannot check its deployment: update it to 0.9.0 or later`];
+function comparisonFailures({ compared, sidecars }: Info, wanted = 0): string[] {
   if (!compared) return ["the sidecars were not compared, because the store was slow or rejected a call: try again"];
   if (sidecars.length >= wanted) return [];
   if (sidecars.length === 0) return ["only a caller with the namespace * can count sidecars: use such a credential"];
   return [
-    `only ${sidecars.length} of ${wanted} sidecars use this store. The others are stopped, older than 0.9.0, or have ` +
+    `only ${sidecars.length} of ${wanted} sidecars use this store. The others are stopped, or have ` +
       `another ONCEWARD_STORE, where each effect runs again. ${seeRunbook("replicas-have-separate-stores")}`,
   ];
 }

@@ -54,7 +54,7 @@ async function checkWaiting(context: DispatchContext, queued: Queued): Verdict {
   const { record } = outcome;
   if (record.state === "in_progress") return undefined;
   if (record.state !== "retryable" || record.endedBy === "resolved") return "hurry";
-  // The newer event may have arrived just as the attempt ended, or through a sidecar of version 0.1.0.
+  // The newer event may have arrived just as the attempt ended.
   return maySupersede(entry, head) && (await dropIfSuperseded(context, queued)) ? "done" : undefined;
 }
 

@@ -17,6 +17,7 @@ import { recordMessage } from "../record-message.ts";
 export async function findOwnAttempt(deps: ServiceDeps, at: RecordAddress, attemptId: string): Promise<BeginResponse> {
   const found = await deps.store.get(at);
   observeGet(deps, at, found);
-  if (found.kind !== "found" || !isAttemptOf(found.record, attemptId)) return { outcome: "UNRESOLVED" };
-  return { outcome: "UNRESOLVED", ownAttempt: true, record: recordMessage(found.record, found.now, { token: true }) };
+  const response = { outcome: "UNRESOLVED", sidecarVersion: deps.version } as const;
+  if (found.kind !== "found" || !isAttemptOf(found.record, attemptId)) return response;
+  return { ...response, ownAttempt: true, record: recordMessage(found.record, found.now, { token: true }) };
 }

@@ -152,8 +152,6 @@ export class PostgresStore extends TransitionStore implements IdempotencyStore {
     if (session.memo !== undefined) return;
     this.#sweep.rewind();
     await this.#sweep.deleteOldWriters();
-    // A sidecar of 0.2.0 that confirms its commits late does not withdraw the window itself.
-    if (session.meta.unconfirmed !== undefined) await session.check();
     this.#mayHaveSamples &&= await dropSamples(session);
   }
 

@@ -75,7 +75,7 @@ async def test_a_waiting_call_has_captured_its_ordering_and_its_wait_counts_towa
 
     async def ask(request, _traceparent, within):
         sent.append((request.begin.ordering.sequence, within))
-        return SessionResponse(begin=BeginResponse(outcome=BeginResponse.STALE))
+        return SessionResponse(begin=BeginResponse(outcome=BeginResponse.STALE, sidecar_version="99.0.0"))
 
     monkeypatch.setattr(begin_window, "monotonic", lambda: now)
     monkeypatch.setattr(client._sidecar(), "ask", ask)

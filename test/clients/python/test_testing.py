@@ -14,6 +14,7 @@ import pytest
 from failure_paths import SCENARIOS, Player
 
 import onceward
+from onceward._version import CLIENT_VERSION
 from onceward.v1.idempotency_pb2 import BeginRequest, BeginResponse, SessionRequest
 
 
@@ -200,10 +201,11 @@ async def test_resume_only_finds_its_own_attempt_and_starts_none() -> None:
         request = BeginRequest(attempt_id=attempt_id, resume_only=resume_only)
         return (await memory.ask(SessionRequest(begin=request), 1, "")).begin
 
-    assert await begin("a") == BeginResponse(outcome=BeginResponse.UNRESOLVED)
+    nothing = BeginResponse(outcome=BeginResponse.UNRESOLVED, sidecar_version=CLIENT_VERSION)
+    assert await begin("a") == nothing
     token = (await begin("a", resume_only=False)).attempt.fencing_token
     memory.advance(60_000)
-    assert await begin("b") == BeginResponse(outcome=BeginResponse.UNRESOLVED)
+    assert await begin("b") == nothing
     own = await begin("a")
     assert (own.own_attempt, own.record.fencing_token) == (True, token)
 

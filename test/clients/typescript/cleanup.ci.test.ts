@@ -1,13 +1,10 @@
 /** The background cleanup after a real Redis outage. */
 
-import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from "vitest";
 import { backlogOf } from "../../../clients/typescript/src/backlog.ts";
 import { openOnceward } from "../../../clients/typescript/src/index.ts";
-import { treeOf } from "../../contract/tree.ts";
 import { eventually } from "../../support/eventually.ts";
-import { MAIN } from "../../support/program.ts";
 import { untilReady } from "../../support/ready.ts";
 import { AOF_ALWAYS, RedisServer } from "../../support/redis-server.ts";
 import { killAll, startProcess } from "../../support/sidecar.ts";
@@ -16,8 +13,6 @@ import { stateOf } from "./lab.ts";
 const POLL = { timeout: 60_000, interval: 100 };
 const SLOW = { timeout: 180_000 };
 const LEASE_MS = 1000;
-/** 0.5.0 is the last sidecar that ignores `resume_only`. */
-const released = treeOf({ commit: "472d39de" });
 
 let redis: RedisServer;
 beforeEach(async () => {
@@ -25,8 +20,8 @@ beforeEach(async () => {
 });
 afterEach(() => killAll().finally(() => redis.remove()));
 
-async function startInstance(main = MAIN) {
-  const sidecar = await startProcess({ ONCEWARD_STORE: redis.url() }, [process.execPath, main, "serve"]);
+async function startInstance() {
+  const sidecar = await startProcess({ ONCEWARD_STORE: redis.url() });
   const client = openOnceward({ address: sidecar.ready.listen });
   onTestFinished(() => client.close());
   await untilReady(sidecar.ready.ops);
@@ -60,20 +55,5 @@ it(
     const states = () => Promise.all(addresses.map((address) => stateOf(second.client, address)));
     await expect.poll(states, POLL).toEqual(addresses.map(() => "succeeded"));
     expect(effect).toHaveBeenCalledTimes(20);
-  },
-);
-
-it.skipIf(released === undefined)(
-  "releases its attempt through a 0.5.0 sidecar (needs git's history)",
-  SLOW,
-  async () => {
-    const { client } = await startInstance(join(released!.path, "src/main.ts"));
-    const effect = vi.fn(() => "receipt");
-    redis.hold();
-    const failed = client.once("charge", "k", effect, { fingerprint: "a" }).finally(() => redis.letGo());
-    await expect(failed).rejects.toMatchObject({ outcome: "noAnswer" });
-    await expect.poll(() => stateOf(client, { operation: "charge", key: "k" }), POLL).toBe("retryable");
-    expect(await client.once("charge", "k", effect, { fingerprint: "a" })).toBe("receipt");
-    expect(effect).toHaveBeenCalledOnce();
   },
 );

@@ -13,6 +13,7 @@ import grpc
 
 from ._attempt import _CAUSE_PREFIX
 from ._transport.status import CallError, ClosedError
+from ._version import CLIENT_VERSION
 from .v1.idempotency_pb2 import (
     BeginRequest,
     BeginResponse,
@@ -139,6 +140,8 @@ class Memory:
                 raise ClosedError(_CRASHED)
             kept = self._kept.get(call.address.SerializeToString(deterministic=True))
             answer = getattr(self, f"_{name}")(call, kept)
+            if name == "begin":
+                answer.sidecar_version = CLIENT_VERSION
             return deepcopy(SessionResponse(**{name: answer}))
 
     async def call(self, method: str, request: Message, timeout: float, traceparent: str) -> Any:
@@ -146,10 +149,6 @@ class Memory:
         if isinstance(request, EnqueueRequest):
             return self._enqueue(request)
         raise CallError(grpc.StatusCode.UNIMPLEMENTED, f"onceward.testing does not support {method}: use a sidecar")
-
-    async def ask_lease(self, method: str, request: Message, timeout: float, traceparent: str) -> Any:
-        """The name that earlier versions used for `call` on LeaseService."""
-        return await self.call(f"LeaseService/{method}", request, timeout, traceparent)
 
     async def close(self) -> None:
         """Keeps the records: a client may be used again."""

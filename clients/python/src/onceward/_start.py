@@ -12,12 +12,14 @@ from typing import Any
 
 from ._attempt import CURRENT, Attempt
 from ._complete import complete
-from ._errors import LateRetry, NotRun, NotStored, Outcome, warn_once
+from ._errors import SIDECAR_TOO_OLD, LateRetry, NotRun, NotStored, Outcome, warn_once
 from ._options import Happened, Settings
 from ._results.codec import Codec, warn_of
-from ._retry_window import is_past_window, with_window
+from ._retry_window import with_window
+from ._transport.recovery import own_token
 from ._transport.sidecar import Sidecar
 from ._transport.status import CallError
+from ._version import CLIENT_VERSION, is_older
 from .v1.idempotency_pb2 import BeginRequest, BeginResponse, CompleteRequest
 from .v1.types_pb2 import Attempt as Given
 from .v1.types_pb2 import Ordering, Record
@@ -34,6 +36,7 @@ _STARTS_AT_ONE = (
     "streams start at 1: pass ordering=Ordering(mode=Ordering.STRICT_NEXT, sequence=n, initial=0) instead of place, "
     "with Ordering from onceward.v1.types_pb2, or add 1 to every sequence number of new streams"
 )
+_UPGRADE = f"client {CLIENT_VERSION} needs a sidecar at least as new, so upgrade the sidecar first"
 _BACKOFF_AFTER_ASK = 0.002
 """Outlasts the backoff of 1 ms that follows when `ask` reports that nothing happened, in seconds."""
 _REJECTIONS = {
@@ -64,7 +67,7 @@ async def start(sidecar: Sidecar, settings: Settings, codec: Codec, args: tuple[
         # An earlier version of this client may have stored the same request with another fingerprint.
         settings.begin.fingerprint.payload = settings.earlier_fingerprint
         response = await _begin(sidecar, settings)
-    if response.outcome == BeginResponse.UNRESOLVED and settings.ask is not None and response.record.fencing_token:
+    if response.outcome == BeginResponse.UNRESOLVED and settings.ask is not None:
         response = await _resolve_by_asking(sidecar, settings, codec, response.record, partial(settings.ask, *args))
     if response.outcome != BeginResponse.STARTED or not response.HasField("attempt"):
         return _replayed(response, settings)
@@ -102,23 +105,6 @@ def _held_reason(begin: BeginRequest, record: Record, reason: str) -> str:
 
 
 async def _begin(sidecar: Sidecar, settings: Settings) -> BeginResponse:
-    """Calls Begin, and enforces the retry window against a sidecar before 0.4.0, which ignores that field.
-
-    It releases a late attempt, and begins again with no attempts left, which dead-letters the record.
-    """
-    response = await _begin_and_wait(sidecar, settings)
-    if response.attempt.number <= 1 or not is_past_window(settings.begin, response.record):
-        return response
-    token = response.attempt.fencing_token
-    with suppress(CallError):  # It is retried in the background.
-        await sidecar.runtime.shielded(sidecar.release(settings.begin, token, settings.traceparent))
-    # With the same id, this Begin would resume the attempt if the Release has not arrived yet.
-    settings.begin.attempt_id = secrets.token_hex(16)
-    settings.begin.max_attempts = response.attempt.number - 1
-    return await _begin(sidecar, settings)
-
-
-async def _begin_and_wait(sidecar: Sidecar, settings: Settings) -> BeginResponse:
     """Calls Begin without a wait first, which is cheaper and usually enough."""
     response = await _begin_once(sidecar, settings, settings.begin)
     end = monotonic() + settings.wait
@@ -155,6 +141,12 @@ async def _begin_once(sidecar: Sidecar, settings: Settings, begin: BeginRequest)
     except CallError as error:
         settings.begin.attempt_id = secrets.token_hex(16)  # The background releases any attempt with the old id.
         raise NotRun(error.outcome, error.retry_delay, error.reason(runtime.connection.address)) from None
+    if is_older(response.sidecar_version):
+        settings.begin.attempt_id = secrets.token_hex(16)  # A retry must not resume the attempt that is being released.
+        if token := own_token(response):
+            with suppress(CallError):  # It is retried in the background.
+                await runtime.shielded(sidecar.release(begin, token, settings.traceparent))
+        raise NotRun(Outcome.NO_ANSWER, reason=f"{SIDECAR_TOO_OLD}: {_UPGRADE}")
     return response
 
 

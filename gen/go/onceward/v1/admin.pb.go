@@ -769,17 +769,15 @@ type ListRecordsResponse struct {
 	Records []*Record `protobuf:"bytes,1,rep,name=records,proto3" json:"records,omitempty"`
 	// Requests the next page. Opaque. Empty = this is the last page.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
-	// True if the sidecar supports `operation`, `error_contains`, `group`, and in Resolve and Forget
-	// `seen_updated_at_ms`, `unless_in_progress` and `tombstone_at_least`. Older sidecars ignore those fields, so check
-	// this before acting on a filtered list.
+	// Always true. Use `GetServerInfoResponse.version` to find out what a sidecar supports.
 	SupportsFilters bool `protobuf:"varint,3,opt,name=supports_filters,json=supportsFilters,proto3" json:"supports_filters,omitempty"`
-	// The same for `key_contains`, `started_after_ms`, `started_before_ms` and `exclude_inbox`.
+	// Always true.
 	SupportsSearch bool `protobuf:"varint,4,opt,name=supports_search,json=supportsSearch,proto3" json:"supports_search,omitempty"`
-	// True if the sidecar sets `Record.maybe_executed`, and groups by it.
+	// Always true.
 	SupportsMaybeExecuted bool `protobuf:"varint,5,opt,name=supports_maybe_executed,json=supportsMaybeExecuted,proto3" json:"supports_maybe_executed,omitempty"`
-	// True if the sidecar supports `parent_key`.
+	// Always true.
 	SupportsParent bool `protobuf:"varint,6,opt,name=supports_parent,json=supportsParent,proto3" json:"supports_parent,omitempty"`
-	// True if the sidecar supports `more_parent_keys`.
+	// Always true.
 	SupportsMoreParents bool `protobuf:"varint,7,opt,name=supports_more_parents,json=supportsMoreParents,proto3" json:"supports_more_parents,omitempty"`
 	unknownFields       protoimpl.UnknownFields
 	sizeCache           protoimpl.SizeCache
@@ -1007,7 +1005,7 @@ type GroupRecordsResponse struct {
 	Groups []*RecordGroup `protobuf:"bytes,1,rep,name=groups,proto3" json:"groups,omitempty"`
 	// Continues with the next part. Opaque. Empty = this is the last part.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
-	// As in `ListRecordsResponse`.
+	// Always true.
 	SupportsSearch bool `protobuf:"varint,3,opt,name=supports_search,json=supportsSearch,proto3" json:"supports_search,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -1089,7 +1087,7 @@ type RecordGroup struct {
 	Held bool `protobuf:"varint,9,opt,name=held,proto3" json:"held,omitempty"`
 	// The records have `Record.maybe_executed`, so `error_pattern` does not show whether their effects happened. Such
 	// records have their own groups, except `UNKNOWN` ones without a cause. False does not prove that an effect did not
-	// happen. Sidecars before 0.6.0 mix both kinds in one group.
+	// happen.
 	MaybeExecuted bool `protobuf:"varint,10,opt,name=maybe_executed,json=maybeExecuted,proto3" json:"maybe_executed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1980,7 +1978,7 @@ type ListAuditRequest struct {
 	PageToken string `protobuf:"bytes,7,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	// How runs are listed.
 	Runs ListAuditRequest_Runs `protobuf:"varint,8,opt,name=runs,proto3,enum=onceward.v1.ListAuditRequest_Runs" json:"runs,omitempty"`
-	// Only entries with this `AuditEntry.run_id`. Empty = all. Older sidecars ignore it, and set no `run_id`.
+	// Only entries with this `AuditEntry.run_id`. Empty = all.
 	RunId         string `protobuf:"bytes,9,opt,name=run_id,json=runId,proto3" json:"run_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3286,26 +3284,23 @@ type GetServerInfoResponse struct {
 	Leases *LeaseInfo `protobuf:"bytes,9,opt,name=leases,proto3" json:"leases,omitempty"`
 	// The caller that the request's credential identifies. Not set = the sidecar has no access control.
 	Caller *CallerInfo `protobuf:"bytes,10,opt,name=caller,proto3" json:"caller,omitempty"`
-	// The store's format, 1 to 3; with several shards, the lowest. 0 = not known, because no shard was reached yet or the
-	// sidecar is older than this field. An upgrade through another sidecar shows here within a minute.
+	// The store's format, 2 or 3; with several shards, the lowest. A store of format 1 is raised to 2 when it opens. 0 =
+	// not known, because no shard was reached yet. An upgrade through another sidecar shows here within a minute.
 	StoreFormat uint32 `protobuf:"varint,11,opt,name=store_format,json=storeFormat,proto3" json:"store_format,omitempty"`
 	// The highest format that this sidecar supports: 3 if it has a key file, otherwise 2. If it is above `store_format`,
 	// Upgrade can raise the format.
 	StoreFormatMax uint32 `protobuf:"varint,12,opt,name=store_format_max,json=storeFormatMax,proto3" json:"store_format_max,omitempty"`
-	// The ids of the encryption keys that this sidecar has loaded, never the keys. Empty = it has no key file, or is
-	// older than 0.6.0.
+	// The ids of the encryption keys that this sidecar has loaded, never the keys. Empty = it has no key file.
 	EncryptionKeyIds []string `protobuf:"bytes,13,rep,name=encryption_key_ids,json=encryptionKeyIds,proto3" json:"encryption_key_ids,omitempty"`
-	// The id of the key that encrypts new data. Empty = new data is stored as plain text, or the sidecar is older
-	// than 0.6.0.
+	// The id of the key that encrypts new data. Empty = new data is stored as plain text.
 	CurrentEncryptionKeyId string `protobuf:"bytes,14,opt,name=current_encryption_key_id,json=currentEncryptionKeyId,proto3" json:"current_encryption_key_id,omitempty"`
-	// The sidecars that use the store, by name, including this one. Those before 0.9.0 are missing, and one that was
-	// killed stays for 3 minutes. Empty = `compared` is false, or the caller is not granted all namespaces.
+	// The sidecars that use the store, by name, including this one. One that was killed stays for 3 minutes. Empty =
+	// `compared` is false, or the caller is not granted all namespaces.
 	Sidecars []*SidecarInfo `protobuf:"bytes,15,rep,name=sidecars,proto3" json:"sidecars,omitempty"`
-	// Whether this call has compared the sidecars' settings. False = `list_sidecars` was false, the store did not respond
-	// in time or rejected a write, or the sidecar is older than 0.9.0.
+	// Whether this call has compared the sidecars' settings. False = `list_sidecars` was false, or the store did not
+	// respond in time or rejected a write.
 	Compared bool `protobuf:"varint,16,opt,name=compared,proto3" json:"compared,omitempty"`
-	// The policy of a Begin without a `lapse_policy`: `take_over` or `hold`. A namespace may override it. Empty = the
-	// sidecar is older than 0.9.0.
+	// The policy of a Begin without a `lapse_policy`: `take_over` or `hold`. A namespace may override it.
 	LapsePolicy   string `protobuf:"bytes,17,opt,name=lapse_policy,json=lapsePolicy,proto3" json:"lapse_policy,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5466,7 +5461,7 @@ type UnfinishedCount struct {
 	// The age of the oldest record at the time of the count, from its first Begin, in milliseconds. 0 in a `RecordGroup`.
 	OldestAgeMs uint64 `protobuf:"varint,3,opt,name=oldest_age_ms,json=oldestAgeMs,proto3" json:"oldest_age_ms,omitempty"`
 	// For `UNKNOWN`: how many of them lapsed under `HOLD`, and so wait for an operator. A retry may take over the others.
-	// Not set for other states, in a `RecordGroup`, or by a sidecar before 0.4.0.
+	// Not set for other states, or in a `RecordGroup`.
 	Held          *uint64 `protobuf:"varint,4,opt,name=held,proto3,oneof" json:"held,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5535,12 +5530,12 @@ type UpgradeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Only report what an upgrade would do.
 	Check bool `protobuf:"varint,1,opt,name=check,proto3" json:"check,omitempty"`
-	// Upgrade even if older sidecars still use the store. They then stop serving.
+	// Upgrade even if sidecars without a key file still use the store. They then stop serving.
 	Force bool `protobuf:"varint,2,opt,name=force,proto3" json:"force,omitempty"`
 	// The person or tool that acts, for the audit log. 0..256 bytes. It is not verified.
 	Actor string `protobuf:"bytes,3,opt,name=actor,proto3" json:"actor,omitempty"`
-	// The format to raise the store to: 2, or 3, which allows encrypted payloads. 0 = 2. Format 3 needs a store in format
-	// 2, and a key file on every sidecar. A sidecar before 0.5.0 ignores this field: compare it with `store_format_max`.
+	// The format to raise the store to: 3, which allows encrypted payloads and needs a key file on every sidecar. 2 and
+	// 0 change nothing, because every store that is served has at least format 2.
 	Format        uint32 `protobuf:"varint,4,opt,name=format,proto3" json:"format,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6253,7 +6248,7 @@ func (x *WaitingShard) GetReason() string {
 	return ""
 }
 
-// A sidecar of an older version. The store knows only its last write.
+// A sidecar that does not support the requested format. The store knows only its last write.
 type OldSidecar struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The shard that it wrote to.

@@ -93,9 +93,9 @@ type AdminServiceClient interface {
 	// Adds the outcome and the counts to a run's audit entry. A run that is never ended keeps the outcome `requested`.
 	// Safe to retry: only the first call has an effect.
 	EndRun(ctx context.Context, in *EndRunRequest, opts ...grpc.CallOption) (*EndRunResponse, error)
-	// Raises the store's format to the highest one that this sidecar supports. No record is rewritten and no call fails.
-	// It cannot be undone: versions that do not know the format can no longer use the store. Safe to retry, for example
-	// after a shard was unavailable. Needs the role `operator` for all namespaces. Audited.
+	// Raises the store to format 3, which allows encrypted payloads. No record is rewritten and no call fails. It cannot
+	// be undone: sidecars without a key file can no longer use the store. Safe to retry, for example after a shard was
+	// unavailable. Needs the role `operator` for all namespaces. Audited.
 	Upgrade(ctx context.Context, in *UpgradeRequest, opts ...grpc.CallOption) (*UpgradeResponse, error)
 	// Confirms the Redis shards or lanes that this sidecar does not use in strict mode because they are empty or have
 	// lost writes. Effects that they had recorded can then run again. Needs the role `operator` for all namespaces.
@@ -381,9 +381,9 @@ type AdminServiceServer interface {
 	// Adds the outcome and the counts to a run's audit entry. A run that is never ended keeps the outcome `requested`.
 	// Safe to retry: only the first call has an effect.
 	EndRun(context.Context, *EndRunRequest) (*EndRunResponse, error)
-	// Raises the store's format to the highest one that this sidecar supports. No record is rewritten and no call fails.
-	// It cannot be undone: versions that do not know the format can no longer use the store. Safe to retry, for example
-	// after a shard was unavailable. Needs the role `operator` for all namespaces. Audited.
+	// Raises the store to format 3, which allows encrypted payloads. No record is rewritten and no call fails. It cannot
+	// be undone: sidecars without a key file can no longer use the store. Safe to retry, for example after a shard was
+	// unavailable. Needs the role `operator` for all namespaces. Audited.
 	Upgrade(context.Context, *UpgradeRequest) (*UpgradeResponse, error)
 	// Confirms the Redis shards or lanes that this sidecar does not use in strict mode because they are empty or have
 	// lost writes. Effects that they had recorded can then run again. Needs the role `operator` for all namespaces.

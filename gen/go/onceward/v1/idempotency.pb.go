@@ -536,19 +536,15 @@ type BeginRequest struct {
 	// How long after the record's creation a further attempt may start, in milliseconds, as checked by this Begin. An
 	// older record becomes `DEAD_LETTERED` instead, unless `HOLD` already holds it. Set it below the lifetime of whatever
 	// makes a retry safe, such as a provider's idempotency key. 0..7776000000 (90 d); 0 = unlimited. Released attempts do
-	// not count, and an operator's `RETRY` allows one more attempt. Sidecars before 0.4.0 ignore it.
+	// not count, and an operator's `RETRY` allows one more attempt.
 	RetryWindowMs uint64 `protobuf:"varint,11,opt,name=retry_window_ms,json=retryWindowMs,proto3" json:"retry_window_ms,omitempty"`
 	// Only look up the attempt that an earlier Begin with this `attempt_id` started, in order to release it. Requires
 	// `attempt_id`. The call writes nothing, does not wait, needs no encryption key and ignores `fail_open`. Its outcome
 	// is always `UNRESOLVED`. If that attempt has not ended, whether its lease is live or has lapsed, the response has
 	// `own_attempt` and `record.fencing_token`. Otherwise it has no record.
-	//
-	// Sidecars before 0.6.0 ignore this field. So keep the other fields of the earlier Begin, and also release an attempt
-	// that is returned as `STARTED`.
 	ResumeOnly bool `protobuf:"varint,12,opt,name=resume_only,json=resumeOnly,proto3" json:"resume_only,omitempty"`
 	// The effect that makes this call, if `address.key` is one of its downstream keys. It is only shown to operators, and
-	// affects no outcome. It is ignored if it is invalid or in another namespace, if the record exists, in store format
-	// 1, and by sidecars before 0.8.0.
+	// affects no outcome. It is ignored if it is invalid or in another namespace, or if the record exists.
 	Parent        *RecordAddress `protobuf:"bytes,13,opt,name=parent,proto3" json:"parent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -694,11 +690,14 @@ type BeginResponse struct {
 	StreamEpoch uint64 `protobuf:"varint,6,opt,name=stream_epoch,json=streamEpoch,proto3" json:"stream_epoch,omitempty"`
 	// With `UNRESOLVED`: the attempt whose lease lapsed has this request's `attempt_id`. An earlier try of this Begin
 	// started it, and its response was lost. If you have not run the effect with that id, call Release with
-	// `record.fencing_token`, and then Begin with a new id. Sidecars before 0.2.0 never set it. With `resume_only`, the
-	// lease may still be live.
-	OwnAttempt    bool `protobuf:"varint,7,opt,name=own_attempt,json=ownAttempt,proto3" json:"own_attempt,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// `record.fencing_token`, and then Begin with a new id. With `resume_only`, the lease may still be live.
+	OwnAttempt bool `protobuf:"varint,7,opt,name=own_attempt,json=ownAttempt,proto3" json:"own_attempt,omitempty"`
+	// The sidecar's version, such as `1.4.0`. A sidecar ignores request fields that it does not know. So if this is
+	// empty, or its major and minor version are below those that you built against, do not act on the outcome. Call
+	// Release if an attempt has started.
+	SidecarVersion string `protobuf:"bytes,8,opt,name=sidecar_version,json=sidecarVersion,proto3" json:"sidecar_version,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *BeginResponse) Reset() {
@@ -778,6 +777,13 @@ func (x *BeginResponse) GetOwnAttempt() bool {
 		return x.OwnAttempt
 	}
 	return false
+}
+
+func (x *BeginResponse) GetSidecarVersion() string {
+	if x != nil {
+		return x.SidecarVersion
+	}
+	return ""
 }
 
 // A request to end an attempt.
@@ -1128,8 +1134,7 @@ type RenewRequest struct {
 	// and a reservation in a stream keeps its end. The response is `RENEWED` with `lease_ms` 0.
 	//
 	// Set it only if the effect is safe to repeat while one of its requests is still in flight. Wait for any
-	// other Renew first, which would revive the lease. Send `lease_ms` 100 with it, so that a sidecar that does
-	// not know this field does not extend the lease by its full length.
+	// other Renew first, which would revive the lease.
 	EndLease      bool `protobuf:"varint,4,opt,name=end_lease,json=endLease,proto3" json:"end_lease,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2302,7 +2307,7 @@ const file_onceward_v1_idempotency_proto_rawDesc = "" +
 	"\vLapsePolicy\x12\x1c\n" +
 	"\x18LAPSE_POLICY_UNSPECIFIED\x10\x00\x12\r\n" +
 	"\tTAKE_OVER\x10\x01\x12\b\n" +
-	"\x04HOLD\x10\x02\"\xe1\x03\n" +
+	"\x04HOLD\x10\x02\"\x8a\x04\n" +
 	"\rBeginResponse\x12<\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2\".onceward.v1.BeginResponse.OutcomeR\aoutcome\x12.\n" +
 	"\aattempt\x18\x02 \x01(\v2\x14.onceward.v1.AttemptR\aattempt\x12+\n" +
@@ -2311,7 +2316,8 @@ const file_onceward_v1_idempotency_proto_rawDesc = "" +
 	"\x11expected_sequence\x18\x05 \x01(\x04R\x10expectedSequence\x12!\n" +
 	"\fstream_epoch\x18\x06 \x01(\x04R\vstreamEpoch\x12\x1f\n" +
 	"\vown_attempt\x18\a \x01(\bR\n" +
-	"ownAttempt\"\x9d\x01\n" +
+	"ownAttempt\x12'\n" +
+	"\x0fsidecar_version\x18\b \x01(\tR\x0esidecarVersion\"\x9d\x01\n" +
 	"\aOutcome\x12\x17\n" +
 	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\v\n" +
 	"\aSTARTED\x10\x01\x12\n" +

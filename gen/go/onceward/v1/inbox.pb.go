@@ -762,8 +762,7 @@ type InboxQueue struct {
 	BreakerOpen bool `protobuf:"varint,7,opt,name=breaker_open,json=breakerOpen,proto3" json:"breaker_open,omitempty"`
 	// An operator has paused the queue.
 	Paused bool `protobuf:"varint,8,opt,name=paused,proto3" json:"paused,omitempty"`
-	// Age of the oldest event that is due, being sent or backing off, in milliseconds; 0 = there is none. Not set = the
-	// sidecar has version 0.1.0.
+	// Age of the oldest event that is due, being sent or backing off, in milliseconds; 0 = there is none.
 	LagMs *uint64 `protobuf:"varint,9,opt,name=lag_ms,json=lagMs,proto3,oneof" json:"lag_ms,omitempty"`
 	// This sidecar's latest failure in the queue, or else that of the oldest waiting delivery or of a dead letter,
 	// truncated to 1 KiB. Empty = none.
@@ -1672,8 +1671,8 @@ type TargetRecord struct {
 	Target string `protobuf:"bytes,1,opt,name=target,proto3" json:"target,omitempty"`
 	// The record, without its result. Not set = there was no attempt yet, or the record has expired.
 	Record *Record `protobuf:"bytes,2,opt,name=record,proto3" json:"record,omitempty"`
-	// The latest attempt and up to 8 before it, oldest first. A store in format 1 has only the latest attempt and the
-	// last failure. Replay runs are not included.
+	// The latest attempt and up to 8 before it, oldest first. A record that was written in store format 1 has only the
+	// latest attempt and the last failure. Replay runs are not included.
 	LastAttempts []*DeliveryAttempt `protobuf:"bytes,3,rep,name=last_attempts,json=lastAttempts,proto3" json:"last_attempts,omitempty"`
 	// When the backoff after the latest attempt ends. Not set = the delivery is not backing off.
 	RetryAt *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=retry_at,json=retryAt,proto3" json:"retry_at,omitempty"`
@@ -2205,8 +2204,7 @@ type RedriveRequest struct {
 	Actor string `protobuf:"bytes,11,opt,name=actor,proto3" json:"actor,omitempty"`
 	// Count the deliveries and change nothing.
 	DryRun bool `protobuf:"varint,12,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
-	// `DEAD`, or `WAITING` for deliveries that have failed and wait for their retry. Unspecified = `DEAD`. A sidecar of
-	// version 0.1.0 ignores this field and `event_id`.
+	// `DEAD`, or `WAITING` for deliveries that have failed and wait for their retry. Unspecified = `DEAD`.
 	State Delivery_State `protobuf:"varint,13,opt,name=state,proto3,enum=onceward.v1.Delivery_State" json:"state,omitempty"`
 	// Only the deliveries of this event, which take one page. Empty = all.
 	EventId       string `protobuf:"bytes,14,opt,name=event_id,json=eventId,proto3" json:"event_id,omitempty"`

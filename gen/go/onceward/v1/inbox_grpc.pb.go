@@ -67,7 +67,7 @@ type InboxServiceClient interface {
 	// Queues stored events for a target again, by stream and then in delivery order. Safe to repeat. Audited.
 	Replay(ctx context.Context, in *ReplayRequest, opts ...grpc.CallOption) (*ReplayResponse, error)
 	// Stops all sidecars from starting deliveries of a queue until ResumeQueue. The pause is stored. Events are still
-	// accepted, and requests in flight end normally. Sidecars of version 0.1.0 ignore it. Safe to repeat. Audited.
+	// accepted, and requests in flight end normally. Safe to repeat. Audited.
 	PauseQueue(ctx context.Context, in *PauseQueueRequest, opts ...grpc.CallOption) (*PauseQueueResponse, error)
 	// Ends a queue's pause. Safe to repeat. Audited.
 	ResumeQueue(ctx context.Context, in *ResumeQueueRequest, opts ...grpc.CallOption) (*ResumeQueueResponse, error)
@@ -217,7 +217,7 @@ type InboxServiceServer interface {
 	// Queues stored events for a target again, by stream and then in delivery order. Safe to repeat. Audited.
 	Replay(context.Context, *ReplayRequest) (*ReplayResponse, error)
 	// Stops all sidecars from starting deliveries of a queue until ResumeQueue. The pause is stored. Events are still
-	// accepted, and requests in flight end normally. Sidecars of version 0.1.0 ignore it. Safe to repeat. Audited.
+	// accepted, and requests in flight end normally. Safe to repeat. Audited.
 	PauseQueue(context.Context, *PauseQueueRequest) (*PauseQueueResponse, error)
 	// Ends a queue's pause. Safe to repeat. Audited.
 	ResumeQueue(context.Context, *ResumeQueueRequest) (*ResumeQueueResponse, error)

@@ -273,7 +273,7 @@ func (Record_State) EnumDescriptor() ([]byte, []int) {
 type Record_Hold int32
 
 const (
-	// The state is not `UNKNOWN`, or the sidecar is older than 0.8.0.
+	// The state is not `UNKNOWN`.
 	Record_HOLD_UNSPECIFIED Record_Hold = 0
 	// The lease lapsed under `HOLD`, so no attempt starts until the record is resolved.
 	Record_HELD Record_Hold = 1
@@ -1043,15 +1043,15 @@ type Record struct {
 	// because the token is enough to complete another caller's attempt.
 	FencingToken uint64 `protobuf:"varint,16,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
 	// The last 8 attempts that ended without a result, oldest first. Released attempts are not listed. Only Get and
-	// AdminService return it, and only a store in format 2 records it: see `AdminService.Upgrade`.
+	// AdminService return it. Attempts that ended in store format 1 are missing.
 	History []*EndedAttempt `protobuf:"bytes,17,rep,name=history,proto3" json:"history,omitempty"`
-	// W3C trace context of the latest attempt; empty if it had none. Set where `history` is. A store in format 1
-	// only knows that of the first attempt, and repeats it here.
+	// W3C trace context of the latest attempt; empty if it had none. Set where `history` is. A record that was
+	// written in store format 1 has only the first attempt's context, and repeats it here.
 	AttemptTraceparent string `protobuf:"bytes,18,opt,name=attempt_traceparent,json=attemptTraceparent,proto3" json:"attempt_traceparent,omitempty"`
 	// When the latest attempt began. Set where `history` is, in `IN_PROGRESS` and `UNKNOWN` only.
 	StartedAt *timestamppb.Timestamp `protobuf:"bytes,19,opt,name=started_at,json=startedAt,proto3" json:"started_at,omitempty"`
 	// An earlier attempt lapsed and was taken over, so the effect may have happened, whatever the latest attempt
-	// reported. False does not prove that it did not happen. Always false once finished, and from sidecars before 0.6.0.
+	// reported. False does not prove that it did not happen. Always false once finished.
 	MaybeExecuted bool `protobuf:"varint,20,opt,name=maybe_executed,json=maybeExecuted,proto3" json:"maybe_executed,omitempty"`
 	// Whether an `UNKNOWN` record waits for an operator. Set where `history` is.
 	Hold Record_Hold `protobuf:"varint,21,opt,name=hold,proto3,enum=onceward.v1.Record_Hold" json:"hold,omitempty"`

@@ -2,10 +2,9 @@ import { Command } from "commander";
 import type { Messages } from "../../../../clients/typescript/src/index.ts";
 import { EXIT_CODE } from "../../../base/exit-code.ts";
 import { commandLine } from "../../../base/shell-word.ts";
-import { searched } from "../../../reconcile/bulk.ts";
 import { causeOf, failureOf, hasEarlierDoubt } from "../../../reconcile/failure.ts";
-import { FILTER_FLAGS, type FilterOptions, failOnOldSidecar, filterOptions, filtersOf } from "../../bulk/filters.ts";
-import { CommandFailed, printError, usageError, withExitCode } from "../../exit.ts";
+import { FILTER_FLAGS, type FilterOptions, filterOptions, filtersOf } from "../../bulk/filters.ts";
+import { printError, usageError, withExitCode } from "../../exit.ts";
 import { printable } from "../../format.ts";
 import { shortText, when } from "../../lists/cells.ts";
 import { type Layout, printPages, type RowOptions, withCsv } from "../../lists/rows.ts";
@@ -84,7 +83,7 @@ async function list(options: ListOptions) {
   const print = async (call: CallSidecar) => {
     if ((await printAll(call, options)) === 0) await explainEmpty(call, options);
   };
-  await withClient(options, print, { typed: FILTER_FLAGS }).catch(failOnOldSidecar(EXIT_CODE.unavailable));
+  await withClient(options, print, { typed: FILTER_FLAGS });
   return EXIT_CODE.done;
 }
 
@@ -98,13 +97,8 @@ async function explainEmpty(call: CallSidecar, options: ListOptions): Promise<vo
 
 function printRecords(call: CallSidecar, options: ListOptions): Promise<number> {
   const filters = { ...filtersOf(options), matchCauses: true };
-  const needsFilters = (options.operation ?? options.error ?? options.groupId) !== undefined;
   return printPages(options, LAYOUT, async (page) => {
-    const response = searched(filters, await call("AdminService/ListRecords", { ...filters, ...page }));
-    if (needsFilters && !response.supportsFilters) {
-      const line = "this sidecar is too old for --operation, --error and --group-id: update it first";
-      throw new CommandFailed(EXIT_CODE.unavailable, [line]);
-    }
+    const response = await call("AdminService/ListRecords", { ...filters, ...page });
     return [response.records, response.nextPageToken];
   });
 }

@@ -1,6 +1,5 @@
 import { readGroups } from "../../../../clients/typescript/src/groups.ts";
 import type { Messages } from "../../../../clients/typescript/src/index.ts";
-import { searched } from "../../../reconcile/bulk.ts";
 import { type FilterOptions, filtersOf } from "../../bulk/filters.ts";
 import { printable } from "../../format.ts";
 import { shortText, stateCounts, when } from "../../lists/cells.ts";
@@ -44,7 +43,7 @@ export async function printGroups(call: CallSidecar, options: FilterOptions & Ro
   let records = 0;
   const groups = await readGroups(async (pageToken) => {
     progress.show(() => `grouped ${records} records`);
-    const page = searched(filters, await call("AdminService/GroupRecords", { ...filters, excludeInbox, pageToken }));
+    const page = await call("AdminService/GroupRecords", { ...filters, excludeInbox, pageToken });
     for (const { count } of page.groups) records += Number(count);
     return page;
   }).finally(() => progress.clear());

@@ -12,7 +12,7 @@ const BATCH_BYTES = MESSAGE_BYTES_MAX;
 const OTHER_TOPICS_MAX = 100;
 /** Keeps each {@link markKept} far below its timeout. */
 export const MARK_ROWS = 20_000;
-/** The `check_at` of a marked row. To a released sidecar, the row is simply due. */
+/** The `check_at` of a marked row. */
 const MARK = "'epoch'";
 const DUE_SINCE = "greatest(created_at, not_before)";
 

@@ -268,20 +268,10 @@ class Row:
             named = self._style in ("named", "pyformat")
             values = [] if result is None else [{"result": result} if named else [result]]
             await now(cursor.execute(sql, *values))
-            rows = await _fetch(cursor) if reads else ()
+            rows = await now(cursor.fetchall()) if reads else ()
             return cursor.rowcount, rows
         finally:
             await now(cursor.close())
-
-
-async def _fetch(cursor: Any) -> Any:
-    """Reads up to two rows if the cursor has only `fetchone`, which was all that earlier versions required."""
-    if hasattr(cursor, "fetchall"):
-        return await now(cursor.fetchall())
-    rows: list[Any] = []
-    while len(rows) < 2 and (row := await now(cursor.fetchone())) is not None:
-        rows.append(row)
-    return rows
 
 
 def _text(value: Any) -> Any:

@@ -61,7 +61,7 @@ class Recovery:
             return
         if request.HasField("begin"):
             request.begin.wait_ms = 0
-            request.begin.resume_only = True  # Sidecars before 0.6.0 ignore it, so the other fields stay.
+            request.begin.resume_only = True
         entry = _Entry(request, request.ByteSize(), monotonic() + AGE_MAX)
         with self._lock:
             if self._count >= ENTRIES_MAX or self._bytes + entry.size > BYTES_MAX:

@@ -130,18 +130,15 @@ class ListRecordsResponse(google.protobuf.message.Message):
     next_page_token: builtins.str
     """Requests the next page. Opaque. Empty = this is the last page."""
     supports_filters: builtins.bool
-    """True if the sidecar supports `operation`, `error_contains`, `group`, and in Resolve and Forget
-    `seen_updated_at_ms`, `unless_in_progress` and `tombstone_at_least`. Older sidecars ignore those fields, so check
-    this before acting on a filtered list.
-    """
+    """Always true. Use `GetServerInfoResponse.version` to find out what a sidecar supports."""
     supports_search: builtins.bool
-    """The same for `key_contains`, `started_after_ms`, `started_before_ms` and `exclude_inbox`."""
+    """Always true."""
     supports_maybe_executed: builtins.bool
-    """True if the sidecar sets `Record.maybe_executed`, and groups by it."""
+    """Always true."""
     supports_parent: builtins.bool
-    """True if the sidecar supports `parent_key`."""
+    """Always true."""
     supports_more_parents: builtins.bool
-    """True if the sidecar supports `more_parent_keys`."""
+    """Always true."""
     def __init__(
         self,
         *,
@@ -233,7 +230,7 @@ class GroupRecordsResponse(google.protobuf.message.Message):
     next_page_token: builtins.str
     """Continues with the next part. Opaque. Empty = this is the last part."""
     supports_search: builtins.bool
-    """As in `ListRecordsResponse`."""
+    """Always true."""
     def __init__(
         self,
         *,
@@ -290,7 +287,7 @@ class RecordGroup(google.protobuf.message.Message):
     maybe_executed: builtins.bool
     """The records have `Record.maybe_executed`, so `error_pattern` does not show whether their effects happened. Such
     records have their own groups, except `UNKNOWN` ones without a cause. False does not prove that an effect did not
-    happen. Sidecars before 0.6.0 mix both kinds in one group.
+    happen.
     """
     def __init__(
         self,
@@ -776,7 +773,7 @@ class ListAuditRequest(google.protobuf.message.Message):
     runs: global___ListAuditRequest.Runs.ValueType
     """How runs are listed."""
     run_id: builtins.str
-    """Only entries with this `AuditEntry.run_id`. Empty = all. Older sidecars ignore it, and set no `run_id`."""
+    """Only entries with this `AuditEntry.run_id`. Empty = all."""
     def __init__(
         self,
         *,
@@ -1476,8 +1473,8 @@ class GetServerInfoResponse(google.protobuf.message.Message):
     def caller(self) -> global___CallerInfo:
         """The caller that the request's credential identifies. Not set = the sidecar has no access control."""
     store_format: builtins.int
-    """The store's format, 1 to 3; with several shards, the lowest. 0 = not known, because no shard was reached yet or the
-    sidecar is older than this field. An upgrade through another sidecar shows here within a minute.
+    """The store's format, 2 or 3; with several shards, the lowest. A store of format 1 is raised to 2 when it opens. 0 =
+    not known, because no shard was reached yet. An upgrade through another sidecar shows here within a minute.
     """
     store_format_max: builtins.int
     """The highest format that this sidecar supports: 3 if it has a key file, otherwise 2. If it is above `store_format`,
@@ -1485,26 +1482,20 @@ class GetServerInfoResponse(google.protobuf.message.Message):
     """
     @property
     def encryption_key_ids(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
-        """The ids of the encryption keys that this sidecar has loaded, never the keys. Empty = it has no key file, or is
-        older than 0.6.0.
-        """
+        """The ids of the encryption keys that this sidecar has loaded, never the keys. Empty = it has no key file."""
     current_encryption_key_id: builtins.str
-    """The id of the key that encrypts new data. Empty = new data is stored as plain text, or the sidecar is older
-    than 0.6.0.
-    """
+    """The id of the key that encrypts new data. Empty = new data is stored as plain text."""
     @property
     def sidecars(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___SidecarInfo]:
-        """The sidecars that use the store, by name, including this one. Those before 0.9.0 are missing, and one that was
-        killed stays for 3 minutes. Empty = `compared` is false, or the caller is not granted all namespaces.
+        """The sidecars that use the store, by name, including this one. One that was killed stays for 3 minutes. Empty =
+        `compared` is false, or the caller is not granted all namespaces.
         """
     compared: builtins.bool
-    """Whether this call has compared the sidecars' settings. False = `list_sidecars` was false, the store did not respond
-    in time or rejected a write, or the sidecar is older than 0.9.0.
+    """Whether this call has compared the sidecars' settings. False = `list_sidecars` was false, or the store did not
+    respond in time or rejected a write.
     """
     lapse_policy: builtins.str
-    """The policy of a Begin without a `lapse_policy`: `take_over` or `hold`. A namespace may override it. Empty = the
-    sidecar is older than 0.9.0.
-    """
+    """The policy of a Begin without a `lapse_policy`: `take_over` or `hold`. A namespace may override it."""
     def __init__(
         self,
         *,
@@ -2505,7 +2496,7 @@ class UnfinishedCount(google.protobuf.message.Message):
     """The age of the oldest record at the time of the count, from its first Begin, in milliseconds. 0 in a `RecordGroup`."""
     held: builtins.int
     """For `UNKNOWN`: how many of them lapsed under `HOLD`, and so wait for an operator. A retry may take over the others.
-    Not set for other states, in a `RecordGroup`, or by a sidecar before 0.4.0.
+    Not set for other states, or in a `RecordGroup`.
     """
     def __init__(
         self,
@@ -2534,12 +2525,12 @@ class UpgradeRequest(google.protobuf.message.Message):
     check: builtins.bool
     """Only report what an upgrade would do."""
     force: builtins.bool
-    """Upgrade even if older sidecars still use the store. They then stop serving."""
+    """Upgrade even if sidecars without a key file still use the store. They then stop serving."""
     actor: builtins.str
     """The person or tool that acts, for the audit log. 0..256 bytes. It is not verified."""
     format: builtins.int
-    """The format to raise the store to: 2, or 3, which allows encrypted payloads. 0 = 2. Format 3 needs a store in format
-    2, and a key file on every sidecar. A sidecar before 0.5.0 ignores this field: compare it with `store_format_max`.
+    """The format to raise the store to: 3, which allows encrypted payloads and needs a key file on every sidecar. 2 and
+    0 change nothing, because every store that is served has at least format 2.
     """
     def __init__(
         self,
@@ -2915,7 +2906,7 @@ global___WaitingShard = WaitingShard
 
 @typing_extensions.final
 class OldSidecar(google.protobuf.message.Message):
-    """A sidecar of an older version. The store knows only its last write."""
+    """A sidecar that does not support the requested format. The store knows only its last write."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 

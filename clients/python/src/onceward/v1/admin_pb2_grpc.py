@@ -232,9 +232,9 @@ class AdminServiceServicer(object):
         raise NotImplementedError('Method not implemented!')
 
     def Upgrade(self, request, context):
-        """Raises the store's format to the highest one that this sidecar supports. No record is rewritten and no call fails.
-        It cannot be undone: versions that do not know the format can no longer use the store. Safe to retry, for example
-        after a shard was unavailable. Needs the role `operator` for all namespaces. Audited.
+        """Raises the store to format 3, which allows encrypted payloads. No record is rewritten and no call fails. It cannot
+        be undone: sidecars without a key file can no longer use the store. Safe to retry, for example after a shard was
+        unavailable. Needs the role `operator` for all namespaces. Audited.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

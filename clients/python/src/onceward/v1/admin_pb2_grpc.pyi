@@ -107,9 +107,9 @@ class AdminServiceStub:
         onceward.v1.admin_pb2.UpgradeRequest,
         onceward.v1.admin_pb2.UpgradeResponse,
     ]
-    """Raises the store's format to the highest one that this sidecar supports. No record is rewritten and no call fails.
-    It cannot be undone: versions that do not know the format can no longer use the store. Safe to retry, for example
-    after a shard was unavailable. Needs the role `operator` for all namespaces. Audited.
+    """Raises the store to format 3, which allows encrypted payloads. No record is rewritten and no call fails. It cannot
+    be undone: sidecars without a key file can no longer use the store. Safe to retry, for example after a shard was
+    unavailable. Needs the role `operator` for all namespaces. Audited.
     """
     AcceptLoss: grpc.UnaryUnaryMultiCallable[
         onceward.v1.admin_pb2.AcceptLossRequest,
@@ -285,9 +285,9 @@ class AdminServiceServicer(metaclass=abc.ABCMeta):
         request: onceward.v1.admin_pb2.UpgradeRequest,
         context: grpc.ServicerContext,
     ) -> onceward.v1.admin_pb2.UpgradeResponse:
-        """Raises the store's format to the highest one that this sidecar supports. No record is rewritten and no call fails.
-        It cannot be undone: versions that do not know the format can no longer use the store. Safe to retry, for example
-        after a shard was unavailable. Needs the role `operator` for all namespaces. Audited.
+        """Raises the store to format 3, which allows encrypted payloads. No record is rewritten and no call fails. It cannot
+        be undone: sidecars without a key file can no longer use the store. Safe to retry, for example after a shard was
+        unavailable. Needs the role `operator` for all namespaces. Audited.
         """
     @abc.abstractmethod
     def AcceptLoss(

@@ -15,7 +15,7 @@ from google.rpc import status_pb2 as google_dot_rpc_dot_status__pb2
 from onceward.v1 import types_pb2 as onceward_dot_v1_dot_types__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x1donceward/v1/idempotency.proto\x12\x0bonceward.v1\x1a\x17google/rpc/status.proto\x1a\x17onceward/v1/types.proto\"\xe2\x03\n\x0c\x42\x65ginRequest\x12+\n\x07\x61\x64\x64ress\x18\x01 \x01(\x0b\x32\x1a.onceward.v1.RecordAddress\x12-\n\x0b\x66ingerprint\x18\x02 \x01(\x0b\x32\x18.onceward.v1.Fingerprint\x12\x12\n\nattempt_id\x18\x03 \x01(\t\x12\r\n\x05owner\x18\x04 \x01(\t\x12\x10\n\x08lease_ms\x18\x05 \x01(\x04\x12\x0f\n\x07wait_ms\x18\x06 \x01(\x04\x12\x14\n\x0cretention_ms\x18\x07 \x01(\x04\x12;\n\x0clapse_policy\x18\x08 \x01(\x0e\x32%.onceward.v1.BeginRequest.LapsePolicy\x12\x14\n\x0cmax_attempts\x18\t \x01(\r\x12\'\n\x08ordering\x18\n \x01(\x0b\x32\x15.onceward.v1.Ordering\x12\x17\n\x0fretry_window_ms\x18\x0b \x01(\x04\x12\x13\n\x0bresume_only\x18\x0c \x01(\x08\x12*\n\x06parent\x18\r \x01(\x0b\x32\x1a.onceward.v1.RecordAddress\"D\n\x0bLapsePolicy\x12\x1c\n\x18LAPSE_POLICY_UNSPECIFIED\x10\x00\x12\r\n\tTAKE_OVER\x10\x01\x12\x08\n\x04HOLD\x10\x02\"\x8e\x03\n\rBeginResponse\x12\x33\n\x07outcome\x18\x01 \x01(\x0e\x32\".onceward.v1.BeginResponse.Outcome\x12%\n\x07\x61ttempt\x18\x02 \x01(\x0b\x32\x14.onceward.v1.Attempt\x12#\n\x06record\x18\x03 \x01(\x0b\x32\x13.onceward.v1.Record\x12\x16\n\x0eretry_after_ms\x18\x04 \x01(\x04\x12\x19\n\x11\x65xpected_sequence\x18\x05 \x01(\x04\x12\x14\n\x0cstream_epoch\x18\x06 \x01(\x04\x12\x13\n\x0bown_attempt\x18\x07 \x01(\x08\"\x9d\x01\n\x07Outcome\x12\x17\n\x13OUTCOME_UNSPECIFIED\x10\x00\x12\x0b\n\x07STARTED\x10\x01\x12\n\n\x06REPLAY\x10\x02\x12\x0f\n\x0bIN_PROGRESS\x10\x03\x12\x0c\n\x08MISMATCH\x10\x04\x12\x0e\n\nUNRESOLVED\x10\x05\x12\x0f\n\x0b\x42\x41\x43KING_OFF\x10\x06\x12\t\n\x05STALE\x10\x07\x12\x07\n\x03GAP\x10\x08\x12\x0c\n\x08\x43ONFLICT\x10\t\"\xd0\x02\n\x0f\x43ompleteRequest\x12+\n\x07\x61\x64\x64ress\x18\x01 \x01(\x0b\x32\x1a.onceward.v1.RecordAddress\x12\x15\n\rfencing_token\x18\x02 \x01(\x04\x12/\n\x04kind\x18\x03 \x01(\x0e\x32!.onceward.v1.CompleteRequest.Kind\x12#\n\x06result\x18\x04 \x01(\x0b\x32\x13.onceward.v1.Result\x12\r\n\x05\x65rror\x18\x05 \x01(\t\x12\x16\n\x0eretry_after_ms\x18\x06 \x01(\x04\x12\x14\n\x0cretention_ms\x18\x07 \x01(\x04\x12\x1e\n\x16tombstone_retention_ms\x18\x08 \x01(\x04\"F\n\x04Kind\x12\x14\n\x10KIND_UNSPECIFIED\x10\x00\x12\r\n\tSUCCEEDED\x10\x01\x12\n\n\x06\x46\x41ILED\x10\x02\x12\r\n\tRETRYABLE\x10\x03\"\xc6\x02\n\x10\x43ompleteResponse\x12\x36\n\x07outcome\x18\x01 \x01(\x0e\x32%.onceward.v1.CompleteResponse.Outcome\x12\x0c\n\x04late\x18\x02 \x01(\x08\x12\x10\n\x08restored\x18\x03 \x01(\x08\x12\x16\n\x0eresult_differs\x18\x04 \x01(\x08\x12\x16\n\x0eresult_omitted\x18\x05 \x01(\x08\x12\x16\n\x0eretry_after_ms\x18\x06 \x01(\x04\x12#\n\x06record\x18\x07 \x01(\x0b\x32\x13.onceward.v1.Record\"m\n\x07Outcome\x12\x17\n\x13OUTCOME_UNSPECIFIED\x10\x00\x12\n\n\x06STORED\x10\x01\x12\x12\n\x0e\x41LREADY_STORED\x10\x02\x12\n\n\x06\x46\x45NCED\x10\x03\x12\x0e\n\nSUPERSEDED\x10\x04\x12\r\n\tNOT_FOUND\x10\x05\"J\n\nGetRequest\x12+\n\x07\x61\x64\x64ress\x18\x01 \x01(\x0b\x32\x1a.onceward.v1.RecordAddress\x12\x0f\n\x07wait_ms\x18\x02 \x01(\x04\"A\n\x0bGetResponse\x12\r\n\x05\x66ound\x18\x01 \x01(\x08\x12#\n\x06record\x18\x02 \x01(\x0b\x32\x13.onceward.v1.Record\"w\n\x0cRenewRequest\x12+\n\x07\x61\x64\x64ress\x18\x01 \x01(\x0b\x32\x1a.onceward.v1.RecordAddress\x12\x15\n\rfencing_token\x18\x02 \x01(\x04\x12\x10\n\x08lease_ms\x18\x03 \x01(\x04\x12\x11\n\tend_lease\x18\x04 \x01(\x08\"\xb0\x01\n\rRenewResponse\x12\x33\n\x07outcome\x18\x01 \x01(\x0e\x32\".onceward.v1.RenewResponse.Outcome\x12\x10\n\x08lease_ms\x18\x02 \x01(\x04\"X\n\x07Outcome\x12\x17\n\x13OUTCOME_UNSPECIFIED\x10\x00\x12\x0b\n\x07RENEWED\x10\x01\x12\n\n\x06\x46\x45NCED\x10\x02\x12\x0c\n\x08\x46INISHED\x10\x03\x12\r\n\tNOT_FOUND\x10\x04\"\x93\x01\n\x11\x43heckpointRequest\x12+\n\x07\x61\x64\x64ress\x18\x01 \x01(\x0b\x32\x1a.onceward.v1.RecordAddress\x12\x15\n\rfencing_token\x18\x02 \x01(\x04\x12\x0c\n\x04name\x18\x03 \x01(\t\x12\x0c\n\x04\x64\x61ta\x18\x04 \x01(\x0c\x12\x10\n\x08lease_ms\x18\x05 \x01(\x04\x12\x0c\n\x04step\x18\x06 \x01(\x04\"\xc3\x01\n\x12\x43heckpointResponse\x12\x38\n\x07outcome\x18\x01 \x01(\x0e\x32\'.onceward.v1.CheckpointResponse.Outcome\x12\x10\n\x08lease_ms\x18\x02 \x01(\x04\"a\n\x07Outcome\x12\x17\n\x13OUTCOME_UNSPECIFIED\x10\x00\x12\t\n\x05SAVED\x10\x01\x12\t\n\x05STALE\x10\x02\x12\n\n\x06\x46\x45NCED\x10\x03\x12\x0c\n\x08\x46INISHED\x10\x04\x12\r\n\tNOT_FOUND\x10\x05\"T\n\x0eReleaseRequest\x12+\n\x07\x61\x64\x64ress\x18\x01 \x01(\x0b\x32\x1a.onceward.v1.RecordAddress\x12\x15\n\rfencing_token\x18\x02 \x01(\x04\"\xa3\x01\n\x0fReleaseResponse\x12\x35\n\x07outcome\x18\x01 \x01(\x0e\x32$.onceward.v1.ReleaseResponse.Outcome\"Y\n\x07Outcome\x12\x17\n\x13OUTCOME_UNSPECIFIED\x10\x00\x12\x0c\n\x08RELEASED\x10\x01\x12\n\n\x06\x46\x45NCED\x10\x02\x12\x0c\n\x08\x46INISHED\x10\x03\x12\r\n\tNOT_FOUND\x10\x04\"=\n\x11\x42\x65ginBatchRequest\x12(\n\x05items\x18\x01 \x03(\x0b\x32\x19.onceward.v1.BeginRequest\"@\n\x12\x42\x65ginBatchResponse\x12*\n\x05items\x18\x01 \x03(\x0b\x32\x1b.onceward.v1.BeginBatchItem\"o\n\x0e\x42\x65ginBatchItem\x12.\n\x08response\x18\x01 \x01(\x0b\x32\x1a.onceward.v1.BeginResponseH\x00\x12#\n\x05\x65rror\x18\x02 \x01(\x0b\x32\x12.google.rpc.StatusH\x00\x42\x08\n\x06\x61nswer\"C\n\x14\x43ompleteBatchRequest\x12+\n\x05items\x18\x01 \x03(\x0b\x32\x1c.onceward.v1.CompleteRequest\"F\n\x15\x43ompleteBatchResponse\x12-\n\x05items\x18\x01 \x03(\x0b\x32\x1e.onceward.v1.CompleteBatchItem\"u\n\x11\x43ompleteBatchItem\x12\x31\n\x08response\x18\x01 \x01(\x0b\x32\x1d.onceward.v1.CompleteResponseH\x00\x12#\n\x05\x65rror\x18\x02 \x01(\x0b\x32\x12.google.rpc.StatusH\x00\x42\x08\n\x06\x61nswer\"\xbc\x03\n\x0eSessionRequest\x12\x16\n\x0e\x63orrelation_id\x18\x01 \x01(\x04\x12*\n\x05\x62\x65gin\x18\x02 \x01(\x0b\x32\x19.onceward.v1.BeginRequestH\x00\x12\x30\n\x08\x63omplete\x18\x03 \x01(\x0b\x32\x1c.onceward.v1.CompleteRequestH\x00\x12*\n\x05renew\x18\x04 \x01(\x0b\x32\x19.onceward.v1.RenewRequestH\x00\x12\x34\n\ncheckpoint\x18\x05 \x01(\x0b\x32\x1e.onceward.v1.CheckpointRequestH\x00\x12&\n\x03get\x18\x06 \x01(\x0b\x32\x17.onceward.v1.GetRequestH\x00\x12.\n\x07release\x18\x07 \x01(\x0b\x32\x1b.onceward.v1.ReleaseRequestH\x00\x12\x35\n\x0b\x62\x65gin_batch\x18\t \x01(\x0b\x32\x1e.onceward.v1.BeginBatchRequestH\x00\x12;\n\x0e\x63omplete_batch\x18\n \x01(\x0b\x32!.onceward.v1.CompleteBatchRequestH\x00\x42\x06\n\x04\x63\x61ll\"\xec\x03\n\x0fSessionResponse\x12\x16\n\x0e\x63orrelation_id\x18\x01 \x01(\x04\x12+\n\x05\x62\x65gin\x18\x02 \x01(\x0b\x32\x1a.onceward.v1.BeginResponseH\x00\x12\x31\n\x08\x63omplete\x18\x03 \x01(\x0b\x32\x1d.onceward.v1.CompleteResponseH\x00\x12+\n\x05renew\x18\x04 \x01(\x0b\x32\x1a.onceward.v1.RenewResponseH\x00\x12\x35\n\ncheckpoint\x18\x05 \x01(\x0b\x32\x1f.onceward.v1.CheckpointResponseH\x00\x12\'\n\x03get\x18\x06 \x01(\x0b\x32\x18.onceward.v1.GetResponseH\x00\x12/\n\x07release\x18\x07 \x01(\x0b\x32\x1c.onceward.v1.ReleaseResponseH\x00\x12#\n\x05\x65rror\x18\x08 \x01(\x0b\x32\x12.google.rpc.StatusH\x00\x12\x36\n\x0b\x62\x65gin_batch\x18\t \x01(\x0b\x32\x1f.onceward.v1.BeginBatchResponseH\x00\x12<\n\x0e\x63omplete_batch\x18\n \x01(\x0b\x32\".onceward.v1.CompleteBatchResponseH\x00\x42\x08\n\x06\x61nswer2\x9d\x05\n\x12IdempotencyService\x12>\n\x05\x42\x65gin\x12\x19.onceward.v1.BeginRequest\x1a\x1a.onceward.v1.BeginResponse\x12G\n\x08\x43omplete\x12\x1c.onceward.v1.CompleteRequest\x1a\x1d.onceward.v1.CompleteResponse\x12\x38\n\x03Get\x12\x17.onceward.v1.GetRequest\x1a\x18.onceward.v1.GetResponse\x12>\n\x05Renew\x12\x19.onceward.v1.RenewRequest\x1a\x1a.onceward.v1.RenewResponse\x12M\n\nCheckpoint\x12\x1e.onceward.v1.CheckpointRequest\x1a\x1f.onceward.v1.CheckpointResponse\x12\x44\n\x07Release\x12\x1b.onceward.v1.ReleaseRequest\x1a\x1c.onceward.v1.ReleaseResponse\x12M\n\nBeginBatch\x12\x1e.onceward.v1.BeginBatchRequest\x1a\x1f.onceward.v1.BeginBatchResponse\x12V\n\rCompleteBatch\x12!.onceward.v1.CompleteBatchRequest\x1a\".onceward.v1.CompleteBatchResponse\x12H\n\x07Session\x12\x1b.onceward.v1.SessionRequest\x1a\x1c.onceward.v1.SessionResponse(\x01\x30\x01\x42O\n\x0f\x63om.onceward.v1P\x01Z:github.com/onceward/onceward/gen/go/onceward/v1;oncewardv1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x1donceward/v1/idempotency.proto\x12\x0bonceward.v1\x1a\x17google/rpc/status.proto\x1a\x17onceward/v1/types.proto\"\xe2\x03\n\x0c\x42\x65ginRequest\x12+\n\x07\x61\x64\x64ress\x18\x01 \x01(\x0b\x32\x1a.onceward.v1.RecordAddress\x12-\n\x0b\x66ingerprint\x18\x02 \x01(\x0b\x32\x18.onceward.v1.Fingerprint\x12\x12\n\nattempt_id\x18\x03 \x01(\t\x12\r\n\x05owner\x18\x04 \x01(\t\x12\x10\n\x08lease_ms\x18\x05 \x01(\x04\x12\x0f\n\x07wait_ms\x18\x06 \x01(\x04\x12\x14\n\x0cretention_ms\x18\x07 \x01(\x04\x12;\n\x0clapse_policy\x18\x08 \x01(\x0e\x32%.onceward.v1.BeginRequest.LapsePolicy\x12\x14\n\x0cmax_attempts\x18\t \x01(\r\x12\'\n\x08ordering\x18\n \x01(\x0b\x32\x15.onceward.v1.Ordering\x12\x17\n\x0fretry_window_ms\x18\x0b \x01(\x04\x12\x13\n\x0bresume_only\x18\x0c \x01(\x08\x12*\n\x06parent\x18\r \x01(\x0b\x32\x1a.onceward.v1.RecordAddress\"D\n\x0bLapsePolicy\x12\x1c\n\x18LAPSE_POLICY_UNSPECIFIED\x10\x00\x12\r\n\tTAKE_OVER\x10\x01\x12\x08\n\x04HOLD\x10\x02\"\xa7\x03\n\rBeginResponse\x12\x33\n\x07outcome\x18\x01 \x01(\x0e\x32\".onceward.v1.BeginResponse.Outcome\x12%\n\x07\x61ttempt\x18\x02 \x01(\x0b\x32\x14.onceward.v1.Attempt\x12#\n\x06record\x18\x03 \x01(\x0b\x32\x13.onceward.v1.Record\x12\x16\n\x0eretry_after_ms\x18\x04 \x01(\x04\x12\x19\n\x11\x65xpected_sequence\x18\x05 \x01(\x04\x12\x14\n\x0cstream_epoch\x18\x06 \x01(\x04\x12\x13\n\x0bown_attempt\x18\x07 \x01(\x08\x12\x17\n\x0fsidecar_version\x18\x08 \x01(\t\"\x9d\x01\n\x07Outcome\x12\x17\n\x13OUTCOME_UNSPECIFIED\x10\x00\x12\x0b\n\x07STARTED\x10\x01\x12\n\n\x06REPLAY\x10\x02\x12\x0f\n\x0bIN_PROGRESS\x10\x03\x12\x0c\n\x08MISMATCH\x10\x04\x12\x0e\n\nUNRESOLVED\x10\x05\x12\x0f\n\x0b\x42\x41\x43KING_OFF\x10\x06\x12\t\n\x05STALE\x10\x07\x12\x07\n\x03GAP\x10\x08\x12\x0c\n\x08\x43ONFLICT\x10\t\"\xd0\x02\n\x0f\x43ompleteRequest\x12+\n\x07\x61\x64\x64ress\x18\x01 \x01(\x0b\x32\x1a.onceward.v1.RecordAddress\x12\x15\n\rfencing_token\x18\x02 \x01(\x04\x12/\n\x04kind\x18\x03 \x01(\x0e\x32!.onceward.v1.CompleteRequest.Kind\x12#\n\x06result\x18\x04 \x01(\x0b\x32\x13.onceward.v1.Result\x12\r\n\x05\x65rror\x18\x05 \x01(\t\x12\x16\n\x0eretry_after_ms\x18\x06 \x01(\x04\x12\x14\n\x0cretention_ms\x18\x07 \x01(\x04\x12\x1e\n\x16tombstone_retention_ms\x18\x08 \x01(\x04\"F\n\x04Kind\x12\x14\n\x10KIND_UNSPECIFIED\x10\x00\x12\r\n\tSUCCEEDED\x10\x01\x12\n\n\x06\x46\x41ILED\x10\x02\x12\r\n\tRETRYABLE\x10\x03\"\xc6\x02\n\x10\x43ompleteResponse\x12\x36\n\x07outcome\x18\x01 \x01(\x0e\x32%.onceward.v1.CompleteResponse.Outcome\x12\x0c\n\x04late\x18\x02 \x01(\x08\x12\x10\n\x08restored\x18\x03 \x01(\x08\x12\x16\n\x0eresult_differs\x18\x04 \x01(\x08\x12\x16\n\x0eresult_omitted\x18\x05 \x01(\x08\x12\x16\n\x0eretry_after_ms\x18\x06 \x01(\x04\x12#\n\x06record\x18\x07 \x01(\x0b\x32\x13.onceward.v1.Record\"m\n\x07Outcome\x12\x17\n\x13OUTCOME_UNSPECIFIED\x10\x00\x12\n\n\x06STORED\x10\x01\x12\x12\n\x0e\x41LREADY_STORED\x10\x02\x12\n\n\x06\x46\x45NCED\x10\x03\x12\x0e\n\nSUPERSEDED\x10\x04\x12\r\n\tNOT_FOUND\x10\x05\"J\n\nGetRequest\x12+\n\x07\x61\x64\x64ress\x18\x01 \x01(\x0b\x32\x1a.onceward.v1.RecordAddress\x12\x0f\n\x07wait_ms\x18\x02 \x01(\x04\"A\n\x0bGetResponse\x12\r\n\x05\x66ound\x18\x01 \x01(\x08\x12#\n\x06record\x18\x02 \x01(\x0b\x32\x13.onceward.v1.Record\"w\n\x0cRenewRequest\x12+\n\x07\x61\x64\x64ress\x18\x01 \x01(\x0b\x32\x1a.onceward.v1.RecordAddress\x12\x15\n\rfencing_token\x18\x02 \x01(\x04\x12\x10\n\x08lease_ms\x18\x03 \x01(\x04\x12\x11\n\tend_lease\x18\x04 \x01(\x08\"\xb0\x01\n\rRenewResponse\x12\x33\n\x07outcome\x18\x01 \x01(\x0e\x32\".onceward.v1.RenewResponse.Outcome\x12\x10\n\x08lease_ms\x18\x02 \x01(\x04\"X\n\x07Outcome\x12\x17\n\x13OUTCOME_UNSPECIFIED\x10\x00\x12\x0b\n\x07RENEWED\x10\x01\x12\n\n\x06\x46\x45NCED\x10\x02\x12\x0c\n\x08\x46INISHED\x10\x03\x12\r\n\tNOT_FOUND\x10\x04\"\x93\x01\n\x11\x43heckpointRequest\x12+\n\x07\x61\x64\x64ress\x18\x01 \x01(\x0b\x32\x1a.onceward.v1.RecordAddress\x12\x15\n\rfencing_token\x18\x02 \x01(\x04\x12\x0c\n\x04name\x18\x03 \x01(\t\x12\x0c\n\x04\x64\x61ta\x18\x04 \x01(\x0c\x12\x10\n\x08lease_ms\x18\x05 \x01(\x04\x12\x0c\n\x04step\x18\x06 \x01(\x04\"\xc3\x01\n\x12\x43heckpointResponse\x12\x38\n\x07outcome\x18\x01 \x01(\x0e\x32\'.onceward.v1.CheckpointResponse.Outcome\x12\x10\n\x08lease_ms\x18\x02 \x01(\x04\"a\n\x07Outcome\x12\x17\n\x13OUTCOME_UNSPECIFIED\x10\x00\x12\t\n\x05SAVED\x10\x01\x12\t\n\x05STALE\x10\x02\x12\n\n\x06\x46\x45NCED\x10\x03\x12\x0c\n\x08\x46INISHED\x10\x04\x12\r\n\tNOT_FOUND\x10\x05\"T\n\x0eReleaseRequest\x12+\n\x07\x61\x64\x64ress\x18\x01 \x01(\x0b\x32\x1a.onceward.v1.RecordAddress\x12\x15\n\rfencing_token\x18\x02 \x01(\x04\"\xa3\x01\n\x0fReleaseResponse\x12\x35\n\x07outcome\x18\x01 \x01(\x0e\x32$.onceward.v1.ReleaseResponse.Outcome\"Y\n\x07Outcome\x12\x17\n\x13OUTCOME_UNSPECIFIED\x10\x00\x12\x0c\n\x08RELEASED\x10\x01\x12\n\n\x06\x46\x45NCED\x10\x02\x12\x0c\n\x08\x46INISHED\x10\x03\x12\r\n\tNOT_FOUND\x10\x04\"=\n\x11\x42\x65ginBatchRequest\x12(\n\x05items\x18\x01 \x03(\x0b\x32\x19.onceward.v1.BeginRequest\"@\n\x12\x42\x65ginBatchResponse\x12*\n\x05items\x18\x01 \x03(\x0b\x32\x1b.onceward.v1.BeginBatchItem\"o\n\x0e\x42\x65ginBatchItem\x12.\n\x08response\x18\x01 \x01(\x0b\x32\x1a.onceward.v1.BeginResponseH\x00\x12#\n\x05\x65rror\x18\x02 \x01(\x0b\x32\x12.google.rpc.StatusH\x00\x42\x08\n\x06\x61nswer\"C\n\x14\x43ompleteBatchRequest\x12+\n\x05items\x18\x01 \x03(\x0b\x32\x1c.onceward.v1.CompleteRequest\"F\n\x15\x43ompleteBatchResponse\x12-\n\x05items\x18\x01 \x03(\x0b\x32\x1e.onceward.v1.CompleteBatchItem\"u\n\x11\x43ompleteBatchItem\x12\x31\n\x08response\x18\x01 \x01(\x0b\x32\x1d.onceward.v1.CompleteResponseH\x00\x12#\n\x05\x65rror\x18\x02 \x01(\x0b\x32\x12.google.rpc.StatusH\x00\x42\x08\n\x06\x61nswer\"\xbc\x03\n\x0eSessionRequest\x12\x16\n\x0e\x63orrelation_id\x18\x01 \x01(\x04\x12*\n\x05\x62\x65gin\x18\x02 \x01(\x0b\x32\x19.onceward.v1.BeginRequestH\x00\x12\x30\n\x08\x63omplete\x18\x03 \x01(\x0b\x32\x1c.onceward.v1.CompleteRequestH\x00\x12*\n\x05renew\x18\x04 \x01(\x0b\x32\x19.onceward.v1.RenewRequestH\x00\x12\x34\n\ncheckpoint\x18\x05 \x01(\x0b\x32\x1e.onceward.v1.CheckpointRequestH\x00\x12&\n\x03get\x18\x06 \x01(\x0b\x32\x17.onceward.v1.GetRequestH\x00\x12.\n\x07release\x18\x07 \x01(\x0b\x32\x1b.onceward.v1.ReleaseRequestH\x00\x12\x35\n\x0b\x62\x65gin_batch\x18\t \x01(\x0b\x32\x1e.onceward.v1.BeginBatchRequestH\x00\x12;\n\x0e\x63omplete_batch\x18\n \x01(\x0b\x32!.onceward.v1.CompleteBatchRequestH\x00\x42\x06\n\x04\x63\x61ll\"\xec\x03\n\x0fSessionResponse\x12\x16\n\x0e\x63orrelation_id\x18\x01 \x01(\x04\x12+\n\x05\x62\x65gin\x18\x02 \x01(\x0b\x32\x1a.onceward.v1.BeginResponseH\x00\x12\x31\n\x08\x63omplete\x18\x03 \x01(\x0b\x32\x1d.onceward.v1.CompleteResponseH\x00\x12+\n\x05renew\x18\x04 \x01(\x0b\x32\x1a.onceward.v1.RenewResponseH\x00\x12\x35\n\ncheckpoint\x18\x05 \x01(\x0b\x32\x1f.onceward.v1.CheckpointResponseH\x00\x12\'\n\x03get\x18\x06 \x01(\x0b\x32\x18.onceward.v1.GetResponseH\x00\x12/\n\x07release\x18\x07 \x01(\x0b\x32\x1c.onceward.v1.ReleaseResponseH\x00\x12#\n\x05\x65rror\x18\x08 \x01(\x0b\x32\x12.google.rpc.StatusH\x00\x12\x36\n\x0b\x62\x65gin_batch\x18\t \x01(\x0b\x32\x1f.onceward.v1.BeginBatchResponseH\x00\x12<\n\x0e\x63omplete_batch\x18\n \x01(\x0b\x32\".onceward.v1.CompleteBatchResponseH\x00\x42\x08\n\x06\x61nswer2\x9d\x05\n\x12IdempotencyService\x12>\n\x05\x42\x65gin\x12\x19.onceward.v1.BeginRequest\x1a\x1a.onceward.v1.BeginResponse\x12G\n\x08\x43omplete\x12\x1c.onceward.v1.CompleteRequest\x1a\x1d.onceward.v1.CompleteResponse\x12\x38\n\x03Get\x12\x17.onceward.v1.GetRequest\x1a\x18.onceward.v1.GetResponse\x12>\n\x05Renew\x12\x19.onceward.v1.RenewRequest\x1a\x1a.onceward.v1.RenewResponse\x12M\n\nCheckpoint\x12\x1e.onceward.v1.CheckpointRequest\x1a\x1f.onceward.v1.CheckpointResponse\x12\x44\n\x07Release\x12\x1b.onceward.v1.ReleaseRequest\x1a\x1c.onceward.v1.ReleaseResponse\x12M\n\nBeginBatch\x12\x1e.onceward.v1.BeginBatchRequest\x1a\x1f.onceward.v1.BeginBatchResponse\x12V\n\rCompleteBatch\x12!.onceward.v1.CompleteBatchRequest\x1a\".onceward.v1.CompleteBatchResponse\x12H\n\x07Session\x12\x1b.onceward.v1.SessionRequest\x1a\x1c.onceward.v1.SessionResponse(\x01\x30\x01\x42O\n\x0f\x63om.onceward.v1P\x01Z:github.com/onceward/onceward/gen/go/onceward/v1;oncewardv1b\x06proto3')
 
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, globals())
 _builder.BuildTopDescriptorsAndMessages(DESCRIPTOR, 'onceward.v1.idempotency_pb2', globals())
@@ -28,55 +28,55 @@ if _descriptor._USE_C_DESCRIPTORS == False:
   _BEGINREQUEST_LAPSEPOLICY._serialized_start=511
   _BEGINREQUEST_LAPSEPOLICY._serialized_end=579
   _BEGINRESPONSE._serialized_start=582
-  _BEGINRESPONSE._serialized_end=980
-  _BEGINRESPONSE_OUTCOME._serialized_start=823
-  _BEGINRESPONSE_OUTCOME._serialized_end=980
-  _COMPLETEREQUEST._serialized_start=983
-  _COMPLETEREQUEST._serialized_end=1319
-  _COMPLETEREQUEST_KIND._serialized_start=1249
-  _COMPLETEREQUEST_KIND._serialized_end=1319
-  _COMPLETERESPONSE._serialized_start=1322
-  _COMPLETERESPONSE._serialized_end=1648
-  _COMPLETERESPONSE_OUTCOME._serialized_start=1539
-  _COMPLETERESPONSE_OUTCOME._serialized_end=1648
-  _GETREQUEST._serialized_start=1650
-  _GETREQUEST._serialized_end=1724
-  _GETRESPONSE._serialized_start=1726
-  _GETRESPONSE._serialized_end=1791
-  _RENEWREQUEST._serialized_start=1793
-  _RENEWREQUEST._serialized_end=1912
-  _RENEWRESPONSE._serialized_start=1915
-  _RENEWRESPONSE._serialized_end=2091
-  _RENEWRESPONSE_OUTCOME._serialized_start=2003
-  _RENEWRESPONSE_OUTCOME._serialized_end=2091
-  _CHECKPOINTREQUEST._serialized_start=2094
-  _CHECKPOINTREQUEST._serialized_end=2241
-  _CHECKPOINTRESPONSE._serialized_start=2244
-  _CHECKPOINTRESPONSE._serialized_end=2439
-  _CHECKPOINTRESPONSE_OUTCOME._serialized_start=2342
-  _CHECKPOINTRESPONSE_OUTCOME._serialized_end=2439
-  _RELEASEREQUEST._serialized_start=2441
-  _RELEASEREQUEST._serialized_end=2525
-  _RELEASERESPONSE._serialized_start=2528
-  _RELEASERESPONSE._serialized_end=2691
-  _RELEASERESPONSE_OUTCOME._serialized_start=2602
-  _RELEASERESPONSE_OUTCOME._serialized_end=2691
-  _BEGINBATCHREQUEST._serialized_start=2693
-  _BEGINBATCHREQUEST._serialized_end=2754
-  _BEGINBATCHRESPONSE._serialized_start=2756
-  _BEGINBATCHRESPONSE._serialized_end=2820
-  _BEGINBATCHITEM._serialized_start=2822
-  _BEGINBATCHITEM._serialized_end=2933
-  _COMPLETEBATCHREQUEST._serialized_start=2935
-  _COMPLETEBATCHREQUEST._serialized_end=3002
-  _COMPLETEBATCHRESPONSE._serialized_start=3004
-  _COMPLETEBATCHRESPONSE._serialized_end=3074
-  _COMPLETEBATCHITEM._serialized_start=3076
-  _COMPLETEBATCHITEM._serialized_end=3193
-  _SESSIONREQUEST._serialized_start=3196
-  _SESSIONREQUEST._serialized_end=3640
-  _SESSIONRESPONSE._serialized_start=3643
-  _SESSIONRESPONSE._serialized_end=4135
-  _IDEMPOTENCYSERVICE._serialized_start=4138
-  _IDEMPOTENCYSERVICE._serialized_end=4807
+  _BEGINRESPONSE._serialized_end=1005
+  _BEGINRESPONSE_OUTCOME._serialized_start=848
+  _BEGINRESPONSE_OUTCOME._serialized_end=1005
+  _COMPLETEREQUEST._serialized_start=1008
+  _COMPLETEREQUEST._serialized_end=1344
+  _COMPLETEREQUEST_KIND._serialized_start=1274
+  _COMPLETEREQUEST_KIND._serialized_end=1344
+  _COMPLETERESPONSE._serialized_start=1347
+  _COMPLETERESPONSE._serialized_end=1673
+  _COMPLETERESPONSE_OUTCOME._serialized_start=1564
+  _COMPLETERESPONSE_OUTCOME._serialized_end=1673
+  _GETREQUEST._serialized_start=1675
+  _GETREQUEST._serialized_end=1749
+  _GETRESPONSE._serialized_start=1751
+  _GETRESPONSE._serialized_end=1816
+  _RENEWREQUEST._serialized_start=1818
+  _RENEWREQUEST._serialized_end=1937
+  _RENEWRESPONSE._serialized_start=1940
+  _RENEWRESPONSE._serialized_end=2116
+  _RENEWRESPONSE_OUTCOME._serialized_start=2028
+  _RENEWRESPONSE_OUTCOME._serialized_end=2116
+  _CHECKPOINTREQUEST._serialized_start=2119
+  _CHECKPOINTREQUEST._serialized_end=2266
+  _CHECKPOINTRESPONSE._serialized_start=2269
+  _CHECKPOINTRESPONSE._serialized_end=2464
+  _CHECKPOINTRESPONSE_OUTCOME._serialized_start=2367
+  _CHECKPOINTRESPONSE_OUTCOME._serialized_end=2464
+  _RELEASEREQUEST._serialized_start=2466
+  _RELEASEREQUEST._serialized_end=2550
+  _RELEASERESPONSE._serialized_start=2553
+  _RELEASERESPONSE._serialized_end=2716
+  _RELEASERESPONSE_OUTCOME._serialized_start=2627
+  _RELEASERESPONSE_OUTCOME._serialized_end=2716
+  _BEGINBATCHREQUEST._serialized_start=2718
+  _BEGINBATCHREQUEST._serialized_end=2779
+  _BEGINBATCHRESPONSE._serialized_start=2781
+  _BEGINBATCHRESPONSE._serialized_end=2845
+  _BEGINBATCHITEM._serialized_start=2847
+  _BEGINBATCHITEM._serialized_end=2958
+  _COMPLETEBATCHREQUEST._serialized_start=2960
+  _COMPLETEBATCHREQUEST._serialized_end=3027
+  _COMPLETEBATCHRESPONSE._serialized_start=3029
+  _COMPLETEBATCHRESPONSE._serialized_end=3099
+  _COMPLETEBATCHITEM._serialized_start=3101
+  _COMPLETEBATCHITEM._serialized_end=3218
+  _SESSIONREQUEST._serialized_start=3221
+  _SESSIONREQUEST._serialized_end=3665
+  _SESSIONRESPONSE._serialized_start=3668
+  _SESSIONRESPONSE._serialized_end=4160
+  _IDEMPOTENCYSERVICE._serialized_start=4163
+  _IDEMPOTENCYSERVICE._serialized_end=4832
 # @@protoc_insertion_point(module_scope)

@@ -124,22 +124,18 @@ class BeginRequest(google.protobuf.message.Message):
     """How long after the record's creation a further attempt may start, in milliseconds, as checked by this Begin. An
     older record becomes `DEAD_LETTERED` instead, unless `HOLD` already holds it. Set it below the lifetime of whatever
     makes a retry safe, such as a provider's idempotency key. 0..7776000000 (90 d); 0 = unlimited. Released attempts do
-    not count, and an operator's `RETRY` allows one more attempt. Sidecars before 0.4.0 ignore it.
+    not count, and an operator's `RETRY` allows one more attempt.
     """
     resume_only: builtins.bool
     """Only look up the attempt that an earlier Begin with this `attempt_id` started, in order to release it. Requires
     `attempt_id`. The call writes nothing, does not wait, needs no encryption key and ignores `fail_open`. Its outcome
     is always `UNRESOLVED`. If that attempt has not ended, whether its lease is live or has lapsed, the response has
     `own_attempt` and `record.fencing_token`. Otherwise it has no record.
-
-    Sidecars before 0.6.0 ignore this field. So keep the other fields of the earlier Begin, and also release an attempt
-    that is returned as `STARTED`.
     """
     @property
     def parent(self) -> onceward.v1.types_pb2.RecordAddress:
         """The effect that makes this call, if `address.key` is one of its downstream keys. It is only shown to operators, and
-        affects no outcome. It is ignored if it is invalid or in another namespace, if the record exists, in store format
-        1, and by sidecars before 0.8.0.
+        affects no outcome. It is ignored if it is invalid or in another namespace, or if the record exists.
         """
     def __init__(
         self,
@@ -259,6 +255,7 @@ class BeginResponse(google.protobuf.message.Message):
     EXPECTED_SEQUENCE_FIELD_NUMBER: builtins.int
     STREAM_EPOCH_FIELD_NUMBER: builtins.int
     OWN_ATTEMPT_FIELD_NUMBER: builtins.int
+    SIDECAR_VERSION_FIELD_NUMBER: builtins.int
     outcome: global___BeginResponse.Outcome.ValueType
     """The decision. If you do not recognize the value, do not run the effect."""
     @property
@@ -280,8 +277,12 @@ class BeginResponse(google.protobuf.message.Message):
     own_attempt: builtins.bool
     """With `UNRESOLVED`: the attempt whose lease lapsed has this request's `attempt_id`. An earlier try of this Begin
     started it, and its response was lost. If you have not run the effect with that id, call Release with
-    `record.fencing_token`, and then Begin with a new id. Sidecars before 0.2.0 never set it. With `resume_only`, the
-    lease may still be live.
+    `record.fencing_token`, and then Begin with a new id. With `resume_only`, the lease may still be live.
+    """
+    sidecar_version: builtins.str
+    """The sidecar's version, such as `1.4.0`. A sidecar ignores request fields that it does not know. So if this is
+    empty, or its major and minor version are below those that you built against, do not act on the outcome. Call
+    Release if an attempt has started.
     """
     def __init__(
         self,
@@ -293,9 +294,10 @@ class BeginResponse(google.protobuf.message.Message):
         expected_sequence: builtins.int = ...,
         stream_epoch: builtins.int = ...,
         own_attempt: builtins.bool = ...,
+        sidecar_version: builtins.str = ...,
     ) -> None: ...
     def HasField(self, field_name: typing_extensions.Literal["attempt", b"attempt", "record", b"record"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing_extensions.Literal["attempt", b"attempt", "expected_sequence", b"expected_sequence", "outcome", b"outcome", "own_attempt", b"own_attempt", "record", b"record", "retry_after_ms", b"retry_after_ms", "stream_epoch", b"stream_epoch"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["attempt", b"attempt", "expected_sequence", b"expected_sequence", "outcome", b"outcome", "own_attempt", b"own_attempt", "record", b"record", "retry_after_ms", b"retry_after_ms", "sidecar_version", b"sidecar_version", "stream_epoch", b"stream_epoch"]) -> None: ...
 
 global___BeginResponse = BeginResponse
 
@@ -576,8 +578,7 @@ class RenewRequest(google.protobuf.message.Message):
     and a reservation in a stream keeps its end. The response is `RENEWED` with `lease_ms` 0.
 
     Set it only if the effect is safe to repeat while one of its requests is still in flight. Wait for any
-    other Renew first, which would revive the lease. Send `lease_ms` 100 with it, so that a sidecar that does
-    not know this field does not extend the lease by its full length.
+    other Renew first, which would revive the lease.
     """
     def __init__(
         self,

@@ -315,9 +315,7 @@ class InboxQueue(google.protobuf.message.Message):
     paused: builtins.bool
     """An operator has paused the queue."""
     lag_ms: builtins.int
-    """Age of the oldest event that is due, being sent or backing off, in milliseconds; 0 = there is none. Not set = the
-    sidecar has version 0.1.0.
-    """
+    """Age of the oldest event that is due, being sent or backing off, in milliseconds; 0 = there is none."""
     last_error: builtins.str
     """This sidecar's latest failure in the queue, or else that of the oldest waiting delivery or of a dead letter,
     truncated to 1 KiB. Empty = none.
@@ -755,8 +753,8 @@ class TargetRecord(google.protobuf.message.Message):
         """The record, without its result. Not set = there was no attempt yet, or the record has expired."""
     @property
     def last_attempts(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___DeliveryAttempt]:
-        """The latest attempt and up to 8 before it, oldest first. A store in format 1 has only the latest attempt and the
-        last failure. Replay runs are not included.
+        """The latest attempt and up to 8 before it, oldest first. A record that was written in store format 1 has only the
+        latest attempt and the last failure. Replay runs are not included.
         """
     @property
     def retry_at(self) -> google.protobuf.timestamp_pb2.Timestamp:
@@ -1047,9 +1045,7 @@ class RedriveRequest(google.protobuf.message.Message):
     dry_run: builtins.bool
     """Count the deliveries and change nothing."""
     state: global___Delivery.State.ValueType
-    """`DEAD`, or `WAITING` for deliveries that have failed and wait for their retry. Unspecified = `DEAD`. A sidecar of
-    version 0.1.0 ignores this field and `event_id`.
-    """
+    """`DEAD`, or `WAITING` for deliveries that have failed and wait for their retry. Unspecified = `DEAD`."""
     event_id: builtins.str
     """Only the deliveries of this event, which take one page. Empty = all."""
     def __init__(

@@ -151,7 +151,7 @@ class InboxServiceServicer(object):
 
     def PauseQueue(self, request, context):
         """Stops all sidecars from starting deliveries of a queue until ResumeQueue. The pause is stored. Events are still
-        accepted, and requests in flight end normally. Sidecars of version 0.1.0 ignore it. Safe to repeat. Audited.
+        accepted, and requests in flight end normally. Safe to repeat. Audited.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

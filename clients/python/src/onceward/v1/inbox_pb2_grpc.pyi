@@ -72,7 +72,7 @@ class InboxServiceStub:
         onceward.v1.inbox_pb2.PauseQueueResponse,
     ]
     """Stops all sidecars from starting deliveries of a queue until ResumeQueue. The pause is stored. Events are still
-    accepted, and requests in flight end normally. Sidecars of version 0.1.0 ignore it. Safe to repeat. Audited.
+    accepted, and requests in flight end normally. Safe to repeat. Audited.
     """
     ResumeQueue: grpc.UnaryUnaryMultiCallable[
         onceward.v1.inbox_pb2.ResumeQueueRequest,
@@ -163,7 +163,7 @@ class InboxServiceServicer(metaclass=abc.ABCMeta):
         context: grpc.ServicerContext,
     ) -> onceward.v1.inbox_pb2.PauseQueueResponse:
         """Stops all sidecars from starting deliveries of a queue until ResumeQueue. The pause is stored. Events are still
-        accepted, and requests in flight end normally. Sidecars of version 0.1.0 ignore it. Safe to repeat. Audited.
+        accepted, and requests in flight end normally. Safe to repeat. Audited.
         """
     @abc.abstractmethod
     def ResumeQueue(

@@ -514,7 +514,7 @@ class Record(google.protobuf.message.Message):
     class _HoldEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[Record._Hold.ValueType], builtins.type):  # noqa: F821
         DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
         HOLD_UNSPECIFIED: Record._Hold.ValueType  # 0
-        """The state is not `UNKNOWN`, or the sidecar is older than 0.8.0."""
+        """The state is not `UNKNOWN`."""
         HELD: Record._Hold.ValueType  # 1
         """The lease lapsed under `HOLD`, so no attempt starts until the record is resolved."""
         NOT_HELD: Record._Hold.ValueType  # 2
@@ -524,7 +524,7 @@ class Record(google.protobuf.message.Message):
         """What the next Begin does with an `UNKNOWN` record."""
 
     HOLD_UNSPECIFIED: Record.Hold.ValueType  # 0
-    """The state is not `UNKNOWN`, or the sidecar is older than 0.8.0."""
+    """The state is not `UNKNOWN`."""
     HELD: Record.Hold.ValueType  # 1
     """The lease lapsed under `HOLD`, so no attempt starts until the record is resolved."""
     NOT_HELD: Record.Hold.ValueType  # 2
@@ -608,18 +608,18 @@ class Record(google.protobuf.message.Message):
     @property
     def history(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___EndedAttempt]:
         """The last 8 attempts that ended without a result, oldest first. Released attempts are not listed. Only Get and
-        AdminService return it, and only a store in format 2 records it: see `AdminService.Upgrade`.
+        AdminService return it. Attempts that ended in store format 1 are missing.
         """
     attempt_traceparent: builtins.str
-    """W3C trace context of the latest attempt; empty if it had none. Set where `history` is. A store in format 1
-    only knows that of the first attempt, and repeats it here.
+    """W3C trace context of the latest attempt; empty if it had none. Set where `history` is. A record that was
+    written in store format 1 has only the first attempt's context, and repeats it here.
     """
     @property
     def started_at(self) -> google.protobuf.timestamp_pb2.Timestamp:
         """When the latest attempt began. Set where `history` is, in `IN_PROGRESS` and `UNKNOWN` only."""
     maybe_executed: builtins.bool
     """An earlier attempt lapsed and was taken over, so the effect may have happened, whatever the latest attempt
-    reported. False does not prove that it did not happen. Always false once finished, and from sidecars before 0.6.0.
+    reported. False does not prove that it did not happen. Always false once finished.
     """
     hold: global___Record.Hold.ValueType
     """Whether an `UNKNOWN` record waits for an operator. Set where `history` is."""

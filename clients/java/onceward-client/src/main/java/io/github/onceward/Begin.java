@@ -92,8 +92,9 @@ final class Begin {
   private BeginResponse ask(BeginRequest asked) throws Caller.LeftException {
     caller.check();
     CompletableFuture<BeginResponse> answer = calls.begin(caller, asked, traceparent);
+    BeginResponse response;
     try {
-      return VirtualThreads.isCurrent() ? awaitRenewing(answer) : caller.await(answer);
+      response = VirtualThreads.isCurrent() ? awaitRenewing(answer) : caller.await(answer);
     } catch (ExecutionException e) {
       Throwable error = e.getCause();
       if (Statuses.isPassing(error)) {
@@ -107,15 +108,22 @@ final class Begin {
     } catch (Caller.LeftException e) {
       calls.beforeClose(
           answer.whenComplete(
-              (response, error) -> {
+              (late, error) -> {
                 if (error == null) {
-                  calls.release(asked.getAddress(), response);
+                  calls.release(asked.getAddress(), late);
                 } else {
                   calls.giveUp(asked, traceparent);
                 }
               }));
       throw e;
     }
+    if (Version.isOlder(response.getSidecarVersion())) {
+      calls.release(asked.getAddress(), response).join();
+      RuntimeException tooOld = Version.sidecarTooOld();
+      calls.outages.warn(tooOld);
+      throw notRun(tooOld);
+    }
+    return response;
   }
 
   /**

@@ -135,7 +135,6 @@ final class Calls {
 
   /** Finds the attempt that a Begin without a response may have started, and releases it. */
   void giveUp(BeginRequest request, String traceparent) {
-    // Sidecars before 0.6.0 ignore resume_only, so the other fields stay.
     BeginRequest lookup = request.toBuilder().clearWaitMs().setResumeOnly(true).build();
     persist(
         () ->

@@ -22,7 +22,7 @@ final class Heartbeat {
 
   static final int SHARE_AFTER_FAILURE = 20;
 
-  /** The shortest lease, so that a sidecar that does not know end_lease changes nothing. */
+  /** The shortest lease. It is sent with an error's type, so that the attempt is not extended. */
   static final long ENDING_LEASE_MS = 100;
 
   /** Bounds each of the two waits of {@link #endLease}, and that for saving an error's type. */
@@ -59,8 +59,7 @@ final class Heartbeat {
 
   /** Lets the next attempt start immediately. Call it after {@link #stop}. */
   void endLease() {
-    RenewRequest.Builder end =
-        renewal.getRenew().toBuilder().setEndLease(true).setLeaseMs(ENDING_LEASE_MS);
+    RenewRequest.Builder end = renewal.getRenew().toBuilder().setEndLease(true);
     try {
       if (inFlight != null) {
         // A renewal that arrived later would revive the lease.

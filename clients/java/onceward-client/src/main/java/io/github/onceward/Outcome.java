@@ -57,6 +57,9 @@ public enum Outcome {
     if (Statuses.isKeyMissing(cause)) {
       return "the sidecar lacks an encryption key";
     }
+    if (Version.isSidecarTooOld(cause)) {
+      return "the sidecar is too old";
+    }
     return Statuses.isRejection(cause) ? "access was denied" : explanation;
   }
 }

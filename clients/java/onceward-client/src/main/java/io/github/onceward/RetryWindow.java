@@ -12,7 +12,7 @@ final class RetryWindow {
    * Whether the record's last change came after the window. Both timestamps are from the store's
    * clock.
    */
-  static boolean hasPassed(BeginRequest request, Record record) {
+  private static boolean hasPassed(BeginRequest request, Record record) {
     long ageMs = millisecondsOf(record.getUpdatedAt()) - millisecondsOf(record.getCreatedAt());
     return request.getRetryWindowMs() > 0 && ageMs > request.getRetryWindowMs();
   }

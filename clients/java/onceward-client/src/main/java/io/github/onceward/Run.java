@@ -193,37 +193,23 @@ final class Run {
 
   /** Sends Begin, and again after it has freed a key that was held needlessly. */
   private BeginResponse begin(BeginRequest request) {
-    BeginResponse response = beginWithinRetryWindow(request);
+    BeginResponse response = beginAndWait(request);
     if (response.getOwnAttempt()) {
       // An earlier try of this Begin started an attempt, whose lease lapsed during an outage.
       calls.release(request.getAddress(), response).join();
       BeginRequest renewed = request.toBuilder().setAttemptId(Settings.newAttemptId()).build();
-      response = beginWithinRetryWindow(renewed);
+      response = beginAndWait(renewed);
     }
     boolean isUnresolved = response.getOutcome() == BeginResponse.Outcome.UNRESOLVED;
-    // `ask` needs the held attempt's token, which the oldest sidecars do not return.
-    if (isUnresolved && settings.question != null && response.getRecord().getFencingToken() != 0) {
+    if (isUnresolved && settings.question != null) {
       new Settlement(calls, settings, traceparent).settle(request, response.getRecord(), type);
-      return beginWithinRetryWindow(request);
+      return beginAndWait(request);
     }
     return response;
   }
 
-  /**
-   * Calls Begin, and enforces the retry window against a sidecar before 0.4.0, which ignores that
-   * field. It releases a late attempt, and begins again with no attempts left, which dead-letters
-   * the record.
-   */
-  private BeginResponse beginWithinRetryWindow(BeginRequest request) {
-    BeginResponse response = new Begin(calls, request, traceparent).ask(settings.wait);
-    int number = response.getAttempt().getNumber();
-    if (number <= 1 || !RetryWindow.hasPassed(request, response.getRecord())) {
-      return response;
-    }
-    calls.release(request.getAddress(), response).join();
-    // With the same id, this Begin would resume the attempt if the Release has not arrived yet.
-    BeginRequest.Builder last = request.toBuilder().setAttemptId(Settings.newAttemptId());
-    return beginWithinRetryWindow(last.setMaxAttempts(number - 1).build());
+  private BeginResponse beginAndWait(BeginRequest request) {
+    return new Begin(calls, request, traceparent).ask(settings.wait);
   }
 
   private void warnOfLateRetries(BeginRequest request) {

@@ -32,6 +32,8 @@ import java.util.concurrent.TimeUnit;
 
 /** Decides as a sidecar does, one call at a time. */
 final class Records {
+  private static final String CLIENT_VERSION = "0.12.0";
+
   private static final long LEASE_MS = 30_000;
   private static final long RESULT_MS = TimeUnit.DAYS.toMillis(1);
   private static final long TOMBSTONE_MS = TimeUnit.DAYS.toMillis(7);
@@ -297,7 +299,7 @@ final class Records {
   }
 
   private static BeginResponse.Builder answer(BeginResponse.Outcome outcome) {
-    return BeginResponse.newBuilder().setOutcome(outcome);
+    return BeginResponse.newBuilder().setOutcome(outcome).setSidecarVersion(CLIENT_VERSION);
   }
 
   synchronized CompleteResponse complete(CompleteRequest request) {

@@ -44,6 +44,7 @@ class ClosingTest {
             answer.setBegin(
                 BeginResponse.newBuilder()
                     .setOutcome(BeginResponse.Outcome.STARTED)
+                    .setSidecarVersion("99.0.0")
                     .setAttempt(Attempt.newBuilder().setFencingToken(7).setLeaseMs(30_000)));
           } else {
             Duration later = Duration.newBuilder().setSeconds(20).build();
