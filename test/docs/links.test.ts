@@ -75,7 +75,7 @@ describe("the manual", () => {
     expect(named.filter(({ target }) => !exists(target))).toEqual([]);
   });
 
-  it("keeps every anchor that a release prints, even if the code no longer names it", () => {
+  it("keeps every anchor that the latest release prints, even if the code no longer names it", () => {
     const released = sources("test/docs/released-anchors.txt").flatMap(({ text }) => text.match(/^\w.*/gm) ?? []);
     expect(released.length).toBeGreaterThan(50);
     expect(released.filter((target) => !isThere("docs/README.md", target))).toEqual([]);
@@ -98,8 +98,7 @@ describe("the manual", () => {
   it("lists every page in its index", () => {
     const linked = sources("docs/README.md").flatMap(({ text }) => linksOf(text).map((link) => join("docs", link)));
     const pages = sources("docs/*.md", "docs/reference/*.md").map(({ path }) => path);
-    // operating.md only redirects a released link.
-    expect(pages.filter((path) => !linked.includes(path)).toSorted()).toEqual(["docs/README.md", "docs/operating.md"]);
+    expect(pages.filter((path) => !linked.includes(path)).toSorted()).toEqual(["docs/README.md"]);
   });
 });
 
