@@ -1,5 +1,6 @@
 /** The time that an export covers. Only for that time does a missing row mean that nothing happened. */
-import { exactUtcText, utcText } from "../base/clock.ts";
+import { exactUtcText } from "../base/clock.ts";
+import { parseTimestamp } from "../base/timestamp.ts";
 import type { Seen } from "./bulk.ts";
 
 /** Allows for clocks that differ, and for a request that reached the provider after its attempt's lease had ended. */
@@ -10,8 +11,6 @@ export interface Period {
   readonly from: number;
   readonly to: number;
 }
-
-const TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(Z|UTC|[+-]\d\d:?\d\d)$/i;
 
 /** Reads `FROM..TO`. @returns the period, or what is wrong with the text */
 export function parsePeriod(text: string, now: number): Period | string {
@@ -26,10 +25,8 @@ export function parsePeriod(text: string, now: number): Period | string {
 }
 
 function parseTime(text: string): number | undefined {
-  const [, day, time, zone] = TIME.exec(text.trim()) ?? [];
-  const at = Date.parse(`${day}T${time}${zone?.replace(/^(utc|z)$/i, "Z").replace(/(\d\d)(\d\d)$/, "$1:$2")}`);
-  // Date.parse reads 30 February as a day in March.
-  return Number.isNaN(at) || !utcText(Date.parse(`${day}`) / 1000).startsWith(`${day}`) ? undefined : at;
+  const time = parseTimestamp(text.trim());
+  return time?.hasZone ? time.ms : undefined;
 }
 
 /** The exact period, as `parsePeriod` reads it. A command with a wider period could release more records. */
