@@ -46,10 +46,13 @@ describe("the TypeScript client", () => {
   it.each([
     ["a newline", `${TOKENS.caller}\n`],
     ["a byte order mark and CRLF", `\ufeff${TOKENS.caller}\r\n`],
-    ["UTF-16", Buffer.from(`\ufeff${TOKENS.caller}\r\n`, "utf16le")],
-    ["big-endian UTF-16", Buffer.from(`\ufeff${TOKENS.caller}\r\n`, "utf16le").swap16()],
   ])("reads a token file with %s", async (_name, content) => {
     expect(await nameOf({ tokenFile: sidecar.files.write("token", content) })).toBe("caller");
+  });
+
+  it.each(["\ufeff", ""])("rejects a token file in UTF-16 that starts with %j", (mark) => {
+    const tokenFile = sidecar.files.write("utf-16", Buffer.from(`${mark}${TOKENS.caller}\r\n`, "utf16le"));
+    expect(() => open({ tokenFile })).toThrow("tokenFile names a file that is UTF-16 or binary: save it as UTF-8 text");
   });
 
   it("keeps its token while the file is empty", async () => {

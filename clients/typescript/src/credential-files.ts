@@ -14,7 +14,7 @@ const READ_ERRORS: Readonly<Record<string, string>> = {
 /** The contents of the TLS files; undefined for one that is not set. */
 export type TlsTexts = { readonly [Name in keyof TlsFiles]: string | undefined };
 
-/** The text of a UTF-8 or UTF-16 file. The path is not quoted, because it may be a secret set by mistake. */
+/** The text of a UTF-8 file. The path is not quoted, because it may be a secret set by mistake. */
 export function readText(file: Sourced): string {
   let bytes: Buffer;
   try {
@@ -23,9 +23,8 @@ export function readText(file: Sourced): string {
     const { code = "" } = error as NodeJS.ErrnoException;
     throw invalid(file, `names a file that ${READ_ERRORS[code] ?? `cannot be read (${code})`}`);
   }
-  const [first, second] = bytes;
-  const encoding = first === 0xff || second === 0 ? "utf-16le" : first === 0xfe || first === 0 ? "utf-16be" : "utf-8";
-  return new TextDecoder(encoding).decode(bytes);
+  if (bytes.includes(0)) throw invalid(file, "names a file that is UTF-16 or binary: save it as UTF-8 text");
+  return new TextDecoder().decode(bytes);
 }
 
 /** The value of the `authorization` header for a token. */

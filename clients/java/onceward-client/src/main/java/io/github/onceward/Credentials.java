@@ -81,7 +81,7 @@ final class Credentials {
     return token;
   }
 
-  /** Reads UTF-8, or UTF-16 with a byte order mark as PowerShell writes it. */
+  /** Reads a UTF-8 file. */
   static String read(String name, Path file) {
     // The value is not quoted, because it may be the secret itself instead of its path.
     if (file.toString().matches("(?s)ow_[\\w-]{43}\\s*|.*-----BEGIN .*")) {
@@ -97,8 +97,11 @@ final class Credentials {
     if (bytes.length > FILE_BYTES_MAX) {
       throw new OncewardException("the " + name + " " + file + " is larger than 4 MiB", null);
     }
-    int mark = bytes.length < 2 ? 0 : (bytes[0] & 0xff) << 8 | bytes[1] & 0xff;
-    boolean isUtf16 = mark == 0xfffe || mark == 0xfeff;
-    return new String(bytes, isUtf16 ? StandardCharsets.UTF_16 : StandardCharsets.UTF_8);
+    String text = new String(bytes, StandardCharsets.UTF_8);
+    if (text.indexOf(0) >= 0) {
+      throw new OncewardException(
+          "the " + name + " " + file + " is UTF-16 or binary: save it as UTF-8 text", null);
+    }
+    return text;
   }
 }

@@ -83,10 +83,7 @@ class AccessTest extends ClientTestBase {
   void aTokenFileMayHaveAByteOrderMarkAndAnyLineEnding() throws Exception {
     String token = token("caller");
     for (byte[] content :
-        List.of(
-            (token + "\n").getBytes(UTF_8),
-            ("\uFEFF" + token + "\r\n").getBytes(UTF_8),
-            ("\uFEFF" + token + "\r\n").getBytes(UTF_16LE))) {
+        List.of((token + "\n").getBytes(UTF_8), ("\uFEFF" + token + "\r\n").getBytes(UTF_8))) {
       expectPaid(builder().tokenFile(Files.write(folder.resolve("token"), content)));
     }
   }
@@ -194,6 +191,8 @@ class AccessTest extends ClientTestBase {
     expectInvalid("is empty", builder().tokenFile(Files.writeString(token, "\n")));
     expectInvalid(
         "one line", builder().tokenFile(Files.writeString(token, token("caller") + "\nx")));
+    byte[] utf16 = ("\uFEFF" + token("caller")).getBytes(UTF_16LE);
+    expectInvalid("save it as UTF-8", builder().tokenFile(Files.write(token, utf16)));
     expectInvalid("as a path", builder().tokenFile(Path.of(token("caller"))));
     expectInvalid("not both", builder().token(token("caller")).tokenFile(file("token")));
     expectInvalid("BEGIN CERTIFICATE", builder().ca(file("client.key")));
