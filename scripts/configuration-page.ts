@@ -81,11 +81,13 @@ names are lowercase and have no prefix: \`ONCEWARD_LEASE_TOTAL\` is \`lease_tota
 If the configuration is invalid, onceward prints every problem with its fix, one per line, and exits with status 78.
 
 * Durations need a unit (\`ms\`, \`s\`, \`m\`, \`h\`, \`d\`), and so do sizes (\`B\`, \`KiB\`, \`MiB\`). Other
-  unambiguous spellings are accepted too: \`1h30m\`, \`0.5m\`, \`30 sec\`, \`64Ki\`.
+  unambiguous spellings are accepted too: \`1h30m\`, \`0.5m\`, \`30 sec\`, \`64Ki\`. A comma in a number is rejected,
+  and so is \`1.5M\`, which may mean minutes or months.
 * Spaces and quotes around a value are ignored, and keywords are case-insensitive.
 * An empty variable counts as unset. For a setting without a default (–), it clears the value from the file. An empty
   \`ONCEWARD_STORE\` is rejected unless the file sets a store.
-* The file can be UTF-8 or UTF-16. A comma-separated value can be written as a YAML list, and the shards of \`store\` as
+* The file can be UTF-8, or UTF-16 with a byte order mark.
+* A comma-separated value can be written as a YAML list, and the shards of \`store\` as
   a mapping from names to URLs.
 
 ${settingsTable()}
@@ -150,7 +152,7 @@ ${fieldsTable(routeFields())}
 
 \`json:\` points to a string or an integer. \`form:\` names a field of a urlencoded form; multipart forms are not
 searched. The body may have a byte order mark, or gzip, deflate, Brotli or Zstandard compression. It is forwarded
-unchanged.
+unchanged. JSON in UTF-16 without a byte order mark is rejected with 400.
 
 ### Presets
 

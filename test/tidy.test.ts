@@ -66,6 +66,8 @@ const PACKAGE_FOLDERS: readonly (readonly [name: RegExp, folders: readonly strin
   [/^classic-level$/, ["src/store/embedded/"]],
   [/^pino$/, ["src/telemetry/"]],
   [/^@opentelemetry\//, ["src/telemetry/"]],
+  [/^@exodus\/bytes\//, ["src/base/file-text.ts", "src/proxy/http/"]],
+  [/^(jsonc-parser|leven)$/, ["src/base/"]],
   [/^canonicalize$/, ["src/domain/"]],
   [/^(commander|picocolors)$/, ["src/cli/"]],
   [/^clients\//, ["src/cli/", "src/demo/"]],

@@ -75,6 +75,16 @@ const grpcExporterAsCommonJs: Plugin = {
   },
 };
 
+/** The main file of this package passes `require` around as a value, which a bundler cannot follow. */
+const jsoncParserAsModule: Plugin = {
+  name: "jsonc-parser-as-module",
+  setup({ onResolve, resolve }) {
+    onResolve({ filter: /^jsonc-parser$/ }, ({ kind, resolveDir }) =>
+      resolve("jsonc-parser/lib/esm/main.js", { kind, resolveDir }),
+    );
+  },
+};
+
 /** The sidecar is bundled apart from the commands. Sharing files with them would split it into dozens more. */
 export const SIDECAR = join(ROOT, "src/app/serve.ts");
 
@@ -103,11 +113,7 @@ const oneCore: Plugin = {
   },
 };
 
-export const COMMAND_PLUGINS: readonly Plugin[] = [
-  sidecarApart,
-  placed,
-  required,
-  databaseBeside,
-  grpcExporterAsCommonJs,
-];
-export const SIDECAR_PLUGINS: readonly Plugin[] = [oneCore, placed, required, databaseBeside, grpcExporterAsCommonJs];
+const SHARED_PLUGINS = [placed, required, databaseBeside, grpcExporterAsCommonJs, jsoncParserAsModule];
+
+export const COMMAND_PLUGINS: readonly Plugin[] = [sidecarApart, ...SHARED_PLUGINS];
+export const SIDECAR_PLUGINS: readonly Plugin[] = [oneCore, ...SHARED_PLUGINS];

@@ -1,25 +1,44 @@
-/** Decodes text files as editors save them, and explains why a file cannot be read. */
+/** Decodes text files as editors save them, and explains why a file cannot be read. It also runs in the console. */
+import { getBOMEncoding, legacyHookDecode } from "@exodus/bytes/encoding-lite.js";
+
+/** Two characters of UTF-16. */
+const START_BYTES = 4;
+
+/** A file's bytes are not text. The message gives the cause and the fix. */
+export class NotTextError extends Error {
+  override readonly name = "NotTextError";
+}
 
 /**
- * The text of a file without its byte order mark: UTF-8, or UTF-16 as Windows saves "Unicode". Undefined if it is
- * neither.
+ * Decodes UTF-8, or the encoding that a byte order mark names. Invalid bytes become U+FFFD, so a comment may be in any
+ * encoding.
+ * @throws {NotTextError}
  */
-export function decodeText(bytes: Uint8Array): string | undefined {
+export function decodeText(bytes: Uint8Array): string {
+  return withoutNul(legacyHookDecode(bytes));
+}
+
+/** Like {@link decodeText}, but rejects invalid bytes, for content in which every character counts. */
+export function decodeExactText(bytes: Uint8Array): string {
+  const decoder = new TextDecoder(getBOMEncoding(bytes) ?? "utf-8", { fatal: true });
   try {
-    // With `fatal`, invalid bytes throw and are not replaced.
-    return new TextDecoder(encodingOf(bytes), { fatal: true }).decode(bytes);
-  } catch {
-    return undefined;
+    return withoutNul(decoder.decode(bytes));
+  } catch (error) {
+    throw error instanceof NotTextError ? error : new NotTextError("it is not UTF-8 text: save it as UTF-8");
   }
 }
 
-/** Recognizes the encoding by the byte order mark, or else by a zero byte beside the first letter. */
-export function encodingOf([first, second]: Uint8Array): string {
-  if (first === 0xff && second === 0xfe) return "utf-16le";
-  if (first === 0xfe && second === 0xff) return "utf-16be";
-  if (first === undefined || second === undefined) return "utf-8";
-  if (first > 0 && second === 0) return "utf-16le";
-  return first === 0 && second > 0 ? "utf-16be" : "utf-8";
+/** A decoder like {@link decodeText}'s, for a file that is read in pieces. @throws {NotTextError} */
+export function streamDecoder(start: Uint8Array): InstanceType<typeof TextDecoder> {
+  // Only the first characters are checked: a later NUL may be part of a cell, or the damaged end of a log.
+  decodeText(start.subarray(0, START_BYTES));
+  return new TextDecoder(getBOMEncoding(start) ?? "utf-8");
+}
+
+/** UTF-16 without a byte order mark can be valid UTF-8, with a NUL beside each letter. */
+function withoutNul(text: string): string {
+  if (!text.includes("\0")) return text;
+  throw new NotTextError("it is binary, or UTF-16 without a byte order mark: save it as UTF-8 text");
 }
 
 const READ_ERRORS: Readonly<Record<string, string>> = {
@@ -35,6 +54,7 @@ const READ_ERRORS: Readonly<Record<string, string>> = {
 
 /** Explains in words why a file could not be read. */
 export function readErrorReason(error: unknown): string {
+  if (error instanceof NotTextError) return error.message;
   const code = error instanceof Error && "code" in error ? String(error.code) : "";
   return READ_ERRORS[code] ?? `system error ${code === "" ? String(error) : code}`;
 }

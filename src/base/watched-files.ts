@@ -90,8 +90,7 @@ export class WatchedFiles<T> {
 function readAll(paths: Options<unknown>["paths"]): string[] {
   return Object.entries(paths).map(([variable, path]) => {
     try {
-      const bytes = readFileSync(path);
-      return decodeText(bytes) ?? bytes.toString();
+      return decodeText(readFileSync(path));
     } catch (cause) {
       throw new Error(`${variable}: cannot read ${path}: ${readErrorReason(cause)}`, { cause });
     }

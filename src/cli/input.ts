@@ -2,7 +2,7 @@
 import { createReadStream } from "node:fs";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import type { RpcRequest } from "../../clients/typescript/src/index.ts";
-import { decodeText, readErrorReason } from "../base/file-text.ts";
+import { decodeExactText, readErrorReason } from "../base/file-text.ts";
 import { jsonMistake } from "../base/json-mistake.ts";
 import { MESSAGE_BYTES_MAX } from "../base/limits.ts";
 import { usageError } from "./exit.ts";
@@ -28,11 +28,24 @@ export async function readInput(path: string): Promise<Buffer> {
   return Buffer.concat(chunks);
 }
 
-/** Reads input that has to be JSON, however an editor saved it. */
+/** Reads input that has to be text, in UTF-8 or with a byte order mark. */
+export async function readText(path: string): Promise<string> {
+  const bytes = await readInput(path);
+  try {
+    return decodeExactText(bytes);
+  } catch (error) {
+    throw usageError(`cannot read ${nameOf(path)}: ${readErrorReason(error)}`, error);
+  }
+}
+
+function nameOf(path: string): string {
+  return path === STDIN ? "stdin" : printable(path);
+}
+
+/** Reads input that has to be JSON. */
 export async function readJson(path: string): Promise<string> {
-  const text = decodeText(await readInput(path));
-  const name = path === STDIN ? "stdin" : printable(path);
-  if (text === undefined) throw usageError(`${name} is not UTF-8 text: save it as UTF-8`);
+  const text = await readText(path);
+  const name = nameOf(path);
   if (text.trim() === "") throw usageError(`${name} is empty: JSON was expected`);
   const mistake = jsonMistake(text);
   if (mistake !== undefined) throw usageError(`${name} is not valid JSON: ${mistake}`);

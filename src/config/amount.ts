@@ -8,12 +8,12 @@ export interface Units {
 }
 
 /**
- * All numbers that a text may mean. There is mostly one, and none if it is no number. There are two if a point or comma
+ * All numbers that a text may mean. There is mostly one, and none if it is no number. There are two if a point
  * stands before three digits, which may separate thousands or decimals.
  */
 export function possibleNumbers(text: string): readonly number[] {
   const ungrouped = text.replace(/(?<=\d)[ '’_](?=\d{3}(?!\d))/g, "");
-  const [, whole, fraction] = /^\+?(\d{1,15})(?:[.,](\d{1,9}))?$/.exec(ungrouped) ?? [];
+  const [, whole, fraction] = /^\+?(\d{1,15})(?:\.(\d{1,9}))?$/.exec(ungrouped) ?? [];
   if (whole === undefined) return [];
   if (fraction === undefined) return [Number(whole)];
   const decimal = Number(`${whole}.${fraction}`);
@@ -25,7 +25,7 @@ export function possibleNumbers(text: string): readonly number[] {
  * Matches a number and its unit. Several of them are added, the largest unit first; in another order the text is a list
  * or a mistake.
  */
-const PART = /(\d(?:[\d.,'’_ ]*\d)?) *([a-z]+)(?: *, *| +and +| *)/giy;
+const PART = /(\d(?:[\d.'’_ ]*\d)?) *([a-z]+)(?: +and +| *)/giy;
 
 /** All amounts that a text may mean, in the smallest unit; none if it cannot be read. */
 export function possibleAmounts(text: string, units: Units): readonly number[] {

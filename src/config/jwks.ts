@@ -64,13 +64,12 @@ function isShortRsa({ key }: VerificationKey): boolean {
 
 function readEntries(path: string): readonly KeyEntry[] | string {
   if (/^https?:\/\//i.test(path)) return "must be a file, not a URL: download the keys and set the file's path";
-  let bytes: Buffer;
+  let text: string;
   try {
-    bytes = readFileSync(path);
+    text = decodeText(readFileSync(path));
   } catch (error) {
     return `cannot read ${path}: ${readErrorReason(error)}`;
   }
-  const text = decodeText(bytes) ?? bytes.toString();
   return parseEntries(text) ?? `${path} is not a key file: ${whyUnreadable(text)}`;
 }
 

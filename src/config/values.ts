@@ -66,9 +66,9 @@ function boundedSchema<T>(bounds: Bounds, parse: (text: string) => T): z.ZodType
 export function duration(bounds: Bounds): z.ZodType<DurationMs> {
   return boundedSchema(bounds, (text) => {
     // M may mean minutes or months.
-    const [, months] = /^(\d+) ?M$/.exec(text) ?? [];
+    const [months] = text.endsWith("M") ? possibleNumbers(text.slice(0, -1).trimEnd()) : [];
     if (months !== undefined && bounds.max > DAY) {
-      throw new Error(`${text} is ambiguous: write ${months}m for minutes, or ${Number(months) * 30}d for months`);
+      throw new Error(`${text} is ambiguous: write ${months}m for minutes, or ${Math.round(months * 30)}d for months`);
     }
     if (months !== undefined) throw new Error(`${text}: write ${months}m`);
     const [, clock] = /^(\d{1,3}:[0-5]\d)$/.exec(text) ?? [];
@@ -114,6 +114,7 @@ interface Amount {
 function parseAmount({ min, max }: Bounds, { text, units, guesses, example }: Amount): number {
   const show = (amount: number) => showAmount(amount, units);
   const isAllowed = (amount: number) => amount >= min && amount <= max;
+  rejectComma(text);
   const readings = text === "0" ? [0] : possibleAmounts(text, units);
   const [value] = readings;
   if (readings.length > 1) throw new Error(`${text} is ambiguous: write ${readings.map(show).join(" or ")}`);
@@ -129,8 +130,15 @@ function parseAmount({ min, max }: Bounds, { text, units, guesses, example }: Am
   return value;
 }
 
+/** A comma may separate decimals, thousands or the items of a list. */
+function rejectComma(text: string): void {
+  if (!text.includes(",")) return;
+  throw new Error("must not have a comma, which is ambiguous: write 1.5 for a fraction, and 1500 for thousands");
+}
+
 export function integer({ min, max }: Bounds): z.ZodType<number> {
   return boundedSchema({ min, max }, (text) => {
+    rejectComma(text);
     // YAML and programs may write numbers as 1e3, 1e+06 or 0x10.
     const readings = /^(\d+e\+?\d+|0[xo][\da-f]+)$/i.test(text) ? [Number(text)] : possibleNumbers(text);
     const whole = readings.filter((reading) => Number.isInteger(reading));

@@ -81,8 +81,7 @@ export function readSecretText(
 
 function readSecretFile(path: string): string {
   try {
-    const bytes = readFileSync(path);
-    return decodeText(bytes) ?? bytes.toString();
+    return decodeText(readFileSync(path));
   } catch (error) {
     throw new Error(`cannot read file:${showSecretPath(path)}: ${readErrorReason(error)}`);
   }

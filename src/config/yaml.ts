@@ -1,5 +1,5 @@
 /**
- * Reads YAML as people save it, and explains mistakes in plain words. It is loaded only if there is a settings file.
+ * Reads YAML, and explains mistakes in plain words. It is loaded only if there is a settings file.
  */
 import { type ErrorCode, isScalar, parseDocument, visit } from "yaml";
 
@@ -16,20 +16,26 @@ const MISTAKES: Partial<Readonly<Record<ErrorCode, string>>> = {
 const OTHER_MISTAKE = "has inconsistent indentation, or lacks a quote, a bracket or a colon";
 
 /**
- * Matches the space before a name, and between its colon and the value. Web pages, chats and shells may leave other
- * characters there.
+ * A line with a Markdown fence, or with a no-break or similar space before its name or value. Chats and web pages leave
+ * these, and YAML would read such a space as part of the name or value.
  */
-const LEAD = /^[^\S\n]*(?:- +)?(?:[\w-]+[^\S\n]*:[^\S\n]+)?/gm;
-const FENCED = /^\s*```[^\n]*\n([\s\S]*?)\n[^\S\n]*```\s*$/;
+const PASTED = /^```|^[ \t]*(?:- +)?(?:[\w-]+[ \t]*:[ \t]*|[\w-]+(?=\s+:))?[^\S \t]/;
 
 /**
  * Reads the content of a settings file; undefined or null if it is empty.
  * @throws {Error} that names the wrong line but quotes nothing, because it may contain a password.
  */
-export function parseYaml(given: string): unknown {
-  const lines = given.replace(/\r\n?/g, "\n");
-  const text = (FENCED.exec(lines)?.[1] ?? lines).replace(LEAD, replaceWithSpaces);
-  const document = parseDocument(text);
+export function parseYaml(text: string): unknown {
+  // The library does not take a lone CR for a line end, so a first comment would hide the whole file.
+  const lines = text.split(/\r\n?|\n/);
+  const pasted = lines.findIndex((line) => PASTED.test(line));
+  if (pasted >= 0) {
+    const mistake = lines[pasted]?.startsWith("`")
+      ? "is a Markdown fence: remove the lines with ```"
+      : "has a no-break space or an invisible character: replace it with a plain space";
+    throw new Error(`line ${pasted + 1} ${mistake}`);
+  }
+  const document = parseDocument(lines.join("\n"));
   const [error] = document.errors;
   if (error !== undefined)
     throw new Error(`line ${error.linePos?.[0].line ?? 1} ${MISTAKES[error.code] ?? OTHER_MISTAKE}`);
@@ -46,8 +52,4 @@ export function parseYaml(given: string): unknown {
     },
   });
   return document.toJS();
-}
-
-function replaceWithSpaces(lead: string): string {
-  return lead.replaceAll("\ufeff", "").replace(/[^\S\t]/g, " ");
 }

@@ -1,6 +1,6 @@
 /** Reads a CSV file as a spreadsheet or a provider saves it, one piece at a time. It also runs in the console. */
 import Papa from "papaparse";
-import { encodingOf } from "../base/file-text.ts";
+import { NotTextError, streamDecoder } from "../base/file-text.ts";
 import { nearest } from "../base/nearest.ts";
 
 /** A file that cannot be used. The message names the cause and the fix, and may quote the file. */
@@ -20,6 +20,8 @@ export interface CsvRow {
 const DELIMITERS = ["\t", ",", ";", "|"];
 /** How far down the header may be. */
 const TITLE_LINES_MAX = 100;
+/** An amount, a date or an id, or several cells that were split at the wrong separator. */
+const LIKE_DATA = /^\W*\d|\d\d|[;\t]/;
 const HEAD_CHARACTERS = 64 * 1024;
 const ROW_CHARACTERS_MAX = 1024 * 1024;
 const COLUMNS_SHOWN_MAX = 30;
@@ -30,12 +32,21 @@ const OTHER_FORMATS: readonly (readonly [start: readonly number[], what: string]
   [[0x25, 0x50, 0x44, 0x46], "a PDF: export it as CSV"],
 ];
 
+export interface ReadOptions {
+  /** A column that the header has. */
+  readonly column?: string | undefined;
+  /** Receives the lines above the header, before the first row. */
+  readonly onTitle?: ((lines: readonly string[]) => void) | undefined;
+}
+
 /**
- * Yields the rows in batches, starting with the header: the widest of the first rows that has the column `column`, if
- * that is given. Title rows above it and empty rows are skipped.
+ * Yields the rows in batches, starting with the header. Title rows above it and empty rows are skipped.
  * @throws {CsvError}
  */
-export async function* readCsv(bytes: AsyncIterable<Uint8Array>, column?: string): AsyncGenerator<CsvRow[]> {
+export async function* readCsv(
+  bytes: AsyncIterable<Uint8Array>,
+  { column, onTitle }: ReadOptions = {},
+): AsyncGenerator<CsvRow[]> {
   let pending = "";
   let layout: Layout | undefined;
   for await (const { text, isLast } of decoded(bytes)) {
@@ -44,6 +55,7 @@ export async function* readCsv(bytes: AsyncIterable<Uint8Array>, column?: string
       if (pending.length < HEAD_CHARACTERS && !isLast) continue;
       const lines = pending.split("\n");
       layout = findHeader(lines.slice(0, TITLE_LINES_MAX), column);
+      onTitle?.(lines.slice(0, layout.rowsBefore));
       pending = lines.slice(layout.rowsBefore).join("\n");
     }
     const { rows, rest } = parseRows(pending, layout, isLast);
@@ -97,7 +109,11 @@ async function* decoded(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<{ text
 function decoderFor(start: Uint8Array) {
   const other = OTHER_FORMATS.find(([magic]) => magic.every((byte, index) => start[index] === byte));
   if (other !== undefined) throw new CsvError(`the file is ${other[1]}`);
-  return new TextDecoder(encodingOf(start));
+  try {
+    return streamDecoder(start);
+  } catch (error) {
+    throw error instanceof NotTextError ? new CsvError(error.message, { cause: error }) : error;
+  }
 }
 
 interface Layout {
@@ -106,14 +122,18 @@ interface Layout {
   rowsBefore: number;
 }
 
-/** A title may mention the column too, so the header is the widest line that has it. */
+/**
+ * Finds the header and its separator: the line with the most column names, among those that have `column`. A title may
+ * mention the column too, and a data row may have more cells than the header.
+ */
 function findHeader(lines: readonly string[], column: string | undefined): Layout {
   const readings = lines.flatMap((line, rowsBefore) =>
     DELIMITERS.map((delimiter) => {
       const cells = Papa.parse<string[]>(line, { delimiter, newline: "\n" }).data[0] ?? [];
       const names = cells.filter((cell) => cell.trim() !== "");
-      // Empty cells count a little, so that "id;;" is read with semicolons.
-      return { delimiter, rowsBefore, names, width: names.length + 1 - 1 / (cells.length + 1) };
+      const values = names.filter((name) => LIKE_DATA.test(name)).length;
+      // Values count half. Empty cells count a little, so that "id;;" is read with semicolons.
+      return { delimiter, rowsBefore, names, width: names.length - values / 2 - 0.5 / (cells.length + 1) };
     }),
   );
   readings.sort((a, b) => b.width - a.width);

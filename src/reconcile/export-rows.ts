@@ -1,8 +1,9 @@
 /** Reads the key, the result and the meaning of each row of one file. */
+
+import stripAnsi from "strip-ansi";
 import { CsvError, type CsvRow, columnIndex } from "../csv/read.ts";
 import { type Conditions, foldedValue, type Meaning, type NamedValues, rowMeaning } from "./conditions.ts";
 import { isAlwaysStatus, isNoStatus, isPlainSuccess, roleOf } from "./status-columns.ts";
-import { withoutCodes } from "./terminal-codes.ts";
 
 export interface Columns extends Conditions {
   readonly keyColumn: string;
@@ -83,13 +84,14 @@ export class ExportRows {
     }
     const cellAt = (index: number) => {
       const cell = cells[index] ?? "";
-      if (!cell.includes("\ufffd")) return cell;
+      // A part in UTF-16 that was appended to the file has a NUL beside each letter.
+      if (!cell.includes("\ufffd") && !cell.includes("\0")) return cell;
       throw new CsvError(`row ${number}, column "${header[index]}" is not UTF-8 text: save the file as CSV UTF-8`);
     };
     return {
       cells,
       key: cellAt(keyIndex),
-      result: this.#result === undefined ? "" : withoutCodes(cellAt(this.#result)),
+      result: this.#result === undefined ? "" : stripAnsi(cellAt(this.#result)),
       meaning: this.#meaningOf(this.namedIndexes.map((index) => foldedValue(cellAt(index)))),
       isCutOff: !isTerminated && cells.length < header.length,
     };

@@ -1,8 +1,12 @@
 /** Reads the files of an export, one after the other. */
 import { sha256 } from "@noble/hashes/sha2.js";
 import { bytesToHex } from "@noble/hashes/utils.js";
-import { CsvError, type CsvRow, readCsv } from "../csv/read.ts";
-import { hasCodes, rejoined, withoutCodes } from "./terminal-codes.ts";
+import stripAnsi from "strip-ansi";
+import { CsvError, type CsvRow, type ReadOptions, readCsv } from "../csv/read.ts";
+
+const ESC = "\x1b";
+/** The start of anything but a whole color, or what `grep` and `tput` send with one. */
+const OTHER_CODE = new RegExp(String.raw`${ESC}(?!\[[\d:;]*[mK]|\(B)`);
 
 export interface ExportFile {
   readonly name: string;
@@ -13,13 +17,12 @@ export interface ExportFile {
 
 /**
  * Passes the header to `open`, and each further row to the function that `open` returns.
- * @param column a column of the header; without one, the header is the widest of the first rows
  * @returns the SHA-256 of the file
  * @throws {CsvError} which names the file
  */
 export async function readFile(
   file: ExportFile,
-  column: string | undefined,
+  options: ReadOptions,
   open: (header: readonly string[]) => (row: CsvRow) => void,
 ): Promise<string> {
   const digest = sha256.create();
@@ -31,16 +34,26 @@ export async function readFile(
   }
   let add: ((row: CsvRow) => void) | undefined;
   try {
-    for await (const rows of readCsv(hashed(), column)) {
+    for await (const rows of readCsv(hashed(), options)) {
       for (const row of rows) {
-        if (add === undefined) add = open(rejoined(row.cells).map(withoutCodes).map(detached));
-        else add(hasCodes(row.cells) ? { ...row, cells: rejoined(row.cells) } : row);
+        rejectOtherCodes(row);
+        if (add === undefined) add = open(row.cells.map((cell) => detached(stripAnsi(cell))));
+        else add(row);
       }
     }
   } catch (error) {
     throw error instanceof CsvError ? new CsvError(`${file.name}: ${error.message}`, { cause: error }) : error;
   }
   return bytesToHex(digest.digest());
+}
+
+/**
+ * Only whole colors can be removed without changing a key. A separator splits `ESC[01;31m`, a cursor movement stands
+ * for a space, and a link has text of its own.
+ */
+function rejectOtherCodes({ number, cells }: CsvRow): void {
+  if (!cells.some((cell) => cell.includes(ESC) && OTHER_CODE.test(cell))) return;
+  throw new CsvError(`row ${number} has terminal escape codes: save the file without them, as with --color=never`);
 }
 
 /** Copies a cell. The cell itself is a slice that would keep its whole piece of the file in memory. */

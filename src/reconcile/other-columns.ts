@@ -1,4 +1,6 @@
 /** Finds keys outside the key column, which may be the wrong one for all rows or for those of one sales channel. */
+
+import stripAnsi from "strip-ansi";
 import { foldedName } from "../csv/read.ts";
 import type { Doubt, Subject } from "./changed-keys.ts";
 import { foldedValue, meaningOfValue, type NamedValues } from "./conditions.ts";
@@ -8,7 +10,6 @@ import { type KeyIndex, type KeyOptions, optionsToMatch } from "./record-keys.ts
 import type { Similarity, SimilarKeys } from "./similar-keys.ts";
 import { unwrapped, withoutNumberFormat } from "./spreadsheet.ts";
 import { isAmountName, isId } from "./status-columns.ts";
-import { withoutCodes } from "./terminal-codes.ts";
 
 /** Most cells of a column that are remembered because they resemble several keys. */
 const SEARCHED_MAX = 1000;
@@ -104,7 +105,7 @@ export class OtherColumns {
   }
 
   #addCell(cell: string, column: Column, row: SearchedRow): void {
-    const text = unwrapped(withoutCodes(cell));
+    const text = unwrapped(stripAnsi(cell));
     // Japanese and Chinese exports may have full-width digits.
     const plain = /[\uff00-\uffef]/.test(text) ? text.normalize("NFKC") : text;
     const isMoney = MONEY.test(plain);

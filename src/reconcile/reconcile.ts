@@ -2,7 +2,7 @@
 import { utcText } from "../base/clock.ts";
 import { CsvError, type CsvRow, foldedName } from "../csv/read.ts";
 import type { Seen } from "./bulk.ts";
-import { ChangedKeys, type KeyHint, similarKeysOf } from "./changed-keys.ts";
+import { ChangedKeys, type Doubt, type KeyHint, type Subject, similarKeysOf } from "./changed-keys.ts";
 import { foldedValue, type NamedValues, namedValues } from "./conditions.ts";
 import { digitsLost, Evidence, type Place, type RetryOptions } from "./evidence.ts";
 import { type Cell, type Columns, type ExportRow, ExportRows } from "./export-rows.ts";
@@ -14,6 +14,7 @@ import { formsOf, KeyIndex, type KeyOptions } from "./record-keys.ts";
 import { type RepeatedKey, RepeatedKeys } from "./repeated-keys.ts";
 import { isErrorValue, isScientific } from "./spreadsheet.ts";
 import { isPlainSuccess, type Role, roleOf, roleOfValues } from "./status-columns.ts";
+import { doubtsInTitle } from "./title-lines.ts";
 import { type ColumnValues, ValueCounts } from "./value-counts.ts";
 
 export interface ReconcileOptions extends Columns, KeyOptions, RetryOptions {
@@ -105,7 +106,7 @@ export async function keyColumnsOf(
 ): Promise<{ readonly column: string; readonly matches: number }[]> {
   const index = new KeyIndex(records, ({ address }) => formsOf(address, options.part).exact, options);
   let columns: { column: string; matches: number }[] = [];
-  await readFile(file, undefined, (header) => {
+  await readFile(file, {}, (header) => {
     columns = header.map((name) => ({ column: name.trim(), matches: 0 }));
     return ({ cells }) => {
       for (const [at, column] of columns.entries()) if (index.match(cells[at] ?? "").items.length) column.matches++;
@@ -136,6 +137,7 @@ class Comparison {
   readonly #outerKeys: OuterKeys;
   readonly #values: ValueCounts;
   readonly #repeated = new RepeatedKeys();
+  readonly #inTitles = new Map<Subject, Doubt>();
   readonly #files: ComparedFile[] = [];
   /** By folded name: a cell of each column that no condition covers, preferably one with a value. */
   readonly #unexplained = new Map<string, Cell>();
@@ -159,7 +161,10 @@ class Comparison {
     const { name } = file;
     let count = 0;
     this.#repeated.startFile(name);
-    const sha256 = await readFile(file, this.#options.keyColumn, (header) => {
+    const onTitle = (lines: readonly string[]) => {
+      for (const [subject, doubt] of doubtsInTitle(lines, this.#all, name)) this.#inTitles.set(subject, doubt);
+    };
+    const sha256 = await readFile(file, { column: this.#options.keyColumn, onTitle }, (header) => {
       const rows = new ExportRows(header, this.#options, this.#named);
       const countValues = this.#values.counterFor(header);
       this.#otherColumns.startFile(rows, this.#named);
@@ -232,7 +237,11 @@ class Comparison {
     let withFailure = 0;
     for (const evidence of this.#all) {
       const { record } = evidence;
-      const absence = doubts.absence(evidence) ?? this.#otherColumns.doubt(evidence) ?? outerDoubt(evidence);
+      const absence =
+        doubts.absence(evidence) ??
+        this.#otherColumns.doubt(evidence) ??
+        outerDoubt(evidence) ??
+        this.#inTitles.get(evidence);
       const doubtsAbsence = absence?.note;
       const doubtsPresence = doubts.presence(evidence);
       const verdict = evidence.verdict({ ...options, savedAt, doubtsAbsence, doubtsPresence, counts });

@@ -1,8 +1,9 @@
 /** The texts under which a provider's export can have a record. */
+
+import stripAnsi from "strip-ansi";
 import type { Address } from "./bulk.ts";
 import { downstreamKeyOf } from "./downstream-key.ts";
 import { unwrapped } from "./spreadsheet.ts";
-import { withoutCodes } from "./terminal-codes.ts";
 import { wholeWords } from "./whole-words.ts";
 
 export interface KeyOptions {
@@ -68,7 +69,7 @@ export class KeyIndex<Item> {
     const written = this.#folded(this.get(cell).length > 0 ? cell : unwrapped(cell));
     const items = this.get(written);
     if (items.length > 0) return { key: written, items };
-    const plain = withoutCodes(cell);
+    const plain = stripAnsi(cell);
     const key = plain === cell ? written : this.#folded(unwrapped(plain));
     if (!this.#options.keyInText) return { key, items };
     const keys = wholeWords(key, this.#lengths, (word) => this.#items.has(word));

@@ -109,7 +109,7 @@ const INJECT: readonly FailedStart[] = [
     why: "its template is invalid JSON",
     env: { ONCEWARD_INJECT_TEMPLATE: at("word") },
     told:
-      `${PREFIX}the template is not valid JSON: line 1, column 1: invalid value; strings need double quotes ("): ` +
+      `${PREFIX}the template is not valid JSON: line 1, column 1: strings and field names need double quotes ("): ` +
       "ONCEWARD_INJECT_TEMPLATE must point to the template rendered by this version's chart",
   },
   {

@@ -131,10 +131,10 @@ describe("the CLI commands that callers use, such as begin, complete and get,", 
     for (const same of ['\ufeff{"amount": 100}\r\n', Buffer.from('\ufeff{"amount": 100}', "utf16le")]) {
       expect(await begin(same)).toBe("IN_PROGRESS");
     }
-    const wrong = "onceward: order.json is not valid JSON: line 1, column 16: a comma or } is missing\n";
+    const wrong = "onceward: order.json is not valid JSON: line 1, column 16: a comma is missing\n";
     expect(await begin('{"amount": 100 "paid": true}')).toBe(wrong);
     expect(await begin("\n")).toBe("onceward: order.json is empty: JSON was expected\n");
-    const latin = "onceward: order.json is not UTF-8 text: save it as UTF-8\n";
+    const latin = "onceward: cannot read order.json: it is not UTF-8 text: save it as UTF-8\n";
     expect(await begin(Buffer.from('{"name": "Käse"}', "latin1"))).toBe(latin);
   });
 

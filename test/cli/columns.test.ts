@@ -30,7 +30,7 @@ describe("truncating a string", () => {
     [`paid ${FAMILY} twice`, 6, "paid …"],
     [`paid ${FAMILY} twice`, 7, `paid ${FAMILY}…`],
     ["fu\u0308r alle", 3, "fu\u0308r…"],
-    ["東京都", 5, "東京…"],
+    ["東京都庁", 5, "東京…"],
     ["東京", 4, "東京"],
   ])("%s to %i columns gives %s", (text, columns, cut) => {
     expect(cutToWidth(text, columns)).toBe(cut);

@@ -26,7 +26,6 @@ const EQUIVALENT_FILES: Readonly<Record<string, string | Uint8Array>> = {
   "with a byte order mark": `\ufeff${ORDER}`,
   "as UTF-16LE with a byte order mark": Buffer.from(`\ufeff${ORDER}`, "utf16le"),
   "as UTF-16BE with a byte order mark": Buffer.from(`\ufeff${ORDER}`, "utf16le").swap16(),
-  "as UTF-16 without a byte order mark": Buffer.from(ORDER, "utf16le"),
   "with CRLF line endings": ORDER.replaceAll("\n", "\r\n"),
   "with CR line endings": ORDER.replaceAll("\n", "\r"),
   "with surrounding blank lines": `\n\n${ORDER}\n \n`,
@@ -48,19 +47,18 @@ const REFUSED: readonly (readonly [what: string, content: string | Uint8Array, t
   [
     "curly quotes",
     ORDER.replace('"EUR"', "“EUR”"),
-    'is not valid JSON: line 4, column 15: strings need double quotes (")',
+    'is not valid JSON: line 4, column 15: strings and field names need double quotes (")',
   ],
   [
     "NaN as a number",
     ORDER.replace("1250", "NaN"),
-    'is not valid JSON: line 3, column 13: invalid value; strings need double quotes (")',
+    'is not valid JSON: line 3, column 13: strings and field names need double quotes (")',
   ],
   [
     "a no-break space",
     ORDER.replace(": 1250", ":\u00a01250"),
     "is not valid JSON: line 3, column 12: \\u{a0} is not valid whitespace",
   ],
-  ["Latin-1 encoding", Buffer.from(ORDER, "latin1"), "is not UTF-8 text: save it as UTF-8"],
   ["no content", "", "is empty: JSON was expected"],
 ];
 
@@ -71,5 +69,12 @@ describe("a JSON file", () => {
 
   it.each(REFUSED)("is rejected with a specific message if it has %s", async (_what, content, told) => {
     await expect(read(content)).rejects.toThrow(`order.json ${told}`);
+  });
+
+  it.each([
+    ["Latin-1", Buffer.from(ORDER, "latin1"), "it is not UTF-8 text: save it as UTF-8"],
+    ["UTF-16 without a byte order mark", Buffer.from("[1]", "utf16le"), "without a byte order mark: save it as UTF-8"],
+  ])("is rejected in %s", async (_what, content, message) => {
+    await expect(read(content)).rejects.toThrow(message);
   });
 });

@@ -51,16 +51,12 @@ const WAYS: Readonly<Record<string, string | Uint8Array>> = {
   "with a byte order mark": `\ufeff${FULL}`,
   "as UTF-16 with its mark": marked(FULL),
   "as UTF-16 of the other order": marked(FULL).swap16(),
-  "as UTF-16 without a mark": Buffer.from(FULL, "utf16le"),
   "with a comment in Latin-1": Buffer.from(FULL, "latin1"),
   "with lines that end as on Windows": FULL.replaceAll("\n", "\r\n"),
   "with lines that end with CR alone": FULL.replaceAll("\n", "\r"),
   "with lines that end in two ways": FULL.replace("\n", "\r\n"),
   "without the last line's end": FULL.trimEnd(),
   "with spaces at the ends of lines": FULL.replaceAll("\n", "  \n"),
-  "with no-break spaces behind the names": FULL.replaceAll(": ", ":\u00a0"),
-  "with no-break spaces before the names": FULL.replaceAll("  ", "\u00a0\u00a0"),
-  "from a chat, with its fence": `\`\`\`yaml\n${FULL}\`\`\`\n`,
   "behind a line ---": `---\n${FULL}`,
   "with quotes round the values": FULL.replace(/: (\S+)$/gm, ': "$1"'),
   "with curly quotes round the values": FULL.replace(/: (\S+)$/gm, ": “$1”"),
@@ -107,10 +103,18 @@ describe("a file of settings", () => {
 });
 
 describe("a file that cannot be taken", () => {
+  const ODD_SPACE =
+    "ONCEWARD_CONFIG: FILE: line 2 has a no-break space or an invisible character: replace it with a plain space";
+
   it.each([
     ["lease: 10s\n\tdrain: 1s", "ONCEWARD_CONFIG: FILE: line 2 is indented with a tab: use spaces"],
     ["lease: 10s\nlease: 20s", "ONCEWARD_CONFIG: FILE: line 2 has a duplicate key: remove one of the two"],
     ["lease:30s\ndrain: 1s", "ONCEWARD_CONFIG: FILE: line 1 lacks a colon followed by a space, as in lease: 30s"],
+    ["```yaml\nlease: 1m\n```", "ONCEWARD_CONFIG: FILE: line 1 is a Markdown fence: remove the lines with ```"],
+    ["drain: 1s\nlease:\u00a01m", ODD_SPACE],
+    ["drain: 1s\nlease\u00a0: 1m", ODD_SPACE],
+    ["namespaces:\n\u00a0\u00a0payments: {}", ODD_SPACE],
+    ["drain: 1s\n\ufefflease: 1m", ODD_SPACE],
     ["listen: *:7600", "ONCEWARD_CONFIG: FILE: a value that begins with * must be quoted"],
     ["a: 1\n---\nb: 1", "ONCEWARD_CONFIG: FILE: line 2 begins a second document: remove the line ---"],
     ["ONCEWARD_LEASE=30s", "ONCEWARD_CONFIG: FILE: must be a mapping of names to values, such as lease: 30s"],
@@ -132,6 +136,13 @@ describe("a file that cannot be taken", () => {
   it("is told when a value of it is in another encoding", () => {
     const latin = Buffer.from("store: embedded:./für\n", "latin1");
     expect(problemsOf(latin)).toEqual(["ONCEWARD_CONFIG: FILE: is not UTF-8: save it as UTF-8"]);
+  });
+
+  it("is rejected in UTF-16 without a byte order mark", () => {
+    const reason = "it is binary, or UTF-16 without a byte order mark: save it as UTF-8 text";
+    for (const bytes of [Buffer.from(FULL, "utf16le"), Buffer.from(FULL, "utf16le").swap16()]) {
+      expect(problemsOf(bytes)).toEqual([`ONCEWARD_CONFIG: cannot read FILE: ${reason}`]);
+    }
   });
 
   it("is told when the system does not give it", () => {
@@ -165,15 +176,11 @@ describe("a duration that may be shorter than intended", () => {
   const topic = (fields: string) =>
     `targets: {a: {url: 'http://127.0.0.1:1/', sign: none}}\ntopics: [{name: t, targets: [a], ${fields}}]`;
 
-  it("gets a warning if its M may mean months", () => {
-    const warning = "1.5M is read as minutes: write m for minutes, or use days (d) for months";
-    expect(hintsOf("retention: 1.5M")).toEqual([`retention: ${warning}`]);
-    expect(hintsOf("lease: 1m", { ONCEWARD_RETENTION: "1.5M" })).toEqual([`retention: ${warning}`]);
-    expect(hintsOf("namespaces: {a: {tombstone_retention: 1.5M}}")).toEqual([
-      `namespaces.a.tombstone_retention: ${warning}`,
-    ]);
-    expect(hintsOf(topic("inbox: {keep: 1.5M}"))).toEqual([`topics[0].inbox.keep: ${warning}`]);
-    expect(hintsOf("lease: 1.5M\nretention: PT3M\ntombstone_retention: 1H30M\naudit_retention: 1.5m")).toEqual([]);
+  it("is rejected if its M may mean months", () => {
+    for (const text of ["retention: 1.5M", "retention: 1 000  M", topic("inbox: {keep: 1.5M}")]) {
+      expect(problemsOf(text)).toEqual([expect.stringMatching(/M is ambiguous: write .*m for minutes/)]);
+    }
+    expect(hintsOf("retention: PT3M\ntombstone_retention: 1H30M\naudit_retention: 1.5m")).toEqual([]);
   });
 
   it("gets a warning if it is a keep that remember shortens, unless it is the default", () => {

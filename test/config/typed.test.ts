@@ -13,6 +13,7 @@ function typedAs(name: string, text: string): unknown {
 }
 
 const [SECOND, MINUTE, HOUR, DAY] = [1000, 60_000, 3_600_000, 86_400_000];
+const COMMA = "must not have a comma, which is ambiguous: write 1.5 for a fraction, and 1500 for thousands";
 const DATA = { kind: "embedded", directory: "./data" };
 const REDIS = { kind: "redis", shards: [{ name: "main", url: "redis://h1:6379" }] };
 
@@ -20,7 +21,6 @@ const REDIS = { kind: "redis", shards: [{ name: "main", url: "redis://h1:6379" }
 const TAKEN: readonly (readonly [name: string, text: string, value: unknown])[] = [
   ["lease", "30s", 30 * SECOND],
   ["lease", "30s ", 30 * SECOND],
-  ["lease", "30s,", 30 * SECOND],
   ["lease", "\t30s\r\n", 30 * SECOND],
   ["lease", "\ufeff30s", 30 * SECOND],
   ["lease", "\u00a030s\u200b", 30 * SECOND],
@@ -37,7 +37,6 @@ const TAKEN: readonly (readonly [name: string, text: string, value: unknown])[] 
   ["lease", "30 seconds", 30 * SECOND],
   ["lease", "３０ｓ", 30 * SECOND],
   ["lease", "0.5m", 30 * SECOND],
-  ["lease", "0,5m", 30 * SECOND],
   ["lease", "1.5s", 1500],
   ["lease", "1500 ms", 1500],
   ["lease", "1500 milliseconds", 1500],
@@ -110,12 +109,17 @@ const TOLD: readonly (readonly [name: string, text: string, told: string])[] = [
   ["tombstone_retention", "12 M", "12 M is ambiguous: write 12m for minutes, or 360d for months"],
   ["lease", "1:30", "1:30 is ambiguous: write 1m30s or 1h30m"],
   ["lease", "1.500s", "1.500s is ambiguous: write 1500ms or 25m"],
+  ["lease", "30s,", "30s,: write 30s"],
   ["lease", "30s.", "30s.: write 30s"],
   ["lease", "2h", "must be 100ms to 1h, not 2h"],
   ["lease", "soon", "must be a whole number with a unit (ms, s, m, h, d), such as 30s"],
   ["lease", "-1s", "must be a whole number with a unit (ms, s, m, h, d), such as 30s"],
   ["lease", "30s30s", "must be a whole number with a unit (ms, s, m, h, d), such as 30s"],
-  ["lease", "5m,10m", "must be a whole number with a unit (ms, s, m, h, d), such as 30s"],
+  ["lease", "5m,10m", COMMA],
+  ["lease", "0,5m", COMMA],
+  ["retention", "1h, 30m", COMMA],
+  ["retention", "1.5M", "1.5M is ambiguous: write 1.5m for minutes, or 45d for months"],
+  ["lease", "1.5M", "1.5M: write 1.5m"],
   ["lease", "5²s", "must be a whole number with a unit (ms, s, m, h, d), such as 30s"],
   ["lease_node_timeout", "soon", "must be a whole number with a unit (ms, s, m, h, d), such as 10s"],
   ["result_inline", "64KB", "64KB: write 64KiB"],
@@ -123,7 +127,9 @@ const TOLD: readonly (readonly [name: string, text: string, told: string])[] = [
   ["result_inline", "1M", "1M: write 1MiB"],
   ["result_inline", "65536", "65536 has no unit: write 65536B"],
   ["result_inline", "2MiB", "must be 0B to 1MiB, not 2MiB"],
-  ["waiters", "1,000", "1,000 is ambiguous: write 1 or 1000"],
+  ["waiters", "1,000", COMMA],
+  ["waiters", "1.000", "1.000 is ambiguous: write 1 or 1000"],
+  ["result_inline", "0,5MiB", COMMA],
   ["waiters", "1000²", "must be a whole number from 0 to 100000"],
   ["waiters", "many", "must be a whole number from 0 to 100000"],
   ["in_flight", "7", "must be 8 to 1000000, not 7"],

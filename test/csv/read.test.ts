@@ -12,7 +12,7 @@ async function rowsOf(file: Buffer, cuts: readonly number[]): Promise<CsvRow[]> 
   async function* pieces(): AsyncGenerator<Uint8Array> {
     for (const [index, end] of [...cuts, file.length].entries()) yield file.subarray(cuts[index - 1] ?? 0, end);
   }
-  return (await Array.fromAsync(readCsv(pieces(), "id"))).flat();
+  return (await Array.fromAsync(readCsv(pieces(), { column: "id" }))).flat();
 }
 
 describe.each(ENCODINGS)("a CSV file in %s", (encoding) => {

@@ -18,6 +18,7 @@ describe("an export as people save it", () => {
   it.each<[string, string | Buffer]>([
     ["clean", CLEAN],
     ["with a BOM and CRLF", `\ufeff${CLEAN.replaceAll("\n", "\r\n")}`],
+    ["with a NUL in a note", CLEAN.replace("a, b", "a\0b")],
     ["with CR only", CLEAN.replaceAll("\n", "\r")],
     ["without a last line end", CLEAN.trimEnd()],
     ["with semicolons and a sep line", `sep=;\n${CLEAN.replaceAll(",", ";")}`],
@@ -64,6 +65,12 @@ describe("an export as people save it", () => {
     ["x,key\n1,50,o-3\n", /row 2 has 3 cells, but the header has 2/],
     ["x,key,y\n1,o-1,2\n1,o-3", /ends in the middle of row 3/],
     [Buffer.from(CLEAN, "latin1"), /row 3, column "key" is not UTF-8/],
+    [Buffer.from(CLEAN, "utf16le"), /UTF-16 without a byte order mark: save it as UTF-8/],
+    [Buffer.from(CLEAN, "utf16le").swap16(), /UTF-16 without a byte order mark: save it as UTF-8/],
+    [
+      Buffer.concat([Buffer.from(`key,x\n${"o-1,1\n".repeat(50)}`), Buffer.from("o-3,1\n", "utf16le")]),
+      /row 52, column "key" is not UTF-8/,
+    ],
     [Buffer.from("PK\u0003\u0004…"), /a workbook .* save the sheet as CSV/],
     ["\n\n", /the file is empty/],
   ])("is rejected with its cause, case %#", async (file, message, options = {}) => {
@@ -74,6 +81,49 @@ describe("an export as people save it", () => {
     expect((await compare(["o-1"], Buffer.from("key,status,name\no-1,paid,Müller\n", "latin1"), PAID)).found).toEqual([
       "o-1",
     ]);
+  });
+});
+
+describe("the header", () => {
+  const KEYS = ["order-1013", "order-1014"];
+
+  it.each([
+    [
+      "a data row has more cells",
+      "Zahlungen Januar 2027;;;;\nTransaktion;Referenz;Betrag;Status;\nch_1013;order-1013;12,50;Paid;\n" +
+        "ch_1014;order-1014;7,00;Paid;Kunde angerufen\n",
+    ],
+    [
+      "the title has commas",
+      "Payments report, 5 January 2027, Acme GmbH;;\nId;Referenz;Betrag\nch_1;order-1013;1,00\nch_2;order-1014;7,00\n",
+    ],
+    [
+      "a cell has many commas",
+      "Id;Referenz;Kunde;Status\nch_1;order-1013;Müller, Hans, Hauptstr. 1, Berlin;Paid\nch_2;order-1014;Eva;Paid\n",
+    ],
+    [
+      "the title has as many cells",
+      "Konto;DE12 3456;Januar 2027\nId;Referenz;Betrag\nch_1;order-1013;1,00\nch_2;order-1014;7,00\n",
+    ],
+  ])("is found without a column's name if %s", async (_how, file) => {
+    const records = KEYS.map((key) => unknown(key));
+    expect(await keyColumnsOf(records, fileOf(file), {})).toContainEqual({ column: "Referenz", matches: 2 });
+  });
+
+  it.each([
+    ["order-1013", "key,status\norder-1013,paid\nkey,status,note\nb,paid,\n"],
+    ["1013", "key,cents,status\n1013,1250,paid\nkey,cents,status,note\nb,1,paid,\n"],
+    ["order-1013", 'Report\n"Refund of ORDER-1013"\nkey,status\nb,paid\n'],
+  ])("leaves %s undecided if a skipped line has it", async (key, file) => {
+    const { result, ...keys } = await compare([key, "b", "other"], file, { ...PAID, retryMissing: DAY });
+    expect(keys).toMatchObject({ found: ["b"], undecided: [key], missing: ["other"] });
+    expect(result.undecided[0]?.note).toMatch(/^row 2 of part-1.csv has this key, but is above the header in row 3/);
+  });
+
+  it("does not release a record with a failed row if a skipped line has its key", async () => {
+    const file = "key,status\na,paid\nkey,status,note\na,failed,\n";
+    const options = { ...PAID, failedWhere: [["status", "failed"]] } as const;
+    expect(await compare(["a"], file, options)).toMatchObject({ failed: [], undecided: ["a"] });
   });
 });
 

@@ -11,10 +11,20 @@ function grep(pattern: string, input: string): string {
   return execFileSync("grep", ["--color=always", "-E", `${pattern}|$`], { input, env, encoding: "utf8" });
 }
 
-describe.each([",", ";"])("an export with %j that went through grep --color=always", (separator) => {
-  const fileOf = (pattern: string, row: string) =>
-    grep(pattern, `id,key,status,note,more\nch_1,first,paid,,\n${row},\n`.replaceAll(",", separator));
+function fileOf(pattern: string, row: string, separator = ","): string {
+  return grep(pattern, `id,key,status,note,more\nch_1,first,paid,,\n${row},\n`.replaceAll(",", separator));
+}
 
+it.each(["ord-1002", "00", "2;ord", "paid", "status"])(
+  "rejects an export whose semicolons split the color of %s",
+  async (pattern) => {
+    await expect(compare(KEYS, fileOf(pattern, "ch_2,ord-1002,paid,", ";"), OPTIONS)).rejects.toThrow(
+      /row \d has terminal escape codes: .* --color=never/,
+    );
+  },
+);
+
+describe("an export with commas that went through grep --color=always", () => {
   it.each([
     ["ord-1002", "ch_2,ord-1002,paid,"],
     ["00", "ch_2,ord-1002,paid,"],
@@ -55,11 +65,19 @@ it.each([
   ["ripgrep", "ord-1\x1b[0m\x1b[1m\x1b[31m00\x1b[0m2"],
   ["tput", "\x1b[1mord\x1b(B\x1b[m-1002"],
   ["24-bit color", "\x1b[38;2;255;0;0mord-1002\x1b[39m"],
-  ["a cursor control", "\x1b[?25l\x1b[2Jord-1002"],
-  ["a link", "\x1b]8;;https://shop.example/a\x1b\\ord-1002\x1b]8;;\x1b\\"],
 ])("leaves a key with the escape sequences of %s undecided", async (_, cell) => {
   const { undecided } = await compare(KEYS, `key,status\nfirst,paid\n${cell},paid\n`, OPTIONS);
   expect(undecided).toEqual(["ord-1002"]);
+});
+
+it.each([
+  ["a cursor control between words", "Order\x1b[2Cord-1002"],
+  ["a cursor control", "\x1b[?25l\x1b[2Jord-1002"],
+  ["a link", "\x1b]8;;https://shop.example/a\x1b\\ord-1002\x1b]8;;\x1b\\"],
+  ["a lone escape character", "\x1b1002"],
+])("rejects a file with %s", async (_, cell) => {
+  const compared = compare(KEYS, `key,status\nfirst,paid\n${cell},paid\n`, OPTIONS);
+  await expect(compared).rejects.toThrow("row 3 has terminal escape codes: save the file without them");
 });
 
 it("finds a record whose own key has an escape sequence", async () => {

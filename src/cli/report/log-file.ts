@@ -1,6 +1,6 @@
 /** Reads a log of observe mode, of any length, and says plainly what is wrong with it. */
 import { createReadStream, statSync } from "node:fs";
-import { encodingOf, readErrorReason } from "../../base/file-text.ts";
+import { readErrorReason, streamDecoder } from "../../base/file-text.ts";
 import {
   isReadable,
   type LogHeader,
@@ -134,7 +134,7 @@ async function* linesOf(
   for await (const chunk of chunks) {
     onRead(chunk, decoder === undefined);
     // Windows PowerShell saves redirected output, such as that of kubectl exec, as UTF-16.
-    decoder ??= new TextDecoder(encodingOf(chunk));
+    decoder ??= streamDecoder(chunk);
     const lines = (rest + decoder.decode(chunk, { stream: true })).split("\n");
     rest = (lines.pop() ?? "").slice(0, LINE_LENGTH_MAX);
     if (lines.length > 0) yield { lines, isCut: false };

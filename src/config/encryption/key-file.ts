@@ -61,9 +61,7 @@ export function readKeyFile(
 
 function readLines(path: string, label: string): string[] {
   try {
-    const bytes = readFileSync(path);
-    // A comment may be in any encoding.
-    return (decodeText(bytes) ?? bytes.toString()).split(/\r\n?|\n/);
+    return decodeText(readFileSync(path)).split(/\r\n?|\n/);
   } catch (error) {
     throw new ConfigError([`${label}: cannot be read: ${readErrorReason(error)}`]);
   }

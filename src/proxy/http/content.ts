@@ -1,7 +1,7 @@
 /** Reads a request body the way web frameworks do. The upstream always receives the original bytes. */
 import type { IncomingHttpHeaders } from "node:http";
 import { brotliDecompressSync, gunzipSync, inflateRawSync, inflateSync, zstdDecompressSync } from "node:zlib";
-import { decodeText } from "../../base/file-text.ts";
+import { legacyHookDecode } from "@exodus/bytes/encoding-lite.js";
 import { showSize } from "../../config/values.ts";
 import type { Problem } from "./problem.ts";
 
@@ -18,11 +18,16 @@ const DECODERS: ReadonlyMap<string, Decoder> = new Map<string, Decoder>([
 ]);
 /** Bounds the work for one request. Real clients apply one coding. */
 const CODINGS_MAX = 3;
+/** Some frameworks accept such a body. If it counted as one without a key, each retry would execute. */
+const UNMARKED_UTF16_JSON = /^\0?(?:\s\0){0,64}[{[]\0[\s"{[]/;
 
 /** Decompresses and decodes a body, and drops its byte order mark. */
 export function bodyText(headers: IncomingHttpHeaders, body: Buffer, maxBytes: number): string | Problem {
   const bytes = decompress(headers, body, maxBytes);
-  return "name" in bytes ? bytes : (decodeText(bytes) ?? new TextDecoder().decode(bytes));
+  if ("name" in bytes) return bytes;
+  const text = legacyHookDecode(bytes);
+  if (!UNMARKED_UTF16_JSON.test(text)) return text;
+  return { name: "bad_request", detail: "The body is UTF-16 without a byte order mark. Send it as UTF-8." };
 }
 
 /**

@@ -148,7 +148,8 @@ function bodyReader(maxBytes: number, logger: Logger): BodyReader {
     const text = typeof decoded === "string" ? decoded : "";
     const canRead = (kind: string) => (kind === "form" ? isUrlencoded(headers) : parseJsonBody(text) !== undefined);
     if (text === "" || !kinds.some(canRead)) {
-      const reason = text === "" ? "it is too large" : "its format does not match the route's json: or form: fields";
+      const isTooLarge = decoded === undefined || (typeof decoded === "object" && decoded.name === "body_too_long");
+      const reason = isTooLarge ? "it is too large" : "its format does not match the route's json: or form: fields";
       warn(route.path, { route: route.path }, `cannot read the key or amount from an observed body: ${reason}`);
     }
     return text;

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { isIP, type Socket } from "node:net";
 import { type ConnectionOptions, checkServerIdentity, createSecureContext, TLSSocket } from "node:tls";
 import { Client, DatabaseError } from "pg";
-import { decodeText, readErrorReason } from "../../base/file-text.ts";
+import { decodeExactText, readErrorReason } from "../../base/file-text.ts";
 import { passwordFileHint, passwordIn } from "../../base/password-file.ts";
 import { showSecretPath } from "../../base/pasted-secret.ts";
 import { runAfter } from "../../base/wait.ts";
@@ -87,14 +87,11 @@ type Secrets = ReturnType<typeof readSecrets>;
 
 function readText(name: string, path: string): string | undefined {
   if (path === "") return undefined;
-  let text: string | undefined;
   try {
-    text = decodeText(readFileSync(path));
+    return decodeExactText(readFileSync(path));
   } catch (error) {
     throw new Rejection(`${name}: cannot read ${showSecretPath(path)}: ${readErrorReason(error)}`);
   }
-  if (text === undefined) throw new Rejection(`${name}: ${path} is not a text file: save it as UTF-8, and not as DER`);
-  return text;
 }
 
 /** `prefer` and `allow` try with and without TLS, in opposite orders, but not after a certificate was rejected. */

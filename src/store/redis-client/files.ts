@@ -3,7 +3,7 @@
 import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { createSecureContext, type SecureContext } from "node:tls";
-import { decodeText, readErrorReason } from "../../base/file-text.ts";
+import { decodeExactText, readErrorReason } from "../../base/file-text.ts";
 import { passwordIn } from "../../base/password-file.ts";
 import { showSecretPath } from "../../base/pasted-secret.ts";
 import { StoreOpenError } from "../port.ts";
@@ -66,18 +66,14 @@ function textsOf(files: RedisFiles): Texts {
   }
   const read = (which: keyof RedisFiles) => {
     const path = files[which] ?? "";
-    if (path === "") return undefined;
-    const text = decodeText(bytesOf(path, SETTINGS[which]));
-    if (text === undefined)
-      throw new StoreOpenError(`${SETTINGS[which]}: ${path} is not a text file: save it as UTF-8`);
-    return text;
+    return path === "" ? undefined : readText(path, SETTINGS[which]);
   };
   return [read("ca"), read("certificate"), read("privateKey"), read("password"), read("sentinelPassword")];
 }
 
-function bytesOf(path: string, setting: string): Uint8Array {
+function readText(path: string, setting: string): string {
   try {
-    return readFileSync(path);
+    return decodeExactText(readFileSync(path));
   } catch (error) {
     // The error is not kept as the cause, because it quotes the path.
     throw new StoreOpenError(`${setting}: cannot read ${showSecretPath(path)}: ${readErrorReason(error)}`);

@@ -28,6 +28,19 @@ describe("the text of a body", () => {
     expect(bodyText({}, Buffer.from(`\ufeff${TEXT}`, encoding), 1000)).toBe(TEXT);
   });
 
+  it.each(['{"id":"a"}', ' \r\n{ "id": 1 }', '[{"id":1}]'])("is rejected as UTF-16 without a mark: %j", (json) => {
+    for (const body of [Buffer.from(json, "utf16le"), Buffer.from(json, "utf16le").swap16()]) {
+      expect(bodyText({}, body, 1000)).toMatchObject({
+        name: "bad_request",
+        detail: expect.stringContaining("Send it as UTF-8"),
+      });
+    }
+  });
+
+  it("is still read if it is binary", () => {
+    expect(bodyText({}, Buffer.from("\0\0\0\x18ftyp"), 1000)).toBe("\0\0\0\x18ftyp");
+  });
+
   it("is still read if it has bytes that are not UTF-8", () => {
     expect(bodyText({}, Buffer.from(TEXT, "latin1"), 1000)).toBe(TEXT.replace("é", "\ufffd"));
   });

@@ -76,7 +76,7 @@ describe("a request in JSON", () => {
 
   it.each([
     [BEGIN, "", "the body is not valid JSON: line 1, column 1: unexpected end of input"],
-    [BEGIN, '{"owner":"a"\n"leaseMs":1}', "the body is not valid JSON: line 2, column 1: a comma or } is missing"],
+    [BEGIN, '{"owner":"a"\n"leaseMs":1}', "the body is not valid JSON: line 2, column 1: a comma is missing"],
     [BEGIN, "[{}]", "the body must be a JSON object, {} for a request without fields"],
     [BEGIN, '{"lapsePolcy":"HOLD"}', "lapsePolcy: is unknown: did you mean lapsePolicy?"],
     [BEGIN, '{"__proto__":{}}', "__proto__: is unknown: valid fields are address, fingerprint, attemptId"],
