@@ -58,8 +58,7 @@ async function fill({ records, expires }: LargeStore, directory: string, { progr
   let done = 0;
   const now = () => epochMs(FULL_AT - Math.round(((effects - done) / FILL_RATE) * 1000));
   const clock = { now, nowUs: () => epochUs(now() * 1000) };
-  // Released builds open only format 1.
-  const store = await openEmbeddedStore({ directory, clock, logger: silentLogger, format: 1, sweepEveryMs: POLL_MS });
+  const store = await openEmbeddedStore({ directory, clock, logger: silentLogger, sweepEveryMs: POLL_MS });
   try {
     let next = 0;
     const work = storeWork(store, expires ? { ...RETENTION, ...short } : RETENTION, () => recordAt(next++));

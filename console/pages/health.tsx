@@ -78,11 +78,6 @@ export function HealthPage(): VNode {
 function Sidecar({ info }: { readonly info: Info }): VNode {
   const stats = useQuery("stats", ({ signal }) => call("AdminService/GetStats", {}, { signal })).data;
   const { leases, storeFormat, encryptionKeyIds, currentEncryptionKeyId } = info;
-  const upgrade = (
-    <>
-      . Run <code>onceward upgrade</code> to keep attempt history.
-    </>
-  );
   return (
     <Card title="This sidecar">
       <Facts
@@ -99,7 +94,6 @@ function Sidecar({ info }: { readonly info: Info }): VNode {
             <>
               {info.storeKind}
               {storeFormat > 0 && `, format ${storeFormat}`}
-              {storeFormat === 1 && upgrade}
             </>,
           ],
           encryptionKeyIds.length > 0 && ["Loaded keys", <Text of={encryptionKeyIds.join(", ")} code />],

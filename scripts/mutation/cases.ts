@@ -17,4 +17,3 @@ await import("../../test/store/redis/loss-rule.test.ts");
 const { conformance, decisionCases } = await import("../../test/conformance/suite.ts");
 const { openEmbedded } = await import("../../test/support/embedded-harness.ts");
 conformance("embedded", () => openEmbedded(), decisionCases);
-conformance("format 1", () => openEmbedded({ format: 1 }), decisionCases);

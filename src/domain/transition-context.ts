@@ -1,7 +1,6 @@
 import { invariant } from "../base/assert.ts";
 import { type EpochMs, type EpochUs, epochMs, type FencingToken, fencingToken, toEpochMs } from "../base/units.ts";
 import type { Loss } from "./loss.ts";
-import type { StoreFormat } from "./store-format.ts";
 import type { StreamContext } from "./stream.ts";
 
 /**
@@ -16,8 +15,6 @@ export interface TransitionContext {
   readonly losses: readonly Loss[];
   /** True if single records may disappear at any time without notice, as in a Redis that evicts. */
   readonly evicts?: boolean;
-  /** The version of the store's data format; absent means 1. */
-  readonly format?: StoreFormat;
   /** The stream that the record belongs to; absent if the address has none. */
   readonly streamContext?: StreamContext;
 }

@@ -1,10 +1,10 @@
 /**
- * Recognizes a retry as a duplicate even if an upgrade of the sidecar has changed its record's address. The old address
- * is only read, never written.
+ * Reads the records and streams of the guard and webhooks that the two early builds of 0.1.0 stored at other addresses,
+ * so that a retry is still a duplicate. They cannot be migrated, because a finished record does not store its address.
+ * The old address is only read, never written.
  *
  * The old address may now be the current address of another service or tenant, whose records must be ignored. To
- * distinguish them, current versions add a mark to a record's `owner`. Only an unmarked record was written by an
- * earlier version.
+ * distinguish them, every later build adds a mark to a record's `owner`.
  */
 import { hostname } from "node:os";
 import type { RecordAddress } from "../domain/address.ts";

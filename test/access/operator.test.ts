@@ -1,9 +1,15 @@
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { openOnceward } from "../../clients/typescript/src/index.ts";
 import { startSecured, TOKENS } from "../support/secured.ts";
+import { freshFolder } from "../support/sidecar.ts";
 
 it("the operator's calls show each role only what it may see, and audit the credential", async () => {
-  const sidecar = await startSecured({ server: "none", env: { ONCEWARD_STORE_FORMAT: "1" } });
+  const { path, remove } = freshFolder();
+  onTestFinished(remove);
+  writeFileSync(join(path, "keys"), Buffer.alloc(32, 1).toString("base64"));
+  const sidecar = await startSecured({ server: "none", env: { ONCEWARD_ENCRYPTION_KEYS: join(path, "keys") } });
   const open = (token: string) => {
     const client = openOnceward({ address: sidecar.address, token });
     onTestFinished(() => client.close());
@@ -11,7 +17,7 @@ it("the operator's calls show each role only what it may see, and audit the cred
   };
   onTestFinished(() => sidecar.stop());
   const [root, operator, observer] = [open(TOKENS.root), open(TOKENS.operator), open(TOKENS.observer)];
-  await root.call("AdminService/Upgrade", { actor: "release" });
+  await root.call("AdminService/Upgrade", { actor: "release", format: 3 });
   const begin = async (address: object) =>
     (await root.call("IdempotencyService/Begin", { address })).attempt?.fencingToken;
   const [done, retryable] = [
@@ -46,7 +52,7 @@ it("the operator's calls show each role only what it may see, and audit the cred
   await operator.admin.readResult(done, { actor: "on-call", reason: "ticket" });
   expect(await Array.fromAsync(operator.admin.audit({ namespace: "payments" }))).toMatchObject([
     { action: "read_result", actor: "on-call", credential: "operator" },
-    { action: "upgrade", namespace: "*", outcome: "done", credential: "root", details: { from: "1", to: "2" } },
+    { action: "upgrade", namespace: "*", outcome: "done", credential: "root", details: { from: "2", to: "3" } },
     { action: "upgrade", outcome: "requested" },
   ]);
 });

@@ -1,6 +1,5 @@
 import fc from "fast-check";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { StoreFormat } from "../../src/domain/store-format.ts";
 import { histories } from "../support/history.ts";
 import { align, type PlayOptions, play } from "../support/player.ts";
 import { openReference, type ReferenceHarness } from "../support/reference-store.ts";
@@ -17,15 +16,15 @@ const PLAY_MS_MAX = 60_000 + RUNS * HISTORY_MS_MAX;
 
 /** The stores must respond to random histories as the reference store does. `share` is the fraction of RUNS to run. */
 export function differentialCases(
-  stores: Readonly<Record<string, (format: StoreFormat) => Promise<Harness>>>,
-  { format, share, ...options }: { readonly format: StoreFormat; readonly share: number } & PlayOptions,
+  stores: Readonly<Record<string, () => Promise<Harness>>>,
+  { share, ...options }: { readonly share: number } & PlayOptions,
 ): void {
   let reference: ReferenceHarness | undefined;
   const harnesses: Harness[] = [];
 
   beforeAll(async () => {
-    reference = await openReference(undefined, format);
-    for (const open of Object.values(stores)) harnesses.push(await open(format));
+    reference = await openReference();
+    for (const open of Object.values(stores)) harnesses.push(await open());
     await align([reference, ...harnesses]);
   });
   afterAll(async () => {

@@ -4,22 +4,18 @@ import { address, HOUR, SECOND } from "../support/commands.ts";
 import { narrow, subjectOf } from "../support/subject.ts";
 import type { Harness } from "./harness.ts";
 
-// Format 2 of the stored data adds extensions to a record. One of them is the history: the list of the record's earlier
-// attempts.
+// A record's extensions hold its history, which is the list of its earlier attempts.
 
 const trace = (digit: number) => `00-${String(digit).repeat(32)}-${String(digit).repeat(16)}-01`;
 
-/** In format 1 the same steps must leave no extension, because the first releases could not read the record. */
 export function historyCases(on: () => Harness): void {
-  const inFormat2 = <T>(value: T) => (on().store.formats.current() !== 1 ? value : undefined);
-
   describe("an inner call's parent", () => {
     it.each(["", "account-1"])("is kept until the record finishes, in the stream '%s'", async (stream) => {
       const effect = subjectOf(on(), { stream });
       const parent = address({ stream: "ü".repeat(128), key: "é".repeat(256) });
       const stored = async () => (await effect.read()).extensions?.parent;
       const { token } = (await effect.start({ parent, attemptId: "first" })).record;
-      expect(await stored()).toEqual(inFormat2(parent));
+      expect(await stored()).toEqual(parent);
       expect(await effect.start({ parent, attemptId: "first" })).toMatchObject({ resumed: true });
       await effect.checkpoint(token);
       await effect.fail(token);
@@ -30,7 +26,7 @@ export function historyCases(on: () => Harness): void {
       await effect.resolve({ resolution: "retry" });
       await on().advance(HOUR);
       const last = (await effect.start()).record;
-      expect(await stored()).toEqual(inFormat2(parent));
+      expect(await stored()).toEqual(parent);
       await effect.finish(last.token);
       expect(await stored()).toBeUndefined();
     });
@@ -56,7 +52,7 @@ export function historyCases(on: () => Harness): void {
         await effect.release((await effect.start({ traceparent: trace(1) })).record.token);
         await effect.start({ traceparent: trace(digit) });
         const extensions = digit === 1 ? undefined : { history: [], traceparent: trace(2), unknown: [] };
-        expect((await effect.read()).extensions).toEqual(inFormat2(extensions));
+        expect((await effect.read()).extensions).toEqual(extensions);
       },
     );
 
@@ -82,9 +78,9 @@ export function historyCases(on: () => Harness): void {
           ...{ ending: "lapsed", traceparent: "", owner: "b", error: "" },
         },
       ];
-      expect(record.extensions?.history).toEqual(inFormat2(history));
+      expect(record.extensions?.history).toEqual(history);
       expect((await effect.read()).extensions).toEqual(record.extensions);
-      expect([record.traceparent, attemptTraceparent(record)]).toEqual([trace(1), inFormat2(trace(3)) ?? trace(1)]);
+      expect([record.traceparent, attemptTraceparent(record)]).toEqual([trace(1), trace(3)]);
     });
 
     it("keeps the last 8 attempts, and truncates their strings at character boundaries", async () => {
@@ -96,7 +92,7 @@ export function historyCases(on: () => Harness): void {
       }
       const texts = { owner: `a${"€".repeat(21)}`, error: `x${"😀".repeat(31)}` };
       const expected = [4, 5, 6, 7, 8, 9, 10, 11].map((number) => expect.objectContaining({ number, ...texts }));
-      expect((await effect.read()).extensions?.history).toEqual(inFormat2(expected));
+      expect((await effect.read()).extensions?.history).toEqual(expected);
     });
 
     it("lists a lapsed attempt only once, even if the record is dead-lettered and then resolved", async () => {
@@ -106,7 +102,7 @@ export function historyCases(on: () => Harness): void {
       narrow("unresolved", await effect.begin({ maxAttempts: 1 }));
       narrow("resolved", await effect.resolve({ resolution: "succeeded" }));
       const { extensions } = await effect.read();
-      expect(extensions?.history.map(({ ending }) => ending)).toEqual(inFormat2(["lapsed"]));
+      expect(extensions?.history.map(({ ending }) => ending)).toEqual(["lapsed"]);
     });
 
     it("is deleted by Forget", async () => {

@@ -4,18 +4,14 @@ import { type BeginParts, type CompleteParts, DAY, fingerprint, HOUR, LEASE, res
 import { narrow, subjectOf } from "../support/subject.ts";
 import type { Harness } from "./harness.ts";
 
-// A compact tombstone is a smaller form of tombstone that keeps only what is needed to prevent a second run. It needs
-// format 2 of the stored data.
+// A compact tombstone is a smaller form of tombstone that keeps only what is needed to prevent a second run.
 
 const retention = { result: HOUR, tombstone: DAY, compact: true };
 const FULL_RESULT = result({ contentType: "text/plain", metadata: { status: "201" }, reference: "s3://receipt" });
 const REQUEST = fingerprint("a shared prefix of over 16 bytes, then 1");
 const OTHER_REQUEST = fingerprint("a shared prefix of over 16 bytes, then 2");
 
-/** Format 1 ignores `compact` and keeps a full tombstone. `canCompact` marks the expectations that differ there. */
 export function tombstoneCases(on: () => Harness): void {
-  const canCompact = () => on().store.formats.current() !== 1;
-
   async function finished(begin: BeginParts = {}, complete: CompleteParts = {}, stream = "") {
     const effect = subjectOf(on(), { stream });
     const { token } = (await effect.start({ fingerprints: [REQUEST], retention, ...begin })).record;
@@ -30,7 +26,7 @@ export function tombstoneCases(on: () => Harness): void {
       const replayed = narrow("replay", await effect.begin()).record;
       expect(replayed).toMatchObject({ owner: "worker-1", result: { body: Buffer.from("done") } });
       await on().advance(1);
-      expect(isCompact(await effect.read())).toBe(canCompact());
+      expect(isCompact(await effect.read())).toBe(true);
       await on().advance(DAY - HOUR - 1);
       const { expiresAt, updatedAt } = record;
       const tombstone = narrow("replay", await effect.begin({ fingerprints: [REQUEST] })).record;
@@ -63,9 +59,9 @@ export function tombstoneCases(on: () => Harness): void {
       const effects = await Promise.all(results.map((one) => finished({}, { result: one })));
       await on().advance(HOUR);
       const [full, empty, none] = await Promise.all(effects.map(async ({ effect }) => effect.begin()));
-      const omitted = canCompact() ? ["metadata", "reference", "content_type"] : [];
+      const omitted = ["metadata", "reference", "content_type"];
       // A compact tombstone reports the size of any non-empty body as 1.
-      expect(full).toMatchObject({ record: { result: { bodySize: canCompact() ? 1 : 4, omitted } } });
+      expect(full).toMatchObject({ record: { result: { bodySize: 1, omitted } } });
       expect(empty).toMatchObject({ record: { result: { bodySize: 0, omitted: [] } } });
       expect(none).toMatchObject({ kind: "replay", record: { result: undefined } });
     });
@@ -92,7 +88,7 @@ export function tombstoneCases(on: () => Harness): void {
       await on().advance(LEASE);
       narrow("resolved", await resolved.resolve({ resolution: "succeeded", retention }));
       await on().advance(HOUR);
-      expect([isCompact(await resolved.read()), isCompact(await failed.read())]).toEqual([canCompact(), false]);
+      expect([isCompact(await resolved.read()), isCompact(await failed.read())]).toEqual([true, false]);
     });
 
     it("is not used if the result is kept as long as the record", async () => {

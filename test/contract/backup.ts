@@ -61,7 +61,7 @@ export async function restoreBackup({ folder, url, nowUs }: Backup, merges = fal
   writeFileSync(path, gunzipSync(readFileSync(join(folder, FILE))));
   const source = await openSource({ kind: "file", path }, deps, false);
   const target = await (merges ? openMergeTarget : openTarget)(parseStore(url), deps);
-  const options = { finish: true, acceptLostStreams: false, format: 2, onProgress() {}, onNotice() {} } as const;
+  const options = { finish: true, acceptLostStreams: false, onProgress() {}, onNotice() {} } as const;
   try {
     if ("swap" in target) await mergeStore(source, target, { ...options, check: false, added: noCounts() });
     else await copyStore(source, target, options);

@@ -2,6 +2,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, describe } from "vitest";
+import { RUNNING_MS } from "../../src/store/port.ts";
 import { hasTool } from "../support/tools.ts";
 import { restoreBackup } from "./backup.ts";
 import { billingCases } from "./billing.cases.ts";
@@ -55,6 +56,10 @@ for (const release of [...RELEASES, ...ENCRYPTED]) {
     const recorded = async () => {
       const place = await open(name);
       await place.load(folder);
+      // The first build did not record its shutdown, so format 1 is raised only when it no longer counts as running.
+      if (version === "0.1.0" && name === "redis") {
+        await (await place.serve(today, stored.nowUs + RUNNING_MS * 1000)).stop();
+      }
       return { ...stored, ...byStore[name], serving: await place.serve(today, stored.nowUs) };
     };
     // Copies and backups leave the notes out, and the embedded store has none.

@@ -111,9 +111,9 @@ describe("a backup", { timeout: 180_000 }, () => {
     expect([await server.client().dbsize(), existsSync(`${directory}/store`)]).toEqual([0, false]);
   });
 
-  it("of a busy Redis in format 1 has all earlier effects, marks nothing, and is private", async () => {
+  it("of a busy Redis has all earlier effects, marks nothing, and is private", async () => {
     const [server, directory, to] = [await redis(), folder(), embedded()];
-    const sidecar = await readySidecar(server.url(), { ONCEWARD_STORE_FORMAT: "1" });
+    const sidecar = await readySidecar(server.url());
     await runEffects(sidecar, 1500);
     const file = `${directory}/backup`;
     writeFileSync(`${file}.partial`, "from a backup that was killed");
@@ -123,7 +123,6 @@ describe("a backup", { timeout: 180_000 }, () => {
     expect([readdirSync(directory), statSync(file).mode & 0o777]).toEqual([["backup"], 0o600]);
     expect(await server.client().exists("onceward:copying")).toBe(0);
     expect(await rejection(server.url(), `file:${file}`)).toContain("already exists");
-    expect(await rejection(server.url(), to)).toContain('run "onceward upgrade" first');
     await copy(`file:${file}`, to);
     expect(await rejection(`file:${file}`, to)).toContain("is not empty");
     expect(await countReplays(await readySidecar(to), 1500)).toBe(1500);

@@ -28,7 +28,7 @@ export const DEPS = {
   postgres: { postgres_password_file: "", postgres_timeout: durationMs(30_000) },
   ...{ addressMap: [], sentinelUsername: "", strict: false, clock: systemClock },
 };
-export const OPTIONS = { finish: true, acceptLostStreams: false, format: 2, onProgress() {}, onNotice() {} } as const;
+export const OPTIONS = { finish: true, acceptLostStreams: false, onProgress() {}, onNotice() {} } as const;
 
 export function folder(): string {
   const { path, remove } = freshFolder();

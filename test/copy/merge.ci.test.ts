@@ -391,12 +391,11 @@ describe("onceward copy --merge", { timeout: 180_000 }, () => {
     expect(lines.filter((line) => /is now a new store.*--merge/.test(String(line)))).toHaveLength(1);
   });
 
-  it("rejects a target that is in an older format, part of a copy, missing or of another shard table", async () => {
+  it("rejects a target that is part of a copy, missing or of another shard table", async () => {
     const [server, file] = [await redis(), backupFile()];
     await readySidecar(server.url());
     await copy(server.url(), file);
-    await readySidecar(server.url(1), { ONCEWARD_STORE_FORMAT: "1" });
-    await expect(merge(file, server.url(1))).rejects.toThrow("onceward upgrade");
+    await readySidecar(server.url(1));
     await expect(merge(file, `a=${server.url(1)},b=${server.url(2)}`)).rejects.toThrow("is stamped for");
     await expect(merge(file, embedded())).rejects.toThrow("there is no embedded store");
     await copy(server.url(), server.url(3));

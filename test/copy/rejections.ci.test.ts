@@ -4,18 +4,7 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { onceward } from "../cli/process.ts";
 import { documentedAcl } from "../support/redis-acl.ts";
 import { RedisCluster } from "../support/redis-cluster.ts";
-import {
-  backupFile,
-  copy,
-  countReplays,
-  embedded,
-  readySidecar,
-  redis,
-  rejection,
-  runCopy,
-  runEffects,
-  whyNoBegin,
-} from "./lab.ts";
+import { backupFile, copy, embedded, readySidecar, redis, rejection, runCopy, runEffects, whyNoBegin } from "./lab.ts";
 
 const directoryOf = (store: string) => store.slice("embedded:".length);
 
@@ -83,21 +72,6 @@ describe("onceward copy", { timeout: 180_000 }, () => {
     onTestFinished(() => cluster.remove());
     const standalone = cluster.url().replace("redis-cluster:", "redis:").replace(/,.*/, "");
     expect(await rejection(standalone, backupFile())).toContain("write redis-cluster:// in <from>");
-  });
-
-  it("requires --accept-lost-streams for records that finished in format 1, also through a backup", async () => {
-    const [server, from, file] = [await redis(), embedded(), backupFile()];
-    const sidecar = await readySidecar(from, { ONCEWARD_STORE_FORMAT: "1" });
-    await runEffects(sidecar, 3);
-    await sidecar.call("AdminService/Upgrade", {});
-    await runEffects(sidecar, 2, "later");
-    await sidecar.stop();
-    const message = /3 finished records are in format 1.*The last one expires at 20\d\d-.*--accept-lost-streams/;
-    expect(await rejection(from, server.url())).toMatch(message);
-    await copy(from, file);
-    expect(await rejection(file, server.url())).toMatch(message);
-    await copy(from, server.url(), "--accept-lost-streams");
-    expect(await countReplays(await readySidecar(server.url()), 3)).toBe(3);
   });
 
   it("keeps a damaged record, so that its effect stays blocked", async () => {

@@ -131,7 +131,7 @@ describe("a decision", () => {
 
   it("gives an inner call no other extension than its parent", () => {
     const parent = address();
-    const { write } = decideBegin(undefined, AT, beginCommand({ parent }), { ...moment(0), format: 2 });
+    const { write } = decideBegin(undefined, AT, beginCommand({ parent }), moment(0));
     expect(write?.extensions).toEqual({ parent, history: [], unknown: [] });
   });
 

@@ -73,10 +73,6 @@ describe("the encryption settings", () => {
     [{ ONCEWARD_ENCRYPTION_KEYS: first }, "must be the path of a file, not its contents"],
     [{ ONCEWARD_ENCRYPTION_KEYS: path, ONCEWARD_ENCRYPTION_KEY_ID: first }, "not the key itself"],
     [{ ONCEWARD_ENCRYPTION_KEY_ID: "0123abcd" }, "ONCEWARD_ENCRYPTION_KEYS: is empty"],
-    [
-      { ONCEWARD_ENCRYPTION_KEYS: path, ONCEWARD_ENCRYPTION_KEY_ID: "0123abcd", ONCEWARD_STORE_FORMAT: "1" },
-      "needs format 3",
-    ],
   ])("reject %o without showing a key", (environment, text) => {
     const problems = problemsOf(() => loadSettings(environment));
     expect(problems).toEqual([expect.stringContaining(text)]);

@@ -55,12 +55,17 @@ async function expectDuplicates({ call }: Sidecar, again: () => Promise<unknown>
 
 describe("after Erase", { timeout: 180_000 }, () => {
   it.each([
-    { name: "the embedded store in format 1", open: embeddedStore, format: "1" },
-    { name: "the embedded store with compact tombstones", open: embeddedStore, format: "2", copies: true },
-    { name: "Redis in format 1", open: () => shardedStore(0), format: "1" },
-    { name: "sharded Redis with compact tombstones", open: () => shardedStore(1, 2), format: "2", copies: true },
-    { name: "Redis Cluster", open: clusterStore, format: "2", tombstones: "full" },
-  ])("$name holds none of the data, and nothing runs again", async ({ open, format, copies, tombstones }) => {
+    { name: "the embedded store", open: embeddedStore, tombstones: "full" },
+    { name: "the embedded store with compact tombstones", open: embeddedStore, tombstones: "compact", copies: true },
+    { name: "Redis", open: () => shardedStore(0), tombstones: "full" },
+    {
+      name: "sharded Redis with compact tombstones",
+      open: () => shardedStore(1, 2),
+      tombstones: "compact",
+      copies: true,
+    },
+    { name: "Redis Cluster", open: clusterStore, tombstones: "full" },
+  ])("$name holds none of the data, and nothing runs again", async ({ open, copies, tombstones }) => {
     const [store, receiver] = [await open(), await openReceiver({ onTestFinished })];
     const bodies: Buffer[] = [];
     receiver.respond = async ({ body }) => bodies.push(body) && 200;
@@ -68,10 +73,7 @@ describe("after Erase", { timeout: 180_000 }, () => {
       topics: [{ name: "orders", targets: ["a"] }],
       targets: { a: { url: `http://${receiver.address}/a`, sign: "none" } },
     };
-    const env = {
-      ONCEWARD_STORE_FORMAT: format,
-      ONCEWARD_TOMBSTONES: tombstones ?? (format === "2" ? "compact" : "full"),
-    };
+    const env = { ONCEWARD_TOMBSTONES: tombstones };
     const using = async (url: string, work: (sidecar: Sidecar) => Promise<void>) => {
       const sidecar = await readySidecar(url, env, config);
       await work(sidecar);

@@ -109,7 +109,7 @@ const LONG_RESULT = toStoredResult(
 );
 /** The result section is the end of a record. */
 const LONG_RESULT_BYTES = packResult(LONG_RESULT).length;
-const DEFLATED = Buffer.from(packBody(LONG_RESULT.body ?? Buffer.alloc(0), 2));
+const DEFLATED = Buffer.from(packBody(LONG_RESULT.body ?? Buffer.alloc(0)));
 
 const records: Target = {
   seeds: (seed) =>

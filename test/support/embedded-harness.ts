@@ -5,7 +5,6 @@ import { setImmediate } from "node:timers/promises";
 import type { Clock } from "../../src/base/clock.ts";
 import { durationMs, epochMs, epochUs } from "../../src/base/units.ts";
 import { locationOf, type RecordAddress, streamLocationOf } from "../../src/domain/address.ts";
-import { DEFAULT_FORMAT, type StoreFormat } from "../../src/domain/store-format.ts";
 import { tryUnpack, writeRemoval } from "../../src/store/embedded/entry.ts";
 import type { InboxTestOptions } from "../../src/store/embedded/inbox/open.ts";
 import { EVERY_KEY, recordKey, streamKey, sweepSecondKey } from "../../src/store/embedded/keys.ts";
@@ -43,8 +42,6 @@ export interface EmbeddedParts {
   /** How long a loss matters, ms; for ever where nothing is said. */
   readonly retentionMax?: number;
   readonly inbox?: InboxTestOptions;
-  /** The format of a new store; by default the latest. */
-  readonly format?: StoreFormat;
   /** Builds the filter of absent keys after the first miss, and again as often as possible. */
   readonly filtersEagerly?: boolean;
 }
@@ -149,7 +146,6 @@ export async function openEmbedded(parts: EmbeddedParts = {}): Promise<EmbeddedH
   const store: IdempotencyStore = await openEmbeddedStore({
     ...{ directory, clock, logger: silentLogger, running, losses, sweepEveryMs, openDatabase: open },
     inbox: parts.inbox ?? {},
-    format: parts.format ?? DEFAULT_FORMAT,
   });
   harness = {
     store,

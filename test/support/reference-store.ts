@@ -37,21 +37,21 @@ class ReferenceStore extends TransitionStore implements IdempotencyStore {
   readonly #nowUs: () => EpochUs;
   #lastToken = fencingToken(0n);
   #losses: readonly Loss[] = [];
-  #format: StoreFormat;
+  #format: StoreFormat = DEFAULT_FORMAT;
   readonly formats: StoreFormats = {
     current: () => this.#format,
     check: async () => ({ format: this.#format, oldSidecars: [] }),
     max: 3,
-    upgrade: async (to) => {
-      if (to > this.#format) this.#format = to;
+    startedEmpty: () => false,
+    upgrade: async () => {
+      this.#format = 3;
     },
   };
   readonly indexes = new ReferenceIndexes(() => this.#nowUs());
   readonly inbox = new LazyInbox({ mayExist: () => false, load: () => Promise.reject(new Error("it has no inbox")) });
 
-  constructor(deps: { readonly nowUs: () => EpochUs; readonly format: StoreFormat }) {
+  constructor(deps: { readonly nowUs: () => EpochUs }) {
     super();
-    this.#format = deps.format;
     this.#nowUs = deps.nowUs;
   }
 
@@ -116,7 +116,7 @@ class ReferenceStore extends TransitionStore implements IdempotencyStore {
   }
 
   #moment(): TransitionContext {
-    return { nowUs: this.#nowUs(), lastToken: this.#lastToken, losses: this.#losses, format: this.#format };
+    return { nowUs: this.#nowUs(), lastToken: this.#lastToken, losses: this.#losses };
   }
 
   protected async record<Outcome extends { readonly kind: string }>(
@@ -151,12 +151,9 @@ export interface ReferenceHarness extends Harness {
 }
 
 /** A reference store under its own clock; `fromUs` where it shares the start of another's. */
-export async function openReference(
-  fromUs: number = Date.now() * 1000,
-  format: StoreFormat = DEFAULT_FORMAT,
-): Promise<ReferenceHarness> {
+export async function openReference(fromUs: number = Date.now() * 1000): Promise<ReferenceHarness> {
   let nowUs = fromUs;
-  const store = new ReferenceStore({ nowUs: () => epochUs(nowUs), format });
+  const store = new ReferenceStore({ nowUs: () => epochUs(nowUs) });
   return {
     store,
     nowUs: () => nowUs,

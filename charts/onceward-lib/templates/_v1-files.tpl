@@ -133,9 +133,9 @@ or "hook" for commands in the sidecar's container, which get only the CA. The fi
   {{- if not (or $o.encryption.secret (has "ONCEWARD_ENCRYPTION_KEYS" $names)) -}}
     {{- fail "onceward: encryption.keyId needs the key file: set encryption.secret to an existing Secret with the key `keys`" -}}
   {{- end -}}
-  {{- if eq (int $o.store.format) 1 -}}
-    {{- fail "onceward: store.format is 1, but encryption.keyId needs format 3: remove one of them" -}}
-  {{- end -}}
+{{- end -}}
+{{- if eq (int $o.store.format) 1 -}}
+  {{- fail "onceward: store.format is 1, but a sidecar raises that format to 2: stop every early build of 0.1.0, and remove the value" -}}
 {{- end -}}
 {{- include "onceward.v1.checkPostgres" . -}}
 {{- end -}}

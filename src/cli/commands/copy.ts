@@ -22,8 +22,8 @@ const DESCRIPTION =
 
 const HELP = `
 Without --merge, the target must be empty: a store that a sidecar has used is rejected, even if it has no records. Keys
-of other programs are ignored. The target gets format 2, or 3 if the source has it; to keep a source's format 1, set
-ONCEWARD_STORE_FORMAT=1. A store that has been moved to another one no longer serves, and cannot be backed up.
+of other programs are ignored. The target gets format 2, or 3 if the source has it. A store that has been moved to
+another one no longer serves, and cannot be backed up.
 
 A backup is written to <path>.partial until it is complete, and never replaces an existing file. It is not compressed,
 and only its owner can read it. Payloads are encrypted in it only if they are in the store. A restore writes nothing if
@@ -49,7 +49,7 @@ export function copyCommand(): Command {
     .addOption(new Option("--merge", "add what the target lacks, while its sidecars serve").conflicts("abort"))
     .option("--pause", "pause the target's inbox queues that get waiting events, until you resume them")
     .option("--abort", "cancel an unfinished copy and reopen the source")
-    .option("--accept-lost-streams", "copy finished records of format 1 although those with a stream are lost")
+    .option("--accept-lost-streams", "copy records that finished in format 1 although those with a stream are lost")
     .option("--actor <name>", "operator name for the audit log of a sidecar", whoAmI())
     .option("--json", "print one JSON object")
     .addHelpText("after", HELP);

@@ -73,11 +73,10 @@ function familyOf(shard: Messages["Shard"] | undefined): string {
   return shard?.lanes ? " (Cluster)" : shard?.masterName ? " (Sentinel)" : "";
 }
 
-/** An older sidecar does not report the format, and a new one only after it has reached the store. */
+/** A sidecar reports the format only after it has reached the store. */
 function formatField({ storeFormat, storeFormatMax }: Messages["GetServerInfoResponse"]): OutputField {
   if (storeFormat === 0) return undefined;
-  const command = storeFormat < 2 ? "onceward upgrade" : `onceward upgrade --format ${storeFormat + 1}`;
-  const hint = storeFormat < storeFormatMax ? ` (${command} raises it to ${storeFormat + 1})` : "";
+  const hint = storeFormat < storeFormatMax ? " (onceward upgrade --format 3 raises it to 3)" : "";
   return ["format", `${storeFormat}${hint}`];
 }
 

@@ -22,47 +22,40 @@ interface UpgradeOptions extends ConnectionOptions {
 
 type Response = Messages["UpgradeResponse"];
 
-const NOT_SHUT_DOWN =
-  "One that did not record its shutdown counts for 10 minutes after its last write; if you are sure that it is gone, " +
-  "pass --force";
-
 const TEXTS = {
-  UPGRADED: success("the store has format 2, and older versions can no longer use it"),
+  UPGRADED: success("the store has format 3, and only sidecars with a key file can use it"),
   CURRENT: success("the store already has this format or a higher one"),
   READY: success("the store can be upgraded"),
-  BLOCKED: failure(`older sidecars use the store, so nothing was changed. Update or stop them. ${NOT_SHUT_DOWN}`),
-} satisfies OutcomeTexts<Response["outcome"]>;
-
-const FORMAT_3_TEXTS = {
-  ...TEXTS,
-  UPGRADED: success("the store has format 3, and only sidecars with a key file can use it"),
   BLOCKED: failure(
-    "sidecars without a key file use the store, so nothing was changed. Update them and set " +
-      `ONCEWARD_ENCRYPTION_KEYS, or stop them. ${NOT_SHUT_DOWN}`,
+    "sidecars without a key file use the store, so nothing was changed. Set ONCEWARD_ENCRYPTION_KEYS on them, or " +
+      "stop them. One that did not record its shutdown counts for 10 minutes after its last write; if you are sure " +
+      "that it is gone, pass --force",
   ),
-} satisfies typeof TEXTS;
+} satisfies OutcomeTexts<Response["outcome"]>;
 
 const NO_KEY_FILE =
   "Every sidecar without a key file stops serving, including idle ones that this command cannot see, and does not " +
   "start again.";
-const NO_ROLLBACK = "An upgrade cannot be undone: afterwards you cannot roll back to a version without this format.";
-const OLD_SIDECARS =
-  "An older sidecar that is still connected stops serving. With fail_open, it first runs one effect unguarded, " +
-  "even a finished one.";
+const NO_ROLLBACK = "An upgrade cannot be undone.";
 
 export function upgradeCommand(): Command {
   const command = new Command("upgrade")
     .description(
-      "Raises the store to format 2, which adds attempt history, compressed results and compact " +
-        `tombstones, or to format 3, which allows encryption. No record is rewritten and no call fails. ${NO_ROLLBACK}`,
+      "With --format 3, raises the store to the format that allows encryption. No record is rewritten and no call " +
+        `fails. ${NO_ROLLBACK}`,
     )
-    .addOption(new Option("--format <number>", "the format to raise the store to; by default 2").choices(["2", "3"]))
+    .addOption(
+      new Option(
+        "--format <number>",
+        "the format to raise the store to; by default 2, which every served store has",
+      ).choices(["2", "3"]),
+    )
     .addOption(new Option("--check", "only report whether the store can be upgraded").conflicts("yes"))
     .option("--force", "upgrade even if sidecars that it locks out wrote in the last 10 minutes")
     .option("-y, --yes", "do not ask for confirmation")
     .option("--actor <name>", "operator name for the audit log", whoAmI());
   withConnection(command).addHelpText("after", exitHelp(TEXTS));
-  return withExample(command, "onceward upgrade --check").action(withExitCode(upgrade));
+  return withExample(command, "onceward upgrade --format 3 --check").action(withExitCode(upgrade));
 }
 
 async function upgrade(options: UpgradeOptions) {
@@ -71,21 +64,15 @@ async function upgrade(options: UpgradeOptions) {
   const send = (check: boolean) =>
     withClient(options, (call) => call("AdminService/Upgrade", { check, force, actor, format }));
   let response = await send(true);
-  // A sidecar before 0.5.0 ignores the requested format.
-  if (response.storeFormatMax < format) {
-    throw usageError(`this sidecar does not support format ${format}: update it, and set ONCEWARD_ENCRYPTION_KEYS`);
-  }
   if (response.outcome === "READY") {
-    const warnings = (await isShared(options))
-      ? [NO_ROLLBACK, format === 3 ? NO_KEY_FILE : OLD_SIDECARS]
-      : [NO_ROLLBACK];
+    const warnings = (await isShared(options)) ? [NO_ROLLBACK, NO_KEY_FILE] : [NO_ROLLBACK];
     process.stderr.write(`${warnings.join("\n")}\n`);
     if (!options.check) {
       if (!options.yes) await askToUpgrade(response, format);
       response = await send(false);
     }
   }
-  const text = explainOutcome(format === 3 ? FORMAT_3_TEXTS : TEXTS, response.outcome);
+  const text = explainOutcome(TEXTS, response.outcome);
   printAnswer(response, options, () => `${headline(response.outcome, text)}\n${formatFields(fieldsOf(response))}`);
   return text.exit;
 }
@@ -111,6 +98,6 @@ function fieldsOf(response: Response): OutputField[] {
 function oldSidecarFields({ oldSidecars }: Response): OutputField[] {
   return oldSidecars.map(({ shard, lastWriteAt }): OutputField => {
     const when = lastWriteAt === undefined ? "" : ` ${relative(timestampToMs(lastWriteAt), systemClock.now())}`;
-    return ["older sidecar", `wrote to shard ${printable(shard)}${when}`];
+    return ["no key file", `a sidecar wrote to shard ${printable(shard)}${when}`];
   });
 }

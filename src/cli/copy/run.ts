@@ -86,7 +86,6 @@ export async function runCopy({ from, to, flags, settings }: CopyRequest): Promi
       finish: flags.finish === true,
       pause: flags.pause === true,
       acceptLostStreams: flags.acceptLostStreams === true,
-      format: settings.store_format === 1 ? 1 : 2,
       onNotice,
       onProgress(progress) {
         signals.throwIfReceived();

@@ -89,7 +89,7 @@ export function withSidecarTarget<Result>(
       const result = await act({
         name: `sidecar:${side.address}`,
         needsSlots: false,
-        format: started.storeFormat === 1 || started.storeFormat === 3 ? started.storeFormat : 2,
+        format: started.storeFormat === 3 ? 3 : 2,
         ...remoteSteps(send),
         async isPaused({ namespace, source, target }) {
           const { queues } = await call("InboxService/ListQueues", { namespace });

@@ -28,15 +28,12 @@ function parseKeyId(text: string): string {
   throw new Error("must be the 8 hexadecimal digits that onceward key prints after the key, not the key itself");
 }
 
-type Values = { readonly [Name in keyof typeof ENCRYPTION_SETTINGS]?: string } & { readonly store_format?: number };
+type Values = { readonly [Name in keyof typeof ENCRYPTION_SETTINGS]?: string };
 
 /** Checks the settings that depend on each other. A value is undefined if it is invalid itself. */
 export function checkEncryptionSettings(values: Values, problems: string[]): void {
   if (!values.encryption_key_id) return;
   if (values.encryption_keys === "") {
     problems.push("ONCEWARD_ENCRYPTION_KEYS: is empty: set the file with the key of ONCEWARD_ENCRYPTION_KEY_ID");
-  }
-  if (values.store_format === 1) {
-    problems.push("ONCEWARD_STORE_FORMAT: is 1, but ONCEWARD_ENCRYPTION_KEY_ID needs format 3: remove one of them");
   }
 }

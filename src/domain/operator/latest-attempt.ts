@@ -22,7 +22,7 @@ export function latestCause(record: StoredRecord, now: EpochMs): string {
   return isOwn ? checkpoint.name.slice(CAUSE_PREFIX.length) : "";
 }
 
-/** A dead letter has that time only in its history, which store format 1 does not keep. */
+/** A dead letter has that time only in its history, which records from store format 1 lack. */
 function latestStart(record: UnfinishedRecord): EpochMs | undefined {
   if (record.state === "in_progress") return record.startedAt;
   const last = record.extensions?.history.at(-1);

@@ -1,13 +1,9 @@
 import type { UpgradeRequest__Output } from "../../api/gen/onceward/v1/UpgradeRequest.ts";
 import type { UpgradeResponse } from "../../api/gen/onceward/v1/UpgradeResponse.ts";
-import { monotonicMs } from "../../base/clock.ts";
 import { invalidArgument, OncewardError } from "../../base/errors.ts";
 import { OWNER_BYTES_MAX } from "../../base/limits.ts";
-import { epochMs } from "../../base/units.ts";
-import { hasCompactTombstones } from "../../config/settings.ts";
 import { WHOLE_STORE } from "../../domain/operator/audit.ts";
 import { DEFAULT_FORMAT, type StoreFormat } from "../../domain/store-format.ts";
-import type { Warning } from "../../store/port.ts";
 import { auditedCredential } from "../access/identity.ts";
 import type { Caller } from "../caller.ts";
 import type { ServiceDeps } from "../context.ts";
@@ -15,18 +11,7 @@ import { FieldChecks } from "../field-checks.ts";
 import { withAuditRows } from "../indexes/audit.ts";
 import { timestamp } from "../record-message.ts";
 
-/** Warns of settings that have no effect until the store is upgraded. */
-export function formatWarnings({
-  store,
-  settings,
-  clock,
-}: Pick<ServiceDeps, "store" | "settings" | "clock">): Warning[] {
-  if (store.formats.current() !== 1 || !hasCompactTombstones(settings)) return [];
-  const message = "compact tombstones need store format 2, so full ones are stored: run onceward upgrade";
-  return [{ code: "UPGRADE_NEEDED", message, since: epochMs(Math.round(clock.now() - monotonicMs())) }];
-}
-
-/** Raises the store's format, unless that would lock out sidecars that still use the store. */
+/** Raises the store to format 3, unless that would lock out sidecars that still use the store. */
 export async function upgrade(
   deps: ServiceDeps,
   request: UpgradeRequest__Output,
@@ -42,12 +27,8 @@ export async function upgrade(
   fields.check();
   const storeFormatMax = formats.max;
   const to = targetFormat(request.format, storeFormatMax);
-  const { format, oldSidecars: old } = await formats.check(to);
+  const { format, oldSidecars: old } = await formats.check();
   if (format >= to) return { outcome: "CURRENT", storeFormat: format, storeFormatMax };
-  // Format 3 (encryption) can be reached only from format 2. Some early builds run effects under `fail_open` when a
-  // newer format locks them out. The separate upgrade to format 2 locks those builds out first, so that none is still
-  // running when encryption begins.
-  if (format < to - 1) throw badFormat('the store has format 1: run "onceward upgrade" without --format first');
   const oldSidecars = old.map(({ shard, lastWriteAt }) => ({ shard, lastWriteAt: timestamp(lastWriteAt) }));
   const found = { storeFormat: format, storeFormatMax, oldSidecars };
   if (old.length > 0 && !request.force) return { outcome: "BLOCKED", ...found };
@@ -60,7 +41,7 @@ export async function upgrade(
   );
   const who = { actor, credential: identity.name, reason: "" };
   const details = { from: format, to, force: String(request.force) };
-  await withAuditRows(deps, { namespace: WHOLE_STORE, action: "upgrade", ...who, details }, () => formats.upgrade(to));
+  await withAuditRows(deps, { namespace: WHOLE_STORE, action: "upgrade", ...who, details }, () => formats.upgrade());
   return { outcome: "UPGRADED", ...found, storeFormat: to };
 }
 

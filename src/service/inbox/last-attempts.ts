@@ -23,7 +23,7 @@ export function lastAttempts({ record, now }: RecordAsOf): DeliveryAttempt[] {
   });
   const isInHistory = history.at(-1)?.token === record.token && record.state !== "succeeded";
   const latest = isInHistory ? undefined : latestAttempt(record, now);
-  // In store format 1 a record has no history, only the error of its last failure. Show that error as an earlier
+  // A record from store format 1 has no history, only the error of its last failure. Show that error as an earlier
   // attempt.
   if (lastFailed === undefined && record.lastError !== "" && latest?.outcome !== "FAILED") {
     attempts.unshift({ outcome: "FAILED", ...parseError(record.lastError) });

@@ -13,7 +13,7 @@ export type Plan =
   /** Some shards of the target are open, and the others may have lost data. Only those are copied again. */
   | { readonly kind: "refill"; readonly mark: TargetMark };
 
-type Source = Pick<CopySource, "name" | "isLive" | "format" | "backupId" | "mark" | "hasAllChanges">;
+type Source = Pick<CopySource, "name" | "isLive" | "backupId" | "mark" | "hasAllChanges">;
 
 /** @throws {CopyError} */
 export function planCopy(source: Source, target: Pick<CopyTarget, "name">, state: TargetState): Plan {
@@ -35,11 +35,6 @@ export function planCopy(source: Source, target: Pick<CopyTarget, "name">, state
     const flags = source.isLive ? "--merge (with --finish, which stops the source, to move it)" : "--merge";
     throw new CopyError(`${target.name} is not empty: pass ${flags} to add what it lacks, ${orNew}`);
   }
-  if (source.isLive && source.format < 2) {
-    throw new CopyError(
-      `${source.name} has format 1, in which changes may go unrecorded: run "onceward upgrade" first`,
-    );
-  }
   if (state.kind === "importing" && state.mark.id === id) return planUnfinished(source, state);
   if (mark !== undefined && (mark.isMoved || mark.to !== target.name)) {
     const what = mark.isMoved ? "has been moved" : "is being copied";
@@ -59,6 +54,8 @@ function planUnfinished(
 ): Plan {
   if (isOpening) return { kind: isIntact && !mark.isAborted ? "open" : "refill", mark };
   if (mark.isAborted) return { kind: "restart", reason: "the earlier copy was aborted" };
+  // The records that such a copy has written do not say whether they had a stream.
+  if (mark.format < 2) return { kind: "restart", reason: "the earlier copy wrote format 1" };
   if (!isIntact) return { kind: "restart", reason: "a server of the target was restarted, replaced or emptied" };
   if (!source.hasAllChanges) return { kind: "restart", reason: "the source stopped recording its changes" };
   return { kind: "resume", mark };
@@ -77,10 +74,10 @@ export function requireCurrent({ name, mark }: Pick<Source, "name" | "mark">): v
 export function requireSlots({ unplaced }: Survey, target: Pick<CopyTarget, "needsSlots">): void {
   if (unplaced.count === 0 || !target.needsSlots) return;
   throw new CopyError(
-    `${unplaced.count} finished records are in format 1, which does not say whether a record had a stream. ` +
+    `${unplaced.count} finished records were written in format 1, which does not say whether a record had a stream. ` +
       "On Redis, those with a stream would not be found, and their effects could run again. " +
       `The last one expires at ${timeText(unplaced.lastExpiry + 999)}. ` +
-      'Run "onceward upgrade" and wait until then, or pass --accept-lost-streams',
+      "Wait until then, or pass --accept-lost-streams",
   );
 }
 

@@ -136,7 +136,6 @@ export interface CopyTarget {
   readonly name: string;
   /** True if a record is found by its slot, so that a wrong slot loses it. */
   readonly needsSlots: boolean;
-  readonly formatMin: StoreFormat;
   /** Changes no data. */
   inspect(): Promise<TargetState>;
   /** Tries everything that the pause needs, after `inspect`, and changes no data. @throws {CopyError} */
@@ -176,8 +175,6 @@ export interface WholeEvent extends InboxSource {
 export interface MergeTarget extends Pick<CopyTarget, "name" | "needsSlots" | "close"> {
   /** Undefined if no sidecar has chosen one yet. */
   readonly format: StoreFormat | undefined;
-  /** The lowest format that a sidecar may choose; 1 if absent. */
-  readonly formatMin?: StoreFormat;
   /**
    * Called before the first write of data in format 3. Sets that format where none is chosen yet, and makes every later
    * write fail if the store loses it. Absent for a store that always has a format and cannot lose it.
@@ -203,7 +200,8 @@ export interface MergeTarget extends Pick<CopyTarget, "name" | "needsSlots" | "c
    */
   addEvents(events: readonly WholeEvent[]): Promise<boolean[]>;
   /**
-   * Checks that all writes are still there and durable, and then changes the losses of each shard atomically.
+   * Checks that all writes are still there and durable, and then changes the losses of each shard atomically. It also
+   * removes the mark of a store that started empty.
    * @throws {CopyError}
    */
   finish(change: (losses: readonly Loss[]) => readonly Loss[]): Promise<void>;

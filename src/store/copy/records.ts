@@ -2,7 +2,6 @@
 import type { Slot } from "../../base/units.ts";
 import { locationOf, slotOf } from "../../domain/address.ts";
 import { isFinished, type StoredRecord } from "../../domain/record.ts";
-import type { StoreFormat } from "../../domain/store-format.ts";
 import type { Stream } from "../../domain/stream.ts";
 import { storedSlot, withSlot } from "../format/record-slot.ts";
 import { unpackStream } from "../format/stream.ts";
@@ -45,9 +44,9 @@ export function slotIn(item: Pick<RecordItem, "id" | "bytes">, unpacked = readRe
   return hasEnded(record) ? (storedSlot(item.bytes) ?? slotOf(item.id)) : locationOf(record.address).slot;
 }
 
-/** The bytes to store. In format 2 a record keeps its slot, because a cluster's or an embedded key does not. */
-export function bytesToStore({ slot, id, bytes }: RecordItem, format: StoreFormat): Buffer {
-  const needsSlot = format > 1 && slot !== slotOf(id) && readRecord({ id, bytes }) !== undefined;
+/** The bytes to store. A record keeps its slot, because a cluster's or an embedded key does not. */
+export function bytesToStore({ slot, id, bytes }: RecordItem): Buffer {
+  const needsSlot = slot !== slotOf(id) && readRecord({ id, bytes }) !== undefined;
   return needsSlot && storedSlot(bytes) === undefined ? withSlot(bytes, slot) : bytes;
 }
 

@@ -12,7 +12,6 @@ import {
   type StoredRecord,
   type UnfinishedRecord,
 } from "../../domain/record.ts";
-import type { StoreFormat } from "../../domain/store-format.ts";
 import { dueTime, reduced } from "../../domain/tombstone.ts";
 import { packBody } from "../format/body.ts";
 import { DUPLICATES_OFFSET, packRecord } from "../format/record.ts";
@@ -71,14 +70,13 @@ export interface EntryChange {
   readonly next: StoredRecord;
   /** The best time for the sweep to look at the record. If the record expires earlier, that time is used. */
   readonly sweepAt: EpochMs;
-  readonly format: StoreFormat;
   /** The slot of the record's stream; undefined if it has none. */
   readonly slot: Slot | undefined;
 }
 
 /** Adds to `writes` what makes `next` the record of `id`, and returns the new entry. */
-export function writeChange({ id, before, next, sweepAt, format, slot }: EntryChange, writes: Write[]): StoredEntry {
-  const { record, body } = packRecord(next, id, format < 2 ? undefined : slot);
+export function writeChange({ id, before, next, sweepAt, slot }: EntryChange, writes: Write[]): StoredEntry {
+  const { record, body } = packRecord(next, id, slot);
   const sweepAtS = chooseSecond(before, earliestOf(sweepAt, dueTime(next)));
   const moves = before !== undefined && before.sweepAtS !== sweepAtS;
   if (moves) writes.push({ key: keys.recordKey(before.sweepAtS, id), value: undefined });
@@ -94,7 +92,7 @@ export function writeChange({ id, before, next, sweepAt, format, slot }: EntryCh
   if (body !== undefined) {
     const at = bodyLocationOf(next, id);
     writes.push(
-      { key: keys.bodyKey(...at), value: packBody(body, format) },
+      { key: keys.bodyKey(...at), value: packBody(body) },
       { key: keys.bodyExpiryKey(...at), value: NO_BYTES },
     );
   }

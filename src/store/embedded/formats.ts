@@ -1,9 +1,8 @@
-import type { Clock } from "../../base/clock.ts";
 import { OncewardError } from "../../base/errors.ts";
 import type { FormatRange, StoreFormat } from "../../domain/store-format.ts";
 import { NEEDS_FORMAT_3 } from "../advice.ts";
 import type { FormatCheck, StoreFormats } from "../port.ts";
-import { FORMAT_KEY, LAYOUT_KEY, LAYOUTS, UPGRADED_KEY } from "./keys.ts";
+import { FIRST_LAYOUT, FORMAT_KEY, LAYOUT_KEY, LAYOUTS, UPGRADED_KEY } from "./keys.ts";
 import type { Write } from "./leveldb/database.ts";
 import { SHARD } from "./leveldb/reopening-database.ts";
 
@@ -16,17 +15,22 @@ export const FORMAT_3_WRITES: readonly Write[] = [
 /** The writes that give a database its format. `since` is when it got format 2, in ms; 0 for a new database. */
 export function formatWrites(format: StoreFormat, since: number): Write[] {
   const layout = format === 3 ? FORMAT_3_WRITES : [{ key: LAYOUT_KEY, value: Buffer.from(LAYOUTS[format]) }];
-  return format === 1 ? [...layout] : [...layout, { key: UPGRADED_KEY, value: Buffer.from(String(since)) }];
+  return [...layout, { key: UPGRADED_KEY, value: Buffer.from(String(since)) }];
 }
 
-/** Undefined for the layout of another version. */
+/** The format in which a database with this layout is served; undefined for the layout of a later version. */
 export function formatOfLayout(layout: string | undefined): StoreFormat | undefined {
-  return ([1, 2, 3] as const).find((format) => LAYOUTS[format] === layout);
+  return layout === FIRST_LAYOUT ? 2 : ([2, 3] as const).find((format) => LAYOUTS[format] === layout);
+}
+
+/** What a database says about itself when it opens. */
+export interface FormatState {
+  readonly format: StoreFormat;
+  readonly startedEmpty: boolean;
 }
 
 interface FormatDeps {
   readonly range: FormatRange;
-  readonly clock: Clock;
   /** Resolves when the writes are on disk. */
   readonly write: (writes: readonly Write[]) => Promise<void>;
 }
@@ -36,15 +40,25 @@ export class EmbeddedFormats implements StoreFormats {
   readonly max: StoreFormat;
   readonly #deps: FormatDeps;
   #format: StoreFormat;
+  #startedEmpty: boolean;
 
-  constructor(format: StoreFormat, deps: FormatDeps) {
+  constructor({ format, startedEmpty }: FormatState, deps: FormatDeps) {
     this.max = deps.range.max;
     this.#format = format;
+    this.#startedEmpty = startedEmpty;
     this.#deps = deps;
   }
 
   current(): StoreFormat {
     return this.#format;
+  }
+
+  startedEmpty(): boolean {
+    return this.#startedEmpty;
+  }
+
+  noteMerge(): void {
+    this.#startedEmpty = false;
   }
 
   /** True if this sidecar must not serve the store before it is upgraded. */
@@ -68,25 +82,17 @@ export class EmbeddedFormats implements StoreFormats {
   }
 
   /** Notes the format of the reopened database. If that has lost format 3, the next write restores it. */
-  noteReopened(format: StoreFormat): void {
+  noteReopened({ format, startedEmpty }: FormatState): void {
     if (this.#format < 3) this.#format = format;
+    this.#startedEmpty &&= startedEmpty;
   }
 
   async check(): Promise<FormatCheck> {
     return { format: this.#format, oldSidecars: [] };
   }
 
-  async upgrade(to: StoreFormat): Promise<void> {
-    const { clock, write } = this.#deps;
-    if (this.#format === 1 && to > 1) {
-      const written = write(formatWrites(2, clock.now()));
-      // Writes reach the disk in order, so no record in the new format can be there without the new layout. If this
-      // write fails, the database is reopened and its format read again.
-      this.#format = 2;
-      await written;
-    }
-    if (this.#format >= to) return;
-    await write(FORMAT_3_WRITES);
+  async upgrade(): Promise<void> {
+    await this.#deps.write(FORMAT_3_WRITES);
     this.#format = 3;
   }
 }

@@ -1,7 +1,8 @@
 /** Opens a LevelDB directory after checking it for damage. The records and the inbox each have one. */
 
+import type { Clock } from "../../base/clock.ts";
 import { epochMs, type FencingToken, fencingToken } from "../../base/units.ts";
-import type { StoreFormat } from "../../domain/store-format.ts";
+import { DEFAULT_FORMAT, type StoreFormat } from "../../domain/store-format.ts";
 import type { Logger } from "../../telemetry/logger.ts";
 import { NEEDS_KEY_FILE } from "../advice.ts";
 import { withRemedy } from "../disk.ts";
@@ -9,8 +10,19 @@ import { StoreOpenError } from "../port.ts";
 import { checkDirectory, settleLosses } from "./check-directory.ts";
 import { describeCopyMark, readCopyMark } from "./copy-mark.ts";
 import { makeDirectory, OwnDirectory } from "./directory.ts";
-import { formatOfLayout, formatWrites } from "./formats.ts";
-import { EVERY_KEY, FORMAT_KEY, type KeyRange, LAYOUT_KEY, LAYOUTS, TOKEN_KEY, UPGRADED_KEY } from "./keys.ts";
+import { type FormatState, formatOfLayout, formatWrites } from "./formats.ts";
+import {
+  COPIED_KEY,
+  EVERY_KEY,
+  FIRST_LAYOUT,
+  FORMAT_KEY,
+  type KeyRange,
+  LAYOUT_KEY,
+  LAYOUTS,
+  STARTED_EMPTY,
+  TOKEN_KEY,
+  UPGRADED_KEY,
+} from "./keys.ts";
 import type { Database, OpenDatabase } from "./leveldb/database.ts";
 import type * as frozen from "./leveldb/frozen-database.ts";
 import type { KnownLosses } from "./losses.ts";
@@ -31,13 +43,14 @@ export function openDirectory(path: string): OwnDirectory {
 
 interface OpenContext {
   readonly own: OwnDirectory;
+  readonly clock: Clock;
   readonly losses: KnownLosses;
   readonly logger: Logger;
   readonly strict: boolean;
   readonly openDatabase: OpenDatabase;
   /** The keys that are often looked up before they exist: see `leveldb/key-filter.ts`. */
   readonly filtered?: KeyRange;
-  /** The format of a new database; 1 if absent. */
+  /** The format of a new database; 2 if absent. */
   readonly format?: StoreFormat;
   /** The highest format to open; any if absent. */
   readonly formatMax?: StoreFormat;
@@ -46,11 +59,10 @@ interface OpenContext {
   readonly isForMerge?: boolean;
 }
 
-export interface OpenedDatabase {
+export interface OpenedDatabase extends FormatState {
   readonly database: Database;
   /** The last fencing token that was minted in this database. */
   readonly lastToken: FencingToken;
-  readonly format: StoreFormat;
 }
 
 /** Opens the database once its directory has been checked, and records what is missing. */
@@ -76,7 +88,8 @@ export async function openChecked(opening: OpenContext): Promise<OpenedDatabase>
     if (isEmpty) await losses.add(database, { what: "", from: epochMs(0) });
     for (const { what, after = token } of lost) await recordLoss({ what, after }, database, opening);
     settleLosses(own.path);
-    return { database, format, lastToken: token > losses.lastToken ? token : losses.lastToken };
+    const startedEmpty = database.read(COPIED_KEY)?.equals(STARTED_EMPTY) === true;
+    return { database, format, startedEmpty, lastToken: token > losses.lastToken ? token : losses.lastToken };
   } catch (cause) {
     await database?.close();
     own.noteClosed();
@@ -101,29 +114,32 @@ async function recordLoss(
   logger.error({ directory: own.path }, `acknowledged records are lost: ${what}`);
 }
 
-/** Checks that this version can read the database. A new one is marked with the layout of its format. */
+/** Checks that this version can read the database. A new one gets its format, and format 1 is raised to 2. */
 async function checkLayout(
   database: Database,
-  { own: { path: directory }, format: configured = 1, isForCopy }: OpenContext,
+  { own: { path: directory }, clock, format: configured = DEFAULT_FORMAT, isForCopy }: OpenContext,
 ): Promise<{ readonly isEmpty: boolean; readonly format: StoreFormat }> {
   const copy = readCopyMark(database);
   if (copy !== undefined && !isForCopy) throw new StoreOpenError(`${directory} ${describeCopyMark(copy)}`);
   const found = copy?.layout ?? database.read(LAYOUT_KEY)?.toString();
   const known = formatOfLayout(found);
-  if (known !== undefined) return { isEmpty: false, format: known };
-  if (found !== undefined) {
-    const versions = `layout ${found}, and this one reads layouts ${Object.values(LAYOUTS).join(", ")}`;
+  const upgraded = database.read(UPGRADED_KEY);
+  // A copy's mark has replaced the layout, to keep sidecars out. That must stay.
+  if (known !== undefined && (upgraded !== undefined || copy !== undefined)) return { isEmpty: false, format: known };
+  if (known === undefined && found !== undefined) {
+    const versions = `layout ${found}, and this one reads layouts ${[FIRST_LAYOUT, ...Object.values(LAYOUTS)].join(", ")}`;
     const remedy = "use that version, or another directory: records are not migrated";
     throw new StoreOpenError(`${directory} was written by another version of onceward (${versions}): ${remedy}`);
   }
   const isEmpty = (await database.keys(EVERY_KEY, 1)).length === 0;
   // The version is the first entry that is ever written, so damage at the beginning of the log may have removed it.
-  if (!isEmpty && database.read(TOKEN_KEY) === undefined) {
+  if (found === undefined && !isEmpty && database.read(TOKEN_KEY) === undefined) {
     throw new StoreOpenError(`${directory} holds a database that is not onceward's: use another directory`);
   }
-  const upgraded = database.read(UPGRADED_KEY);
-  const format = isEmpty ? configured : database.read(FORMAT_KEY) !== undefined ? 3 : upgraded === undefined ? 1 : 2;
-  await database.write(formatWrites(format, Number(upgraded ?? 0)));
+  const format = known ?? (isEmpty ? configured : database.read(FORMAT_KEY) === undefined ? DEFAULT_FORMAT : 3);
+  const mark = isEmpty && !isForCopy ? [{ key: COPIED_KEY, value: STARTED_EMPTY }] : [];
+  // One atomic batch, so that after a crash the database has either format.
+  await database.write([...formatWrites(format, isEmpty ? 0 : Number(upgraded ?? clock.now())), ...mark]);
   return { isEmpty, format };
 }
 

@@ -3,7 +3,7 @@ import { join, resolve } from "node:path";
 import type { Clock } from "../../base/clock.ts";
 import { RETENTION_MS_MAX } from "../../base/limits.ts";
 import { type DurationMs, durationMs } from "../../base/units.ts";
-import { DEFAULT_FORMAT, type FormatRange, PLAIN_FORMATS, type StoreFormat } from "../../domain/store-format.ts";
+import { type FormatRange, PLAIN_FORMATS } from "../../domain/store-format.ts";
 import type { Logger } from "../../telemetry/logger.ts";
 import { LazyInbox } from "../inbox/access.ts";
 import type { InboxTestOptions } from "./inbox/open.ts";
@@ -15,7 +15,7 @@ import type { RunningRecordCache } from "./running-cache.ts";
 import { EmbeddedStore } from "./store.ts";
 import { SWEEP_EVERY_MS } from "./sweep.ts";
 
-/** The subdirectory with the inbox's database. LevelDB ignores it, and so do versions without an inbox. */
+/** The subdirectory with the inbox's database. LevelDB ignores it. */
 const INBOX_DIRECTORY = "inbox";
 
 /** Options of {@link openEmbeddedStore}. Those from `sweepEveryMs` on are for tests. */
@@ -25,8 +25,6 @@ export interface EmbeddedOptions {
   readonly logger: Logger;
   /** Refuses to open a directory that has lost acknowledged records, instead of reporting the loss and going on. */
   readonly strict?: boolean;
-  /** The format of a new store; by default 2. */
-  readonly format?: StoreFormat;
   /** By default that of a sidecar without a key file. */
   readonly formatRange?: FormatRange;
   /** Longest time that any namespace keeps a result; by default the longest that the settings allow. */
@@ -57,12 +55,13 @@ export async function openEmbeddedStore(options: EmbeddedOptions): Promise<Embed
   const own = openDirectory(resolve(options.directory));
   const opening = {
     own,
+    clock,
     losses,
     logger,
     strict,
     filtered: ID_KEYS,
     isForMerge: options.isForMerge === true,
-    format: options.format ?? DEFAULT_FORMAT,
+    format: formatRange.min,
     formatMax: formatRange.max,
   };
   const open = () => openChecked({ ...opening, openDatabase: options.openDatabase ?? openDatabase });

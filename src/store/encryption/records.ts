@@ -45,7 +45,7 @@ type Body = Pick<StoredResult, "body" | "bodySize" | "bodySha256">;
 function storedBody(keys: EncryptionKeys, context: Context, result: StoredResult): Body {
   if (result.bodySize === 0) return { body: EMPTY_SECTION, bodySize: 0, bodySha256: undefined };
   if (result.body === undefined) return reducedResult(true, []);
-  const body = encrypt(keys, context, packBody(result.body, 2));
+  const body = encrypt(keys, context, packBody(result.body));
   return { body, bodySize: body.length, bodySha256: sha256(body) };
 }
 

@@ -1,11 +1,10 @@
 /**
- * A separately stored body. In format 2 it may be compressed with raw deflate, which needs no flag: a stored body is
+ * A separately stored body. It may be compressed with raw deflate, which needs no flag: a stored body is
  * compressed exactly if it is shorter than the result's `bodySize`.
  */
 import { deflateRawSync, inflateRawSync } from "node:zlib";
 import { MESSAGE_BYTES_MAX } from "../../base/limits.ts";
 import { SMALL_BODY_BYTES_MAX } from "../../domain/result.ts";
-import type { StoreFormat } from "../../domain/store-format.ts";
 import { isEncrypted } from "./encrypted.ts";
 
 /** A long body is only compressed if this many bytes from its middle shrink, so that images cost little CPU. */
@@ -13,8 +12,8 @@ const SAMPLE_BYTES = 4096;
 const SAMPLED_BYTES_MIN = 4 * SAMPLE_BYTES;
 
 /** The bytes to store for a body. It is compressed if it is over 1 KiB and that saves an eighth. */
-export function packBody(body: Uint8Array, format: StoreFormat): Uint8Array {
-  if (format < 2 || body.length <= SMALL_BODY_BYTES_MAX || isEncrypted(body)) return body;
+export function packBody(body: Uint8Array): Uint8Array {
+  if (body.length <= SMALL_BODY_BYTES_MAX || isEncrypted(body)) return body;
   const middle = body.length >> 1;
   if (body.length >= SAMPLED_BYTES_MIN && !deflated(body.subarray(middle, middle + SAMPLE_BYTES))) return body;
   return deflated(body) ?? body;

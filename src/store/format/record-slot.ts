@@ -10,7 +10,7 @@ export function storedSlot(record: Buffer): Slot | undefined {
   return split(record).block.slot;
 }
 
-/** The same record with the slot of its stream. Only a store in format 2 may hold it. */
+/** The same record with the slot of its stream. */
 export function withSlot(record: Buffer, slot: Slot): Buffer {
   const { block, sections } = split(record);
   out.restart();

@@ -100,7 +100,7 @@ export function checksumOf(
 /** One writer is enough, because packing is synchronous. */
 const out = new ByteWriter();
 
-/** Packs a record. `id` is that of its address. `slot` is given for a record with a stream, in format 2. */
+/** Packs a record. `id` is that of its address. `slot` is given for a record with a stream. */
 export function packRecord(record: StoredRecord, id: string, slot?: Slot): PackedRecord {
   const packed = packInPlace(record, id, slot).finish();
   const result = "result" in record ? record.result : undefined;

@@ -5,7 +5,7 @@ import { SHARD } from "./errors.ts";
 import { FIRST_WRITER_WITH_KEYS, type Found, raiseFormat, readWriters } from "./meta.ts";
 import { copyObstacle, type Session } from "./session.ts";
 
-/** The format of a PostgreSQL store, which is never below 2. */
+/** The format of a PostgreSQL store. */
 export class PostgresFormats implements StoreFormats {
   readonly max: StoreFormat;
   readonly #session: Session;
@@ -19,8 +19,11 @@ export class PostgresFormats implements StoreFormats {
     return this.#session.format;
   }
 
-  async check(to: StoreFormat): Promise<FormatCheck> {
-    if (to < 3) return { format: this.current() ?? 2, oldSidecars: [] };
+  startedEmpty(): boolean {
+    return this.#session.meta.startedEmpty === true;
+  }
+
+  async check(): Promise<FormatCheck> {
     return this.#session.withMeta(async (query, found) => {
       requireOpen(found);
       const { writers } = await readWriters(query);
@@ -33,8 +36,7 @@ export class PostgresFormats implements StoreFormats {
     });
   }
 
-  async upgrade(to: StoreFormat): Promise<void> {
-    if (to < 3) return;
+  async upgrade(): Promise<void> {
     await this.#session.withMeta((query, found) => {
       requireOpen(found);
       return raiseFormat(query, found);

@@ -2,7 +2,6 @@
 import { randomInt } from "node:crypto";
 import type { Slot } from "../../base/units.ts";
 import { isFinished, type StoredRecord } from "../../domain/record.ts";
-import { DEFAULT_FORMAT } from "../../domain/store-format.ts";
 import { packBody } from "../format/body.ts";
 import { packRecord } from "../format/record.ts";
 
@@ -29,7 +28,7 @@ const HOUR_MS = 3_600_000;
 /** @param slot that of the record's stream, if it has one */
 export function rowOf(record: StoredRecord, id: string, slot: Slot | undefined): NewRow {
   const { record: data, body } = packRecord(record, id, slot);
-  return { data, body: body && packBody(body, DEFAULT_FORMAT), ...indexedOf(record, body !== undefined) };
+  return { data, body: body && packBody(body), ...indexedOf(record, body !== undefined) };
 }
 
 export function indexedOf(record: StoredRecord, hasBody: boolean): Indexed {

@@ -19,10 +19,14 @@ export class RedisFormats implements StoreFormats {
     return this.#shards.all.map(({ monitor }) => monitor.format.served).sort()[0]; // undefined sorts last
   }
 
-  async check(to: StoreFormat): Promise<FormatCheck> {
+  startedEmpty(): boolean {
+    return this.#shards.all.every(({ monitor }) => monitor.format.startedEmpty);
+  }
+
+  async check(): Promise<FormatCheck> {
     const shards = this.#served();
-    const found = await Promise.all(shards.map((shard) => checkShard(shard, to)));
-    const [format = to] = found.map((one) => one.format).sort();
+    const found = await Promise.all(shards.map(checkShard));
+    const [format = DEFAULT_FORMAT] = found.map((one) => one.format).sort();
     const lists = found.map(({ oldSidecars }) => oldSidecars);
     // A sidecar writes to all lanes of a cluster, so one lane's list is enough.
     const oldSidecars = shards[0]?.keys.isLane ? lists.reduce((a, b) => (b.length > a.length ? b : a)) : lists.flat();
@@ -30,10 +34,10 @@ export class RedisFormats implements StoreFormats {
   }
 
   /** The first shard goes first: a running copy watches it. */
-  async upgrade(to: StoreFormat): Promise<void> {
+  async upgrade(): Promise<void> {
     for (const shard of this.#served()) {
       const { monitor } = shard;
-      if (!(await monitor.format.upgrade(to, (...call) => shard.runDurably(...call)))) throw changedMeanwhile(shard);
+      if (!(await monitor.format.upgrade(3, (...call) => shard.runDurably(...call)))) throw changedMeanwhile(shard);
       if (monitor.isUnsupported) monitor.probe(); // it may have waited for this format
     }
   }
@@ -48,10 +52,10 @@ export class RedisFormats implements StoreFormats {
   }
 }
 
-async function checkShard(shard: Shard, to: StoreFormat): Promise<FormatCheck> {
+async function checkShard(shard: Shard): Promise<FormatCheck> {
   const format = await shard.monitor.format.read();
-  if (format === undefined) throw changedMeanwhile(shard);
-  const lastWrites = format < to ? await shard.monitor.format.oldSidecars(to) : [];
+  if (format === undefined || format === 1) throw changedMeanwhile(shard);
+  const lastWrites = format < 3 ? await shard.monitor.format.oldSidecars(3) : [];
   return { format, oldSidecars: lastWrites.map((lastWriteAt) => ({ shard: shard.name, lastWriteAt })) };
 }
 

@@ -7,7 +7,6 @@ import { OncewardError } from "../../base/errors.ts";
 import { locationOf, type RecordAddress, type RecordLocation } from "../../domain/address.ts";
 import { type BeginCommand, type BeginOutcome, newAttempt } from "../../domain/begin.ts";
 import type { RunningRecord } from "../../domain/record.ts";
-import type { StoreFormat } from "../../domain/store-format.ts";
 import { recordTooNew } from "../format/unpack-record.ts";
 import { describeSlot, type StoreCall, type StoreCallOptions } from "../port.ts";
 import type { Argument } from "../redis-client/encoded.ts";
@@ -28,7 +27,7 @@ import type { ShardSet } from "./shards/shard-set.ts";
 export interface ScriptRequest<T> {
   readonly script: TransitionName;
   /** `id` is the record's. */
-  readonly args: (id: string, format: StoreFormat) => readonly Argument[];
+  readonly args: (id: string) => readonly Argument[];
   readonly read: (reply: StoreReply, context: ReplyContext) => T;
   /** Its arguments follow those of `args`. */
   readonly audit?: AuditCall;
@@ -169,7 +168,7 @@ export class ScriptCall<T> extends RedisCall<T> {
 
   writeArguments(out: RespWriter): number {
     const { audit } = this.#request;
-    const own = this.#request.args(this.location.id, this.shard.monitor.format.served ?? 1);
+    const own = this.#request.args(this.location.id);
     const args = audit === undefined ? own : [...own, ...audit.args];
     for (const arg of args) out.argument(arg);
     return args.length;

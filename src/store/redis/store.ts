@@ -12,7 +12,6 @@ import type { GetOutcome } from "../../domain/get.ts";
 import type { ReleaseCommand, ReleaseOutcome } from "../../domain/release.ts";
 import type { RenewCommand, RenewOutcome } from "../../domain/renew.ts";
 import type { ResolveCommand, ResolveOutcome } from "../../domain/resolve.ts";
-import type { StoreFormat } from "../../domain/store-format.ts";
 import type { LazyInbox } from "../inbox/access.ts";
 import type {
   CensusPage,
@@ -96,7 +95,7 @@ export class RedisStore implements IdempotencyStore {
     return this.#run(at, {
       script: "resolve",
       audit: auditCall(command.audit, this.#shards),
-      args: (id, format) => args.resolveArguments(command, id, format),
+      args: (id) => args.resolveArguments(command, id),
       read: (reply, context) => replies.resolveOutcome(reply, context, command),
     });
   }
@@ -115,7 +114,7 @@ export class RedisStore implements IdempotencyStore {
     for (let tries = 0; tries < ERASE_TRIES_MAX; tries++) {
       const { outcome, write } = eraseFound(await this.get(at));
       if (write === undefined) return outcome;
-      const given = (_id: string, format: StoreFormat) => args.eraseArguments(write, format);
+      const given = () => args.eraseArguments(write);
       if (await this.#run(at, { script: "erase", args: given, read: replies.wasErased })) return outcome;
     }
     throw new OncewardError("STORE_UNAVAILABLE", "the record kept changing while it was erased: retry");
@@ -189,7 +188,7 @@ export class RedisStore implements IdempotencyStore {
   #complete({ at, command }: StoreCall<CompleteCommand>, callbacks: Callbacks<CompleteOutcome>): void {
     new ScriptCall(at, this.#shards, callbacks, {
       script: "complete",
-      args: (id, format) => args.completeArguments(command, id, format),
+      args: (id) => args.completeArguments(command, id),
       read: (reply, context) => replies.completeOutcome(reply, context, command),
     }).send();
   }

@@ -102,7 +102,7 @@ describe("the chart", () => {
     ["a shared id that YAML read as zero", {}, { secret: "keys", keyId: 0 }, "in quotes"],
     ["a variable that would remove the id", { ...ENCRYPTED, extraEnv: emptyId }, {}, "is already set"],
     ["an id among the settings", { settings: { encryption_key_id: 0 } }, {}, "encryption_key_id"],
-    ["an id with format 1", { ...ENCRYPTED, store: { ...SIDECAR.store, format: 1 } }, {}, "needs format 3"],
+    ["format 1", { store: { ...SIDECAR.store, format: 1 } }, {}, "remove the value"],
   ])("rejects %s", (_what, sidecar, shared, fix) => {
     expect(() => render({ ...SIDECAR, ...sidecar }, shared)).toThrow(fix);
   });

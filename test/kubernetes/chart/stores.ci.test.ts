@@ -37,7 +37,7 @@ describe("the values for Sentinel and Cluster", () => {
     for (const container of containers) {
       expect(settingsOf(container)).toMatchObject({
         durability: { kind: "replicas", replicas: 1 },
-        store_format: 1,
+        store_format: 2,
         tombstones: "compact",
         redis_address_map: [{}, {}],
         redis_ca: "/etc/onceward/redis-ca/ca.crt",

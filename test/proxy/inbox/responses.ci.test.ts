@@ -106,32 +106,6 @@ onBothStores("a target's response", (store) => {
   });
 });
 
-onBothStores("a store in format 1", (store) => {
-  it("has the latest attempt and the last failure", async (context) => {
-    const targets = { upstream: { ...PATIENT, max_attempts: 2, backoff_cap: "1h" } };
-    const lab = await openLab(context, store(), { targets, file: { store_format: 1 } });
-    lab.upstream.respond = ({ id }, response) => {
-      const count = lab.upstream.ids().filter((one) => one === id).length;
-      response.writeHead(count > 2 ? 200 : 503, id === "later" ? { "retry-after": "1800" } : {}).end(`${id} ${count}`);
-      return undefined;
-    };
-    await lab.accept(event("a"), event("later"));
-    await lab.settled({ dead: 1, waiting: 1 });
-    const failure = { outcome: "FAILED", status: 503, error: "the target returned 503", response: "a 2" };
-    expect(await attemptsOf(lab, "a")).toEqual([{ ...failure, number: 2, startedAt: expect.anything() }]);
-    await eventually(async () =>
-      expect(await shown(lab, "later")).toMatchObject({
-        lastAttempts: [{ ...failure, ...timed, number: 1, response: "later 1" }],
-        retryAt: { seconds: expect.any(Number) },
-      }),
-    );
-    await resolve(lab, lab.address("a"), "retry");
-    await lab.settled({ waiting: 1 });
-    const delivered = { ...timed, number: 1, outcome: "DELIVERED", status: 200, response: "a 3" };
-    expect(await attemptsOf(lab, "a")).toEqual([failure, delivered]);
-  });
-});
-
 const TEXT = Buffer.from('{\n  "error": "café"\n}\n');
 const LINE = '{ "error": "café" }';
 const encoded = (encoding: string) => ({ "content-encoding": encoding });

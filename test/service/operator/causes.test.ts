@@ -7,10 +7,9 @@ import { openReference } from "../../support/reference-store.ts";
 
 type Filter = RpcRequest<"AdminService/ListRecords">;
 
-async function open(format: 1 | 2 = 2) {
+async function open() {
   const harness = await openReference();
   const { namespace, call, at, begin, fail } = await operatorOver(harness.store);
-  if (format === 2) await call("AdminService/Upgrade", {});
   const list = async (filter: Filter = {}) =>
     (await call("AdminService/ListRecords", { namespace, ...filter })).records;
   /** Lets an attempt lapse, after it has saved a cause if there is one. */
@@ -58,8 +57,8 @@ it("matches a cause only on request, or with the state unknown", async () => {
   expect(await keys({ errorContains: "typeerror", matchCauses: true })).toEqual(["held", "retryable"]);
 });
 
-it.for([1, 2] as const)("never describes a crash by an earlier error or cause, in format %i", async (format) => {
-  const { harness, namespace, call, at, begin, fail, list, lapse, groups, keys } = await open(format);
+it("never describes a crash by an earlier error or cause", async () => {
+  const { harness, namespace, call, at, begin, fail, list, lapse, groups, keys } = await open();
   const deadLetter = (key: string) => begin({ key }, { maxAttempts: 1 });
   for (const key of ["unknown", "lapsed", "released"]) {
     await lapse(key, "refused");

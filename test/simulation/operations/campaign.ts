@@ -13,7 +13,7 @@ import { PATIENCE_MS } from "./operator.ts";
 import type { Plan, Procedure } from "./plan.ts";
 import { applyExport, MARGIN_MS, reconcile, recoverTarget } from "./recoveries.ts";
 import { Rehearsal, SLOW_POLL_MS } from "./rehearsal.ts";
-import { changeVersion, upgradeFormat } from "./rollouts.ts";
+import { changeVersion } from "./rollouts.ts";
 import {
   rotateCertificates,
   rotateFingerprintSecret,
@@ -29,7 +29,6 @@ const STEPS: Readonly<Record<Procedure, (rehearsal: Rehearsal) => Promise<Counts
   upgrade: (rehearsal) => changeVersion(rehearsal, "current"),
   rollback: (rehearsal) => changeVersion(rehearsal, "released"),
   "upgrade-again": (rehearsal) => changeVersion(rehearsal, "current"),
-  format: upgradeFormat,
   "webhook-secret": rotateWebhookSecret,
   token: rotateToken,
   certificates: rotateCertificates,

@@ -24,7 +24,6 @@ export const BLOCKS = {
   waitForSidecar: { page: UPGRADING, mark: "upgrade", nth: 1 },
   checkUpgrade: { page: UPGRADING, mark: "upgrade", nth: 2 },
   checkOldSettings: { page: UPGRADING, mark: "rollback" },
-  upgradeFormat: { page: "upgrades/README", mark: "format" },
   addWebhookSecret: { page: ROTATION, mark: "secret", values: ["/run/secrets"] },
   removeWebhookSecret: { page: ROTATION, mark: "secret", nth: 1, values: ["/run/secrets"] },
   addToken: { page: ROTATION, mark: "token", values: [NAMESPACE] },

@@ -13,8 +13,8 @@ it("draws every procedure once and after its prerequisites, in an order that dep
 });
 
 it.for<[Procedure[], object]>([
-  [PROCEDURES, { version: "released", store: "redis", format: 1 }],
-  [["rollback"], { version: "current", store: "redis", format: 2 }],
+  [PROCEDURES, { version: "released", store: "redis" }],
+  [["rollback"], { version: "current", store: "redis" }],
   [["postgres-password"], { version: "current", store: "postgres" }],
   [["move", "postgres-password"], { store: "redis" }],
 ])("starts the deployment as %s needs it", ([only, start]) => {

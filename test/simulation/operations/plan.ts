@@ -10,16 +10,15 @@ export const PREREQUISITES = {
   upgrade: [],
   rollback: ["upgrade"],
   "upgrade-again": ["rollback"],
-  format: UPGRADED,
   "webhook-secret": UPGRADED,
   token: [],
   certificates: [],
   "fingerprint-secret": [],
   "redis-password": [],
-  encrypt: ["format"],
+  encrypt: UPGRADED,
   "encryption-key": ["encrypt"],
   loss: ["encryption-key"],
-  move: ["encrypt", "encryption-key", "format", "redis-password", "loss"],
+  move: ["encrypt", "encryption-key", "redis-password", "loss"],
   "postgres-password": ["move"],
   outage: UPGRADED,
   reconcile: UPGRADED,
@@ -27,7 +26,7 @@ export const PREREQUISITES = {
 export type Procedure = keyof typeof PREREQUISITES;
 export const PROCEDURES = Object.keys(PREREQUISITES) as Procedure[]; // it has no other keys
 
-export interface Plan extends Pick<SiteOptions, "version" | "store" | "format" | "isStrict" | "certified"> {
+export interface Plan extends Pick<SiteOptions, "version" | "store" | "isStrict" | "certified"> {
   readonly order: readonly Procedure[];
 }
 
@@ -54,6 +53,5 @@ export function drawPlan(seed: number, only: readonly Procedure[] = PROCEDURES):
     isStrict: seed % 2 === 0,
     version: order.find((name) => ROLLOUTS.includes(name))?.startsWith("upgrade") ? "released" : "current",
     store: only.includes("postgres-password") && !needsRedis ? "postgres" : "redis",
-    format: only.includes("format") ? 1 : 2,
   };
 }

@@ -29,9 +29,3 @@ export async function changeVersion(rehearsal: Rehearsal, version: Version): Pro
   const changed = (await rehearsal.infos()).filter((info) => info.version !== before?.version);
   return { "sidecars with another version": changed.length };
 }
-
-export async function upgradeFormat({ site, decisions }: Rehearsal): Promise<Counts> {
-  await site.operator.run("upgradeFormat", {});
-  decisions.push({ action: "upgrade", reason: "", count: 1 });
-  return {};
-}

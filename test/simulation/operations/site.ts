@@ -39,7 +39,6 @@ export interface SiteOptions {
   readonly plants: readonly Plant[];
   readonly version: Version;
   readonly store: "redis" | "postgres";
-  readonly format: 1 | 2;
   readonly isStrict: boolean;
   /** These clients log in with a certificate, and the others with a token. */
   readonly certified: readonly Client[];
@@ -99,7 +98,7 @@ export async function openSite(options: SiteOptions, cleanup: AsyncDisposableSta
   });
   const sidecars: Member[] = [];
   for (let n = 0; n < SIDECARS; n++) {
-    sidecars.push(await start(`sidecar-${n}`, sidecarProgram(), { ONCEWARD_STORE_FORMAT: String(options.format) }));
+    sidecars.push(await start(`sidecar-${n}`, sidecarProgram()));
   }
   const addresses = sidecars.map(({ grpc }) => ({ ONCEWARD_ADDRESS: `https://${grpc.address}` }));
   const trust = { ONCEWARD_CALLER_CA: file("ca.crt") };

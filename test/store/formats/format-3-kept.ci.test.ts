@@ -40,7 +40,7 @@ async function expectFormat3(url: string): Promise<void> {
 
 async function upgrade(url: string): Promise<void> {
   const store = await ready(url, "file");
-  await store.formats.upgrade(3);
+  await store.formats.upgrade();
   await store.close();
 }
 
@@ -200,7 +200,7 @@ describe("after a loss", { timeout: 120_000 }, () => {
     symlinkSync(primary.folder, name);
     const url = primary.url(database).replace(encodeURIComponent(primary.folder), encodeURIComponent(name));
     const store = await ready(url, "file");
-    await store.formats.upgrade(3);
+    await store.formats.upgrade();
     await Promise.all([primary.stop(), replica.resume()]);
     const versions = () => replica.sql("SELECT version FROM onceward.meta", database);
     expect(await versions()).toEqual([{ version: 1 }]);
@@ -214,7 +214,7 @@ describe("after a loss", { timeout: 120_000 }, () => {
     const store = await ready(await filled(server.url(), "file"), "file");
     const client = server.client();
     const [header, marker] = await Promise.all([client.getBuffer(HEADER_KEY), client.get(GENERATION_KEY)]);
-    await store.formats.upgrade(3);
+    await store.formats.upgrade();
     await client.mset(HEADER_KEY, header ?? "", GENERATION_KEY, marker ?? "");
     await client.call("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes");
     await expect.poll(() => client.get(GENERATION_KEY), POLL).toContain('"format":3');

@@ -43,14 +43,14 @@ describe.each(Object.entries(STORES))("%s", (kind, newStore) => {
     await expect(begin(store, "new")).rejects.toMatchObject(NEEDS_UPGRADE);
     await expect(queue.add("event")).rejects.toMatchObject(NEEDS_UPGRADE);
 
-    expect(await store.formats.check(3)).toEqual({ format: 2, oldSidecars: [] });
-    await store.formats.upgrade(3);
+    expect(await store.formats.check()).toEqual({ format: 2, oldSidecars: [] });
+    await store.formats.upgrade();
     await untilReady(store);
     expect(await store.get(at("new"))).toMatchObject({ kind: "not_found" });
     await queue.add("event");
     expect([store.formats.current(), await countKept(store, "k", 10)]).toEqual([3, 10]);
-    await store.formats.upgrade(2);
-    expect((await store.formats.check(2)).format).toBe(3);
+    await store.formats.upgrade();
+    expect((await store.formats.check()).format).toBe(3);
   });
 
   if (!isShared) return;
@@ -59,13 +59,13 @@ describe.each(Object.entries(STORES))("%s", (kind, newStore) => {
     const url = await newStore();
     const [plain, withKeys] = [await ready(url, "none"), await ready(url, "file")];
     await effects(withKeys, "a", 200);
-    const listed = async () => (await withKeys.formats.check(3)).oldSidecars.length;
+    const listed = async () => (await withKeys.formats.check()).oldSidecars.length;
     expect(await listed()).toBe(kind === "postgres" ? 1 : 0); // there, a sidecar writes when it starts
     await effects(plain, "b", 20);
     expect(await listed()).toBe(kind === "shards" ? 2 : 1);
     const queue = new TestQueue(await plain.inbox.open());
 
-    await withKeys.formats.upgrade(3);
+    await withKeys.formats.upgrade();
     const code = kind === "postgres" ? "RECORD_TOO_NEW" : "SHARD_TABLE_CHANGED";
     await expect(begin(plain, "a0")).rejects.toMatchObject({ code });
     await expect(queue.add("event")).rejects.toMatchObject({ code });
@@ -75,9 +75,9 @@ describe.each(Object.entries(STORES))("%s", (kind, newStore) => {
   });
 });
 
-it("onceward upgrade selects format 3 only on request, one format at a time, and only with key files", async () => {
+it("onceward upgrade selects format 3 only on request, and only with key files", async () => {
   const url = await STORES.redis();
-  const plain = await ready(url, "none", { ONCEWARD_STORE_FORMAT: "1" });
+  const plain = await ready(url, "none");
   const store = await open(url, "id");
   const [onceward, withoutKeys] = [await commandLine(store), await commandLine(plain)];
   const output = async (run: typeof onceward, ...args: string[]) => {
@@ -85,8 +85,7 @@ it("onceward upgrade selects format 3 only on request, one format at a time, and
     return `${code} ${stdout}${stderr}`;
   };
   await effects(plain, "k", 1);
-  expect(await output(onceward, "--format", "3")).toMatch(/^2 .*run "onceward upgrade" without --format first/);
-  expect(await output(onceward)).toMatch(/^0 UPGRADED.*\nformat +2\n/);
+  expect(await output(onceward)).toMatch(/^0 CURRENT.*\nformat +2\n/);
   expect((await onceward("info")).stdout).toContain("2 (onceward upgrade --format 3 raises it to 3)");
   expect(await output(withoutKeys, "--format", "3")).toMatch(/^2 .*set ONCEWARD_ENCRYPTION_KEYS/);
   expect(await output(onceward, "--format", "3")).toMatch(/^1 BLOCKED.*without a key file/);

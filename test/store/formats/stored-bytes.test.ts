@@ -4,7 +4,6 @@ import { deflateRawSync } from "node:zlib";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { locationOf, type RecordAddress } from "../../../src/domain/address.ts";
 import type { UnknownExtension } from "../../../src/domain/record.ts";
-import type { StoreFormat } from "../../../src/domain/store-format.ts";
 import { packRecord } from "../../../src/store/format/record.ts";
 import { storedSlot, withSlot } from "../../../src/store/format/record-slot.ts";
 import { ShardKeys } from "../../../src/store/redis/scripts/keys.ts";
@@ -27,8 +26,8 @@ interface RawAccess extends Harness {
   write(part: Part, at: RecordAddress, bytes: Buffer): Promise<unknown>;
 }
 
-async function redis(format: StoreFormat): Promise<RawAccess> {
-  const harness = await openRedis(1, { format });
+async function redis(): Promise<RawAccess> {
+  const harness = await openRedis(1);
   const keyOf = (part: Part, at: RecordAddress) => new ShardKeys()[part](locationOf(at));
   return {
     ...harness,
@@ -37,8 +36,8 @@ async function redis(format: StoreFormat): Promise<RawAccess> {
   };
 }
 
-async function embedded(format: StoreFormat): Promise<RawAccess> {
-  const harness = await openEmbedded({ format });
+async function embedded(): Promise<RawAccess> {
+  const harness = await openEmbedded();
   const keyOf = async (part: Part, at: RecordAddress) => {
     if (part === "record") return harness.keyOf(at);
     const id = Buffer.from(locationOf(at).id, "base64url").toString("latin1");
@@ -56,7 +55,7 @@ const json = (bytes: number) => Buffer.alloc(bytes, '{"status":"paid","amount":1
 describe.each(Object.entries({ embedded, redis }))("in the %s store", (_name, open) => {
   let store: RawAccess;
   beforeAll(async () => {
-    store = await open(2);
+    store = await open();
   });
   afterAll(() => store.close());
 
@@ -90,17 +89,15 @@ describe.each(Object.entries({ embedded, redis }))("in the %s store", (_name, op
     }
   });
 
-  it("format 1 stores no slot and does not compress; a record gets its slot at Complete after an upgrade", async () => {
-    const old = await open(1);
-    onTestFinished(old.close);
-    expect(await old.read("body", (await finished(json(4000), old)).at)).toEqual(json(4000));
-    const effect = subjectOf(old, { stream: "account 1" });
-    const { token } = (await effect.start()).record;
-    const [bytes, { slot }] = [await old.read("record", effect.at), locationOf(effect.at)];
+  it("a record from format 1, which has no slot, gets it at Complete", async () => {
+    const effect = subjectOf(store, { stream: "account 1" });
+    const { record } = await effect.start();
+    const { id, slot } = locationOf(effect.at);
+    const bytes = Buffer.from(packRecord(record, id).record);
     expect([bytes[0], storedSlot(bytes), storedSlot(withSlot(bytes, slot))]).toEqual([1, undefined, slot]);
-    await old.store.formats.upgrade(2);
-    await effect.finish(token);
-    expect(storedSlot(await old.read("record", effect.at))).toBe(slot);
+    await store.write("record", effect.at, bytes);
+    await effect.finish(record.token);
+    expect(storedSlot(await store.read("record", effect.at))).toBe(slot);
   });
 
   it("unknown extensions survive every change, but those with bit 0x40 are dropped at Complete", async () => {

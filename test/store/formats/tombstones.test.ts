@@ -120,8 +120,8 @@ describe("the embedded sweep", () => {
 });
 
 describe("ONCEWARD_TOMBSTONES", () => {
-  it("applies per namespace, and has no effect but a warning until the store is upgraded to format 2", async () => {
-    const store = await openEmbedded({ format: 1 });
+  it("applies per namespace", async () => {
+    const store = await openEmbedded();
     const { client, stop } = await serveStore(store.store, { namespaces: { small: { tombstones: "compact" } } });
     onTestFinished(() => stop().then(store.close));
     const afterRetention = async (namespace: string, key: string) => {
@@ -133,11 +133,7 @@ describe("ONCEWARD_TOMBSTONES", () => {
       const { outcome, record } = await client.begin(at);
       return [outcome, record?.resultOmitted, record?.owner, record?.result?.omitted];
     };
-    const warnings = async () => (await client.getServerInfo({})).warnings.map(({ code }) => code);
-    const full = ["REPLAY", true, "worker", ["body"]];
-    expect([await afterRetention("small", "before"), await warnings()]).toEqual([full, ["UPGRADE_NEEDED"]]);
-    await client.upgrade({});
     expect(await afterRetention("small", "after")).toEqual(["REPLAY", true, "", ["body", "reference"]]);
-    expect([await afterRetention("other", "after"), await warnings()]).toEqual([full, []]);
+    expect(await afterRetention("other", "after")).toEqual(["REPLAY", true, "worker", ["body"]]);
   });
 });

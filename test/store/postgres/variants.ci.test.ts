@@ -8,7 +8,4 @@ conformance("PostgreSQL, serializable, behind PgBouncer and with two sidecars,",
 );
 
 describe("PostgreSQL, while it is swept,", () =>
-  differentialCases(
-    { postgres: () => openPostgres({ sweepMs: 20 }) },
-    { format: 2, share: 0.3, mintsAfterLoss: true },
-  ));
+  differentialCases({ postgres: () => openPostgres({ sweepMs: 20 }) }, { share: 0.3, mintsAfterLoss: true }));

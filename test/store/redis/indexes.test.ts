@@ -12,14 +12,14 @@ const RELEASED_ACL = [
   "+zadd +zrem +zrange +publish +subscribe",
 ];
 
-describe("the audit and lookup indexes, with data format 1 and the ACL of the first releases,", () => {
+describe("the audit and lookup indexes, with the ACL of the first releases,", () => {
   let harness: RedisHarness;
   let store: IdempotencyStore;
   beforeAll(async () => {
-    harness = await openRedis(1, { format: 1 });
+    harness = await openRedis(1);
     await harness.call("ACL", "SETUSER", "onceward", ...RELEASED_ACL.join(" ").split(" "), "~test:clock");
     const url = `redis+unix://onceward:password@localhost${harness.servers[0]?.socket}`;
-    store = await openRedisStore(storeOptions([{ name: "main", url }], { format: 1, clockSnippet: CLOCK_SNIPPET }));
+    store = await openRedisStore(storeOptions([{ name: "main", url }], { clockSnippet: CLOCK_SNIPPET }));
   });
   afterAll(async () => {
     await store.close();
@@ -39,6 +39,5 @@ describe("the audit and lookup indexes, with data format 1 and the ACL of the fi
 
   it("caused no denied Redis command in the tests above", async () => {
     expect(await harness.call("ACL", "LOG")).toEqual([]);
-    expect((await store.formats.check(2)).format).toBe(1);
   });
 });

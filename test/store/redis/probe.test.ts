@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest";
+import { stampOfFormat } from "../../../src/store/redis/shards/format/stamps.ts";
 import { newShardMarker } from "../../../src/store/redis/shards/marker.ts";
 import { identifyShard } from "../../../src/store/redis/shards/probe.ts";
 import { shardTable } from "../../../src/store/redis/shards/shard-table.ts";
@@ -13,10 +14,10 @@ const marker = (table = TABLE, name = "a") =>
   newShardMarker(
     { table, name },
     { facts: undefined, acceptLoss: false },
-    { tableWon: true, isFirst: true, format: 1 },
+    { tableWon: true, isFirst: true, format: 2 },
   );
 
-const header = (stamp = TABLE.stamp) => Buffer.concat([stamp, Buffer.alloc(8)]);
+const header = (stamp = stampOfFormat(TABLE, 2)) => Buffer.concat([stamp, Buffer.alloc(8)]);
 
 const OTHER_STAMP = Buffer.alloc(16, 1);
 const older = JSON.stringify({ ...marker(), stamp: OTHER_STAMP.toString("hex") });
@@ -28,7 +29,7 @@ describe("a shard's identity", () => {
   it("is ours, with its generation, if header and marker match our table", () => {
     const ours = marker();
     expect(identify(header(), JSON.stringify(ours))).toEqual({
-      ...{ kind: "ours", generation: ours.generation, accepted: false, lossTold: false, tableWon: true, format: 1 },
+      ...{ kind: "ours", generation: ours.generation, accepted: false, lossTold: false, tableWon: true, format: 2 },
     });
   });
 

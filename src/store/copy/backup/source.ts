@@ -4,7 +4,7 @@ import { invariant } from "../../../base/assert.ts";
 import type { Clock } from "../../../base/clock.ts";
 import { readErrorReason } from "../../../base/file-text.ts";
 import { epochUs } from "../../../base/units.ts";
-import type { StoreFormat } from "../../../domain/store-format.ts";
+import { highestFormat, type StoreFormat } from "../../../domain/store-format.ts";
 import { countItems } from "../items.ts";
 import { type Closing, CopyError, type CopySource, emptySurvey, type Page, type Survey } from "../port.ts";
 import { noteUnplaced } from "../records.ts";
@@ -18,7 +18,7 @@ const START = z.object({
   id: z.string().min(1).max(64),
   /** The source's last write before it was read, ms. Version 0.1.0 wrote the time of the command. */
   startedAt: COUNT.max(2 ** 43),
-  format: z.literal([1, 2, 3]),
+  format: z.literal([1, 2, 3]).transform((format) => highestFormat(format)),
   slotsKnownSince: COUNT,
 });
 

@@ -1,7 +1,6 @@
 /** Adds to a store in use what it lacks. A merge keeps no state: each step can be repeated, and then adds nothing. */
 import { uniqueId } from "../../../base/random.ts";
 import type { EpochMs } from "../../../base/units.ts";
-import { highestFormat, type StoreFormat } from "../../../domain/store-format.ts";
 import { estimate, redisBytesOf, tooSmall } from "../check.ts";
 import { type CopyOptions, inLargePages } from "../copy.ts";
 import { type Counts, countItems, type Item, type KeyedItem, noCounts } from "../items.ts";
@@ -58,11 +57,9 @@ export interface MergeReport {
 /** @throws {CopyError} */
 export async function mergeStore(source: CopySource, target: MergeTarget, options: MergeOptions): Promise<MergeReport> {
   const { check, added, onProgress, onNotice } = options;
-  const format = target.format ?? highestFormat(source.format, target.formatMin);
-  if (source.format > format) {
-    const upgrade = source.format === 3 ? "onceward upgrade --format 3" : "onceward upgrade";
+  if (source.format === 3 && target.format === 2) {
     throw new CopyError(
-      `${target.name} has format ${format}, and ${source.name} has format ${source.format}: run "${upgrade}" first`,
+      `${target.name} has format 2, and ${source.name} has format 3: run "onceward upgrade --format 3" first`,
     );
   }
   const isServed = options.finish || source.mark?.isMoved || !source.isServed ? false : await source.isServed();
@@ -79,7 +76,7 @@ export async function mergeStore(source: CopySource, target: MergeTarget, option
       if (isServed && sending.length > 0) throw new SourceStillDelivers(source.name, sending);
     };
     // A check collects all queues first. A merge must not add an event that has arrived since its check.
-    const merge = new Merge(target, { report, check: isCheck, format, queues, beforeAddingEvents: requireOneSender });
+    const merge = new Merge(target, { report, check: isCheck, queues, beforeAddingEvents: requireOneSender });
     const orphans = await addAll(source, merge, () => {
       onProgress(
         isCheck ? { step: "survey", seen: report.read.records } : { step: "records", counts: report.read, survey },
@@ -155,7 +152,6 @@ async function stopSource(source: CopySource, target: MergeTarget, onNotice: Mer
   if (mark !== undefined && mark.to !== target.name) {
     throw new CopyError(`${name} belongs to a copy to ${mark.to}: use that store, or cancel that copy with --abort`);
   }
-  if (source.isLive && source.format < 2) throw new CopyError(`${name} has format 1: run "onceward upgrade" first`);
   const moving = { id: mark?.id ?? uniqueId(), to: target.name };
   const isServing = source.isLive && !mark?.isMoved;
   if (isServing) {
@@ -189,7 +185,6 @@ interface MergeState {
   readonly check: boolean;
   readonly queues: MergedQueues;
   readonly beforeAddingEvents: () => void;
-  readonly format: StoreFormat;
 }
 
 class Merge {
@@ -206,9 +201,9 @@ class Merge {
   }
 
   async addItems(items: readonly Item[]): Promise<void> {
-    const { report, check, format } = this.#state;
+    const { report, check } = this.#state;
     let keyed = items.flatMap((item): KeyedItem[] => {
-      if (item.kind === "record") return [{ ...item, bytes: bytesToStore(item, format) }];
+      if (item.kind === "record") return [{ ...item, bytes: bytesToStore(item) }];
       return item.kind === "stream" ? [item] : [];
     });
     countItems(report.read, keyed);

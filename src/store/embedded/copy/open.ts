@@ -42,7 +42,7 @@ export async function openForCopy(place: EmbeddedPlace, which: "records" | "inbo
   let own: ReturnType<typeof openDirectory> | undefined;
   try {
     own = openDirectory(which === "inbox" ? inboxDirectory(place) : place.directory);
-    const opening = { own, losses, strict, logger: silentLogger, openDatabase: openTuned, isForCopy: true };
+    const opening = { own, clock, losses, strict, logger: silentLogger, openDatabase: openTuned, isForCopy: true };
     const opened = await openChecked(opening);
     return { ...opened, losses, close: () => opened.database.close().finally(() => own?.close()) };
   } catch (cause) {

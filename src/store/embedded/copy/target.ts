@@ -25,7 +25,6 @@ import { addRecord, removeRecord } from "./record-writes.ts";
 export class EmbeddedTarget implements CopyTarget {
   readonly name: string;
   readonly needsSlots = false;
-  readonly formatMin = 1;
   readonly #place: EmbeddedPlace;
   #records: CopyDatabase | undefined;
   #inbox: CopyDatabase | undefined;
@@ -74,11 +73,11 @@ export class EmbeddedTarget implements CopyTarget {
   async write(items: readonly Item[]): Promise<void> {
     const writes: Write[] = [];
     const inboxWrites: Write[] = [];
-    const { database, mark } = this.#claimed();
+    const { database } = this.#claimed();
     const now = this.#place.clock.now();
     for (const item of items) {
       if (item.kind === "record" || item.kind === "removal") removeRecord(item.id, lookUp(database, item.id), writes);
-      if (item.kind === "record") addRecord({ ...item, bytes: bytesToStore(item, mark.format) }, now, writes);
+      if (item.kind === "record") addRecord({ ...item, bytes: bytesToStore(item) }, now, writes);
       else if (item.kind === "stream") writes.push({ key: keys.streamKey(item.id), value: item.bytes });
       else if (item.kind === "row") writes.push({ key: keys.indexKey(item.index, item.row), value: NO_BYTES });
       else if (item.kind === "chunk" && item.index > 0) await this.#writeChunk(item);

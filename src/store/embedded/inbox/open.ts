@@ -54,6 +54,7 @@ export async function openEmbeddedInbox(options: InboxOptions): Promise<LoadedIn
   const open = async (): Promise<LoadedDatabase> => {
     const opened = await openChecked({
       own,
+      clock,
       losses,
       logger,
       strict,

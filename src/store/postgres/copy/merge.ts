@@ -2,7 +2,7 @@ import { uniqueId } from "../../../base/random.ts";
 import { type EpochMs, epochMs } from "../../../base/units.ts";
 import { entryOf, type InboxQueue, sourceIdOf } from "../../../domain/inbox/entry.ts";
 import type { Loss } from "../../../domain/loss.ts";
-import { DEFAULT_FORMAT, type StoreFormat } from "../../../domain/store-format.ts";
+import type { StoreFormat } from "../../../domain/store-format.ts";
 import type { KeyedItem, RowItem } from "../../copy/items.ts";
 import {
   CopyError,
@@ -61,7 +61,6 @@ class PostgresMergeTarget implements MergeTarget {
   readonly name: string;
   readonly needsSlots = false;
   readonly format: StoreFormat | undefined;
-  readonly formatMin = DEFAULT_FORMAT;
   readonly #database: CopyDatabase;
   /** Only the first write creates it, so that `--check` changes nothing. */
   #hasSchema: boolean;
@@ -151,7 +150,7 @@ class PostgresMergeTarget implements MergeTarget {
   finish(change: (losses: readonly Loss[]) => readonly Loss[]): Promise<void> {
     return this.#write((query, found) => {
       const meta = inUse(found.meta, found.nowUs);
-      return publishMeta(query, { ...meta, losses: change(meta.losses ?? []) });
+      return publishMeta(query, { ...meta, startedEmpty: undefined, losses: change(meta.losses ?? []) });
     });
   }
 

@@ -1,5 +1,4 @@
 import { uniqueId } from "../../../base/random.ts";
-import { DEFAULT_FORMAT } from "../../../domain/store-format.ts";
 import type { Item } from "../../copy/items.ts";
 import {
   type Closing,
@@ -28,7 +27,6 @@ const CLEAR_ROWS = 2000;
 export class PostgresTarget implements CopyTarget {
   readonly name: string;
   readonly needsSlots = false;
-  readonly formatMin = DEFAULT_FORMAT;
   readonly #database: CopyDatabase;
   readonly #strict: boolean;
   readonly #owner = uniqueId();

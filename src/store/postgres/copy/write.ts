@@ -1,7 +1,6 @@
 /** Writes the items of a copy. */
 import { assertNever } from "../../../base/assert.ts";
 import { arrivalOf, sourceIdOf } from "../../../domain/inbox/entry.ts";
-import { DEFAULT_FORMAT } from "../../../domain/store-format.ts";
 import { headIn } from "../../copy/inbox.ts";
 import type { InboxItem, Item, KeyedItem, RowItem } from "../../copy/items.ts";
 import { bodyExpiry, bytesToStore, readRecord } from "../../copy/records.ts";
@@ -41,7 +40,7 @@ function rowOf(item: KeyedItem, now: number): NewRow {
   // A damaged record blocks its effect until an operator forgets it.
   if (found === undefined) return { data: item.bytes, expires: Number.MAX_SAFE_INTEGER };
   const body = bodyExpiry(item, found, now) === undefined ? undefined : item.body;
-  return { data: bytesToStore(item, DEFAULT_FORMAT), body, ...indexedOf(found.record, body !== undefined) };
+  return { data: bytesToStore(item), body, ...indexedOf(found.record, body !== undefined) };
 }
 
 export async function writeRows(query: Query, rows: readonly RowItem[]): Promise<void> {

@@ -1,5 +1,4 @@
 import type { SeedUrl } from "../../../config/redis/seed-url.ts";
-import { DEFAULT_FORMAT, highestFormat } from "../../../domain/store-format.ts";
 import type { Warning } from "../../port.ts";
 import { seedEndpoint } from "../../redis-client/url.ts";
 import type { ShardPeers } from "../shards/decide-state.ts";
@@ -36,8 +35,7 @@ export class RedisCluster implements Cluster {
       logger: this.#log.logger,
       isMasterRun: (runId: string) => router.masters.some((master) => master.runId === runId),
     };
-    const format = highestFormat(DEFAULT_FORMAT, deps.format);
-    this.#lanes = LANES.map((place) => new Lane({ ...common, place, format }));
+    this.#lanes = LANES.map((place) => new Lane({ ...common, place }));
     this.shards = this.#lanes.map(({ shard }) => shard);
   }
 

@@ -4,7 +4,6 @@ import type { Slot } from "../../../base/units.ts";
 import { slotOf } from "../../../domain/address.ts";
 import { arrivalOf } from "../../../domain/inbox/entry.ts";
 import { isFinished } from "../../../domain/record.ts";
-import type { StoreFormat } from "../../../domain/store-format.ts";
 import { dueTime, isCompact } from "../../../domain/tombstone.ts";
 import { headIn } from "../../copy/inbox.ts";
 import type { InboxItem, Item, RecordItem } from "../../copy/items.ts";
@@ -20,7 +19,6 @@ export const ANY_TARGET = "upstream";
 
 export interface WriteContext {
   readonly keys: ShardKeys;
-  readonly format: StoreFormat;
   /** By the target's clock, ms. */
   readonly now: number;
 }
@@ -68,7 +66,7 @@ export function commandsOf(item: Item, context: WriteContext): Command[] {
   }
 }
 
-function recordCommands(item: RecordItem, { keys, format, now }: WriteContext): Command[] {
+function recordCommands(item: RecordItem, { keys, now }: WriteContext): Command[] {
   const key = keys.record(item);
   const found = readRecord(item);
   if (found === undefined) return [["SET", key, item.bytes]];
@@ -80,7 +78,7 @@ function recordCommands(item: RecordItem, { keys, format, now }: WriteContext): 
   if (isCompact(record) || keyUntil <= now) return commands;
   const bodyUntil = bodyExpiry(item, found, now);
   if (bodyUntil !== undefined) commands.push(["SET", keys.body(item), item.body, "PXAT", bodyUntil]);
-  commands.push(["SET", key, bytesToStore(item, format), "PXAT", keyUntil]);
+  commands.push(["SET", key, bytesToStore(item), "PXAT", keyUntil]);
   if (!hasEnded(record)) commands.push(["ZADD", keys.unfinished(record.address.namespace), record.createdAt, key]);
   return commands;
 }

@@ -4,6 +4,7 @@ import { slotOf } from "../../../domain/address.ts";
 import type { InboxQueue } from "../../../domain/inbox/entry.ts";
 import { type Loss, withLoss } from "../../../domain/loss.ts";
 import type { StoreFormat } from "../../../domain/store-format.ts";
+import { HAS_FORMAT_1 } from "../../advice.ts";
 import { redisBytesOf } from "../../copy/check.ts";
 import { type KeyedItem, NO_BYTES, PAGE_BYTES, type RowItem } from "../../copy/items.ts";
 import {
@@ -50,7 +51,6 @@ interface Group {
 /** What was found before the first write. */
 interface Found {
   readonly format: StoreFormat | undefined;
-  readonly formatMin: StoreFormat;
   /** Undefined for a shard that no sidecar has stamped. */
   readonly generations: ReadonlyMap<CopyShard, string | undefined>;
   readonly runs: ReadonlyMap<Server, string>;
@@ -73,8 +73,7 @@ export async function openRedisMergeTarget(place: RedisPlace): Promise<MergeTarg
     const shards = await Promise.all(side.shards.map((shard) => identify(side, shard)));
     const [format] = shards.flatMap((shard) => shard.format ?? []).sort();
     const generations = new Map(shards.map(({ shard, generation }) => [shard, generation]));
-    const formatMin = side.isCluster || shards.some(({ marked }) => marked === 2) ? 2 : 1;
-    return new RedisMergeTarget(side, { format, formatMin, generations, runs: servers, warnings });
+    return new RedisMergeTarget(side, { format, generations, runs: servers, warnings });
   } catch (cause) {
     side.close();
     throw cause;
@@ -91,9 +90,10 @@ async function identify(side: RedisSide, shard: CopyShard) {
     throw new CopyError(`${cannot}: it is being copied to ${parseCopyMark(mark)?.to}. Finish or abort that copy first`);
   }
   const marked = "format" in identity ? identity.format : undefined;
+  if (header.length > 0 && marked === 1) throw new CopyError(`${side.describe(shard)} ${HAS_FORMAT_1}`);
   // No sidecar serves a shard without a header, and strict ones cannot upgrade it, so a merge may raise it to format 3.
-  const format = header.length === 0 && marked === 2 ? undefined : marked;
-  return { shard, format, marked, generation: generationIn(marker) };
+  const format = marked === 1 || (header.length === 0 && marked === 2) ? undefined : marked;
+  return { shard, format, generation: generationIn(marker) };
 }
 
 /** Undefined for a shard that no sidecar has stamped. */
@@ -113,7 +113,6 @@ class RedisMergeTarget implements MergeTarget {
   readonly name: string;
   readonly needsSlots = true;
   readonly format: StoreFormat | undefined;
-  readonly formatMin: StoreFormat;
   readonly #side: RedisSide;
   readonly #found: Found;
   /** Those of the formats into which the data may be written. */
@@ -122,10 +121,9 @@ class RedisMergeTarget implements MergeTarget {
   constructor(side: RedisSide, found: Found) {
     this.#side = side;
     this.#found = found;
-    this.#stamps = Buffer.concat(([1, 2, 3] as const).map((format) => stampOfFormat(side.table, format)));
+    this.#stamps = Buffer.concat(([2, 3] as const).map((format) => stampOfFormat(side.table, format)));
     this.name = side.name;
     this.format = found.format;
-    this.formatMin = found.formatMin;
   }
 
   async requireFormat3(): Promise<void> {
@@ -244,6 +242,7 @@ class RedisMergeTarget implements MergeTarget {
         // The data of a shard without a stamp begins now.
         const known = generation === undefined ? withLoss(readLosses(losses), beginning) : readLosses(losses);
         const commands: Command[] = [["SET", key, writeLosses(change(known))]];
+        if (!(await this.#removeStartedEmpty(shard, marker))) continue;
         [isWritten = false] = await this.#swap(shard, [{ key, before: Buffer.from(losses), commands }]);
       }
     });
@@ -253,6 +252,14 @@ class RedisMergeTarget implements MergeTarget {
 
   async close(): Promise<void> {
     this.#side.close();
+  }
+
+  /** False if the marker has changed since it was read. */
+  async #removeStartedEmpty(shard: CopyShard, marker: string): Promise<boolean> {
+    if (parseShardMarker(marker)?.startedEmpty !== true) return true;
+    const { generation: key } = shard.keys;
+    const commands: Command[] = [["SET", key, changeMarker(marker, { startedEmpty: undefined })]];
+    return (await this.#swap(shard, [{ key, before: Buffer.from(marker), commands }])).includes(true);
   }
 
   /** The first check is not enough: sidecars use memory meanwhile, and one server can be fuller than the others. */
@@ -347,8 +354,7 @@ class RedisMergeTarget implements MergeTarget {
 
 function groupOf({ item, before }: Swap, shard: CopyShard, now: number): Group {
   const { keys } = shard;
-  // The item already has the bytes to store, which format 1 leaves as they are.
-  const commands = commandsOf(item, { keys, format: 1, now });
+  const commands = commandsOf(item, { keys, now });
   const key = keyOf(item, shard);
   if (item.kind === "stream") return { key, before, commands };
   const removal = before === undefined ? [] : removalCommands({ ...item, bytes: before }, keys);

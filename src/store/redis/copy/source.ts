@@ -1,5 +1,6 @@
 import { withLoss } from "../../../domain/loss.ts";
-import { highestFormat, type StoreFormat } from "../../../domain/store-format.ts";
+import { type FoundFormat, highestFormat, type StoreFormat } from "../../../domain/store-format.ts";
+import { HAS_FORMAT_1 } from "../../advice.ts";
 import { NO_BYTES } from "../../copy/items.ts";
 import {
   type Closing,
@@ -38,7 +39,7 @@ const CHANGES_PER_PAGE = 500;
 /** A shard as this process has last read or written it. */
 interface SourceShard extends CopyShard {
   readonly generation: string;
-  readonly format: StoreFormat;
+  readonly format: FoundFormat;
   stamp: Buffer;
   mark: string;
 }
@@ -50,6 +51,8 @@ export async function openRedisSource(place: RedisPlace, isBackup: boolean): Pro
     await Promise.all([...side.byServer.values()].map(([shard]) => requirePermissions(shard, isBackup)));
     const states = side.shards.map(async (shard) => identify(side, shard, await readShardState(shard)));
     const shards = await Promise.all(states);
+    // A sidecar that supports only format 1 would not record its changes.
+    if (!isBackup && shards.some(({ format }) => format === 1)) throw new CopyError(`${side.name} ${HAS_FORMAT_1}`);
     return new RedisSource(side, shards, !isBackup && (await isAnyFull(side)));
   } catch (cause) {
     side.close();
@@ -79,7 +82,7 @@ function identify(side: RedisSide, shard: CopyShard, { header, marker, mark }: S
   const where = side.describe(shard);
   const stamp = header.subarray(0, STAMP_BYTES);
   // A moved shard is checked as if it were not. Its marker still has its format, which is at least 2.
-  const movedFormat = highestFormat(2, formatOfMarker(side.table, marker));
+  const movedFormat = highestFormat(formatOfMarker(side.table, marker));
   const ownHeader = stamp.equals(MOVED_STAMP)
     ? Buffer.concat([stampOfFormat(side.table, movedFormat), header.subarray(STAMP_BYTES)])
     : header;
@@ -92,13 +95,6 @@ function identify(side: RedisSide, shard: CopyShard, { header, marker, mark }: S
   }
   if (identity.kind !== "ours") throw new CopyError(`${where} holds no onceward store: check the address and database`);
   return { ...shard, generation: identity.generation, format: identity.format ?? 1, stamp, mark };
-}
-
-/** Shards differ after an interrupted upgrade. If any may have ciphertext, a copy of them needs format 3. */
-function formatOfShards({ name }: RedisSide, shards: readonly SourceShard[]): StoreFormat {
-  const has = (wanted: StoreFormat) => shards.some(({ format }) => format === wanted);
-  if (has(1) && has(3)) throw new CopyError(`${name} has shards in format 1 and 3: run "onceward upgrade" first`);
-  return has(3) ? 3 : has(1) ? 1 : 2;
 }
 
 class RedisSource implements CopySource {
@@ -119,7 +115,8 @@ class RedisSource implements CopySource {
     this.#shards = shards;
     this.#finder = new KeyFinder(side);
     this.name = side.name;
-    this.format = formatOfShards(side, shards);
+    // Shards differ after an interrupted upgrade. If any may have ciphertext, a copy of them needs format 3.
+    this.format = highestFormat(...shards.map(({ format }) => format));
     const moved = shards.find(({ stamp }) => stamp.equals(MOVED_STAMP));
     const text = (moved ?? shards.find(({ mark }) => mark !== ""))?.mark;
     const { id = "", to = "" }: CopyMark = parseCopyMark(text ?? "") ?? {};

@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { invariant } from "../../../base/assert.ts";
 import { epochUs, type Slot } from "../../../base/units.ts";
 import { withLoss } from "../../../domain/loss.ts";
-import type { StoreFormat } from "../../../domain/store-format.ts";
+import { DEFAULT_FORMAT, highestFormat, type StoreFormat } from "../../../domain/store-format.ts";
 import { type Item, NO_BYTES, noCounts } from "../../copy/items.ts";
 import {
   type Closing,
@@ -72,7 +72,6 @@ function withLossUntil(closing: Closing, now: number): Closing {
 class RedisTarget implements CopyTarget {
   readonly name: string;
   readonly needsSlots = true;
-  readonly formatMin: StoreFormat;
   readonly #side: RedisSide;
   readonly #runs: ReadonlyMap<Server, string>;
   readonly #now: number;
@@ -92,7 +91,6 @@ class RedisTarget implements CopyTarget {
     this.#runs = runs;
     this.#now = now;
     this.name = side.name;
-    this.formatMin = side.isCluster ? 2 : 1;
   }
 
   async inspect(): Promise<TargetState> {
@@ -100,7 +98,7 @@ class RedisTarget implements CopyTarget {
     const found = await Promise.all(shards.map(async (shard) => ({ shard, ...(await readShardState(shard)) })));
     const marks: [CopyShard, StoredMark][] = [];
     const copyIds: (string | undefined)[] = [];
-    let openFormat: StoreFormat = 1;
+    let openFormat: StoreFormat = DEFAULT_FORMAT;
     let isForeign = false;
     const blank = new Set<CopyShard>();
     for (const { shard, header, marker, mark } of found) {
@@ -108,7 +106,7 @@ class RedisTarget implements CopyTarget {
       if (!isImporting && (header.length > 0 || marker !== "")) {
         copyIds.push(parseShardMarker(marker)?.copyId);
         isForeign ||= identifyShard(undefined, marker, this.#side.table, shard.name).kind === "foreign";
-        openFormat = formatOfMarker(this.#side.table, marker) ?? 1;
+        openFormat = highestFormat(formatOfMarker(this.#side.table, marker));
         continue;
       }
       this.#closed.set(shard, isImporting ? IMPORTING_STAMP : NO_BYTES);
@@ -233,7 +231,7 @@ class RedisTarget implements CopyTarget {
       ...(before[n] ? removalCommands({ ...at, bytes: before[n] }, keys) : []),
       ...(hasTombstones ? [tombstoneRemoval(at, keys)] : []),
     ]);
-    const context = { keys, format: this.#claimed().format, now: this.#now };
+    const context = { keys, now: this.#now };
     const commands = placed.flatMap(({ item }) => commandsOf(item, context));
     if (!hasTombstones && commands.some(([name]) => name === "HSET")) {
       await requireTombstoneCommands(shard);

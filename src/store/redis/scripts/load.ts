@@ -67,7 +67,7 @@ export function readStoreScripts(clockSnippet?: string, formats?: FormatRange): 
   const lua = new ScriptLoader(FOLDER, clockSnippet, formats);
   const transitions = TRANSITIONS.map((name) => [name, scriptOf(batched(lua, `${name}.lua`))] as const);
   const upkeep = UPKEEP.map((name) => [name, scriptOf(lua.composed(`upkeep/${name}.lua`))] as const);
-  // The trial has a header of its own, in format 1.
+  // The trial has a header of its own, in format 2.
   const trialLua = formats?.min === 3 ? new ScriptLoader(FOLDER, clockSnippet) : lua;
   const tried = TRIED.map((name) => `function(KEYS, ARGV)\n${batched(trialLua, `${name}.lua`)}end,`).join("\n");
   const trial = scriptOf(lua.composed("upkeep/trial.lua").replace("-- @transitions", () => withoutStreams(lua, tried)));

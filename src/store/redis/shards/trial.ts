@@ -3,6 +3,7 @@ import { durationMs, fencingToken, slot } from "../../../base/units.ts";
 import { ID_LENGTH } from "../../../domain/address.ts";
 import { type BeginCommand, newAttempt } from "../../../domain/begin.ts";
 import type { CompleteCommand } from "../../../domain/complete.ts";
+import { DEFAULT_FORMAT } from "../../../domain/store-format.ts";
 import { type Connection, refusalIn } from "../../redis-client/connection.ts";
 import type { Argument } from "../../redis-client/encoded.ts";
 import { Refusal } from "../../redis-client/refusal.ts";
@@ -52,11 +53,12 @@ function trialArguments(): readonly Argument[] {
   const add = (bytes: Uint8Array, end?: number) => void beginArguments.push(Buffer.from(bytes.subarray(0, end)));
   writeBegin({ bytes: add, bytesOf: add }, first, begin, {});
   const header = Buffer.alloc(STAMP_BYTES + TOKEN_BYTES);
+  header.writeUInt8(DEFAULT_FORMAT - 1, STAMP_BYTES - 1); // see format/stamps.ts
   header.writeBigUInt64BE(LAST_TOKEN, STAMP_BYTES);
   const calls = [
     beginArguments,
     renewArguments({ ...common, leaseTotalMs: MINUTE }),
-    completeArguments(complete, LOCATION.id, 1),
+    completeArguments(complete, LOCATION.id),
   ];
   return [header, Buffer.alloc(STAMP_BYTES + 3 * TOKEN_BYTES + 1), ...calls.flatMap((args) => [args.length, ...args])];
 }

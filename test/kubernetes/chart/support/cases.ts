@@ -44,7 +44,7 @@ export const SECURED = {
 /** Every value for a Redis behind Sentinel. */
 export const SENTINEL = {
   image: SIDECAR.image,
-  store: { url: "rediss-sentinel://s1,s2,s3/payments", durability: "replicas:1", format: 1, tombstones: "compact" },
+  store: { url: "rediss-sentinel://s1,s2,s3/payments", durability: "replicas:1", format: 2, tombstones: "compact" },
   redis: {
     ...{ passwordSecret: "redis-login", caSecret: "redis-ca", certificateSecret: "redis-client" },
     ...{ sentinelUsername: "watcher", sentinelPasswordSecret: "sentinel-login" },

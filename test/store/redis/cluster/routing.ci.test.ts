@@ -54,7 +54,7 @@ describe("lanes", () => {
   });
 
   it("are discovered through one node, are spread evenly, use format 2, and are reported per master", async () => {
-    const store = await openStore(cluster.url([node(1)]), { format: 1 });
+    const store = await openStore(cluster.url([node(1)]));
     await untilReady(store);
     expect(store.status().shards).toMatchObject([
       { name: address(node(0)), lanes: "0-20", slots: 21 * 64 },

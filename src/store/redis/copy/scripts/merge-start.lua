@@ -4,7 +4,7 @@
 -- Needs KEYS[1]  the header
 --       KEYS[2]  the mark of a copy
 --       KEYS[#KEYS]  the marker
---       ARGV[1]  the table's stamps in the formats 1 to 3, or only in format 3 if the data needs that
+--       ARGV[1]  the table's stamps in the formats 2 and 3, or only in format 3 if the data needs that
 -- Sets  header
 local KEYS, ARGV, spread = KEYS, ARGV, unpack
 local call, sub, byte, format = redis.call, string.sub, string.byte, string.format

@@ -1,6 +1,6 @@
 -- Reads a record: the layout of store/format/record.ts again. Sections are copied whole, never parsed.
 -- `bytes` is the stored record, or false.
--- Reads    has_tombstones, now_ms, record_key, store_format, stream_key
+-- Reads    has_tombstones, now_ms, record_key, stream_key
 -- Changes  bytes
 -- Declares one local for each field of the header, nil without a record. n_… is a section's length. In a finished
 --          record, lease_for is its checksum, which no script checks. Also:
@@ -59,7 +59,7 @@ if bytes and not damaged then
     present = fences and state ~= FORGOTTEN
   end
 end
-if stream_key and store_format > 1 then
+if stream_key then
   -- @include record/slot.lua
   slot_entry = pack('>BI2I2', 3, 2, slot)
 end

@@ -1,9 +1,9 @@
 -- Adds the record's attempt to its history if that is still open: the twin of `withEnded` in domain/history.ts.
 -- `failure` is the error of a retryable attempt, or nil for an attempt that has lapsed.
 -- Reads    at_address, at_attempt, at_owner, attempt_trace, attempts, bytes, deadline, failure, mark, n_trace, now,
---          state, store_format, token
+--          state, token
 -- Changes  history
-if state == RUNNING and store_format > 1 then
+if state == RUNNING then
   local function truncated(text, limit)
     if #text <= limit then return text end
     while limit > 0 and band(byte(text, limit + 1), 192) == 128 do limit = limit - 1 end -- not inside a character

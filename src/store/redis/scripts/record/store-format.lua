@@ -3,7 +3,7 @@
 -- shards/copy-mark.ts, and -3 if the format is below those. That can happen at any time, because another sidecar may
 -- stamp a Redis that was flushed.
 -- Needs header; ARGV[1]: the table's stamp, then a number of 8 bytes
--- Sets  store_format; header_token: the shard's last token; sent_number: that number
+-- Sets  header_token: the shard's last token; sent_number: that number
 if #header ~= 24 then return 0 end
 local stamp, stamp_end, header_token = unpack('>c15BI8', header)
 local sent_stamp, sent_stamp_end, sent_number = unpack('>c15BI8', ARGV[1])

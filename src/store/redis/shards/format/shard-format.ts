@@ -8,6 +8,7 @@ import { type EpochMs, epochMs } from "../../../../base/units.ts";
 import {
   DEFAULT_FORMAT,
   type FormatRange,
+  type FoundFormat,
   highestFormat,
   PLAIN_FORMATS,
   type StoreFormat,
@@ -26,6 +27,10 @@ import { formatMembers, formatOfStamp, stampOfFormat } from "./stamps.ts";
 
 /** Writes up to this long after a registration are attributed to the sidecar that registered, ms. */
 const REGISTRATION_MS = 3 * 60_000;
+/** Why a shard in format 1 is not raised yet. */
+export const FORMAT_1_IN_USE =
+  "it has store format 1, and an early build of 0.1.0 still writes to it: stop that sidecar, and the format is then " +
+  `raised to 2. One that did not record its shutdown counts for ${RUNNING_MS / 60_000} minutes after its last write`;
 /** How many times an upgrade is tried if other sidecars change the marker meanwhile. */
 const UPGRADE_TRIES = 5;
 
@@ -34,8 +39,6 @@ export interface ShardFormatDeps {
   readonly keys: ShardKeys;
   readonly scripts: StoreScripts;
   readonly table: ShardTable;
-  /** The format of a new store; by default 2. */
-  readonly format?: StoreFormat;
   /** By default that of a sidecar without a key file. */
   readonly formatRange?: FormatRange;
 }
@@ -44,6 +47,8 @@ export interface ShardFormatDeps {
 export class ShardFormat {
   readonly range: FormatRange;
   readonly #deps: ShardFormatDeps;
+  /** From the marker that was read last. */
+  startedEmpty = false;
   #served: StoreFormat | undefined;
 
   constructor(deps: ShardFormatDeps) {
@@ -69,8 +74,22 @@ export class ShardFormat {
 
   /** The format to stamp a shard with: its own if it still has one, otherwise the highest known for this store. */
   toStamp(identity: ShardIdentity, others: readonly ShardIdentity[]): StoreFormat {
+    const own = formatOf(identity);
+    if (own !== undefined) return highestFormat(own);
     const known = [this.#served, ...others.map(formatOf)].filter((format) => format !== undefined);
-    return formatOf(identity) ?? known.sort().at(-1) ?? this.#deps.format ?? DEFAULT_FORMAT;
+    return known.length === 0 ? this.range.min : highestFormat(...known);
+  }
+
+  /**
+   * Raises a shard that a probe found in format 1, unless that would lock out a running sidecar. After `changed`, the
+   * probe is outdated. `unstamped` means that the shard has no header, so it gets its format with the next stamp.
+   */
+  async raiseFormat1(): Promise<"changed" | "in_use" | "unstamped"> {
+    const format = await this.read();
+    if (format === undefined) return "unstamped";
+    if (format === 1 && (await this.oldSidecars(DEFAULT_FORMAT)).length > 0) return "in_use";
+    await this.upgrade(DEFAULT_FORMAT);
+    return "changed";
   }
 
   /** Notes the format that was found. An upgrade that the shard has lost, as in a failover, is repeated. */
@@ -84,15 +103,16 @@ export class ShardFormat {
   noteMarker(text: string, sidecarIndex: number, now: EpochMs): boolean {
     const format = formatOfMarker(this.#deps.table, text);
     if (format === undefined) return true;
-    if (format > this.range.max) return false;
+    if (format === 1 || format > this.range.max) return false;
+    this.startedEmpty = parseShardMarker(text)?.startedEmpty === true;
     this.noteServed(format, sidecarIndex, now);
     return format >= this.range.min;
   }
 
-  /** Records the highest format that this sidecar supports. Best effort: without it an upgrade needs `--force`. */
+  /** Records the highest format that this sidecar supports. Best effort: without it an upgrade is blocked. */
   #register(sidecarIndex: number, now: EpochMs): void {
     const { connection, keys } = this.#deps;
-    // Every lane has its own indexes, but a cluster never had format 1, so only format 3 needs them all.
+    // Every lane has its own indexes, and only the upgrade to format 3 needs them all.
     if (keys.isLane && !keys.isFirstLane && this.range.max < 3) return;
     connection()
       .send("zadd", keys.sidecars, now, `${sidecarIndex}:${this.range.max}`)
@@ -100,12 +120,12 @@ export class ShardFormat {
   }
 
   /** Reads the shard's format; undefined if it has lost its stamp or has a foreign one. */
-  async read(): Promise<StoreFormat | undefined> {
+  async read(): Promise<FoundFormat | undefined> {
     const { connection, keys, table } = this.#deps;
     const header = await connection().send("get", keys.header);
     const format = Buffer.isBuffer(header) ? formatOfStamp(table, header.subarray(0, table.stamp.length)) : undefined;
     if (format === undefined || format > this.range.max) return undefined;
-    this.#served = highestFormat(format, this.#served);
+    if (format !== 1 && this.#served !== undefined) this.#served = highestFormat(format, this.#served);
     return format;
   }
 
@@ -126,7 +146,7 @@ export class ShardFormat {
     });
   }
 
-  /** Raises the shard to at least `to`. False if it has lost its stamp or its marker, or has foreign ones. */
+  /** Raises the shard to at least `to`. False if it has lost its stamp, or has a foreign one. */
   async upgrade(
     to: StoreFormat,
     run: Connection["run"] = (...call) => this.#deps.connection().run(...call),
@@ -135,12 +155,14 @@ export class ShardFormat {
     for (let tried = 0; tried < UPGRADE_TRIES; tried++) {
       const marker = String((await connection().send("get", keys.generation)) ?? "");
       const from = await this.read();
-      if (from === undefined || parseShardMarker(marker) === undefined) return false;
+      if (from === undefined) return false;
       const format = highestFormat(to, from);
       const stamps = [stampOfFormat(table, from), stampOfFormat(table, format)];
-      const args = [...stamps, marker, changeMarker(marker, formatMembers(table, format))];
-      if (String(await run(scripts.upgrade, [keys.header, keys.generation], args)) === "upgraded") {
-        this.#served = highestFormat(format, this.#served);
+      // A missing marker must stay missing: it is the evidence of a loss.
+      const next = parseShardMarker(marker) ? changeMarker(marker, formatMembers(table, format)) : marker;
+      const scriptKeys = [keys.header, keys.generation, keys.unused];
+      if (String(await run(scripts.upgrade, scriptKeys, [...stamps, marker, next])) === "upgraded") {
+        this.#served &&= highestFormat(format, this.#served);
         return true;
       }
     }
@@ -148,7 +170,7 @@ export class ShardFormat {
   }
 }
 
-function formatOf(identity: ShardIdentity): StoreFormat | undefined {
+export function formatOf(identity: ShardIdentity): FoundFormat | undefined {
   return "format" in identity ? identity.format : undefined;
 }
 

@@ -1,24 +1,25 @@
 import { setTimeout as pause } from "node:timers/promises";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { describe, expect, it } from "vitest";
 import { durationMs } from "../../../src/base/units.ts";
+import { ALL_FORMATS } from "../../../src/domain/store-format.ts";
 import type { IdempotencyStore } from "../../../src/store/port.ts";
 import { GENERATION_KEY, HEADER_KEY, ShardKeys, TOKENS_KEY } from "../../../src/store/redis/scripts/keys.ts";
 import { DAY, HOUR, MINUTE, result } from "../../support/commands.ts";
-import { openEmbedded } from "../../support/embedded-harness.ts";
 import { TestQueue } from "../../support/inbox-queue.ts";
 import { streamOf } from "../../support/ordered.ts";
 import { shardsOn } from "../../support/redis-harness.ts";
 import { live, main, redisLab, SOON } from "../../support/redis-lab.ts";
 import type { RedisServer } from "../../support/redis-server.ts";
-import { freshFolder } from "../../support/sidecar.ts";
 import { narrow, subjectOf } from "../../support/subject.ts";
+import { lowerShard } from "./format-1.ts";
 
-// An upgrade raises the format of the stored data from 1 to 2. Each Redis shard stores its format in two keys: the
+// An upgrade raises the format of the stored data from 2 to 3. Each Redis shard stores its format in two keys: the
 // "stamp" (a digest of the format and the shard names) and the "marker" (JSON that also holds the generation, an id
 // that changes when data is lost). Each sidecar registers the highest format that it supports under its index, a number
 // that identifies it on the shard.
 
 const lab = redisLab();
+const WITH_KEYS = { formatRange: ALL_FORMATS };
 const BODY = Buffer.from('{"amount":100}'.repeat(200));
 
 const markerOf = async (server: RedisServer) => JSON.parse((await lab.client(server).get(GENERATION_KEY)) ?? "{}");
@@ -57,8 +58,7 @@ async function upgradeUnderLoad(stores: readonly [IdempotencyStore, ...Idempoten
   );
   const upgrade = async () => {
     await expect.poll(() => histories.length, SOON).toBeGreaterThan(100);
-    expect(new Set(histories)).toEqual(new Set([0]));
-    await stores[0].formats.upgrade(2);
+    await stores[0].formats.upgrade();
   };
   await Promise.all([...loops, upgrade().finally(() => (endAt = histories.length + 100))]);
   for (const store of stores) expect(await runEffect(store)).toBe(1);
@@ -67,83 +67,68 @@ async function upgradeUnderLoad(stores: readonly [IdempotencyStore, ...Idempoten
 describe("an upgrade under load fails no call", () => {
   it("on three shards with two sidecars", async () => {
     const shards = shardsOn(await Promise.all([1, 2, 3].map(() => lab.server())));
-    const stores = [await lab.open(shards, { format: 1 }), await lab.open(shards)] as const;
+    const stores = [await lab.open(shards, WITH_KEYS), await lab.open(shards, WITH_KEYS)] as const;
     await upgradeUnderLoad(stores);
     for (const store of stores) {
-      expect(await store.formats.check(2)).toEqual({ format: 2, oldSidecars: [] });
+      expect(await store.formats.check()).toEqual({ format: 3, oldSidecars: [] });
       expect(store.status().gaps).toEqual([]);
     }
-  });
-
-  it("on the embedded store, which keeps its format when it is opened again", async () => {
-    const { path: directory, remove } = freshFolder();
-    onTestFinished(remove);
-    await (await openEmbedded({ directory, format: 1 })).close();
-    const before = await openEmbedded({ directory, format: 2 });
-    const ticking = setInterval(() => before.advance(1), 1);
-    await upgradeUnderLoad([before.store]).finally(() => clearInterval(ticking));
-    await before.close();
-    const after = await openEmbedded({ directory, format: 1 });
-    expect(after.store.formats.current()).toBe(2);
-    await after.close();
   });
 });
 
 describe("the format of a Redis store", () => {
   it("is raised on every shard by repeating an interrupted upgrade, without changing the generation", async () => {
     const [a, b] = await Promise.all([lab.server(), lab.server()]);
-    const store = await lab.open(shardsOn([a, b]), { format: 1 });
+    const store = await lab.open(shardsOn([a, b]), WITH_KEYS);
     const [stamp, marker] = [await stampOf(b), await markerOf(b)];
-    await store.formats.upgrade(2);
+    await store.formats.upgrade();
     const upgraded = await markerOf(b);
-    const hint = ["format 2 (update onceward)"];
-    expect(upgraded).toMatchObject({ generation: marker.generation, format: 2, shards: ["a", "b"], table: hint });
+    const hint = ["format 3 (update onceward)"];
+    expect(upgraded).toMatchObject({ generation: marker.generation, format: 3, shards: ["a", "b"], table: hint });
     await store.close();
     await lab.client(b).multi().setrange(HEADER_KEY, 0, stamp).set(GENERATION_KEY, JSON.stringify(marker)).exec();
-    const again = await lab.open(shardsOn([a, b]));
-    expect(again.formats.current()).toBe(1);
-    await again.formats.upgrade(2);
-    expect([again.formats.current(), await markerOf(b)]).toEqual([2, upgraded]);
+    const again = await lab.open(shardsOn([a, b]), WITH_KEYS);
+    expect(again.formats.current()).toBe(2);
+    await again.formats.upgrade();
+    expect([again.formats.current(), await markerOf(b)]).toEqual([3, upgraded]);
   });
 
   it("is not raised on any shard while one is down", async () => {
     const [a, b] = await Promise.all([lab.server(), lab.server()]);
-    const store = await lab.open(shardsOn([a, b]), { format: 1 });
+    const store = await lab.open(shardsOn([a, b]), WITH_KEYS);
     await b.kill();
     await expect.poll(() => store.status().shards[1]?.state, SOON).toBe("unavailable");
-    await expect(store.formats.upgrade(2)).rejects.toMatchObject({ code: "STORE_UNAVAILABLE", shard: "b" });
-    expect((await markerOf(a)).format).toBeUndefined();
+    await expect(store.formats.upgrade()).rejects.toMatchObject({ code: "STORE_UNAVAILABLE", shard: "b" });
+    expect((await markerOf(a)).format).toBe(2);
   });
 
-  it.each([
-    [1, 2],
-    [2, 1],
-  ] as const)("stays %i after a loss of all data, even if new stores get format %i", async (format, configured) => {
+  it("stays 3 after a loss of all data, although a new store would get format 2", async () => {
     const server = await lab.server();
-    await (await lab.open(main(server), { format })).close();
-    const [store, stamp] = [await lab.open(main(server), { format: configured }), await stampOf(server)];
+    const store = await lab.open(main(server), WITH_KEYS);
+    await store.formats.upgrade();
+    const stamp = await stampOf(server);
     await lab.client(server).flushall();
-    await expect.poll(() => runEffect(store).catch(() => "not served"), SOON).toBe(format - 1);
+    await expect.poll(() => runEffect(store).catch(() => "not served"), SOON).toBe(1);
     expect(await stampOf(server)).toEqual(stamp);
   });
 
-  it.each([1, 2] as const)("is copied from the other shards (%i) to an emptied shard", async (format) => {
+  it("is copied from the other shards to an emptied shard", async () => {
     const [a, b] = await Promise.all([lab.server(), lab.server()]);
-    await (await lab.open(shardsOn([a, b]), { format })).close();
+    await (await lab.open(shardsOn([a, b]), { formatRange: { min: 3, max: 3 } })).close();
     await lab.client(a).flushall();
-    await lab.open(shardsOn([a, b]), { format: format === 1 ? 2 : 1 });
+    await lab.open(shardsOn([a, b]), WITH_KEYS);
     await expect.poll(() => stampOf(a), SOON).toEqual(await stampOf(b));
   });
 
   it("is raised again after a failover to a replica that missed the upgrade", async () => {
     const server = await lab.server();
-    const store = await lab.open(main(server), { format: 1 });
+    const store = await lab.open(main(server), WITH_KEYS);
     const [stamp, marker] = [await stampOf(server), JSON.stringify(await markerOf(server))];
-    await store.formats.upgrade(2);
+    await store.formats.upgrade();
     await lab.client(server).multi().setrange(HEADER_KEY, 0, stamp).set(GENERATION_KEY, marker).exec();
     await disconnectAll(server);
     const reader = lab.client(server);
-    await expect.poll(() => reader.get(GENERATION_KEY), SOON).toContain('"format":2');
+    await expect.poll(() => reader.get(GENERATION_KEY), SOON).toContain('"format":3');
   });
 
   it("is rejected if it is higher than 3, with an error that says to update onceward", async () => {
@@ -158,24 +143,24 @@ describe("the format of a Redis store", () => {
   });
 });
 
-describe("the check for sidecars that are too old for the upgrade", () => {
+describe("the check for sidecars that the upgrade would lock out", () => {
   it.each([
     ["counts one that has not registered", { wroteAgo: 9 * MINUTE }, 1],
     ["ignores one that last wrote over 10 minutes ago", { wroteAgo: 11 * MINUTE }, 0],
     ["ignores one that has shut down", { wroteAgo: 0, hasEnded: true }, 0],
-    ["ignores one that has registered", { wroteAgo: 0, registered: { format: 2, ago: MINUTE } }, 0],
-    ["counts one that has registered a lower format", { wroteAgo: 0, registered: { format: 1, ago: 0 } }, 1],
-    ["counts one whose registration is outdated", { wroteAgo: 0, registered: { format: 2, ago: HOUR } }, 1],
+    ["ignores one that has registered", { wroteAgo: 0, registered: { format: 3, ago: MINUTE } }, 0],
+    ["counts one that has registered a lower format", { wroteAgo: 0, registered: { format: 2, ago: 0 } }, 1],
+    ["counts one whose registration is outdated", { wroteAgo: 0, registered: { format: 3, ago: HOUR } }, 1],
   ])("%s", async (_case, other: Other, count) => {
     const server = await lab.server();
-    const [store, redis] = [await lab.open(main(server), { format: 1, random: () => 0 }), lab.client(server)];
+    const [store, redis] = [await lab.open(main(server), { ...WITH_KEYS, random: () => 0 }), lab.client(server)];
     await runEffect(store);
     const [lastWrite, index] = [Buffer.alloc(8), 7];
     lastWrite.writeBigUInt64BE(BigInt(Date.now() - other.wroteAgo) * 1000n + (other.hasEnded ? 1n << 63n : 0n));
     await redis.setrange(TOKENS_KEY, index * 8, lastWrite);
     const { format, ago = 0 } = other.registered ?? {};
     if (format !== undefined) await redis.zadd(new ShardKeys().sidecars, Date.now() - ago, `${index}:${format}`);
-    expect((await store.formats.check(2)).oldSidecars).toHaveLength(count);
+    expect((await store.formats.check()).oldSidecars).toHaveLength(count);
   });
 
   interface Other {
@@ -198,18 +183,20 @@ describe("the Redis ACL that the first releases documented", () => {
     return { server, admin, shards: [{ name: "main", url: `redis+unix://app:password@localhost${server.socket}` }] };
   }
 
-  it("is enough for both formats and for the upgrade", async () => {
+  it("is enough to raise format 1, to serve, and to upgrade", async () => {
     const { admin, shards } = await restricted();
-    const store = await lab.open(shards, { format: 1 });
-    for (const history of [0, 1]) {
-      expect(await runEffect(store, { stream: "a stream" })).toBe(history);
+    await (await lab.open(shards)).close();
+    await lowerShard(admin);
+    const store = await lab.open(shards, WITH_KEYS);
+    for (const format of [2, 3]) {
+      expect(await runEffect(store, { stream: "a stream" })).toBe(1);
       const { effect } = streamOf(live(store), "strict_next");
       await effect(1n).begin();
       await effect(1n).forget();
       await store.list({ namespace: "default", states: new Set(), olderThan: durationMs(0), limit: 10, cursor: "" });
       await store.census({ namespace: "default", limit: 10, cursor: "" });
-      expect((await store.formats.check(2)).oldSidecars).toEqual([]);
-      await store.formats.upgrade(2);
+      expect(await store.formats.check()).toEqual({ format, oldSidecars: [] });
+      await store.formats.upgrade();
     }
     expect(await admin.acl("LOG")).toEqual([]);
   });
