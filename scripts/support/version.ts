@@ -26,9 +26,9 @@ export function versionAfter(...prefixes: readonly RegExp[]): RegExp {
   return new RegExp(`(?<=${prefixes.map(({ source }) => source).join("|")})${VERSION.source}`, "gm");
 }
 
-/** The changelog, the upgrade notes and the recorded releases name earlier versions on purpose. */
+/** The changelog, the page on upgrading and the recorded releases name earlier versions on purpose. */
 export function versionedFiles(): SourceFile[] {
   const constants = sources("clients/**/{version.ts,_version.py,Version.java,Records.java}");
   const files = [...sources("**/*.{json,md,mod,go,xml,toml,yaml,tpl}"), ...constants];
-  return files.filter(({ path }) => !/^(CHANGELOG\.md|docs\/upgrades\/|test\/contract\/stored\/)/.test(path));
+  return files.filter(({ path }) => !/^(CHANGELOG\.md|docs\/upgrading\.md|test\/contract\/stored\/)/.test(path));
 }
