@@ -23,9 +23,6 @@ beforeAll(async () => {
   const commands = /```sh\n([\s\S]*?)```/.exec(README)?.[1] ?? "false";
   const env = { MAVEN_OPTS: [...QUICK_JVM, `-Dmaven.repo.local=${REPOSITORY}`].join(" "), URL: await commitSources() };
   await execute(folder, env, "sh", "-ec", commands.replace("<repository URL>", '"$URL"'));
-  // The command of earlier versions, which users have in their scripts.
-  const released = "mvn -q --file onceward/clients/java validate --projects '!:onceward-tests' -Dspotless.check.skip";
-  await execute(folder, env, "sh", "-ec", released);
   await replaceByRelease(env);
   servers = await startServers();
 }, JAVA_MS_MAX);

@@ -1,5 +1,6 @@
 /** Stands between a client and a sidecar, call by call: keeps what was asked, and meddles where a test says so. */
 import * as grpc from "@grpc/grpc-js";
+import manifest from "../../../package.json" with { type: "json" };
 import type { Status } from "../../../src/api/gen/google/rpc/Status.ts";
 import type { BeginRequest__Output } from "../../../src/api/gen/onceward/v1/BeginRequest.ts";
 import type { SessionRequest__Output } from "../../../src/api/gen/onceward/v1/SessionRequest.ts";
@@ -50,7 +51,8 @@ export async function openRelay(target: string) {
     const fate = relay.fate(one);
     if (typeof fate === "object" && "answer" in fate) {
       const batch = "items" in request && !("items" in fate.answer);
-      const answer = batch ? { items: one.items.map(() => ({ response: fate.answer })) } : fate.answer;
+      const response = { sidecarVersion: manifest.version, ...fate.answer };
+      const answer = batch ? { items: one.items.map(() => ({ response })) } : response;
       return done(null, method.responseSerialize(answer));
     }
     if (typeof fate === "object") {

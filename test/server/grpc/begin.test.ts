@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import manifest from "../../../package.json" with { type: "json" };
 import { DAY, HOUR, LEASE, SECOND } from "../../support/commands.ts";
 import { fresh, openWire, type Wire } from "../../support/wire.ts";
 
@@ -20,6 +21,7 @@ describe("Begin", () => {
       expectedSequence: "0",
       streamEpoch: "0",
       ownAttempt: false,
+      sidecarVersion: manifest.version,
       attempt: {
         number: 1,
         attemptId: "mine",

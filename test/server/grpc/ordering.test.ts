@@ -41,6 +41,7 @@ describe("an ordered Begin", () => {
       expectedSequence: "1",
       streamEpoch: "0",
       ownAttempt: false,
+      sidecarVersion: expect.any(String),
     });
     expect(await begin("1")).toMatchObject({ outcome: "STARTED", expectedSequence: "0" });
     const { outcome, retryAfterMs } = await begin("2");

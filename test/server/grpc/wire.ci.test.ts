@@ -89,6 +89,7 @@ const begun = fc.record({
   ...{ attempt: maybe(attempt), record: maybe(record), retryAfterMs: fc.nat(), expectedSequence: uint64 },
   streamEpoch: uint64,
   ownAttempt: fc.boolean(),
+  sidecarVersion: text,
 });
 const completed = fc.record({
   outcome: fc.constantFrom("STORED", "ALREADY_STORED", "FENCED", "SUPERSEDED", "NOT_FOUND"),

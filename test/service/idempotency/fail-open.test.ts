@@ -57,7 +57,8 @@ describe("a Begin in a namespace that fails open", () => {
     const { deps, logged } = await downService();
     const at = address({ namespace: OPEN });
     const answer = await begin(deps, beginCall({ address: at, attemptId: "mine" }), caller());
-    expect(answer).toEqual({ outcome: "STARTED", attempt: { number: 1, attemptId: "mine", unguarded: true } });
+    const attempt = { number: 1, attemptId: "mine", unguarded: true };
+    expect(answer).toEqual({ outcome: "STARTED", attempt, sidecarVersion: expect.any(String) });
     expect([...deps.counters.calls()]).toEqual([{ namespace: OPEN, call: "Begin", outcome: "started", count: 1 }]);
     expect(deps.counters.notable("unguarded_start")).toBe(1);
     expect(logged).toHaveLength(1);
