@@ -83,7 +83,7 @@ resources:
     memory: 128Mi
   limits:
     # If you set neither this nor heapMiB, both are doubled, to 512Mi and 320. See "Memory sizing" in README.md.
-    # The unusual spelling marks them as unset, and stays valid for an older copy of this library in an umbrella chart.
+    # The unusual spelling marks them as unset.
     memory: 256.0Mi
 # Write your own value without quotes.
 heapMiB: "+160"

@@ -92,10 +92,7 @@ export function runEndId(runId: string): string {
   return `${runId.slice(0, -1)}1`;
 }
 
-/**
- * The log with the rows of the records that runs have changed. No namespace has capital letters, and the backups of
- * 0.1.0 accept no other separator.
- */
+/** The log with the rows of the records that runs have changed. No namespace has capital letters. */
 export function runRowsOf(namespace: string): string {
   return `${namespace}.RUNS`;
 }

@@ -10,7 +10,7 @@ export interface SourceRecord extends InboxSource, SourceCounts {
   arrival: number;
   /** From the last `add`. */
   retention: Retention;
-  /** The targets whose queues are paused. Version 0.1.0 ignores this field and preserves it. */
+  /** The targets whose queues are paused. */
   paused?: readonly string[];
 }
 

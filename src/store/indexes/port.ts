@@ -7,8 +7,8 @@ export type IndexName = `${"audit" | "blocked" | "operations" | "namespaces"}:${
 
 export const NAMESPACE_INDEX: IndexName = "namespaces:";
 /**
- * The notes of running sidecars. Their loss is not reported, and they are not copied. The name has an old prefix,
- * because `onceward copy` of released versions stops at a new one.
+ * The notes of running sidecars. Their loss is not reported, and they are not copied. The name is stored data,
+ * so its prefix must stay.
  */
 export const SIDECAR_INDEX: IndexName = "namespaces:sidecars";
 /** The slot of all namespaces and operations. */

@@ -27,8 +27,7 @@ func Encode[T any](value T) ([]byte, Difference, error) {
 	}
 	if isMessage[T]() {
 		// encoding/json cannot decode a protobuf oneof, so use protojson. The JSON is wrapped in an array so that
-		// Decode can recognize the format without a content type, which a database row does not store. The array also
-		// makes earlier clients fail instead of decoding only some of the fields.
+		// Decode can recognize the format without a content type, which a database row does not store.
 		if message, err := protojson.Marshal(any(value).(proto.Message)); err == nil {
 			body, err := json.Marshal([]json.RawMessage{message})
 			return body, Difference{}, err

@@ -80,7 +80,7 @@ export class SourceKeys {
     return `${this.#tag}t${this.at.namespace}:${target}`;
   }
 
-  /** It extends the rate's key, because `onceward copy` of version 0.1.0 rejects a store with a new kind of key. */
+  /** It extends the rate's key, so `onceward copy` treats both as one kind of key. */
   pause(target: string): string {
     return `${this.rate(target)}:paused:${this.#id}`;
   }

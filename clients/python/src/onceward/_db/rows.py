@@ -196,7 +196,7 @@ class Row:
         return stored
 
     def _companion(self, kind: str) -> Row:
-        """The row that holds the `metadata` or `fingerprint`. They are separate so that old clients read plain JSON."""
+        """The row that holds the `metadata` or `fingerprint`. The result's own row has only plain JSON."""
         row = copy.copy(self)
         row.id = hashlib.sha256(f"{kind}:{self.id}".encode()).hexdigest()
         return row

@@ -150,7 +150,7 @@ public final class TxBatch {
       throw new ExistingRowsException();
     }
     if (!releasedIds.isEmpty()) {
-      // These rows were inserted only to detect, or wait for, a consumer of version 0.1.0.
+      // These rows were inserted only to detect the rows that version 0.1.0 stored.
       update(tx, "DELETE" + fromRows(releasedIds), releasedIds);
     }
   }
