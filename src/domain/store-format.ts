@@ -1,6 +1,6 @@
 /**
  * The version of a store's data format. Format 3 stores the same as format 2, but its payloads may be encrypted, so it
- * locks out every sidecar that would take them for plain text. Only `onceward upgrade` gives it to a store that has data.
+ * locks out every sidecar that would take them for plain text. Only `onceward upgrade` gives it to a store with data.
  */
 export type StoreFormat = 2 | 3;
 

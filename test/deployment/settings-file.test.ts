@@ -30,7 +30,7 @@ describe("a proxy that starts", () => {
     expect(edit("webhooks: []")).toEqual([]);
   });
 
-  it.each(["{}", "log_level: info", "webhooks: []", "retention: 1.5M"])("with %j reports nothing", async (text) => {
+  it.each(["{}", "log_level: info", "webhooks: []", "retention: 45d"])("with %j reports nothing", async (text) => {
     const { checks, edit } = await startWith(text, GUARD);
     expect(checks.findings()).toEqual([]);
     expect(edit(`${text.includes("retention") ? text : ""}\nwebhooks:`)).toEqual([]);
