@@ -127,8 +127,8 @@ async function checkLayout(
   // A copy's mark has replaced the layout, to keep sidecars out. That must stay.
   if (known !== undefined && (upgraded !== undefined || copy !== undefined)) return { isEmpty: false, format: known };
   if (known === undefined && found !== undefined) {
-    const known = [FIRST_LAYOUT, ...Object.values(LAYOUTS)].join(", ");
-    const versions = `layout ${found}, and this one reads layouts ${known}`;
+    const readable = [FIRST_LAYOUT, ...Object.values(LAYOUTS)].join(", ");
+    const versions = `layout ${found}, and this one reads layouts ${readable}`;
     const remedy = "use that version, or another directory: records are not migrated";
     throw new StoreOpenError(`${directory} was written by another version of onceward (${versions}): ${remedy}`);
   }
