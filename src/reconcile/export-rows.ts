@@ -5,6 +5,9 @@ import { CsvError, type CsvRow, columnIndex } from "../csv/read.ts";
 import { type Conditions, foldedValue, type Meaning, type NamedValues, rowMeaning } from "./conditions.ts";
 import { isAlwaysStatus, isNoStatus, isPlainSuccess, roleOf } from "./status-columns.ts";
 
+/** An invalid byte, or appended UTF-16, which has a NUL before a letter. NULs that only pad a cell are valid. */
+const NOT_UTF8 = /\ufffd|\0[^\0]/;
+
 export interface Columns extends Conditions {
   readonly keyColumn: string;
   /** Its cell is stored as the result, as a JSON string. */
@@ -84,8 +87,7 @@ export class ExportRows {
     }
     const cellAt = (index: number) => {
       const cell = cells[index] ?? "";
-      // A part in UTF-16 that was appended to the file has a NUL beside each letter.
-      if (!cell.includes("\ufffd") && !cell.includes("\0")) return cell;
+      if (!NOT_UTF8.test(cell)) return cell;
       throw new CsvError(`row ${number}, column "${header[index]}" is not UTF-8 text: save the file as CSV UTF-8`);
     };
     return {

@@ -19,6 +19,7 @@ describe("an export as people save it", () => {
     ["clean", CLEAN],
     ["with a BOM and CRLF", `\ufeff${CLEAN.replaceAll("\n", "\r\n")}`],
     ["with a NUL in a note", CLEAN.replace("a, b", "a\0b")],
+    ["with NULs after its last row", `${CLEAN}\0\0\0`],
     ["with CR only", CLEAN.replaceAll("\n", "\r")],
     ["without a last line end", CLEAN.trimEnd()],
     ["with semicolons and a sep line", `sep=;\n${CLEAN.replaceAll(",", ";")}`],
@@ -35,6 +36,11 @@ describe("an export as people save it", () => {
       const expected = { found: ["007", "bö-2"], missing: ["7", "o-4"], undecided: ["o-3"] };
       expect(await compare(RECORDS, file, PAID, size)).toMatchObject(expected);
     }
+  });
+
+  it("leaves a key that is padded with NULs undecided", async () => {
+    const compared = await compare(["a", "b", "c"], "key,status\na,paid\nb\0\0,paid\n", PAID);
+    expect(compared).toMatchObject({ found: ["a"], undecided: ["b"], missing: ["c"] });
   });
 
   it("reads the same rows wherever the file is cut into pieces", async () => {

@@ -80,6 +80,19 @@ it.each([
   await expect(compared).rejects.toThrow("row 3 has terminal escape codes: save the file without them");
 });
 
+it.each([",", ";", "\t", "|"])("never counts a key as missing wherever a color is, with %j", async (separator) => {
+  const row = ["x", "ord-1002", "paid\n"].join(separator);
+  const rest = "id,key,status\nx,first,paid\n".replaceAll(",", separator);
+  for (let at = 0; at < row.length; at++) {
+    const colored = `${row.slice(0, at)}\x1b[01;31m\x1b[K${row.slice(at)}`;
+    const above = await compare(KEYS, colored + rest, OPTIONS);
+    expect(above.missing, colored).toEqual(["ord-7"]);
+    const below = compare(KEYS, rest + colored, OPTIONS);
+    if (separator === ";") await expect(below, colored).rejects.toThrow("--color=never");
+    else expect((await below).missing, colored).toEqual(["ord-7"]);
+  }
+});
+
 it("finds a record whose own key has an escape sequence", async () => {
   const key = "\x1b[1mord-1002";
   expect((await compare([key], `key,status\n${key},paid\n`, OPTIONS)).found).toEqual([key]);
