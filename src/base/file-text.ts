@@ -58,3 +58,8 @@ export function readErrorReason(error: unknown): string {
   const code = error instanceof Error && "code" in error ? String(error.code) : "";
   return READ_ERRORS[code] ?? `system error ${code === "" ? String(error) : code}`;
 }
+
+/** Like {@link readErrorReason}, for a file that may hold a certificate or key. Windows exports those as binary DER. */
+export function credentialErrorReason(error: unknown): string {
+  return `${readErrorReason(error)}${error instanceof NotTextError ? ", and a certificate or key as PEM" : ""}`;
+}

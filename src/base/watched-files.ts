@@ -1,6 +1,6 @@
 /** Files that may be replaced at run time, as Kubernetes does with secrets and config maps. */
 import { readFileSync } from "node:fs";
-import { decodeText, readErrorReason } from "./file-text.ts";
+import { credentialErrorReason, decodeText } from "./file-text.ts";
 import { fileVersion } from "./file-version.ts";
 import { runEvery } from "./wait.ts";
 
@@ -92,7 +92,7 @@ function readAll(paths: Options<unknown>["paths"]): string[] {
     try {
       return decodeText(readFileSync(path));
     } catch (cause) {
-      throw new Error(`${variable}: cannot read ${path}: ${readErrorReason(cause)}`, { cause });
+      throw new Error(`${variable}: cannot read ${path}: ${credentialErrorReason(cause)}`, { cause });
     }
   });
 }

@@ -1,7 +1,7 @@
 /** The file `http.jwks`: public keys for verifying bearer tokens. */
 import { createPublicKey, type JsonWebKeyInput, type KeyObject } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { decodeText, readErrorReason } from "../base/file-text.ts";
+import { credentialErrorReason, decodeText } from "../base/file-text.ts";
 import { jsonMistake } from "../base/json-mistake.ts";
 
 const RSA = ["RS256", "RS384", "RS512", "PS256", "PS384", "PS512"];
@@ -68,7 +68,7 @@ function readEntries(path: string): readonly KeyEntry[] | string {
   try {
     text = decodeText(readFileSync(path));
   } catch (error) {
-    return `cannot read ${path}: ${readErrorReason(error)}`;
+    return `cannot read ${path}: ${credentialErrorReason(error)}`;
   }
   return parseEntries(text) ?? `${path} is not a key file: ${whyUnreadable(text)}`;
 }

@@ -32,7 +32,7 @@ export function parseYaml(text: string): unknown {
   if (pasted >= 0) {
     const mistake = lines[pasted]?.startsWith("`")
       ? "is a Markdown fence: remove the lines with ```"
-      : "has a no-break space or an invisible character: replace it with a plain space";
+      : "has a no-break space or an invisible character: delete it, or replace it with a plain space";
     throw new Error(`line ${pasted + 1} ${mistake}`);
   }
   const document = parseDocument(lines.join("\n"));

@@ -104,7 +104,8 @@ describe("a file of settings", () => {
 
 describe("a file that cannot be taken", () => {
   const ODD_SPACE =
-    "ONCEWARD_CONFIG: FILE: line 2 has a no-break space or an invisible character: replace it with a plain space";
+    "ONCEWARD_CONFIG: FILE: line 2 has a no-break space or an invisible character: " +
+    "delete it, or replace it with a plain space";
 
   it.each([
     ["lease: 10s\n\tdrain: 1s", "ONCEWARD_CONFIG: FILE: line 2 is indented with a tab: use spaces"],

@@ -52,6 +52,10 @@ describe("a key file", () => {
     expect(read(content).error).toContain(cause);
   });
 
+  it("is rejected in DER, with the format to use", () => {
+    expect(read(KEY.export({ format: "der", type: "spki" })).error).toMatch(/it is binary.* or key as PEM$/);
+  });
+
   it("is reported if it has no key, is missing or is a URL", () => {
     expect(read('{"keys":[]}').error).toContain("has no usable public key");
     expect(readKeyFile(join(folder.path, "missing")).error).toContain("cannot read");

@@ -23,7 +23,12 @@ export function readText(file: Sourced): string {
     const { code = "" } = error as NodeJS.ErrnoException;
     throw invalid(file, `names a file that ${READ_ERRORS[code] ?? `cannot be read (${code})`}`);
   }
-  if (bytes.includes(0)) throw invalid(file, "names a file that is UTF-16 or binary: save it as UTF-8 text");
+  if (bytes.includes(0)) {
+    throw invalid(
+      file,
+      "names a file that is UTF-16 or binary: save it as UTF-8 text, and a certificate or key as PEM",
+    );
+  }
   return new TextDecoder().decode(bytes);
 }
 

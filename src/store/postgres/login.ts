@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { isIP, type Socket } from "node:net";
 import { type ConnectionOptions, checkServerIdentity, createSecureContext, TLSSocket } from "node:tls";
 import { Client, DatabaseError } from "pg";
-import { decodeExactText, readErrorReason } from "../../base/file-text.ts";
+import { credentialErrorReason, decodeExactText } from "../../base/file-text.ts";
 import { passwordFileHint, passwordIn } from "../../base/password-file.ts";
 import { showSecretPath } from "../../base/pasted-secret.ts";
 import { runAfter } from "../../base/wait.ts";
@@ -90,7 +90,7 @@ function readText(name: string, path: string): string | undefined {
   try {
     return decodeExactText(readFileSync(path));
   } catch (error) {
-    throw new Rejection(`${name}: cannot read ${showSecretPath(path)}: ${readErrorReason(error)}`);
+    throw new Rejection(`${name}: cannot read ${showSecretPath(path)}: ${credentialErrorReason(error)}`);
   }
 }
 

@@ -3,7 +3,7 @@
 import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { createSecureContext, type SecureContext } from "node:tls";
-import { decodeExactText, readErrorReason } from "../../base/file-text.ts";
+import { credentialErrorReason, decodeExactText } from "../../base/file-text.ts";
 import { passwordIn } from "../../base/password-file.ts";
 import { showSecretPath } from "../../base/pasted-secret.ts";
 import { StoreOpenError } from "../port.ts";
@@ -76,7 +76,7 @@ function readText(path: string, setting: string): string {
     return decodeExactText(readFileSync(path));
   } catch (error) {
     // The error is not kept as the cause, because it quotes the path.
-    throw new StoreOpenError(`${setting}: cannot read ${showSecretPath(path)}: ${readErrorReason(error)}`);
+    throw new StoreOpenError(`${setting}: cannot read ${showSecretPath(path)}: ${credentialErrorReason(error)}`);
   }
 }
 
