@@ -11,6 +11,7 @@ import { isDeepStrictEqual, parseArgs } from "node:util";
 import { saveBackup } from "../test/contract/backup.ts";
 import { storeBilling } from "../test/contract/billing.ts";
 import { type Build, buildIn } from "../test/contract/builds.ts";
+import { LANGUAGES, saveClient } from "../test/contract/clients.ts";
 import { storeNotes } from "../test/contract/notes.ts";
 import { saveOutbox } from "../test/contract/outbox.ts";
 import { PLACES, type PlaceName } from "../test/contract/places.ts";
@@ -28,6 +29,9 @@ const CONTRACT = join(ROOT, "test", "contract");
 const DESCRIPTORS = join(CONTRACT, "released.binpb");
 const PROMISES = join(CONTRACT, "released.json");
 const LATEST = join(CONTRACT, "latest-release.json");
+const BREAKS = join(CONTRACT, "breaks.json");
+
+const writeJson = (file: string, value: object) => writeFileSync(file, `${JSON.stringify(value, null, 2)}\n`);
 
 function tool(command: string, args: readonly string[]): string {
   const { ok, output } = run(command, args, { output: "pipe", minutesMax: 1 });
@@ -43,7 +47,7 @@ async function writePromises(): Promise<void> {
     throw new Error(`These lines of released.json do not hold. Run npm run check for the fix.\n${broken.join("\n")}`);
   tool("buf", ["breaking", "proto", "--against", DESCRIPTORS]);
   tool("buf", ["build", "proto", "--exclude-source-info", "--as-file-descriptor-set", "-o", DESCRIPTORS]);
-  writeFileSync(PROMISES, `${JSON.stringify(await promises(), null, 2)}\n`);
+  writeJson(PROMISES, await promises());
 }
 
 /** Has a build fill one kind of store, and saves the store. Returns what the build reads from it. */
@@ -97,6 +101,7 @@ async function recordStores(version: string, commit: string): Promise<void> {
     const build = await buildIn(ROOT);
     await writeStores(build, { commit, format: 2 }, temporary.path);
     await saveOutbox(build, temporary.path);
+    for (const language of LANGUAGES) await saveClient(language, { tree: ROOT, folder: temporary.path });
     const encrypted = join(temporary.path, "encrypted");
     mkdirSync(encrypted);
     const keyFile = execFileSync(process.execPath, [join(ROOT, "src/main.ts"), "key"], { stdio: "pipe" });
@@ -114,5 +119,6 @@ const { version } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8"))
 const commit = tool("git", ["rev-parse", "HEAD"]);
 await writePromises();
 if (stores) await recordStores(version, commit);
-writeFileSync(LATEST, `${JSON.stringify({ version, commit }, null, 2)}\n`);
+writeJson(LATEST, { version, commit });
+writeJson(BREAKS, Object.fromEntries(LANGUAGES.toSorted().map((language) => [language, []])));
 process.stdout.write(`${version} at ${commit} is now the latest release\n`);

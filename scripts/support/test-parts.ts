@@ -18,12 +18,7 @@ export const LONG_PARTS: Readonly<Record<string, LongPart>> = {
   checkout: { paths: ["test/checkout/"] },
   brokers: { paths: ["test/queues/"] },
   versions: {
-    paths: [
-      "test/kubernetes/chart/",
-      "test/clients/java/program.",
-      "test/clients/released.",
-      ...["side-by-side", "stored", "java", "go-client"].map((name) => `test/contract/${name}.`),
-    ],
+    paths: ["test/kubernetes/chart/", "test/clients/java/program."],
     allVersions: true,
   },
   programs: { paths: ["test/"] },

@@ -44,7 +44,7 @@ beforeAll(async () => {
 
 const LANGUAGES = ["TypeScript", "Python", ...(HAS_GO ? ["Go"] : []), ...(HAS_JAVA ? ["Java"] : [])];
 const UPGRADE = /too old: .*client \d+\.\d+\.\d+ needs .* upgrade the sidecar first/;
-const tree = LATEST_RELEASE && treeOf(LATEST_RELEASE);
+const tree = treeOf(LATEST_RELEASE);
 
 describe.skipIf(tree === undefined)("against the latest release, out of git's history,", () => {
   let address: string;

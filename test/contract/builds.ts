@@ -26,8 +26,6 @@ import type { RedisServer } from "../support/redis-server.ts";
 /** A sidecar of a build. */
 export interface Serving {
   readonly client: Client;
-  /** Of its gRPC listener. */
-  readonly address: string;
   readonly store: IdempotencyStore;
   /** Imports a module of the build, by its path in the repository. */
   from<Module>(path: string): Promise<Module>;
@@ -97,7 +95,7 @@ export async function buildIn(folder: string, encryption?: Encryption) {
       await served.stop();
       await close();
     };
-    return { ...clock, client: served.client, address: served.address, store, from, stop };
+    return { ...clock, client: served.client, store, from, stop };
   }
 
   return {
@@ -166,7 +164,9 @@ export async function buildIn(folder: string, encryption?: Encryption) {
         ...(await from<typeof import("../../src/store/postgres/clock.ts")>("src/store/postgres/clock.ts")),
       };
       const schemas = await server.sql("SELECT FROM pg_namespace WHERE nspname = 'onceward'");
-      if (schemas.length === 0) await server.sql(`${schemaScript(ROLE)}${TEST_CLOCK_SQL}`);
+      if (schemas.length === 0) await server.sql(schemaScript(ROLE));
+      const clocks = await server.sql("SELECT WHERE to_regclass('onceward.clock') IS NOT NULL");
+      if (clocks.length === 0) await server.sql(TEST_CLOCK_SQL);
       let nowUs = fromUs;
       const pass = async (ms: number) => {
         nowUs += ms * 1000;

@@ -6,9 +6,9 @@ import { LATEST_RELEASE } from "./releases.ts";
 
 /** Today's tree. */
 export const ROOT = fileURLToPath(new URL("../../", import.meta.url));
-/** What a build needs to serve a store from its sources, and its charts. */
-const PARTS = ["src", "proto", "test", "clients", "examples", "scripts", "charts", "package.json", "tsconfig.json"];
-/** Git ignores this folder. The trees keep their paths, so Node's and Go's compile caches work for them. */
+/** What the release's sidecar, clients, test programs and charts need. */
+const PARTS = "src proto gen test clients examples scripts charts package.json tsconfig.json".split(" ");
+/** Git ignores this folder. The tree keeps its path, so Node's and Go's compile caches work for it. */
 const TREES = join(ROOT, ".released");
 
 /** The commit's full hash. Undefined if the checkout has no history, or not that part of it. */
@@ -39,23 +39,27 @@ function unpack(hash: string, path: string): void {
 }
 
 /**
- * The sources of a release, to be run with today's dependencies: from git's history, or from the folder that
- * `ONCEWARD_RELEASED` names. All tests share them, so do not change them. Undefined only where the commit is missing,
- * as in a shallow clone; any other failure throws.
+ * The sources of the latest release from git's history, to be run with today's dependencies. All tests share them, so do
+ * not change them. Undefined only where the commit is missing, as in a shallow clone; any other failure throws.
  */
-export function treeOf({ commit }: { readonly commit: string }): { readonly path: string } | undefined {
-  const given = process.env.ONCEWARD_RELEASED;
-  if (given !== undefined) return { path: given };
+export function treeOf({ commit }: typeof LATEST_RELEASE): { readonly path: string } | undefined {
   const hash = findCommit(commit);
   if (hash === undefined) return undefined;
-  const path = join(TREES, hash);
+  const path = join(TREES, hash.slice(0, 12));
   if (!existsSync(path)) unpack(hash, path);
   return { path };
 }
 
-/** A page of the manual at that commit, which must exist. The trees have no `docs/`. */
-export function pageAt(commit: string, path: string): string {
-  return execFileSync("git", ["show", `${commit}:${path}`], { cwd: ROOT, encoding: "utf8" });
+/** A path in the latest release's sources. Throws if its commit is missing. */
+export function releasedPath(path = ""): string {
+  const tree = treeOf(LATEST_RELEASE);
+  if (tree === undefined) throw new Error("the commit of the latest release is missing: run git fetch --unshallow");
+  return join(tree.path, path);
+}
+
+/** The latest release's TypeScript client. Today's client rejects that release's sidecar. */
+export function releasedClient(): Promise<typeof import("../../clients/typescript/src/index.ts")> {
+  return import(releasedPath("clients/typescript/src/index.ts"));
 }
 
 // scripts/verify.ts runs this file before the tests start.

@@ -17,7 +17,7 @@ const MINUTES = 40;
 const OLD = pod("shop-5d8f7c9b4d-x2x7k");
 const NEW = pod("shop-6b7f9c8d5-q4w5z");
 
-const tree = LATEST_RELEASE && treeOf(LATEST_RELEASE);
+const tree = treeOf(LATEST_RELEASE);
 const lab = redisLab();
 afterEach(killAll);
 

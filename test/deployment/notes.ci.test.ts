@@ -1,25 +1,17 @@
-/** What the sidecars' notes cost a real store, and that they harm neither loss detection nor released versions. */
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
-import { afterEach, describe, expect, it, onTestFinished, vi } from "vitest";
+/** What the sidecars' notes cost a real store, and that they do not harm loss detection. */
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { ANYONE } from "../../src/service/access/identity.ts";
 import { SIDECAR_INDEX } from "../../src/store/indexes/port.ts";
 import type { IdempotencyStore } from "../../src/store/port.ts";
 import { onceward } from "../cli/process.ts";
-import { RELEASES } from "../contract/releases.ts";
-import { treeOf } from "../contract/tree.ts";
-import { folder } from "../copy/lab.ts";
 import { server as postgres, storeAt } from "../store/postgres/lab.ts";
 import { eventually } from "../support/eventually.ts";
-import { untilReady } from "../support/ready.ts";
 import { live, main, redisLab } from "../support/redis-lab.ts";
 import { AOF_ALWAYS } from "../support/redis-server.ts";
-import { killAll, spawnSidecar, startProcess } from "../support/sidecar.ts";
 import { subjectOf } from "../support/subject.ts";
 import { joinFleet, pod } from "./fleet.ts";
 
 const lab = redisLab();
-afterEach(killAll);
 
 const notesIn = (store: IdempotencyStore) => store.indexes.read(SIDECAR_INDEX, 0, { limit: 10 });
 
@@ -37,9 +29,9 @@ async function openPostgres() {
   return { server, database, url: server.url(database), store: await storeAt(server.url(database)) };
 }
 
-async function openRedis(format: 1 | 2 = 2) {
+async function openRedis() {
   const server = await lab.server({ args: AOF_ALWAYS });
-  return { url: server.url(), store: await lab.open(main(server), { format }) };
+  return { url: server.url(), store: await lab.open(main(server)) };
 }
 
 it("makes no more store calls per sidecar among 1,000 sidecars than among 100", { timeout: 300_000 }, async () => {
@@ -109,26 +101,4 @@ it.each([
   const target = await lab.server({ args: AOF_ALWAYS });
   expect(await onceward(["copy", url, target.url(), "--finish"])).toMatchObject({ code: 0 });
   expect(await notesIn(await lab.open(main(target)))).toEqual([]);
-});
-
-describe.for(RELEASES)("release $version", (release) => {
-  const kinds = release.version.startsWith("0.1.") ? ["Redis"] : ["Redis", "PostgreSQL"];
-  it.for(kinds)("serves a store with notes on %s, and backs it up if it can", async (kind, { skip }) => {
-    const program = join((treeOf(release) ?? skip("the clone has no history")).path, "src/main.ts");
-    const { url, store } = await (kind === "Redis" ? openRedis(release.format === 1 ? 1 : 2) : openPostgres());
-    await leaveNotes(store);
-    const { ready } = await startProcess({ ONCEWARD_STORE: url }, [process.execPath, program, "serve"]);
-    await untilReady(ready.ops);
-    const env = { ONCEWARD_ADDRESS: ready.listen };
-    const log = join(folder(), "log");
-    for (let n = 0; n < 2; n++) await onceward(["run", "job", "--", "sh", "-c", `echo ran >> ${log}`], { env });
-    expect(readFileSync(log, "utf8")).toBe("ran\n");
-    if (release.version.startsWith("0.8.")) {
-      expect(await onceward(["info"], { env })).toMatchObject({ code: 0 });
-      expect((await onceward(["info", "--check"], { env })).stderr).toContain("update it to 0.9.0");
-    }
-    if (release.format === 1) return;
-    const backup = spawnSidecar({}, [process.execPath, program, "copy", url, `file:${log}.backup`]);
-    expect({ ...(await backup.exited), stderr: backup.stderr() }).toMatchObject({ code: 0 });
-  });
 });

@@ -84,7 +84,7 @@ describe("encryption's procedures", { timeout: 180_000 }, () => {
     const command = await paste("onceward run half --operation charge --timeout 4s -- echo ran", lacking.address);
     expect(command).toMatchObject({ code: 69, stdout: "", stderr: expect.stringContaining(keyIdOf(FIRST)) });
     expect(command.stderr).not.toContain("--retry");
-    const tree = LATEST_RELEASE && treeOf(LATEST_RELEASE);
+    const tree = treeOf(LATEST_RELEASE);
     const released = tree ? [(await import(join(tree.path, "clients/typescript/src/index.ts"))).openOnceward] : [];
     const effects: string[] = [];
     for (const open of [openOnceward, ...released] as (typeof openOnceward)[]) {

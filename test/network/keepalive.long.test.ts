@@ -1,9 +1,7 @@
 /** Keepalive fails no call: the four clients, with their defaults, through stalls and an idle time. */
-import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { GO_MS_MAX } from "../clients/go/go.ts";
-import { ROOT, treeOf } from "../contract/tree.ts";
 import { type ProxyProgram, startProxy } from "../docs/proxies/program.ts";
 import { MINUTE, SECOND } from "../support/commands.ts";
 import { RedisServer } from "../support/redis-server.ts";
@@ -16,16 +14,13 @@ const proxies: ProxyProgram[] = [];
 const addresses = new Map<string, string>();
 let redis: RedisServer;
 let current: RunningSidecar;
-let released: RunningSidecar;
 
 beforeAll(async () => {
   redis = await RedisServer.start();
   const env = { ONCEWARD_STORE: redis.url() };
-  const releasedMain = join(treeOf({ commit: "bcd9580" })?.path ?? ROOT, "src/main.ts");
   const other = await startProcess(env);
   current = await startProcess(env);
-  released = await startProcess(env, [process.execPath, releasedMain, "serve"]);
-  addresses.set("direct", current.ready.listen).set("released", released.ready.listen);
+  addresses.set("direct", current.ready.listen);
   for (const name of ["nginx", "HAProxy", "Envoy"] as const) {
     const proxy = await startProxy(name, [current.ready, other.ready]);
     proxies.push(proxy);
@@ -65,12 +60,12 @@ it.each([2, 10])("running effects complete after a stall of %i s", { timeout: 3 
   const running = callAll(`stall-${seconds}`);
   const started = () => [...callers.values()].flatMap(({ ran }) => ran).length - ranBefore;
   await expect.poll(started, { interval: 5 }).toBe(callers.size * addresses.size);
-  for (const sidecar of [current, released]) sidecar.signal("SIGSTOP");
+  current.signal("SIGSTOP");
   // A Begin that outlasts its 5 s timeout fails with or without keepalive.
   await sleep((seconds - 2) * SECOND);
   const begun = callAll(`during-${seconds}`);
   await sleep(2 * SECOND);
-  for (const sidecar of [current, released]) sidecar.signal("SIGCONT");
+  current.signal("SIGCONT");
   expect([...(await running), ...(await begun)]).toEqual([]);
 });
 

@@ -7,7 +7,7 @@ import { MAIN } from "../support/program.ts";
 import { killAll } from "../support/sidecar.ts";
 import { crashTrial, STORES } from "./crash-trial.ts";
 
-const tree = LATEST_RELEASE && treeOf(LATEST_RELEASE);
+const tree = treeOf(LATEST_RELEASE);
 
 afterEach(killAll);
 

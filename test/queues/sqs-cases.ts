@@ -1,13 +1,12 @@
 /** The SQS adapter's keys, dead letters, slots and batches. */
 import { randomUUID } from "node:crypto";
-import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Message, SQSClient } from "@aws-sdk/client-sqs";
 import { describe, expect, it } from "vitest";
-import { Fatal, type Onceward, OncewardError, Retryable } from "../../clients/typescript/src/index.ts";
-import type { consume } from "../../clients/typescript/src/sqs.ts";
-import { treeOf } from "../contract/tree.ts";
-import { eventually } from "./lab.ts";
+import { Fatal, type Onceward, OncewardError, openOnceward, Retryable } from "../../clients/typescript/src/index.ts";
+import { unpackSnapshot } from "../contract/snapshots.ts";
+import { startProcess } from "../support/sidecar.ts";
+import { eventually, kill } from "./lab.ts";
 import { failing, type Start, startAdapter } from "./sqs-adapter.ts";
 import { envelope, type Sqs, type SqsQueue, strings } from "./sqs-server.ts";
 
@@ -16,6 +15,13 @@ const filler = (count: number) => Object.fromEntries(Array.from({ length: count 
 const orders = (count: number, body: string) =>
   Array.from({ length: count }, () => ({ id: randomUUID(), lane: 0, body }));
 const fatal = () => Promise.reject(new Fatal("no"));
+
+/** What a released consumer has handled, but not deleted from its queue. One of the messages failed permanently. */
+interface Consumed {
+  readonly operation: string;
+  readonly messages: readonly Message[];
+  readonly deadLetter: Readonly<Record<string, string>>;
+}
 
 /** Lets `change` see the output of each call of one command. */
 function observing(sqs: SQSClient, command: string, change: (output: object) => void): SQSClient {
@@ -58,32 +64,38 @@ export function describeSqsCases(context: () => { sqs: Sqs; onceward: Onceward }
       ]);
     });
 
-    it("find the records of release 0.1.0, for its messages and its dead letters", async ({ skip }) => {
-      const tree = treeOf({ commit: "295178a" }) ?? skip("the history is not available");
-      const released: { consume: typeof consume } = await import(join(tree.path, "clients/typescript/src/sqs.ts"));
-      const { sqs, onceward } = context();
-      const check = async (options: Start) => {
-        const [queue, stopping, seen] = [await create(), new AbortController(), new Set<unknown>()];
-        await queue.sendOne("a", withAttributes({ "Idempotency-Key": "a" }));
-        for (const id of ["b", "fatal"]) await queue.sendOne(envelope(id, { "idempotency-key": id }));
-        const { queueUrl, deadLetters } = queue;
-        const all = { ...options, queueUrl, deadLetters, signal: stopping.signal, onWarning() {} };
-        const undeleting = failing(sqs.connect(), "DeleteMessageCommand", () => true);
-        const ended = released.consume(onceward, undeleting, all, ({ Body }) => {
-          seen.add(Body);
-          return Body?.includes("fatal") && fatal();
+    it("find the records of release 0.1.0, for its messages and its dead letters", async ({ onTestFinished }) => {
+      const { notes, settings, remove } = unpackSnapshot<Record<"defaultKey" | "ownKey", Consumed>>(
+        "0.1.0-295178a",
+        "sqs",
+      );
+      const sidecar = await startProcess(settings);
+      const onceward = openOnceward({ address: sidecar.ready.listen });
+      onTestFinished(() => {
+        onceward.close();
+        return kill(sidecar).finally(remove);
+      });
+      const check = async (
+        { operation, messages, deadLetter: { body = "", ...attributes } }: Consumed,
+        more: Start,
+      ) => {
+        const queue = await create();
+        const recordedIds = new Map<unknown, string | undefined>();
+        for (const { MessageId, Body = "", MessageAttributes } of messages) {
+          recordedIds.set((await queue.sendOne(Body, { MessageAttributes })).MessageId, MessageId);
+        }
+        await queue.sendOne(body, withAttributes(attributes));
+        // A redelivered message keeps its id.
+        const sqs = observing(context().sqs.connect(), "ReceiveMessageCommand", (output: { Messages?: Message[] }) => {
+          for (const one of output.Messages ?? []) one.MessageId = recordedIds.get(one.MessageId) ?? one.MessageId;
         });
-        await eventually(async () => expect([seen.size, (await queue.countDeadLetters()) > 0]).toEqual([3, true]));
-        stopping.abort();
-        await ended;
-        const [{ body = "", ...attributes } = {}] = await queue.deadLetterHeaders();
-        await queue.sendOne(body, withAttributes(attributes as Record<string, string>));
         const reasons: string[] = [];
-        const consumer = start(queue, { ...options, deadLetters: (_, { reason }) => reasons.push(reason.slice(0, 6)) });
+        const deadLetters: Start["deadLetters"] = (_, { reason }) => reasons.push(reason.slice(0, 6));
+        const consumer = startAdapter(onceward, queue, { ...more, sqs, operation, deadLetters });
         expect([await consumer.drain(), reasons]).toEqual([[], ["FAILED", "FAILED"]]);
       };
       const key = ({ Body = "" }: Message) => (Body === "a" ? Body : JSON.parse(Body).Message);
-      await Promise.all([check({}), check({ key })]);
+      await Promise.all([check(notes.defaultKey, {}), check(notes.ownKey, { key })]);
     });
   });
 

@@ -8,7 +8,7 @@ import { startSidecar } from "../../src/app/sidecar.ts";
 import { loadSettings } from "../../src/config/load.ts";
 import { parseYaml } from "../../src/config/yaml.ts";
 import { openLogger } from "../../src/telemetry/logger.ts";
-import { freshFolder, LONG_TIMEOUTS, startProcess } from "./sidecar.ts";
+import { freshFolder, LONG_TIMEOUTS } from "./sidecar.ts";
 import { SENDER_SECRETS, type Sent, type SignedScheme, sendAs } from "./webhook-senders.ts";
 
 interface Received {
@@ -45,23 +45,12 @@ interface LabOptions {
   readonly settings?: Readonly<Record<string, unknown>>;
   /** Further environment variables. */
   readonly env?: Readonly<Record<string, string>>;
-  /** The source tree of a release to run, in its own process, instead of this build. */
-  readonly tree?: string;
-}
-
-async function startReleased(tree: string, environment: Readonly<Record<string, string>>) {
-  const sidecar = await startProcess(environment, [process.execPath, join(tree, "src/main.ts"), "serve"]);
-  const stop = async () => {
-    sidecar.signal("SIGTERM");
-    await sidecar.exited;
-  };
-  return { ...sidecar.ready, stop };
 }
 
 /** @param webhooks entries of the settings file without their secrets, which are those of `SENDER_SECRETS` */
 export async function openWebhookLab(
   webhooks: readonly Readonly<Record<string, unknown>>[],
-  { settings, env, tree }: LabOptions = {},
+  { settings, env }: LabOptions = {},
 ): Promise<WebhookLab> {
   const received: Received[] = [];
   const service = createServer(async (incoming, response) => {
@@ -88,10 +77,7 @@ export async function openWebhookLab(
   };
   const logged: Record<string, unknown>[] = [];
   const logger = openLogger({ level: "info", out: { write: (line) => void logged.push(JSON.parse(line)) } });
-  const sidecar =
-    tree === undefined
-      ? await startSidecar(loadSettings(environment, parseYaml).settings, { logger })
-      : await startReleased(tree, environment);
+  const sidecar = await startSidecar(loadSettings(environment, parseYaml).settings, { logger });
   const lab: WebhookLab = {
     received,
     logged,

@@ -1,5 +1,5 @@
 /** `keyOf` and `key_of` agree with each other, and with the key code that users have copied from 0.10.0. */
-import { execFileSync, spawnSync } from "node:child_process";
+import { execFileSync } from "node:child_process";
 import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -7,7 +7,6 @@ import { runInNewContext } from "node:vm";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { keyOf } from "../../../clients/typescript/src/index.ts";
-import { ROOT } from "../../../scripts/support/run.ts";
 import { SEED } from "../../support/seeded.ts";
 import { CLIENT, PYTHON_MS_MAX, pythonWithTools } from "../python/python.ts";
 
@@ -36,15 +35,17 @@ describe("keyOf", () => {
   });
 });
 
-/** Undefined in a shallow clone. */
-function released(path: string): string | undefined {
-  const { status, stdout } = spawnSync("git", ["show", `df2405bc:${path}`], { cwd: ROOT, encoding: "utf8" });
-  return status === 0 ? stdout : undefined;
-}
+/** The key code that 0.10.0 published, verbatim. Stored records have its keys, so never change it. */
+const COPIED = {
+  guide: `def key_of(*parts: str | int) -> str:
+    if not all(isinstance(part, str | int) and part != "" for part in parts):
+        raise TypeError("each part of a key must be an int or a nonempty str")
+    return "/".join(quote(str(part), safe="!'()*") for part in parts)  # Like encodeURIComponent.`,
+  "server.ts": `[env.SHOP_USER, order, cents].map(encodeURIComponent).join("/");`,
+  "server.py": `"/".join(quote(part, safe="!'()*") for part in (env.SHOP_USER, order, str(cents)))`,
+};
 
-const GUIDE = released("docs/agents.md");
-
-describe.skipIf(GUIDE === undefined)("the key code of 0.10.0, from git's history", { timeout: PYTHON_MS_MAX }, () => {
+describe("the key code of 0.10.0", { timeout: PYTHON_MS_MAX }, () => {
   const text = fc.oneof(
     fc.string({ unit: "binary", minLength: 1 }),
     fc.string({ unit: "binary-ascii", minLength: 1 }),
@@ -72,7 +73,7 @@ describe.skipIf(GUIDE === undefined)("the key code of 0.10.0, from git's history
   }
 
   it(`the guide's key_of gives the keys of both clients (seed ${SEED})`, async () => {
-    const expected = (await keysOfPython(`${GUIDE?.match(/^def key_of.*(\n .*)+/m)?.[0]}`, cases)).map(withinLimit);
+    const expected = (await keysOfPython(COPIED.guide, cases)).map(withinLimit);
     expect(cases.map((parts) => keyOf(...parts))).toEqual(expected);
     expect(await keysOfPython("from onceward import key_of", cases)).toEqual(expected);
   });
@@ -81,19 +82,17 @@ describe.skipIf(GUIDE === undefined)("the key code of 0.10.0, from git's history
   const current = () => triples.map((parts) => keyOf(...parts));
 
   it(`so does the example's server.ts (seed ${SEED})`, () => {
-    const code = `${released("examples/agent/server.ts")?.match(/(?<=const key = ).*/)?.[0]}`;
     const keys = triples.map(([SHOP_USER, order, cents]) =>
-      runInNewContext(code, { env: { SHOP_USER }, order, cents }),
+      runInNewContext(COPIED["server.ts"], { env: { SHOP_USER }, order, cents }),
     );
     expect(current()).toEqual(keys.map(withinLimit));
   });
 
   it(`so does the example's server.py (seed ${SEED})`, async () => {
-    const expression = released("examples/agent/server.py")?.match(/(?<= key = ).*/)?.[0];
     const code = `from types import SimpleNamespace
 def key_of(user, order, cents):
     env, order = SimpleNamespace(SHOP_USER=str(user)), str(order)
-    return ${expression}`;
+    return ${COPIED["server.py"]}`;
     expect(current()).toEqual((await keysOfPython(code, triples)).map(withinLimit));
   });
 });

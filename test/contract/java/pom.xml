@@ -4,13 +4,18 @@
   <groupId>io.github.onceward</groupId>
   <artifactId>onceward-contract</artifactId>
   <version>1</version>
-  <description>Fetches the API diff tool for java.ci.test.ts.</description>
+  <description>Fetches the API diff tool, and the jars that clients.ts needs.</description>
 
   <dependencies>
     <dependency>
       <groupId>com.github.siom79.japicmp</groupId>
       <artifactId>japicmp</artifactId>
       <version>0.27.0</version>
+    </dependency>
+    <dependency>
+      <groupId>org.xerial</groupId>
+      <artifactId>sqlite-jdbc</artifactId>
+      <version>3.54.1.0</version>
     </dependency>
     <!-- The optional dependencies of the client and the Spring Boot starter. -->
     <dependency>

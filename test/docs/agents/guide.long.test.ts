@@ -1,11 +1,11 @@
 /** Runs the code of docs/agents.md in LangGraph and on a Temporal server. The cases are in the Python files here. */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { ensureTemporal } from "../../../scripts/support/temporal.ts";
 import { testFilesIn } from "../../clients/python/files.ts";
 import { CLIENT, execute, PYTHON_MS_MAX, pythonFor } from "../../clients/python/python.ts";
-import { pageAt, treeOf } from "../../contract/tree.ts";
+import { unpackSnapshot } from "../../contract/snapshots.ts";
 import { eventually } from "../../support/eventually.ts";
 import { reserveAddress, reservePort } from "../../support/ports.ts";
 import { COMPILE_CACHE, MAIN } from "../../support/program.ts";
@@ -15,8 +15,6 @@ import { blockOf, page } from "../followed.ts";
 const PAGE = page("docs/agents.md");
 const FILES = ["effects.py", "agent.py", "refunds.py"];
 const COMMANDS = ["inspect", "resolve", "forget"];
-/** The guide of 0.10.0 had its own `run_once` and `key_of`, which users have copied. */
-const COPIED = "df2405bc";
 const REQUIREMENTS = readFileSync(join(import.meta.dirname, "requirements.txt"), "utf8").match(/^\w\S+/gm) ?? [];
 const NO_TELEMETRY = {
   LANGSMITH_TRACING: "false",
@@ -116,27 +114,16 @@ describe("the guide for agent tools and workflow activities", { timeout: PYTHON_
   });
 });
 
-const released = treeOf({ commit: COPIED });
-
-describe.skipIf(released === undefined)("the 0.10.0 guide from git's history", { timeout: PYTHON_MS_MAX }, () => {
-  let TEST_BLOCKS = "";
-
-  beforeAll(() => {
-    TEST_BLOCKS = writeBlocks("copied", pageAt(COPIED, "docs/agents.md"), [...FILES, "provider.py"]);
+// That guide had its own `run_once` and `key_of`, which users have copied.
+it("replays what the 0.10.0 guide's code stored, so switching refunds nothing again", {
+  timeout: PYTHON_MS_MAX,
+}, async () => {
+  const { settings, remove } = unpackSnapshot("0.10.0-df2405b", "agents-guide");
+  onTestFinished(remove);
+  const { ready } = await startProcess(settings);
+  const { code, output } = await runPytest(join(import.meta.dirname, "switching.py"), {
+    ONCEWARD_ADDRESS: ready.listen,
   });
-
-  it.each(["test_effects.py", "test_tool.py", "test_activity.py"])(
-    "passes its %s with today's client",
-    async (file) => {
-      const { code, output } = await runPytest(join(released!.path, "test/docs/agents", file), { TEST_BLOCKS });
-      expect(code, output).toBe(0);
-      expect(output).toMatch(/= \d+ passed in /);
-    },
-  );
-
-  it("stores results that today's code replays, so switching refunds nothing again", async () => {
-    const { code, output } = await runPytest(join(import.meta.dirname, "switching.py"), { TEST_COPIED: TEST_BLOCKS });
-    expect(code, output).toBe(0);
-    expect(output).toMatch(/= \d+ passed in /);
-  });
+  expect(code, output).toBe(0);
+  expect(output).toMatch(/= \d+ passed in /);
 });

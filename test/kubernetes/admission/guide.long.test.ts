@@ -25,8 +25,8 @@ const INJECTOR = { "app.kubernetes.io/component": "injector" };
 
 const cluster = new Cluster();
 const node = new LocalNode(cluster);
-const released = LATEST_RELEASE && treeOf(LATEST_RELEASE);
-const RELEASED_IMAGE = `${IMAGE}:${LATEST_RELEASE?.version.split("-")[0]}`;
+const released = treeOf(LATEST_RELEASE);
+const RELEASED_IMAGE = `${IMAGE}:${LATEST_RELEASE.version}`;
 let redis: RedisServer;
 
 beforeAll(async () => {
@@ -288,8 +288,8 @@ describe.skipIf(released === undefined)("from the charts of the last release", (
   });
 
   it("only warns when it upgrades one of two existing injectors", async () => {
-    // The charts of 0.1.0 did not reject a second injector.
-    await cluster.sh(`cp -r ${treeOf({ commit: "295178a" })?.path}/charts first; helm dependency build first/onceward`);
+    // Early charts did not reject a second injector, so a cluster can have two.
+    await cluster.sh(`cp -r charts first; sed -i '/fail .*already injects/d' first/onceward/templates/_helpers.tpl`);
     await cluster.sh(`helm install ${SECOND.replace("charts/", "first/")} --set injector.replicas=1`, 3);
     const notes = await cluster.sh(`helm upgrade ${SECOND} --set injector.replicas=1`, 3);
     expect(notes).toContain("WARNING: release onceward in namespace onceward injects the same pods");

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import manifest from "../../../package.json" with { type: "json" };
 import { ROOT } from "../../../scripts/support/run.ts";
+import { LATEST_RELEASE } from "../../contract/releases.ts";
 import { treeOf } from "../../contract/tree.ts";
 import { guardedPod, preStopOf } from "../injector/hooks.ts";
 import { MANUAL } from "../manual.ts";
@@ -307,15 +308,15 @@ describe("an image and a Redis that are private", () => {
   });
 });
 
-const released = treeOf({ commit: "bcd9580" });
+const released = treeOf(LATEST_RELEASE);
 
-describe.skipIf(released === undefined)("an umbrella chart with this library and that of 0.3.0", () => {
+describe.skipIf(released === undefined)("an umbrella chart with this library and that of the latest release", () => {
   // Template names are global, and the subchart that sorts first provides them.
   it.each([
     ["this version", ["a", "b"], "512Mi", 320],
-    ["0.3.0", ["b", "a"], "256.0Mi", 160],
+    ["the latest release", ["b", "a"], "512Mi", 320],
   ])("gives a sidecar a limit and a heap that match, with the templates of %s", (_, names, memory, heapMiB) => {
-    const chart = join(charts.path, `umbrella-${heapMiB}`);
+    const chart = join(charts.path, `umbrella-${names.join("")}`);
     const writeChart = (path: string, name: string, dependencies: object[] = []) => {
       mkdirSync(join(path, "templates"), { recursive: true });
       writeFileSync(

@@ -5,13 +5,11 @@ import { join } from "node:path";
 import { CompactSign } from "jose";
 import Stripe from "stripe";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { RELEASES } from "../../contract/releases.ts";
-import { ROOT, treeOf } from "../../contract/tree.ts";
+import { unpackSnapshot } from "../../contract/snapshots.ts";
 import { openService, type Service } from "../../support/guarded.ts";
-import { freshFolder, killAll, type RunningSidecar, startProcess } from "../../support/sidecar.ts";
+import { killAll, type RunningSidecar, startProcess } from "../../support/sidecar.ts";
 
-const [tree] = RELEASES.filter(({ commit }) => commit.startsWith("b3cb2b8")).map(treeOf);
-const folder = freshFolder();
+const folder = unpackSnapshot("0.1.0-b3cb2b8", "guard");
 afterAll(async () => {
   await killAll();
   folder.remove();
@@ -24,6 +22,7 @@ async function bearer(claims: string) {
 }
 
 const TENANT = { "x-tenant": "a" };
+/** The recorded guard had the scopes `header:authorization` and `jwt:sub`. It stored `execution 1` for each of these. */
 const FINISHED: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   "/without-tenant": {},
   "/with-tenant": TENANT,
@@ -39,27 +38,28 @@ const FINISHED: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   "/body-key": TENANT,
 };
 
-describe.skipIf(tree === undefined)("after an upgrade from b3cb2b8 that adds parts to the scopes", () => {
+describe("after an upgrade from b3cb2b8 that adds parts to the scopes", () => {
   let service: Service;
   let sidecar: RunningSidecar;
 
-  function start(root: string, scopes: { readonly header: string; readonly jwt: string }) {
+  function start() {
     const [config, jwks] = [join(folder.path, "onceward.yaml"), join(folder.path, "keys.json")];
     const routes = [
       { match: { path: "/v1/*" }, preset: "stripe" },
       { match: { path: "/acp/*" }, preset: "acp" },
-      { match: { path: "/jwt/*" }, scope: scopes.jwt },
+      { match: { path: "/jwt/*" }, scope: "jwt:sub,jwt:org_id" },
       { match: { path: "/body-key" }, key: "json:/id" },
     ];
     writeFileSync(jwks, JSON.stringify({ keys: [publicKey.export({ format: "jwk" })] }));
-    writeFileSync(config, JSON.stringify({ http_scope: scopes.header, lease: "1s", http: { jwks, routes } }));
+    const http_scope = "header:authorization,header:x-tenant";
+    writeFileSync(config, JSON.stringify({ http_scope, http: { jwks, routes } }));
     const env = {
+      ...folder.settings,
       ONCEWARD_CONFIG: config,
-      ONCEWARD_STORE: `embedded:${folder.path}/store`,
       ONCEWARD_HTTP_LISTEN: "127.0.0.1:0",
       ONCEWARD_HTTP_UPSTREAM: service.address,
     };
-    return startProcess(env, [process.execPath, join(root, "src/main.ts"), "serve"]);
+    return startProcess(env);
   }
 
   async function post(path: string, more: Readonly<Record<string, string>> = TENANT, body = '{"id":1}') {
@@ -78,25 +78,15 @@ describe.skipIf(tree === undefined)("after an upgrade from b3cb2b8 that adds par
 
   beforeAll(async () => {
     service = await openService(({ url }, response) => {
-      if (url === "/v1/payment_intents") response.destroy();
-      else if (url.startsWith("/moved")) response.writeHead(307, { location: `/new${url}` }).end();
-      else response.writeHead(Number(url.slice(1)) || 200).end(`execution ${requestsTo(url).length}`);
+      response.writeHead(Number(url.slice(1)) || 200).end(`execution ${requestsTo(url).length}`);
     });
-    sidecar = await start(tree?.path ?? "", { header: "header:authorization", jwt: "jwt:sub" });
-    for (const [path, headers] of Object.entries(FINISHED)) await post(path, headers);
-    for (const path of ["/500", "/429", "/moved-tenant", "/reused"]) await post(path);
-    await post("/moved", {});
-    // The release makes the SDK return the stored error as a result.
-    await createPayment();
-    sidecar.signal("SIGTERM");
-    await sidecar.exited;
-    expect(service.seen).toHaveLength(Object.keys(FINISHED).length + 6);
-    sidecar = await start(ROOT, { header: "header:authorization,header:x-tenant", jwt: "jwt:sub,jwt:org_id" });
+    sidecar = await start();
     return () => service.close();
   }, 180_000);
 
   it.each(Object.entries(FINISHED))("%s is replayed", async (path, headers) => {
     expect(await post(path, headers)).toBe("200 execution 1");
+    expect(requestsTo(path)).toEqual([]);
   });
 
   it("a held key stays held", async () => {
@@ -105,11 +95,12 @@ describe.skipIf(tree === undefined)("after an upgrade from b3cb2b8 that adds par
 
   it("a retryable request executes again and keeps counting its attempts", async () => {
     await post("/429");
-    expect(requestsTo("/429").map(({ headers }) => headers["onceward-attempt"])).toEqual(["1", "2"]);
+    expect(requestsTo("/429").map(({ headers }) => headers["onceward-attempt"])).toEqual(["2"]);
   });
 
   it("another tenant can use the key for a different request", async () => {
-    for (const _ of [1, 2]) expect(await post("/reused", { "x-tenant": "b" }, "{}")).toBe("200 execution 2");
+    for (const _ of [1, 2]) expect(await post("/reused", { "x-tenant": "b" }, "{}")).toBe("200 execution 1");
+    expect(requestsTo("/reused")).toHaveLength(1);
   });
 
   it.each([
@@ -117,11 +108,11 @@ describe.skipIf(tree === undefined)("after an upgrade from b3cb2b8 that adds par
     ["/moved-tenant", TENANT],
   ])("the stored redirect of %s can now be followed", async (path, headers) => {
     for (const _ of [1, 2]) expect(await post(path, headers)).toBe("200 execution 1");
-    expect(requestsTo(path)).toHaveLength(1);
+    expect([requestsTo(path), requestsTo(`/new${path}`).length]).toEqual([[], 1]);
   });
 
   it("stripe-node throws for a 502 that was stored as problem+json", async () => {
     await expect(createPayment()).rejects.toMatchObject({ code: "service_broke_off" });
-    expect(requestsTo("/v1/payment_intents")).toHaveLength(1);
+    expect(requestsTo("/v1/payment_intents")).toEqual([]);
   });
 });

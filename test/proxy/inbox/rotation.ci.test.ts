@@ -1,16 +1,13 @@
 /** Follows "Rotating a webhook secret" in the manual while events wait. */
 import { createHmac } from "node:crypto";
-import { join } from "node:path";
 import { verify as verifyGitHub } from "@octokit/webhooks-methods";
 import { isValidSlackRequest } from "@slack/bolt";
 import { Webhook } from "standardwebhooks";
 import Stripe from "stripe";
 import { expect, it } from "vitest";
-import { RELEASES } from "../../contract/releases.ts";
-import { treeOf } from "../../contract/tree.ts";
-import { startProcess } from "../../support/sidecar.ts";
+import { openSnapshot } from "../../contract/snapshots.ts";
 import { HMAC_SENDER, SENDER_SECRETS, type Sent, type SignedScheme, sendAs } from "../../support/webhook-senders.ts";
-import { eventually, type Lab, onBothStores, openLab, post, QUICK, TARGET_SECRETS } from "./lab.ts";
+import { eventually, type Lab, onBothStores, openLab, QUICK, TARGET_SECRETS } from "./lab.ts";
 
 const NEW = TARGET_SECRETS.SECOND;
 const SCHEMES = Object.keys(SENDER_SECRETS) as SignedScheme[];
@@ -79,9 +76,6 @@ const each = (...ids: string[]) => SCHEMES.flatMap((scheme) => ids.map((id) => `
 const expectAccepted = (accepted: string[], expected: string[]) =>
   eventually(() => expect(accepted.toSorted()).toEqual(expected));
 
-const release = RELEASES.find(({ commit }) => commit.startsWith("295178a"));
-const tree = release && treeOf(release);
-
 onBothStores("rotating a secret", (store) => {
   it("delivers the waiting events of every scheme with the new secret", async (context) => {
     const lab = await openLab(context, store());
@@ -130,30 +124,15 @@ onBothStores("rotating a secret", (store) => {
     await lab.settled();
     expect(lab.upstream.received).toMatchObject([{ headers: headersOf(NEW) }]);
   });
+});
 
-  it.skipIf(tree === undefined)("covers the events that 0.1.0 queued", { timeout: 120_000 }, async (context) => {
-    const lab = await openLab(context, store());
-    lab.upstream.respond = () => 503;
-    const file = { store: store() ?? `embedded:${lab.folder}/released` };
-    const on = (secrets: readonly string[]) => {
-      const all = settings(lab.namespace, secrets);
-      return { ...all, file: { ...all.file, ...file } };
-    };
-    await lab.restart({ ...on(["old", "SECOND"]), isPaused: true });
-    await lab.stop();
-    const old = await startProcess(lab.environment, [process.execPath, join(tree?.path ?? "", "src/main.ts"), "serve"]);
-    for (const scheme of SCHEMES) {
-      for (const [id, secret] of Object.entries({ old: SENDER_SECRETS[scheme], new: NEW })) {
-        const response = await post(old.ready.http, signed(scheme, id, [secret]), `/${scheme}`);
-        expect(response).toMatchObject({ status: 200 });
-      }
-    }
-    old.signal("SIGTERM");
-    await old.exited;
-    const accepted = expectSecret(lab, () => NEW);
-    await lab.restart(on(["old", "SECOND"]));
-    await expectAccepted(accepted, each("new"));
-    await lab.reload(on(["SECOND"]));
-    await expectAccepted(accepted, each("new", "old"));
-  });
+// For each scheme, 0.1.0 has queued the event "old" with the old secret, and "new" with the new one.
+it.for(["embedded", "redis"] as const)("covers the events that 0.1.0 queued on the %s store", async (kind, context) => {
+  const { openStore } = await openSnapshot(context, { version: "0.1.0-295178a", name: "inbox", kind });
+  const lab = await openLab(context, undefined, { ...settings("shop", ["old", "SECOND"]), openStore, isPaused: true });
+  const accepted = expectSecret(lab, () => NEW);
+  await lab.dispatch();
+  await expectAccepted(accepted, each("new"));
+  await lab.reload(settings("shop", ["SECOND"]));
+  await expectAccepted(accepted, each("new", "old"));
 });

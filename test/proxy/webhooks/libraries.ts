@@ -42,7 +42,8 @@ export function issueAt(id: number, second: number): object {
 }
 
 export function fromStandard(id: string, event: object, secret = SENDER_SECRETS.standard): Sent {
-  const [body, now] = [textOf(event), new Date()];
+  // Tests shift `Date.now`, which `new Date()` does not call.
+  const [body, now] = [textOf(event), new Date(Date.now())];
   return sent(body, {
     "webhook-id": id,
     "webhook-timestamp": String(Math.floor(now.getTime() / 1000)),

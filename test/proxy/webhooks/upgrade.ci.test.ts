@@ -1,23 +1,18 @@
 /** Events that a released sidecar recorded, redelivered to this build on the same store. */
-import { beforeAll, describe, expect, it } from "vitest";
-import { RELEASES } from "../../contract/releases.ts";
-import { treeOf } from "../../contract/tree.ts";
-import { RedisServer } from "../../support/redis-server.ts";
-import { freshFolder } from "../../support/sidecar.ts";
-import { deliverAll, openWebhookLab, sendNow, type WebhookLab } from "../../support/webhook-lab.ts";
+import { describe, expect, it, type TestContext } from "vitest";
+import { openSnapshot, unpackSnapshot } from "../../contract/snapshots.ts";
+import { shiftWallClock } from "../../support/wall-clock.ts";
+import { openWebhookLab, sendNow } from "../../support/webhook-lab.ts";
 import { HMAC_SENDER, type Sent } from "../../support/webhook-senders.ts";
-import { eventually } from "../inbox/lab.ts";
+import { openLab } from "../inbox/lab.ts";
 import { DEEP, FORM, fromGitHub, fromStandard, fromStripe, gitHubTarget, issueAt } from "./libraries.ts";
-
-const release = RELEASES.find(({ commit }) => commit.startsWith("b3cb2b8"));
-const tree = release && treeOf(release);
 
 const ORDERED = { scheme: "stripe", stream: "json:/order", sequence: "json:/n", wait: "0s" };
 const ISSUES = { scheme: "github", stream: "json:/issue/id", sequence: "json:/issue/updated_at" };
 const NAMESPACES = { inherited: {}, default: { namespace: "default" }, explicit: { namespace: "hooks" } };
 
-/** Every webhook once for each way to get its namespace. */
-function webhooks(added: object = {}) {
+/** Every webhook once for each way to get its namespace. The recorded sidecar had the same ones, without `events`. */
+function webhooks() {
   const entries = {
     stripe: { scheme: "stripe" },
     slack: { scheme: "slack" },
@@ -25,14 +20,20 @@ function webhooks(added: object = {}) {
     newer: ORDERED,
     next: { ...ORDERED, order: "next" },
     github: ISSUES,
-    events: { ...ISSUES, ...added },
+    events: { ...ISSUES, events: ["issues"] },
   };
   return Object.entries(NAMESPACES).flatMap(([prefix, namespace]) =>
-    Object.entries(entries).map(([name, entry]) => ({ path: `/${prefix}/${name}`, ...entry, ...namespace })),
+    Object.entries(entries).map(([name, entry]) => ({
+      path: `/${prefix}/${name}`,
+      secrets: `env:${entry.scheme}`,
+      ...entry,
+      ...namespace,
+    })),
   );
 }
 
 const numbered = (n: number, id = `evt_${n}`) => fromStripe({ id, api_version: "2024-06-20", order: 1, n });
+/** The recorded sidecar delivered each of these, and failed to deliver `evt_failed`. */
 const RECORDED: readonly (readonly [what: string, path: string, send: () => Sent | Promise<Sent>])[] = [
   ["a Stripe event with an API version", "stripe", () => numbered(1)],
   ["a Slack app's event", "slack", () => sendNow("slack", { event_id: "Ev1", api_app_id: "A1" })],
@@ -51,72 +52,60 @@ const RECORDED: readonly (readonly [what: string, path: string, send: () => Sent
   ],
 ];
 
-describe.skipIf(tree === undefined).each(["embedded", "Redis"])("after an upgrade on the %s store", (kind) => {
-  let lab: WebhookLab;
-  beforeAll(async () => {
-    const place = kind === "Redis" ? await RedisServer.start() : freshFolder();
-    const settings = { store: "url" in place ? place.url() : `embedded:${place.path}`, http_namespace: "shop" };
-    const old = await openWebhookLab(webhooks(), { settings, tree: tree?.path ?? "" });
-    old.answer = ({ body }, response) => void response.writeHead(body.includes("evt_failed") ? 500 : 200).end();
-    for (const prefix of Object.keys(NAMESPACES)) {
-      for (const [, path, send] of RECORDED) {
-        expect(await deliverAll(old, `/${prefix}/${path}`, send())).toEqual(["attempt 1"]);
-      }
-      await deliverAll(old, `/${prefix}/stripe`, numbered(1, "evt_failed"));
+const CASES = (["embedded", "redis"] as const).flatMap((kind) =>
+  Object.keys(NAMESPACES).map((prefix) => ({ kind, prefix })),
+);
+
+async function openUpgraded(context: TestContext, { kind, prefix }: (typeof CASES)[number]) {
+  const { openStore } = await openSnapshot(context, { version: "0.1.0-b3cb2b8", name: "webhooks", kind });
+  const lab = await openLab(context, undefined, { openStore, file: { webhooks: webhooks(), http_namespace: "shop" } });
+  const post = async (path: string, sent: Sent | Promise<Sent>) => lab.post(await sent, `/${prefix}/${path}`);
+  /** Each result is `attempt N` if the service received the delivery, otherwise the status. */
+  async function deliverAll(path: string, ...deliveries: readonly (Sent | Promise<Sent>)[]) {
+    const results = [];
+    for (const sent of deliveries) {
+      const { status } = await post(path, sent);
+      const received = lab.upstream.received.pop();
+      results.push(received ? `attempt ${received.headers["onceward-attempt"]}` : status);
     }
-    await old.stop();
-    lab = await openWebhookLab(webhooks({ events: ["issues"] }), { settings });
-    return async () => {
-      await lab.stop();
-      await place.remove();
-    };
+    return results;
+  }
+  return { post, deliverAll };
+}
+
+describe.for(CASES)("after an upgrade from b3cb2b8 on the $kind store, with the $prefix namespace", (one) => {
+  it("each delivered event is still a duplicate, and a reused id is still rejected", async (context) => {
+    const { post, deliverAll } = await openUpgraded(context, one);
+    for (const [what, path, send] of RECORDED) {
+      expect(await post(path, send()), what).toMatchObject({
+        status: 200,
+        text: "This event was already delivered.\n",
+      });
+    }
+    expect(await deliverAll("standard", fromStandard("msg_1", { a: 2 }))).toEqual([422]);
   });
 
-  describe.each(Object.keys(NAMESPACES))("with the %s namespace", (prefix) => {
-    it.each(RECORDED)("%s is still a duplicate", async (_, path, send) => {
-      const response = await lab.deliver(`/${prefix}/${path}`, await send());
-      expect([response.status, await response.text()]).toEqual([200, "This event was already delivered.\n"]);
-    });
-
-    it("a failed event is delivered as its second attempt", async () => {
-      const failed = numbered(1, "evt_failed");
-      expect(await deliverAll(lab, `/${prefix}/stripe`, failed, failed)).toEqual(["attempt 2", 200]);
-    });
-
-    it("a reused id is still rejected", async () => {
-      expect(await deliverAll(lab, `/${prefix}/standard`, fromStandard("msg_1", { a: 2 }))).toEqual([422]);
-    });
-
-    it("streams continue at their position", async () => {
-      const newer = await deliverAll(lab, `/${prefix}/newer`, numbered(4), numbered(5, "evt_tie"), numbered(9));
-      expect(newer).toEqual([200, "attempt 1", "attempt 1"]);
-      const next = await deliverAll(lab, `/${prefix}/next`, numbered(3), numbered(2), numbered(3));
-      expect(next).toEqual([503, "attempt 1", "attempt 1"]);
-    });
+  it("a failed event is delivered as its second attempt, and streams continue at their position", async (context) => {
+    const { deliverAll } = await openUpgraded(context, one);
+    const failed = numbered(1, "evt_failed");
+    expect(await deliverAll("stripe", failed, failed)).toEqual(["attempt 2", 200]);
+    const newer = await deliverAll("newer", numbered(4), numbered(5, "evt_tie"), numbered(9));
+    expect(newer).toEqual([200, "attempt 1", "attempt 1"]);
+    expect(await deliverAll("next", numbered(3), numbered(2), numbered(3))).toEqual([503, "attempt 1", "attempt 1"]);
   });
 });
 
-it("deduplicates the hmac events that 0.2.0 recorded without their type", async ({ skip, onTestFinished }) => {
-  const recorded = RELEASES.find(({ commit }) => commit.startsWith("cbf7019"));
-  const source = recorded && treeOf(recorded);
-  skip(source === undefined, "needs the git history");
-  const folder = freshFolder();
-  onTestFinished(() => {
-    folder.remove();
-  });
+it("deduplicates the hmac events that 0.2.0 recorded without their type", async ({ onTestFinished }) => {
+  const { settings, aheadMs, remove } = unpackSnapshot("0.2.0-cbf7019", "webhooks");
+  onTestFinished(remove);
+  shiftWallClock()(aheadMs);
   const entry = { scheme: "hmac", ...HMAC_SENDER };
   const entries = [
     { ...entry, path: "/direct" },
     { ...entry, path: "/inbox", targets: ["upstream"] },
   ];
-  const settings = { store: `embedded:${folder.path}` };
-  const sent = sendNow("hmac", { id: 1, type: "paid" });
-  const old = await openWebhookLab(entries, { settings, tree: source?.path ?? "" });
-  for (const { path } of entries) await old.deliver(path, sent);
-  await eventually(() => expect(old.received).toHaveLength(2));
-  await old.stop();
-  const lab = await openWebhookLab(entries, { settings });
-  for (const { path } of entries) await lab.deliver(path, sent);
+  const lab = await openWebhookLab(entries, { settings: { store: settings.ONCEWARD_STORE } });
+  for (const { path } of entries) await lab.deliver(path, sendNow("hmac", { id: 1, type: "paid" }));
   const counts = [await lab.counts("/direct"), await lab.counts("/inbox")];
   await lab.stop();
   expect(counts).toEqual([{ duplicate: 1 }, { duplicate: 1 }]);

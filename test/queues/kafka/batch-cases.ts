@@ -1,11 +1,10 @@
-/** Java's runInTx, and a group that moves between it, single records, Python and the last release. */
+/** Java's runInTx, and a group that moves between it, single records, Python and a recording of 0.1.0. */
 import { expect, it } from "vitest";
-import { treeOf } from "../../contract/tree.ts";
-import { freshFolder } from "../../support/sidecar.ts";
+import { unpackSnapshot } from "../../contract/snapshots.ts";
 import { trace } from "../../support/traced.ts";
 import { eventually, kill, type Program } from "../lab.ts";
 import type { Broker, Outgoing } from "./broker.ts";
-import { ADAPTERS, JAVA_BATCHED, PYTHON_BATCHED, releasedJava } from "./programs.ts";
+import { ADAPTERS, JAVA_BATCHED, PYTHON_BATCHED } from "./programs.ts";
 import { body, type Context, ids } from "./record-cases.ts";
 import { order, setUp } from "./setup.ts";
 
@@ -44,27 +43,42 @@ export function batchCases(context: Context): void {
   });
 }
 
+/** What the Java consumer of 0.1.0 has left besides its records. */
+interface Released {
+  readonly deadLetter: Outgoing;
+  /** The rows of `onceward_effects`. */
+  readonly effects: readonly object[];
+}
+
+/** The messages of the recording. The key of a message without an `idempotency-key` has its offset and timestamp. */
+const RECORDED: readonly Outgoing[] = [
+  order("released"),
+  ...[
+    { value: body("released-spelt"), headers: { "Idempotency-Key": "released-spelt" } },
+    { key: "released" },
+    { value: body("released-position") },
+    { value: body("fatal"), headers: { "Idempotency-Key": "failing" } },
+  ].map((message) => ({ ...message, timestamp: 1_767_225_600_000n })),
+];
+
 export function switchingCase(brokerOf: () => Broker): void {
-  it("repeats no effect between 0.1.0, Java and Python, in batches or not", async ({ skip, onTestFinished }) => {
-    const tree = treeOf({ commit: "295178a" }) ?? skip("the clone has no history");
-    const classes = freshFolder();
-    onTestFinished(classes.remove);
+  it("repeats no effect between 0.1.0, Java and Python, in batches or not", async ({ onTestFinished }) => {
+    const { notes, settings, remove } = unpackSnapshot<Released>("0.1.0-295178a", "kafka-java");
+    onTestFinished(remove);
     const broker = brokerOf();
-    const { lane, rows, startWith, topicOf, stop } = await setUp(broker, "switching", await JAVA_BATCHED());
+    const { lab, lane, rows, query, startWith, topicOf, stop } = await setUp(broker, "switching", await JAVA_BATCHED());
     const expected: string[] = [];
     /** Each program reads the topic from its beginning. */
     const consume = async (name: string, program: Program, ...more: Outgoing[]) => {
       const spelt = { value: body(`${name}-spelt`), headers: { "Idempotency-Key": `${name}-spelt` } };
       await lane("plain").send(order(name), spelt, { key: name }, { value: body(`${name}-position`) }, ...more);
       expected.push(name, `${name}-spelt`, `null-${name}`, `${name}-position`);
-      if (name !== "released") {
-        const long = order(`${name}-long`, { "idempotency-key": name + "é".repeat(300) });
-        const event = { value: body(`${name}-event`), headers: { ce_source: "/shop", ce_id: name } };
-        await lane("plain").send(long, event, spelt, long, event);
-        const binary = Buffer.concat([Buffer.from([0xff]), Buffer.from(name)]);
-        await broker.sendBinaryKey(topicOf("plain"), 0, body(`${name}-binary`), binary);
-        expected.push(`${name}-long`, `${name}-event`, `${name}-binary`);
-      }
+      const long = order(`${name}-long`, { "idempotency-key": name + "é".repeat(300) });
+      const event = { value: body(`${name}-event`), headers: { ce_source: "/shop", ce_id: name } };
+      await lane("plain").send(long, event, spelt, long, event);
+      const binary = Buffer.concat([Buffer.from([0xff]), Buffer.from(name)]);
+      await broker.sendBinaryKey(topicOf("plain"), 0, body(`${name}-binary`), binary);
+      expected.push(`${name}-long`, `${name}-event`, `${name}-binary`);
       const consumer = await startWith(program, "plain");
       await lane("plain").drained();
       await kill(consumer);
@@ -72,17 +86,19 @@ export function switchingCase(brokerOf: () => Broker): void {
       expect(await rows(/./)).toEqual(expected);
     };
     try {
-      const failing = { value: body("fatal"), headers: { "Idempotency-Key": "failing" } };
-      await consume("released", await releasedJava(tree.path, classes.path), failing);
-      const [released = {}] = await broker.read(topicOf("dead"));
-      await consume("batched", await JAVA_BATCHED(), released);
+      await lab.killSidecar();
+      await lab.restartSidecar(settings);
+      const restore = "INSERT INTO onceward_effects SELECT * FROM json_populate_recordset(NULL::onceward_effects, $1)";
+      await query(restore, JSON.stringify(notes.effects));
+      await lane("plain").send(...RECORDED);
+      await consume("batched", await JAVA_BATCHED(), notes.deadLetter);
       await consume("python-batched", await PYTHON_BATCHED());
       await consume("single", await ADAPTERS.java());
       await consume("python", await ADAPTERS.python());
       await consume("spring", await ADAPTERS.spring());
       await consume("again", await JAVA_BATCHED());
-      const [, ...copies] = (await broker.read(topicOf("dead"))).map(({ headers }) => headers);
-      const key = released.headers?.["idempotency-key"];
+      const copies = (await broker.read(topicOf("dead"))).map(({ headers }) => headers);
+      const key = notes.deadLetter.headers?.["idempotency-key"];
       expect(copies.length).toBeGreaterThanOrEqual(12);
       for (const copy of copies) {
         expect(copy).toMatchObject({ "idempotency-key": key, "onceward-key": key });

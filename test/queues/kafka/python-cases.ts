@@ -3,8 +3,9 @@ import { join } from "node:path";
 import { expect, it } from "vitest";
 import { testFilesIn } from "../../clients/python/files.ts";
 import { CLIENT, execute, PYTHON_MS_MAX, pythonWithTools } from "../../clients/python/python.ts";
-import { treeOf } from "../../contract/tree.ts";
-import { openLab } from "../lab.ts";
+import { unpackSnapshot } from "../../contract/snapshots.ts";
+import { startProcess } from "../../support/sidecar.ts";
+import { kill, openLab } from "../lab.ts";
 import type { Broker } from "./broker.ts";
 
 const SUPPORT = join(import.meta.dirname, "../../clients/python");
@@ -13,7 +14,8 @@ export function pythonCases(brokerOf: () => Broker): void {
   it("passes its pytest files", { timeout: PYTHON_MS_MAX }, async () => {
     const python = await pythonWithTools();
     const lab = await openLab();
-    const tree = treeOf({ commit: "295178a" });
+    const recorded = unpackSnapshot("0.1.0-295178a", "kafka-python");
+    const upgraded = await startProcess(recorded.settings);
     try {
       const env = {
         PYTHONPATH: `${CLIENT.PYTHONPATH}:${SUPPORT}`,
@@ -21,12 +23,14 @@ export function pythonCases(brokerOf: () => Broker): void {
         ONCEWARD_ADDRESS: lab.address,
         DATABASE_URL: `postgresql://${lab.sql.user}@/${lab.sql.database}?host=${lab.sql.host}`,
         TEST_NODE: process.execPath,
-        ...(tree && { TEST_RELEASED: join(tree.path, "clients/python/src") }),
+        TEST_RECORDED_ADDRESS: upgraded.ready.listen,
+        TEST_RECORDED_NOTES: JSON.stringify(recorded.notes),
       };
       const args = ["-m", "pytest", "-q", "-c", join(SUPPORT, "pytest.ini"), ...testFilesIn(import.meta.dirname)];
       expect(await execute({ cwd: import.meta.dirname, env }, python, ...args)).toMatch(/^\d+ passed/m);
     } finally {
-      await lab.stop();
+      await Promise.all([lab.stop(), kill(upgraded)]);
+      recorded.remove();
     }
   });
 }

@@ -33,18 +33,6 @@ from onceward._transport.runtime import run_blocking
 from onceward.v1.types_pb2 import Record
 
 ROOT = Path(__file__).parents[3]
-RELEASED_CONSUMER = """
-import sys, threading, onceward, onceward.kafka
-brokers, topic, stop = *sys.argv[1:], threading.Event()
-def apply(message):
-    if message.value() == b"retry":
-        raise onceward.Retryable("busy", after=0.001)
-    if message.value() == b"last":
-        stop.set()
-config = {"bootstrap.servers": brokers, "group.id": "released" + topic}
-options = {"operation": topic, "dead_letters": topic + ".dead", "max_attempts": 1, "stop": stop}
-onceward.kafka.consume(onceward.Client(), config, [topic], apply, **options)
-"""
 
 
 def fatal(message):
@@ -84,19 +72,19 @@ def test_a_dead_letter_names_its_default_key_its_first_origin_and_its_record(top
     assert again == a | {"onceward-reason": again["onceward-reason"]}
 
 
-@pytest.mark.skipif("TEST_RELEASED" not in os.environ, reason="the clone has no history")
-def test_records_and_dead_letters_of_release_0_1_0_are_recognized(topic):
-    topic.send(keyed("a", name="Idempotency-Key"), keyed(None, "null"), keyed("retry", name="Idempotency-Key"), "last")
-    command = [sys.executable, "-c", RELEASED_CONSUMER, BROKERS["bootstrap.servers"], topic.name]
-    subprocess.run(command, env=os.environ | {"PYTHONPATH": os.environ["TEST_RELEASED"]}, check=True, timeout=200)
-    [released] = topic.dead_letters()
-    assert "onceward-origin" not in released[1]
-    topic.send(released, keyed("new", name="Idempotency-Key"))
-    with topic.consuming(operation=topic.name, max_attempts=1):
-        topic.drained()
+def test_records_and_dead_letters_of_release_0_1_0_are_recognized():
+    """0.1.0 has applied three of these four messages, and dead-lettered "retry". Its keys have their timestamp."""
+    letter = json.loads(os.environ["TEST_RECORDED_NOTES"])["deadLetter"]
+    with onceward.Client(os.environ["TEST_RECORDED_ADDRESS"]) as client:
+        topic = Topic(client, "py-released")
+        topic.send(keyed(None, "null"))
+        topic.send(keyed("a", name="Idempotency-Key"), keyed("retry", name="Idempotency-Key"), "last", at=1767225600000)
+        topic.send((letter["value"], letter["headers"]), keyed("new", name="Idempotency-Key"))
+        with topic.consuming(operation=topic.name, max_attempts=1):
+            topic.drained()
     assert topic.applied == ["new"]
-    assert topic.reasons() == [(b"retry", "UNRESOLVED")] * 3
-    assert {headers["idempotency-key"] for _, headers in topic.dead_letters()} == {released[1]["idempotency-key"]}
+    assert topic.reasons() == [(b"retry", "UNRESOLVED")] * 2
+    assert {headers["idempotency-key"] for _, headers in topic.dead_letters()} == {letter["headers"]["idempotency-key"]}
 
 
 @pytest.mark.parametrize(("is_busy", "count"), [(False, 15), (True, 15), (False, 4)])

@@ -39,15 +39,15 @@ class Topic:
         create(self.name)
         create(self.dead)
 
-    def send(self, *records, transactional=False):
-        """A record is a value, or a value and its headers."""
+    def send(self, *records, transactional=False, at=0):
+        """A record is a value, or a value and its headers. `at` is their timestamp in ms, by default now."""
         producer = Producer(BROKERS | ({"transactional.id": self.name} if transactional else {}))
         if transactional:
             producer.init_transactions(60)
             producer.begin_transaction()
         for record in records:
             value, headers = record if isinstance(record, tuple) else (record, None)
-            producer.produce(self.name, value, headers=headers)
+            producer.produce(self.name, value, headers=headers, timestamp=at)
         if transactional:
             producer.commit_transaction(60)
         assert producer.flush(60) == 0

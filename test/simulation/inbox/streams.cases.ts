@@ -1,15 +1,9 @@
-import { join } from "node:path";
 import { it } from "vitest";
-import { treeOf } from "../../contract/tree.ts";
 import { PostgresServer } from "../../support/postgres-server.ts";
 import { MAIN } from "../../support/program.ts";
 import { RedisServer } from "../../support/redis-server.ts";
 import { SEED } from "../../support/seeded.ts";
 import { type Round, runRound } from "./streams.ts";
-
-const tree = treeOf({ commit: "8847154f" });
-/** The last release in which a crash could stop a stream. Undefined without git's history. */
-export const RELEASED = tree && join(tree.path, "src/main.ts");
 
 const SERVERS = { embedded: undefined, Redis: RedisServer, PostgreSQL: PostgresServer };
 
@@ -17,7 +11,7 @@ export function drainCases(size: Pick<Round, "streams" | "kills">): void {
   it.concurrent.for([
     ["embedded", "one sidecar", [MAIN]],
     ["PostgreSQL", "two sidecars", [MAIN, MAIN]],
-    ["Redis", "two sidecars, one of them 0.6.0", [RELEASED ?? MAIN, MAIN]],
+    ["Redis", "two sidecars", [MAIN, MAIN]],
   ] as const)(
     `every event is accounted for and every stream drains after crashes on the %s store, with %s (seed ${SEED})`,
     { timeout: 900_000 },

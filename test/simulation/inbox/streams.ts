@@ -36,8 +36,8 @@ export async function openSite(context: TestContext, store?: string) {
   const env = { ONCEWARD_CONFIG: `${folder.path}/settings.yaml`, ONCEWARD_STORE: store ?? `embedded:${folder.path}/s` };
   writeFileSync(env.ONCEWARD_CONFIG, JSON.stringify({ topics, targets }));
 
-  async function start(main: string) {
-    const sidecar = await startProcess(env, [process.execPath, main, "serve"]);
+  async function start(main: string, settings = {}) {
+    const sidecar = await startProcess({ ...env, ...settings }, [process.execPath, main, "serve"]);
     const client = openOnceward({ address: sidecar.ready.listen, timeoutMs: 60_000 });
     const kill = async () => {
       client.close();

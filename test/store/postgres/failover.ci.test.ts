@@ -2,10 +2,7 @@
 import { rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it, type TestContext } from "vitest";
-import { epochUs } from "../../../src/base/units.ts";
-import type { Loss } from "../../../src/domain/loss.ts";
 import type { IdempotencyStore } from "../../../src/store/port.ts";
-import { treeOf } from "../../contract/tree.ts";
 import { folder } from "../../copy/lab.ts";
 import { TestQueue } from "../../support/inbox-queue.ts";
 import type { PostgresParts } from "../../support/postgres-harness.ts";
@@ -25,7 +22,7 @@ import {
   storeAt,
 } from "./lab.ts";
 
-const VERSIONS = { "this version": storeAt, "0.2.0": releasedStoreAt };
+const VERSIONS = { "this version": storeAt, "the latest release": releasedStoreAt };
 type Version = keyof typeof VERSIONS;
 
 async function group({ skip }: Pick<TestContext, "skip">, isSynchronous: boolean) {
@@ -64,7 +61,7 @@ async function failOverLosing<Lost>(primary: PostgresServer, replica: PostgresSe
   return lost;
 }
 
-describe.for(["this version", "0.2.0"] as const)("a late sidecar of %s", (version) => {
+describe.for(["this version", "the latest release"] as const)("a late sidecar of %s", (version) => {
   it("ends the window of a lossless failover as the last to confirm, and strict sidecars resume", async (context) => {
     const { primary, replica, sidecar } = await group(context, true);
     const [late, last] = [await sidecar(), await sidecar(version)];
@@ -108,29 +105,6 @@ describe.for(["this version", "0.2.0"] as const)("a late sidecar of %s", (versio
 });
 
 describe("a window for a late sidecar stays", () => {
-  it("if 0.2.0 finds a loss that lies within it", async (context) => {
-    const { primary, replica, database, sidecar, inMeta } = await group(context, true);
-    const [first, late] = [await sidecar(), await sidecar()];
-    await primary.stop();
-    await replica.promote();
-    first.pointAt(replica);
-    await gapCount(first.store).toBe(1);
-    // After the clock has stepped back, such a loss changes neither the window nor its description.
-    const tree = treeOf({ commit: "cbf7019" }) ?? context.skip("the clone has no history");
-    const { withLoss }: typeof import("../../../src/domain/loss.ts") = await import(`${tree.path}/src/domain/loss.ts`);
-    const [window] = first.store.status().gaps;
-    const time = epochUs(((window?.to ?? 0) - 1) * 1000);
-    const losses = withLoss((await inMeta("losses")) as Loss[], { from: time, to: time, what: "found" });
-    await replica.sql(
-      `UPDATE onceward.meta SET state = jsonb_set(state::jsonb, '{losses}', $$${JSON.stringify(losses)}$$)`,
-      database,
-    );
-    late.pointAt(replica);
-    await serving(late.store);
-    await expect.poll(() => inMeta("unconfirmed"), POLL).toBeNull();
-    expect(late.store.status().gaps).toEqual([window]);
-  });
-
   it("if no sidecar confirmed in time, because one that has stopped may have lost commits", async (context) => {
     const { primary, replica, database, sidecar } = await group(context, false);
     const late = await sidecar();

@@ -2,6 +2,7 @@
 
 import { expect, onTestFinished } from "vitest";
 import type { IdempotencyStore } from "../../../src/store/port.ts";
+import { LATEST_RELEASE } from "../../contract/releases.ts";
 import { treeOf } from "../../contract/tree.ts";
 import { address, beginCommand, completeCommand, HOUR } from "../../support/commands.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -65,13 +66,9 @@ export async function replicaOf(primary: PostgresServer, isSynchronous = false):
   return replica;
 }
 
-/** Like {@link storeAt}, with the code of a release, by default 0.2.0. Undefined if the clone has no history. */
-export async function releasedStoreAt(
-  url: string,
-  parts?: PostgresParts,
-  commit = "cbf7019",
-): Promise<IdempotencyStore | undefined> {
-  const tree = treeOf({ commit });
+/** Like {@link storeAt}, with the code of the latest release. Undefined if the clone has no history. */
+export async function releasedStoreAt(url: string, parts?: PostgresParts): Promise<IdempotencyStore | undefined> {
+  const tree = treeOf(LATEST_RELEASE);
   if (tree === undefined) return undefined;
   const released: { openPostgresAt: typeof openPostgresAt } = await import(
     `${tree.path}/test/support/postgres-harness.ts`

@@ -7,7 +7,7 @@ import { onceward } from "../../cli/process.ts";
 import { copy, countReplays, embedded, folder, gapsOf, readySidecar, runEffects, sidecarOn } from "../../copy/lab.ts";
 import { keySettings } from "../../encryption/keys.ts";
 import { type PostgresServer, ROLE } from "../../support/postgres-server.ts";
-import { countKept, effect, isInGap, owned, POLL, releasedStoreAt, server, storeAt } from "./lab.ts";
+import { countKept, effect, isInGap, owned, POLL, server, storeAt } from "./lab.ts";
 
 const STRICT = { ONCEWARD_STRICT: "true" };
 
@@ -68,11 +68,10 @@ describe("a restore on a rebuilt server", () => {
     await expect.poll(() => isInGap(store, lostAt), POLL).toBe(true);
   });
 
-  it("stays ready if 0.10.0 has already served it", async ({ skip }) => {
-    const { url } = await loseHost();
-    const released = await releasedStoreAt(url, { strict: true }, "df2405bc");
-    if (released === undefined) return skip("git's history lacks the release");
-    await released.close();
+  it("stays ready if a release before 0.11.0 has already served it", async () => {
+    const { url, sql } = await loseHost();
+    // Such a sidecar missed the restore and wrote its row. A dump cannot record that, because it has no transaction ids.
+    await sql("UPDATE onceward.writers SET at = at + 1");
     expect((await storeAt(url, { strict: true })).status()).toMatchObject({ reason: "", gaps: [] });
   });
 });

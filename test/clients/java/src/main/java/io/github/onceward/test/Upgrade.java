@@ -23,8 +23,8 @@ import java.util.Map;
 import java.util.concurrent.CancellationException;
 
 /**
- * Runs twice against one sidecar and database: first with a released client, which stores records
- * and rows, then with the current one, which retries. The argument names the run.
+ * With a released client, stores the records and rows of a recording. With the current client,
+ * retries the same calls on that recording. The argument names the run.
  */
 public final class Upgrade {
   private static final Date PAID_AT = new Date(1_767_225_600_000L);
