@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { parse } from "yaml";
 import { keyIdOf } from "../../../src/config/encryption/key-file.ts";
-import { LATEST_RELEASE } from "../../contract/releases.ts";
+import { LATEST_RELEASE as RELEASE } from "../../contract/releases.ts";
 import { treeOf } from "../../contract/tree.ts";
 import { blocksOf, page } from "../../docs/followed.ts";
 import { FIRST, SECOND } from "../../encryption/keys.ts";
@@ -20,7 +20,6 @@ import { PATIENT, type Request, Services } from "./services.ts";
 
 vi.setConfig({ testTimeout: 600_000, hookTimeout: 1_200_000 });
 
-const RELEASE = { commit: LATEST_RELEASE?.commit ?? "", version: LATEST_RELEASE?.version.split("-")[0] ?? "" };
 const WITH_EFFECTS: readonly Route[] = ["client", "guard", "inbox", "shared"];
 /** Longer than a readiness probe needs to remove a pod from its Service, ms. */
 const OUTAGE_MS = 35_000;
@@ -231,6 +230,7 @@ describe("from the chart and image of the last release", () => {
 
   it("installs that release", async () => {
     await node.load(await releasedImage(RELEASE));
+    await services.useReleasedClient();
     await node.copyCharts("released", treeOf(RELEASE)?.path);
     await node.sh(`kubectl delete deployments --all -n staging
       helm uninstall onceward -n onceward; helm uninstall billing -n billing

@@ -4,6 +4,7 @@ import { basename, join } from "node:path";
 import { build } from "esbuild";
 import { expect } from "vitest";
 import { parse } from "yaml";
+import { releasedPath } from "../../contract/tree.ts";
 import { PostgresServer } from "../../support/postgres-server.ts";
 import type { Manifest } from "../chart/support/helm.ts";
 import { block } from "./guide.ts";
@@ -25,6 +26,15 @@ export interface Request {
   readonly body: string;
 }
 
+/** Bundles the pods' programs, with the client of the tree that has this folder. */
+async function bundle(folder: string, outdir: string): Promise<void> {
+  await build({
+    entryPoints: ["app.ts", "caller.ts"].map((name) => join(folder, name)),
+    ...{ bundle: true, platform: "node", format: "esm", outdir, outExtension: { ".js": ".mjs" } },
+    banner: { js: 'const require = process.getBuiltinModule("node:module").createRequire(import.meta.url);' },
+  });
+}
+
 export class Services {
   readonly #node: KubernetesNode;
   readonly #ledger: PostgresServer;
@@ -35,16 +45,17 @@ export class Services {
   }
 
   static async prepare(node: KubernetesNode): Promise<Services> {
-    await build({
-      entryPoints: ["app.ts", "caller.ts"].map((name) => join(import.meta.dirname, name)),
-      ...{ bundle: true, platform: "node", format: "esm", outdir: node.folder, outExtension: { ".js": ".mjs" } },
-      banner: { js: 'const require = process.getBuiltinModule("node:module").createRequire(import.meta.url);' },
-    });
+    await bundle(import.meta.dirname, node.folder);
     const ledger = await PostgresServer.start({ settings: ["synchronous_commit = off"] });
     chmodSync(ledger.folder, 0o755);
     await ledger.sql(`CREATE TABLE effects (key text);
       CREATE TABLE requests (run text, route text, key text, status int, body text, at timestamptz DEFAULT now())`);
     return new Services(node, ledger);
+  }
+
+  /** Gives later pods the latest release's client, because today's rejects that release's sidecar. */
+  useReleasedClient(): Promise<void> {
+    return bundle(releasedPath("test/kubernetes/cluster"), this.#node.folder);
   }
 
   async remove(): Promise<void> {

@@ -66,7 +66,8 @@ export async function runOperations(options: Options): Promise<OperationsResult>
   log("installing the sidecar and the clients");
   const installed = await installOnce(options.installation);
   log("starting the ledger, the stores, the sidecars and the workers");
-  const site = await openSite({ ...plan, installed, folder, plants }, cleanup);
+  const meetsRelease = plan.version === "released" || plan.order.includes("rollback");
+  const site = await openSite({ ...plan, meetsRelease, installed, folder, plants }, cleanup);
   const rehearsal = new Rehearsal(site, { seed, isStrict: plan.isStrict });
   const { traffic, decisions, ranAgain } = rehearsal;
   cleanup.defer(async () => {

@@ -4,8 +4,9 @@ import { delimiter, dirname, join } from "node:path";
 import { parseEnv } from "node:util";
 import { findRedisCli } from "../../../scripts/support/system-programs.ts";
 import { tokenDigest } from "../../../src/config/access/grant.ts";
-import { LATEST_RELEASE } from "../../contract/releases.ts";
-import { treeOf } from "../../contract/tree.ts";
+import { pythonWithTools } from "../../clients/python/python.ts";
+import { releasedGo, releasedJava } from "../../contract/released-programs.ts";
+import { releasedPath } from "../../contract/tree.ts";
 import { OWN_NODE } from "../../package/stranger.ts";
 import { authority } from "../../support/certificates.ts";
 import { toolPath } from "../../support/database.ts";
@@ -23,7 +24,6 @@ import type { Plant } from "./manual.ts";
 import { Operator } from "./operator.ts";
 import { Upstream } from "./upstream.ts";
 
-const RELEASED_COMMIT = LATEST_RELEASE?.commit ?? "";
 const SIDECARS = 2;
 /** The operation of the guarded payments, as in docs/reconcile.md. */
 export const OPERATION = "charge";
@@ -40,6 +40,8 @@ export interface SiteOptions {
   readonly version: Version;
   readonly store: "redis" | "postgres";
   readonly isStrict: boolean;
+  /** Whether sidecars of the latest release run at any time. The workers then have its clients throughout. */
+  readonly meetsRelease: boolean;
   /** These clients log in with a certificate, and the others with a token. */
   readonly certified: readonly Client[];
 }
@@ -103,13 +105,14 @@ export async function openSite(options: SiteOptions, cleanup: AsyncDisposableSta
   const addresses = sidecars.map(({ grpc }) => ({ ONCEWARD_ADDRESS: `https://${grpc.address}` }));
   const trust = { ONCEWARD_CALLER_CA: file("ca.crt") };
   const workers: Record<Client, Member[]> = { typescript: [], python: [], go: [], java: [] };
+  const programs = options.meetsRelease ? await releasedWorkers(folder) : installed.workers;
   for (const [n, client] of CLIENTS.entries()) {
     const credential = options.certified.includes(client)
       ? { ONCEWARD_CALLER_CERTIFICATE: file("client.crt"), ONCEWARD_CALLER_PRIVATE_KEY: file("client.key") }
       : { ONCEWARD_TOKEN_FILE: file("payments.token") };
     const database = { DATABASE_URL: ledger.url(client), JDBC_URL: ledger.jdbcUrl(client) };
     const env = { ...trust, ...credential, ...database, ...addresses[n % SIDECARS] };
-    workers[client].push(await start(client, installed.workers[client], env));
+    workers[client].push(await start(client, programs[client], env));
   }
   const tools = join(folder, "tools");
   mkdirSync(tools);
@@ -117,7 +120,10 @@ export async function openSite(options: SiteOptions, cleanup: AsyncDisposableSta
   symlinkSync(toolPath("psql"), join(tools, "psql"));
   const operator = new Operator({
     folder: directory,
-    path: [bins.current, tools],
+    // The CLI may be no newer than the sidecars.
+    get path() {
+      return [bins[next.version], tools];
+    },
     env: { ...trust, ...passwords, ...addresses[0], ONCEWARD_TOKEN_FILE: file("operator.token") },
     transcript: join(folder, "operator.log"),
     plants,
@@ -167,13 +173,25 @@ targets:
 
 /** Returns a folder whose `onceward` runs the release from git's history. */
 function releasedBin(folder: string): string {
-  const tree = treeOf({ commit: RELEASED_COMMIT });
-  if (tree === undefined) throw new Error(`commit ${RELEASED_COMMIT} is missing: run git fetch --unshallow`);
   const bin = join(folder, "released");
-  const command = `NODE_COMPILE_CACHE='${bin}/cache' exec '${process.execPath}' '${tree.path}/src/main.ts' "$@"`;
+  const command = `NODE_COMPILE_CACHE='${bin}/cache' exec '${process.execPath}' '${releasedPath("src/main.ts")}' "$@"`;
   mkdirSync(bin);
   writeFileSync(join(bin, "onceward"), `#!/bin/sh\n${command}\n`, { mode: 0o755 });
   return bin;
+}
+
+async function releasedWorkers(parent: string): Promise<Record<Client, Program>> {
+  const folder = join(parent, "released-workers");
+  mkdirSync(folder);
+  return {
+    typescript: { command: [process.execPath, releasedPath("test/simulation/system/worker.ts")] },
+    python: {
+      command: [await pythonWithTools(), releasedPath("test/clients/python/ledger_worker.py")],
+      env: { PYTHONPATH: releasedPath("clients/python/src") },
+    },
+    go: { command: await releasedGo(folder, { module: "test/clients/go", name: "./ledger" }) },
+    java: { command: await releasedJava(folder, "LedgerWorker") },
+  };
 }
 
 /** The Redis user has only the permissions that docs/reference/redis.md lists. */

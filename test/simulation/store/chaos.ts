@@ -1,6 +1,8 @@
 /** Runs effects and inbox events through sidecars while faults are injected into their store, and checks them. */
 
+import { openOnceward } from "../../../clients/typescript/src/index.ts";
 import { seeded } from "../../../src/demo/webhooks.ts";
+import { releasedClient } from "../../contract/tree.ts";
 import { eventually } from "../../support/eventually.ts";
 import { ALL_LANES, type ChaosStore, type Fault, FaultyStore, type StoreKind } from "./faults.ts";
 import type { Loss } from "./ledger.ts";
@@ -50,19 +52,17 @@ const LOG_TAIL_LENGTH = 4000;
 export async function runStoreChaos(options: StoreChaosOptions): Promise<StoreChaosReport> {
   const { store: kind, durability, pauseMs } = options;
   const isPostgres = kind === "postgres";
-  // A sidecar before 0.9.0 keeps writing to the old master, whose spare replica confirms those writes.
-  // Without durability the losses are wanted, to check that both versions report them.
-  const stopsWritesFirst = kind === "sentinel-spare" && options.released === true && durability !== "none";
   const store = await (isPostgres
     ? FaultyPostgres.start({ isSynchronous: durability !== "none" })
-    : FaultyStore.start(kind, { stopsWritesFirst }));
+    : FaultyStore.start(kind));
   const sidecars = new Sidecars(options.released);
   let load: Load | undefined;
   try {
     if (isPostgres) await sidecars.start(SIDECARS.postgres, { ONCEWARD_STORE: store.url });
     else await sidecars.start(SIDECARS.redis, { ONCEWARD_STORE: store.url, ONCEWARD_DURABILITY: durability });
     const addresses = sidecars.links.map(({ address }) => address);
-    load = new Load({ sidecars: addresses, random: seeded(options.seed + 1), pauseMs, races: isPostgres });
+    const open = options.released ? (await releasedClient()).openOnceward : openOnceward;
+    load = new Load({ open, sidecars: addresses, random: seeded(options.seed + 1), pauseMs, races: isPostgres });
     await served(load, ALL_LANES, "the first effects");
     const random = seeded(options.seed);
     const faults: FaultResult[] = [];

@@ -41,21 +41,16 @@ const LANES_MOVED = 3;
 /** What a campaign needs of any kind of store. */
 export type ChaosStore = Pick<FaultyStore, "url" | "faults" | "settled" | "inject" | "remove">;
 
-interface FaultyOptions extends GroupOptions {
-  /** Pauses the master's writes before a `SENTINEL FAILOVER`, as docs/redis.md#planned-failover describes. */
-  readonly stopsWritesFirst?: boolean;
-}
-
 export abstract class FaultyStore {
   abstract readonly url: string;
   abstract readonly faults: readonly Fault[];
   protected abstract readonly group: ServerGroup;
 
-  static async start(kind: Exclude<StoreKind, "postgres">, options: FaultyOptions = {}): Promise<FaultyStore> {
+  static async start(kind: Exclude<StoreKind, "postgres">, options: GroupOptions = {}): Promise<FaultyStore> {
     const all = { ...SERVERS, ...options, replicas: kind === "sentinel-spare" ? 2 : 1 };
     return kind === "cluster"
       ? new FaultyCluster(await RedisCluster.start(all))
-      : new FaultySentinel(await RedisSentinel.start(all), options.stopsWritesFirst === true);
+      : new FaultySentinel(await RedisSentinel.start(all));
   }
 
   /** Injects a fault and repairs it. Resolves as soon as every lane has a master and its replica again. */
@@ -102,11 +97,9 @@ class FaultySentinel extends FaultyStore {
   readonly faults: readonly Fault[];
   protected readonly group: ServerGroup;
   readonly #sentinel: RedisSentinel;
-  readonly #stopsWritesFirst: boolean;
 
-  constructor(sentinel: RedisSentinel, stopsWritesFirst: boolean) {
+  constructor(sentinel: RedisSentinel) {
     super();
-    this.#stopsWritesFirst = stopsWritesFirst;
     this.#sentinel = sentinel;
     this.url = sentinel.url();
     this.group = sentinel.group;
@@ -116,10 +109,7 @@ class FaultySentinel extends FaultyStore {
   settled = () => this.#sentinel.settled(this.#sentinel.nodes.length - 1);
   protected masters = async () => [await this.#sentinel.master()];
   protected masterOf = () => this.#sentinel.master();
-  protected failover = async (master: RedisServer) => {
-    if (this.#stopsWritesFirst) await this.group.client(master).call("client", "pause", 10_000, "write");
-    return this.#sentinel.failover();
-  };
+  protected failover = () => this.#sentinel.failover();
   protected rejoin = (node: RedisServer) => this.#sentinel.rejoin(node);
   protected move = () => Promise.reject(new TypeError("slots can only move in a cluster"));
 }

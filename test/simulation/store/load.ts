@@ -1,6 +1,6 @@
 /** Callers that run effects on every lane and enqueue events, retry as a client would, and fill a {@link Ledger}. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Messages, OncewardError, openOnceward } from "../../../clients/typescript/src/index.ts";
+import { type Messages, OncewardError, type openOnceward } from "../../../clients/typescript/src/index.ts";
 import { locationOf } from "../../../src/domain/address.ts";
 import { inboxSlot } from "../../../src/store/redis/inbox/keys.ts";
 import { ALL_LANES } from "./faults.ts";
@@ -23,6 +23,8 @@ export const INBOXES = [5, 15, 26, 37, 48, 58].map((lane) => {
 });
 
 export interface LoadOptions {
+  /** Opens a client that is no newer than any of the sidecars. */
+  readonly open: typeof openOnceward;
   /** The gRPC addresses of at least two sidecars. */
   readonly sidecars: readonly string[];
   readonly random: () => number;
@@ -44,7 +46,7 @@ export class Load {
   constructor(options: LoadOptions) {
     this.#options = options;
     this.ledger = new Ledger(options.sidecars.length);
-    this.#clients = options.sidecars.map((address) => openOnceward({ address }));
+    this.#clients = options.sidecars.map((address) => options.open({ address }));
     const callers = [...ALL_LANES.map((lane) => this.#runEffects(lane)), ...INBOXES.map((at) => this.#enqueue(at))];
     this.#race = options.races ? this.#newRace() : undefined;
     this.#callers = Promise.all([...callers, this.#race?.run()]).catch((error) =>

@@ -5,8 +5,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { LATEST_RELEASE } from "../../contract/releases.ts";
-import { treeOf } from "../../contract/tree.ts";
+import { releasedPath } from "../../contract/tree.ts";
 import { freshFolder, LONG_TIMEOUTS, type RunningSidecar, startProcess } from "../../support/sidecar.ts";
 import { Link } from "../system/link.ts";
 import { INBOXES } from "./load.ts";
@@ -22,12 +21,6 @@ const RETRIES = {
   breaker_pause: "200ms",
   breaker_pause_max: "500ms",
 };
-
-function releasedCommand(): readonly [string, ...string[]] {
-  const tree = LATEST_RELEASE && treeOf(LATEST_RELEASE);
-  if (tree === undefined) throw new Error("the commit of the latest release is missing: run git fetch --unshallow");
-  return [process.execPath, join(tree.path, "src/main.ts"), "serve"];
-}
 
 export class Sidecars {
   readonly processes: RunningSidecar[] = [];
@@ -80,7 +73,10 @@ export class Sidecars {
   }
 
   async #startOne(index: number): Promise<void> {
-    const command = this.#isFirstReleased && index === 0 ? releasedCommand() : undefined;
+    const command =
+      this.#isFirstReleased && index === 0
+        ? ([process.execPath, releasedPath("src/main.ts"), "serve"] as const)
+        : undefined;
     const sidecar = await startProcess({ ...DEFAULT_TIMEOUTS, ...this.#settings }, command);
     this.processes[index] = sidecar;
     this.links[index] ??= new Link();
