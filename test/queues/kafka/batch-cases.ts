@@ -53,13 +53,11 @@ interface Released {
 /** The messages of the recording. The key of a message without an `idempotency-key` has its offset and timestamp. */
 const RECORDED: readonly Outgoing[] = [
   order("released"),
-  ...[
-    { value: body("released-spelt"), headers: { "Idempotency-Key": "released-spelt" } },
-    { key: "released" },
-    { value: body("released-position") },
-    { value: body("fatal"), headers: { "Idempotency-Key": "failing" } },
-  ].map((message) => ({ ...message, timestamp: 1_767_225_600_000n })),
-];
+  { value: body("released-spelt"), headers: { "Idempotency-Key": "released-spelt" } },
+  { key: "released" },
+  { value: body("released-position") },
+  { value: body("fatal"), headers: { "Idempotency-Key": "failing" } },
+].map((message) => ({ ...message, timestamp: 1_767_225_599_997n }));
 
 export function switchingCase(brokerOf: () => Broker): void {
   it("repeats no effect between 0.1.0, Java and Python, in batches or not", async ({ onTestFinished }) => {
