@@ -16,8 +16,7 @@ On sentinel-spare it has two, and the only fault is SENTINEL FAILOVER, which is 
 With replicas:1 no acknowledged write may be lost, and with none every loss must be reported. An effect may only start
 again with a higher token, other lanes must keep serving, and service must resume within 5 s of a repair.
 On postgres, three sidecars also race on the same keys, streams and queues, and replicas:1 means a synchronous replica.
-With --released, the first sidecar is the latest release, as during a rolling upgrade. On sentinel-spare with
-replicas:1, the master's writes are then paused before the failover, as the manual requires for such a sidecar.
+With --released, the first sidecar is the latest release, as during a rolling upgrade.
 Without options it runs all stores at both levels. TEST_REDIS and TEST_POSTGRES select the server. The faults are:
 ${Object.entries(FAULTS)
   .map(([name, what]) => `  ${name.padEnd(10)}${what}`)

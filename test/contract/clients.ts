@@ -30,7 +30,7 @@ export async function goModuleWith(tree: string, folder: string): Promise<void> 
   await execute({ folder }, "go", "mod", "edit", ...moved, ...replaced);
 }
 
-export const javaLibraries = () =>
+const javaLibraries = () =>
   globSync(join(TARGET, "lib/*.jar")).filter((jar) => !/onceward-(client|servlet)-/.test(jar));
 export const currentJars = () => globSync(join(ROOT, JAVA_MODULES, "target/*.jar"));
 

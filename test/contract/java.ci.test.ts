@@ -9,7 +9,7 @@ import { treeOf } from "./tree.ts";
 
 const tree = treeOf(LATEST_RELEASE);
 
-it(`the Java client has no source or binary incompatibility with ${LATEST_RELEASE.version}, except for deliberate breaks`, {
+it(`the Java client keeps the source and binary API of ${LATEST_RELEASE.version}, except for deliberate breaks`, {
   skip: !HAS_JAVA || tree === undefined,
   timeout: JAVA_MS_MAX,
 }, async () => {

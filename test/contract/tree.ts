@@ -39,8 +39,8 @@ function unpack(hash: string, path: string): void {
 }
 
 /**
- * The sources of the latest release from git's history, to be run with today's dependencies. All tests share them, so do
- * not change them. Undefined only where the commit is missing, as in a shallow clone; any other failure throws.
+ * The sources of the latest release from git's history, to be run with today's dependencies. All tests share them, so
+ * do not change them. Undefined only where the commit is missing, as in a shallow clone; any other failure throws.
  */
 export function treeOf({ commit }: typeof LATEST_RELEASE): { readonly path: string } | undefined {
   const hash = findCommit(commit);

@@ -22,7 +22,7 @@ async function bearer(claims: string) {
 }
 
 const TENANT = { "x-tenant": "a" };
-/** The recorded guard had the scopes `header:authorization` and `jwt:sub`. It stored `execution 1` for each of these. */
+/** The recorded guard had the scopes `header:authorization` and `jwt:sub`. It stored `execution 1` for these. */
 const FINISHED: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   "/without-tenant": {},
   "/with-tenant": TENANT,

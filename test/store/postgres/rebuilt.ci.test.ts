@@ -70,7 +70,7 @@ describe("a restore on a rebuilt server", () => {
 
   it("stays ready if a release before 0.11.0 has already served it", async () => {
     const { url, sql } = await loseHost();
-    // Such a sidecar missed the restore and wrote its row. A dump cannot record that, because it has no transaction ids.
+    // Such a sidecar missed the restore and wrote its row. A dump has no transaction ids, so it cannot record that.
     await sql("UPDATE onceward.writers SET at = at + 1");
     expect((await storeAt(url, { strict: true })).status()).toMatchObject({ reason: "", gaps: [] });
   });
