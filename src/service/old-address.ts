@@ -1,7 +1,8 @@
 /**
  * Reads the records and streams of the guard and webhooks that the two early builds of 0.1.0 stored at other addresses,
  * so that a retry is still a duplicate. They cannot be migrated, because a finished record does not store its address.
- * The old address is only read, never written.
+ * The old address is only read, never written. A new store needs the read too: a merge can add such records at any
+ * time, and a running sidecar would learn of that too late.
  *
  * The old address may now be the current address of another service or tenant, whose records must be ignored. To
  * distinguish them, every later build adds a mark to a record's `owner`.

@@ -39,14 +39,6 @@ async function setUp(stream = "") {
   return { deps, store, advance, broken, oldAddress, beginOld, beginNew };
 }
 
-it("the old address is not read in a store that started empty", async () => {
-  const { store, beginNew } = await setUp("orders");
-  vi.spyOn(store.formats, "startedEmpty").mockReturnValue(true);
-  const reads = [vi.spyOn(store, "get"), vi.spyOn(store.sequences, "read")];
-  expect(await beginNew({ ordering: next(1) })).toMatchObject({ outcome: "STARTED" });
-  for (const read of reads) expect(read).not.toHaveBeenCalled();
-});
-
 describe("an attempt with an old address", () => {
   it("waits for the old attempt and replays its result", async () => {
     const { deps, beginOld, beginNew } = await setUp();

@@ -42,7 +42,6 @@ class ReferenceStore extends TransitionStore implements IdempotencyStore {
     current: () => this.#format,
     check: async () => ({ format: this.#format, oldSidecars: [] }),
     max: 3,
-    startedEmpty: () => false,
     upgrade: async () => {
       this.#format = 3;
     },

@@ -18,7 +18,7 @@ export interface FoundRecord {
  * @param run the name of a replay run, or empty
  */
 export async function findRecord(
-  store: Pick<IdempotencyStore, "get" | "formats">,
+  store: Pick<IdempotencyStore, "get">,
   queue: InboxQueue,
   details: EventDetails,
   run = "",
@@ -28,7 +28,7 @@ export async function findRecord(
   const own = subscription && (await read({ ...address, key: subscription.key }));
   if (own?.outcome.kind === "found") return own;
   let plain = await read(address);
-  if (plain.outcome.kind !== "found" && oldAddress !== undefined && !store.formats.startedEmpty()) {
+  if (plain.outcome.kind !== "found" && oldAddress !== undefined) {
     const old = await read(oldAddress);
     if (old.outcome.kind === "found" && !isMarked(old.outcome.record.owner)) plain = old;
   }

@@ -200,8 +200,7 @@ export interface MergeTarget extends Pick<CopyTarget, "name" | "needsSlots" | "c
    */
   addEvents(events: readonly WholeEvent[]): Promise<boolean[]>;
   /**
-   * Checks that all writes are still there and durable, and then changes the losses of each shard atomically. It also
-   * removes the mark of a store that started empty.
+   * Checks that all writes are still there and durable, and then changes the losses of each shard atomically.
    * @throws {CopyError}
    */
   finish(change: (losses: readonly Loss[]) => readonly Loss[]): Promise<void>;

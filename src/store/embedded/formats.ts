@@ -23,12 +23,6 @@ export function formatOfLayout(layout: string | undefined): StoreFormat | undefi
   return layout === FIRST_LAYOUT ? 2 : ([2, 3] as const).find((format) => LAYOUTS[format] === layout);
 }
 
-/** What a database says about itself when it opens. */
-export interface FormatState {
-  readonly format: StoreFormat;
-  readonly startedEmpty: boolean;
-}
-
 interface FormatDeps {
   readonly range: FormatRange;
   /** Resolves when the writes are on disk. */
@@ -40,25 +34,15 @@ export class EmbeddedFormats implements StoreFormats {
   readonly max: StoreFormat;
   readonly #deps: FormatDeps;
   #format: StoreFormat;
-  #startedEmpty: boolean;
 
-  constructor({ format, startedEmpty }: FormatState, deps: FormatDeps) {
+  constructor(format: StoreFormat, deps: FormatDeps) {
     this.max = deps.range.max;
     this.#format = format;
-    this.#startedEmpty = startedEmpty;
     this.#deps = deps;
   }
 
   current(): StoreFormat {
     return this.#format;
-  }
-
-  startedEmpty(): boolean {
-    return this.#startedEmpty;
-  }
-
-  noteMerge(): void {
-    this.#startedEmpty = false;
   }
 
   /** True if this sidecar must not serve the store before it is upgraded. */
@@ -82,9 +66,8 @@ export class EmbeddedFormats implements StoreFormats {
   }
 
   /** Notes the format of the reopened database. If that has lost format 3, the next write restores it. */
-  noteReopened({ format, startedEmpty }: FormatState): void {
+  noteReopened(format: StoreFormat): void {
     if (this.#format < 3) this.#format = format;
-    this.#startedEmpty &&= startedEmpty;
   }
 
   async check(): Promise<FormatCheck> {

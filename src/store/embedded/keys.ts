@@ -27,7 +27,7 @@ import type { EpochMs, FencingToken } from "../../base/units.ts";
 
 /** The value of {@link LAYOUT_KEY} for each store format. Every version rejects layouts that it does not know. */
 export const LAYOUTS = { 2: "3", 3: "4" } as const;
-/** The layout of store format 1, which is raised when the database opens. */
+/** The layout of store format 1, which is raised when a sidecar opens the database. */
 export const FIRST_LAYOUT = "2";
 export const LAYOUT_KEY = Buffer.from("mlayout");
 /**
@@ -39,10 +39,8 @@ export const UPGRADED_KEY = Buffer.from("mupgraded");
 export const FORMAT_KEY = Buffer.from("mformat");
 /** See `copy-mark.ts`. */
 export const COPY_KEY = Buffer.from("mcopy");
-/** The id of the copy that made this store, or {@link STARTED_EMPTY}. */
+/** The id of the copy that made this store. */
 export const COPIED_KEY = Buffer.from("mcopied");
-/** Marks a store that a sidecar has created. A copy overwrites it, and a merge deletes it. */
-export const STARTED_EMPTY = Buffer.from("none");
 export const TOKEN_KEY = Buffer.from("mtoken");
 export const LOSSES_KEY = Buffer.from("mlosses");
 

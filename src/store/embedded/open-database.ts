@@ -10,16 +10,14 @@ import { StoreOpenError } from "../port.ts";
 import { checkDirectory, settleLosses } from "./check-directory.ts";
 import { describeCopyMark, readCopyMark } from "./copy-mark.ts";
 import { makeDirectory, OwnDirectory } from "./directory.ts";
-import { type FormatState, formatOfLayout, formatWrites } from "./formats.ts";
+import { formatOfLayout, formatWrites } from "./formats.ts";
 import {
-  COPIED_KEY,
   EVERY_KEY,
   FIRST_LAYOUT,
   FORMAT_KEY,
   type KeyRange,
   LAYOUT_KEY,
   LAYOUTS,
-  STARTED_EMPTY,
   TOKEN_KEY,
   UPGRADED_KEY,
 } from "./keys.ts";
@@ -59,10 +57,11 @@ interface OpenContext {
   readonly isForMerge?: boolean;
 }
 
-export interface OpenedDatabase extends FormatState {
+export interface OpenedDatabase {
   readonly database: Database;
   /** The last fencing token that was minted in this database. */
   readonly lastToken: FencingToken;
+  readonly format: StoreFormat;
 }
 
 /** Opens the database once its directory has been checked, and records what is missing. */
@@ -88,8 +87,7 @@ export async function openChecked(opening: OpenContext): Promise<OpenedDatabase>
     if (isEmpty) await losses.add(database, { what: "", from: epochMs(0) });
     for (const { what, after = token } of lost) await recordLoss({ what, after }, database, opening);
     settleLosses(own.path);
-    const startedEmpty = database.read(COPIED_KEY)?.equals(STARTED_EMPTY) === true;
-    return { database, format, startedEmpty, lastToken: token > losses.lastToken ? token : losses.lastToken };
+    return { database, format, lastToken: token > losses.lastToken ? token : losses.lastToken };
   } catch (cause) {
     await database?.close();
     own.noteClosed();
@@ -138,9 +136,8 @@ async function checkLayout(
     throw new StoreOpenError(`${directory} holds a database that is not onceward's: use another directory`);
   }
   const format = known ?? (isEmpty ? configured : database.read(FORMAT_KEY) === undefined ? DEFAULT_FORMAT : 3);
-  const mark = isEmpty && !isForCopy ? [{ key: COPIED_KEY, value: STARTED_EMPTY }] : [];
   // One atomic batch, so that after a crash the database has either format.
-  await database.write([...formatWrites(format, isEmpty ? 0 : Number(upgraded ?? clock.now())), ...mark]);
+  await database.write(formatWrites(format, isEmpty ? 0 : Number(upgraded ?? clock.now())));
   return { isEmpty, format };
 }
 

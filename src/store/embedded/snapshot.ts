@@ -45,5 +45,5 @@ function forCopy(database: Database, clock: Clock): CopyDatabase {
   const token = fencingToken(database.read(TOKEN_KEY)?.readBigUInt64BE(0) ?? 0n);
   const lastToken = token > losses.lastToken ? token : losses.lastToken;
   const format = formatOfLayout(database.read(LAYOUT_KEY)?.toString()) ?? 2;
-  return { database, losses, lastToken, format, startedEmpty: false, close: () => database.close() };
+  return { database, losses, lastToken, format, close: () => database.close() };
 }

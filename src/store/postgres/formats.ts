@@ -19,10 +19,6 @@ export class PostgresFormats implements StoreFormats {
     return this.#session.format;
   }
 
-  startedEmpty(): boolean {
-    return this.#session.meta.startedEmpty === true;
-  }
-
   async check(): Promise<FormatCheck> {
     return this.#session.withMeta(async (query, found) => {
       requireOpen(found);

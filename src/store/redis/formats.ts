@@ -19,10 +19,6 @@ export class RedisFormats implements StoreFormats {
     return this.#shards.all.map(({ monitor }) => monitor.format.served).sort()[0]; // undefined sorts last
   }
 
-  startedEmpty(): boolean {
-    return this.#shards.all.every(({ monitor }) => monitor.format.startedEmpty);
-  }
-
   async check(): Promise<FormatCheck> {
     const shards = this.#served();
     const found = await Promise.all(shards.map(checkShard));

@@ -10,10 +10,9 @@ import { readStream } from "../../copy/records.ts";
 import type { LazyInbox } from "../../inbox/access.ts";
 import { writeLosses } from "../../losses.ts";
 import type { DuplicateCounter } from "../duplicates.ts";
-import type { EmbeddedFormats } from "../formats.ts";
 import type { GroupCommit } from "../group-commit.ts";
 import type { EmbeddedInbox } from "../inbox/store.ts";
-import { COPIED_KEY, indexKey, LOSSES_KEY, streamKey } from "../keys.ts";
+import { indexKey, LOSSES_KEY, streamKey } from "../keys.ts";
 import type { Write } from "../leveldb/database.ts";
 import type { ReopeningDatabase } from "../leveldb/reopening-database.ts";
 import { lookUp } from "../lookup.ts";
@@ -25,7 +24,7 @@ const ITEMS_PER_STEP = 250;
 
 export interface MergeDeps {
   readonly directory: string;
-  readonly formats: EmbeddedFormats;
+  readonly format: StoreFormat;
   readonly clock: Clock;
   readonly disk: ReopeningDatabase;
   readonly commit: GroupCommit;
@@ -47,8 +46,7 @@ export class EmbeddedMergeTarget implements MergeTarget {
   constructor(deps: MergeDeps) {
     this.#deps = deps;
     this.name = `embedded:${deps.directory}`;
-    this.format = deps.formats.current();
-    ({ raiseToken: this.raiseToken, close: this.close } = deps);
+    ({ format: this.format, raiseToken: this.raiseToken, close: this.close } = deps);
   }
 
   async now(): Promise<EpochMs> {
@@ -86,10 +84,8 @@ export class EmbeddedMergeTarget implements MergeTarget {
   }
 
   async finish(change: (losses: readonly Loss[]) => readonly Loss[]): Promise<void> {
-    const { losses, disk, formats } = this.#deps;
-    const unmark = formats.startedEmpty() ? [{ key: COPIED_KEY, value: undefined }] : [];
-    await this.#write([{ key: LOSSES_KEY, value: Buffer.from(writeLosses(change(losses.all))) }, ...unmark]);
-    formats.noteMerge();
+    const { losses, disk } = this.#deps;
+    await this.#write([{ key: LOSSES_KEY, value: Buffer.from(writeLosses(change(losses.all))) }]);
     losses.read(disk.database());
   }
 

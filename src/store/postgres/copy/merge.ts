@@ -150,7 +150,7 @@ class PostgresMergeTarget implements MergeTarget {
   finish(change: (losses: readonly Loss[]) => readonly Loss[]): Promise<void> {
     return this.#write((query, found) => {
       const meta = inUse(found.meta, found.nowUs);
-      return publishMeta(query, { ...meta, startedEmpty: undefined, losses: change(meta.losses ?? []) });
+      return publishMeta(query, { ...meta, losses: change(meta.losses ?? []) });
     });
   }
 

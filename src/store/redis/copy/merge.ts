@@ -242,7 +242,6 @@ class RedisMergeTarget implements MergeTarget {
         // The data of a shard without a stamp begins now.
         const known = generation === undefined ? withLoss(readLosses(losses), beginning) : readLosses(losses);
         const commands: Command[] = [["SET", key, writeLosses(change(known))]];
-        if (!(await this.#removeStartedEmpty(shard, marker))) continue;
         [isWritten = false] = await this.#swap(shard, [{ key, before: Buffer.from(losses), commands }]);
       }
     });
@@ -252,14 +251,6 @@ class RedisMergeTarget implements MergeTarget {
 
   async close(): Promise<void> {
     this.#side.close();
-  }
-
-  /** False if the marker has changed since it was read. */
-  async #removeStartedEmpty(shard: CopyShard, marker: string): Promise<boolean> {
-    if (parseShardMarker(marker)?.startedEmpty !== true) return true;
-    const { generation: key } = shard.keys;
-    const commands: Command[] = [["SET", key, changeMarker(marker, { startedEmpty: undefined })]];
-    return (await this.#swap(shard, [{ key, before: Buffer.from(marker), commands }])).includes(true);
   }
 
   /** The first check is not enough: sidecars use memory meanwhile, and one server can be fuller than the others. */

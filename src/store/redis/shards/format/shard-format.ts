@@ -47,8 +47,6 @@ export interface ShardFormatDeps {
 export class ShardFormat {
   readonly range: FormatRange;
   readonly #deps: ShardFormatDeps;
-  /** From the marker that was read last. */
-  startedEmpty = false;
   #served: StoreFormat | undefined;
 
   constructor(deps: ShardFormatDeps) {
@@ -104,7 +102,6 @@ export class ShardFormat {
     const format = formatOfMarker(this.#deps.table, text);
     if (format === undefined) return true;
     if (format === 1 || format > this.range.max) return false;
-    this.startedEmpty = parseShardMarker(text)?.startedEmpty === true;
     this.noteServed(format, sidecarIndex, now);
     return format >= this.range.min;
   }
