@@ -111,7 +111,11 @@ export function httpFields() {
       "32MiB",
       "Total memory for guarded bodies; by default at least `body_max`. Webhooks have a second pool of this size.",
     ),
-    jwks: setting(path, "", "File with the public keys for `jwt:` scopes. An RSA key needs at least 2048 bits."),
+    jwks: setting(
+      path,
+      "",
+      "File with the public keys for `jwt:` scopes. An RSA signing key needs at least 2048 bits.",
+    ),
     issuer: setting(inputSchema(parseClaimValues, { list: true }), "", "Accepted `iss` claims; any by default."),
     audience: setting(inputSchema(parseClaimValues, { list: true }), "", "Accepted `aud` claims; any by default."),
   };

@@ -32,7 +32,7 @@ interface KeyFile {
   /** Why the file provides no key, or which key must be removed. */
   readonly error: string | undefined;
   readonly warnings: readonly string[];
-  /** The file has a short RSA key, which `keys` leaves out. The sidecar does not start with such a file. */
+  /** The file has a short RSA key for signing, so the sidecar does not start. `keys` leaves out every short key. */
   readonly hasShortKey?: true;
 }
 
@@ -48,10 +48,12 @@ export function readKeyFile(path: string): KeyFile {
   const warnings = imported.flatMap((key, index) =>
     key === undefined ? [`${label(index)} is skipped: it is not a valid RSA, P-256, P-384, P-521 or Ed25519 key`] : [],
   );
-  const short = imported.findIndex((key) => key !== undefined && isShortRsa(key));
-  if (short >= 0) {
-    const fix = `sign tokens with a key of at least ${RSA_BITS_MIN} bits, and remove this one from the file`;
-    const error = `${label(short)} is an RSA key that is too short to be secure: ${fix}`;
+  const short = imported.flatMap((key, index) =>
+    key && isShortRsa(key) && isForSigning(entries[index]) ? index + 1 : [],
+  );
+  if (short.length > 0) {
+    const fix = `sign tokens with a key of at least ${RSA_BITS_MIN} bits, and remove key ${short.join(" and ")}`;
+    const error = `${path} has an insecure RSA key, with which the sidecar does not start: ${fix}`;
     return { keys, error, warnings, hasShortKey: true };
   }
   const error = keys.length === 0 ? `${path} has no usable public key: it must be ${FORMATS}` : undefined;
@@ -60,6 +62,12 @@ export function readKeyFile(path: string): KeyFile {
 
 function isShortRsa({ key }: VerificationKey): boolean {
   return (key.asymmetricKeyDetails?.modulusLength ?? RSA_BITS_MIN) < RSA_BITS_MIN;
+}
+
+/** A provider's key set can also have keys for encryption. */
+function isForSigning([, material]: KeyEntry = [undefined, undefined]): boolean {
+  const { use = "sig", key_ops: operations } = Object(material);
+  return use === "sig" && (!Array.isArray(operations) || operations.includes("verify"));
 }
 
 function readEntries(path: string): readonly KeyEntry[] | string {

@@ -133,7 +133,7 @@ function parseAmount({ min, max }: Bounds, { text, units, guesses, example }: Am
 /** A comma may separate decimals, thousands or the items of a list. */
 function rejectComma(text: string): void {
   if (!text.includes(",")) return;
-  throw new Error("must not have a comma, which is ambiguous: write 1.5 for a fraction, and 1500 for thousands");
+  throw new Error("must not have a comma, which is ambiguous: remove it, or write a fraction as 1.5");
 }
 
 export function integer({ min, max }: Bounds): z.ZodType<number> {

@@ -119,6 +119,22 @@ it("rejects a key file that has an RSA key below 2048 bits, and names the fix", 
   const { publicKey } = generateKeyPairSync("rsa", { modulusLength: 1024 });
   writeFileSync(jwks, `${CERTIFICATE}\n${publicKey.export({ format: "pem", type: "spki" })}`);
   expect(() => load(`http_scope: jwt:sub\nhttp: { jwks: ${jwks} }`)).toThrow(
-    /http\.jwks: key 2 in .*short\.pem .* at least 2048 bits, and remove this one/,
+    /http\.jwks: .*short\.pem .* at least 2048 bits, and remove key 2$/m,
   );
+});
+
+it("names every short RSA key for signing, and accepts those for encryption", () => {
+  const jwks = join(folder.path, "short.json");
+  const short = generateKeyPairSync("rsa", { modulusLength: 1024 }).publicKey.export({ format: "jwk" });
+  const start = (...more: object[]) => {
+    const keys = [
+      generateKeyPairSync("ed25519").publicKey.export({ format: "jwk" }),
+      { ...short, use: "enc" },
+      { ...short, key_ops: ["wrapKey"] },
+    ];
+    writeFileSync(jwks, JSON.stringify({ keys: [...keys, ...more] }));
+    return load(`http_scope: jwt:sub\nhttp: { jwks: ${jwks} }`);
+  };
+  expect(() => start()).not.toThrow();
+  expect(() => start(short, { ...short, key_ops: ["verify"] })).toThrow("remove key 4 and 5");
 });

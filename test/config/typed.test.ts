@@ -13,7 +13,7 @@ function typedAs(name: string, text: string): unknown {
 }
 
 const [SECOND, MINUTE, HOUR, DAY] = [1000, 60_000, 3_600_000, 86_400_000];
-const COMMA = "must not have a comma, which is ambiguous: write 1.5 for a fraction, and 1500 for thousands";
+const COMMA = "must not have a comma, which is ambiguous: remove it, or write a fraction as 1.5";
 const DATA = { kind: "embedded", directory: "./data" };
 const REDIS = { kind: "redis", shards: [{ name: "main", url: "redis://h1:6379" }] };
 
