@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gunzipSync, gzipSync } from "node:zlib";
-import { openMergeTarget, openSource, openTarget, type SideDeps } from "../../src/app/copy-sides.ts";
+import { openMergeTarget, openSource, openTarget, type Side, type SideDeps } from "../../src/app/copy-sides.ts";
 import { durationMs, epochMs, epochUs } from "../../src/base/units.ts";
 import { parseStore } from "../../src/config/store-setting.ts";
 import { copyStore } from "../../src/store/copy/copy.ts";
@@ -56,17 +56,22 @@ export async function saveBackup({ from }: Build, { folder, url, nowUs }: Backup
 
 /** Restores a release's backup with the current code, or merges it into an existing store. */
 export async function restoreBackup({ folder, url, nowUs }: Backup, merges = false): Promise<void> {
-  const [deps, temporary] = [depsAt(nowUs), freshFolder()];
+  const temporary = freshFolder();
   const path = join(temporary.path, "backup");
   writeFileSync(path, gunzipSync(readFileSync(join(folder, FILE))));
-  const source = await openSource({ kind: "file", path }, deps, false);
+  await copyInto({ kind: "file", path }, { url, nowUs }, merges).finally(temporary.remove);
+}
+
+/** Copies or merges with the current code, at the given time. */
+export async function copyInto(from: Side, { url, nowUs }: Omit<Backup, "folder">, merges: boolean): Promise<void> {
+  const deps = depsAt(nowUs);
+  const source = await openSource(from, deps, false);
   const target = await (merges ? openMergeTarget : openTarget)(parseStore(url), deps);
-  const options = { finish: true, acceptLostStreams: false, onProgress() {}, onNotice() {} } as const;
+  const options = { finish: true, acceptLostStreams: true, onProgress() {}, onNotice() {} } as const;
   try {
     if ("swap" in target) await mergeStore(source, target, { ...options, check: false, added: noCounts() });
     else await copyStore(source, target, options);
   } finally {
     await Promise.all([source.close(), target.close()]);
-    temporary.remove();
   }
 }

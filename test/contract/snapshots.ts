@@ -6,6 +6,7 @@ import type { TestContext } from "vitest";
 import { SECOND } from "../support/commands.ts";
 import { COMPILE_CACHE } from "../support/program.ts";
 import { freshFolder } from "../support/sidecar.ts";
+import { copyInto } from "./backup.ts";
 import { buildIn } from "./builds.ts";
 import { PLACES, type PlaceName } from "./places.ts";
 import { folderOf } from "./releases.ts";
@@ -46,6 +47,8 @@ interface Recorded {
   readonly version: string;
   readonly name: string;
   readonly kind: PlaceName;
+  /** Opens a new store instead, and then merges the archive's embedded store into it. */
+  readonly isMerged?: boolean;
 }
 
 /**
@@ -54,16 +57,17 @@ interface Recorded {
  */
 export async function openSnapshot<Notes = object>(
   { onTestFinished }: Pick<TestContext, "onTestFinished">,
-  { version, name, kind }: Recorded,
+  { version, name, kind, isMerged = false }: Recorded,
 ) {
   const { path, remove, notes, aheadMs } = unpackSnapshot<Notes>(version, name);
   const place = await PLACES[kind]();
   const { now } = Date;
   onTestFinished(() => {
     Date.now = now;
+    remove();
     return place.remove();
   });
-  await place.load(path).finally(remove);
+  if (!isMerged) await place.load(path);
   Date.now = () => now() + aheadMs;
   const { store, pass, nowUs, stop } = await place.serve(await buildIn(ROOT), Date.now() * 1000);
   let ticked = Promise.resolve();
@@ -75,5 +79,7 @@ export async function openSnapshot<Notes = object>(
     await ticked;
     await stop();
   });
+  const from = { kind: "embedded", directory: join(path, "embedded") } as const;
+  if (isMerged) await copyInto(from, { url: place.url, nowUs: nowUs() }, true);
   return { notes, openStore: async () => store };
 }

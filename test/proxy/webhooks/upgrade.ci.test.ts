@@ -56,8 +56,8 @@ const CASES = (["embedded", "redis"] as const).flatMap((kind) =>
   Object.keys(NAMESPACES).map((prefix) => ({ kind, prefix })),
 );
 
-async function openUpgraded(context: TestContext, { kind, prefix }: (typeof CASES)[number]) {
-  const { openStore } = await openSnapshot(context, { version: "0.1.0-b3cb2b8", name: "webhooks", kind });
+async function openUpgraded(context: TestContext, { kind, prefix }: (typeof CASES)[number], isMerged = false) {
+  const { openStore } = await openSnapshot(context, { version: "0.1.0-b3cb2b8", name: "webhooks", kind, isMerged });
   const lab = await openLab(context, undefined, { openStore, file: { webhooks: webhooks(), http_namespace: "shop" } });
   const post = async (path: string, sent: Sent | Promise<Sent>) => lab.post(await sent, `/${prefix}/${path}`);
   /** Each result is `attempt N` if the service received the delivery, otherwise the status. */
@@ -93,6 +93,12 @@ describe.for(CASES)("after an upgrade from b3cb2b8 on the $kind store, with the 
     expect(newer).toEqual([200, "attempt 1", "attempt 1"]);
     expect(await deliverAll("next", numbered(3), numbered(2), numbered(3))).toEqual([503, "attempt 1", "attempt 1"]);
   });
+});
+
+it("an event of b3cb2b8 is a duplicate directly after a merge into a new store that is served", async (context) => {
+  const { post } = await openUpgraded(context, { ...CASES[0]!, kind: "redis" }, true);
+  const [, path, send] = RECORDED[0]!;
+  expect(await post(path, send())).toMatchObject({ status: 200, text: "This event was already delivered.\n" });
 });
 
 it("deduplicates the hmac events that 0.2.0 recorded without their type", async ({ onTestFinished }) => {
