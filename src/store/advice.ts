@@ -25,5 +25,7 @@ export const NEEDS_FORMAT_3 =
   'ONCEWARD_ENCRYPTION_KEY_ID needs store format 3: give every sidecar a key file and run "onceward upgrade ' +
   '--format 3", or unset the id';
 
-/** Why `onceward copy` neither moves a Redis store in format 1 nor merges into it. */
+export const FORMAT_1_RAISED = "raised store format 1 to 2: early builds of 0.1.0 can no longer use this store";
+
+/** Why `onceward copy` neither merges into a store in format 1, nor moves it away from Redis. */
 export const HAS_FORMAT_1 = "has store format 1: start a sidecar of this version on it first, which raises the format";

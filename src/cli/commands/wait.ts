@@ -46,7 +46,7 @@ async function wait({ address, timeout, for: longest, live, json }: WaitOptions)
     // What is left has to be enough for an answer: a question cut short would hide what the one before it found.
   } while (left() >= AGAIN_MS);
   if (json) printJson({ address, condition: last.kind });
-  const why = last.kind === "unreachable" ? printable(last.why) : "it responds but reports not ready";
+  const why = last.kind === "unreachable" ? printable(last.why) : "it reports not ready, and onceward info says why";
   printError(`the sidecar at ${address} was not ready within ${formatDuration(longest)}: ${why}`);
   return EXIT_CODE.unavailable;
 }

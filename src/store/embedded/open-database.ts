@@ -4,7 +4,7 @@ import type { Clock } from "../../base/clock.ts";
 import { epochMs, type FencingToken, fencingToken } from "../../base/units.ts";
 import { DEFAULT_FORMAT, type StoreFormat } from "../../domain/store-format.ts";
 import type { Logger } from "../../telemetry/logger.ts";
-import { NEEDS_KEY_FILE } from "../advice.ts";
+import { HAS_FORMAT_1, NEEDS_KEY_FILE } from "../advice.ts";
 import { withRemedy } from "../disk.ts";
 import { StoreOpenError } from "../port.ts";
 import { checkDirectory, settleLosses } from "./check-directory.ts";
@@ -62,6 +62,8 @@ export interface OpenedDatabase {
   /** The last fencing token that was minted in this database. */
   readonly lastToken: FencingToken;
   readonly format: StoreFormat;
+  /** This open has raised it from format 1. */
+  readonly wasRaised?: boolean;
 }
 
 /** Opens the database once its directory has been checked, and records what is missing. */
@@ -80,14 +82,14 @@ export async function openChecked(opening: OpenContext): Promise<OpenedDatabase>
       ...(filtered && { filter: { range: filtered, onFailure, scanKeys } }),
     });
     own.noteOpened();
-    const { isEmpty, format } = await checkLayout(database, opening);
+    const { isEmpty, format, wasRaised = false } = await checkLayout(database, opening);
     if (format > formatMax) throw new StoreOpenError(`${own.path}: ${NEEDS_KEY_FILE}`);
     const token = fencingToken(database.read(TOKEN_KEY)?.readBigUInt64BE(0) ?? 0n);
     losses.read(database);
     if (isEmpty) await losses.add(database, { what: "", from: epochMs(0) });
     for (const { what, after = token } of lost) await recordLoss({ what, after }, database, opening);
     settleLosses(own.path);
-    return { database, format, lastToken: token > losses.lastToken ? token : losses.lastToken };
+    return { database, format, wasRaised, lastToken: token > losses.lastToken ? token : losses.lastToken };
   } catch (cause) {
     await database?.close();
     own.noteClosed();
@@ -112,18 +114,19 @@ async function recordLoss(
   logger.error({ directory: own.path }, `acknowledged records are lost: ${what}`);
 }
 
-/** Checks that this version can read the database. A new one gets its format, and format 1 is raised to 2. */
+/** Checks that this version can read the database. A new one gets its format, and a sidecar raises format 1 to 2. */
 async function checkLayout(
   database: Database,
-  { own: { path: directory }, clock, format: configured = DEFAULT_FORMAT, isForCopy }: OpenContext,
-): Promise<{ readonly isEmpty: boolean; readonly format: StoreFormat }> {
+  { own: { path: directory }, clock, format: configured = DEFAULT_FORMAT, isForCopy, isForMerge }: OpenContext,
+): Promise<Pick<OpenedDatabase, "format" | "wasRaised"> & { readonly isEmpty: boolean }> {
   const copy = readCopyMark(database);
   if (copy !== undefined && !isForCopy) throw new StoreOpenError(`${directory} ${describeCopyMark(copy)}`);
   const found = copy?.layout ?? database.read(LAYOUT_KEY)?.toString();
   const known = formatOfLayout(found);
   const upgraded = database.read(UPGRADED_KEY);
-  // A copy's mark has replaced the layout, to keep sidecars out. That must stay.
-  if (known !== undefined && (upgraded !== undefined || copy !== undefined)) return { isEmpty: false, format: known };
+  // `onceward copy` raises nothing, so that a backup before an upgrade leaves the way back open.
+  if (found === FIRST_LAYOUT && isForMerge) throw new StoreOpenError(`${directory} ${HAS_FORMAT_1}`);
+  if (known !== undefined && (upgraded !== undefined || isForCopy)) return { isEmpty: false, format: known };
   if (known === undefined && found !== undefined) {
     const readable = [FIRST_LAYOUT, ...Object.values(LAYOUTS)].join(", ");
     const versions = `layout ${found}, and this one reads layouts ${readable}`;
@@ -138,7 +141,7 @@ async function checkLayout(
   const format = known ?? (isEmpty ? configured : database.read(FORMAT_KEY) === undefined ? DEFAULT_FORMAT : 3);
   // One atomic batch, so that after a crash the database has either format.
   await database.write(formatWrites(format, isEmpty ? 0 : Number(upgraded ?? clock.now())));
-  return { isEmpty, format };
+  return { isEmpty, format, wasRaised: found === FIRST_LAYOUT };
 }
 
 function openFailure(directory: string, cause: unknown, isForCopy = false): string {

@@ -5,6 +5,7 @@ import { RETENTION_MS_MAX } from "../../base/limits.ts";
 import { type DurationMs, durationMs } from "../../base/units.ts";
 import { type FormatRange, PLAIN_FORMATS } from "../../domain/store-format.ts";
 import type { Logger } from "../../telemetry/logger.ts";
+import { FORMAT_1_RAISED } from "../advice.ts";
 import { LazyInbox } from "../inbox/access.ts";
 import type { InboxTestOptions } from "./inbox/open.ts";
 import { ID_KEYS } from "./keys.ts";
@@ -77,6 +78,7 @@ export async function openEmbeddedStore(options: EmbeddedOptions): Promise<Embed
   });
   try {
     const opened = await open();
+    if (opened.wasRaised) logger.info({ directory: own.path }, FORMAT_1_RAISED);
     const deps = { own, clock, logger, running, sweepEveryMs, losses, inbox, formatRange };
     store = new EmbeddedStore({ ...deps, ...opened, reopen: open });
     return store;

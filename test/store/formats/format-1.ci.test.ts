@@ -4,8 +4,10 @@ import { watch } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { afterAll, afterEach, describe, expect, it, onTestFinished } from "vitest";
+import { systemClock } from "../../../src/base/clock.ts";
 import { loadSettings } from "../../../src/config/load.ts";
-import { LAYOUT_KEY, LAYOUTS } from "../../../src/store/embedded/keys.ts";
+import { openEmbeddedSource } from "../../../src/store/embedded/copy/source.ts";
+import { FIRST_LAYOUT, LAYOUT_KEY, LAYOUTS } from "../../../src/store/embedded/keys.ts";
 import { openDatabase } from "../../../src/store/embedded/leveldb/database.ts";
 import { GENERATION_KEY, HEADER_KEY, ShardKeys, TOKENS_KEY } from "../../../src/store/redis/scripts/keys.ts";
 import { restoreBackup } from "../../contract/backup.ts";
@@ -66,7 +68,39 @@ it("ONCEWARD_STORE_FORMAT accepts 2, and rejects 1 with the fix", () => {
   expect(() => loadSettings({ ONCEWARD_STORE_FORMAT: "1" })).toThrow(/STORE_FORMAT: is 1.*remove the setting/);
 });
 
+async function layoutOf(directory: string): Promise<string> {
+  const database = await openDatabase(directory, { create: false });
+  const layout = String(database.read(LAYOUT_KEY));
+  await database.close();
+  return layout;
+}
+
 describe("an embedded store of format 1", () => {
+  it("keeps its format through every copy, until a sidecar raises it and logs that", async () => {
+    const [directory, file, other] = [join(folder(), "store"), backupFile(), embedded()];
+    const from = `embedded:${directory}`;
+    await fill(from);
+    await lowerEmbedded(directory);
+    await copy(from, other, "--check");
+    await copy(from, file);
+    const moving = await openEmbeddedSource({ directory, clock: systemClock, strict: false });
+    await moving.start({ id: "interrupted", to: other, isMoved: false });
+    await moving.close();
+    await copy(from, other, "--abort");
+    expect(await rejection(file, from, "--merge", "--check")).toMatch(/store format 1: start a sidecar/);
+    expect(await layoutOf(directory)).toBe(FIRST_LAYOUT);
+    const restored = embedded();
+    await copy(file, restored);
+    expect(await countReplays(await readySidecar(restored), EFFECTS)).toBe(EFFECTS);
+    for (const isLogged of [true, false]) {
+      const sidecar = await startProcess({ ONCEWARD_STORE: from });
+      sidecar.signal("SIGTERM");
+      await sidecar.exited;
+      expect(`${sidecar.stdout()}${sidecar.stderr()}`.includes("raised store format 1 to 2")).toBe(isLogged);
+    }
+    await expectRaisedAndWhole(from);
+  });
+
   it("is raised and whole after a kill at any point of its start", async () => {
     const directory = join(folder(), "store");
     await fill(`embedded:${directory}`);
@@ -80,9 +114,7 @@ describe("an embedded store of format 1", () => {
       sidecar.signal("SIGKILL");
       await sidecar.exited;
       await expectRaisedAndWhole(`embedded:${directory}`);
-      const database = await openDatabase(directory, { create: false });
-      expect(String(database.read(LAYOUT_KEY))).toBe(LAYOUTS[2]);
-      await database.close();
+      expect(await layoutOf(directory)).toBe(LAYOUTS[2]);
     }
   });
 

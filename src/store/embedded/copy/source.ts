@@ -66,6 +66,8 @@ export class EmbeddedSource implements CopySource {
   readonly #place: EmbeddedPlace;
   readonly #records: CopyDatabase;
   readonly #inbox: CopyDatabase | undefined;
+  /** The layout that an aborted move restores. */
+  readonly #layout: string;
   /** Reading records in their own order is sequential. A damaged store is read by its pointers, which decide. */
   #order = RECORDS;
 
@@ -75,6 +77,7 @@ export class EmbeddedSource implements CopySource {
     this.#inbox = inbox;
     this.name = `embedded:${place.directory}`;
     this.format = inbox?.format === 3 ? 3 : records.format; // the records may have been lost
+    this.#layout = this.format === 3 ? LAYOUTS[3] : (mark?.layout ?? String(records.database.read(LAYOUT_KEY)));
     this.slotsKnownSince = Number(records.database.read(UPGRADED_KEY) ?? Number.MAX_SAFE_INTEGER);
     this.mark = mark && { id: mark.id, to: mark.to, isMoved: true };
   }
@@ -116,7 +119,7 @@ export class EmbeddedSource implements CopySource {
   }
 
   start({ id, to }: Omit<SourceMark, "isMoved">): Promise<void> {
-    return this.#records.database.write(copyMarkWrites({ role: "source", layout: LAYOUTS[this.format], id, to }));
+    return this.#records.database.write(copyMarkWrites({ role: "source", layout: this.#layout, id, to }));
   }
 
   /** A position is the last key that was read, in hexadecimal. */
@@ -163,7 +166,7 @@ export class EmbeddedSource implements CopySource {
   }
 
   release(): Promise<void> {
-    const layout = { key: LAYOUT_KEY, value: Buffer.from(LAYOUTS[this.format]) };
+    const layout = { key: LAYOUT_KEY, value: Buffer.from(this.#layout) };
     return this.#records.database.write([layout, { key: COPY_KEY, value: undefined }]);
   }
 
