@@ -1,5 +1,5 @@
 import { expect } from "vitest";
-import { COPIED_KEY, LAYOUT_KEY, LOSSES_KEY, TOKEN_KEY, UPGRADED_KEY } from "../../src/store/embedded/keys.ts";
+import { LAYOUT_KEY, LOSSES_KEY, TOKEN_KEY, UPGRADED_KEY } from "../../src/store/embedded/keys.ts";
 import { DAY } from "./commands.ts";
 import type { EmbeddedHarness } from "./embedded-harness.ts";
 
@@ -10,9 +10,7 @@ export const SWEEP_EVERY_MS = 10;
 export const LONG = 400 * DAY;
 
 /** What is never swept. */
-export const FOR_EVER = [COPIED_KEY, LAYOUT_KEY, LOSSES_KEY, TOKEN_KEY, UPGRADED_KEY]
-  .map((key) => key.toString("latin1"))
-  .sort();
+export const FOR_EVER = [LAYOUT_KEY, LOSSES_KEY, TOKEN_KEY, UPGRADED_KEY].map((key) => key.toString("latin1")).sort();
 
 /** Waits until the keys on disk are as asked; they are those of the sweep's own doing. */
 export async function keysBecome(harness: EmbeddedHarness, check: (keys: readonly string[]) => boolean): Promise<void> {
