@@ -1,5 +1,5 @@
 /** Decodes text files as editors save them, and explains why a file cannot be read. It also runs in the console. */
-import { getBOMEncoding, legacyHookDecode } from "@exodus/bytes/encoding-lite.js";
+import { getBOMEncoding } from "@exodus/bytes/encoding-lite.js";
 
 /** Two characters of UTF-16. */
 const START_BYTES = 4;
@@ -15,14 +15,13 @@ export class NotTextError extends Error {
  * @throws {NotTextError}
  */
 export function decodeText(bytes: Uint8Array): string {
-  return withoutNul(legacyHookDecode(bytes));
+  return withoutNul(decoderFor(bytes).decode(bytes));
 }
 
 /** Like {@link decodeText}, but rejects invalid bytes, for content in which every character counts. */
 export function decodeExactText(bytes: Uint8Array): string {
-  const decoder = new TextDecoder(getBOMEncoding(bytes) ?? "utf-8", { fatal: true });
   try {
-    return withoutNul(decoder.decode(bytes));
+    return withoutNul(decoderFor(bytes, { fatal: true }).decode(bytes));
   } catch (error) {
     throw error instanceof NotTextError ? error : new NotTextError("it is not UTF-8 text: save it as UTF-8");
   }
@@ -32,7 +31,11 @@ export function decodeExactText(bytes: Uint8Array): string {
 export function streamDecoder(start: Uint8Array): InstanceType<typeof TextDecoder> {
   // Only the first characters are checked: a later NUL may be part of a cell, or the damaged end of a log.
   decodeText(start.subarray(0, START_BYTES));
-  return new TextDecoder(getBOMEncoding(start) ?? "utf-8");
+  return decoderFor(start);
+}
+
+function decoderFor(start: Uint8Array, options?: { readonly fatal: boolean }): InstanceType<typeof TextDecoder> {
+  return new TextDecoder(getBOMEncoding(start) ?? "utf-8", options);
 }
 
 /** UTF-16 without a byte order mark can be valid UTF-8, with a NUL beside each letter. */
