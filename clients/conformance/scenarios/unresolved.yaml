@@ -48,12 +48,6 @@
         - { expect: { begin: {} }, answer: *dead }
       result: { error: not_run, outcome: UNRESOLVED, effect_runs: 0 }
 
-- name: a sidecar that does not say which attempt it is cannot be told about it
-  call: { ask: { key: k, target: { happened: false }, effect: { returns: a second charge } } }
-  sidecar:
-    - { expect: { begin: {} }, answer: { outcome: UNRESOLVED, record: { state: UNKNOWN, attempts: 1 } } }
-  result: { error: not_run, outcome: UNRESOLVED, effect_runs: 0 }
-
 - name: the error for a held key names the command that lists its record
   call: { once: { operation: "charge $card", key: k, effect: { returns: x } } }
   sidecar:

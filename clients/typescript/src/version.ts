@@ -22,7 +22,7 @@ export function isOlder(version: string, minorsBehind = 0): boolean {
  * The status is UNIMPLEMENTED, which no client retries, and for which no consumer dead-letters a message.
  * @param isAttemptLeft The Begin has an attempt that was not released.
  */
-export function sidecarTooOld(isAttemptLeft = false): OncewardError {
+function sidecarTooOld(isAttemptLeft = false): OncewardError {
   const message = `client ${CLIENT_VERSION} needs a sidecar at least as new, so upgrade the sidecar first`;
   return new OncewardError("UNIMPLEMENTED", message, { reason: "SIDECAR_TOO_OLD", outcomeUnknown: isAttemptLeft });
 }
