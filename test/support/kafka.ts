@@ -27,6 +27,8 @@ controller.listener.names=CONTROLLER
 listeners=PLAINTEXT://${address},CONTROLLER://${controller}
 log.dirs=${join(folder, "data")}
 log.cleaner.enable=false
+# Recorded messages have old timestamps.
+log.retention.ms=-1
 auto.create.topics.enable=false
 offsets.topic.replication.factor=1
 offsets.topic.num.partitions=1
