@@ -49,7 +49,7 @@ export function readKeyFile(path: string): KeyFile {
     key === undefined ? [`${label(index)} is skipped: it is not a valid RSA, P-256, P-384, P-521 or Ed25519 key`] : [],
   );
   const short = imported.flatMap((key, index) =>
-    key && isShortRsa(key) && isForSigning(entries[index]) ? index + 1 : [],
+    key && isShortRsa(key) && isForSigning(entries[index]) ? nameOf(key, index) : [],
   );
   if (short.length > 0) {
     const fix = `sign tokens with a key of at least ${RSA_BITS_MIN} bits, and remove key ${short.join(" and ")}`;
@@ -66,8 +66,13 @@ function isShortRsa({ key }: VerificationKey): boolean {
 
 /** A provider's key set can also have keys for encryption. */
 function isForSigning([, material]: KeyEntry = [undefined, undefined]): boolean {
-  const { use = "sig", key_ops: operations } = Object(material);
-  return use === "sig" && (!Array.isArray(operations) || operations.includes("verify"));
+  const { use = "sig", alg = "RS256", key_ops: operations } = Object(material);
+  return use === "sig" && RSA.includes(alg) && (!Array.isArray(operations) || operations.includes("verify"));
+}
+
+/** A key's position in the file, and its id, which is public. */
+function nameOf({ id }: VerificationKey, index: number): string {
+  return typeof id === "string" ? `${index + 1} (${JSON.stringify(id)})` : `${index + 1}`;
 }
 
 function readEntries(path: string): readonly KeyEntry[] | string {

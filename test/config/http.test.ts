@@ -131,10 +131,11 @@ it("names every short RSA key for signing, and accepts those for encryption", ()
       generateKeyPairSync("ed25519").publicKey.export({ format: "jwk" }),
       { ...short, use: "enc" },
       { ...short, key_ops: ["wrapKey"] },
+      { ...short, alg: "RSA-OAEP" },
     ];
     writeFileSync(jwks, JSON.stringify({ keys: [...keys, ...more] }));
     return load(`http_scope: jwt:sub\nhttp: { jwks: ${jwks} }`);
   };
   expect(() => start()).not.toThrow();
-  expect(() => start(short, { ...short, key_ops: ["verify"] })).toThrow("remove key 4 and 5");
+  expect(() => start(short, { ...short, kid: "old", key_ops: ["verify"] })).toThrow('remove key 5 and 6 ("old")');
 });
