@@ -40,7 +40,6 @@ export async function startSystem(folder: string, collector: string): Promise<[s
     const ready = await start(process.execPath, [ONCEWARD, "serve"], /onceward is ready/, {
       ONCEWARD_STORE: `a=${a},b=${b},c=${c}`,
       ONCEWARD_LEASE_NODES: `${a},${b},${c}`,
-      ONCEWARD_LAPSE_POLICY: "hold", // protects a stub that forgets the field
       OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: collector,
       OTEL_EXPORTER_OTLP_PROTOCOL: "http/json",
       OTEL_TRACES_SAMPLER: "parentbased_always_off", // the application decides what to trace

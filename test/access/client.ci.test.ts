@@ -8,7 +8,7 @@ import { BOUND, rejections } from "./wire.ts";
 
 let sidecar: SecuredSidecar;
 beforeAll(async () => {
-  sidecar = await startSecured({ env: { ONCEWARD_FAIL_OPEN: "true" } });
+  sidecar = await startSecured({ env: { ONCEWARD_FAIL_OPEN: "true", ONCEWARD_LAPSE_POLICY: "take_over" } });
 });
 afterAll(() => sidecar.stop());
 afterEach(() => vi.unstubAllEnvs());

@@ -1,3 +1,4 @@
+import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { freshFolder, killAll, startProcess } from "../support/sidecar.ts";
@@ -42,15 +43,18 @@ describe("--retry-window", () => {
   });
 });
 
-it("begin without --hold follows the namespace's lapse policy", async () => {
-  const env = { ONCEWARD_STORE: `embedded:${folder.path}/hold`, ONCEWARD_LAPSE_POLICY: "hold" };
-  const { listen } = (await startProcess(env)).ready;
+it.each([
+  [[], {}, "UNRESOLVED"],
+  [["--take-over"], {}, "STARTED"],
+  [[], { ONCEWARD_LAPSE_POLICY: "take_over" }, "STARTED"],
+  [["--hold"], { ONCEWARD_LAPSE_POLICY: "take_over" }, "UNRESOLVED"],
+])("begin with the options %j and the settings %j is %s after a lapse", async (options, settings, outcome) => {
+  const store = `embedded:${mkdtempSync(`${folder.path}/lapse-`)}`;
+  const env = { ONCEWARD_ADDRESS: (await startProcess({ ONCEWARD_STORE: store, ...settings })).ready.listen };
   const begin = async () => {
-    const { stdout } = await onceward(["begin", "k", "--lease", "100ms", "--json"], {
-      env: { ONCEWARD_ADDRESS: listen },
-    });
+    const { stdout } = await onceward(["begin", "k", "--lease", "100ms", "--json", ...options], { env });
     return JSON.parse(stdout).outcome;
   };
   expect(await begin()).toBe("STARTED");
-  await expect.poll(begin).toBe("UNRESOLVED");
+  await expect.poll(begin).toBe(outcome);
 });

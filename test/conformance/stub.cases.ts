@@ -14,6 +14,8 @@ const AS_CLIENT = { payload: Buffer.from('{"amount":100,"currency":"EUR"}') };
 export function stubCases(on: () => Harness): void {
   describe("a retry after a crash", () => {
     it.each([
+      [undefined, undefined, "UNRESOLVED"],
+      [undefined, "TAKE_OVER", "STARTED"],
       ["take_over", undefined, "STARTED"],
       ["take_over", "HOLD", "UNRESOLVED"],
       ["hold", undefined, "UNRESOLVED"],
@@ -22,7 +24,7 @@ export function stubCases(on: () => Harness): void {
       "with the namespace policy %s and the Begin's policy %s is %s",
       async (policy, lapsePolicy, outcome) => {
         const namespace = freshNamespace();
-        const deps = serviceOver(on().store, { namespaces: { [namespace]: { lapse_policy: policy } } });
+        const deps = serviceOver(on().store, { namespaces: { [namespace]: policy ? { lapse_policy: policy } : {} } });
         const request = { address: address({ namespace }), ...(lapsePolicy && { lapsePolicy }) };
         expect((await begin(deps, beginCall(request), caller())).outcome).toBe("STARTED");
         await on().advance(LEASE);

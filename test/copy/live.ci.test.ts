@@ -6,7 +6,7 @@ import { copy, countReplays, POLL, readySidecar, redis, rejection, runEffects, s
 import { startLoad } from "./load.ts";
 import { openShop } from "./shop.ts";
 
-const FAIL_OPEN = { ONCEWARD_FAIL_OPEN: "true" };
+const FAIL_OPEN = { ONCEWARD_FAIL_OPEN: "true", ONCEWARD_LAPSE_POLICY: "take_over" };
 
 describe("onceward copy from a Redis in use", { timeout: 180_000 }, () => {
   it("moves to a cluster under load: nothing runs twice, fails open or is served by both", async () => {

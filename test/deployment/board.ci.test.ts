@@ -66,7 +66,7 @@ describe("the notes", () => {
     await pass(1000);
     expect(await rows()).toHaveLength(100 + 2);
     one.checks.usage.noteBegin("n0", false);
-    expect(one.checks.findings()).toMatchObject([{ code: "NO_LAPSE_POLICY" }]);
+    expect(one.checks.usage.omitsLapsePolicy("n0")).toBe(true);
   });
 
   it("are taken over before those of three killed authors expire", async () => {

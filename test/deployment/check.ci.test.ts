@@ -32,7 +32,7 @@ describe("the check fails, with the cause and the fix, if two sidecars differ in
     ],
     [
       "lapse policy",
-      () => [{}, { ONCEWARD_LAPSE_POLICY: "hold" }],
+      () => [{ ONCEWARD_LAPSE_POLICY: "take_over" }, {}],
       /SETTINGS_DIFFER.* lapse_policy is take_over here, but hold on .*safer value/,
     ],
     [
@@ -129,27 +129,22 @@ describe.each(["plain", "encrypted"])("on a %s store", (kind) => {
   });
 });
 
-it("finds a misspelt variable, a store on tmpfs and a Begin without a lapse policy, and can accept them", async () => {
+it("finds a misspelt variable and a store on tmpfs, and can accept them", async () => {
   const directory = mkdtempSync("/dev/shm/onceward-");
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const {
-    client,
     check,
     ready,
     stdout: log,
   } = await start(`embedded:${directory}`, { ONCEWARD_STOER: "redis://:secret@host" });
-  await client.call("IdempotencyService/Begin", { address: { key: "k" } });
   const { code, stdout } = await onceward(["info", "--address", ready.listen]);
   expect(code).toBe(0);
   expect(log()).toContain("VOLATILE_STORE");
   expect(stdout).toMatch(/UNKNOWN_SETTING: ONCEWARD_STOER is not a setting: did you mean ONCEWARD_STORE\?/);
   expect(stdout).toMatch(/VOLATILE_STORE: the store is on tmpfs.*copy the store to a volume/);
-  expect(stdout).toMatch(
-    /NO_LAPSE_POLICY: .*namespace default.*ONCEWARD_LAPSE_POLICY to hold, which disables fail_open/,
-  );
-  expect(stdout).toMatch(/^default lapse policy +take_over$/m);
+  expect(stdout).toMatch(/^default lapse policy +hold$/m);
   expect(stdout).not.toContain("secret");
-  const allow = ["--allow", "unknown_setting, NO_LAPSE_POLICY", "--allow"];
+  const allow = ["--allow", "unknown_setting, NO_AOF", "--allow"];
   const failure = (text: string, code = 1) => ({ code, stderr: expect.stringContaining(text) });
   expect(await check(...allow, "VOLATIL_STORE")).toMatchObject(failure("--allow VOLATILE_STORE (not VOLATIL_STORE)"));
   expect(await check(...allow, "VOLATILE_STORE")).toMatchObject({ code: 0, stderr: "" });

@@ -52,7 +52,7 @@ describe("two sidecars in one namespace", () => {
   });
 
   it("are certain of different lapse policies only after a Begin has relied on take_over", async () => {
-    const [holds, repeats] = [await serving({ ONCEWARD_LAPSE_POLICY: "hold" }), await serving()];
+    const [holds, repeats] = [await serving(), await serving({ ONCEWARD_LAPSE_POLICY: "take_over" })];
     expect(await holds.findings()).toMatchObject([{ isCertain: false }]);
     repeats.checks.usage.noteBegin("default", false);
     await pass(1000);
@@ -83,7 +83,7 @@ describe("two sidecars in one namespace", () => {
 });
 
 it("lets two services have their own namespaces, policies and guards, beside an idle console", async () => {
-  const own = { ...SHORT, ONCEWARD_DURABILITY: "replicas:1", ONCEWARD_LAPSE_POLICY: "hold" };
+  const own = { ...SHORT, ONCEWARD_DURABILITY: "replicas:1", ONCEWARD_LAPSE_POLICY: "take_over" };
   const all = [
     await serving({ ...WEB, ...GUARD, ONCEWARD_HTTP_NAMESPACE: "shop", ...own }, "shop"),
     await serving({ ...WORKER, ...GUARD, ONCEWARD_HTTP_NAMESPACE: "mail" }, "mail"),
@@ -275,15 +275,6 @@ it("lists the sidecars in the order of their names, which are pods or else addre
   const { checks } = await serving(pod("b", "~"));
   const names = (await checks.sidecars(ANYONE)).map(({ name }) => name);
   expect(names).toEqual([`${hostname()} 127.0.0.1:1`, `${hostname()} 127.0.0.1:2`, "~/a", "~/b", "~/c", "~/d"]);
-});
-
-it("reports a missing lapse policy for an hour, in at most 100 namespaces that have chosen none", async () => {
-  const { checks } = await joinFleet(indexes, settingsFile({ namespaces: { n0: { lapse_policy: "take_over" } } }));
-  for (let n = 0; n < 200; n++) checks.usage.noteBegin(`n${n}`, false);
-  vi.setSystemTime(Date.now() + 60 * MINUTE - 1);
-  expect(checks.findings().map(({ code }) => code)).toEqual(Array(99).fill("NO_LAPSE_POLICY"));
-  vi.setSystemTime(Date.now() + 1);
-  expect(checks.findings()).toEqual([]);
 });
 
 it("rejects a deployment name that is a URL, and accepts a variable that holds a target's secret", () => {

@@ -47,14 +47,14 @@ describe("an edit that needs a restart", () => {
     ["{}", "retention: 2d", "retention is 2d in the settings file, but still 1d here"],
     ["{}", "retention: 9d", "; tombstone_retention is 9d"],
     ["{}", "unfinished_retention: 60d", "unfinished_retention is 60d"],
-    ["{}", "lapse_policy: hold", "lapse_policy is hold"],
+    ["lapse_policy: take_over", "{}", "lapse_policy is hold"],
     ["fail_open: true", "{}", "fail_open is false"],
     ["{}", "strict: true", "strict is true"],
     ["{}", "durability: replicas:1", "durability is replicas:1 in the settings file, but still none"],
     ["durability: replicas:1", "durability: synced:1", "durability is synced:1"],
     ["{}", "namespaces: { shop: { tombstone_retention: 30d } }", "in namespace shop, tombstone_retention is 30d"],
     ["namespaces: { shop: { tombstone_retention: 2d } }", "{}", "in namespace shop, tombstone_retention is 7d"],
-    ["namespaces: { shop: {} }", "{ namespaces: { shop: {} }, lapse_policy: hold }", "lapse_policy is hold"],
+    ["{ namespaces: { shop: {} }, lapse_policy: take_over }", "namespaces: { shop: {} }", "lapse_policy is hold"],
   ])("from %s to %s is reported once, until it is undone", async (first, second, text) => {
     const { edit, logger } = await startWith(first);
     expect(edit(second)).toMatchObject([{ code: "PROTECTION_PENDING", message: expect.stringContaining(text) }]);
@@ -66,7 +66,7 @@ describe("an edit that needs a restart", () => {
     ["{}", "tombstone_retention: 2d"],
     ["{}", "log_level: debug"],
     ["{}", "fail_open: true"],
-    ["lapse_policy: hold", "{}"],
+    ["{}", "lapse_policy: take_over"],
     ["strict: true", "{}"],
     ["durability: synced:2", "durability: replicas:1"],
     ["durability: synced:2", "durability: synced:1"],

@@ -26,7 +26,7 @@ let lacks: Served["client"];
 let lost: Served["client"];
 
 async function serve(store: IdempotencyStore) {
-  const one = await serveStore(store, { env: { ONCEWARD_FAIL_OPEN: "true" } });
+  const one = await serveStore(store, { env: { ONCEWARD_FAIL_OPEN: "true", ONCEWARD_LAPSE_POLICY: "take_over" } });
   served.push(one);
   return one.client;
 }

@@ -70,7 +70,7 @@ it("an idle console sidecar without the service's lease nodes and policies raise
     ...SHOP,
     ONCEWARD_LEASE_NODES: node.url(),
     ONCEWARD_RETENTION: "2d",
-    ONCEWARD_LAPSE_POLICY: "hold",
+    ONCEWARD_LAPSE_POLICY: "take_over",
   };
   const sidecars = await start(service, { ...pod("console-0"), ONCEWARD_WEB_LISTEN: "127.0.0.1:0" });
   const { client } = sidecars[0]!;

@@ -83,7 +83,7 @@ describe.each<[string, () => Promise<Harness>]>([
 
   it("resume_only never fails open", async () => {
     const { store, broken } = breakable(harness.store);
-    const { begin } = await operatorOver(store, { env: { ONCEWARD_FAIL_OPEN: "true" } });
+    const { begin } = await operatorOver(store, { env: { ONCEWARD_FAIL_OPEN: "true", ONCEWARD_LAPSE_POLICY: "take_over" } });
     broken.fault = unavailable();
     expect((await begin(K)).attempt?.unguarded).toBe(true);
     await expect(begin(K, LOOKUP)).rejects.toMatchObject({ reason: "STORE_UNAVAILABLE" });

@@ -166,7 +166,7 @@ function decideBegin(stored: Stored | undefined, options: BeginOptions): BeginOu
   stored.planned = undefined; // the next Complete may come from `ask`, and must not crash
   if (state === "deadLettered" || (options.maxAttempts && stored.attempts >= options.maxAttempts))
     return deadLetter(stored);
-  if (state === "inProgress" && (stored.holds || options.lapsePolicy === "hold")) {
+  if (state === "inProgress" && (stored.holds || options.lapsePolicy !== "takeOver")) {
     return { kind: "unresolved", record, token: attempt.token, ...(isOwn && { ownAttempt: true }) };
   }
   const isLate = options.retryWindowMs && stored.attempts > 0 && now() - stored.createdAt > options.retryWindowMs;
@@ -209,7 +209,7 @@ function start(records: Records, address: Address, options: BeginOptions): Begin
     startedAt: now(),
     fingerprint: before === undefined || neverExecuted(before) ? fingerprint : before.fingerprint,
     owner: options.owner ?? "",
-    holds: options.lapsePolicy === "hold",
+    holds: options.lapsePolicy !== "takeOver",
     state: "inProgress",
     attempt,
     attempts: attempt.number,

@@ -1,4 +1,4 @@
-import { Command } from "commander";
+import { Command, Option } from "commander";
 import type { Messages, RpcRequest } from "../../../clients/typescript/src/index.ts";
 import { systemClock } from "../../base/clock.ts";
 import { uniqueId } from "../../base/random.ts";
@@ -14,6 +14,7 @@ import { withClient } from "../sidecar.ts";
 interface Options extends ConnectionOptions, BeginOptions {
   readonly attemptId?: string;
   readonly hold?: true;
+  readonly takeOver?: true;
 }
 
 /** Outcomes that a place in a stream decides. */
@@ -23,11 +24,12 @@ export function beginCommand(): Command {
   const command = withBegin(withAddress(new Command("begin")))
     .description("Starts an attempt if the effect may run now. You own the attempt until its lease expires.")
     .option("--attempt-id <id>", "attempt id; reuse it to resume the same attempt (default: a new id)")
-    .option("--hold", "if the lease lapses, leave it to an operator (default: the namespace's lapse_policy)");
+    .option("--hold", "if the lease lapses, leave it to an operator (default: the namespace's lapse_policy, hold)")
+    .addOption(new Option("--take-over", "if the lease lapses, let the next call start again").conflicts("hold"));
   withConnection(command).addHelpText("after", exitHelp(BEGIN_OUTCOME_TEXTS));
   return withExample(
     command,
-    "onceward begin payment-17 --operation charge --lease 1m --hold",
+    "onceward begin payment-17 --operation charge --lease 1m",
     "onceward begin evt_8f --operation ship --stream ship/order-17 --sequence 42",
   ).action(withExitCode(begin));
 }
@@ -38,6 +40,7 @@ async function begin(key: string, options: Options) {
     ...(await beginRequest(key, options)),
     attemptId,
     ...(options.hold && { lapsePolicy: "HOLD" }),
+    ...(options.takeOver && { lapsePolicy: "TAKE_OVER" }),
   };
   const response = await withClient(
     options,

@@ -37,14 +37,14 @@ async function downService(fault: OncewardError = unavailable()) {
   const logged: unknown[] = [];
   const note = (given: unknown) => void logged.push(given);
   const logger = { debug: note, info: note, warn: note, error: note };
-  const deps = serviceOver(faulty.store, { namespaces: { [OPEN]: { fail_open: true } }, logger });
+  const deps = serviceOver(faulty.store, { namespaces: { [OPEN]: { fail_open: true, lapse_policy: "take_over" } }, logger });
   return { deps, store, broken: faulty.broken, logged };
 }
 
 describe("a Begin in a namespace that fails open", () => {
-  it("runs unguarded under the lapse policy hold only if it sets TAKE_OVER", async () => {
+  it("runs unguarded under the default lapse policy only if it sets TAKE_OVER", async () => {
     const { deps: down } = await downService();
-    const deps = serviceOver(down.store, { namespaces: { [OPEN]: { fail_open: true, lapse_policy: "hold" } } });
+    const deps = serviceOver(down.store, { namespaces: { [OPEN]: { fail_open: true } } });
     const at = address({ namespace: OPEN });
     await expect(begin(deps, beginCall({ address: at }), caller())).rejects.toMatchObject({
       code: "STORE_UNAVAILABLE",

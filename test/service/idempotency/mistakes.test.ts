@@ -51,30 +51,3 @@ it.each([
   expect(warn).toHaveBeenCalledTimes(count);
   expect(JSON.stringify(warn.mock.calls)).not.toContain("user-7");
 });
-
-it.each([
-  ["warns once of takeovers that nothing chose", {}, {}, 1],
-  ["does not warn of a takeover that the Begin chose", { lapsePolicy: "TAKE_OVER" }, {}, 0],
-  ["does not warn of a takeover that a variable chose", {}, { env: { ONCEWARD_LAPSE_POLICY: "take_over" } }, 0],
-  [
-    "does not warn of a takeover that the namespace chose",
-    {},
-    { namespaces: { shop: { lapse_policy: "take_over" } } },
-    0,
-  ],
-  ["warns if only another namespace chose", {}, { namespaces: { other: { lapse_policy: "take_over" } } }, 1],
-] as const)("%s", async (_, fields, settings, count) => {
-  const harness = await openReference();
-  const deps = serviceOver(harness.store, settings);
-  const warn = vi.spyOn(deps.logger, "warn");
-  onTestFinished(() => warn.mockRestore());
-  const request = beginCall({ address: address({ namespace: "shop" }), leaseMs: LEASE, ...fields });
-  await begin(deps, request, caller());
-  expect(warn).not.toHaveBeenCalled();
-  for (const _ of [1, 2]) {
-    await harness.advance(LEASE);
-    expect((await begin(deps, request, caller())).attempt?.takeover).toBe(true);
-  }
-  const expected = [{ namespace: "shop", operation: request.address?.operation }, expect.stringContaining("Send HOLD")];
-  expect(warn.mock.calls).toEqual(Array(count).fill(expected));
-});

@@ -188,7 +188,7 @@ describe("a Redis store of format 1", () => {
 
   it("is raised again if a failover behind a proxy loses the raise, and nothing fails open", async () => {
     const server = await redis();
-    const sidecar = await readySidecar(server.url(), { ONCEWARD_FAIL_OPEN: "true" });
+    const sidecar = await readySidecar(server.url(), { ONCEWARD_FAIL_OPEN: "true", ONCEWARD_LAPSE_POLICY: "take_over" });
     await runEffects(sidecar, EFFECTS);
     await lowerShard(server.client());
     expect([await countReplays(sidecar, EFFECTS), await formatOfShard(server.client())]).toEqual([EFFECTS, 2]);
@@ -204,7 +204,7 @@ describe("a Redis store of format 1", () => {
     };
     await server.client().del(new ShardKeys().sidecars);
     await writeAt(Date.now());
-    const sidecar = await sidecarOn(server.url(), { ONCEWARD_FAIL_OPEN: "true" });
+    const sidecar = await sidecarOn(server.url(), { ONCEWARD_FAIL_OPEN: "true", ONCEWARD_LAPSE_POLICY: "take_over" });
     await expect.poll(sidecar.readiness, POLL).toMatch(/^503 .*an early build of 0.1.0 still writes to it: stop/s);
     expect([await whyNoBegin(sidecar), await formatOfShard(server.client())]).toEqual(["STORE_UNAVAILABLE", 1]);
     await writeAt(Date.now() - 11 * MINUTE);

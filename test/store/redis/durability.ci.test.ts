@@ -86,7 +86,7 @@ describe.for(VERSIONS)("replicas:1 on %s", (version) => {
     await serving(store);
     const [running, written, unsent] = [effectOn(store), effectOn(store), effectOn(store)];
     const { token } = (await running.start()).record;
-    const deps = serviceOver(store, { namespaces: { default: { fail_open: true } } });
+    const deps = serviceOver(store, { namespaces: { default: { fail_open: true, lapse_policy: "take_over" } } });
     replicas[0]?.hold();
 
     const failingOpen = () => begin(deps, beginCall({ address: effectOn(store).at }), caller());

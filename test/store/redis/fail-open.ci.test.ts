@@ -26,7 +26,7 @@ async function withFinishedEffect() {
   const at = address();
   const effect = subjectOf(live(store), at);
   await effect.finish((await effect.start({ fingerprints: [] })).record.token);
-  const deps = serviceOver(store, { namespaces: { [at.namespace]: { fail_open: true } } });
+  const deps = serviceOver(store, { namespaces: { [at.namespace]: { fail_open: true, lapse_policy: "take_over" } } });
   return { store, redis: lab.client(server), retry: () => begin(deps, beginCall({ address: at }), caller()) };
 }
 

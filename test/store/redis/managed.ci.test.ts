@@ -32,7 +32,7 @@ async function finishOne(store: IdempotencyStore) {
 
 function beginFailingOpen(store: IdempotencyStore) {
   const at = address();
-  const deps = serviceOver(store, { namespaces: { [at.namespace]: { fail_open: true } } });
+  const deps = serviceOver(store, { namespaces: { [at.namespace]: { fail_open: true, lapse_policy: "take_over" } } });
   return begin(deps, beginCall({ address: at }), caller());
 }
 

@@ -94,7 +94,7 @@ async function managedRedis(scheme: string) {
 
 /** Sends a Begin through the service, in a namespace that fails open. */
 function retryFailingOpen(store: IdempotencyStore, { at }: Subject) {
-  const deps = serviceOver(store, { namespaces: { [at.namespace]: { fail_open: true } } });
+  const deps = serviceOver(store, { namespaces: { [at.namespace]: { fail_open: true, lapse_policy: "take_over" } } });
   return begin(deps, beginCall({ address: at }), caller()).then(
     ({ outcome, attempt }) => (attempt?.unguarded ? "failed open" : outcome),
     (error) => error.code,
