@@ -54,7 +54,7 @@ describe.each([
     expect(await waiting).toMatchObject({ outcome: "REPLAY" });
     expect(await client.begin(effect, replay)).toMatchObject({ outcome: "REPLAY" });
     await client.get({ address: at }, get);
-    const crashing = { ...effect, address: address() };
+    const crashing = { ...effect, address: address(), lapsePolicy: "TAKE_OVER" } as const;
     const dying = await client.begin({ ...crashing, leaseMs: 100 }, lapsing);
     const second = await client.begin({ ...crashing, leaseMs: 60_000, waitMs: 20_000 }, takeover);
     expect(second.attempt).toMatchObject({ number: 2, takeover: true });

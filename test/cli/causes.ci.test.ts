@@ -55,7 +55,8 @@ it("skips a record with an earlier unknown outcome for --error, and acts on it b
     const address = { namespace: "mixed", key };
     const start = async () => ({
       address,
-      fencingToken: (await client.call("IdempotencyService/Begin", { address })).attempt?.fencingToken,
+      fencingToken: (await client.call("IdempotencyService/Begin", { address, lapsePolicy: "TAKE_OVER" })).attempt
+        ?.fencingToken,
     });
     if (key === "a-paid") await client.call("IdempotencyService/Renew", { ...(await start()), endLease: true });
     await client.call("IdempotencyService/Complete", { ...(await start()), kind: "RETRYABLE", error: "refused" });

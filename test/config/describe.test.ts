@@ -1,7 +1,8 @@
 import { describe, expect, it } from "vitest";
 import { configurationPage, settingsTable } from "../../scripts/configuration-page.ts";
-import { loadSettings, variableName } from "../../src/config/load.ts";
+import { loadSettings } from "../../src/config/load.ts";
 import { POLICIES, SETTINGS } from "../../src/config/settings.ts";
+import { variableName } from "../../src/config/variables.ts";
 
 /** The cells of each row of a Markdown table, without its head. */
 function rowsOf(table: string): string[][] {
@@ -28,8 +29,8 @@ describe("docs/reference/configuration.md", () => {
 
   it("tells defaults that are valid when they are written out", () => {
     const written = Object.entries(SETTINGS).map(([name, { default: fallback }]) => [variableName(name), fallback]);
-    // Writing the durability or the lapse policy out accepts its risk.
-    const expected = { ...loadSettings({}).settings, durability: { kind: "none", replicas: 0 }, hasLapsePolicy: true };
+    // Writing the durability out accepts its risk.
+    const expected = { ...loadSettings({}).settings, durability: { kind: "none", replicas: 0 } };
     expect(loadSettings(Object.fromEntries(written)).settings).toEqual(expected);
   });
 });

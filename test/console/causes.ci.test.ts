@@ -50,7 +50,8 @@ it("labels and skips a record with an earlier unknown outcome, and stores a resu
   const at = (key: string) => ({ address: { namespace: "payments", operation: "charge", key } });
   const start = async (key: string) => ({
     ...at(key),
-    fencingToken: (await lab.call("IdempotencyService/Begin", at(key))).attempt?.fencingToken,
+    fencingToken: (await lab.call("IdempotencyService/Begin", { ...at(key), lapsePolicy: "TAKE_OVER" })).attempt
+      ?.fencingToken,
   });
   for (const key of ["order-1", "order-3"])
     await lab.call("IdempotencyService/Renew", { ...(await start(key)), endLease: true });

@@ -83,7 +83,7 @@ function unfinished(on: () => Calls): void {
 
   it("a lapsed attempt is taken over, under a higher token, where it had got to", async () => {
     const { begin, succeed, tokenOf } = on();
-    const { attempt } = await begin("lapsed");
+    const { attempt } = await begin("lapsed", { lapsePolicy: "TAKE_OVER" });
     expect(attempt).toMatchObject({ takeover: true, maybeExecuted: true, number: 2, checkpoint: CHECKPOINT });
     expect(BigInt(attempt?.fencingToken ?? 0)).toBeGreaterThan(tokenOf("lapsed"));
     expect(await succeed("lapsed")).toMatchObject({ outcome: "FENCED" });
@@ -143,7 +143,10 @@ function inStreams(on: () => Calls): void {
     const { begin } = on();
     const first = { ordering: { ...strict(1).ordering, epoch: 3 } };
     expect(await begin("lapsed/another 1", first)).toMatchObject({ outcome: "CONFLICT" });
-    expect(await begin("lapsed/1")).toMatchObject({ outcome: "STARTED", attempt: { takeover: true } });
+    expect(await begin("lapsed/1", { lapsePolicy: "TAKE_OVER" })).toMatchObject({
+      outcome: "STARTED",
+      attempt: { takeover: true },
+    });
     expect(await begin("skipping/2")).toMatchObject({ outcome: "STARTED", attempt: { number: 2 } });
     expect(await begin("blocked/2", strict(2))).toMatchObject({ outcome: "GAP", expectedSequence: "1" });
   });

@@ -83,7 +83,9 @@ describe.each<[string, () => Promise<Harness>]>([
 
   it("resume_only never fails open", async () => {
     const { store, broken } = breakable(harness.store);
-    const { begin } = await operatorOver(store, { env: { ONCEWARD_FAIL_OPEN: "true", ONCEWARD_LAPSE_POLICY: "take_over" } });
+    const { begin } = await operatorOver(store, {
+      env: { ONCEWARD_FAIL_OPEN: "true", ONCEWARD_LAPSE_POLICY: "take_over" },
+    });
     broken.fault = unavailable();
     expect((await begin(K)).attempt?.unguarded).toBe(true);
     await expect(begin(K, LOOKUP)).rejects.toMatchObject({ reason: "STORE_UNAVAILABLE" });
@@ -118,7 +120,7 @@ describe.each<[string, () => Promise<Harness>]>([
     for (const key of ["paid", "paid-dead", "paid-thrown", "paid-crashed"]) await throwIn(key, new Error("timeout"));
     for (const key of ["paid", "paid-dead", "unpaid"]) await throwIn(key, new Retryable("connection refused"));
     for (const key of ["paid-thrown", "thrown"]) await throwIn(key, new S3ServiceException("card 4242"));
-    for (const key of ["paid-crashed", "crashed"]) await begin({ key });
+    for (const key of ["paid-crashed", "crashed"]) await begin({ key }, { lapsePolicy: "TAKE_OVER" });
     await begin({ key: "paid-dead" }, { maxAttempts: 1 });
     await harness.advance(MINUTE);
     const { groups } = await call("AdminService/GroupRecords", { namespace });

@@ -26,7 +26,7 @@ describe("a waiting Begin", () => {
 
   it("starts when the lease lapses, as the next attempt", async () => {
     const { subject, deps, token } = await still.running();
-    const call = begin(deps, beginCall({ address: subject.at, waitMs: WAIT }), caller());
+    const call = begin(deps, beginCall({ address: subject.at, waitMs: WAIT, lapsePolicy: "TAKE_OVER" }), caller());
     const seen = progress(call);
     await still.pass(WAITED_LEASE - 1);
     expect(seen.now).toBe("waiting");

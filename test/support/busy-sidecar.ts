@@ -81,11 +81,11 @@ async function effects(client: Client, namespace: string): Promise<void> {
   await begin({ address: again });
 
   const crashing = { ...at, key: secretKey() };
-  const zombie = await begin({ address: crashing, leaseMs: 100 });
+  const zombie = await begin({ address: crashing, leaseMs: 100, lapsePolicy: "TAKE_OVER" });
   const lapsing = { ...at, key: secretKey() };
   await begin({ address: lapsing, leaseMs: 100, lapsePolicy: "HOLD" });
   await pause(120);
-  await begin({ address: crashing });
+  await begin({ address: crashing, lapsePolicy: "TAKE_OVER" });
   await begin({ address: lapsing });
   await complete({ address: crashing, fencingToken: zombie.attempt?.fencingToken ?? 0, kind: "SUCCEEDED" });
 }

@@ -76,7 +76,7 @@ describe("a gRPC server", () => {
   });
 
   it("stores no status that an inner once caused by having to wait", async () => {
-    await lab.client.begin({ operation: "order", key: "busy" }, { leaseMs: 60_000 });
+    await lab.client.begin({ operation: "order", key: "busy" }, { leaseMs: 60_000, lapsePolicy: "takeOver" });
     const charges = await serveCharges(
       lab.client,
       (_call, done) => {

@@ -152,7 +152,7 @@ describe("the attempt of an effect", () => {
       key,
       async ({ checkpoint }) => {
         await lab.advance(30 * SECOND);
-        await started(lab.client, { operation: "charge", key });
+        await started(lab.client, { operation: "charge", key }, { lapsePolicy: "takeOver" });
         await checkpoint("too late");
       },
       { repeatable: true },

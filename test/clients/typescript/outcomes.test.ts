@@ -80,13 +80,13 @@ describe("begin", () => {
 describe("the holder of an attempt", () => {
   it("renews, saves where it is, and is told when it is over", async () => {
     const address = anAddress();
-    const { token } = await started(lab.client, address, { leaseMs: 1000 });
+    const { token } = await started(lab.client, address, { leaseMs: 1000, lapsePolicy: "takeOver" });
     expect(await lab.client.renew(address, { token, leaseMs: 5000 })).toEqual({ kind: "renewed", leaseMs: 5000 });
     const point = { token, name: "charged", data: "half", step: 2n };
     expect(await lab.client.checkpoint(address, point)).toMatchObject({ kind: "saved" });
     expect(await lab.client.checkpoint(address, { ...point, step: 1n })).toMatchObject({ kind: "stale" });
     await lab.advance(5 * SECOND);
-    const next = await started(lab.client, address);
+    const next = await started(lab.client, address, { lapsePolicy: "takeOver" });
     expect(next).toMatchObject({
       ...{ number: 2, takeover: true, maybeExecuted: true },
       checkpoint: { name: "charged", data: Buffer.from("half"), step: 2n },

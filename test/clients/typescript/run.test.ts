@@ -166,7 +166,7 @@ describe("an effect that", () => {
     const options = { leaseMs: 600, lapsePolicy: "takeOver" } as const;
     const run = lab.client.run(address, options, async ({ signal }) => {
       await lab.advance(SECOND);
-      await started(lab.client, address);
+      await started(lab.client, address, { lapsePolicy: "takeOver" });
       await new Promise((resolve) => signal.addEventListener("abort", resolve));
       expect(String(signal.reason)).toContain("fenced");
       return { body: "too late" };

@@ -99,12 +99,13 @@ describe("BeginBatch", () => {
   it("reports the attempt id of a started attempt that does not fit in the response, so it can resume", async () => {
     const addresses = [];
     for (let count = 0; count < 70; count++) {
-      const { at, token } = await wire.begun({ leaseMs: 100 });
+      const { at, token } = await wire.begun({ leaseMs: 100, lapsePolicy: "TAKE_OVER" });
       await wire.client.checkpoint({ address: at, fencingToken: token, name: "half", data: Buffer.alloc(64 * 1024) });
       addresses.push(at);
     }
     await wire.advance(1000);
-    const { items } = await wire.client.beginBatch({ items: addresses.map((address) => ({ address })) });
+    const retries = addresses.map((address) => ({ address, lapsePolicy: "TAKE_OVER" }) as const);
+    const { items } = await wire.client.beginBatch({ items: retries });
     const last = refusalIn(items[69]?.error ?? { code: 0, message: "", details: [] });
     expect(last.errorInfo?.reason).toBe("RESPONSE_TOO_LARGE");
     const attemptId = last.errorInfo?.metadata.attempt_id ?? "";

@@ -178,11 +178,11 @@ describe("Begin", () => {
   });
 
   it("takes over after a lapse, and returns the checkpoint of the lapsed attempt", async () => {
-    const { at, token } = await wire.begun();
+    const { at, token } = await wire.begun({ lapsePolicy: "TAKE_OVER" });
     const data = Buffer.from([1, 2, 3]);
     await wire.client.checkpoint({ address: at, fencingToken: token, name: "charged", data, step: "7" });
     await wire.advance(LEASE);
-    const answer = await wire.client.begin({ address: at });
+    const answer = await wire.client.begin({ address: at, lapsePolicy: "TAKE_OVER" });
     expect(answer).toMatchObject({
       outcome: "STARTED",
       attempt: {

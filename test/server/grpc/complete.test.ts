@@ -42,9 +42,9 @@ describe("Complete", () => {
   });
 
   it("returns FENCED with the current record to an attempt that was taken over", async () => {
-    const { at, token } = await wire.begun();
+    const { at, token } = await wire.begun({ lapsePolicy: "TAKE_OVER" });
     await wire.advance(LEASE);
-    const next = (await wire.client.begin({ address: at })).attempt?.fencingToken ?? "";
+    const next = (await wire.client.begin({ address: at, lapsePolicy: "TAKE_OVER" })).attempt?.fencingToken ?? "";
     const zombie = { address: at, fencingToken: token, kind: "SUCCEEDED", result: { body: Buffer.from("A") } } as const;
     const running = await wire.client.complete(zombie);
     expect(running).toMatchObject({ outcome: "FENCED", record: { state: "IN_PROGRESS", result: null } });

@@ -11,9 +11,9 @@ afterAll(() => wire.stop());
 
 /** Begins an attempt and lets a second attempt take it over. Returns both tokens. */
 async function takenOver() {
-  const { at, token } = await wire.begun();
+  const { at, token } = await wire.begun({ lapsePolicy: "TAKE_OVER" });
   await wire.advance(LEASE);
-  const { attempt } = await wire.client.begin({ address: at });
+  const { attempt } = await wire.client.begin({ address: at, lapsePolicy: "TAKE_OVER" });
   return { at, token, next: attempt?.fencingToken ?? "" };
 }
 

@@ -90,10 +90,10 @@ describe("a caller whose Begin does not start an attempt", () => {
 describe("a caller that takes over after a lapse", () => {
   it("gets the checkpoint in the response's `attempt` field, and not again in its `record` field", async () => {
     const { client } = wire;
-    const { at, token } = await wire.begun();
+    const { at, token } = await wire.begun({ lapsePolicy: "TAKE_OVER" });
     await client.checkpoint({ address: at, fencingToken: token, name: "half", data: DATA, step: 3 });
     await wire.advance(LEASE);
-    const answer = await client.begin({ address: at });
+    const answer = await client.begin({ address: at, lapsePolicy: "TAKE_OVER" });
     expect(answer.attempt?.checkpoint).toMatchObject({ name: "half", data: DATA, step: "3" });
     expect(answer.record?.checkpoint ?? null).toBeNull();
   });

@@ -37,7 +37,10 @@ async function downService(fault: OncewardError = unavailable()) {
   const logged: unknown[] = [];
   const note = (given: unknown) => void logged.push(given);
   const logger = { debug: note, info: note, warn: note, error: note };
-  const deps = serviceOver(faulty.store, { namespaces: { [OPEN]: { fail_open: true, lapse_policy: "take_over" } }, logger });
+  const deps = serviceOver(faulty.store, {
+    namespaces: { [OPEN]: { fail_open: true, lapse_policy: "take_over" } },
+    logger,
+  });
   return { deps, store, broken: faulty.broken, logged };
 }
 

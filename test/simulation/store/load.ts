@@ -154,7 +154,10 @@ export class Load {
   }
 
   async #begin(lane: number, sidecar: number, request: { address: { key: string }; attemptId: string }) {
-    const begun = await this.#call(lane, sidecar, (client) => client.call("IdempotencyService/Begin", request, ONCE));
+    const repeatable = { ...request, lapsePolicy: "TAKE_OVER" } as const;
+    const begun = await this.#call(lane, sidecar, (client) =>
+      client.call("IdempotencyService/Begin", repeatable, ONCE),
+    );
     const { outcome, attempt } = begun.response;
     if (outcome === "STARTED") this.ledger.started(request.address.key, BigInt(attempt?.fencingToken ?? 0));
     return begun;

@@ -165,7 +165,8 @@ export class Race {
     const { ledger, call } = this.#options;
     const ordering = effect.order && { ordering: { sequence: effect.order.sequence, mode: "STRICT_NEXT" as const } };
     const request = { address: addressOf(effect), leaseMs, attemptId: `racer-${this.#attempts++}`, ...ordering };
-    const begun = await call(sidecar, (client) => client.call("IdempotencyService/Begin", request, ONCE));
+    const repeatable = { ...request, lapsePolicy: "TAKE_OVER" } as const;
+    const begun = await call(sidecar, (client) => client.call("IdempotencyService/Begin", repeatable, ONCE));
     const { outcome, attempt } = begun.response;
     if (outcome === "STARTED") ledger.started(effect.key, BigInt(attempt?.fencingToken ?? 0));
     return begun;
