@@ -1,6 +1,6 @@
 /** What blocks a stream. */
 import type { VNode } from "preact";
-import { reservedWarning } from "../../src/reconcile/advice.ts";
+import { CRASHED_WRITER, reservedWarning } from "../../src/reconcile/advice.ts";
 import { moveAction } from "../actions/stream.tsx";
 import { call, type Messages, readPage } from "../lib/api.ts";
 import { formatDuration } from "../lib/format.ts";
@@ -39,8 +39,8 @@ function Cause({
   readonly of: Blocked;
 }): VNode {
   const { namespace } = useSession();
-  const reserved = reservedWarning(position);
-  return cause === "GAP" ? (
+  const reserved = cause === "RESERVED" ? CRASHED_WRITER : reservedWarning(position);
+  return cause !== "FAILED" ? (
     <>
       <Badge tone="warn" icon="pause">{`Waits for ${nextSequence}`}</Badge>
       {reserved === undefined ? (
@@ -128,7 +128,8 @@ export function StreamsPage({ params: { stream, after = "" } }: { readonly param
   ];
   const empty = (
     <Empty title="No stream is blocked">
-      A stream is listed when an event is missing or has failed. To see any other stream, look it up by name.
+      A stream is listed when an event is missing, has failed or is unresolved. To see any other stream, look it up by
+      name.
     </Empty>
   );
   return (

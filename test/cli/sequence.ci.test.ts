@@ -70,6 +70,19 @@ describe("a stream managed with the CLI", { timeout: COMMANDS_MS_MAX }, () => {
     expect(await beside.onceward(...reset, "--to", highest)).toMatchObject({ code: 2 });
   });
 
+  it("tells a writer that it waits for a crashed one, and how to find that one", async () => {
+    const at = ["--namespace", "devices", "--stream", "device-7", "--mode", "exact", "--sequence", "0"];
+    await beside.onceward("begin", "crashed", ...at, "--lease", "100ms");
+    const advice = expect.stringMatching(/IN_PROGRESS: .*whose outcome is unknown, see onceward list --state unknown/);
+    await expect.poll(() => beside.onceward("begin", "second", ...at)).toMatchObject({ code: 1, stdout: advice });
+    expect(await beside.onceward("run", "second", ...at, "--", "true")).toMatchObject({ code: 1, stderr: advice });
+    expect(await beside.onceward("sequence", "list", "-n", "devices")).toMatchObject({
+      stdout: expect.stringMatching(/device-7 +RESERVED .* second/),
+      stderr: expect.stringContaining("Find its key with onceward list --state unknown"),
+    });
+    expect((await beside.onceward("list", "-n", "devices", "--state", "unknown")).stdout).toContain("crashed");
+  });
+
   it("rejects a sequence number that is out of range", async () => {
     const wrong = await beside.onceward("sequence", "reset", "s", "--to", "-1", "--reason", "r");
     expect(wrong).toMatchObject({ code: 2, stdout: "" });

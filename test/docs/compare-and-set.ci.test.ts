@@ -39,6 +39,7 @@ describe.each([
   let harness: Harness;
   let served: Served;
   let onceward: Onceward;
+  let namespace: string;
   beforeAll(async () => {
     harness = await open();
     served = await serveStore(harness.store);
@@ -51,7 +52,8 @@ describe.each([
     await pool.query(
       `TRUNCATE stock, devices; INSERT INTO stock VALUES ('lamp', 10, 7); INSERT INTO devices VALUES ('', 0)`,
     );
-    onceward = openOnceward({ address: served.address, namespace: freshNamespace(), timeoutMs: MINUTE });
+    namespace = freshNamespace();
+    onceward = openOnceward({ address: served.address, namespace, timeoutMs: MINUTE });
     return () => onceward.close();
   });
 
@@ -142,14 +144,16 @@ describe.each([
       expect(await row()).toEqual({ settings: "two", version: 2 });
     });
 
-    it("fails one writer instead of overwriting a crashed writer's change, and then continues", async () => {
+    it("keeps the other writers waiting until a crashed writer is resolved", async () => {
       await expect(configure("a", "lost")).rejects.toThrow("timeout");
       await harness.advance(MINUTE);
       await expect(configure("a", "lost")).rejects.toMatchObject({ outcome: "unresolved" });
-      await expect(configure("b", "two")).rejects.toThrow(Fatal);
+      await expect(configure("b", "two")).rejects.toMatchObject({ outcome: "inProgress" });
       expect(await row()).toEqual({ settings: "lost", version: 1 });
-      await configure("c", "three");
-      expect(await row()).toEqual({ settings: "three", version: 2 });
+      const address = { namespace, operation: "configure", stream: "configure/device-7", key: "a" };
+      await onceward.call("AdminService/Resolve", { address, resolution: "SUCCEEDED", reason: "the device has it" });
+      await configure("b", "two");
+      expect(await row()).toEqual({ settings: "two", version: 2 });
     });
   });
 

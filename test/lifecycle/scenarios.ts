@@ -45,7 +45,7 @@ const MONOTONIC_LIMITS = [
   "an overtaken event stays unfinished",
   "an event started after a newer one happened",
 ];
-const EXACT_LIMITS = ["a replay raised the version", "two writers started from one version"];
+const EXACT_LIMITS = ["a replay raised the version", "a reservation outlasts its record"];
 
 export const TWICE = "the effect happened twice";
 export const NOT_COMMITTED = "a stored success did not advance its stream";

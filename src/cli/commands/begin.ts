@@ -2,7 +2,7 @@ import { Command, Option } from "commander";
 import type { Messages, RpcRequest } from "../../../clients/typescript/src/index.ts";
 import { systemClock } from "../../base/clock.ts";
 import { uniqueId } from "../../base/random.ts";
-import { BEGIN_OUTCOME_TEXTS, type BeginOptions, beginRequest, withBegin } from "../begin-options.ts";
+import { BEGIN_OUTCOME_TEXTS, type BeginOptions, beginRequest, whyStreamWaits, withBegin } from "../begin-options.ts";
 import { withExitCode } from "../exit.ts";
 import { formatDuration } from "../format.ts";
 import { addressOf, type ConnectionOptions, withAddress, withConnection, withExample } from "../options.ts";
@@ -24,7 +24,7 @@ export function beginCommand(): Command {
   const command = withBegin(withAddress(new Command("begin")))
     .description("Starts an attempt if the effect may run now. You own the attempt until its lease expires.")
     .option("--attempt-id <id>", "attempt id; reuse it to resume the same attempt (default: a new id)")
-    .option("--hold", "if the lease lapses, leave it to an operator (default: the namespace's lapse_policy, hold)")
+    .option("--hold", "if the lease lapses, leave it to an operator (the default, unless the namespace has take_over)")
     .addOption(new Option("--take-over", "if the lease lapses, let the next call start again").conflicts("hold"));
   withConnection(command).addHelpText("after", exitHelp(BEGIN_OUTCOME_TEXTS));
   return withExample(
@@ -48,7 +48,8 @@ async function begin(key: string, options: Options) {
     // Repeated with another id, a call that did start would only find itself in the way.
     { waitMs: options.wait, repeatWith: options.attemptId === undefined ? `--attempt-id ${attemptId}` : undefined },
   );
-  const text = explainOutcome(BEGIN_OUTCOME_TEXTS, response.outcome);
+  const usual = explainOutcome(BEGIN_OUTCOME_TEXTS, response.outcome);
+  const text = { ...usual, meaning: whyStreamWaits(response) ?? usual.meaning };
   printAnswer(
     response,
     options,

@@ -5,7 +5,8 @@ import type { StreamStatus } from "../stream-status.ts";
 /** A stream that was seen waiting. Its 64-bit numbers are decimal strings. */
 export interface Blockage {
   readonly stream: string;
-  readonly cause: "gap" | "failed";
+  /** `reserved`: another record's attempt has lapsed, and still has the reservation. */
+  readonly cause: "gap" | "failed" | "reserved";
   readonly at: EpochMs;
   readonly epoch: string;
   /** The sequence that the stream waits for. */
@@ -16,7 +17,7 @@ export interface Blockage {
   readonly key: string;
 }
 
-/** Returns the row, and the prefix of the rows that make it redundant. A failure says more than a gap. */
+/** Returns the row, and the prefix of the rows that make it redundant. Any other cause says more than a gap. */
 export function blockedRow(streamId: string, blockage: Blockage): { readonly row: string; readonly same: string } {
   const position = `${streamId}${blockage.epoch}:${blockage.next}:`;
   const withCause = position + blockage.cause;
@@ -33,7 +34,8 @@ export function parseBlockedRow(row: string): Blockage | undefined {
   }
 }
 
-/** True if the stream is no longer where it was blocked. An unknown stream is still waiting for its first sequence. */
-export function hasMoved({ epoch, next }: Blockage, status: StreamStatus | undefined): boolean {
+/** True if the stream is no longer blocked in this way. An unknown stream is still waiting for its first sequence. */
+export function hasEnded({ cause, epoch, next }: Blockage, status: StreamStatus | undefined): boolean {
+  if (cause === "reserved" && status?.reservation?.revoked !== false) return true;
   return status !== undefined && (String(status.epoch) !== epoch || String(status.last + 1n) !== next);
 }

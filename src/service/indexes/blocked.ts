@@ -1,5 +1,5 @@
 import { OncewardError } from "../../base/errors.ts";
-import { type Blockage, hasMoved, parseBlockedRow } from "../../domain/operator/blocked.ts";
+import { type Blockage, hasEnded, parseBlockedRow } from "../../domain/operator/blocked.ts";
 import type { StreamStatus } from "../../domain/stream-status.ts";
 import { readMerged } from "../../store/indexes/merge.ts";
 import type { IdempotencyStore } from "../../store/port.ts";
@@ -20,7 +20,7 @@ interface BlockedQuery {
 }
 
 /**
- * Reads a page of the index of blocked streams. If a stream's position has changed since its row was written, the row
+ * Reads a page of the index of blocked streams. If a stream has moved or was freed since its row was written, the row
  * is out of date, and is removed.
  */
 export async function readBlocked(
@@ -33,7 +33,7 @@ export async function readBlocked(
     rows.map(async ({ part, row }) => {
       const blockage = parseBlockedRow(row);
       const status = blockage && (await sequences.read({ namespace, stream: blockage.stream }).catch(unlessDamaged));
-      return { part, row, blocked: blockage && !hasMoved(blockage, status) ? { blockage, status } : undefined };
+      return { part, row, blocked: blockage && !hasEnded(blockage, status) ? { blockage, status } : undefined };
     }),
   );
   const moved = checked.filter(({ blocked }) => blocked === undefined);

@@ -7,7 +7,7 @@ import type { DurationMs } from "../../base/units.ts";
 import { runAfter, runEvery, within } from "../../base/wait.ts";
 import { type RecordAddress, streamLocationOf } from "../../domain/address.ts";
 import { auditTime, readRowsOf, runRowsOf, WHOLE_STORE } from "../../domain/operator/audit.ts";
-import { type Blockage, blockedRow, hasMoved } from "../../domain/operator/blocked.ts";
+import { type Blockage, blockedRow, hasEnded } from "../../domain/operator/blocked.ts";
 import { FIRST_SLOT, type IndexName, NAMESPACE_INDEX, shareOf } from "../../store/indexes/port.ts";
 import type { IdempotencyStore } from "../../store/port.ts";
 import type { Logger } from "../../telemetry/logger.ts";
@@ -208,7 +208,7 @@ export class Indexer {
     const { store, clock } = this.#deps;
     const { indexes } = store;
     const at = { namespace, stream: blockage.stream };
-    if (hasMoved(blockage, await store.sequences.read(at))) return;
+    if (hasEnded(blockage, await store.sequences.read(at))) return;
     const { id, slot } = streamLocationOf(at);
     const row = { ...blockedRow(id, blockage), replaces: id, rowsMax: shareOf(BLOCKED_MAX, indexes.parts) };
     const add = () => indexes.add(`blocked:${namespace}`, indexes.partOf(slot), row);

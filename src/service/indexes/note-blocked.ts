@@ -1,6 +1,7 @@
 /** Finds the outcomes that show a blocked stream, and reports them to the indexer. */
 import type { RecordAddress } from "../../domain/address.ts";
 import type { BeginCommand, BeginOutcome } from "../../domain/begin.ts";
+import type { Blockage } from "../../domain/operator/blocked.ts";
 import type { StoredRecord } from "../../domain/record.ts";
 import type { Ordering } from "../../domain/stream.ts";
 import type { ServiceDeps } from "../context.ts";
@@ -13,7 +14,7 @@ interface Gap {
   readonly sequence: bigint;
 }
 
-export function noteGap(deps: Deps, at: RecordAddress, gap: Gap, cause: "gap" | "failed" = "gap"): void {
+export function noteGap(deps: Deps, at: RecordAddress, gap: Gap, cause: Blockage["cause"] = "gap"): void {
   const { namespace, stream, operation, key } = at;
   const numbers = { epoch: String(gap.epoch), next: String(gap.next), sequence: String(gap.sequence) };
   deps.indexer.noteBlocked(namespace, { stream, cause, ...numbers, operation, key });
@@ -25,7 +26,19 @@ export function noteBlockingBegin(deps: Deps, at: RecordAddress, command: BeginC
     noteGap(deps, at, { epoch, next, sequence: command.ordering.sequence });
   } else if (outcome.kind === "unresolved" && outcome.record.state === "dead_lettered") {
     noteFailure(deps, at, outcome.record.ordering);
+  } else if (command.ordering !== undefined) {
+    noteLapsedReservation(deps, at, command.ordering, outcome);
   }
+}
+
+/** Reports a writer that waits for a crashed one. In the other modes, a newer event overtakes the crashed one. */
+function noteLapsedReservation(deps: Deps, at: RecordAddress, ordering: Ordering, outcome: BeginOutcome): void {
+  const { mode, sequence } = ordering;
+  const isReserved =
+    (mode === "exact" && outcome.kind === "stream_busy") || (mode === "strict_next" && outcome.kind === "conflict");
+  if (!isReserved || outcome.leaseLeftMs > 0) return;
+  const next = mode === "exact" ? sequence + 1n : sequence;
+  noteGap(deps, at, { epoch: outcome.streamEpoch, next, sequence }, "reserved");
 }
 
 /** Receives the outcome of a call that tried to mark a record as failed. */

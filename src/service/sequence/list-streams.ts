@@ -9,7 +9,7 @@ import { statusMessage } from "./get.ts";
 
 /** How long the first page waits for the indexer to store the blocked streams that this sidecar has just seen, ms. */
 const FLUSH_MS = 3000;
-const CAUSE = { gap: "GAP", failed: "FAILED" } as const;
+const CAUSE = { gap: "GAP", failed: "FAILED", reserved: "RESERVED" } as const;
 
 /** Lists one page of the blocked streams of a namespace. */
 export async function listStreams(

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { LEASE } from "../../support/commands.ts";
+import { DAY, LEASE } from "../../support/commands.ts";
 import { inOrder, operatorOver, WHO } from "../../support/operator.ts";
 import type { Harness } from "../harness.ts";
 
@@ -93,12 +93,49 @@ function streams(on: On): void {
     expect(await streams()).toMatchObject([{ ...blocked, position: { found: true, last: "1" } }]);
     await begin({ stream: "s", key: "5" }, inOrder(5));
     expect(await streams()).toMatchObject([blocked]);
-    await begin({ stream: "s", key: "2" }, inOrder(2));
+    const repeatable = { ...inOrder(2), lapsePolicy: "TAKE_OVER" } as const;
+    await begin({ stream: "s", key: "2" }, repeatable);
     expect(await streams()).toEqual([]);
     await on().advance(LEASE);
     expect(await streams()).toMatchObject([blocked]);
-    await run({ stream: "s", key: "2" }, {}, inOrder(2));
+    await run({ stream: "s", key: "2" }, {}, repeatable);
     expect(await streams()).toEqual([]);
+  });
+
+  describe.each([
+    ["EXACT", 0, "IN_PROGRESS"],
+    ["STRICT_NEXT", 1, "CONFLICT"],
+  ] as const)("after a writer has crashed in %s", (mode, sequence, outcome) => {
+    async function crashed() {
+      const operator = await operatorOver(on().store, { env: { ONCEWARD_UNFINISHED_RETENTION: "1d" } });
+      const write = async (key: string) =>
+        (await operator.begin({ stream: "s", key }, inOrder(sequence, { mode }))).outcome;
+      await write("crashed");
+      expect([await write("second"), await operator.streams()]).toEqual([outcome, []]);
+      await on().advance(LEASE);
+      expect(await write("second")).toBe(outcome);
+      const blocked = { stream: "s", cause: "RESERVED", nextSequence: "1", key: "second", position: { last: "0" } };
+      expect(await operator.streams()).toMatchObject([blocked]);
+      return { ...operator, write, address: operator.at({ stream: "s", key: "crashed" }) };
+    }
+
+    it.each([
+      ["AdminService/Resolve", { resolution: "RETRY" }],
+      ["AdminService/Forget", {}],
+    ] as const)("lists the stream until %s frees it", async (rpc, fields) => {
+      const { call, address, streams, write } = await crashed();
+      await call(rpc, { address, ...fields, ...WHO });
+      expect([await streams(), await write("second")]).toEqual([[], "STARTED"]);
+    });
+
+    it("lists the stream after the writer's record has expired, until a Reset", async () => {
+      const { namespace, call, address, streams, write } = await crashed();
+      await on().advance(2 * DAY);
+      expect(await call("IdempotencyService/Get", { address })).toMatchObject({ found: false });
+      expect([await write("second"), await streams()]).toMatchObject([outcome, [{ cause: "RESERVED" }]]);
+      await call("SequenceService/Reset", { namespace, stream: "s", expectedLast: 0, to: 0, ...WHO });
+      expect([await streams(), await write("second")]).toEqual([[], "STARTED"]);
+    });
   });
 
   it("lists a stream that a failed event blocks, and deletes its index row after a Skip", async () => {
@@ -151,7 +188,7 @@ function records(on: On): void {
       operations: ["charge", "refund"],
       blockedStreams: 1,
       unfinished: expect.arrayContaining([
-        expect.objectContaining({ state: "UNKNOWN", count: "1", oldestAgeMs: `${LEASE}`, held: "0" }),
+        expect.objectContaining({ state: "UNKNOWN", count: "1", oldestAgeMs: `${LEASE}`, held: "1" }),
         { state: "RETRYABLE", count: "2", oldestAgeMs: `${LEASE}` },
       ]),
     });

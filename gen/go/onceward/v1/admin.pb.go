@@ -4351,7 +4351,7 @@ func (x *Defaults) GetLeaseTtlMs() uint64 {
 // A problem or risk that an operator can fix.
 type Warning struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// A machine-readable code in upper case, from a fixed list, such as `OPEN_LISTENER`.
+	// A machine-readable code in upper case, from a fixed list, such as `CERTIFICATE_EXPIRED`.
 	Code string `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
 	// A human-readable description with the fix. Never contains credentials or keys.
 	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`

@@ -26,7 +26,7 @@ const (
 type BeginRequest_LapsePolicy int32
 
 const (
-	// The namespace's `lapse_policy` setting, which is `TAKE_OVER` by default.
+	// The namespace's `lapse_policy` setting, which is `HOLD` by default.
 	BeginRequest_LAPSE_POLICY_UNSPECIFIED BeginRequest_LapsePolicy = 0
 	// The next Begin starts with `takeover` set, so the effect may run twice. Use it for effects that are idempotent,
 	// or that write a row for the address in their own transaction.

@@ -211,6 +211,9 @@ const (
 	BlockedStream_GAP BlockedStream_Cause = 1
 	// The record of the next sequence failed or was dead-lettered.
 	BlockedStream_FAILED BlockedStream_Cause = 2
+	// An attempt's lease has lapsed, and other keys wait for its reservation (`EXACT` and `STRICT_NEXT`). Resolve its
+	// record. If that has expired, call Reset.
+	BlockedStream_RESERVED BlockedStream_Cause = 3
 )
 
 // Enum value maps for BlockedStream_Cause.
@@ -219,11 +222,13 @@ var (
 		0: "CAUSE_UNSPECIFIED",
 		1: "GAP",
 		2: "FAILED",
+		3: "RESERVED",
 	}
 	BlockedStream_Cause_value = map[string]int32{
 		"CAUSE_UNSPECIFIED": 0,
 		"GAP":               1,
 		"FAILED":            2,
+		"RESERVED":          3,
 	}
 )
 
@@ -1089,7 +1094,7 @@ type BlockedStream struct {
 	Position *SequenceServiceGetResponse `protobuf:"bytes,4,opt,name=position,proto3" json:"position,omitempty"`
 	// The sequence that the stream waits for.
 	NextSequence uint64 `protobuf:"varint,5,opt,name=next_sequence,json=nextSequence,proto3" json:"next_sequence,omitempty"`
-	// With `GAP`, the sequence that was rejected first. With `FAILED`, the one that failed.
+	// With `GAP` and `RESERVED`, the sequence that was rejected first. With `FAILED`, the one that failed.
 	Sequence uint64 `protobuf:"varint,6,opt,name=sequence,proto3" json:"sequence,omitempty"`
 	// The operation of the record with that sequence.
 	Operation string `protobuf:"bytes,7,opt,name=operation,proto3" json:"operation,omitempty"`
@@ -1273,7 +1278,7 @@ const file_onceward_v1_sequence_proto_rawDesc = "" +
 	"page_token\x18\x03 \x01(\tR\tpageToken\"s\n" +
 	"\x13ListStreamsResponse\x124\n" +
 	"\astreams\x18\x01 \x03(\v2\x1a.onceward.v1.BlockedStreamR\astreams\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x85\x03\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x93\x03\n" +
 	"\rBlockedStream\x12\x16\n" +
 	"\x06stream\x18\x01 \x01(\tR\x06stream\x126\n" +
 	"\x05cause\x18\x02 \x01(\x0e2 .onceward.v1.BlockedStream.CauseR\x05cause\x129\n" +
@@ -1283,12 +1288,13 @@ const file_onceward_v1_sequence_proto_rawDesc = "" +
 	"\rnext_sequence\x18\x05 \x01(\x04R\fnextSequence\x12\x1a\n" +
 	"\bsequence\x18\x06 \x01(\x04R\bsequence\x12\x1c\n" +
 	"\toperation\x18\a \x01(\tR\toperation\x12\x10\n" +
-	"\x03key\x18\b \x01(\tR\x03key\"3\n" +
+	"\x03key\x18\b \x01(\tR\x03key\"A\n" +
 	"\x05Cause\x12\x15\n" +
 	"\x11CAUSE_UNSPECIFIED\x10\x00\x12\a\n" +
 	"\x03GAP\x10\x01\x12\n" +
 	"\n" +
-	"\x06FAILED\x10\x022\xfe\x02\n" +
+	"\x06FAILED\x10\x02\x12\f\n" +
+	"\bRESERVED\x10\x032\xfe\x02\n" +
 	"\x0fSequenceService\x12D\n" +
 	"\aAdvance\x12\x1b.onceward.v1.AdvanceRequest\x1a\x1c.onceward.v1.AdvanceResponse\x12V\n" +
 	"\x03Get\x12&.onceward.v1.SequenceServiceGetRequest\x1a'.onceward.v1.SequenceServiceGetResponse\x12>\n" +

@@ -51,7 +51,8 @@ type SequenceServiceClient interface {
 	// failed permanently. A running attempt is treated as in Reset. Audited.
 	Skip(ctx context.Context, in *SkipRequest, opts ...grpc.CallOption) (*SkipResponse, error)
 	// Lists the blocked streams of a namespace. A stream is listed from its first `GAP`, or from a failure that blocks
-	// it, until it moves. It is not listed while an attempt for its next sequence number is running.
+	// it, until it moves. It is also listed from the first call that waits for a crashed writer, until that writer's
+	// reservation is freed. It is not listed while an attempt for its next sequence number is running.
 	ListStreams(ctx context.Context, in *ListStreamsRequest, opts ...grpc.CallOption) (*ListStreamsResponse, error)
 }
 
@@ -138,7 +139,8 @@ type SequenceServiceServer interface {
 	// failed permanently. A running attempt is treated as in Reset. Audited.
 	Skip(context.Context, *SkipRequest) (*SkipResponse, error)
 	// Lists the blocked streams of a namespace. A stream is listed from its first `GAP`, or from a failure that blocks
-	// it, until it moves. It is not listed while an attempt for its next sequence number is running.
+	// it, until it moves. It is also listed from the first call that waits for a crashed writer, until that writer's
+	// reservation is freed. It is not listed while an attempt for its next sequence number is running.
 	ListStreams(context.Context, *ListStreamsRequest) (*ListStreamsResponse, error)
 	mustEmbedUnimplementedSequenceServiceServer()
 }

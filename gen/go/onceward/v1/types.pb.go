@@ -41,7 +41,7 @@ const (
 	// Compare-and-set on a version: starts if `sequence` equals `last`, and its commit increments `last`. Otherwise the
 	// outcome is `CONFLICT`, with the current version in `expected_sequence`. Read the version from the stream, with
 	// SequenceService.Get, never from the target. If the target has a version column, use a conditional write there
-	// and no ordering.
+	// and no ordering. After a writer has crashed, the others get `IN_PROGRESS` until its record is resolved.
 	Ordering_EXACT Ordering_Mode = 4
 )
 

@@ -1999,7 +1999,7 @@ class Warning(google.protobuf.message.Message):
     MESSAGE_FIELD_NUMBER: builtins.int
     SINCE_FIELD_NUMBER: builtins.int
     code: builtins.str
-    """A machine-readable code in upper case, from a fixed list, such as `OPEN_LISTENER`."""
+    """A machine-readable code in upper case, from a fixed list, such as `CERTIFICATE_EXPIRED`."""
     message: builtins.str
     """A human-readable description with the fix. Never contains credentials or keys."""
     @property

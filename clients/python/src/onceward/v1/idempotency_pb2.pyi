@@ -33,7 +33,7 @@ class BeginRequest(google.protobuf.message.Message):
     class _LapsePolicyEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[BeginRequest._LapsePolicy.ValueType], builtins.type):  # noqa: F821
         DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
         LAPSE_POLICY_UNSPECIFIED: BeginRequest._LapsePolicy.ValueType  # 0
-        """The namespace's `lapse_policy` setting, which is `TAKE_OVER` by default."""
+        """The namespace's `lapse_policy` setting, which is `HOLD` by default."""
         TAKE_OVER: BeginRequest._LapsePolicy.ValueType  # 1
         """The next Begin starts with `takeover` set, so the effect may run twice. Use it for effects that are idempotent,
         or that write a row for the address in their own transaction.
@@ -47,7 +47,7 @@ class BeginRequest(google.protobuf.message.Message):
         """What happens if an attempt's lease lapses without a completion."""
 
     LAPSE_POLICY_UNSPECIFIED: BeginRequest.LapsePolicy.ValueType  # 0
-    """The namespace's `lapse_policy` setting, which is `TAKE_OVER` by default."""
+    """The namespace's `lapse_policy` setting, which is `HOLD` by default."""
     TAKE_OVER: BeginRequest.LapsePolicy.ValueType  # 1
     """The next Begin starts with `takeover` set, so the effect may run twice. Use it for effects that are idempotent,
     or that write a row for the address in their own transaction.

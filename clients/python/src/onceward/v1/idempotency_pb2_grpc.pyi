@@ -16,8 +16,8 @@ class IdempotencyServiceStub:
     effect itself is applied exactly once. In a database, write a row for the address in the effect's transaction, as
     docs/reference/effect-rows.md shows.
 
-    Set `lapse_policy` in every Begin. Without it, the default is `TAKE_OVER`: if a caller crashes after its effect, the
-    next caller runs that effect again. With `HOLD`, the next caller gets `UNRESOLVED` instead.
+    If a caller crashes before Complete, the next caller gets `UNRESOLVED` by default, because the effect may have
+    happened. With the `lapse_policy` `TAKE_OVER`, the next caller runs the effect again instead.
 
     Expected cases are outcomes in an OK response. An error status means invalid input or a failure. It has
     google.rpc.Status details (`grpc-status-details-bin`), with `ErrorInfo.domain` = `onceward` and a reason that
@@ -149,8 +149,8 @@ class IdempotencyServiceServicer(metaclass=abc.ABCMeta):
     effect itself is applied exactly once. In a database, write a row for the address in the effect's transaction, as
     docs/reference/effect-rows.md shows.
 
-    Set `lapse_policy` in every Begin. Without it, the default is `TAKE_OVER`: if a caller crashes after its effect, the
-    next caller runs that effect again. With `HOLD`, the next caller gets `UNRESOLVED` instead.
+    If a caller crashes before Complete, the next caller gets `UNRESOLVED` by default, because the effect may have
+    happened. With the `lapse_policy` `TAKE_OVER`, the next caller runs the effect again instead.
 
     Expected cases are outcomes in an OK response. An error status means invalid input or a failure. It has
     google.rpc.Status details (`grpc-status-details-bin`), with `ErrorInfo.domain` = `onceward` and a reason that

@@ -498,6 +498,10 @@ class BlockedStream(google.protobuf.message.Message):
         """A later sequence arrived before the next one."""
         FAILED: BlockedStream._Cause.ValueType  # 2
         """The record of the next sequence failed or was dead-lettered."""
+        RESERVED: BlockedStream._Cause.ValueType  # 3
+        """An attempt's lease has lapsed, and other keys wait for its reservation (`EXACT` and `STRICT_NEXT`). Resolve its
+        record. If that has expired, call Reset.
+        """
 
     class Cause(_Cause, metaclass=_CauseEnumTypeWrapper):
         """Why a stream is blocked."""
@@ -508,6 +512,10 @@ class BlockedStream(google.protobuf.message.Message):
     """A later sequence arrived before the next one."""
     FAILED: BlockedStream.Cause.ValueType  # 2
     """The record of the next sequence failed or was dead-lettered."""
+    RESERVED: BlockedStream.Cause.ValueType  # 3
+    """An attempt's lease has lapsed, and other keys wait for its reservation (`EXACT` and `STRICT_NEXT`). Resolve its
+    record. If that has expired, call Reset.
+    """
 
     STREAM_FIELD_NUMBER: builtins.int
     CAUSE_FIELD_NUMBER: builtins.int
@@ -530,7 +538,7 @@ class BlockedStream(google.protobuf.message.Message):
     next_sequence: builtins.int
     """The sequence that the stream waits for."""
     sequence: builtins.int
-    """With `GAP`, the sequence that was rejected first. With `FAILED`, the one that failed."""
+    """With `GAP` and `RESERVED`, the sequence that was rejected first. With `FAILED`, the one that failed."""
     operation: builtins.str
     """The operation of the record with that sequence."""
     key: builtins.str

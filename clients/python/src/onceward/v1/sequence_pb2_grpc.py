@@ -93,7 +93,8 @@ class SequenceServiceServicer(object):
 
     def ListStreams(self, request, context):
         """Lists the blocked streams of a namespace. A stream is listed from its first `GAP`, or from a failure that blocks
-        it, until it moves. It is not listed while an attempt for its next sequence number is running.
+        it, until it moves. It is also listed from the first call that waits for a crashed writer, until that writer's
+        reservation is freed. It is not listed while an attempt for its next sequence number is running.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

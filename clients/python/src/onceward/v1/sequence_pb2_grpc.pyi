@@ -48,7 +48,8 @@ class SequenceServiceStub:
         onceward.v1.sequence_pb2.ListStreamsResponse,
     ]
     """Lists the blocked streams of a namespace. A stream is listed from its first `GAP`, or from a failure that blocks
-    it, until it moves. It is not listed while an attempt for its next sequence number is running.
+    it, until it moves. It is also listed from the first call that waits for a crashed writer, until that writer's
+    reservation is freed. It is not listed while an attempt for its next sequence number is running.
     """
 
 class SequenceServiceServicer(metaclass=abc.ABCMeta):
@@ -102,7 +103,8 @@ class SequenceServiceServicer(metaclass=abc.ABCMeta):
         context: grpc.ServicerContext,
     ) -> onceward.v1.sequence_pb2.ListStreamsResponse:
         """Lists the blocked streams of a namespace. A stream is listed from its first `GAP`, or from a failure that blocks
-        it, until it moves. It is not listed while an attempt for its next sequence number is running.
+        it, until it moves. It is also listed from the first call that waits for a crashed writer, until that writer's
+        reservation is freed. It is not listed while an attempt for its next sequence number is running.
         """
 
 def add_SequenceServiceServicer_to_server(servicer: SequenceServiceServicer, server: grpc.Server) -> None: ...

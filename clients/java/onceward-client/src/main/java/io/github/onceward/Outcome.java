@@ -3,7 +3,9 @@ package io.github.onceward;
 /** Why an effect did not run, or why its result was not stored. */
 public enum Outcome {
   /** Another attempt of the same key is running, or has failed and its lease has not expired. */
-  IN_PROGRESS("another attempt is running, or has failed and its lease has not expired"),
+  IN_PROGRESS(
+      "another attempt is running, or has failed and its lease has not expired,"
+          + " or the stream is blocked"),
   /** The last attempt threw a {@link RetryableException}, and its backoff has not ended. */
   BACKING_OFF("the last attempt failed and its backoff has not ended"),
   /** The key was already used for a different request. */
