@@ -3,6 +3,8 @@ mode: webhook
 
 excludedNamespaces: []
 
+oneEnvironment: false
+
 # Accepts every onceward-lib value. Applies to all injected pods.
 sidecar: {}
 

@@ -102,6 +102,26 @@ or "hook" for commands in the sidecar's container, which get only the CA. The fi
 {{- with $entries -}}{{ toYaml . }}{{- end -}}
 {{- end -}}
 
+{{/* The sidecar's variables that have a value, by name. One that is read from a Secret has the value "?". */}}
+{{- define "onceward.v1.variables" -}}
+{{- $variables := dict -}}
+{{- range include "onceward.v1.env" . | fromYamlArray -}}
+{{- if or .value .valueFrom -}}{{- $_ := set $variables .name (.value | default "?") -}}{{- end -}}
+{{- end -}}
+{{- toYaml $variables -}}
+{{- end -}}
+
+{{/* "true" if other pods could call the sidecar without a credential. It would not start: see src/config/unsafe-start.ts. */}}
+{{- define "onceward.v1.isOpen" -}}
+{{- $v := include "onceward.v1.variables" . | fromYaml -}}
+{{- $isAllowed := has ($v.ONCEWARD_OPEN_ACCESS | default "" | lower) (list "true" "?") -}}
+{{- $isExposed := false -}}
+{{- range compact (list $v.ONCEWARD_LISTEN $v.ONCEWARD_WEB_LISTEN) -}}
+{{- if not (regexMatch "(?i)^(\\?$|unix:|(127(\\.\\d+){3}|localhost|\\[::1\\]):)" .) -}}{{- $isExposed = true -}}{{- end -}}
+{{- end -}}
+{{- if and $isExposed (not (or $isAllowed $v.ONCEWARD_ACCESS $v.ONCEWARD_TLS_CLIENT_CA)) -}}true{{- end -}}
+{{- end -}}
+
 {{/* Rejects values that contradict each other, such as a client CA without TLS or a variable that is set twice. */}}
 {{- define "onceward.v1.checkFiles" -}}
 {{- $o := include "onceward.v1.values" . | fromYaml -}}
@@ -109,6 +129,9 @@ or "hook" for commands in the sidecar's container, which get only the CA. The fi
 {{- fail "onceward: tls.clientCaSecret needs TLS: set tls.secret too" -}}
 {{- end -}}
 {{- include "onceward.v1.checkResources" (list "resources" $o.resources) -}}
+{{- if include "onceward.v1.isOpen" . -}}
+{{- fail "onceward: with this apiHost or settings.web_listen, every pod could read and delete the sidecar's records. Beside those values, under `sidecar` or in your own chart under `onceward`, set access.secret, or set settings.open_access to true if a network policy admits only trusted callers." -}}
+{{- end -}}
 {{- if and (eq $o.transport "tcp") (eq (int $o.ports.api) (int $o.ports.ops)) -}}
 {{- fail "onceward: ports.api and ports.ops are the same: change one of them" -}}
 {{- end -}}

@@ -29,7 +29,7 @@ of the pod that answers, not at that of its service: OpenShift's DNS has another
 {{- if and (eq $name "redis") (or $postgresPorts (include "onceward.v1.isEmbedded" $)) }}
 {{- $all = list }}
 {{- else if and (eq $name "redis") $all }}
-{{- $all = concat $all (include "onceward.v1.sentinelPorts" $ | splitList " " | compact) | uniq }}
+{{- $all = concat $all (include "onceward.v1.redisPorts" $ | splitList " " | compact) | uniq }}
 {{- else if eq $name "postgres" }}
 {{- $all = concat $all $postgresPorts | uniq }}
 {{- end }}

@@ -19,12 +19,17 @@
 {{- end }}
 {{- end -}}
 
-{{/* The ports of the sentinels in `store.url`, separated by spaces; empty for any other store. */}}
-{{- define "onceward.v1.sentinelPorts" -}}
+{{/* The ports of the Redis servers or sentinels in `store.url`, separated by spaces; empty for any other store. */}}
+{{- define "onceward.v1.redisPorts" -}}
 {{- $url := (include "onceward.v1.values" . | fromYaml).store.url | default "" -}}
-{{- if regexMatch "^rediss?-sentinel://" $url -}}
+{{- if regexMatch "^rediss?-(sentinel|cluster)://" $url -}}
+{{- $default := ternary "26379" "" (regexMatch "^rediss?-sentinel:" $url) -}}
 {{- range splitList "," (regexReplaceAll "^[^/]*//([^/]*@)?([^/]*).*$" $url "${2}") -}}
-{{ regexFind ":[0-9]+$" (trim .) | trimPrefix ":" | default "26379" }}{{ " " }}
+{{ regexFind ":[0-9]+$" (trim .) | trimPrefix ":" | default $default }}{{ " " }}
+{{- end -}}
+{{- else -}}
+{{- range regexFindAll "rediss?://[^/?,]*" $url -1 -}}
+{{ regexFind ":[0-9]+$" (trim .) | trimPrefix ":" }}{{ " " }}
 {{- end -}}
 {{- end -}}
 {{- end -}}

@@ -17,6 +17,9 @@
 {{- if and $shared.service.headless (ne ($shared.service.type | default "ClusterIP") "ClusterIP") }}
 {{- fail "onceward: shared.service.headless needs shared.service.type ClusterIP" }}
 {{- end }}
+{{- if include "onceward.v1.isOpen" $context }}
+{{- fail "onceward: every pod could read and delete the shared deployment's records. Set shared.access.secret, or sidecar.settings.open_access to true if your own policy admits only trusted callers. Or set networkPolicy.enabled and networkPolicy.from, which also limits outgoing connections: first list the ports of your store and targets under sidecar.egress." }}
+{{- end }}
 {{- include "onceward.v1.checkFiles" $context }}
 {{- $container := include "onceward.v1.base" $context | fromYaml }}
 ---

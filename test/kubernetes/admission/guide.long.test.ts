@@ -86,10 +86,10 @@ async function uninstall(): Promise<void> {
 }
 
 const SECOND = `second charts/onceward --namespace billing --set sidecar.image.repository=${IMAGE} \
-  --set sidecar.store.url=redis://redis.billing:6379`;
+  --set sidecar.store.url=redis://redis.billing:6379 --set oneEnvironment=true`;
 
 describe("mode webhook", () => {
-  it("installs, passes helm test, and does not warn about the store", async () => {
+  it("installs and passes helm test", async () => {
     const output = await cluster.sh(commands("install"));
     expect(output).toMatch(/onceward-test-sidecar[\s\S]*Phase: +Succeeded/);
     expect(output).not.toContain("WARNING");
@@ -293,6 +293,5 @@ describe.skipIf(released === undefined)("from the charts of the last release", (
     await cluster.sh(`helm install ${SECOND.replace("charts/", "first/")} --set injector.replicas=1`, 3);
     const notes = await cluster.sh(`helm upgrade ${SECOND} --set injector.replicas=1`, 3);
     expect(notes).toContain("WARNING: release onceward in namespace onceward injects the same pods");
-    expect(notes).toContain("WARNING: sidecar.store.url gives every Kubernetes namespace the same store");
   });
 });

@@ -26,7 +26,7 @@ vi.setConfig({ testTimeout: 300_000, hookTimeout: 300_000 });
 
 const MODES = ["webhook", "policy"] as const;
 type Mode = (typeof MODES)[number];
-const SIDECAR = { image: SECURED.image, store: SECURED.store };
+const SIDECAR = { image: SECURED.image, store: { url: "redis://redis.data:6379" } };
 const ENABLED = { "onceward.dev/inject": "enabled" };
 
 const cluster = new Cluster();
@@ -47,6 +47,7 @@ async function installBoth(sidecar: object = {}): Promise<void> {
       mode,
       excludedNamespaces,
       injector: { replicas: 1 },
+      oneEnvironment: true,
       sidecar: { ...SIDECAR, ...sidecar, image },
     });
     await cluster.sh(`helm upgrade --install ${mode} ${archive} -n onceward -f values.json`);

@@ -56,7 +56,7 @@ describe("chart values", () => {
   /** Returns false if the chart rejects the values with a message of its own, which names the fix. */
   async function expectWorkingInjector(changes: readonly Change[]): Promise<boolean> {
     const values = withChanges(
-      { sidecar: SIDECAR, shared: { enabled: true }, networkPolicy: { enabled: true } },
+      { sidecar: SIDECAR, shared: { enabled: true, access: { secret: "callers" } }, networkPolicy: { enabled: true } },
       changes,
     );
     let objects: Manifest[];
@@ -110,7 +110,9 @@ describe("chart values", () => {
 
   it("are rejected if the shared deployment would mount a volume that it lacks", () => {
     const sidecar = { ...SIDECAR, extraVolumeMounts: [{ name: "ca", mountPath: "/ca" }] };
-    expect(() => render({ sidecar, shared: { enabled: true } })).toThrow("add it to sidecar.extraVolumes");
+    expect(() => render({ sidecar, shared: { enabled: true, access: { secret: "callers" } } })).toThrow(
+      "add it to sidecar.extraVolumes",
+    );
   });
 
   it("give a working injector whenever the schema accepts them", async () => {

@@ -91,14 +91,14 @@ describe("the shared deployment", () => {
 
   it("gets a certificate for its Service from cert-manager, and `helm test` verifies it", () => {
     const issuerRef = { name: "internal", kind: "ClusterIssuer" };
-    const objects = render({ tls: { issuerRef, dnsNames: ["onceward.example"] } });
+    const objects = render({ tls: { issuerRef, dnsNames: ["onceward.example"] }, access: { secret: "callers" } });
     const { spec } = only(objects, "Certificate");
     const test = only(objects, "Pod").spec;
     expect(spec).toMatchObject({ issuerRef, secretName: "test-onceward-tls" });
     expect(spec.dnsNames).toEqual(expect.arrayContaining(["test-onceward.onceward.svc", "onceward.example"]));
     expect(test.containers[0].args.at(-1)).toBe("https://test-onceward.onceward.svc:7600");
     expect([secretsOf(only(objects, "Deployment").spec.template.spec), secretsOf(test)]).toEqual([
-      [spec.secretName],
+      expect.arrayContaining([spec.secretName]),
       [spec.secretName],
     ]);
     expect(only(objects, "Service").spec.ports[0].appProtocol).toBe("https");

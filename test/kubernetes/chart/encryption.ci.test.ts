@@ -11,14 +11,14 @@ import { Charts, type Manifest, only } from "./support/helm.ts";
 const charts = new Charts();
 afterAll(() => charts.remove());
 
-const SIDECAR = { image: { repository: "registry.example/onceward" }, store: { url: "redis://redis.data:6379" } };
+const SIDECAR = { image: { repository: "registry.example/onceward" }, store: { secret: { name: "onceward-store" } } };
 const [, SHOWN = ""] = /rendered: encryption -->\n```yaml\n(.*?)```/s.exec(page("docs/reference/kubernetes.md")) ?? [];
 const ENCRYPTED = { ...SIDECAR, ...parse(SHOWN).sidecar };
 const SECRET = "onceward.dev/encryption-secret";
 const KEY_ID = "onceward.dev/encryption-key-id";
 
 const render = (sidecar: object, encryption = {}) =>
-  charts.render({ values: { sidecar, shared: { enabled: true, encryption } } });
+  charts.render({ values: { sidecar, shared: { enabled: true, access: { secret: "callers" }, encryption } } });
 const templateOf = (objects: Manifest[]) => readTemplate(only(objects, "ConfigMap").data["sidecar.json"]);
 const sharedOf = (objects: Manifest[]) => only(objects, "Deployment", "test-onceward").spec.template.spec;
 const [plain, encrypted] = [templateOf(render(SIDECAR)), templateOf(render(ENCRYPTED))];
@@ -89,7 +89,10 @@ describe("the chart", () => {
   });
 
   it("renders without these values, as after helm upgrade --reuse-values", () => {
-    const values = { sidecar: { ...SIDECAR, encryption: null }, shared: { enabled: true, encryption: null } };
+    const values = {
+      sidecar: { ...SIDECAR, encryption: null },
+      shared: { enabled: true, access: { secret: "callers" }, encryption: null },
+    };
     expect(JSON.stringify(sharedOf(charts.render({ values })))).not.toMatch(/encryption/i);
   });
 

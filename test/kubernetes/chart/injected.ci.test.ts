@@ -16,6 +16,7 @@ afterAll(() => charts.remove());
 
 const rendered = charts.render({
   values: {
+    oneEnvironment: true,
     sidecar: { image: { repository: "registry.example/onceward" }, store: { url: "redis://redis.data:6379" } },
   },
 });
@@ -41,7 +42,11 @@ describe("the template that the tests of the injector use", () => {
   });
 
   it("says where the guard listens, where that is said", () => {
-    const sidecar = { image: { repository: "a" }, store: { url: "redis://r" }, ports: { guard: 9603 } };
+    const sidecar = {
+      image: { repository: "a" },
+      store: { secret: { name: "onceward-store" } },
+      ports: { guard: 9603 },
+    };
     const said = only(charts.render({ values: { sidecar } }), "ConfigMap").data["sidecar.json"];
     expect([template.guardPort, readTemplate(said).guardPort]).toEqual([7603, 9603]);
   });
@@ -54,7 +59,7 @@ describe("the template that the tests of the injector use", () => {
 });
 
 describe("a pod where image and Redis are private", () => {
-  const values = { sidecar: PRIVATE };
+  const values = { oneEnvironment: true, sidecar: PRIVATE };
   const privately = readTemplate(only(charts.render({ values }), "ConfigMap").data["sidecar.json"]);
 
   it.each([

@@ -137,7 +137,7 @@ describe("how the app reaches the sidecar", () => {
     ["0.0.0.0", "127.0.0.1:7600"],
     ["[::1]", "[::1]:7600"],
   ])("is where it listens, when that is %s", (apiHost, address) => {
-    const { initContainers, containers } = podOf(render({ ...REDIS, apiHost }));
+    const { initContainers, containers } = podOf(render({ ...REDIS, apiHost, access: { secret: "callers" } }));
     expect(envOf(initContainers[0]).ONCEWARD_LISTEN).toBe(`${apiHost}:7600`);
     expect(envOf(containers[0]).ONCEWARD_ADDRESS).toBe(address);
   });

@@ -4,7 +4,7 @@ import { Charts, type Manifest, only } from "./support/helm.ts";
 const charts = new Charts();
 afterAll(() => charts.remove());
 
-const SIDECAR = { image: { repository: "registry.example/onceward" }, store: { url: "redis://redis.data:6379" } };
+const SIDECAR = { image: { repository: "registry.example/onceward" }, store: { secret: { name: "onceward-store" } } };
 const render = (values: object = {}) =>
   charts.render({ values: { mode: "policy", sidecar: SIDECAR, excludedNamespaces: ["monitoring"], ...values } });
 

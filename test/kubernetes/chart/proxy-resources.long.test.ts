@@ -9,7 +9,7 @@ const charts = new Charts();
 afterAll(() => charts.remove());
 
 const MIB = 1024 * 1024;
-const SIDECAR = { image: { repository: "registry.example/onceward" }, store: { url: "redis://redis.data:6379" } };
+const SIDECAR = { image: { repository: "registry.example/onceward" }, store: { secret: { name: "onceward-store" } } };
 
 describe.each(HELMS)("resources of the HTTP proxy, by %s", (_major, helm) => {
   const rendered: Record<string, Manifest[]> = {};
@@ -53,7 +53,10 @@ describe.each(HELMS)("resources of the HTTP proxy, by %s", (_major, helm) => {
     [{}, "512Mi", 320],
     [limited("448Mi"), "448Mi", 160],
   ])("chooses the shared deployment's memory separately from the sidecars': %j", (shared, limit, heapMiB) => {
-    const objects = charts.render({ helm, values: { sidecar: SIDECAR, shared: { enabled: true, ...shared } } });
+    const objects = charts.render({
+      helm,
+      values: { sidecar: SIDECAR, shared: { enabled: true, access: { secret: "callers" }, ...shared } },
+    });
     const [{ env, resources }] = only(objects, "Deployment", "test-onceward").spec.template.spec.containers;
     expect(resources).toEqual({ requests: { cpu: "25m", memory: "128Mi" }, limits: { memory: limit } });
     expect(env).toContainEqual({ name: "NODE_OPTIONS", value: heapFlags(heapMiB) });

@@ -16,7 +16,7 @@ const { path: folder, remove } = freshFolder();
 const here = { folder, node: OWN_NODE };
 const RELEASE = ["--prefix", ROOT, "run", "release", "--"];
 const [LIBRARY, CHART] = [`charts/onceward-lib-${version}.tgz`, `charts/onceward-${version}.tgz`];
-const SIDECAR = { image: { repository: "registry.example/onceward" }, store: { url: "redis://redis.data:6379" } };
+const SIDECAR = { image: { repository: "registry.example/onceward" }, store: { secret: { name: "onceward-store" } } };
 const IMAGE = `${SIDECAR.image.repository}:${version}`;
 const charts = new Charts();
 

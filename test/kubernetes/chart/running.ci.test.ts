@@ -67,8 +67,10 @@ function injected(sidecar: object, annotations: Record<string, string> = {}, spe
 function sharedExample(name: string, edit = (yaml: string) => yaml): Manifest[] {
   const page = readFileSync(join(ROOT, "docs/reference/kubernetes.md"), "utf8");
   const [, yaml = ""] = new RegExp(`<!-- rendered: ${name} -->\n\`\`\`yaml\n([^\`]*)`).exec(page) ?? [];
-  const shared = { ...parse(edit(yaml)).shared, replicas: 1 };
-  return charts.render({ values: { mode: "none", sidecar: EMBEDDED, shared } });
+  const { sidecar, shared, ...values } = parse(edit(yaml));
+  return charts.render({
+    values: { ...values, sidecar: { ...EMBEDDED, ...sidecar }, shared: { ...shared, replicas: 1 } },
+  });
 }
 
 describe("with TLS and tokens", () => {
@@ -229,7 +231,7 @@ spec:
   });
 
   it("needs the ports of its targets if there is a NetworkPolicy", () => {
-    const shared = { enabled: true, replicas: 1, config: { file } };
+    const shared = { enabled: true, access: { secret: "callers" }, replicas: 1, config: { file } };
     const values = { mode: "none", sidecar: EMBEDDED, shared, networkPolicy: { enabled: true } };
     expect(charts.template({ values }).stderr).toContain("sidecar.egress.targetPorts");
     const egress = { targetPorts: [8443], targets: [{ podSelector: {} }] };
@@ -264,7 +266,7 @@ spec:
       const valuesWith = (postgresPorts: readonly number[]) => ({
         mode: "none",
         sidecar: { ...EMBEDDED, egress: { targetPorts: [8443], postgresPorts } },
-        shared: { enabled: true, replicas: 1, config: { file: withOutbox } },
+        shared: { enabled: true, access: { secret: "callers" }, replicas: 1, config: { file: withOutbox } },
         networkPolicy: { enabled: true },
       });
       expect(charts.template({ values: valuesWith([]) }).stderr).toContain("sidecar.egress.postgresPorts");

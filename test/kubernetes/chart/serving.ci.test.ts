@@ -19,6 +19,7 @@ import {
 const charts = new Charts();
 const rendered = renderFor(charts);
 const anew = renderFor(charts, {
+  oneEnvironment: true,
   sidecar: { image: { repository: "registry.example/other" }, store: { url: "redis://other:6379" } },
 });
 afterAll(() => charts.remove());
@@ -223,7 +224,10 @@ describe("an injector on every address of its machine, which is what it does unl
 
   it("as does a sidecar", async () => {
     const env = { ONCEWARD_STORE: `embedded:${files.folder}/store`, ONCEWARD_LISTEN: "[::]:0" };
-    const { ready } = await startProcess({ ...env, ONCEWARD_OPS_LISTEN: "[::]:0" }, withoutIpv6("serve"));
+    const { ready } = await startProcess(
+      { ...env, ONCEWARD_OPS_LISTEN: "[::]:0", ONCEWARD_OPEN_ACCESS: "true" },
+      withoutIpv6("serve"),
+    );
     expect([ready.listen, ready.ops]).toEqual(Array(2).fill(expect.stringMatching(/^0\.0\.0\.0:[1-9]\d*$/)));
     expect((await fetch(`http://127.0.0.1:${portOf(ready.ops)}/readyz`)).status).toBe(200);
   });

@@ -12,11 +12,16 @@ const charts = new Charts();
 afterAll(() => charts.remove());
 
 const IMAGE = { repository: "registry.example/onceward" };
-const REDIS = { image: IMAGE, store: { url: "redis://redis.data:6379" } };
+const REDIS = { image: IMAGE, store: { secret: { name: "onceward-store" } } };
 const render = (shared: object = {}, more: object = {}, kubeVersion = "1.36") =>
   charts.render({
     kubeVersion,
-    values: { mode: "none", sidecar: REDIS, shared: { enabled: true, ...shared }, ...more },
+    values: {
+      mode: "none",
+      sidecar: REDIS,
+      shared: { enabled: true, access: { secret: "callers" }, ...shared },
+      ...more,
+    },
   });
 const podOf = (objects: readonly Manifest[], kind = "Deployment") => only(objects, kind).spec.template.spec;
 const envOf = ({ env }: Manifest) => Object.fromEntries(env.map((one: Manifest) => [one.name, one.value]));
@@ -68,7 +73,10 @@ describe("the shared deployment", () => {
     const [claim] = spec.volumeClaimTemplates;
     const pod = podOf(objects, "StatefulSet");
     expect(claim.spec.resources.requests.storage).toBe("2Gi");
-    expect(pod.containers[0].volumeMounts).toEqual([{ name: claim.metadata.name, mountPath: "/var/lib/onceward" }]);
+    expect(pod.containers[0].volumeMounts).toContainEqual({
+      name: claim.metadata.name,
+      mountPath: "/var/lib/onceward",
+    });
     expect(envOf(pod.containers[0]).ONCEWARD_STORE).toBe("embedded:/var/lib/onceward/store");
     expect(pod.securityContext.fsGroup).toBe(pod.containers[0].securityContext.runAsGroup);
     expect(spec.serviceName).toBe(only(objects, "Service").metadata.name);
@@ -83,7 +91,9 @@ describe("the shared deployment", () => {
 
 describe("pods of the release", () => {
   const all = (values: object) => {
-    const objects = charts.render({ values: { sidecar: REDIS, shared: { enabled: true }, ...values } });
+    const objects = charts.render({
+      values: { sidecar: REDIS, shared: { enabled: true, access: { secret: "callers" } }, ...values },
+    });
     return objects.map((one) => (one.kind === "Pod" ? one.spec : one.spec?.template?.spec)).filter(Boolean);
   };
 
@@ -103,7 +113,12 @@ describe("pods of the release", () => {
 
 describe("the network policies", () => {
   const policies = (more: object = {}, apiVersions: readonly string[] = []) => {
-    const values = { sidecar: REDIS, shared: { enabled: true }, networkPolicy: { enabled: true }, ...more };
+    const values = {
+      sidecar: REDIS,
+      shared: { enabled: true, access: { secret: "callers" } },
+      networkPolicy: { enabled: true },
+      ...more,
+    };
     const objects = charts.render({ values, apiVersions });
     const portsOf = (name: string) =>
       only(objects, "NetworkPolicy", name).spec.egress.map(({ ports }: Manifest) =>
@@ -156,7 +171,12 @@ describe("helm test", () => {
 
   it("pulls with every secret that there is, and runs where the injector may", () => {
     const injector = { imagePullSecrets: [{ name: "a" }], nodeSelector: { disk: "fast" }, tolerations: control };
-    const shared = { enabled: true, imagePullSecrets: [{ name: "a" }, { name: "b" }], nodeSelector: { disk: "slow" } };
+    const shared = {
+      enabled: true,
+      access: { secret: "callers" },
+      imagePullSecrets: [{ name: "a" }, { name: "b" }],
+      nodeSelector: { disk: "slow" },
+    };
     const sidecar = { ...REDIS, imagePullSecrets: [{ name: "c" }] };
     const pods = testsIn(charts.render({ values: { sidecar, injector, shared } }));
     expect(pods.map(placed)).toEqual(
@@ -179,7 +199,7 @@ describe("what watches it", () => {
   const objects = charts.render({
     values: {
       sidecar: REDIS,
-      shared: { enabled: true },
+      shared: { enabled: true, access: { secret: "callers" } },
       monitoring: {
         podMonitor: { enabled: true, interval: "10s", labels: { release: "p" } },
         rules: { enabled: true },
@@ -222,7 +242,7 @@ describe("what watches it", () => {
     const everywhere = rulesWith({ mode: "policy" });
     expect(everywhere.length).toBeGreaterThan(0);
     expect(everywhere).not.toContain("onceward-injector");
-    expect(rulesWith({ mode: "none", shared: { enabled: true } })).toEqual(everywhere);
+    expect(rulesWith({ mode: "none", shared: { enabled: true, access: { secret: "callers" } } })).toEqual(everywhere);
     expect(rulesWith({})).toEqual(expect.arrayContaining(["onceward-injector", ...everywhere]));
   });
 

@@ -13,10 +13,17 @@ const charts = new Charts();
 afterAll(() => charts.remove());
 
 const shared = (sidecar: object) =>
-  charts.render({ values: { mode: "none", sidecar, shared: { enabled: true }, networkPolicy: { enabled: true } } });
+  charts.render({
+    values: {
+      mode: "none",
+      sidecar,
+      shared: { enabled: true },
+      networkPolicy: { enabled: true, from: [{ podSelector: {} }] },
+    },
+  });
 
 const templateOf = (sidecar: object) =>
-  readTemplate(only(charts.render({ values: { sidecar } }), "ConfigMap").data["sidecar.json"]);
+  readTemplate(only(charts.render({ values: { oneEnvironment: true, sidecar } }), "ConfigMap").data["sidecar.json"]);
 
 function injected(annotations: Record<string, string> = {}, sidecar: object = SENTINEL): Manifest {
   const given = pod({}, annotations);
@@ -61,13 +68,16 @@ describe("the values for Sentinel and Cluster", () => {
     }
   });
 
-  it("let the NetworkPolicy reach the sentinels as well as the master", () => {
+  it("let the NetworkPolicy reach every port in the URL as well as the master", () => {
     const portsOf = (url: string) => {
       const { egress } = only(shared({ ...SENTINEL, store: { url } }), "NetworkPolicy").spec;
       return egress[1].ports.map(({ port }: Manifest) => port);
     };
     expect(portsOf("redis-sentinel://user@s1,s2:5000,[::1]/payments/2")).toEqual([6379, 26379, 5000]);
     expect(portsOf("redis-cluster://redis.data")).toEqual([6379]);
+    expect(portsOf("redis-cluster://a:7000,b:7001")).toEqual([6379, 7000, 7001]);
+    expect(portsOf("rediss://user@cache:6380/1")).toEqual([6379, 6380]);
+    expect(portsOf("a=redis://h1:7000,b=redis://h2/1,c=redis://[::1]:7002")).toEqual([6379, 7000, 7002]);
   });
 
   it.each([

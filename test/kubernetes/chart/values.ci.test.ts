@@ -11,7 +11,7 @@ const charts = new Charts();
 afterAll(() => charts.remove());
 
 const IMAGE = { repository: "registry.example/onceward" };
-const SIDECAR = { image: IMAGE, store: { url: "redis://redis.data:6379" } };
+const SIDECAR = { image: IMAGE, store: { secret: { name: "onceward-store" } } };
 const readRoot = (path: string) => readFileSync(join(ROOT, path), "utf8");
 const read = (path: string) => readRoot(`charts/${path}`);
 
@@ -72,7 +72,10 @@ it("monitoring.rules.runbookUrl changes every alert's link, and keeps its sectio
 
 it("a shared deployment without an injector can have a deployment name", () => {
   const sidecar = { ...SIDECAR, settings: { deployment: "prod/shop" } };
-  const { spec } = only(charts.render({ values: { mode: "none", sidecar, shared: { enabled: true } } }), "Deployment");
+  const { spec } = only(
+    charts.render({ values: { mode: "none", sidecar, shared: { enabled: true, access: { secret: "callers" } } } }),
+    "Deployment",
+  );
   expect(spec.template.spec.containers[0].env).toContainEqual({ name: "ONCEWARD_DEPLOYMENT", value: "prod/shop" });
 });
 
@@ -107,7 +110,11 @@ describe.each(HELMS)("%s refuses", (_major, helm) => {
     ["an embedded store for whoever is injected", { sidecar: { image: IMAGE } }, "acknowledgePerPodScope"],
     [
       "several replicas of a service without a store that they share",
-      { mode: "none", sidecar: { image: IMAGE }, shared: { enabled: true, replicas: 2 } },
+      {
+        mode: "none",
+        sidecar: { image: IMAGE },
+        shared: { enabled: true, access: { secret: "callers" }, replicas: 2 },
+      },
       "shared.replicas",
     ],
     ["one guarded port for all apps", { sidecar: { ...SIDECAR, guardedPort: 8080 } }, "onceward.dev/guarded-port"],

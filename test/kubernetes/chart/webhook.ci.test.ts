@@ -6,7 +6,7 @@ import { Charts, HELMS, type Manifest, only, type RenderOptions } from "./suppor
 const charts = new Charts();
 afterAll(() => charts.remove());
 
-const SIDECAR = { image: { repository: "registry.example/onceward" }, store: { url: "redis://redis.data:6379" } };
+const SIDECAR = { image: { repository: "registry.example/onceward" }, store: { secret: { name: "onceward-store" } } };
 
 function render(values: object = {}, options: RenderOptions = {}): Manifest[] {
   return charts.render({ ...options, values: { sidecar: SIDECAR, ...values } });

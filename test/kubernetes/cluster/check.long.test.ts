@@ -82,7 +82,7 @@ it("passes beside a shared deployment that uses the same namespace", async () =>
   const install = block("shared").replace(/(?<=helm \w+ )billing/g, "onceward-shared");
   await node.sh(install.replaceAll("billing", "staging").replace("--wait", "--set shared.replicas=1 $&"));
   await exec("deployment/onceward-shared", EFFECT.join(" "));
-  await exec("deployment/onceward-shared", "info --check --allow OPEN_LISTENER");
+  await exec("deployment/onceward-shared", "info --check");
   await check("--sidecars 3");
 });
 
@@ -94,8 +94,8 @@ it("fails for two workloads in the namespace default, until both declare the sam
   await expect.poll(() => check(), UNTIL_EXPIRED).not.toContain("NAMESPACE_SHARED");
 });
 
-it("fails for an embedded store on a container's overlay", async () => {
+it("does not start with an embedded store on a container's overlay", async () => {
   await node.sh(`kubectl run onceward -n staging --image=${CURRENT_IMAGE}`);
-  const report = () => exec("onceward", "info --check").catch((error: Error) => error.message);
-  await expect.poll(report, PATIENT).toMatch(/failed:.*VOLATILE_STORE.*overlay/s);
+  const log = () => node.sh("kubectl logs onceward -n staging").catch((error: Error) => error.message);
+  await expect.poll(log, PATIENT).toMatch(/ONCEWARD_STORE: .* is on a container's overlay.*mount a volume there/);
 });

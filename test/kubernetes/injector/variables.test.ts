@@ -1,6 +1,7 @@
 import { expect, it } from "vitest";
-import { loadSettings, variableName } from "../../../src/config/load.ts";
+import { loadSettings } from "../../../src/config/load.ts";
 import { SETTINGS } from "../../../src/config/settings.ts";
+import { variableName } from "../../../src/config/variables.ts";
 import { sources } from "../../support/tree.ts";
 
 it("no variable that the charts or the webhook give a sidecar is an unknown setting", () => {

@@ -1,6 +1,6 @@
 /** Values that people install the chart with: each a way through its templates. */
 
-const SIDECAR = { image: { repository: "registry.example/onceward" }, store: { url: "redis://redis.data:6379" } };
+const SIDECAR = { image: { repository: "registry.example/onceward" }, store: { secret: { name: "onceward-store" } } };
 const EMBEDDED = { image: SIDECAR.image };
 const OLDEST = "1.28";
 const OLD = ["1.28", "1.29"] as const;
@@ -53,7 +53,7 @@ export const SENTINEL = {
 };
 
 export const CASES: readonly Case[] = [
-  { name: "on Sentinel", values: { sidecar: SENTINEL }, versions: ["1.36"], kinds: WEBHOOK },
+  { name: "on Sentinel", values: { oneEnvironment: true, sidecar: SENTINEL }, versions: ["1.36"], kinds: WEBHOOK },
   {
     name: "on PostgreSQL, by policy",
     values: {
@@ -166,7 +166,11 @@ export const CASES: readonly Case[] = [
   },
   {
     name: "as a service only",
-    values: { mode: "none", sidecar: SIDECAR, shared: { enabled: true, replicas: 3, service: { headless: true } } },
+    values: {
+      mode: "none",
+      sidecar: SIDECAR,
+      shared: { enabled: true, access: { secret: "callers" }, replicas: 3, service: { headless: true } },
+    },
     versions: [...OLD, ...NEW],
     kinds: SHARED,
   },
@@ -175,7 +179,13 @@ export const CASES: readonly Case[] = [
     values: {
       mode: "none",
       sidecar: EMBEDDED,
-      shared: { enabled: true, replicas: 1, persistence: { storageClass: "fast" }, resources: { limits: {} } },
+      shared: {
+        enabled: true,
+        access: { secret: "callers" },
+        replicas: 1,
+        persistence: { storageClass: "fast" },
+        resources: { limits: {} },
+      },
     },
     versions: [OLDEST, "1.36"],
     kinds: ["Service", "StatefulSet"],
@@ -184,7 +194,7 @@ export const CASES: readonly Case[] = [
     name: "on OpenShift",
     values: {
       sidecar: SIDECAR,
-      shared: { enabled: true },
+      shared: { enabled: true, access: { secret: "callers" } },
       networkPolicy: { enabled: true },
       injector: { certificate: { source: "certManager" } },
     },
@@ -197,7 +207,7 @@ export const CASES: readonly Case[] = [
     values: {
       mode: "policy",
       sidecar: { ...EMBEDDED, store: { acknowledgePerPodScope: true } },
-      shared: { enabled: true, replicas: 1 },
+      shared: { enabled: true, access: { secret: "callers" }, replicas: 1 },
     },
     versions: ["1.36"],
     apiVersions: OPENSHIFT,
@@ -206,8 +216,9 @@ export const CASES: readonly Case[] = [
   {
     name: "with a registry and a CA of one's own",
     values: {
+      oneEnvironment: true,
       sidecar: PRIVATE,
-      shared: { enabled: true },
+      shared: { enabled: true, access: { secret: "callers" } },
       injector: { extraVolumes: [CA], extraVolumeMounts: [CA_MOUNT] },
     },
     versions: [OLDEST, "1.36"],
@@ -215,7 +226,7 @@ export const CASES: readonly Case[] = [
   },
   {
     name: "by policy, with a registry and a CA of one's own",
-    values: { mode: "policy", sidecar: PRIVATE },
+    values: { mode: "policy", oneEnvironment: true, sidecar: PRIVATE },
     versions: ["1.36"],
     kinds: [...POLICY, ...GUARD],
   },
@@ -237,7 +248,7 @@ export const CASES: readonly Case[] = [
     name: "with all that watches and fences it",
     values: {
       sidecar: { ...SIDECAR, egress: { redis: [{ ipBlock: { cidr: "10.0.0.0/8" } }], otlp: [{ podSelector: {} }] } },
-      shared: { enabled: true, podLabels: { a: "b" } },
+      shared: { enabled: true, access: { secret: "callers" }, podLabels: { a: "b" } },
       monitoring: {
         podMonitor: { enabled: true, labels: { release: "prometheus" } },
         rules: { enabled: true, labels: { release: "prometheus" } },

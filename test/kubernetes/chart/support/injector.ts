@@ -17,6 +17,7 @@ const WITHOUT_IPV6 = fileURLToPath(new URL("./without-ipv6.py", import.meta.url)
 /** How the API server calls it: the service of the release, by a name that no resolver here knows. */
 const HOST = "test-onceward-injector.onceward.svc";
 const VALUES = {
+  oneEnvironment: true,
   sidecar: { image: { repository: "registry.example/onceward" }, store: { url: "redis://redis.data:6379" } },
 };
 
