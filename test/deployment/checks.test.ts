@@ -51,11 +51,13 @@ describe("two sidecars in one namespace", () => {
     expect(await one.findings()).toMatchObject([{ code: "SETTINGS_DIFFER", isCertain: true }]);
   });
 
-  it("are certain of different lapse policies only after a Begin has relied on take_over", async () => {
+  it("compare lapse policies only after a Begin has relied on each", async () => {
     const [holds, repeats] = [await serving(), await serving({ ONCEWARD_LAPSE_POLICY: "take_over" })];
-    expect(await holds.findings()).toMatchObject([{ isCertain: false }]);
-    repeats.checks.usage.noteBegin("default", false);
-    await pass(1000);
+    for (const sidecar of [repeats, holds]) {
+      expect([await holds.findings(), await repeats.findings()]).toEqual([[], []]);
+      sidecar.checks.usage.noteBegin("default", false);
+      await pass(1000);
+    }
     expect(await holds.findings()).toMatchObject([{ code: "SETTINGS_DIFFER", isCertain: true }]);
   });
 

@@ -127,14 +127,12 @@ function identityFacts({ settings, pod }: Setup, namespace: string): Fact[] {
 
 function policyFacts({ settings, usage }: Setup, namespace: string): Fact[] {
   const { retention, tombstone_retention, unfinished_retention, lapse_policy } = policiesOf(settings, namespace);
-  // `take_over` can repeat an effect, but only for a Begin that has no lapse policy of its own. Until a caller sends
-  // such a Begin, the setting is marked as unused, so that a difference is not reported as certain.
-  const isUnused = lapse_policy === "take_over" && !usage.omitsLapsePolicy(namespace);
   return [
     fact("policy", "retention", showDuration(retention)),
     fact("policy", "tombstone_retention", showDuration(Math.max(retention, tombstone_retention))),
     fact("policy", "unfinished_retention", showDuration(unfinished_retention)),
-    { ...fact("policy", "lapse_policy", lapse_policy), isUnused },
+    // The clients and the proxy send their own lapse policy, so the setting matters only once a Begin has none.
+    ...(usage.omitsLapsePolicy(namespace) ? [fact("policy", "lapse_policy", lapse_policy)] : []),
     ...(settings.store.kind === "redis" ? [fact("policy", "durability", formatDurability(settings.durability))] : []),
   ];
 }
