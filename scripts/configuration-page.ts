@@ -10,12 +10,12 @@ import {
 } from "../src/config/http-routes.ts";
 import { limitFields, topicFields } from "../src/config/inbox.ts";
 import { INJECTOR_SETTINGS, injectorVariable } from "../src/config/injector-settings.ts";
-import { variableName } from "../src/config/load.ts";
 import { outboxFields } from "../src/config/outbox.ts";
 import type { Setting } from "../src/config/setting.ts";
 import { POLICIES, SETTINGS } from "../src/config/settings.ts";
 import { targetFields } from "../src/config/target.ts";
 import { showDuration } from "../src/config/values.ts";
+import { variableName } from "../src/config/variables.ts";
 import { hmacFields, tokenFields } from "../src/config/webhook-custom.ts";
 import { type EventField, SENDERS } from "../src/config/webhook-senders.ts";
 import { fieldsOfWebhook } from "../src/config/webhooks.ts";
@@ -113,6 +113,23 @@ written file can be valid. If a file that had settings becomes blank or has only
 settings and reports \`RELOAD_FAILED\`. A proxy that starts with that file, or with nothing after \`webhooks:\`,
 checks no webhook signatures, and reports \`INCOMPLETE_SETTINGS\`. To remove all settings, write \`{}\`. To remove the
 last webhook, write \`webhooks: []\`: a file that just omits the webhooks is applied too, but logs a warning.
+
+## Unsafe settings
+
+These would repeat effects or expose records, so \`onceward serve\` and \`onceward config\` reject them:
+
+* **A misspelt variable.** It differs from a setting's by one typo or by its letter case. While a setting is unset,
+  its variable with an added \`_FILE\` or \`_PATH\` counts too, and for \`store\`, any unknown \`ONCEWARD_\` variable
+  that has a store's URL or starts with \`ONCEWARD_STORE_\`.
+  [Remove or correct it](../runbook.md#a-setting-is-unknown). Other unknown variables are only
+  warnings, because they may belong to your application, or to a newer version after a rollback.
+* **\`store\` in the file, while the image's default for \`ONCEWARD_STORE\` overrides it.** To use the file's value,
+  [move the records](moving-a-store.md#move-an-embedded-store), and set the variable to an empty string.
+* **\`listen\` or \`web_listen\` beyond loopback, without \`access\` or \`tls_client_ca\`.** Turn on
+  [access control](../security.md), or set \`open_access\`.
+* **A new embedded store on a container's overlay, tmpfs or ramfs**, also as the target of \`onceward copy\`. Mount a
+  volume, also for \`config --check\`, or set \`ephemeral_store\`. For a trial, use a relative path, or one in the
+  temporary folder. Only Linux has this check.
 
 ## Ports
 

@@ -32,7 +32,5 @@ export const DEPLOYMENT_CASES: readonly RuleCase[] = [
   caseOf("the difference has ended", REPLACED, "45m"),
   caseOf("a rollout changes a setting within 24 minutes", { [warning(DIFFER)]: "1x24 stale" }, "30m"),
   ...[DIFFER, SHARED].map((code) => caseOf(`${code} is uncertain`, { [warning(code, "a", false)]: "1x40" }, "35m")),
-  ...["UNKNOWN_SETTING", "VOLATILE_STORE"].map((code) =>
-    caseOf(`${code} lasts`, { [warning(code)]: "1x40" }, "35m"),
-  ),
+  ...["UNKNOWN_SETTING", "VOLATILE_STORE"].map((code) => caseOf(`${code} lasts`, { [warning(code)]: "1x40" }, "35m")),
 ];

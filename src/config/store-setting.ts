@@ -59,6 +59,11 @@ const REDIS_PORT = 6379;
 const REDIS_SCHEMES = new Set(["redis:", "rediss:", "redis+unix:"]);
 
 const EMBEDDED = "embedded:";
+/** The value that the image and the charts give ONCEWARD_STORE if the operator names no store. */
+export const IMAGE_STORE = "embedded:/var/lib/onceward/store";
+/** Ends a message whose fix replaces an embedded store. */
+export const MOVE_FIRST =
+  "If this sidecar has served, move its records first: see docs/reference/moving-a-store.md#move-an-embedded-store";
 
 /**
  * Reads ONCEWARD_STORE. The error explains the mistake and what to write.

@@ -3,7 +3,7 @@ import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { WORK_MS_MAX } from "../base/limits.ts";
 import { within } from "../base/wait.ts";
-import { variableName } from "../config/load.ts";
+import { variableName } from "../config/variables.ts";
 import { listenWith } from "../server/listen.ts";
 import type { ServiceDeps } from "../service/context.ts";
 import { type ThrottledWarn, throttledWarnings } from "../telemetry/throttled-warnings.ts";

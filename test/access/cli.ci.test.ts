@@ -66,12 +66,14 @@ describe("onceward whoami", () => {
 });
 
 describe("a listener beyond loopback without access control", () => {
-  it("stays open, and warns once in the log, in onceward info and by a metric", async () => {
-    const open = await startSecured({ server: "none", env: { ONCEWARD_ACCESS: "", ONCEWARD_LISTEN: "0.0.0.0:0" } });
+  it("serves with open_access, and is counted in a metric", async () => {
+    const env = { ONCEWARD_ACCESS: "", ONCEWARD_LISTEN: "0.0.0.0:0", ONCEWARD_OPEN_ACCESS: "true" };
+    const open = await startSecured({ server: "none", env });
     onTestFinished(() => open.stop());
-    const { stdout } = await onceward(["info", "--address", open.address.replace("0.0.0.0", "127.0.0.1")]);
-    expect(stdout).toContain("OPEN_LISTENER: anyone who can connect to ONCEWARD_LISTEN");
-    expect(open.stdout().match(/OPEN_LISTENER/g)).toHaveLength(1);
+    const address = open.address.replace("0.0.0.0", "127.0.0.1");
+    expect(await onceward(["info", "--check", "--allow=VOLATILE_STORE", "--address", address])).toMatchObject({
+      code: 0,
+    });
     expect(await metric(open, "onceward_access_open_listeners")).toBe(1);
   });
 });

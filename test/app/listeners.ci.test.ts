@@ -16,7 +16,7 @@ afterEach(async () => {
 
 describe("a sidecar that listens on [::]", () => {
   it("is reachable over IPv4 and IPv6", async () => {
-    const everywhere = { ONCEWARD_LISTEN: "[::]:0", ONCEWARD_OPS_LISTEN: "[::]:0" };
+    const everywhere = { ONCEWARD_LISTEN: "[::]:0", ONCEWARD_OPS_LISTEN: "[::]:0", ONCEWARD_OPEN_ACCESS: "true" };
     const { ready } = await startProcess({ ONCEWARD_STORE: `embedded:${folder.path}/store`, ...everywhere });
     const port = (address: string) => /^\[::\]:([1-9]\d*)$/.exec(address)?.[1];
     for (const host of ["127.0.0.1", "[::1]"]) {

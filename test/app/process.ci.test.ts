@@ -49,7 +49,7 @@ async function openCall(client: Client) {
 describe("a sidecar's output", () => {
   it("consists only of JSON lines, and starts with the message `onceward is ready`", async () => {
     const anyPort = { ONCEWARD_LISTEN: "127.0.0.1:0", ONCEWARD_OPS_LISTEN: "127.0.0.1:0" };
-    const sidecar = await startProcess({ ...env, ...anyPort, ONCEWARD_LOG_LEVEL: "debug", ONCEWARD_LEAS: "1s" });
+    const sidecar = await startProcess({ ...env, ...anyPort, ONCEWARD_LOG_LEVEL: "debug", ONCEWARD_COLOUR: "1s" });
     const [first = ""] = sidecar.stdout().split("\n");
     expect(JSON.parse(first)).toEqual({
       level: 30,
@@ -59,7 +59,7 @@ describe("a sidecar's output", () => {
       store: "embedded",
       msg: "onceward is ready",
     });
-    await eventually(() => sidecar.stdout().includes("ONCEWARD_LEAS"), LONG_WAIT);
+    await eventually(() => sidecar.stdout().includes("ONCEWARD_COLOUR"), LONG_WAIT);
     sidecar.signal("SIGTERM");
     expect(await sidecar.exited).toEqual(CLEAN_EXIT);
     const lines = sidecar.stdout().trimEnd().split("\n");

@@ -31,12 +31,12 @@ describe("onceward config", () => {
   });
 
   it("prints the settings and their sources as one JSON object with --json", async () => {
-    const { stdout } = await onceward(["config", "--json"], { env: { ONCEWARD_CONFIG: file, ONCEWARD_LISEN: "x" } });
+    const { stdout } = await onceward(["config", "--json"], { env: { ONCEWARD_CONFIG: file, ONCEWARD_PORTAL: "x" } });
     const { settings, namespaces, unknown } = JSON.parse(stdout);
     expect(Object.keys(settings)).toEqual(Object.keys(SETTINGS));
     expect(settings.retention).toEqual({ value: "2h", source: "file", variable: "ONCEWARD_RETENTION" });
     expect(namespaces).toEqual({ payments: { lease: "45s", fail_open: "true" } });
-    expect(unknown).toEqual(["ONCEWARD_LISEN"]);
+    expect(unknown).toEqual(["ONCEWARD_PORTAL"]);
   });
 
   it("masks secrets, and warns about unknown variables", async () => {
@@ -44,7 +44,7 @@ describe("onceward config", () => {
     const env = {
       ONCEWARD_STORE: "redis://user:hunter2@redis.example:6379",
       ONCEWARD_FINGERPRINT_SECRETS: `k1=${secret}`,
-      ONCEWARD_LISEN: "127.0.0.1:1",
+      ONCEWARD_BIND: "127.0.0.1:1",
     };
     for (const args of [["config"], ["config", "--json"]]) {
       const { code, stdout, stderr } = await onceward(args, { env });
@@ -52,7 +52,7 @@ describe("onceward config", () => {
       expect(stdout).toContain("redis.example");
       expect(stdout).toContain("k1=***");
       expect(stdout + stderr).not.toMatch(new RegExp(`hunter2|${secret}`));
-      expect(stderr).toBe("onceward: ONCEWARD_LISEN is not a setting: did you mean ONCEWARD_LISTEN?\n");
+      expect(stderr).toBe("onceward: ONCEWARD_BIND is not a setting: did you mean ONCEWARD_LISTEN?\n");
     }
   });
 

@@ -139,9 +139,10 @@ describe("the settings", () => {
     [{ ONCEWARD_LISTEN: "127.0.0.1.example:1" }, ["ONCEWARD_LISTEN"]],
     [{ ONCEWARD_LISTEN: "0.0.0.0:1", ...TLS, ONCEWARD_TLS_CLIENT_CA: "" }, ["ONCEWARD_LISTEN"]],
     [{ ONCEWARD_LISTEN: "0.0.0.0:1", ...TLS }, []],
-  ])("warn about a listener that other hosts can use without a credential (%#)", async (environment, listeners) => {
+  ])("reject a listener that other hosts can use without a credential (%#)", async (environment, listeners) => {
     const access = await open(environment);
     expect(access.openListeners).toEqual(listeners);
-    expect(access.warnings().map(({ code }) => code)).toEqual(listeners.map(() => "OPEN_LISTENER"));
+    expect(loadSettings(environment).unsafe.map((problem) => problem.split(":")[0])).toEqual(listeners);
+    expect(loadSettings({ ...environment, ONCEWARD_OPEN_ACCESS: "true" }).unsafe).toEqual([]);
   });
 });

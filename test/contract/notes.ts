@@ -67,7 +67,7 @@ export async function compareAs(serving: Serving, { pod, environment: more, file
     version: "1.2.3",
   });
   closing.defer(() => checks.close());
-  await checks.start({ environment, listen: settings.listen, unknown: [] });
+  checks.start({ environment, listen: settings.listen, unknown: [] });
   const sidecars = await checks.sidecars(build.ANYONE);
   return { sidecars, findings: checks.findings().map(({ code, message }) => `${code}: ${message}`) };
 }

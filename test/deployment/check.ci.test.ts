@@ -31,11 +31,6 @@ describe("the check fails, with the cause and the fix, if two sidecars differ in
       /SETTINGS_DIFFER.* tombstone_retention is 7d here, but 2d on .*safer value/,
     ],
     [
-      "lapse policy",
-      () => [{ ONCEWARD_LAPSE_POLICY: "take_over" }, {}],
-      /SETTINGS_DIFFER.* lapse_policy is take_over here, but hold on .*safer value/,
-    ],
-    [
       "the guard's namespace",
       () => [replica, { ...replica, ONCEWARD_HTTP_NAMESPACE: "shop" }],
       /SETTINGS_DIFFER.* http_namespace is default here, but shop on .*older value/,
@@ -62,6 +57,14 @@ describe("the check fails, with the cause and the fix, if two sidecars differ in
     const [one, other] = await Promise.all([start(store, own), start(store, others)]);
     for (const sidecar of [other, one]) await sidecar.use();
     expect(await one.check()).toMatchObject({ code: 1, stdout: expect.stringMatching(message) });
+  });
+
+  it("lapse policy", async () => {
+    const store = (await redis()).url();
+    const [one, other] = await Promise.all([start(store, { ONCEWARD_LAPSE_POLICY: "take_over" }), start(store)]);
+    for (const { client } of [other, one]) await client.call("IdempotencyService/Begin", { address: { key: "k" } });
+    const stdout = expect.stringMatching(/SETTINGS_DIFFER.* lapse_policy is take_over here, but hold on .*safer value/);
+    await expect.poll(() => one.check()).toMatchObject({ code: 1, stdout });
   });
 
   it("durability", async () => {
@@ -129,18 +132,16 @@ describe.each(["plain", "encrypted"])("on a %s store", (kind) => {
   });
 });
 
-it("finds a misspelt variable and a store on tmpfs, and can accept them", async () => {
+it("finds an unknown variable and a store on tmpfs, and can accept them", async () => {
   const directory = mkdtempSync("/dev/shm/onceward-");
   onTestFinished(() => rmSync(directory, { recursive: true }));
-  const {
-    check,
-    ready,
-    stdout: log,
-  } = await start(`embedded:${directory}`, { ONCEWARD_STOER: "redis://:secret@host" });
+  // Only a temporary folder may hold a new store there.
+  const env = { TMPDIR: "/dev/shm", ONCEWARD_STORE_URL: "redis://:secret@host" };
+  const { check, ready, stdout: log } = await start(`embedded:${directory}`, env);
   const { code, stdout } = await onceward(["info", "--address", ready.listen]);
   expect(code).toBe(0);
   expect(log()).toContain("VOLATILE_STORE");
-  expect(stdout).toMatch(/UNKNOWN_SETTING: ONCEWARD_STOER is not a setting: did you mean ONCEWARD_STORE\?/);
+  expect(stdout).toMatch(/UNKNOWN_SETTING: ONCEWARD_STORE_URL is not a setting: did you mean ONCEWARD_STORE\?/);
   expect(stdout).toMatch(/VOLATILE_STORE: the store is on tmpfs.*copy the store to a volume/);
   expect(stdout).toMatch(/^default lapse policy +hold$/m);
   expect(stdout).not.toContain("secret");

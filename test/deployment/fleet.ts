@@ -61,7 +61,7 @@ export async function joinFleet(indexes: IndexStore, environment: Environment = 
   const inbox = new InboxHub(settings);
   const store = { indexes: counted, status: () => ({ shards: [] }) };
   const checks = new DeploymentChecks({ settings, inbox, store, clock, logger, version });
-  await checks.start({
+  checks.start({
     environment,
     listen: settings.listen,
     unknown: hints.filter(({ name }) => unknown.includes(name)),

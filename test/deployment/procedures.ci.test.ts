@@ -74,7 +74,7 @@ async function openTargets(topic = {}) {
 /** A directory on a disk, or Redis where the temporary folder is volatile too. */
 async function persistentStore(): Promise<string> {
   const store = `embedded:${folder()}`;
-  const findings = await volatileStore(loadSettings({ ONCEWARD_STORE: store }, JSON.parse).settings);
+  const findings = volatileStore(loadSettings({ ONCEWARD_STORE: store }, JSON.parse).settings);
   return findings.length === 0 ? store : redis();
 }
 
@@ -84,7 +84,8 @@ it("moves a volatile store with its results, held keys and waiting events", asyn
   const { received, settings } = await openTargets();
   const charge = vi.fn(() => "receipt");
   const held = { address: { namespace, key: "held" }, lapsePolicy: "HOLD", leaseMs: 100 } as const;
-  const before = await start(`embedded:${directory}`, settings("audit"));
+  // Only a temporary folder may hold a new store there.
+  const before = await start(`embedded:${directory}`, { ...settings("audit"), TMPDIR: "/dev/shm" });
   await before.client.once("charge", "paid", charge);
   await before.client.call("IdempotencyService/Begin", held);
   await before.enqueue("delivered");

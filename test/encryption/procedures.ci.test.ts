@@ -20,7 +20,8 @@ async function storeWithWork(moreEvents: readonly string[] = []) {
     targets: { a: { url: receiver.url, sign: "none", max_attempts: 1 } },
   };
   const proxy = { ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM: receiver.address };
-  const start = (keys: object) => readySidecar(store, { ...proxy, ONCEWARD_FAIL_OPEN: "true", ONCEWARD_LAPSE_POLICY: "take_over", ...keys }, config);
+  const start = (keys: object) =>
+    readySidecar(store, { ...proxy, ONCEWARD_FAIL_OPEN: "true", ONCEWARD_LAPSE_POLICY: "take_over", ...keys }, config);
   receiver.respond = ({ url }, response) => void response.end(url);
   const sidecar = await start(keySettings(folder()));
   const { call, client } = sidecar;

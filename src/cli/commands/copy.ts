@@ -4,6 +4,7 @@ import { trimInput } from "../../config/input-schema.ts";
 import { ConfigError, readSettings } from "../../config/load.ts";
 import { parseStore } from "../../config/store-setting.ts";
 import { suggestStore } from "../../config/suggest-store.ts";
+import { newVolatileStore } from "../../config/unsafe-start.ts";
 import { SourceStillDelivers } from "../../store/copy/merge/queues.ts";
 import { CopyError, CopyInterrupted } from "../../store/copy/port.ts";
 import { StoreOpenError } from "../../store/port.ts";
@@ -78,7 +79,11 @@ async function copy(fromText: string, toText: string | undefined, flags: CopyFla
   }
   if (to?.kind === "sidecar" && !flags.merge) throw usageError("a sidecar as <to> is in use: add --merge");
   try {
-    await runCopy({ from, to, flags, settings: (await readSettings(process.env)).settings });
+    const { settings } = await readSettings(process.env);
+    const volatile =
+      to?.kind === "embedded" && !flags.abort ? newVolatileStore({ ...settings, store: to }, "<to>") : [];
+    if (volatile.length > 0) throw new ConfigError(volatile);
+    await runCopy({ from, to, flags, settings });
     return EXIT_CODE.done;
   } catch (error) {
     if (error instanceof ConfigError) throw new CommandFailed(EXIT_CODE.config, error.problems.map(printable), error);

@@ -1,7 +1,7 @@
 /** Limits the proxy's connections, so that file descriptors remain for the store, health checks and the API. */
 import { readFileSync } from "node:fs";
 import type { Socket } from "node:net";
-import { variableName } from "../../config/load.ts";
+import { variableName } from "../../config/variables.ts";
 import type { ServiceDeps } from "../../service/context.ts";
 import type { HttpCounters } from "../../telemetry/http-counters.ts";
 import { type ThrottledWarn, throttledWarnings } from "../../telemetry/throttled-warnings.ts";

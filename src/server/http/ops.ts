@@ -1,5 +1,5 @@
-import { variableName } from "../../config/load.ts";
 import type { Settings } from "../../config/settings.ts";
+import { variableName } from "../../config/variables.ts";
 import { canServe, watchStartup } from "../../service/readiness.ts";
 import type { LeaseStoreStatus, StoreStatus } from "../../store/port.ts";
 import type { MetricsReader } from "../../telemetry/metric-snapshot.ts";

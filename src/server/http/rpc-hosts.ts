@@ -4,7 +4,7 @@
  */
 import type { IncomingMessage } from "node:http";
 import { isIPv4 } from "node:net";
-import { variableName } from "../../config/load.ts";
+import { variableName } from "../../config/variables.ts";
 import { hostAndPort, socketPath } from "../listen-address.ts";
 import { type RpcAnswer, rejectedCall } from "./rpc-response.ts";
 

@@ -2,7 +2,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { runAfter } from "../../base/wait.ts";
-import { variableName } from "../../config/load.ts";
+import { variableName } from "../../config/variables.ts";
 import type { Access } from "../../service/access/access.ts";
 import type { ServiceDeps } from "../../service/context.ts";
 import { pageResponse, requestedFile } from "../console/page.ts";

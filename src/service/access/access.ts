@@ -1,10 +1,10 @@
-import { isIPv4 } from "node:net";
 import { type Clock, utcText } from "../../base/clock.ts";
 import { OncewardError } from "../../base/errors.ts";
 import { DEFAULT_NAMESPACE } from "../../base/limits.ts";
+import { isExposed } from "../../base/listen-host.ts";
 import type { Role } from "../../config/access/grant.ts";
-import { variableName } from "../../config/load.ts";
 import { isNamespace, type Settings } from "../../config/settings.ts";
+import { variableName } from "../../config/variables.ts";
 import type { Warning } from "../../store/port.ts";
 import type { RejectionReason } from "../../telemetry/access.ts";
 import type { Logger } from "../../telemetry/logger.ts";
@@ -33,7 +33,6 @@ export class Access {
   readonly #clock: Clock;
   readonly #warn: ThrottledWarn;
   readonly #rejections = new Map<RejectionReason, number>();
-  readonly #openWarnings: readonly Warning[];
   /**
    * The warning from the last reload of the settings file, or undefined if that reload succeeded. The map is empty
    * unless the settings file is watched.
@@ -48,10 +47,6 @@ export class Access {
     this.isEnforced = files?.callers !== undefined || files?.clientCas !== undefined;
     const listeners = this.isEnforced ? [] : (["listen", "web_listen"] as const);
     this.openListeners = listeners.filter((name) => isExposed(settings[name])).map(variableName);
-    const message =
-      `anyone who can connect to ${this.openListeners.join(" or ")} can read and delete every record: ` +
-      `set ${variableName("access")} (see docs/security.md), or listen on 127.0.0.1`;
-    this.#openWarnings = this.openListeners.length > 0 ? [{ code: "OPEN_LISTENER", message, since: clock.now() }] : [];
   }
 
   /** Never throws: a bad credential gives an identity that every check rejects. */
@@ -134,16 +129,10 @@ export class Access {
         const message = `${variableName(file)} expired at ${utcText(since / 1000)} UTC: replace the file`;
         return { code: "CERTIFICATE_EXPIRED", message, since };
       });
-    return [...this.#openWarnings, ...failures, ...this.#restartNeeded, ...expired];
+    return [...failures, ...this.#restartNeeded, ...expired];
   }
 }
 
 function invalidFile(file: "access" | "config", problem: string): string {
   return `${variableName(file)} is invalid: ${problem.replaceAll("\n", "; ")}; the last valid version stays in use`;
-}
-
-export function isExposed(listen: string): boolean {
-  if (listen === "" || listen.startsWith("unix:")) return false;
-  const host = listen.slice(0, listen.lastIndexOf(":")).toLowerCase();
-  return !(host === "localhost" || host === "[::1]" || (isIPv4(host) && host.startsWith("127.")));
 }

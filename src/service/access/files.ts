@@ -5,8 +5,9 @@ import { type CheckedKeyPair, checkKeyPair } from "../../base/key-pair.ts";
 import { type EpochMs, epochMs } from "../../base/units.ts";
 import { WatchedFiles } from "../../base/watched-files.ts";
 import type { Callers } from "../../config/access/grant.ts";
-import { ConfigError, variableName } from "../../config/load.ts";
+import { ConfigError } from "../../config/load.ts";
 import type { Settings } from "../../config/settings.ts";
+import { variableName } from "../../config/variables.ts";
 import type { Warning } from "../../store/port.ts";
 import type { Logger } from "../../telemetry/logger.ts";
 

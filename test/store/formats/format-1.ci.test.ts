@@ -188,7 +188,10 @@ describe("a Redis store of format 1", () => {
 
   it("is raised again if a failover behind a proxy loses the raise, and nothing fails open", async () => {
     const server = await redis();
-    const sidecar = await readySidecar(server.url(), { ONCEWARD_FAIL_OPEN: "true", ONCEWARD_LAPSE_POLICY: "take_over" });
+    const sidecar = await readySidecar(server.url(), {
+      ONCEWARD_FAIL_OPEN: "true",
+      ONCEWARD_LAPSE_POLICY: "take_over",
+    });
     await runEffects(sidecar, EFFECTS);
     await lowerShard(server.client());
     expect([await countReplays(sidecar, EFFECTS), await formatOfShard(server.client())]).toEqual([EFFECTS, 2]);

@@ -121,7 +121,9 @@ describe.each(Object.entries({ embedded, redis }))("in the %s store", (_name, op
     for (const call of [effect.begin, effect.get, () => effect.complete(1n), effect.resolve, effect.forget]) {
       await expect(call()).rejects.toMatchObject({ code: "RECORD_TOO_NEW" });
     }
-    const served = await serveStore(store.store, { env: { ONCEWARD_FAIL_OPEN: "true", ONCEWARD_LAPSE_POLICY: "take_over" } });
+    const served = await serveStore(store.store, {
+      env: { ONCEWARD_FAIL_OPEN: "true", ONCEWARD_LAPSE_POLICY: "take_over" },
+    });
     onTestFinished(() => served.stop());
     await expect(served.client.begin({ address: effect.at })).rejects.toThrow(/UNAVAILABLE.*update this sidecar/);
     expect(await store.read("record", effect.at)).toEqual(before);

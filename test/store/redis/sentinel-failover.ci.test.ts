@@ -35,7 +35,9 @@ function startGroup({ sentinelConfig = [], ...options }: SentinelOptions = {}) {
 async function openSidecar(group: RedisSentinel, options: Partial<RedisStoreOptions> = {}) {
   const logger = { ...silentLogger, info: vi.fn(), warn: vi.fn() };
   const store = await lab.open(main(group), { durability: parseDurability("replicas:1"), logger, ...options });
-  const { deps, address, stop } = await serveStore(store, { env: { ONCEWARD_FAIL_OPEN: "true", ONCEWARD_LAPSE_POLICY: "take_over" } });
+  const { deps, address, stop } = await serveStore(store, {
+    env: { ONCEWARD_FAIL_OPEN: "true", ONCEWARD_LAPSE_POLICY: "take_over" },
+  });
   const client = openOnceward({ address });
   onTestFinished(() => stop().then(() => client.close()));
   const logged = (text: string) =>
