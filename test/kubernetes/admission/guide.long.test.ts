@@ -281,7 +281,9 @@ describe.skipIf(released === undefined)("from the charts of the last release", (
     expect(await runNightly("staging", "again")).toBe("in staging");
   });
 
-  it("rolls back", async () => {
+  it("rolls back, after the application's command", async () => {
+    const { local } = await node.pod("staging", SHOP);
+    node.programs[local.container("app").image] = join(released?.path ?? "", "src/main.ts");
     await cluster.sh(commands("rollback"));
     expect(await images()).toEqual(Array(2).fill(RELEASED_IMAGE));
     expect(await runNightly("staging", "again")).toBe("in staging");

@@ -87,7 +87,8 @@ export class LocalPod {
   async run(name: string, args: readonly string[] = this.container(name).args) {
     const variables = this.#variables(name);
     const local = args.map((word) => this.#localize(name, expand(word, variables)));
-    const child = spawnSidecar(this.environment(name), [process.execPath, MAIN, ...local]);
+    const program = this.programs[this.container(name).image] ?? MAIN;
+    const child = spawnSidecar(this.environment(name), [process.execPath, program, ...local]);
     const { code } = await child.exited;
     return { code, output: child.stdout() + child.stderr() };
   }
@@ -118,14 +119,14 @@ export class LocalPod {
       ({ secretRef, configMapRef }: Manifest) => this.#objects[(secretRef ?? configMapRef).name],
     );
     const variables: Record<string, string> = Object.assign({}, ...sources);
-    for (const { name: variable, value = "", valueFrom } of env) {
+    for (const { name: variable, value, valueFrom } of env) {
       const { fieldRef, secretKeyRef, configMapKeyRef } = valueFrom ?? {};
       const reference = secretKeyRef ?? configMapKeyRef;
       const found = fieldRef
         ? this.metadata[fieldRef.fieldPath.replace("metadata.", "")]
         : reference
           ? this.#objects[reference.name]?.[reference.key]
-          : expand(value, variables);
+          : expand(value ?? "", variables);
       if (found !== undefined) variables[variable] = found;
       else if (!reference?.optional) throw new Error(`${variable}: ${JSON.stringify(valueFrom)} does not exist`);
     }
