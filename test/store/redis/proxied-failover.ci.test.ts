@@ -87,6 +87,8 @@ async function managedRedis(scheme: string) {
     },
     async failOver() {
       await quiet(master);
+      // A failover takes longer than the second for which a cluster's lanes share what they have read of their server.
+      skippedMs += 1000;
       proxy.switchTo(replica);
     },
   };
