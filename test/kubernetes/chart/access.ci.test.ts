@@ -98,7 +98,7 @@ describe("the shared deployment", () => {
     expect(spec.dnsNames).toEqual(expect.arrayContaining(["test-onceward.onceward.svc", "onceward.example"]));
     expect(test.containers[0].args.at(-1)).toBe("https://test-onceward.onceward.svc:7600");
     expect([secretsOf(only(objects, "Deployment").spec.template.spec), secretsOf(test)]).toEqual([
-      expect.arrayContaining([spec.secretName]),
+      [spec.secretName, "callers"],
       [spec.secretName],
     ]);
     expect(only(objects, "Service").spec.ports[0].appProtocol).toBe("https");

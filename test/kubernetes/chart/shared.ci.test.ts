@@ -68,15 +68,14 @@ describe("the shared deployment", () => {
   });
 
   it("keeps an embedded store in a volume of its own, which the sidecar may write to", () => {
-    const objects = render({ replicas: 1, persistence: { size: "2Gi" } }, { sidecar: { image: IMAGE } });
+    const networkPolicy = { enabled: true, from: [{ podSelector: {} }] };
+    const shared = { replicas: 1, persistence: { size: "2Gi" }, access: {} };
+    const objects = render(shared, { sidecar: { image: IMAGE }, networkPolicy });
     const { spec } = only(objects, "StatefulSet");
     const [claim] = spec.volumeClaimTemplates;
     const pod = podOf(objects, "StatefulSet");
     expect(claim.spec.resources.requests.storage).toBe("2Gi");
-    expect(pod.containers[0].volumeMounts).toContainEqual({
-      name: claim.metadata.name,
-      mountPath: "/var/lib/onceward",
-    });
+    expect(pod.containers[0].volumeMounts).toEqual([{ name: claim.metadata.name, mountPath: "/var/lib/onceward" }]);
     expect(envOf(pod.containers[0]).ONCEWARD_STORE).toBe("embedded:/var/lib/onceward/store");
     expect(pod.securityContext.fsGroup).toBe(pod.containers[0].securityContext.runAsGroup);
     expect(spec.serviceName).toBe(only(objects, "Service").metadata.name);
