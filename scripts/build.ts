@@ -127,7 +127,7 @@ async function bundle(entryPoints: Record<string, string>, plugins: readonly Plu
     chunkNames: "[name]-[hash]", // no subfolder, because `bundleUrl` in HEAD relies on a single folder
     platform: "node",
     format: "esm",
-    target: "node24",
+    target: "node26",
     legalComments: "linked",
     // `debug` loads `supports-color` if it is installed. It is only here through a development dependency.
     external: [...NATIVE, "supports-color"],

@@ -11,8 +11,8 @@ const { existsSync } = require("node:fs");
 const { enableCompileCache } = require("node:module");
 const { fileURLToPath } = require("node:url");
 
-/** The oldest supported version of Node, as in `engines` of package.json. */
-const NODE_MIN = [24, 12];
+/** The oldest supported version of Node, as in `engines` of package.json. It has the HTTP/2 security fixes. */
+const NODE_MIN = [26, 6];
 /** Where the main module is: in a checkout, in `dist/`, and in an installed package. */
 const PROGRAMS = ["./main.ts", "./main.mjs", "../dist/main.mjs"];
 /** The exit code if Node is too old or the program is missing. Invalid settings exit with the same code. */

@@ -155,6 +155,10 @@ describe("the tests", () => {
     expect(find(/\bvi\s*\.wait(For|Until)\b/)).toEqual([]);
   });
 
+  it("await every property, whose failure would otherwise not fail its test", () => {
+    expect(find(/(?<!await )\bfc\.assert\(/)).toEqual([]);
+  });
+
   it("say which error they expect", () => {
     const anyError = /(?<!not)\.toThrow(Error)?\((Error|""|expect\.any\w*\((Error)?\))?\)/;
     const anyRejection =

@@ -21,7 +21,7 @@ jobs:
   check:
     runs-on: ubuntu-24.04
     timeout-minutes: 10
-    container: python:3.11-bookworm
+    container: python:3.15-bookworm
     permissions:
       contents: read
       # It writes nothing, but must query the registry with the same rights as the job `push`.
@@ -34,7 +34,7 @@ jobs:
       - &node
         uses: actions/setup-node@v5
         with:
-          node-version: "24"
+          node-version: "26"
       - &tools
         run: apt-get update -qq && apt-get install -y -qq --no-install-recommends buildah runc skopeo
       - run: npm run publish-release -- check
@@ -64,7 +64,7 @@ jobs:
     needs: tested
     runs-on: ubuntu-24.04
     timeout-minutes: 45
-    container: python:3.11-bookworm
+    container: python:3.15-bookworm
     permissions:
       contents: read
     env:
@@ -77,7 +77,7 @@ jobs:
       - *node
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           cache: false
       - &micromamba
         uses: mamba-org/setup-micromamba@v3
@@ -104,7 +104,7 @@ jobs:
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 45
     container: &privileged
-      image: python:3.11-bookworm
+      image: python:3.15-bookworm
       # buildah creates mount namespaces.
       options: --init --privileged
     permissions:
@@ -145,7 +145,7 @@ jobs:
     needs: push
     runs-on: ubuntu-24.04
     timeout-minutes: 30
-    container: python:3.11-bookworm
+    container: python:3.15-bookworm
     permissions:
       contents: write
       packages: read

@@ -55,7 +55,7 @@ async function runSource(store: IdempotencyStore, rate: number): Promise<Float64
   const queue = new TestQueue(await store.inbox.open());
   let [added, isOver] = [0, false];
   const deliver = async () => {
-    for (let [results, claimed] = [[] as EntryResult[], 0]; !isOver; ) {
+    for (let [results, claimed] = [[] as EntryResult[], 0]; !isOver;) {
       if (results.length === 0 && claimed >= added) await pause(1);
       else {
         const { claims } = await queue.inbox.step(queue, { results, count: 64 });

@@ -68,7 +68,7 @@ async function python(given: readonly string[]): Promise<number> {
 }
 
 async function go(args: readonly string[]): Promise<number> {
-  if (!HAS_GO) throw new Error("go is not on the PATH: install Go 1.26");
+  if (!HAS_GO) throw new Error("go is not on the PATH: install Go 1.27");
   ensure("postgres", "mariadb", "nats");
   const cwd = join(ROOT, "test/clients/go");
   const chunks: Buffer[] = [];

@@ -25,8 +25,8 @@ const CALLS_BEFORE_OPTIMIZED = 400;
  */
 const HEAP_GROWTH_PERCENT: Readonly<Record<StoreKind, number>> = { redis: 100, postgres: 100, embedded: 50 };
 
-/** The Node versions on which the flags were measured. Another V8 may not support changing them at run time. */
-const TUNED_NODE = /^2[456]\./;
+/** The Node version on which the flags were measured. Another V8 may not support changing them at run time. */
+const TUNED_NODE = /^26\./;
 
 /**
  * Tunes V8 for a process that serves calls on that store. Call it after the start. The first changed flag makes V8

@@ -65,8 +65,7 @@ export interface LeaseRenewCommand extends LeaseHandle {
 }
 
 export type LeaseRenewOutcome =
-  | { readonly kind: "renewed"; readonly validityMs: DurationMs }
-  | { readonly kind: "lost" };
+  { readonly kind: "renewed"; readonly validityMs: DurationMs } | { readonly kind: "lost" };
 
 export type LeaseReleaseOutcome = { readonly kind: "released" | "lost" };
 

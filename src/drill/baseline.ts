@@ -177,7 +177,7 @@ async function stateInOrder(harness: Harness, baseline: Baseline): Promise<strin
   const initial = await harness.state(key);
   for (const event of harness.plan.request.bodies.keys()) await sendOrFail(harness, key, event);
   const deadline = monotonicMs() + harness.plan.timeoutMs;
-  for (let previous = await harness.state(key); ; ) {
+  for (let previous = await harness.state(key); ;) {
     await harness.pause(stableMs(baseline));
     const state = await harness.state(key);
     if (state === previous && state !== initial) return state;

@@ -85,7 +85,7 @@ export async function inParallel<Item>(items: readonly Item[], limit: number, wo
 export async function settle(harness: Harness, baseline: Baseline, trials: readonly Trial[], waitsInFull: boolean) {
   if (trials.length === 0) return;
   const deadline = monotonicMs() + harness.plan.settleMs;
-  for (let open = trials; ; ) {
+  for (let open = trials; ;) {
     await harness.ensureRunning();
     await inParallel(open, CONCURRENT_COPIES, (trial) => retry(harness, trial));
     await harness.ensureRunning();

@@ -12,7 +12,7 @@ interface ErasePage {
 export async function eraseAllPages<Page extends ErasePage>(call: (pageToken: string) => Promise<Page>): Promise<Page> {
   const records = new Map<string, Address>();
   const eventIds: string[] = [];
-  for (let pageToken = ""; ; ) {
+  for (let pageToken = ""; ;) {
     const page = await call(pageToken);
     for (const address of page.records) records.set(JSON.stringify(address), address);
     eventIds.push(...page.eventIds);

@@ -1,14 +1,14 @@
 import { execFileSync } from "node:child_process";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { HighChurnMap } from "../../src/base/high-churn-map.ts";
 import "../support/seeded.ts";
 
 describe("a map of what comes and goes", () => {
-  it("is a map, whatever is put in, taken out and asked for", () => {
+  it("is a map, whatever is put in, taken out and asked for", async () => {
     const key = fc.constantFrom("a", "b", "7", "__proto__", "constructor", "");
     const step = fc.record({ call: fc.constantFrom("set", "delete", "clear"), key, value: fc.nat(3) });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step), (steps) => {
         const [ours, real] = [new HighChurnMap<string, number>(), new Map<string, number>()];
         for (const { call, key: at, value } of steps) {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { jsonMistake } from "../../src/base/json-mistake.ts";
 import "../support/seeded.ts";
@@ -42,7 +42,7 @@ describe("a mistake in JSON", () => {
     expect(jsonMistake("[".repeat(100_000) + "]".repeat(100_000))).toBeUndefined();
   });
 
-  it("is found where JSON.parse finds one, and nowhere else", () => {
+  it("is found where JSON.parse finds one, and nowhere else", async () => {
     const near = fc
       .json({ maxDepth: 3 })
       .chain((text) =>
@@ -50,7 +50,7 @@ describe("a mistake in JSON", () => {
           .tuple(fc.nat(text.length), fc.nat(2), fc.constantFrom("", ",", '"', "}", "\\", "\n", "0", "-", "\u007f"))
           .map(([at, cut, put]) => text.slice(0, at) + put + text.slice(at + cut)),
       );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(fc.json(), near, fc.string()), (text) => {
         expect(jsonMistake(text) ?? "none").toMatch(isJson(text) ? /^none$/ : /^line \d+, column \d+: /);
       }),

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { onOneLine, truncateUtf8 } from "../../src/base/text.ts";
 import "../support/seeded.ts";
@@ -6,8 +6,8 @@ import "../support/seeded.ts";
 /** Includes halves of surrogate pairs. */
 const anyText = fc.string({ unit: fc.constantFrom("a", "é", "订", "🎉", "\ud83c", "\udf89") });
 
-it("a text is cut to its longest beginning of whole characters that fits", () => {
-  fc.assert(
+it("a text is cut to its longest beginning of whole characters that fits", async () => {
+  await fc.assert(
     fc.property(anyText, fc.nat(60), (text, max) => {
       const kept = truncateUtf8(text, max);
       const whole = text.toWellFormed();

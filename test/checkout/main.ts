@@ -31,16 +31,16 @@ function runs(program: string, ...args: readonly string[]): string | undefined {
 const TOOLCHAINS: Readonly<Record<string, { isInstalled(): boolean; readonly name: string }>> = {
   typescript: { isInstalled: () => true, name: "Node" },
   python: {
-    isInstalled: () => runs("python3", "-c", "import ensurepip, sys; assert sys.version_info >= (3, 10)") !== undefined,
-    name: "Python 3.10 or later with venv (on Debian: apt-get install python3-venv)",
+    isInstalled: () => runs("python3", "-c", "import ensurepip, sys; assert sys.version_info >= (3, 15)") !== undefined,
+    name: "Python 3.15 or later with venv",
   },
   go: {
-    isInstalled: () => Number(/ go1\.(\d+)/.exec(runs("go", "version") ?? "")?.[1]) >= 26,
-    name: "Go 1.26 or later (https://go.dev/dl/)",
+    isInstalled: () => Number(/ go1\.(\d+)/.exec(runs("go", "version") ?? "")?.[1]) >= 27,
+    name: "Go 1.27 or later (https://go.dev/dl/)",
   },
   java: {
     isInstalled: hasJava,
-    name: "JDK 17 or later and Maven (on Debian: apt-get install default-jdk-headless maven)",
+    name: "JDK 25 or later and Maven 3.10",
   },
 };
 

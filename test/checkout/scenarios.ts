@@ -5,14 +5,7 @@ import type { MailResponse } from "./mail-api.ts";
 
 /** What happens after a provider has done its work, and before it responds. */
 export type Incident =
-  | "timeout"
-  | "reset"
-  | "redirect"
-  | "customer leaves"
-  | "kill -9"
-  | "SIGTERM"
-  | "sidecar restart"
-  | "database cut";
+  "timeout" | "reset" | "redirect" | "customer leaves" | "kill -9" | "SIGTERM" | "sidecar restart" | "database cut";
 
 export interface Scenario {
   readonly name: string;

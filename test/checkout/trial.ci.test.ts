@@ -38,9 +38,9 @@ it("a copy runs outside the repository, as the README says", BUILDING, async () 
 });
 
 it.each([
-  ["go", "Install Go 1.26 or later"],
-  ["java", "Install JDK 17 or later and Maven"],
-  ["python", "Install Python 3.10 or later with venv"],
+  ["go", "Install Go 1.27 or later"],
+  ["java", "Install JDK 25 or later and Maven"],
+  ["python", "Install Python 3.15 or later with venv"],
   ["cobol", "cobol/start does not exist"],
 ])("says what is missing for %s before it starts anything", async (language, message) => {
   const { status, output } = await start({ PATH: "" }, process.execPath, "test/checkout/main.ts", language).ended;

@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { shellWord } from "../../src/base/shell-word.ts";
 import { onOneLine } from "../../src/base/text.ts";
@@ -29,9 +29,9 @@ describe("the time options --from and --to", () => {
 });
 
 describe("a quoted shell argument", () => {
-  it("is safe to print, and bash passes the original string to the program", () => {
+  it("is safe to print, and bash passes the original string to the program", async () => {
     const unit = fc.constantFrom(..."a1 '\"\\$`#!*~;&|(){}\n\t\u001b\u0085\u202e\u200dé🎉");
-    const texts = fc.sample(fc.string({ unit, maxLength: 12 }), { numRuns: 300, seed: 1 });
+    const texts = await fc.sample(fc.string({ unit, maxLength: 12 }), { numRuns: 300, seed: 1 });
     const line = texts.map(shellWord).join(" ");
     expect(onOneLine(line)).toBe(line);
     expect(execFileSync("bash", ["-c", `printf '%s\\0' ${line}`], { encoding: "utf8" }).split("\0")).toEqual([

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { histories } from "../support/history.ts";
 import { align, type PlayOptions, play } from "../support/player.ts";
@@ -32,7 +32,7 @@ export function differentialCases(
   });
 
   it(`returns the reference store's outcomes, seed ${SEED}`, { timeout: 2 * PLAY_MS_MAX }, async () => {
-    const property = fc.asyncProperty(histories(HISTORY_LENGTH_MAX), async (history) => {
+    const property = fc.property(histories(HISTORY_LENGTH_MAX), async (history) => {
       if (reference === undefined) throw new Error("the reference is not open");
       for await (const { event, answers } of play(reference, harnesses, history, options)) {
         const [expected, ...given] = answers;

@@ -1,15 +1,15 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { commandLine } from "../../console/lib/command.ts";
 import { formatCount, formatDuration } from "../../console/lib/format.ts";
 import { hexDump, indentJson } from "../../console/lib/readable.ts";
 
 describe("the console's formats", () => {
-  it("indent JSON as JSON.stringify does", () => {
+  it("indent JSON as JSON.stringify does", async () => {
     const property = fc.property(fc.jsonValue({ maxDepth: 5, stringUnit: "binary" }), (value) => {
       expect(indentJson(JSON.stringify(value))).toBe(JSON.stringify(value, null, 2));
     });
-    fc.assert(property, { seed: 1 });
+    await fc.assert(property, { seed: 1 });
   });
 
   it("keep numbers exact, and leave other text alone", () => {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import Papa from "papaparse";
 import { describe, expect, it } from "vitest";
 import { csvRow } from "../../src/csv/write.ts";
@@ -15,9 +15,9 @@ describe("csvRow", () => {
     expect(cellsOf(csvRow([text]), ",")[0]).toMatch(/^'/);
   });
 
-  it("starts no cell with a formula, whichever separator the reader uses", () => {
+  it("starts no cell with a formula, whichever separator the reader uses", async () => {
     const text = fc.string({ unit: fc.constantFrom(...'=+-@a ;,"\t\r\n') });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(text), (cells) => {
         expect(csvRow(cells)).not.toMatch(/(^|[;,\t\r\n])[ "]*[=+\-@]/);
       }),

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { SLOT_COUNT } from "../../src/base/units.ts";
 import { locationOf, type RecordAddress } from "../../src/domain/address.ts";
@@ -25,13 +25,13 @@ describe("the place of a record", () => {
     expect(locationOf(address)).toMatchObject({ id, slot });
   });
 
-  it("is told by SHA-256 over the parts, each after its length in bytes, whatever was asked for before", () => {
+  it("is told by SHA-256 over the parts, each after its length in bytes, whatever was asked for before", async () => {
     const long = fc.oneof(part, fc.string({ maxLength: 300 }), fc.string({ unit: "grapheme", maxLength: 300 }));
     // Some values repeat, as they do in practice.
     const usual = fc.constantFrom("", "default", "charge", "charged", "списать");
     const some = fc.oneof(usual, long);
     const key = fc.oneof(fc.uuid(), fc.constantFrom("k", "л"), long);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(some, some, key), { minLength: 1, maxLength: 8 }), (all) => {
         for (const [namespace, operation, key] of all) {
           const parts = [namespace, operation, "", key].map((text) => Buffer.from(text));
@@ -55,8 +55,8 @@ describe("the place of a record", () => {
     expect(locationOf(at("default", "charge", "account-1", "order-1"))).toEqual(one);
   });
 
-  it("is an id of 32 characters that needs no escaping anywhere, and a slot", () => {
-    fc.assert(
+  it("is an id of 32 characters that needs no escaping anywhere, and a slot", async () => {
+    await fc.assert(
       fc.property(addresses, (address) => {
         const { id, slot } = locationOf(address);
         expect(id).toMatch(/^[A-Za-z0-9_-]{32}$/);
@@ -65,8 +65,8 @@ describe("the place of a record", () => {
     );
   });
 
-  it("differs where any part does, however the parts run together", () => {
-    fc.assert(
+  it("differs where any part does, however the parts run together", async () => {
+    await fc.assert(
       fc.property(addresses, addresses, (one, other) => {
         const same = Object.values(one).join("\u0001") === Object.values(other).join("\u0001");
         fc.pre(!same);
@@ -90,8 +90,8 @@ describe("the place of a record", () => {
     expect(ids.size).toBe(cuts);
   });
 
-  it("has one slot for all of a stream, whatever the operation and key", () => {
-    fc.assert(
+  it("has one slot for all of a stream, whatever the operation and key", async () => {
+    await fc.assert(
       fc.property(
         part,
         part.filter((stream) => stream !== ""),

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { CanonicalJsonError, canonicalJson } from "../../src/domain/canonical-json.ts";
 import { SEED } from "../support/seeded.ts";
@@ -68,20 +68,20 @@ function writeNumber(value: number, choose: Choose): string {
 }
 
 describe("canonical JSON", () => {
-  it(`does not depend on order, white space and escapes, seed ${SEED}`, () => {
-    const property = fc.property(anyJson, fc.infiniteStream(fc.nat()), (value, numbers) => {
-      const choose: Choose = (n) => numbers.next().value % n;
+  it(`does not depend on order, white space and escapes, seed ${SEED}`, async () => {
+    const property = fc.property(anyJson, fc.iterator(fc.nat(), { minLength: Infinity }), (value, numbers) => {
+      const choose: Choose = (n) => (numbers.next().value ?? 0) % n;
       expect(canonicalJson(writeDifferently(value, choose))).toBe(canonicalJson(JSON.stringify(value)));
     });
-    fc.assert(property, { numRuns: RUNS, seed: SEED });
+    await fc.assert(property, { numRuns: RUNS, seed: SEED });
   });
 
-  it(`keeps every value apart from every other, seed ${SEED}`, () => {
+  it(`keeps every value apart from every other, seed ${SEED}`, async () => {
     const property = fc.property(anyJson, (value) => {
       const text = JSON.stringify(value);
       expect(JSON.parse(canonicalJson(text))).toEqual(JSON.parse(text));
     });
-    fc.assert(property, { numRuns: RUNS, seed: SEED });
+    await fc.assert(property, { numRuns: RUNS, seed: SEED });
   });
 
   it("writes the example of RFC 8785, section 3.2.2, as section 3.2.3 does", () => {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { epochUs, fencingToken } from "../../src/base/units.ts";
 import { isLost, LOSSES_MAX, type Loss, withLoss } from "../../src/domain/loss.ts";
@@ -24,7 +24,7 @@ describe("the losses of a store", () => {
     expect(all(loss(4, 9), beginning, loss(0, 7, ""))).toEqual([loss(0, 7, ""), loss(4, 9)]);
   });
 
-  it("are never more than a few, and together hold all that was lost", () => {
+  it("are never more than a few, and together hold all that was lost", async () => {
     const window = fc.tuple(fc.nat(999), fc.nat(9)).map(([from, length]) => loss(from, from + length));
     const property = fc.property(fc.array(window, { maxLength: 100 }), (given) => {
       const known = all(...given);
@@ -34,7 +34,7 @@ describe("the losses of a store", () => {
         for (let token = from; token <= to; token++) expect(isLost(known, fencingToken(BigInt(token)))).toBe(true);
       }
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 
   it("stretch over what lies between them only where there are too many", () => {

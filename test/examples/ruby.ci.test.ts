@@ -2,7 +2,7 @@
 import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
-import { connect, createServer } from "node:http2";
+import { connect, createServer, type ServerHttp2Stream } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -26,7 +26,7 @@ let printedByPage = "";
 let calls: string[] = [];
 let traceparents: unknown[] = [];
 let losesResponse: (rpc: string) => boolean = () => false;
-const relay = createServer().on("stream", (near, headers) => {
+const relay = createServer().on("stream", (near: ServerHttp2Stream, headers) => {
   const rpc = headers[":path"]?.split("/").pop() ?? "";
   const isLost = losesResponse(rpc);
   calls.push(rpc);

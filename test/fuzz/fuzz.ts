@@ -18,7 +18,7 @@ export interface FuzzRun {
 /** Resolves with the number of distinct outcomes. Rejects at the first finding. */
 export async function fuzz(target: Target, { seed, next }: FuzzRun): Promise<number> {
   const random = seeded(seed);
-  const seeds = target.seeds(seed);
+  const seeds = await target.seeds(seed);
   const corpus = [...seeds];
   const outcomes = new Set<string>();
   for (let count = 0; ; count++) {

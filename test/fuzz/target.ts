@@ -3,7 +3,7 @@ import { OncewardError } from "../../src/base/errors.ts";
 /** A parser under test. The first byte of an input chooses a variant, such as the RPC. */
 export interface Target {
   /** Valid inputs to start from. */
-  seeds(seed: number): Buffer[];
+  seeds(seed: number): Buffer[] | Promise<Buffer[]>;
   /** Returns a short text for what happened; inputs with a new one are mutated further. Throws on a finding. */
   run(input: Buffer): string | Promise<string>;
 }

@@ -1,6 +1,6 @@
 /** The parsers that we wrote and that read outside input. */
 import assert from "node:assert";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { METHODS } from "../../src/api/gen/messages.ts";
 import { writeMessage } from "../../src/api/table-codec.ts";
 import { epochMs, slot } from "../../src/base/units.ts";
@@ -21,7 +21,18 @@ import { HMAC_SENDER, KeyedSender, SENDER_SECRETS, type SignedScheme, sendAs } f
 import { backup } from "./backup.ts";
 import { rejection, type Target, variantOf, withVariant } from "./target.ts";
 
-const samplesOf = (type: string, seed: number) => fc.sample(anyMessage(type), { seed, numRuns: 4 });
+/** Four encoded messages for each route's request. */
+async function samplesOf(
+  routes: ReadonlyArray<{ readonly request: string }>,
+  seed: number,
+  encode: (type: string, message: object) => Uint8Array | string,
+): Promise<Buffer[]> {
+  const samples = routes.map(async ({ request }, n) => {
+    const messages = await fc.sample(anyMessage(request), { seed, numRuns: 4 });
+    return messages.map((message) => withVariant(n, encode(request, message)));
+  });
+  return (await Promise.all(samples)).flat();
+}
 
 const GRPC = Object.entries(METHODS).map(([path, { request }]) => {
   const [service = "", name = ""] = path.split("/");
@@ -29,8 +40,7 @@ const GRPC = Object.entries(METHODS).map(([path, { request }]) => {
 });
 
 const protobuf: Target = {
-  seeds: (seed) =>
-    GRPC.flatMap(({ request }, n) => samplesOf(request, seed).map((one) => withVariant(n, writeMessage(request, one)))),
+  seeds: (seed) => samplesOf(GRPC, seed, writeMessage),
   run(input) {
     const { request, read } = variantOf(input, GRPC);
     try {
@@ -48,10 +58,7 @@ const JSON_ROUTES = [...ROUTES.values()].map(({ path, formats }) => {
 });
 
 const json: Target = {
-  seeds: (seed) =>
-    JSON_ROUTES.flatMap(({ request }, n) =>
-      samplesOf(request, seed).map((one) => withVariant(n, JSON.stringify(toJson(request, one)))),
-    ),
+  seeds: (seed) => samplesOf(JSON_ROUTES, seed, (type, message) => JSON.stringify(toJson(type, message))),
   run(input) {
     const body = input.subarray(1);
     // Webhook payloads are read by a parser of their own.
@@ -112,8 +119,8 @@ const LONG_RESULT_BYTES = packResult(LONG_RESULT).length;
 const DEFLATED = Buffer.from(packBody(LONG_RESULT.body ?? Buffer.alloc(0)));
 
 const records: Target = {
-  seeds: (seed) =>
-    fc.sample(anyRecord, { seed, numRuns: 60 }).map((one, n) => {
+  seeds: async (seed) =>
+    (await fc.sample(anyRecord, { seed, numRuns: 60 })).map((one, n) => {
       const record = { ...one, extensions: EXTENSIONS, ...("result" in one && n % 2 === 1 && { result: LONG_RESULT }) };
       return withVariant(n, packRecord(record as unknown as typeof one, ID, slot(n)).record);
     }),

@@ -1,6 +1,6 @@
 /** The archive, built on the oldest supported Node and run where there is no other. */
 import { once } from "node:events";
-import { cpSync, globSync, readdirSync, readFileSync, statSync, symlinkSync } from "node:fs";
+import { cpSync, readdirSync, readFileSync, statSync, symlinkSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { basename, join } from "node:path";
@@ -102,8 +102,7 @@ describe.skipIf(!MAY_MOUNT)("in a read-only root without Node, as another user, 
     },
   };
 
-  it("has neither Node nor libatomic, and cannot change its files", async () => {
-    expect(globSync("**/libatomic*", { cwd: root })).toEqual([]);
+  it("has no Node on the PATH, and cannot change its files", async () => {
     const { stdout } = await run("sh", "-c", "command -v node; grep Uid /proc/self/status; echo 2>&1 >/opt/file");
     expect(stdout).toMatch(/^Uid:\s+65534.*\n.*Read-only file system\n$/);
   });

@@ -1,4 +1,4 @@
-/** A read-only root with a shell and a few system programs, but without Node and libatomic. */
+/** A read-only root with a shell and a few system programs, but without Node. */
 import { spawnSync } from "node:child_process";
 import { chmodSync, mkdirSync } from "node:fs";
 import { tmpdir } from "node:os";

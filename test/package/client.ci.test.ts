@@ -2,7 +2,6 @@ import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import client from "../../clients/typescript/package.json" with { type: "json" };
-import onceward from "../../package.json" with { type: "json" };
 import { CACHE, makeOnce } from "../../scripts/support/cache.ts";
 import { packTypescript } from "../../scripts/support/release.ts";
 import { ROOT } from "../../scripts/support/run.ts";
@@ -28,7 +27,7 @@ beforeAll(async () => {
   const install = /^npm (install \S+)/m.exec(page("clients/typescript/README.md"))?.[1] ?? "";
   expect(install).toBe(`install ./${packed}`);
   await succeed(here, "npm", ...install.split(" "));
-  nodes.push(await oldestNodeFolder(client), await oldestNodeFolder(onceward), OWN_NODE);
+  nodes.push(await oldestNodeFolder(client), OWN_NODE);
   const sidecar = await startProcess({ ONCEWARD_STORE: `embedded:${join(project, "store")}` });
   env.ONCEWARD_ADDRESS = sidecar.ready.listen;
   const opened = `openOnceward({ address: "${sidecar.ready.listen}" })`;

@@ -17,11 +17,14 @@ export function installedCases(project: string, command: string, megabytesMax = 
     expect(Number.parseInt(said, 10)).toBeLessThanOrEqual(megabytesMax);
   });
 
-  it.each(["24", "26"])(
-    "runs an effect once and plays the demo on Node %s",
+  it.each(["oldest", "newest"])(
+    "runs an effect once and plays the demo on the %s Node",
     { timeout: PROGRAM_MS_MAX },
     async (version) => {
-      const surroundings = { folder: project, node: version === "24" ? await oldestNodeFolder(manifest) : OWN_NODE };
+      const surroundings = {
+        folder: project,
+        node: version === "oldest" ? await oldestNodeFolder(manifest) : OWN_NODE,
+      };
       const { PATH = "" } = environmentOf(surroundings);
       // The default store, in the folder where it is started.
       const sidecar = await startProcess({ PATH }, ["env", "--chdir", project, program, "serve"]);

@@ -106,7 +106,7 @@ describe("a checkout on a machine whose Node is old", () => {
 
   it("names the Node it needs when it is reached without its own", async () => {
     const ended = await execute({ folder: checkout, node: oldNode }, "node", "src/onceward.js", "--version");
-    expect(ended).toMatchObject({ code: 78, stdout: "", stderr: expect.stringMatching(/^.* needs Node 24\.12 .*\n$/) });
+    expect(ended).toMatchObject({ code: 78, stdout: "", stderr: expect.stringMatching(/^.* needs Node 26\.6 .*\n$/) });
   });
 });
 

@@ -1,6 +1,6 @@
 /** Follows docs/reconcile.md with exports of a generated ledger, and compares each decision with the truth. */
 import { hash } from "node:crypto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { reconcileCommand } from "../../src/cli/commands/reconcile/command.ts";
 import { decisionsOf } from "../../src/reconcile/decisions.ts";
@@ -81,7 +81,7 @@ const outage = fc.record({
   files: fc.integer({ min: 1, max: 3 }),
   separator: fc.constantFrom(",", ";", "\t"),
   isNewestFirst: fc.boolean(),
-  picks: fc.infiniteStream(fc.nat()),
+  picks: fc.iterator(fc.nat(), { minLength: Infinity }),
 });
 
 function generate(
@@ -126,7 +126,7 @@ describe.each(Object.entries(PROVIDERS))("an export of %s", (name, provider) => 
 
   it("never releases a charge or resolves what was not charged, and decides the rest", async () => {
     const seen = { SUCCEEDED: 0, RETRY: 0, undefined: 0 };
-    const property = fc.asyncProperty(outage, async (generated) => {
+    const property = fc.property(outage, async (generated) => {
       const { language, files, separator, isNewestFirst } = generated;
       const translate = (word: string) => languages[language % languages.length]?.[word] ?? word;
       const ledger = generate(provider, generated);
@@ -172,7 +172,7 @@ describe.each(Object.entries(PROVIDERS))("an export of %s", (name, provider) => 
   });
 
   it("decides nothing wrongly without conditions", async () => {
-    const property = fc.asyncProperty(outage, async (generated) => {
+    const property = fc.property(outage, async (generated) => {
       const translate = (word: string) => languages[generated.language % languages.length]?.[word] ?? word;
       const ledger = generate(provider, generated);
       const csv = [provider.header, ...ledger.flatMap(({ rows }) => rows)].map(

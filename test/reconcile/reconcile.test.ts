@@ -1,5 +1,5 @@
 import { hash } from "node:crypto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { effectIdOf } from "../../src/cli/effect-row.ts";
 import { FirstRows } from "../../src/reconcile/first-rows.ts";
@@ -47,7 +47,7 @@ describe("an export as people save it", () => {
     const rows = Array.from({ length: 6000 }, (_, n) => `"k""${n}","a\r\nb,ü"\r\n`);
     const keys = ['k"0', 'k"3333', 'k"5999'];
     await fc.assert(
-      fc.asyncProperty(fc.integer({ min: 7, max: 70_000 }), async (size) => {
+      fc.property(fc.integer({ min: 7, max: 70_000 }), async (size) => {
         const { result } = await compare(keys, `key,note\r\n${rows.join("")}`, { allSucceeded: true }, size);
         expect(result).toMatchObject({
           rows: 6000,
@@ -508,7 +508,7 @@ describe("a key outside the key column", () => {
   });
 });
 
-it("never filters out a text that contains a key or is a part of one", () => {
+it("never filters out a text that contains a key or is a part of one", async () => {
   const word = fc.stringMatching(/^[a-z0-9я]{1,40}$/);
   const property = fc.property(fc.array(word, { minLength: 1 }), fc.string(), fc.nat(), (keys, around, at) => {
     const filter = new KeyFilter();
@@ -519,7 +519,7 @@ it("never filters out a text that contains a key or is a part of one", () => {
     filter.read(key.slice(at % key.length));
     expect(filter.mayBePartOfKey()).toBe(true);
   });
-  fc.assert(property, { seed: 68, numRuns: 50 });
+  await fc.assert(property, { seed: 68, numRuns: 50 });
 });
 
 describe("a key inside a text", () => {

@@ -39,7 +39,7 @@ describe("the workflows", () => {
     expect(JSON.stringify(release)).not.toContain('"if":');
   });
 
-  it("build every archive on Node 24 for each push, and excuse only the optional ones", () => {
+  it("build every archive on Node 26 for each push, and excuse only the optional ones", () => {
     const { strategy, steps, ...job } = ci.jobs.archive;
     expect(strategy.matrix.include).toMatchObject(PLATFORMS);
     expect(job["continue-on-error"]).toMatch(/^\$\{\{ matrix\.optional \}\}$/);
@@ -47,7 +47,7 @@ describe("the workflows", () => {
     const minutes = steps.reduce((sum: number, step: typeof job) => sum + step["timeout-minutes"], 0);
     expect(minutes).toBeLessThan(job["timeout-minutes"]);
     expect(steps.slice(1)).toMatchObject([
-      { with: { "node-version": "24" } },
+      { with: { "node-version": "26" } },
       { run: "npm ci --omit=dev" },
       { run: expect.stringMatching(/^node scripts\/release\.ts archive --out=release\/\S+ matrix\.platform \S+$/) },
       {

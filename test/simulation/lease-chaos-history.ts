@@ -28,7 +28,7 @@ export function inversionsIn(history: readonly Acquisition[]): string[] {
     let answered = 0;
     let highest = byAnswer[0];
     for (const next of byCall) {
-      for (let one = byAnswer[answered]; one !== undefined && one.answeredAt < next.invokedAt; ) {
+      for (let one = byAnswer[answered]; one !== undefined && one.answeredAt < next.invokedAt;) {
         if (highest === undefined || one.token > highest.token) highest = one;
         one = byAnswer[++answered];
       }

@@ -1,7 +1,7 @@
 /** Any message of the contract, and how proto-loader reads and writes it. */
 import { loadPackageDefinition } from "@grpc/grpc-js";
 import { loadSync } from "@grpc/proto-loader";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { protoPath } from "grpc-health-check";
 import type { Field } from "../../src/api/contract-tables.ts";
 import { MESSAGES } from "../../src/api/gen/messages.ts";

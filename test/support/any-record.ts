@@ -1,5 +1,5 @@
 /** Records of every state, with everything that one can hold. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { durationMs, epochMs, fencingToken } from "../../src/base/units.ts";
 import type { RecordAddress } from "../../src/domain/address.ts";
 import type { StoredRecord } from "../../src/domain/record.ts";

@@ -1,5 +1,5 @@
 /** Requests as bytes, with a text of the test's own in any of their fields. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { bytesField, numberField } from "./protobuf.ts";
 import { protos } from "./protos.ts";
 

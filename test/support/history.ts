@@ -1,5 +1,5 @@
 /** Random histories of a few addresses: what may happen, as data that does not depend on any store. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { AdvanceCommand } from "../../src/domain/advance.ts";
 import type { RecordState } from "../../src/domain/record.ts";
 import type { ResetCommand } from "../../src/domain/reset.ts";

@@ -26,7 +26,7 @@ function varintAt(bytes: Buffer, start: number): { readonly value: number; reado
 /** The fields of a message that has numbers and lengths only, as all of ours. */
 function fieldsIn(bytes: Buffer): Sent[] {
   const fields: Sent[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const tag = varintAt(bytes, at);
     const number = varintAt(bytes, tag.end);
     const isLong = tag.value % 8 === LENGTH;

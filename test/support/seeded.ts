@@ -1,5 +1,5 @@
 /** Importing this makes the file's property tests repeatable. ONCEWARD_SEED selects other cases. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 export const SEED = Number(process.env.ONCEWARD_SEED ?? 1);
 

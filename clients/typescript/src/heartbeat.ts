@@ -25,8 +25,7 @@ const HOLD_LIMIT_REACHED = "the maximum hold time was reached";
 
 /** The result of a renewal: how long the lease is guaranteed, in ms, or why it is lost. */
 export type Renewal =
-  | { readonly kind: "renewed"; readonly validMs: number }
-  | { readonly kind: "lost"; readonly why: string };
+  { readonly kind: "renewed"; readonly validMs: number } | { readonly kind: "lost"; readonly why: string };
 
 /** The abort reason of a lease's or attempt's signal. Another caller holds the lease, or may acquire it soon. */
 export class LeaseLost extends Error {

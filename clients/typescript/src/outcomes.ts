@@ -65,13 +65,7 @@ export interface Attempt {
 
 /** `unknown`: the lease expired, and the effect may have happened. `unrecognized`: upgrade the client. */
 export type RecordState =
-  | "inProgress"
-  | "unknown"
-  | "succeeded"
-  | "failed"
-  | "retryable"
-  | "deadLettered"
-  | "unrecognized";
+  "inProgress" | "unknown" | "succeeded" | "failed" | "retryable" | "deadLettered" | "unrecognized";
 
 /** The record of one address. Timestamps are Unix ms by the store's clock, or undefined if they do not apply. */
 export interface OncewardRecord {
@@ -174,9 +168,7 @@ export type CompleteOutcome =
   | Unknown;
 
 export type GetOutcome =
-  | { readonly kind: "found"; readonly record: OncewardRecord }
-  | { readonly kind: "notFound" }
-  | Unknown;
+  { readonly kind: "found"; readonly record: OncewardRecord } | { readonly kind: "notFound" } | Unknown;
 
 /** The caller no longer holds the attempt. */
 export interface NotHeld {

@@ -10,7 +10,7 @@ export const NO_MESSAGE: EncodedMessage = { bytes: Buffer.alloc(0), itemAt: 0, a
 /** Joins messages as the items of a batch, in order. If all are adjacent in one buffer, nothing is copied. */
 export function joinItems(items: readonly EncodedMessage[]): Buffer {
   const runs: Buffer[] = [];
-  for (let next = 0; next < items.length; ) {
+  for (let next = 0; next < items.length;) {
     const { bytes, itemAt, end } = items[next++] ?? NO_MESSAGE;
     let runEnd = end;
     for (; next < items.length; next++) {

@@ -115,7 +115,7 @@ type Steps = Pick<MergeTarget, "raiseToken" | "read" | "swap" | "addRows" | "has
 function remoteSteps(send: Send): Steps {
   const sendAll = async (step: NonNullable<MergeRequest["step"]>, items: readonly Item[], before: Stored[] = []) => {
     const results: boolean[] = [];
-    for (let from = 0; from < items.length; ) {
+    for (let from = 0; from < items.length;) {
       const { bytes, end } = encodePage(items, from, before);
       results.push(...(await send({ step, data: bytes, before: before.slice(from, end) })).results);
       from = end;

@@ -1,4 +1,4 @@
-import { createServer } from "node:http2";
+import { createServer, type ServerHttp2Stream } from "node:http2";
 import * as grpc from "@grpc/grpc-js";
 import type { Access } from "../../service/access/access.ts";
 import { ONLY_TLS, TlsListener } from "../tls/listener.ts";
@@ -17,7 +17,7 @@ const ONLY_TLS_RESPONSE = {
  */
 export function tlsListenerFor(injector: grpc.ConnectionInjector, access: Access): TlsListener {
   const plaintext = createServer();
-  plaintext.on("stream", (stream) => {
+  plaintext.on("stream", (stream: ServerHttp2Stream) => {
     stream.on("error", () => stream.destroy()).resume();
     if (!stream.closed) stream.respond(ONLY_TLS_RESPONSE, { endStream: true });
   });

@@ -43,7 +43,7 @@ interface FoundEvent {
 
 export async function* readInboxSource(stored: StoredSource): AsyncGenerator<Page> {
   const builder = new ItemBuilder(stored);
-  for (let from = ""; from !== LAST; ) {
+  for (let from = ""; from !== LAST;) {
     const positions = await stored.positions(from, EVENTS_PER_PAGE);
     const before = positions.length < EVENTS_PER_PAGE ? LAST : `${positions.at(-1)}${LAST}`;
     for (const group of inPages(await readEvents(stored, positions, { from, before }))) {

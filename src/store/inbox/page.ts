@@ -39,7 +39,7 @@ export async function readEntryPage(index: IndexReader, set: EntrySet, selection
   const before = `${streamId}${END}`;
   // A store may encode a cursor that is not ASCII in a way that changes its order.
   if (after >= before) return { items, next: "" };
-  for (let scanned = 0; scanned < LIST_SCAN_MAX && items.length < limit; ) {
+  for (let scanned = 0; scanned < LIST_SCAN_MAX && items.length < limit;) {
     const size = Math.min(Math.max(limit, SLICE_MIN), LIST_SCAN_MAX - scanned);
     // One extra row tells whether there is a next page.
     const rows = await index.rows({ after, before, limit: size + 1 });

@@ -12,7 +12,9 @@ import { formatHostPort, type HostPort, type SeedUrl } from "../../config/redis/
 const DEFAULT_PORT = 6379;
 
 export interface RedisEndpoint {
-  readonly options: Pick<RedisOptions, "host" | "port" | "path" | "db" | "username" | "password" | "tls">;
+  readonly options: Pick<RedisOptions, "host" | "port" | "path" | "db" | "username" | "password"> & {
+    readonly tls?: ConnectionOptions | undefined;
+  };
   /** For people: host and port, or the socket's path; never a credential. */
   readonly address: string;
   /** The address as a cluster node or a sentinel announced it; absent if it was configured. */

@@ -4,7 +4,7 @@ import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { runInNewContext } from "node:vm";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { keyOf } from "../../../clients/typescript/src/index.ts";
 import { SEED } from "../../support/seeded.ts";
@@ -45,7 +45,7 @@ const COPIED = {
   "server.py": `"/".join(quote(part, safe="!'()*") for part in (env.SHOP_USER, order, str(cents)))`,
 };
 
-describe("the key code of 0.10.0", { timeout: PYTHON_MS_MAX }, () => {
+describe("the key code of 0.10.0", { timeout: PYTHON_MS_MAX }, async () => {
   const text = fc.oneof(
     fc.string({ unit: "binary", minLength: 1 }),
     fc.string({ unit: "binary-ascii", minLength: 1 }),
@@ -53,11 +53,12 @@ describe("the key code of 0.10.0", { timeout: PYTHON_MS_MAX }, () => {
   );
   const integer = fc.oneof(fc.maxSafeInteger(), fc.bigInt());
   const part = fc.oneof(text, integer);
+  const anyParts = fc.oneof(fc.tuple(text, text, integer), fc.array(part, { minLength: 1, maxLength: 5 }));
   const cases: Part[][] = [
     ...VECTORS.flatMap(({ parts, key }) => (key === null ? [] : [parts])),
     ...Array.from({ length: 128 }, (_, code) => ["u-7", String.fromCharCode(code), 1]),
     ...[511, 512, 513].map((bytes) => ["u", "a".repeat(bytes - 4), 1]),
-    ...fc.sample(fc.oneof(fc.tuple(text, text, integer), fc.array(part, { minLength: 1, maxLength: 5 })), 1000),
+    ...(await fc.sample(anyParts, { numRuns: 1000 })),
   ];
   /** The released code had no key over the limit that the sidecar would accept. */
   const withinLimit = (key: string) => (key.length <= 512 ? key : `sha256:${hash("sha256", key)}`);

@@ -1,5 +1,5 @@
 /** The client's own codec against the contract as protobufjs reads it. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { Checks } from "../../../clients/typescript/src/checks.ts";
 import { decodeBegin, decodeComplete } from "../../../clients/typescript/src/decode.ts";
@@ -54,7 +54,7 @@ const address = fc.record({
 });
 
 describe("what is written", () => {
-  it("of Begin is read as it was meant", () => {
+  it("of Begin is read as it was meant", async () => {
     const options = fc.record({
       attemptId: text(64).map((given) => `a${given.slice(0, 8)}`),
       ...{ owner: text(256), leaseMs: milliseconds, retentionMs: milliseconds, maxAttempts: fc.nat(2 ** 31 - 1) },
@@ -76,7 +76,7 @@ describe("what is written", () => {
       });
       expect(read.ordering?.initial).toBe(initial === undefined ? undefined : String(initial));
     });
-    fc.assert(check);
+    await fc.assert(check);
   });
 
   it.each([
@@ -92,12 +92,12 @@ describe("what is written", () => {
     expect(service.Begin.requestDeserialize(sent)).toMatchObject({ fingerprint: expected, attemptId: "made" });
   });
 
-  it("of Complete and Checkpoint is read as it was meant, alone and in a batch", () => {
+  it("of Complete and Checkpoint is read as it was meant, alone and in a batch", async () => {
     const parts = { body: bytes, contentType: text(256), reference: text(2048) };
     const metadata = fc.dictionary(text(400), text(400), { maxKeys: 3, noNullPrototype: true });
     const result = fc.record({ ...parts, metadata });
     const writer = new ProtobufWriter();
-    fc.assert(
+    await fc.assert(
       fc.property(address, uint64, result, text(4096), (at, token, given, error) => {
         const lengths = { retentionMs: 5000, tombstoneRetentionMs: 6000 };
         const options = { kind: "failed", token, result: given, error, ...lengths } as const;
@@ -134,7 +134,7 @@ const record = fc.record({
 });
 
 describe("what is read", () => {
-  it("of a replay is what was written", () => {
+  it("of a replay is what was written", async () => {
     const check = fc.property(address, record, (at, { createdAt, finishedAt, body, metadata, state, ...rest }) => {
       const times = { createdAt: timestamp(createdAt), finishedAt: timestamp(finishedAt) };
       const sent = { ...rest, ...times, state, address: at, result: { body, metadata, bodySize: body.length } };
@@ -152,10 +152,10 @@ describe("what is read", () => {
         },
       });
     });
-    fc.assert(check);
+    await fc.assert(check);
   });
 
-  it("is the same when it comes in pieces", () => {
+  it("is the same when it comes in pieces", async () => {
     const check = fc.property(address, record, instant, fc.gen(), (at, { createdAt, body, ...rest }, saved, gen) => {
       const checkpoint = { name: "x", data: body, savedAt: timestamp(saved) };
       const sent = { ...rest, createdAt: timestamp(createdAt), finishedAt: undefined, address: at, checkpoint };
@@ -168,10 +168,10 @@ describe("what is read", () => {
       const read = (answer: Buffer) => readMessage("BeginResponse", new ProtobufReader(answer));
       expect(read(pieces)).toEqual(read(whole));
     });
-    fc.assert(check);
+    await fc.assert(check);
   });
 
-  it("of a start is what was written", () => {
+  it("of a start is what was written", async () => {
     const attempt = fc.record({ token: uint64, step: uint64, number: fc.nat(), leaseMs: fc.nat(), data: bytes });
     const check = fc.property(attempt, fc.boolean(), ({ token, step, number, leaseMs, data }, flag) => {
       const flags = { takeover: flag, resumed: !flag, maybeExecuted: flag, unguarded: true };
@@ -182,7 +182,7 @@ describe("what is read", () => {
       const expected = { ...flags, number, leaseMs, attemptId: "a", token, checkpoint: point };
       expect(answer).toEqual({ kind: "started", attempt: expected, record: undefined });
     });
-    fc.assert(check);
+    await fc.assert(check);
   });
 
   it("passes over fields that a later version has added", () => {
@@ -195,7 +195,7 @@ describe("what is read", () => {
     expect(readComplete(later)).toMatchObject({ kind: "stored", late: true });
   });
 
-  it("is refused when it is cut off or no message, and never taken for something else", () => {
+  it("is refused when it is cut off or no message, and never taken for something else", async () => {
     const whole = service.Begin.responseSerialize({ outcome: "STARTED", attempt: { fencingToken: "7", number: 1 } });
     for (let end = 3; end < whole.length; end++) {
       expect(() => readBegin(whole.subarray(0, end))).toThrow(Unreadable);
@@ -208,6 +208,6 @@ describe("what is read", () => {
         expect(error).toBeInstanceOf(Unreadable);
       }
     });
-    fc.assert(check);
+    await fc.assert(check);
   });
 });

@@ -1,6 +1,6 @@
 /** Messages as JSON against the contract as protobufjs reads it: the shape that `onceward --json` was released with. */
 import { isUtf8 } from "node:buffer";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { Checks } from "../../../clients/typescript/src/checks.ts";
 import { FIELDS, type Field, type Messages, RPCS } from "../../../clients/typescript/src/gen/messages.ts";
@@ -75,17 +75,17 @@ function printedValue(value: unknown): unknown {
 }
 
 describe("a message as JSON", () => {
-  it.each(CALLS)("is what --json prints, to the letter: %s", (path, _request, response) => {
+  it.each(CALLS)("is what --json prints, to the letter: %s", async (path, _request, response) => {
     const { responseSerialize, responseDeserialize } = METHODS[path]!;
     const check = fc.property(messageOf(response), (message) => {
       const bytes = responseSerialize(message as never);
       const expected = JSON.stringify(printed(responseDeserialize(bytes)));
       expect(JSON.stringify(readMessage(response, new ProtobufReader(bytes)))).toBe(expected);
     });
-    fc.assert(check);
+    await fc.assert(check);
   });
 
-  it.each(CALLS)("is sent as it is printed: %s", (path, request) => {
+  it.each(CALLS)("is sent as it is printed: %s", async (path, request) => {
     const { requestSerialize, requestDeserialize } = METHODS[path]!;
     const check = fc.property(messageOf(request), (message) => {
       const bytes = requestSerialize(message as never);
@@ -94,7 +94,7 @@ describe("a message as JSON", () => {
       expect(builder.checks.error()).toBeUndefined();
       expect(requestDeserialize(messageBytes(builder.writer.take()))).toEqual(requestDeserialize(bytes));
     });
-    fc.assert(check);
+    await fc.assert(check);
   });
 
   /** A tenth of a second, or two: a list of 20 000 records has as many instants. */

@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { DatabaseSync } from "node:sqlite";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { defer, of } from "rxjs";
 import { afterAll, beforeEach, expect, it, vi } from "vitest";
 import { type OnceAttempt, type OnceOptions, SCHEMA } from "../../../clients/typescript/src/index.ts";
@@ -48,7 +48,7 @@ it("replays the first result for any value, and warns exactly when content is dr
     new Response("x"),
     Number.NaN,
   );
-  const property = fc.asyncProperty(fc.array(kept), fc.option(dropped), async (values, lost) => {
+  const property = fc.property(fc.array(kept), fc.option(dropped), async (values, lost) => {
     reset();
     const effect = () => ({ values, lines: [{ lost }] });
     const first = await once(effect);

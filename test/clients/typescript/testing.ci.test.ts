@@ -1,5 +1,5 @@
 /** The client for unit tests, compared with the shared scenarios and with a sidecar. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { play } from "../../../clients/conformance/src/play.ts";
 import { KINDS, readScenarios, type Step } from "../../../clients/conformance/src/scenario.ts";
@@ -193,7 +193,7 @@ it("responds to any sequence of calls as a sidecar does", async () => {
   vi.useFakeTimers({ toFake: ["Date"] });
   onTestFinished(() => void vi.useRealTimers());
   let keys = 0;
-  const property = fc.asyncProperty(fc.array(operation, { minLength: 12, maxLength: 24 }), async (steps) => {
+  const property = fc.property(fc.array(operation, { minLength: 12, maxLength: 24 }), async (steps) => {
     const address = { operation: "charge", key: `key-${++keys}` };
     const sides = [openOnceward(), real].map((client) => ({ client, tokens: [] }));
     for (const step of steps) {

@@ -1,5 +1,5 @@
 /** How messages lie in memory that they share, and what is left of a call once it is over. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { CachedString, ProtobufReader } from "../../../clients/typescript/src/gen/protobuf-reader.ts";
 import {
@@ -13,7 +13,7 @@ import "../../support/seeded.ts";
 
 function bytesIn(message: Buffer): Buffer[] {
   const found: Buffer[] = [];
-  for (const reader = new ProtobufReader(message); reader.next(); ) found.push(reader.bytes());
+  for (const reader = new ProtobufReader(message); reader.next();) found.push(reader.bytes());
   return found;
 }
 
@@ -26,7 +26,7 @@ const length = fc.oneof(
 const message = fc.tuple(length, fc.nat(255), fc.boolean());
 
 describe("messages that share memory", () => {
-  it("stay as they were written, alone and as items of a batch, whatever is written or given up after them", () => {
+  it("stay as they were written, alone and as items of a batch, whatever is written or given up after them", async () => {
     const check = fc.property(fc.array(message, { minLength: 1, maxLength: 60 }), fc.nat(3), (given, leaveOut) => {
       const writer = new ProtobufWriter();
       const kept: { readonly body: Buffer; readonly written: EncodedMessage }[] = [];
@@ -43,7 +43,7 @@ describe("messages that share memory", () => {
       expect(items).toHaveLength(chosen.length);
       expect(chosen.every((one, index) => same(bytesIn(items[index] ?? Buffer.alloc(0))[0], one))).toBe(true);
     });
-    fc.assert(check);
+    await fc.assert(check);
   });
 
   it("leave in one piece that is not copied when they were written in one go", () => {

@@ -16,7 +16,7 @@ function pageCases(setUp: SetUp): void {
     const { queue, inbox } = setUp();
     await queue.addAll(numbered(300));
     const [entries, events]: [string[][], string[]] = [[], []];
-    for (let cursor = ""; cursor !== "" || entries.length === 0; ) {
+    for (let cursor = ""; cursor !== "" || entries.length === 0;) {
       const page = await queue.page("line", { limit: 30, cursor });
       const eventPage = await inbox.events(queue, { limit: 30, cursor });
       entries.push(page.items.map(nameOf));

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { durationMs, epochMs } from "../../../src/base/units.ts";
 import { DuplicateFinder, type RequestMatch } from "../../../src/domain/observation/duplicates.ts";
@@ -59,8 +59,8 @@ function groupsOf(log: readonly Observation[]): Observation[][] {
 }
 
 describe("duplicates in a log", () => {
-  it("are all but the first of each group of equal requests, whatever lies between them", () => {
-    fc.assert(
+  it("are all but the first of each group of equal requests, whatever lies between them", async () => {
+    await fc.assert(
       fc.property(anyLog, (log) => {
         const found = findIn(log).filter((one) => one?.kind === "duplicate");
         const groups = groupsOf(log);

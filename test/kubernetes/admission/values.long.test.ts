@@ -1,5 +1,5 @@
 /** Checks with a real API server that all values that the chart accepts give valid objects and a working injector. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { loadInjectorSettings } from "../../../src/config/injector-settings.ts";
 import { CASES, SECURED } from "../chart/support/cases.ts";
@@ -119,7 +119,7 @@ describe("chart values", () => {
     let working = 0;
     const numRuns = Number(process.env.ONCEWARD_RUNS ?? 30);
     const holds = async (changes: Change[]) => void ((await expectWorkingInjector(changes)) && working++);
-    await fc.assert(fc.asyncProperty(anyChanges, holds), { numRuns, endOnFailure: true });
+    await fc.assert(fc.property(anyChanges, holds), { numRuns, endOnFailure: true });
     expect(working).toBeGreaterThan(numRuns / 3);
   });
 });

@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { decidePod } from "../../../src/injector/decide.ts";
 import { readTemplate } from "../../../src/injector/template.ts";
@@ -54,7 +54,7 @@ function plain(value: Json, isOurs = true): Json {
 }
 
 describe("any pod at all", () => {
-  it("is given one sidecar, or refused, and nothing else of it changes", () => {
+  it("is given one sidecar, or refused, and nothing else of it changes", async () => {
     const kinds = new Map<string, number>();
     const holds = (given: Json) => {
       const before = JSON.stringify(given);
@@ -69,19 +69,19 @@ describe("any pod at all", () => {
       expect(plain(without(injected, given))).toEqual(plain(given));
       expect(decidePod(injected, template)).toMatchObject({ kind: "leave", why: "injected already" });
     };
-    fc.assert(fc.property(anyPod, holds), RUNS);
+    await fc.assert(fc.property(anyPod, holds), RUNS);
     // A run with few injected or refused pods would prove little.
     expect(kinds.get("inject")).toBeGreaterThan(300);
     expect(kinds.get("refuse")).toBeGreaterThan(10);
     expect(kinds.get("leave")).toBeGreaterThan(10);
   });
 
-  it("may be anything else in the world: nobody falls over it", () => {
+  it("may be anything else in the world: nobody falls over it", async () => {
     const holds = (given: unknown) => {
       expect(["inject", "leave", "refuse", "mend"]).toContain(decidePod(given, template).kind);
     };
-    fc.assert(fc.property(fc.anything(), holds), RUNS);
+    await fc.assert(fc.property(fc.anything(), holds), RUNS);
     const strange = fc.record({ metadata: fc.anything(), spec: fc.record({ containers: fc.anything() }) });
-    fc.assert(fc.property(strange, holds), RUNS);
+    await fc.assert(fc.property(strange, holds), RUNS);
   });
 });

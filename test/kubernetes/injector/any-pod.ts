@@ -1,5 +1,5 @@
 /** Generates pods of any shape, including unusual ones from controllers, people and other webhooks. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 const name = fc.stringMatching(/^[a-z][a-z0-9-]{0,10}[a-z0-9]$/);
 const word = fc.oneof(fc.string({ maxLength: 8 }), fc.constantFrom("a/b", "~", "~1", "é", ""));

@@ -1,13 +1,6 @@
 import { createHash, randomBytes } from "node:crypto";
 import { once } from "node:events";
-import {
-  type ClientRequest,
-  createServer,
-  type IncomingMessage,
-  request,
-  type Server,
-  ServerResponse,
-} from "node:http";
+import { type ClientRequest, createServer, type IncomingMessage, request, type Server } from "node:http";
 import { type AddressInfo, connect } from "node:net";
 import { text } from "node:stream/consumers";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
@@ -126,8 +119,7 @@ describe("a request that is not guarded", () => {
     call.end();
     const got = await answered(call);
     await text(got);
-    const forwarded = "writeInformation" in ServerResponse.prototype ? [103] : [];
-    expect([hints, got.trailers]).toEqual([forwarded, { "x-sum": "7 back" }]);
+    expect([hints, got.trailers]).toEqual([[103], { "x-sum": "7 back" }]);
   });
 
   it("asks the service whether to send its body, where it asks", async () => {

@@ -2,7 +2,7 @@
 import { createCipheriv, createHash } from "node:crypto";
 import type { IncomingMessage } from "node:http";
 import { buffer } from "node:stream/consumers";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it, onTestFinished } from "vitest";
 import { inPairs } from "../../../src/proxy/http/headers.ts";
 import { openGuarded } from "../../support/guarded.ts";
@@ -149,7 +149,7 @@ const RUNS = Number(process.env.TRANSPARENCY_RUNS ?? 3);
 const small = fc.nat(200);
 
 async function check(salt: number, arbitrary: fc.Arbitrary<Generated>): Promise<void> {
-  await fc.assert(fc.asyncProperty(arbitrary, await openLab()), {
+  await fc.assert(fc.property(arbitrary, await openLab()), {
     seed: SEED + salt,
     numRuns: RUNS,
     endOnFailure: true,

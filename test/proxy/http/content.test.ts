@@ -1,5 +1,5 @@
 import { brotliCompressSync, deflateRawSync, deflateSync, gzipSync, zstdCompressSync } from "node:zlib";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { bodyText, parseJsonKeepingDigits } from "../../../src/proxy/http/content.ts";
 
@@ -47,12 +47,12 @@ describe("the text of a body", () => {
 });
 
 describe("JSON with its digits kept", () => {
-  it("is what a reviver returns", () => {
+  it("is what a reviver returns", async () => {
     const reviver = (_: string, value: unknown) => (typeof value === "number" ? String(value) : value);
     const property = fc.property(fc.json(), (text) => {
       expect(parseJsonKeepingDigits(text)).toEqual(JSON.parse(text, reviver));
     });
-    fc.assert(property, { seed: 1 });
+    await fc.assert(property, { seed: 1 });
   });
 
   it("is read at any depth", () => {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { SENDERS } from "../../../src/config/webhook-senders.ts";
 import { formValues, onlyFormValue } from "../../../src/proxy/http/content.ts";
@@ -40,12 +40,12 @@ describe("JSON that is searched in place", () => {
     }
   });
 
-  it("agrees with JSON.parse on any object", () => {
+  it("agrees with JSON.parse on any object", async () => {
     const agrees = (object: Record<string, unknown>) => {
       const pointers = Object.keys(object).flatMap((key) => [[key], [key, "0"]]);
       expectSameAsParsed(Buffer.from(JSON.stringify(object, null, "\t")), pointers);
     };
-    fc.assert(fc.property(fc.dictionary(fc.string(), fc.jsonValue({ stringUnit: "binary" })), agrees), RUNS);
+    await fc.assert(fc.property(fc.dictionary(fc.string(), fc.jsonValue({ stringUnit: "binary" })), agrees), RUNS);
   });
 });
 
@@ -67,11 +67,11 @@ describe("a large body", () => {
     expect(parsed).toHaveProperty("isPlain", isPlain);
   });
 
-  it("has the same form value as URLSearchParams finds", () => {
+  it("has the same form value as URLSearchParams finds", async () => {
     const agrees = (value: string) => {
       const text = `payload=${value}`;
       expect([onlyFormValue(Buffer.from(text), "payload")?.toString()]).toEqual(formValues(text, "payload"));
     };
-    fc.assert(fc.property(fc.string({ unit: fc.constantFrom(..."%+=2bG", "%C3%A9", "%00") }), agrees), RUNS);
+    await fc.assert(fc.property(fc.string({ unit: fc.constantFrom(..."%+=2bG", "%C3%A9", "%00") }), agrees), RUNS);
   });
 });

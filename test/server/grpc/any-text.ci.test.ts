@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { connect } from "node:http2";
 import type * as grpc from "@grpc/grpc-js";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { allRpcs, anyText, EVERYWHERE, requestWith, textsOf } from "../../support/any-text.ts";
 import { type Client, openClient, trailerBytesOf } from "../../support/grpc.ts";
@@ -61,7 +61,7 @@ it(
   async () => {
     const fields = allRpcs().flatMap((rpc) => [EVERYWHERE, ...textsOf(rpc.request)].map((place) => ({ rpc, place })));
     expect(fields.length).toBeGreaterThan(100);
-    const texts = fc.sample(anyText, { seed: SEED, numRuns: fields.length * TEXTS_PER_FIELD });
+    const texts = await fc.sample(anyText, { seed: SEED, numRuns: fields.length * TEXTS_PER_FIELD });
     for (const [n, text] of texts.entries()) {
       const { rpc, place } = fields[n % fields.length] ?? expect.unreachable();
       const about = `${rpc.path} ${place}: ${text.subarray(0, 200).toString("hex")}, ${text.length} bytes`;

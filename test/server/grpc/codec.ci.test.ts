@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { MESSAGES } from "../../../src/api/gen/messages.ts";
 import { invalidUtf8Fields } from "../../../src/api/invalid-utf8.ts";
@@ -17,8 +17,8 @@ const COMPARED_TYPES = Object.keys(MESSAGES).filter((type) => !NESTED_TYPE.test(
 describe.each(COMPARED_TYPES)("the message %s", (type) => {
   const theirs = loadedMessage(type);
 
-  it("is decoded and encoded with the same result as by @grpc/proto-loader", () => {
-    fc.assert(
+  it("is decoded and encoded with the same result as by @grpc/proto-loader", async () => {
+    await fc.assert(
       fc.property(anyMessage(type), (message) => {
         const written = theirs.serialize(message);
         const read = theirs.deserialize(written);
@@ -28,8 +28,8 @@ describe.each(COMPARED_TYPES)("the message %s", (type) => {
     );
   });
 
-  it("decodes identically when its fields are split into parts that protobuf must merge", () => {
-    fc.assert(
+  it("decodes identically when its fields are split into parts that protobuf must merge", async () => {
+    await fc.assert(
       fc.property(anyMessage(type), fc.gen(), (message, gen) => {
         const written = theirs.serialize(message);
         const pieces = inPieces(type, written, (below) => gen(fc.nat, below - 1));

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import * as requests from "../../../src/api/codec/requests.ts";
 import * as responses from "../../../src/api/codec/responses.ts";
@@ -126,8 +126,8 @@ describe.each([
   ["Release", Release, releaseRequest, requests.readReleaseRequest],
   ["Session", Session, sessionRequest, requests.readSessionRequest],
 ])("a request of %s", (name, method, message, read) => {
-  it("decodes as it does with proto-loader", () => {
-    fc.assert(
+  it("decodes as it does with proto-loader", async () => {
+    await fc.assert(
       fc.property(message as fc.Arbitrary<never>, (one) => {
         const written = method.requestSerialize(one);
         expect(read(written)).toEqual(method.requestDeserialize(written));
@@ -135,9 +135,9 @@ describe.each([
     );
   });
 
-  it("decodes identically when its fields are split into parts that protobuf must merge", () => {
+  it("decodes identically when its fields are split into parts that protobuf must merge", async () => {
     const type = `onceward.v1.${name}Request`;
-    fc.assert(
+    await fc.assert(
       fc.property(message as fc.Arbitrary<never>, fc.gen(), (one, gen) => {
         const written = method.requestSerialize(one);
         const pieces = inPieces(type, written, (below) => gen(fc.nat, below - 1));
@@ -146,11 +146,11 @@ describe.each([
     );
   });
 
-  it("decodes identically with unknown fields added", () => {
+  it("decodes identically with unknown fields added", async () => {
     const later = [numberField(200, 2n ** 63n), bytesField(201, "of a later version")];
     // Unknown fields of the fixed 64-bit and 32-bit wire types.
     const fixed = [Buffer.from([0x89, 0x0d, 1, 2, 3, 4, 5, 6, 7, 8]), Buffer.from([0x8d, 0x0d, 1, 2, 3, 4])];
-    fc.assert(
+    await fc.assert(
       fc.property(message as fc.Arbitrary<never>, (one) => {
         const written = method.requestSerialize(one);
         const extended = Buffer.concat([...later, written, ...fixed]);
@@ -159,8 +159,8 @@ describe.each([
     );
   });
 
-  it("either decodes or throws Unreadable, but no other error, when it is truncated or corrupt", () => {
-    fc.assert(
+  it("either decodes or throws Unreadable, but no other error, when it is truncated or corrupt", async () => {
+    await fc.assert(
       fc.property(message as fc.Arbitrary<never>, fc.nat(), fc.nat(255), (one, place, byte) => {
         const written = method.requestSerialize(one);
         const at = place % (written.length + 1);
@@ -187,8 +187,8 @@ describe.each([
   ["Release", Release, released, responses.writeReleaseResponse],
   ["Session", Session, sessionAnswer, responses.writeSessionResponse],
 ])("a response of %s", (_name, method, message, write) => {
-  it("encodes the same content as proto-loader", () => {
-    fc.assert(
+  it("encodes the same content as proto-loader", async () => {
+    await fc.assert(
       fc.property(message as fc.Arbitrary<never>, (one) => {
         const written = (write as (message: object) => Buffer)(one);
         expect(method.responseDeserialize(written)).toEqual(method.responseDeserialize(method.responseSerialize(one)));

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { METHODS } from "../../../src/api/gen/messages.ts";
 import { OncewardError } from "../../../src/base/errors.ts";
@@ -12,8 +12,8 @@ const REQUESTS = Object.entries(METHODS)
   .map(([, { request }]) => request);
 
 describe.each(REQUESTS)("%s as JSON", (type) => {
-  it("decodes to the same message as its protobuf encoding", () => {
-    fc.assert(
+  it("decodes to the same message as its protobuf encoding", async () => {
+    await fc.assert(
       fc.property(anyMessage(type), (message) => {
         const { serialize, deserialize } = loadedMessage(type);
         const read = deserialize(serialize(message));

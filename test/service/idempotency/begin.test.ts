@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { begin } from "../../../src/service/idempotency/begin.ts";
 import { complete } from "../../../src/service/idempotency/complete.ts";
@@ -15,7 +15,7 @@ describe("the answer to a duplicate", () => {
       fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true }),
     );
     const lease = fc.oneof(fc.constantFrom(100, 1000, HOUR), fc.integer({ min: 100, max: HOUR }));
-    const property = fc.asyncProperty(chance, lease, fc.nat(), async (fraction, leaseMs, part) => {
+    const property = fc.property(chance, lease, fc.nat(), async (fraction, leaseMs, part) => {
       const harness = await openReference();
       const subject = subjectOf(harness);
       await subject.start({ leaseMs });

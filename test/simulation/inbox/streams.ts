@@ -3,7 +3,7 @@
  * Every event must have arrived or be listed, and once the target heals, all streams must drain.
  */
 import { writeFileSync } from "node:fs";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { TestContext } from "vitest";
 import { openOnceward } from "../../../clients/typescript/src/index.ts";
 import { openReceiver, QUICK } from "../../proxy/inbox/lab.ts";
@@ -98,12 +98,13 @@ export interface Round {
 
 /** Returns a line for each stream that did not get what its order promises. */
 export async function runRound(context: TestContext, { seed, streams, kills, store, programs }: Round) {
-  const plans = fc.sample(fc.tuple(SEQUENCES, RESTART), { seed, numRuns: streams }).map((sequences, n) => {
+  const samples = await fc.sample(fc.tuple(SEQUENCES, RESTART), { seed, numRuns: streams });
+  const plans = samples.map((sequences, n) => {
     const common = { topic: ORDERS[n % ORDERS.length]!, stream: `s${n}` };
     return sequences.flat().map((sequence, index): Event => ({ ...common, id: `s${n}-${index}`, sequence }));
   });
   const events = new Map(plans.flat().map((event) => [event.id, event]));
-  const fates = fc.sample(FATE, { seed, numRuns: 1000 });
+  const fates = await fc.sample(FATE, { seed, numRuns: 1000 });
   const { target, start } = await openSite(context, store);
   const accepted: Event[] = [];
   let isHealed = false;

@@ -23,7 +23,7 @@ const POLL_MS = 20;
 const REQUEST_MS = 400;
 
 async function aim(isReady: () => boolean): Promise<void> {
-  for (const until = Date.now() + AIM_MS_MAX; !isReady() && Date.now() < until; ) await sleep(POLL_MS);
+  for (const until = Date.now() + AIM_MS_MAX; !isReady() && Date.now() < until;) await sleep(POLL_MS);
 }
 
 /** Waits for the aftermath of the previous fault to pass, such as a client's delay before it reconnects. */

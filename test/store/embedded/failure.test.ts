@@ -167,7 +167,7 @@ describe("a write that does not finish", () => {
     });
     const { done } = commit.add({ id: "a", entry: undefined, writes: [], lastToken: fencingToken(1n) });
     await new Promise((resolve) => setImmediate(resolve));
-    for (const end = monotonicMs() + 400; monotonicMs() < end; );
+    for (const end = monotonicMs() + 400; monotonicMs() < end;);
     await done;
     expect(failures).toEqual([]);
   });

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { OncewardError } from "../../../src/base/errors.ts";
 import { locationOf } from "../../../src/domain/address.ts";
@@ -42,8 +42,8 @@ function readOrRefused(one: StoredRecord, changed: Buffer): unknown {
 }
 
 describe("a packed record", () => {
-  it("is read back as it was", () => {
-    fc.assert(
+  it("is read back as it was", async () => {
+    await fc.assert(
       fc.property(anyRecord, (one) => {
         const { record: back, bodyIsSeparate: bodyApart, hasWaiters: waited } = readBack(one);
         expect(plain(back)).toEqual(plain(one));
@@ -53,8 +53,8 @@ describe("a packed record", () => {
     );
   });
 
-  it("has identical bytes when it is unpacked and packed again", () => {
-    fc.assert(
+  it("has identical bytes when it is unpacked and packed again", async () => {
+    await fc.assert(
       fc.property(anyRecord, (one) => {
         const again = pack(readBack(one).record);
         expect(again.record.equals(pack(one).record)).toBe(true);
@@ -62,8 +62,8 @@ describe("a packed record", () => {
     );
   });
 
-  it("leaves out a body that has a digest, and reports it as omitted if it is read without that body", () => {
-    fc.assert(
+  it("leaves out a body that has a digest, and reports it as omitted if it is read without that body", async () => {
+    await fc.assert(
       fc.property(anyRecord.filter(isFinished), (one) => {
         const kept = one.result?.body;
         const { record: packed, body: separateBody } = pack(one);
@@ -76,8 +76,8 @@ describe("a packed record", () => {
     );
   });
 
-  it("has its duplicate count at a fixed offset, where a store can increment it", () => {
-    fc.assert(
+  it("has its duplicate count at a fixed offset, where a store can increment it", async () => {
+    await fc.assert(
       fc.property(anyRecord, anyU32, (one, duplicates) => {
         const packed = pack(one).record;
         packed.writeUInt32BE(duplicates, DUPLICATES_OFFSET);
@@ -86,8 +86,8 @@ describe("a packed record", () => {
     );
   });
 
-  it("caps its duplicate count at 2^32 - 1", () => {
-    fc.assert(
+  it("caps its duplicate count at 2^32 - 1", async () => {
+    await fc.assert(
       fc.property(anyRecord, (one) => {
         const { record: back } = readBack({ ...one, duplicates: 2 ** 32 });
         expect(back.duplicates).toBe(2 ** 32 - 1);
@@ -97,8 +97,8 @@ describe("a packed record", () => {
 });
 
 describe("a corrupt packed record", () => {
-  it("is rejected if it is truncated", () => {
-    fc.assert(
+  it("is rejected if it is truncated", async () => {
+    await fc.assert(
       fc.property(anyRecord, fc.nat(), (one, at) => {
         const packed = pack(one).record;
         const cut = packed.subarray(0, at % packed.length);
@@ -108,8 +108,8 @@ describe("a corrupt packed record", () => {
     );
   });
 
-  it("is rejected if it has trailing bytes", () => {
-    fc.assert(
+  it("is rejected if it has trailing bytes", async () => {
+    await fc.assert(
       fc.property(anyRecord, anyBytes(8), (one, more) => {
         fc.pre(more.length > 0);
         expect(readOrRefused(one, Buffer.concat([pack(one).record, more]))).toBe("STORE_DAMAGED");
@@ -117,10 +117,10 @@ describe("a corrupt packed record", () => {
     );
   });
 
-  it("is rejected if a section length is wrong", () => {
+  it("is rejected if a section length is wrong", async () => {
     // Byte offsets of the header's length fields.
     const lengths = [60, 61, 63, 64, 66, 67, 69, 73];
-    fc.assert(
+    await fc.assert(
       fc.property(anyRecord, fc.constantFrom(...lengths), fc.integer({ min: 1, max: 255 }), (one, offset, by) => {
         const packed = pack(one).record;
         packed[offset] = ((packed[offset] ?? 0) + by) % 256;
@@ -130,8 +130,8 @@ describe("a corrupt packed record", () => {
     );
   });
 
-  it("is rejected if its state byte or its layout version is unknown", () => {
-    fc.assert(
+  it("is rejected if its state byte or its layout version is unknown", async () => {
+    await fc.assert(
       fc.property(anyRecord, fc.nat({ max: 255 }), (one, byte) => {
         const [state, layout] = [pack(one).record, pack(one).record];
         state[1] = byte === 0 ? 0 : (byte % (256 - STATES.length)) + STATES.length;
@@ -142,10 +142,10 @@ describe("a corrupt packed record", () => {
     );
   });
 
-  it("is rejected if its state byte changes between finished, unfinished and forgotten", () => {
+  it("is rejected if its state byte changes between finished, unfinished and forgotten", async () => {
     const kindOf = (state: string) =>
       state === "succeeded" || state === "failed" ? "finished" : state === "forgotten" ? state : "unfinished";
-    fc.assert(
+    await fc.assert(
       fc.property(anyRecord, fc.constantFrom(...STATES), (one, other) => {
         fc.pre(kindOf(one.state) !== kindOf(other));
         const packed = pack(one).record;
@@ -156,8 +156,8 @@ describe("a corrupt packed record", () => {
     );
   });
 
-  it("never changes from unfinished to finished through one changed byte", () => {
-    fc.assert(
+  it("never changes from unfinished to finished through one changed byte", async () => {
+    await fc.assert(
       fc.property(anyRecord, fc.nat(), fc.integer({ min: 1, max: 255 }), (one, at, by) => {
         fc.pre(one.state === "in_progress" || one.state === "retryable" || one.state === "dead_lettered");
         const packed = pack(one).record;
@@ -171,10 +171,10 @@ describe("a corrupt packed record", () => {
     );
   });
 
-  it("is never replayed with a different result", () => {
+  it("is never replayed with a different result", async () => {
     const anyChange = fc.tuple(fc.nat(), fc.integer({ min: 1, max: 255 }));
     const anyChanges = fc.array(anyChange, { minLength: 1, maxLength: 4 });
-    fc.assert(
+    await fc.assert(
       fc.property(anyRecord.filter(isFinished), anyChanges, (one, changes) => {
         const packed = pack(one).record;
         for (const [at, by] of changes) packed[at % packed.length] = ((packed[at % packed.length] ?? 0) + by) % 256;
@@ -189,8 +189,8 @@ describe("a corrupt packed record", () => {
     );
   });
 
-  it("is rejected if any byte of its result section has changed", () => {
-    fc.assert(
+  it("is rejected if any byte of its result section has changed", async () => {
+    await fc.assert(
       fc.property(anyRecord.filter(isFinished), fc.nat(), fc.integer({ min: 1, max: 255 }), (one, at, by) => {
         const packed = pack(one).record;
         const section = packResult(one.result).length;
@@ -203,8 +203,8 @@ describe("a corrupt packed record", () => {
     );
   });
 
-  it("is rejected if succeeded and failed are swapped", () => {
-    fc.assert(
+  it("is rejected if succeeded and failed are swapped", async () => {
+    await fc.assert(
       fc.property(anyRecord.filter(isFinished), (one) => {
         const packed = pack(one).record;
         packed[1] = STATES.indexOf(one.state === "succeeded" ? "failed" : "succeeded") + 1;
@@ -213,8 +213,8 @@ describe("a corrupt packed record", () => {
     );
   });
 
-  it("is rejected if it is finished and stored under another address", () => {
-    fc.assert(
+  it("is rejected if it is finished and stored under another address", async () => {
+    await fc.assert(
       fc.property(anyRecord.filter(isFinished), fc.string({ minLength: 1 }), (one, more) => {
         const address = { ...one.address, key: one.address.key + more };
         const read = () => unpackRecord(pack(one).record, { address, id: locationOf(address).id, name: NAME });
@@ -223,9 +223,9 @@ describe("a corrupt packed record", () => {
     );
   });
 
-  it("is rejected if its separately stored body has the wrong length", () => {
+  it("is rejected if its separately stored body has the wrong length", async () => {
     const large = toStoredResult({ body: Buffer.alloc(1500, 1), contentType: "", metadata: {}, reference: "" }, 2048);
-    fc.assert(
+    await fc.assert(
       fc.property(anyRecord.filter(isFinished), anyBytes(2000), (one, other) => {
         fc.pre(other.length !== 1500);
         const { record: packed } = pack({ ...one, result: large });
@@ -240,8 +240,8 @@ describe("a corrupt packed record", () => {
     expect(read).toThrow(`unreadable record in ${NAME}`);
   });
 
-  it("never causes an error other than STORE_DAMAGED", () => {
-    fc.assert(
+  it("never causes an error other than STORE_DAMAGED", async () => {
+    await fc.assert(
       fc.property(anyRecord, fc.uint8Array({ maxLength: HEADER_BYTES + 64 }), (one, noise) => {
         const read = readOrRefused(one, Buffer.from(noise));
         expect(typeof read === "object" || read === "STORE_DAMAGED").toBe(true);

@@ -144,7 +144,7 @@ describe("a quorum of Redis lease nodes", () => {
     const stores = [await lab.open(nodes), await lab.open(nodes)];
     const tokens: FencingToken[] = [];
     const contend = async (n: number) => {
-      for (let turn = 0; turn < 5; ) {
+      for (let turn = 0; turn < 5;) {
         const command = leaseOf();
         const store = stores[n % 2]!;
         const outcome = await store.acquire(ADDRESS, command);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Command } from "ioredis";
 import { expect, it } from "vitest";
 import { RespWriter } from "../../../src/store/redis-client/resp-writer.ts";
@@ -11,9 +11,9 @@ const argument = fc.oneof(
   fc.integer(),
 );
 
-it("RespWriter encodes a command to the same bytes as ioredis, also if it is appended in two parts", () => {
+it("RespWriter encodes a command to the same bytes as ioredis, also if it is appended in two parts", async () => {
   const [whole, front, back] = [new RespWriter(), new RespWriter(), new RespWriter()];
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(argument, { maxLength: 20 }), fc.nat(), (args, cut) => {
       const driver = new Command("evalsha", [...args]);
       driver.stringifyArguments();
@@ -30,9 +30,9 @@ it("RespWriter encodes a command to the same bytes as ioredis, also if it is app
   );
 });
 
-it("bytes that a caller writes into space reserved with claim() become part of the output", () => {
+it("bytes that a caller writes into space reserved with claim() become part of the output", async () => {
   const [claimed, whole] = [new RespWriter(), new RespWriter()];
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.string({ maxLength: 3000 }), { maxLength: 20 }), (values) => {
       for (const writer of [claimed, whole]) writer.restart();
       for (const value of values) {

@@ -158,7 +158,7 @@ describe("the Redis inbox during an upload", () => {
     let isUploading = true;
     const added = queue.add("a", { body: Buffer.alloc(100 * CHUNK_BYTES) }).finally(() => (isUploading = false));
     const rejected = expect(added).rejects.toThrow("dropped a part of the payload");
-    for (let key: string | undefined; key === undefined && isUploading; ) {
+    for (let key: string | undefined; key === undefined && isUploading;) {
       [key] = await redis.keys("{ow*:p*");
       if (key !== undefined) await redis.del(key);
     }

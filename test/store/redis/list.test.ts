@@ -33,7 +33,7 @@ const query = (namespace: string, parts: Partial<ListQuery> = {}): ListQuery => 
 /** Every page's keys; `between` is called after each page. */
 async function pages(namespace: string, limit: number, between = async () => {}) {
   const all: string[][] = [];
-  for (let cursor = ""; all.length === 0 || cursor !== ""; ) {
+  for (let cursor = ""; all.length === 0 || cursor !== "";) {
     const page = await store.list(query(namespace, { limit, cursor }));
     all.push(page.records.map(({ record }) => record.address.key));
     cursor = page.next;

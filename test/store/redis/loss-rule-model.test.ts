@@ -1,6 +1,6 @@
 /** Compares the loss rule with a model of it on random inputs. */
 import { isDeepStrictEqual } from "node:util";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { epochMs, epochUs } from "../../../src/base/units.ts";
 import {
@@ -66,7 +66,7 @@ const input = fc.record({
     .map(epochMs),
 });
 
-it("the loss rule agrees with its model, in each of its cases", () => {
+it("the loss rule agrees with its model, in each of its cases", async () => {
   const reached = new Set<string>();
   const agrees = fc.property(input, ({ written, earlierWrite, ...shard }) => {
     const history = new WriteHistory();
@@ -80,7 +80,7 @@ it("the loss rule agrees with its model, in each of its cases", () => {
     const all = { ...shard, lastWrite, history };
     return missing.since === missingSince(all) && isDeepStrictEqual(coverage.unrecorded, unrecorded(all));
   });
-  fc.assert(agrees, { numRuns: INPUTS });
+  await fc.assert(agrees, { numRuns: INPUTS });
   expect([...reached].sort()).toEqual([
     "coverage after_window",
     "coverage ahead_of_clock",

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { SLOT_COUNT, slot } from "../../../src/base/units.ts";
 import { locationOf } from "../../../src/domain/address.ts";
@@ -7,9 +7,9 @@ import { writeRecordKey } from "../../../src/store/redis/scripts/record-key.ts";
 import { RespWriter } from "../../../src/store/redis-client/resp-writer.ts";
 import "../../support/seeded.ts";
 
-it("writeRecordKey encodes the same key as recordKey for any slot (hash partition) and address", () => {
+it("writeRecordKey encodes the same key as recordKey for any slot (hash partition) and address", async () => {
   const [out, expected] = [new RespWriter(), new RespWriter()];
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(SLOT_COUNT - 1), fc.string(), (n, key) => {
       const place = { ...locationOf({ namespace: "default", operation: "", stream: "", key }), slot: slot(n) };
       writeRecordKey(out, place.slot, place.digest);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { SLOT_COUNT, type Slot, slot } from "../../../src/base/units.ts";
 import { type ShardTable, shardTable } from "../../../src/store/redis/shards/shard-table.ts";
@@ -18,25 +18,25 @@ function holder(table: ShardTable, at: Slot): string {
 }
 
 describe("the shard table", () => {
-  it("gives every slot to exactly one shard", () => {
+  it("gives every slot to exactly one shard", async () => {
     const check = (given: string[]) => {
       const table = shardTable(given);
       const assigned = table.names.flatMap((name) => table.slotsOf(name));
       expect(assigned.sort((a, b) => a - b)).toEqual(SLOTS);
       for (const name of given) expect(table.slotsOf(name).every((at) => holder(table, at) === name)).toBe(true);
     };
-    fc.assert(fc.property(names, check), { numRuns: 20 });
+    await fc.assert(fc.property(names, check), { numRuns: 20 });
   });
 
-  it("depends only on the shard names, not on their order", () => {
-    const shuffled = fc.property(names, fc.infiniteStream(fc.nat()), (given, order) => {
+  it("depends only on the shard names, not on their order", async () => {
+    const shuffled = fc.property(names, fc.iterator(fc.nat(), { minLength: Infinity }), (given, order) => {
       const other = given.map((name) => ({ name, at: order.next().value ?? 0 })).sort((a, b) => a.at - b.at);
       const [one, two] = [shardTable(given), shardTable(other.map(({ name }) => name))];
       expect(two.names).toEqual(one.names);
       expect(two.stamp).toEqual(one.stamp);
       expect(SLOTS.map(two.ownerOf)).toEqual(SLOTS.map(one.ownerOf));
     });
-    fc.assert(shuffled, { numRuns: 20 });
+    await fc.assert(shuffled, { numRuns: 20 });
   });
 
   it("moves slots only to an added shard, which gets about an equal share of the slots", () => {

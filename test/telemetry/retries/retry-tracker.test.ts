@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { HeavyHitters } from "../../../src/telemetry/retries/heavy-hitters.ts";
 import { RETRY_WINDOW_MS, RetryTracker } from "../../../src/telemetry/retries/retry-tracker.ts";
@@ -16,9 +16,9 @@ describe("heavy hitters", () => {
     ]);
   });
 
-  it("never tells too little, and at most its error too much, of whatever was seen", () => {
+  it("never tells too little, and at most its error too much, of whatever was seen", async () => {
     const sightings = fc.array(fc.integer({ min: 0, max: 30 }), { maxLength: 400 });
-    fc.assert(
+    await fc.assert(
       fc.property(sightings, fc.integer({ min: 1, max: 8 }), (seen, capacity) => {
         const hitters = new HeavyHitters<number>(capacity);
         for (const one of seen) hitters.add(String(one), one);

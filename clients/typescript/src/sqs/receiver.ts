@@ -21,8 +21,7 @@ import { BATCH_MAX, GAP_ATTRIBUTE, isFifo, isMissing, type SqsQueue, within } fr
  * the idempotency key, so that the copy can safely be sent back to the queue later.
  */
 export type DeadLetters =
-  | string
-  | ((message: Message, why: DeadLetter & { readonly headers: Readonly<Record<string, string>> }) => unknown);
+  string | ((message: Message, why: DeadLetter & { readonly headers: Readonly<Record<string, string>> }) => unknown);
 
 interface Setup {
   readonly consumer: Consumer<Message>;
@@ -94,7 +93,7 @@ class Receiver {
     const { queue, concurrency, warn } = this.#setup;
     const batch = Math.min(concurrency, BATCH_MAX);
     const { signal } = this.#stopping;
-    for (let failures = 0; !signal.aborted; ) {
+    for (let failures = 0; !signal.aborted;) {
       if (this.#room() > 0 && this.#room() < batch) await pause(RECEIVE_WAIT_MS, signal);
       if (signal.aborted) break;
       if (this.#room() === 0) {

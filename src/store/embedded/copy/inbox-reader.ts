@@ -44,7 +44,7 @@ export async function storedSource(
 async function targetsOf(database: Database, sourceId: string): Promise<string[]> {
   const targets = new Set<string>();
   for (const prefix of [keys.KIND.line + sourceId, keys.KIND.dead + sourceId]) {
-    for (let from = prefix; ; ) {
+    for (let from = prefix; ;) {
       const [key] = await database.keys(keys.rangeOf(prefix, from), 1);
       if (key === undefined) break;
       const { target } = keys.parseEntryKey(key);

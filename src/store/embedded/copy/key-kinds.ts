@@ -14,7 +14,7 @@ const NAMES = new Set(["mlayout", "mtoken", "mlosses", "mupgraded", "mformat", "
 /** @throws {CopyError} */
 export async function checkKeyKinds(database: Database, which: keyof typeof KINDS, source: string): Promise<void> {
   const lt = Buffer.alloc(256, 0xff);
-  for (let gte = EVERY_KEY.gte; ; ) {
+  for (let gte = EVERY_KEY.gte; ;) {
     const key = (await database.keys({ gte, lt }, 1))[0]?.toString("latin1");
     if (key === undefined) break;
     if (key === "" || !KINDS[which].includes(key.charAt(0))) throw unknownKey(source, key);

@@ -131,7 +131,7 @@ export class EmbeddedTarget implements CopyTarget {
     const directory = join(inboxDirectory(this.#place), "payloads");
     makeDirectory(directory);
     await using file = await open(join(directory, uploadId), constants.O_WRONLY | constants.O_CREAT, 0o600);
-    for (let done = 0; done < bytes.length; ) {
+    for (let done = 0; done < bytes.length;) {
       done += (await file.write(bytes, done, bytes.length - done, (index - 1) * CHUNK_BYTES + done)).bytesWritten;
     }
     await file.datasync();

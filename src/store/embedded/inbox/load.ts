@@ -34,7 +34,7 @@ export async function loadSources(database: Database): Promise<Map<string, Sourc
 }
 
 async function forEachKey(database: Database, prefix: string, visit: (key: Buffer) => void): Promise<void> {
-  for (let from = prefix; ; ) {
+  for (let from = prefix; ;) {
     const keys = await database.keys(rangeOf(prefix, from), PAGE_KEYS);
     for (const key of keys) visit(key);
     if (keys.length < PAGE_KEYS) return;

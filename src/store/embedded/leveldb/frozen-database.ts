@@ -58,7 +58,7 @@ function frozenDatabase(files: TableFiles): Database {
   };
   async function* keyPages(range: KeyRange, limit = Infinity): AsyncGenerator<Buffer[]> {
     const entries = currentEntries(files, range.gte.toString("latin1"), range.lt.toString("latin1"));
-    for (let isDone = false, left = limit; !isDone && left > 0; ) {
+    for (let isDone = false, left = limit; !isDone && left > 0;) {
       await new Promise(setImmediate);
       const page = new Map<string, string>();
       for (let count = 0, bytes = 0; count < STEP_ENTRIES && bytes < STEP_BYTES && page.size < left; count++) {
@@ -103,7 +103,7 @@ function findValue(files: TableFiles, key: string): string | undefined {
 function* currentEntries(files: TableFiles, from: string, before: string): Generator<TableEntry, undefined> {
   const waiting = files.tables.filter(({ first, last }) => last >= from && first < before).reverse();
   const cursors: { entry: TableEntry; readonly rest: Iterator<TableEntry, undefined> }[] = [];
-  for (let previous: string | undefined; ; ) {
+  for (let previous: string | undefined; ;) {
     let next = cursors[0];
     for (const cursor of cursors) if (next !== undefined && isBefore(cursor.entry, next.entry)) next = cursor;
     const table = waiting.at(-1);

@@ -67,7 +67,7 @@ function* readFragments(file: Buffer): Generator<Fragment> {
   const view = new DataView(file.buffer, file.byteOffset, file.length);
   for (let block = 0; block < file.length; block += BLOCK_BYTES) {
     const end = Math.min(block + BLOCK_BYTES, file.length);
-    for (let at = block; end - at >= HEADER_BYTES; ) {
+    for (let at = block; end - at >= HEADER_BYTES;) {
       const length = view.getUint16(at + 4, true);
       const type = view.getUint8(at + 6);
       const next = at + HEADER_BYTES + length;

@@ -42,7 +42,7 @@ export function readManifest(file: Buffer): Manifest | undefined {
  */
 function applyChange(change: Buffer, tables: Map<number, TableInfo>): number | undefined {
   let log: number | undefined;
-  for (const fields = new LevelBytes(change); fields.hasMore; ) {
+  for (const fields = new LevelBytes(change); fields.hasMore;) {
     const field = fields.number();
     switch (field) {
       case 1: // name of the order of keys

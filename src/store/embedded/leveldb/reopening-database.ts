@@ -104,7 +104,7 @@ export class ReopeningDatabase {
     const { signal } = this.#closing;
     const since = this.#trouble?.since ?? clock.now();
     await this.#release();
-    for (this.#retryAfterMs = REOPEN_DELAY_MS; (await sleep(this.#retryAfterMs, signal)) === "elapsed"; ) {
+    for (this.#retryAfterMs = REOPEN_DELAY_MS; (await sleep(this.#retryAfterMs, signal)) === "elapsed";) {
       if (this.#checkReplaced()) return;
       try {
         const database = await reopen();

@@ -76,7 +76,7 @@ export class TableFiles {
     for (let position = lowerBound(index, from); position <= last; position++) {
       const block = this.#read(table, index.at(position));
       const end = entriesEnd(block);
-      for (const fields = new LevelBytes(block); fields.at < end; ) {
+      for (const fields = new LevelBytes(block); fields.at < end;) {
         const shared = fields.number();
         const length = shared + fields.number();
         const valueLength = fields.number();
@@ -138,7 +138,7 @@ export class TableFiles {
     const end = entriesEnd(block);
     const entries: TableEntry[] = [];
     const fields = new LevelBytes(block);
-    for (let key = ""; fields.at < end; ) {
+    for (let key = ""; fields.at < end;) {
       const shared = fields.number();
       const own = fields.number();
       const valueLength = fields.number();

@@ -86,7 +86,7 @@ function itemOf({ id: key, is_stream, data: bytes, body }: RecordRow): Item[] {
 }
 
 export async function* readIndexRows(query: Query): AsyncGenerator<Page> {
-  for (let after: readonly unknown[] = ["", NO_BYTES]; ; ) {
+  for (let after: readonly unknown[] = ["", NO_BYTES]; ;) {
     const rows = await query<{ name: IndexName; key: Buffer; rest: Buffer }>(
       `SELECT * FROM onceward.index_rows WHERE (name, key) > ($1, $2) AND name <> $3
       ORDER BY name, key LIMIT ${ROWS_PER_PAGE}`,

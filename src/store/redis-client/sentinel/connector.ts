@@ -1,6 +1,6 @@
 import { createConnection, Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
-import { AbstractConnector, type RedisOptions } from "ioredis";
+import { AbstractConnector } from "ioredis";
 import { Refusal } from "../refusal.ts";
 import type { Discovery, RedisEndpoint } from "../url.ts";
 
@@ -18,12 +18,12 @@ interface Master {
  */
 export function connectorFor(master: Master): Discovery["Connector"] {
   return class extends AbstractConnector {
-    readonly #options: RedisOptions;
+    readonly #options: RedisEndpoint["options"];
     #socket: Socket | undefined;
 
     constructor(options: unknown) {
       super(DISCONNECT_MS);
-      this.#options = options as RedisOptions; // the driver passes its own options
+      this.#options = options as RedisEndpoint["options"]; // the driver passes its own options
       master.onChange(() => this.#socket?.destroy());
     }
 

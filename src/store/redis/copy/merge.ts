@@ -233,7 +233,7 @@ class RedisMergeTarget implements MergeTarget {
     }
     const beginning = { from: epochUs(0), to: epochUs((await this.now()) * 1000), what: "" };
     const changes = [...generations].map(async ([shard, generation]) => {
-      for (let isWritten = false; !isWritten; ) {
+      for (let isWritten = false; !isWritten;) {
         const { marker, losses } = await readShardState(shard);
         if (generationIn(marker) !== generation) {
           throw new CopyInterrupted(`${this.#side.describe(shard)} was stamped anew during the merge`);

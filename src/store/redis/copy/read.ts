@@ -27,7 +27,7 @@ async function* readGroups(
   found: readonly FoundKey[],
   keysOf: (one: FoundKey) => readonly string[],
 ): AsyncGenerator<(FoundKey & { readonly values: ReadonlyArray<Buffer | null> })[]> {
-  for (let at = 0; at < found.length; ) {
+  for (let at = 0; at < found.length;) {
     const size = keysOf(found[at] as FoundKey).length; // `at` is in range
     const asked = found.slice(at, at + Math.floor(KEYS_PER_SCRIPT / size));
     const reply = await server.run(SCRIPTS.read, [keys.header, ...asked.flatMap(keysOf)], [size, PAGE_BYTES]);
@@ -72,7 +72,7 @@ export async function* readStreamKeys(shard: CopyShard, found: readonly FoundKey
 
 export async function* readIndex(shard: CopyShard, { key, name }: FoundKey): AsyncGenerator<Page> {
   if (name === SIDECAR_INDEX) return;
-  for (let from = "-"; ; ) {
+  for (let from = "-"; ;) {
     const rows = await range(shard, key, from, "+", "BYLEX", "LIMIT", 0, ROWS_PER_PAGE);
     yield { items: rows.map((row) => ({ kind: "row", index: name as IndexName, row })) }; // key-kinds.ts checks it
     if (rows.length < ROWS_PER_PAGE) return;

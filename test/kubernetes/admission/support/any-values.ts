@@ -1,5 +1,5 @@
 /** Generates chart values from the charts' own schemas, so that a new value is covered without a change here. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import chartValues from "../../../../charts/onceward/values.schema.json" with { type: "json" };
 import libraryValues from "../../../../charts/onceward-lib/values.schema.json" with { type: "json" };
 import type { Manifest } from "../../chart/support/helm.ts";
