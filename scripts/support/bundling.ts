@@ -64,11 +64,15 @@ const databaseBeside: Plugin = {
 
 /**
  * The ES module build of this package loads grpc-js through `createRequire`, which a bundler cannot follow. At run time
- * that finds no grpc-js, or a second copy. Its CommonJS build has a plain `require`.
+ * that finds no grpc-js, or a second copy. Its CommonJS build has a plain `require`, and one `import()`. That is
+ * replaced too, because esbuild gives a dynamic import of CommonJS only a default export.
  */
 const grpcExporterAsCommonJs: Plugin = {
   name: "grpc-exporter-as-commonjs",
-  setup({ onResolve, resolve }) {
+  setup({ onResolve, onLoad, resolve }) {
+    onLoad({ filter: /\/otlp-grpc-exporter-base\/.*\.cjs$/ }, ({ path }) => ({
+      contents: readFileSync(path, "utf8").replaceAll('await import("@grpc/grpc-js")', 'require("@grpc/grpc-js")'),
+    }));
     onResolve({ filter: /^@opentelemetry\/otlp-grpc-exporter-base$/ }, ({ path, kind, resolveDir }) =>
       kind === "import-statement" ? resolve(path, { kind: "require-call", resolveDir }) : undefined,
     );

@@ -26,7 +26,7 @@ const length = fc.oneof(
 const message = fc.tuple(length, fc.nat(255), fc.boolean());
 
 describe("messages that share memory", () => {
-  it("stay as they were written, alone and as items of a batch, whatever is written or given up after them", async () => {
+  it("stay as they were written, alone and as items of a batch, whatever is written or given up later", async () => {
     const check = fc.property(fc.array(message, { minLength: 1, maxLength: 60 }), fc.nat(3), (given, leaveOut) => {
       const writer = new ProtobufWriter();
       const kept: { readonly body: Buffer; readonly written: EncodedMessage }[] = [];
