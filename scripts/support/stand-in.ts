@@ -3,30 +3,31 @@
  * Node and of the libraries of this system that it is linked with.
  */
 import { chmodSync, cpSync, mkdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { BIN, onPath } from "./apt.ts";
 import { run } from "./run.ts";
 
 const NODE = join(BIN, "node");
 const CERTIFICATES = "/etc/ssl/certs/ca-certificates.crt";
 
-/** A file of this system, in the same place; a link becomes what it leads to. */
-function take(tree: string, file: string): void {
-  mkdirSync(dirname(join(tree, file)), { recursive: true });
-  cpSync(realpathSync(file), join(tree, file));
+/** Copies a file of this system, by default to the same path. A link becomes the file that it leads to. */
+function take(tree: string, file: string, as = file): void {
+  mkdirSync(dirname(join(tree, as)), { recursive: true });
+  cpSync(realpathSync(file), join(tree, as));
 }
 
+/** The tree has no cache for the loader, so libraries go into a folder that it always searches. */
 export function takeLibraries(tree: string, program: string): void {
   const { ok, output } = run("ldd", [program], { output: "pipe", minutesMax: 1 });
-  const libraries = output.match(/\/\S+(?= \()/g);
-  if (!ok || libraries === null) throw new Error(`ldd ${program}: ${output}`);
-  for (const library of libraries) take(tree, library);
+  const libraries = [...output.matchAll(/(=> )?(\/\S+) \(/g)];
+  if (!ok || libraries.length === 0) throw new Error(`ldd ${program}: ${output}`);
+  // Only the loader itself is named by its path.
+  for (const [, isSearched, path = ""] of libraries) take(tree, path, isSearched ? join("/lib", basename(path)) : path);
 }
 
 export function takeProgram(tree: string, program: string, as: string): void {
   takeLibraries(tree, program);
-  mkdirSync(dirname(join(tree, as)), { recursive: true });
-  cpSync(realpathSync(program), join(tree, as));
+  take(tree, program, as);
 }
 
 function write(tree: string, file: string, text: string): void {

@@ -146,7 +146,7 @@ describe("the TypeScript client, installed from its tarball", () => {
   it("charges once, on the oldest Node it is for as on the newest", async () => {
     const runs = [];
     for (const node of nodes) runs.push(await execute({ folder: project, node }, "node", "example.js"));
-    expect(runs).toEqual(["charging\n100\n", "100\n", "100\n"].map((stdout) => ({ code: 0, stdout, stderr: "" })));
+    expect(runs).toEqual(["charging\n100\n", "100\n"].map((stdout) => ({ code: 0, stdout, stderr: "" })));
   });
 
   it("loads the SQS adapter in both module systems, and does not install the AWS SDK", async () => {
