@@ -1,19 +1,19 @@
 module github.com/onceward/onceward/bench/clients/go
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/onceward/onceward/clients/go v0.12.0
 	github.com/onceward/onceward/gen/go v0.12.0
-	golang.org/x/net v0.62.0
-	google.golang.org/grpc v1.80.0
-	google.golang.org/protobuf v1.36.11
+	golang.org/x/net v0.65.0
+	google.golang.org/grpc v1.86.0
+	google.golang.org/protobuf v1.36.12
 )
 
 require (
-	golang.org/x/sys v0.50.0 // indirect
-	golang.org/x/text v0.43.0 // indirect
-	google.golang.org/genproto/googleapis/rpc v0.0.0-20260120221211-b8f7ae30c516 // indirect
+	golang.org/x/sys v0.51.0 // indirect
+	golang.org/x/text v0.45.0 // indirect
+	google.golang.org/genproto/googleapis/rpc v0.0.0-20261221170044-6871568f69e5 // indirect
 )
 
 replace (

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/onceward/onceward/clients/go"
-	"github.com/stripe/stripe-go/v85"
+	"github.com/stripe/stripe-go/v87"
 )
 
 // declined is the result of a charge that did not pay.
