@@ -3,7 +3,6 @@ package onceward
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 
@@ -88,7 +87,7 @@ func encodeBody(body any) (content []byte, contentType string, err error) {
 	case string:
 		return []byte(body), "text/plain; charset=utf-8", nil
 	}
-	if content, err = json.Marshal(body); err != nil {
+	if content, err = codec.Marshal(body); err != nil {
 		return nil, "", fmt.Errorf("cannot encode the body as JSON: %w", err)
 	}
 	if codec.Hidden(body) != "" {

@@ -2,6 +2,7 @@ package onceward
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding"
 	"encoding/json"
@@ -41,6 +42,7 @@ func canonical(value any) ([]byte, error) {
 		return []byte(value), nil
 	}
 	kind := reflect.TypeOf(value)
+	// Not codec.IsMarshaler: stored fingerprints have the plain string of a type such as json.Number.
 	if kind != nil && kind.Kind() == reflect.String && !kind.Implements(jsonMarshaler) && !kind.Implements(textMarshaler) {
 		return []byte(reflect.ValueOf(value).String()), nil
 	}
@@ -158,15 +160,17 @@ var (
 // floatIn returns the name of a floating-point field, or "" if there is none. It checks the type instead of the value,
 // so that every call with this type fails. Otherwise the mistake would stay hidden until an amount has a fraction.
 func floatIn(t reflect.Type, name string, above []reflect.Type) string {
-	if t == nil || slices.Contains(above, t) || t.Implements(jsonMarshaler) || t.Implements(textMarshaler) {
+	if t == nil || slices.Contains(above, t) || codec.IsMarshaler(t) {
 		return ""
 	}
 	above = append(above, t)
 	switch t.Kind() {
 	case reflect.Float32, reflect.Float64:
 		return name
-	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
+	case reflect.Pointer, reflect.Slice, reflect.Array:
 		return floatIn(t.Elem(), name, above)
+	case reflect.Map:
+		return cmp.Or(floatIn(t.Key(), name, above), floatIn(t.Elem(), name, above))
 	case reflect.Struct:
 		for index := range t.NumField() {
 			field := t.Field(index)

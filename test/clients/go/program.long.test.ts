@@ -1,6 +1,6 @@
 import { describe, it, onTestFinished } from "vitest";
 import { startDatabase } from "../../support/database.ts";
-import { CONTRACT_PROGRAM, execute, GO_MS_MAX, HAS_GO, MODULES, STATICCHECK } from "./go.ts";
+import { CONTRACT_PROGRAM, execute, GO_MS_MAX, GO_TEST, HAS_GO, MODULES, STATICCHECK } from "./go.ts";
 
 describe.skipIf(!HAS_GO)("Go's client (skipped where Go is not installed)", { timeout: GO_MS_MAX }, () => {
   it.each(MODULES)("has nothing to find for staticcheck in %s", async (module) => {
@@ -9,6 +9,12 @@ describe.skipIf(!HAS_GO)("Go's client (skipped where Go is not installed)", { ti
 
   it("has nothing to find for staticcheck in the program of the contract test", async () => {
     await execute({ folder: "test/clients/go" }, "go", "run", STATICCHECK, CONTRACT_PROGRAM);
+  });
+
+  it("stores the same bytes without encoding/json/v2", async () => {
+    const place = { folder: "clients/go", env: { GOEXPERIMENT: "nojsonv2" } };
+    const printed = await execute(place, "go", ...GO_TEST, "-v", "-run=DoNotChange", ".");
+    expect(printed.match(/^--- PASS/gm)).toHaveLength(2);
   });
 
   it("takes a transaction of ent's generated client", async () => {

@@ -15,8 +15,8 @@ import (
 
 // Encode returns the JSON of a value, and how decoding that JSON would differ from the value.
 func Encode[T any](value T) ([]byte, Difference, error) {
-	body, err := json.Marshal(value)
-	// Skip the comparison if JSON preserves every value of this type. Invalid UTF-8 is the exception: encoding/json
+	body, err := Marshal(value)
+	// Skip the comparison if JSON preserves every value of this type. Invalid UTF-8 is the exception: Marshal
 	// replaces it with the escape \ufffd.
 	if err != nil || exact(reflect.TypeFor[T]()) && !bytes.Contains(body, []byte(`\ufffd`)) {
 		return body, Difference{}, err

@@ -3,7 +3,6 @@ package codec
 import (
 	"bytes"
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"reflect"
 
@@ -53,7 +52,7 @@ func (d *Difference) compare(a, b reflect.Value, path string) {
 }
 
 func marshal(v reflect.Value) []byte {
-	encoded, _ := json.Marshal(addressable(v).Addr().Interface())
+	encoded, _ := Marshal(addressable(v).Addr().Interface())
 	return encoded
 }
 

@@ -2,6 +2,8 @@ package codec
 
 import (
 	"context"
+	"encoding"
+	"encoding/json"
 	"fmt"
 	"io"
 	"reflect"
@@ -77,8 +79,7 @@ func describe(v reflect.Value, parents []reflect.Value) string {
 		}
 		parents = append(parents, v)
 	}
-	// Types such as time.Time have several internal representations of one value, so describe them by their JSON.
-	if t.Kind() == reflect.Struct && (marshals(t) && unmarshals(t) || has[proto.Message](t)) {
+	if t.Kind() == reflect.Struct && describedAsJSON(t) {
 		return string(marshal(v))
 	}
 	var parts []string
@@ -106,6 +107,14 @@ func describe(v reflect.Value, parents []reflect.Value) string {
 	}
 	slices.Sort(parts)
 	return "{" + strings.Join(parts, ",") + "}"
+}
+
+// describedAsJSON selects types such as time.Time, which have several internal representations of one value. Adding an
+// interface here, such as json.MarshalerTo, would change stored fingerprints.
+func describedAsJSON(t reflect.Type) bool {
+	encodes := has[json.Marshaler](t) || has[encoding.TextMarshaler](t)
+	decodes := has[json.Unmarshaler](t) || has[encoding.TextUnmarshaler](t)
+	return encodes && decodes || has[proto.Message](t)
 }
 
 // describeScalar bypasses String methods, which may round or mask the value.

@@ -2,8 +2,6 @@ package codec
 
 import (
 	"cmp"
-	"encoding"
-	"encoding/json"
 	"reflect"
 	"slices"
 	"strings"
@@ -18,17 +16,19 @@ func has[I any](t reflect.Type) bool {
 	return t.Implements(reflect.TypeFor[I]()) || reflect.PointerTo(t).Implements(reflect.TypeFor[I]())
 }
 
-func marshals(t reflect.Type) bool { return has[json.Marshaler](t) || has[encoding.TextMarshaler](t) }
+// IsMarshaler reports whether the type has a method that encoding/json calls to encode it.
+func IsMarshaler(t reflect.Type) bool { return slices.ContainsFunc(marshalers, t.Implements) }
+
+func marshals(t reflect.Type) bool { return IsMarshaler(t) || IsMarshaler(reflect.PointerTo(t)) }
 func unmarshals(t reflect.Type) bool {
-	return has[json.Unmarshaler](t) || has[encoding.TextUnmarshaler](t)
+	return slices.ContainsFunc(unmarshalers, t.Implements) ||
+		slices.ContainsFunc(unmarshalers, reflect.PointerTo(t).Implements)
 }
 
 // usesMarshaler reports whether encoding/json calls a marshaler for the value. It calls a marshaler with a pointer
 // receiver only if the value is addressable.
 func usesMarshaler(v reflect.Value) bool {
-	t := v.Type()
-	return v.CanAddr() && marshals(t) || t.Implements(reflect.TypeFor[json.Marshaler]()) ||
-		t.Implements(reflect.TypeFor[encoding.TextMarshaler]())
+	return v.CanAddr() && marshals(v.Type()) || IsMarshaler(v.Type())
 }
 
 // visible reports whether encoding/json can read the field. It reads through unexported embedded structs.
@@ -41,6 +41,10 @@ func visible(field reflect.StructField) bool {
 }
 
 func excluded(field reflect.StructField) bool { return field.Tag.Get("json") == "-" }
+
+func embedded(field reflect.StructField) bool {
+	return field.Anonymous || slices.Contains(strings.Split(field.Tag.Get("json"), ",")[1:], "embed")
+}
 
 func jsonName(field reflect.StructField) string {
 	name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
@@ -97,7 +101,7 @@ func isExact(t reflect.Type, parents []reflect.Type) bool {
 				continue
 			}
 			// encoding/json drops fields whose names collide, also through embedding.
-			mayCollide := field.Anonymous || slices.Contains(names, jsonName(field))
+			mayCollide := embedded(field) || slices.Contains(names, jsonName(field))
 			if mayCollide || !field.IsExported() || !isExact(field.Type, parents) {
 				return false
 			}
