@@ -130,13 +130,11 @@ func (b *backlog) round(size int) bool {
 	var calls sync.WaitGroup
 	var progressed atomic.Bool
 	for _, entry := range b.take(size) {
-		calls.Add(1)
-		go func() {
-			defer calls.Done()
+		calls.Go(func() {
 			if b.settle(entry, entry.call()) {
 				progressed.Store(true)
 			}
-		}()
+		})
 	}
 	calls.Wait()
 	return progressed.Load()

@@ -172,8 +172,7 @@ func floatIn(t reflect.Type, name string, above []reflect.Type) string {
 	case reflect.Map:
 		return cmp.Or(floatIn(t.Key(), name, above), floatIn(t.Elem(), name, above))
 	case reflect.Struct:
-		for index := range t.NumField() {
-			field := t.Field(index)
+		for field := range t.Fields() {
 			if tag := field.Tag.Get("json"); tag == "-" || !field.IsExported() && !field.Anonymous {
 				continue
 			}

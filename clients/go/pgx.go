@@ -47,7 +47,7 @@ func (t pgxTx[Tag, Row]) column(ctx context.Context, statement string, args ...a
 	var joined sql.Null[string]
 	err := t.scan(ctx, &joined, `WITH written AS (`+statement+`) SELECT string_agg(id, ' ') FROM written`, args...)
 	var ids []sql.Null[string]
-	for _, id := range strings.Fields(joined.V) {
+	for id := range strings.FieldsSeq(joined.V) {
 		ids = append(ids, sql.Null[string]{V: id, Valid: true})
 	}
 	return ids, err

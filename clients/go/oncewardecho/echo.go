@@ -63,7 +63,7 @@ func record(c echo.Context, w http.ResponseWriter, r *http.Request, next echo.Ha
 // wrappers that have the same message as the error inside them, as those three do. echo does not unwrap errors, and
 // would otherwise respond with 500.
 func unmarked(err error) error {
-	if httpError := (*echo.HTTPError)(nil); errors.As(err, &httpError) && httpError.Error() == err.Error() {
+	if httpError, ok := errors.AsType[*echo.HTTPError](err); ok && httpError.Error() == err.Error() {
 		return httpError
 	}
 	return err

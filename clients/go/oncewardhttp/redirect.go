@@ -43,8 +43,8 @@ func (g *guard) followRedirects(
 }
 
 func isMismatch(err error) bool {
-	var notRun *onceward.NotRun
-	return errors.As(err, &notRun) && notRun.Outcome == onceward.Mismatch
+	notRun, ok := errors.AsType[*onceward.NotRun](err)
+	return ok && notRun.Outcome == onceward.Mismatch
 }
 
 // isTarget reports whether a redirect's location has the request's path and query. It also compares with r.RequestURI,

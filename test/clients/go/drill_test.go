@@ -111,9 +111,7 @@ func TestBalancesAreExactWhereverWorkersAreKilled(t *testing.T) {
 	orders := make(chan kill)
 	var workers sync.WaitGroup
 	for range 4 {
-		workers.Add(1)
-		go func() {
-			defer workers.Done()
+		workers.Go(func() {
 			for one := range orders {
 				if err := runWorker(t, source, one.order, one.step, one.delay); err == nil && one.step != "at any moment" {
 					t.Errorf("%s: the worker was not killed", one.order)
@@ -122,7 +120,7 @@ func TestBalancesAreExactWhereverWorkersAreKilled(t *testing.T) {
 					t.Errorf("%s: the next worker failed: %v", one.order, err)
 				}
 			}
-		}()
+		})
 	}
 	for number := range kills {
 		for _, step := range steps {

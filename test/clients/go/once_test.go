@@ -25,9 +25,7 @@ func TestManyCallersGetTheResultOfOne(t *testing.T) {
 		var runs atomic.Int32
 		var all sync.WaitGroup
 		for range 200 {
-			all.Add(1)
-			go func() {
-				defer all.Done()
+			all.Go(func() {
 				got, err := onceward.Once(t.Context(), client, "charge", keyOf(t),
 					func(context.Context, *onceward.Attempt) (receipt, error) {
 						time.Sleep(50 * time.Millisecond)
@@ -36,7 +34,7 @@ func TestManyCallersGetTheResultOfOne(t *testing.T) {
 				if err != nil || got != (receipt{"r", 1}) {
 					t.Errorf("got %v, %v", got, err)
 				}
-			}()
+			})
 		}
 		all.Wait()
 		if runs.Load() != 1 {
@@ -50,16 +48,14 @@ func TestManyKeysAtOnceRunOnceEach(t *testing.T) {
 		var runs atomic.Int32
 		var all sync.WaitGroup
 		for index := range 2000 {
-			all.Add(1)
-			go func() {
-				defer all.Done()
+			all.Go(func() {
 				key := keyOf(t) + string(rune('a'+index%1000))
 				_, err := onceward.Once(t.Context(), client, "charge", key,
 					func(context.Context, *onceward.Attempt) (int32, error) { return runs.Add(1), nil })
 				if err != nil {
 					t.Error(err)
 				}
-			}()
+			})
 		}
 		all.Wait()
 		if runs.Load() != 1000 {

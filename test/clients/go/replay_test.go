@@ -100,7 +100,7 @@ func TestCommonTypesReplayWithoutAWarning(t *testing.T) {
 		Private string `json:"-"`
 	}
 	value := common{
-		Model: gorm.Model{ID: 1, CreatedAt: time.Now()}, Big: big.NewInt(7), IP: net.IP{127, 0, 0, 1},
+		ID: 1, CreatedAt: time.Now(), Big: big.NewInt(7), IP: net.IP{127, 0, 0, 1},
 		Addr: netip.IPv6Loopback(), Raw: []byte(`{ "a": 1 }`), Empty: []int{}, Private: "x",
 	}
 	replayed(t, value, 0, func(t *testing.T, got common, err error) {

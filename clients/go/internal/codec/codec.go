@@ -33,7 +33,7 @@ func Encode[T any](value T) ([]byte, Difference, error) {
 			return body, Difference{}, err
 		}
 	}
-	if wrong := (*json.UnmarshalTypeError)(nil); errors.As(err, &wrong) && wrong.Field != "" {
+	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && wrong.Field != "" {
 		return body, Difference{Lost: "$." + wrong.Field}, nil
 	}
 	return body, Difference{Lost: "$"}, nil

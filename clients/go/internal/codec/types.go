@@ -56,8 +56,7 @@ func isLock(t reflect.Type) bool { return t.PkgPath() == "sync" }
 
 // opaque reports whether a struct keeps all of its data in unexported fields.
 func opaque(t reflect.Type) bool {
-	for index := range t.NumField() {
-		field := t.Field(index)
+	for field := range t.Fields() {
 		if !visible(field) || isLock(field.Type) {
 			continue
 		}
@@ -95,8 +94,7 @@ func isExact(t reflect.Type, parents []reflect.Type) bool {
 		return isExact(t.Key(), parents) && isExact(t.Elem(), parents)
 	case reflect.Struct:
 		var names []string
-		for index := range t.NumField() {
-			field := t.Field(index)
+		for field := range t.Fields() {
 			if excluded(field) {
 				continue
 			}

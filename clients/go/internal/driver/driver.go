@@ -39,11 +39,9 @@ func Main(middleware Middleware) {
 	results := make([]result, len(calls))
 	var all sync.WaitGroup
 	for index, call := range calls {
-		all.Add(1)
-		go func() {
-			defer all.Done()
+		all.Go(func() {
 			results[index] = call.run(client, middleware)
-		}()
+		})
 	}
 	all.Wait()
 	if err := json.NewEncoder(os.Stdout).Encode(results); err != nil {

@@ -65,7 +65,7 @@ func main() {
 		}
 	}
 	var writers sync.WaitGroup
-	for _, line := range strings.Split(string(must(os.ReadFile(os.Args[1]))), "\n") {
+	for line := range strings.SplitSeq(string(must(os.ReadFile(os.Args[1]))), "\n") {
 		fields := strings.Split(line, "\t")
 		writers.Go(func() {
 			if err := deposit(db, fields[0], must(strconv.ParseInt(fields[1], 10, 64)), fields[2]); err != nil {
