@@ -1,4 +1,4 @@
-import { describe, it, onTestFinished } from "vitest";
+import { describe, expect, it, onTestFinished } from "vitest";
 import { startDatabase } from "../../support/database.ts";
 import { CONTRACT_PROGRAM, execute, GO_MS_MAX, GO_TEST, HAS_GO, MODULES, STATICCHECK } from "./go.ts";
 
