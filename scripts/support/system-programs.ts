@@ -4,6 +4,9 @@ import { cpSync, existsSync, globSync, mkdirSync, realpathSync, rmSync, writeFil
 import { dirname, join } from "node:path";
 import { findTool, hasTool } from "../../test/support/tools.ts";
 import { BIN, canInstall, download, install, isProgram, linkTool, onPath, pathFolders } from "./apt.ts";
+import { CACHE } from "./cache.ts";
+import { installFromConda } from "./conda.ts";
+import { installMaven } from "./maven.ts";
 import { Failed, ROOT } from "./run.ts";
 import { type DebianProgram, tool, unpack } from "./unpack.ts";
 
@@ -114,9 +117,28 @@ export async function ensureAlertmanager(): Promise<void> {
   linkTool(name, program);
 }
 
+const JDK_MAJOR = 25;
+const MAVEN = { min: "3.10", installed: "3.10.3" };
+export const JAVA_TOOLS = `JDK ${JDK_MAJOR} or later and Maven ${MAVEN.min} or later`;
+
+/** Also checks Maven's own JDK, which `JAVA_HOME` may select. */
 export function hasJava(): boolean {
-  const major = Number(/^javac (\d+)/.exec(outputOf("javac", "-version").stdout ?? "")?.[1] ?? 0);
-  return major >= 17 && onPath("mvn") !== undefined;
+  const isAtLeast = (min: string | number, pattern: RegExp, output: string | null) =>
+    (pattern.exec(output ?? "")?.[1] ?? "0").localeCompare(String(min), "en", { numeric: true }) >= 0;
+  if (!isAtLeast(JDK_MAJOR, /^javac (\d+)/, outputOf("javac", "-version").stdout)) return false;
+  const { stdout } = outputOf("mvn", "--batch-mode", "--version");
+  return isAtLeast(MAVEN.min, /Apache Maven ([\d.]+)/, stdout) && isAtLeast(JDK_MAJOR, /Java version: (\d+)/, stdout);
+}
+
+/** Debian 12's JDK and Maven are too old. So is conda-forge's Maven, which only fetches the required one. */
+export async function ensureJava(): Promise<void> {
+  if (hasJava()) return;
+  const conda = join(CACHE, `openjdk-${JDK_MAJOR}-maven`);
+  await installFromConda(conda, [`openjdk=${JDK_MAJOR}`, "maven"]);
+  const javaHome = join(conda, "env/lib/jvm");
+  const mvn = await installMaven(MAVEN.installed, { javaHome, olderMaven: join(conda, "env/bin/mvn") });
+  for (const name of ["java", "javac", "jar"]) linkTool(name, join(javaHome, "bin", name));
+  linkTool("mvn", mvn);
 }
 
 export function hasNetworkTools(): boolean {

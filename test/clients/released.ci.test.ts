@@ -36,7 +36,7 @@ beforeAll(async () => {
   }
   if (HAS_JAVA) {
     await build();
-    const java = startDriver("java");
+    const java = startDriver();
     closing.push(java.stop);
     drivers.set("Java", java.drive);
   }

@@ -46,7 +46,7 @@ export async function compileJava(tree: string, folder: string) {
   await prepareJava(folder);
   const [tools, classes] = [join(folder, "tools"), join(folder, "classes")];
   const classPath = [...javaLibraries(), ...globSync(join(tools, OPTIONAL_JARS))].join(":");
-  const options = ["--release", "17", "-cp", classPath, "-d", classes];
+  const options = ["-cp", classPath, "-d", classes];
   const files = globSync(join(tree, JAVA_MODULES, "src/**/*.java"));
   await execute({ folder }, "java", ...QUICK_JVM, "com.sun.tools.javac.Main", ...options, ...files);
   return { classes, classPath };

@@ -36,7 +36,7 @@ afterAll(() => servers?.stop());
 
 /** Lets a worker make charges, and resolves once it has printed a line for each that matters. */
 async function startWorker(orders: readonly string[]) {
-  const child = startJava({ env: servers.env }, "Drill");
+  const child = startJava(servers.env, "Drill");
   const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
   const order = (line: string) => child.stdin.write(`${line}\n`);
   for (const line of orders) order(line);

@@ -70,7 +70,7 @@ function linkRepository(from: string, to: string, [own = "", ...rest]: readonly 
 /** A project with one class and one dependency, as somebody writes it who has read the page. */
 function writeProject(path: string, dependency: string, program: string): void {
   const coordinates = "<groupId>com.example</groupId><artifactId>shop</artifactId><version>1</version>";
-  const java = "<maven.compiler.source>17</maven.compiler.source><maven.compiler.target>17</maven.compiler.target>";
+  const java = "<maven.compiler.release>25</maven.compiler.release>";
   mkdirSync(join(path, "src/main/java"), { recursive: true });
   writeFileSync(
     join(path, "pom.xml"),

@@ -1,4 +1,23 @@
-import { scenarioCases } from "./scenario-cases.ts";
+import { beforeAll, describe, expect, it } from "vitest";
+import { play } from "../../../clients/conformance/src/play.ts";
+import { KINDS, readScenarios } from "../../../clients/conformance/src/scenario.ts";
+import { cleanupCases } from "../cleanup.ts";
+import type { LineDriver } from "../line-driver.ts";
+import { stallCases } from "../stalls.ts";
+import { build, HAS_JAVA, JAVA_MS_MAX, startDriver } from "./java.ts";
 
-// The newest runtime has virtual threads. The other tests run on the one that is on the PATH.
-scenarioCases((runtimes) => runtimes.slice(0, 1));
+describe.skipIf(!HAS_JAVA)("Java's client", () => {
+  let driver: LineDriver;
+  beforeAll(async () => {
+    await build();
+    driver = startDriver();
+    return driver.stop;
+  }, JAVA_MS_MAX);
+
+  it.each(readScenarios([...KINDS, "group", "lease", "consume"], "java"))("$name", async (scenario) => {
+    expect(await play(scenario, driver.drive)).toEqual([]);
+  });
+
+  stallCases(() => driver);
+  cleanupCases(() => driver);
+});

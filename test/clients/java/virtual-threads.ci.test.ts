@@ -1,16 +1,14 @@
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { openReference } from "../../support/reference-store.ts";
 import { serveStore } from "../../support/sidecar.ts";
-import { build, execute, HAS_JAVA, JAVA_MS_MAX, javaCommand, ROOT, runtimes } from "./java.ts";
+import { build, execute, HAS_JAVA, JAVA_MS_MAX, javaCommand, ROOT } from "./java.ts";
 
-const [JAVA] = HAS_JAVA ? runtimes(21) : [];
-
-describe.skipIf(JAVA === undefined)("virtual threads that wait for a carrier (skipped without Java 21)", () => {
+describe.skipIf(!HAS_JAVA)("virtual threads that wait for a carrier (skipped without Java)", () => {
   beforeAll(() => build(), JAVA_MS_MAX);
 
   async function outputOf(...args: readonly string[]): Promise<string> {
-    const [, ...options] = javaCommand("BusyCarrier", "io.github.onceward");
-    return (await execute(ROOT, {}, String(JAVA), ...options, ...args)).trim();
+    const [java, ...options] = javaCommand("BusyCarrier", "io.github.onceward");
+    return (await execute(ROOT, {}, java, ...options, ...args)).trim();
   }
 
   it("do not block the network thread at a lock", { timeout: 120_000 }, async () => {

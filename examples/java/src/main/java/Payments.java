@@ -23,7 +23,7 @@ public class Payments {
     var onceward = Onceward.builder().build();
     int port = Integer.parseInt(System.getenv("PORT"));
     var server = HttpServer.create(new InetSocketAddress("127.0.0.1", port), 0);
-    server.setExecutor(Executors.newCachedThreadPool());
+    server.setExecutor(Executors.newVirtualThreadPerTaskExecutor());
     server.createContext("/payments/", exchange -> {
       var payment = exchange.getRequestURI().getPath().split("/")[2];
       try {

@@ -72,7 +72,7 @@
                 </goals>
                 <configuration>
                   <sourceDirs>${project.basedir}/src/test/kotlin</sourceDirs>
-                  <jvmTarget>17</jvmTarget>
+                  <jvmTarget>${maven.compiler.release}</jvmTarget>
                   <javaParameters>true</javaParameters>
                   <args>-Werror</args>
                 </configuration>

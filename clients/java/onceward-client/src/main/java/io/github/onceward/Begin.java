@@ -94,7 +94,7 @@ final class Begin {
     CompletableFuture<BeginResponse> answer = calls.begin(caller, asked, traceparent);
     BeginResponse response;
     try {
-      response = VirtualThreads.isCurrent() ? awaitRenewing(answer) : caller.await(answer);
+      response = Thread.currentThread().isVirtual() ? awaitRenewing(answer) : caller.await(answer);
     } catch (ExecutionException e) {
       Throwable error = e.getCause();
       if (Statuses.isPassing(error)) {

@@ -24,7 +24,7 @@ final class PollingLock {
     if (lock.tryLock()) {
       return;
     }
-    if (VirtualThreads.isCurrent()) {
+    if (Thread.currentThread().isVirtual()) {
       poll();
     } else {
       lock.lock();

@@ -11,7 +11,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicBoolean;
 
-/** The cases of virtual-threads.ci.test.ts. Each needs Java 21, and only one carrier thread. */
+/** The cases of virtual-threads.ci.test.ts. Each needs a JVM with only one carrier thread. */
 public final class BusyCarrier {
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
   private static final Duration LEASE = Duration.ofSeconds(4);
@@ -38,13 +38,13 @@ public final class BusyCarrier {
     while (window.join(TIMEOUT, false) == null) {
       // Fill the window.
     }
-    awaitParked(startPlatform(() -> window.join(TIMEOUT, false)), "join");
-    awaitParked(startVirtual(() -> window.join(TIMEOUT, false)), "lock");
+    awaitParked(Thread.ofPlatform().start(() -> window.join(TIMEOUT, false)), "join");
+    awaitParked(Thread.startVirtualThread(() -> window.join(TIMEOUT, false)), "lock");
     occupyCarrier();
-    Thread network = startPlatform(window::leave);
+    Thread network = Thread.ofPlatform().start(window::leave);
     awaitParked(network, "lock");
     gate.complete(null);
-    network.join(TIMEOUT.toMillis());
+    network.join(TIMEOUT);
     return network.isAlive() ? "blocked" : "left";
   }
 
@@ -58,7 +58,7 @@ public final class BusyCarrier {
           gate.join();
           lock.unlock();
         };
-    awaitParked(startVirtual(holder), "join");
+    awaitParked(Thread.startVirtualThread(holder), "join");
     FutureTask<Boolean> waiter =
         new FutureTask<>(
             () -> {
@@ -67,7 +67,7 @@ public final class BusyCarrier {
               lock.lock();
               return Thread.interrupted();
             });
-    startVirtual(waiter).join(TIMEOUT.toMillis());
+    Thread.startVirtualThread(waiter).join(TIMEOUT);
     return waiter.isDone() ? "interrupted: " + waiter.get() : "blocked";
   }
 
@@ -81,7 +81,7 @@ public final class BusyCarrier {
     CompletableFuture<Void> gate = new CompletableFuture<>();
     responses.execute(gate::join);
     FutureTask<String> first = new FutureTask<>(charge(client, "first"));
-    awaitParked(startVirtual(first), "await");
+    awaitParked(Thread.startVirtualThread(first), "await");
     AtomicBoolean isBusy = occupyCarrier();
     gate.complete(null);
     Thread.sleep(LEASE.toMillis() * 3 / 2);
@@ -106,7 +106,7 @@ public final class BusyCarrier {
   /** Keeps the carrier until the returned value is set to false. */
   private static AtomicBoolean occupyCarrier() throws Exception {
     AtomicBoolean isBusy = new AtomicBoolean();
-    startVirtual(
+    Thread.startVirtualThread(
         () -> {
           isBusy.set(true);
           while (isBusy.get()) {
@@ -125,15 +125,5 @@ public final class BusyCarrier {
             .noneMatch(at -> at.getMethodName().equals(method))) {
       Thread.sleep(1);
     }
-  }
-
-  private static Thread startPlatform(Runnable task) {
-    Thread thread = new Thread(task);
-    thread.start();
-    return thread;
-  }
-
-  private static Thread startVirtual(Runnable task) throws ReflectiveOperationException {
-    return (Thread) Thread.class.getMethod("startVirtualThread", Runnable.class).invoke(null, task);
   }
 }

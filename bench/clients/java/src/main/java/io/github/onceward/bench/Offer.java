@@ -4,7 +4,6 @@ import io.github.onceward.OncewardNotRunException;
 import java.util.Arrays;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -13,11 +12,12 @@ import java.util.stream.Collectors;
 final class Offer {
   private Offer() {}
 
-  static String run(Pair pair, Supplier<String> keys, int[] request) throws Exception {
+  static String run(Pair pair, Supplier<String> keys, int[] request) {
     int slow = request[0];
     int high = request[1];
     int[] results = new int[high + request[3]];
-    ExecutorService threads = threadPerCall();
+    // Up to 50,000 calls wait at once, which is too many for platform threads.
+    try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
     long start = System.nanoTime();
     for (int n = 0; n < results.length; n++) {
       int index = n;
@@ -31,18 +31,8 @@ final class Offer {
             results[index] = 3 * (int) Math.max(0, (System.nanoTime() - due) / 1_000_000) + outcome;
           });
     }
-    threads.shutdown();
-    threads.awaitTermination(1, TimeUnit.HOURS);
-    return Arrays.stream(results).mapToObj(String::valueOf).collect(Collectors.joining(" "));
-  }
-
-  /** Up to 50,000 calls wait at once, which is too many for platform threads. */
-  private static ExecutorService threadPerCall() throws ReflectiveOperationException {
-    if (Runtime.version().feature() < 21) {
-      throw new IllegalStateException("this needs virtual threads: put Java 21 on the PATH");
     }
-    return (ExecutorService)
-        Executors.class.getMethod("newVirtualThreadPerTaskExecutor").invoke(null);
+    return Arrays.stream(results).mapToObj(String::valueOf).collect(Collectors.joining(" "));
   }
 
   private static int outcomeOf(Pair pair, String key) {

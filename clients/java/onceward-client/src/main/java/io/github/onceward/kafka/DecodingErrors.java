@@ -90,7 +90,7 @@ final class DecodingErrors {
    * deserializers wrap every failure in the same exception.
    */
   static boolean blamesData(List<Throwable> causes) {
-    Throwable root = causes.get(causes.size() - 1);
+    Throwable root = causes.getLast();
     return causes.stream().anyMatch(DecodingErrors::isVerdict)
         || DATA_TYPES.stream().anyMatch(type -> type.isInstance(root))
         || Stream.<Class<?>>iterate(root.getClass(), Objects::nonNull, Class::getSuperclass)

@@ -54,7 +54,7 @@ final class TxBatches implements PartitionWorker.Batcher {
     }
     if (batch.nanosPerEffect() > 0) {
       long fitting = HANDLERS_NANOS / batch.nanosPerEffect();
-      limit = (int) Math.max(1, Math.min(fitting, RECORDS_MAX));
+      limit = Math.clamp(fitting, 1, RECORDS_MAX);
     }
     return new Progress(count, singles, Duration.ZERO);
   }

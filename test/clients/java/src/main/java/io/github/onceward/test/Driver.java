@@ -54,25 +54,13 @@ public final class Driver {
       for (JsonElement call : calls) {
         JsonObject result = new JsonObject();
         results.add(result);
-        threads.add(start(() -> make(client, call.getAsJsonObject(), result)));
+        threads.add(Thread.startVirtualThread(() -> make(client, call.getAsJsonObject(), result)));
       }
       for (Thread thread : threads) {
         thread.join();
       }
     }
     return results;
-  }
-
-  /** On a virtual thread where this Java has them. */
-  private static Thread start(Runnable task) {
-    try {
-      return (Thread)
-          Thread.class.getMethod("startVirtualThread", Runnable.class).invoke(null, task);
-    } catch (ReflectiveOperationException e) {
-      Thread thread = new Thread(task);
-      thread.start();
-      return thread;
-    }
   }
 
   /** A call has one member, by the name of its kind. */

@@ -1,3 +1,0 @@
-import { scenarioCases } from "./scenario-cases.ts";
-
-scenarioCases((runtimes) => runtimes);
