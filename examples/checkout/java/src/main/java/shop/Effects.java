@@ -162,11 +162,10 @@ class Effects implements AutoCloseable {
     try {
       onceward
           .once("receipt", order.id(), Void.class)
-          .run(
-              attempt -> {
-                callMailer(order);
-                return null;
-              });
+          .run(attempt -> {
+            callMailer(order);
+            return null;
+          });
     } catch (OncewardNotRunException notRun) {
       if (notRun.outcome() != Outcome.FAILED && notRun.outcome() != Outcome.RESULT_GONE) {
         throw notRun;

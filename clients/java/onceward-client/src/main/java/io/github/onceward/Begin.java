@@ -107,14 +107,13 @@ final class Begin {
       throw notRun(error);
     } catch (Caller.LeftException e) {
       calls.beforeClose(
-          answer.whenComplete(
-              (late, error) -> {
-                if (error == null) {
-                  calls.release(asked.getAddress(), late);
-                } else {
-                  calls.giveUp(asked, traceparent);
-                }
-              }));
+          answer.whenComplete((late, error) -> {
+            if (error == null) {
+              calls.release(asked.getAddress(), late);
+            } else {
+              calls.giveUp(asked, traceparent);
+            }
+          }));
       throw e;
     }
     if (Version.isOlder(response.getSidecarVersion())) {

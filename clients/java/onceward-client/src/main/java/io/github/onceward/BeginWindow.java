@@ -111,31 +111,29 @@ final class BeginWindow {
   }
 
   void leave() {
-    lock.run(
-        () -> {
-          unanswered--;
-          while (unanswered < UNANSWERED_MAX && !waiting.isEmpty()) {
-            long now = nanoTime.getAsLong();
-            Waiter next = now - newestFirstUntil < 0 ? waiting.last() : waiting.first();
-            if (now - next.until() < 0) {
-              unanswered++;
-              end(next, true);
-            } else { // Its timer is late.
-              fail(next);
-            }
-          }
-        });
+    lock.run(() -> {
+      unanswered--;
+      while (unanswered < UNANSWERED_MAX && !waiting.isEmpty()) {
+        long now = nanoTime.getAsLong();
+        Waiter next = now - newestFirstUntil < 0 ? waiting.last() : waiting.first();
+        if (now - next.until() < 0) {
+          unanswered++;
+          end(next, true);
+        } else { // Its timer is late.
+          fail(next);
+        }
+      }
+    });
   }
 
   /** Fails the waiting calls. Later calls do not wait. */
   void close() {
-    lock.run(
-        () -> {
-          isClosed = true;
-          while (!waiting.isEmpty()) {
-            end(waiting.first(), false);
-          }
-        });
+    lock.run(() -> {
+      isClosed = true;
+      while (!waiting.isEmpty()) {
+        end(waiting.first(), false);
+      }
+    });
   }
 
   /** Like {@link #end}, it requires the lock, and does nothing if the wait has already ended. */

@@ -73,11 +73,10 @@ public abstract class CallOptions<S extends CallOptions<S>> {
    */
   public S fingerprint(Object value, Object previous) {
     fingerprint(value);
-    settings.orFault(
-        () -> {
-          Fingerprint fallback = Fingerprints.of(previous, settings.json);
-          settings.previousFingerprint = () -> fallback;
-        });
+    settings.orFault(() -> {
+      Fingerprint fallback = Fingerprints.of(previous, settings.json);
+      settings.previousFingerprint = () -> fallback;
+    });
     return self();
   }
 

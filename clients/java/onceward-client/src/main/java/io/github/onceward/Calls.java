@@ -136,10 +136,9 @@ final class Calls {
   /** Finds the attempt that a Begin without a response may have started, and releases it. */
   void giveUp(BeginRequest request, String traceparent) {
     BeginRequest lookup = request.toBuilder().clearWaitMs().setResumeOnly(true).build();
-    persist(
-        () ->
-            send(lookup, traceparent, CALL_TIMEOUT)
-                .thenCompose(response -> release(request.getAddress(), response)));
+    persist(() ->
+        send(lookup, traceparent, CALL_TIMEOUT)
+            .thenCompose(response -> release(request.getAddress(), response)));
   }
 
   /** Releases the caller's unused attempt, if the response has one. */
@@ -162,12 +161,11 @@ final class Calls {
   private CompletableFuture<?> persist(Supplier<CompletableFuture<?>> call) {
     return beforeClose(
         call.get()
-            .handle(
-                (response, error) -> {
-                  if (error != null && Backlog.isTransient(error)) {
-                    backlog.add(call, 0);
-                  }
-                  return null;
-                }));
+            .handle((response, error) -> {
+              if (error != null && Backlog.isTransient(error)) {
+                backlog.add(call, 0);
+              }
+              return null;
+            }));
   }
 }

@@ -36,14 +36,13 @@ final class Completion {
   CompleteResponse store(CompleteRequest request) throws ExecutionException {
     CompletableFuture<CompleteResponse> stored =
         ask(request, System.nanoTime() + TIMEOUT.toNanos())
-            .whenComplete(
-                (response, error) -> {
-                  if (error != null && Backlog.isTransient(error)) {
-                    calls.backlog.add(
-                        () -> ask(request, System.nanoTime() + Calls.CALL_TIMEOUT.toNanos()),
-                        request.getSerializedSize());
-                  }
-                });
+            .whenComplete((response, error) -> {
+              if (error != null && Backlog.isTransient(error)) {
+                calls.backlog.add(
+                    () -> ask(request, System.nanoTime() + Calls.CALL_TIMEOUT.toNanos()),
+                    request.getSerializedSize());
+              }
+            });
     return Caller.awaitAnyway(calls.beforeClose(stored));
   }
 
@@ -63,11 +62,10 @@ final class Completion {
         .transport
         .ask(call, traceparent, left, Calls.CALL_TIMEOUT)
         .thenApply(SessionResponse::getComplete)
-        .exceptionallyCompose(
-            error ->
-                Statuses.isPassing(error) || Statuses.isRejection(error) || !request.hasResult()
-                    ? CompletableFuture.failedFuture(error)
-                    : ask(withLess(request), until));
+        .exceptionallyCompose(error ->
+            Statuses.isPassing(error) || Statuses.isRejection(error) || !request.hasResult()
+                ? CompletableFuture.failedFuture(error)
+                : ask(withLess(request), until));
   }
 
   /** The same request without the body, then without any result. */

@@ -114,16 +114,15 @@ final class Execution {
   /** The call stays a part of the outer attempt until its future has completed. */
   private CompletableFuture<Object> reportToOuter(CompletableFuture<Object> recorded) {
     outer.parts.partStarted();
-    return recorded.whenComplete(
-        (value, error) -> {
-          boolean canStillSucceed =
-              LazyResults.unwrap(error) instanceof RetryableException
-                  || error != null && attempt.hasPendingCall();
-          if (canStillSucceed && outer.isRepeatable()) {
-            outer.parts.pendingCalls.add(begun.getAddress());
-          }
-          outer.parts.partEnded();
-        });
+    return recorded.whenComplete((value, error) -> {
+      boolean canStillSucceed =
+          LazyResults.unwrap(error) instanceof RetryableException
+              || error != null && attempt.hasPendingCall();
+      if (canStillSucceed && outer.isRepeatable()) {
+        outer.parts.pendingCalls.add(begun.getAddress());
+      }
+      outer.parts.partEnded();
+    });
   }
 
   private void succeed(Object value, Type type) {
@@ -185,21 +184,20 @@ final class Execution {
       complete(request, value, null);
       return;
     }
-    committed.thenAccept(
-        isCommitted -> {
-          if (!isCommitted) {
-            leaveUnknown();
-            return;
-          }
-          try {
-            complete(request, value, null);
-          } catch (OncewardNotStoredException e) {
-            // The call has returned, so there is no caller left to throw to.
-            Warnings.log(
-                begun.getAddress().getOperation(),
-                "key " + begun.getAddress().getKey() + ": " + e.getMessage());
-          }
-        });
+    committed.thenAccept(isCommitted -> {
+      if (!isCommitted) {
+        leaveUnknown();
+        return;
+      }
+      try {
+        complete(request, value, null);
+      } catch (OncewardNotStoredException e) {
+        // The call has returned, so there is no caller left to throw to.
+        Warnings.log(
+            begun.getAddress().getOperation(),
+            "key " + begun.getAddress().getKey() + ": " + e.getMessage());
+      }
+    });
   }
 
   /** Records a failure. Returns what to throw instead, or null to rethrow the exception. */

@@ -52,14 +52,13 @@ final class LazyResults {
   static CompletableFuture<?> toCompletable(Object future) {
     CompletableFuture<Object> result = new CompletableFuture<>();
     if (future instanceof CompletionStage<?> stage) {
-      stage.whenComplete(
-          (value, error) -> {
-            if (error == null) {
-              result.complete(value);
-            } else {
-              result.completeExceptionally(error);
-            }
-          });
+      stage.whenComplete((value, error) -> {
+        if (error == null) {
+          result.complete(value);
+        } else {
+          result.completeExceptionally(error);
+        }
+      });
       return result;
     }
     return result.completeAsync(

@@ -49,19 +49,17 @@ final class LeaseCalls {
     Supplier<CompletableFuture<LeaseServiceReleaseResponse>> send =
         () -> call(Calls.CALL_TIMEOUT, (stub, observer) -> stub.release(request, observer));
     return send.get()
-        .exceptionallyCompose(
-            error ->
-                Statuses.isRotated(error) ? send.get() : CompletableFuture.failedFuture(error));
+        .exceptionallyCompose(error ->
+            Statuses.isRotated(error) ? send.get() : CompletableFuture.failedFuture(error));
   }
 
   /** Asks once more for a lease that may have been taken for nobody, and releases it. */
   CompletableFuture<?> giveUp(AcquireRequest asked) {
     return acquire(asked)
-        .thenCompose(
-            response ->
-                response.getOutcome() == AcquireResponse.Outcome.ACQUIRED
-                    ? release(asked, response)
-                    : CompletableFuture.completedFuture(null));
+        .thenCompose(response ->
+            response.getOutcome() == AcquireResponse.Outcome.ACQUIRED
+                ? release(asked, response)
+                : CompletableFuture.completedFuture(null));
   }
 
   private <T> CompletableFuture<T> call(

@@ -19,7 +19,8 @@ public final class Onceward implements AutoCloseable {
         id CHAR(64) NOT NULL PRIMARY KEY,
         result TEXT,
         created_at TIMESTAMP NOT NULL DEFAULT CURRENT_TIMESTAMP
-      )""";
+      )\
+      """;
 
   private final AuthenticatedChannel channel;
   final Calls calls;

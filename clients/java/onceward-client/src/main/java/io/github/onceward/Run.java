@@ -89,12 +89,11 @@ final class Run {
     if (!hasRun.get()) {
       member.replayed();
     } else if (ended.value() instanceof CompletionStage<?> future) {
-      future.whenComplete(
-          (value, error) -> {
-            if (error != null) {
-              member.failed();
-            }
-          });
+      future.whenComplete((value, error) -> {
+        if (error != null) {
+          member.failed();
+        }
+      });
     }
     return ended;
   }

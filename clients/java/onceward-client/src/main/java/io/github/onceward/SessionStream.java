@@ -47,11 +47,10 @@ final class SessionStream implements StreamObserver<SessionResponse> {
     stream.lock.lock();
     try {
       stream.queue(first); // Before anything can end the stream.
-      Context.ROOT.run(
-          () ->
-              stream.requests =
-                  (ClientCallStreamObserver<SessionRequest>)
-                      IdempotencyServiceGrpc.newStub(channel).session(stream));
+      Context.ROOT.run(() ->
+          stream.requests =
+              (ClientCallStreamObserver<SessionRequest>)
+                  IdempotencyServiceGrpc.newStub(channel).session(stream));
       stream.flush();
     } finally {
       stream.lock.unlock();

@@ -27,21 +27,18 @@ final class SingleCall {
     CompletableFuture<SessionResponse> answer = new CompletableFuture<>();
     SessionResponse.Builder response = SessionResponse.newBuilder();
     // The caller may leave, the call goes on.
-    Context.ROOT.run(
-        () -> {
-          switch (request.getCallCase()) {
-            case BEGIN -> stub.begin(request.getBegin(), into(answer, response::setBegin));
-            case COMPLETE ->
-                stub.complete(request.getComplete(), into(answer, response::setComplete));
-            case RENEW -> stub.renew(request.getRenew(), into(answer, response::setRenew));
-            case CHECKPOINT ->
-                stub.checkpoint(request.getCheckpoint(), into(answer, response::setCheckpoint));
-            case GET -> stub.get(request.getGet(), into(answer, response::setGet));
-            case RELEASE -> stub.release(request.getRelease(), into(answer, response::setRelease));
-            default ->
-                throw new IllegalArgumentException("unsupported call: " + request.getCallCase());
-          }
-        });
+    Context.ROOT.run(() -> {
+      switch (request.getCallCase()) {
+        case BEGIN -> stub.begin(request.getBegin(), into(answer, response::setBegin));
+        case COMPLETE -> stub.complete(request.getComplete(), into(answer, response::setComplete));
+        case RENEW -> stub.renew(request.getRenew(), into(answer, response::setRenew));
+        case CHECKPOINT ->
+            stub.checkpoint(request.getCheckpoint(), into(answer, response::setCheckpoint));
+        case GET -> stub.get(request.getGet(), into(answer, response::setGet));
+        case RELEASE -> stub.release(request.getRelease(), into(answer, response::setRelease));
+        default -> throw new IllegalArgumentException("unsupported call: " + request.getCallCase());
+      }
+    });
     return answer;
   }
 

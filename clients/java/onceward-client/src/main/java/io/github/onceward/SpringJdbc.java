@@ -31,10 +31,8 @@ final class SpringJdbc {
     manager.setRollbackOnCommitFailure(true);
     // This manager would adopt the connection of a JPA transaction instead of suspending it.
     Map<Object, Object> suspended =
-        unbind(
-            resource ->
-                resource instanceof ConnectionHolder holder
-                    && !holder.isSynchronizedWithTransaction());
+        unbind(resource ->
+            resource instanceof ConnectionHolder holder && !holder.isSynchronizedWithTransaction());
     try {
       TransactionStatus status =
           manager.getTransaction(

@@ -147,11 +147,10 @@ final class Transport {
     }
     return call.answer
         .whenComplete((response, error) -> late.cancel(false))
-        .exceptionallyCompose(
-            error ->
-                Statuses.hasReason(error, "RESPONSE_TOO_LARGE")
-                    ? SingleCall.make(channel, request, traceparent, timeoutNanos)
-                    : CompletableFuture.failedFuture(error));
+        .exceptionallyCompose(error ->
+            Statuses.hasReason(error, "RESPONSE_TOO_LARGE")
+                ? SingleCall.make(channel, request, traceparent, timeoutNanos)
+                : CompletableFuture.failedFuture(error));
   }
 
   private static void giveUp(SessionStream stream, PendingCall call) {

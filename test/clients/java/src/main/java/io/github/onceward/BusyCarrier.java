@@ -60,13 +60,12 @@ public final class BusyCarrier {
         };
     awaitParked(Thread.startVirtualThread(holder), "join");
     FutureTask<Boolean> waiter =
-        new FutureTask<>(
-            () -> {
-              Thread.currentThread().interrupt();
-              gate.complete(null);
-              lock.lock();
-              return Thread.interrupted();
-            });
+        new FutureTask<>(() -> {
+          Thread.currentThread().interrupt();
+          gate.complete(null);
+          lock.lock();
+          return Thread.interrupted();
+        });
     Thread.startVirtualThread(waiter).join(TIMEOUT);
     return waiter.isDone() ? "interrupted: " + waiter.get() : "blocked";
   }
@@ -106,13 +105,12 @@ public final class BusyCarrier {
   /** Keeps the carrier until the returned value is set to false. */
   private static AtomicBoolean occupyCarrier() throws Exception {
     AtomicBoolean isBusy = new AtomicBoolean();
-    Thread.startVirtualThread(
-        () -> {
-          isBusy.set(true);
-          while (isBusy.get()) {
-            Thread.onSpinWait();
-          }
-        });
+    Thread.startVirtualThread(() -> {
+      isBusy.set(true);
+      while (isBusy.get()) {
+        Thread.onSpinWait();
+      }
+    });
     while (!isBusy.get()) {
       Thread.sleep(1);
     }

@@ -122,11 +122,10 @@ class BeginWindowTest {
     String result =
         onceward
             .once("checkout", "order-1", String.class)
-            .run(
-                outer -> {
-                  window.join(LONG, true);
-                  return onceward.once("charge", "order-1", String.class).run(inner -> "charged");
-                });
+            .run(outer -> {
+              window.join(LONG, true);
+              return onceward.once("charge", "order-1", String.class).run(inner -> "charged");
+            });
     assertEquals("charged", result);
   }
 

@@ -26,7 +26,8 @@ public final class Main {
     System.out.println("ready");
     try (Scanner lines = new Scanner(System.in)) {
       while (lines.hasNextLine()) {
-        int[] numbers = Stream.of(lines.nextLine().split(" ")).mapToInt(Integer::parseInt).toArray();
+        int[] numbers =
+            Stream.of(lines.nextLine().split(" ")).mapToInt(Integer::parseInt).toArray();
         if (numbers.length > 2) {
           System.out.println(Offer.run(pair, Main::nextKey, numbers));
           continue;

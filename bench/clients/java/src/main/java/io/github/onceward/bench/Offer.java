@@ -18,19 +18,18 @@ final class Offer {
     int[] results = new int[high + request[3]];
     // Up to 50,000 calls wait at once, which is too many for platform threads.
     try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
-    long start = System.nanoTime();
-    for (int n = 0; n < results.length; n++) {
-      int index = n;
-      double seconds =
-          (double) Math.min(n, high) / request[2] + (double) Math.max(0, n - high) / request[4];
-      long due = start + (long) (seconds * 1e9);
-      LockSupport.parkNanos(due - System.nanoTime());
-      threads.execute(
-          () -> {
-            int outcome = outcomeOf(pair, (index < slow ? "slow" : "") + keys.get());
-            results[index] = 3 * (int) Math.max(0, (System.nanoTime() - due) / 1_000_000) + outcome;
-          });
-    }
+      long start = System.nanoTime();
+      for (int n = 0; n < results.length; n++) {
+        int index = n;
+        double seconds =
+            (double) Math.min(n, high) / request[2] + (double) Math.max(0, n - high) / request[4];
+        long due = start + (long) (seconds * 1e9);
+        LockSupport.parkNanos(due - System.nanoTime());
+        threads.execute(() -> {
+          int outcome = outcomeOf(pair, (index < slow ? "slow" : "") + keys.get());
+          results[index] = 3 * (int) Math.max(0, (System.nanoTime() - due) / 1_000_000) + outcome;
+        });
+      }
     }
     return Arrays.stream(results).mapToObj(String::valueOf).collect(Collectors.joining(" "));
   }

@@ -106,15 +106,14 @@ final class PollLoop implements ConsumerRebalanceListener {
       workers.computeIfAbsent(partition, ignored -> newWorker()).add(records.records(partition));
     }
     Set<TopicPartition> paused = consumer.paused();
-    workers.forEach(
-        (partition, worker) -> {
-          boolean isFull = worker.isFull();
-          if (isFull && !paused.contains(partition)) {
-            consumer.pause(List.of(partition));
-          } else if (!isFull && paused.contains(partition)) {
-            consumer.resume(List.of(partition));
-          }
-        });
+    workers.forEach((partition, worker) -> {
+      boolean isFull = worker.isFull();
+      if (isFull && !paused.contains(partition)) {
+        consumer.pause(List.of(partition));
+      } else if (!isFull && paused.contains(partition)) {
+        consumer.resume(List.of(partition));
+      }
+    });
   }
 
   private PartitionWorker newWorker() {

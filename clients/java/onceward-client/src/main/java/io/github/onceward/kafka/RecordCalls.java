@@ -89,11 +89,10 @@ public abstract class RecordCalls<S extends RecordCalls<S>> extends ConsumerOpti
     }
     AtomicBoolean hasSucceeded = new AtomicBoolean();
     Verdict verdict =
-        call.run(
-            attempt -> {
-              effect.run(attempt);
-              hasSucceeded.set(true);
-            });
+        call.run(attempt -> {
+          effect.run(attempt);
+          hasSucceeded.set(true);
+        });
     boolean isUnknown =
         verdict.action() == Verdict.Action.DEAD && verdict.outcome() == Verdict.Outcome.UNKNOWN;
     unknownOutcomes.ended(call, hasSucceeded.get() && !isUnknown, isUnknown);

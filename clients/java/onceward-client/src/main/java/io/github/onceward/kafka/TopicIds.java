@@ -80,15 +80,14 @@ public final class TopicIds implements AutoCloseable {
     try {
       consumer
           .committed(Set.copyOf(partitions), TIMEOUT)
-          .forEach(
-              (partition, commit) -> {
-                String id = ids.get(partition.topic());
-                String metadata = commit == null ? "" : commit.metadata();
-                if (id != null && metadata.startsWith(prefix) && !metadata.contains(id)) {
-                  warn("the offset of " + partition + " is of a deleted topic, and is discarded");
-                  consumer.seekToBeginning(List.of(partition));
-                }
-              });
+          .forEach((partition, commit) -> {
+            String id = ids.get(partition.topic());
+            String metadata = commit == null ? "" : commit.metadata();
+            if (id != null && metadata.startsWith(prefix) && !metadata.contains(id)) {
+              warn("the offset of " + partition + " is of a deleted topic, and is discarded");
+              consumer.seekToBeginning(List.of(partition));
+            }
+          });
     } catch (TimeoutException e) {
       warn("cannot check whether the committed offsets are of a deleted topic: " + e.getMessage());
     }
@@ -126,12 +125,11 @@ public final class TopicIds implements AutoCloseable {
       return;
     }
     timer =
-        Executors.newSingleThreadScheduledExecutor(
-            task -> {
-              Thread thread = new Thread(task, "onceward-kafka-topics");
-              thread.setDaemon(true);
-              return thread;
-            });
+        Executors.newSingleThreadScheduledExecutor(task -> {
+          Thread thread = new Thread(task, "onceward-kafka-topics");
+          thread.setDaemon(true);
+          return thread;
+        });
     Runnable task =
         () -> {
           check();

@@ -132,17 +132,16 @@ final class GuardedRequest extends HttpServletRequestWrapper {
     @Override
     public void setReadListener(ReadListener listener) {
       getAsyncContext()
-          .start(
-              () -> {
-                try {
-                  if (!isFinished()) {
-                    listener.onDataAvailable();
-                  }
-                  listener.onAllDataRead();
-                } catch (IOException | RuntimeException e) {
-                  listener.onError(e);
-                }
-              });
+          .start(() -> {
+            try {
+              if (!isFinished()) {
+                listener.onDataAvailable();
+              }
+              listener.onAllDataRead();
+            } catch (IOException | RuntimeException e) {
+              listener.onError(e);
+            }
+          });
     }
   }
 }

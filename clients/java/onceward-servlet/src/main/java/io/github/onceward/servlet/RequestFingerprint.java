@@ -79,9 +79,8 @@ record RequestFingerprint(byte[] digest, byte[] previous, boolean coversBody) {
     parts.sort(Comparator.comparing(part -> String.valueOf(part.getName())));
 
     MessageDigest digest = head(request, request.getRequestURI(), form.mediaType());
-    parameters.forEach(
-        (name, values) ->
-            Arrays.stream(values).forEach(value -> add(digest, "parameter", name, value)));
+    parameters.forEach((name, values) ->
+        Arrays.stream(values).forEach(value -> add(digest, "parameter", name, value)));
     for (Part part : parts) {
       add(
           digest,

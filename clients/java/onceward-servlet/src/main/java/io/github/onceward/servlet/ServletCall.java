@@ -92,17 +92,16 @@ final class ServletCall {
     if (!request.hasStarted()) {
       return CompletableFuture.completedFuture(resultOf(attempt, thrown));
     }
-    return request.completed.thenApply(
-        ignored -> {
-          Throwable error = (Throwable) request.getAttribute(RequestDispatcher.ERROR_EXCEPTION);
-          if (thrown != null || request.isInterrupted()) {
-            attempt.ambiguousFromHere();
-            saveCause(attempt, "no response", thrown == null ? error : thrown);
-            throw new HeldException("the asynchronous request ended before its work");
-          }
-          // Spring also sets that attribute for exceptions that it has handled.
-          return resultOf(attempt, response.hasErrorResponse() ? null : error);
-        });
+    return request.completed.thenApply(ignored -> {
+      Throwable error = (Throwable) request.getAttribute(RequestDispatcher.ERROR_EXCEPTION);
+      if (thrown != null || request.isInterrupted()) {
+        attempt.ambiguousFromHere();
+        saveCause(attempt, "no response", thrown == null ? error : thrown);
+        throw new HeldException("the asynchronous request ended before its work");
+      }
+      // Spring also sets that attribute for exceptions that it has handled.
+      return resultOf(attempt, response.hasErrorResponse() ? null : error);
+    });
   }
 
   private Result resultOf(Attempt attempt, Throwable error) {

@@ -135,16 +135,14 @@ final class StoredAnswer {
     if (!metadata.containsKey(HEADER + "content-type") && stored.contentType().matches("[ -~]+")) {
       response.setContentType(stored.contentType());
     }
-    metadata.forEach(
-        (name, text) -> {
-          if (name.startsWith(HEADER)) {
-            setHeader(
-                response, name.substring(HEADER.length()), text.getBytes(StandardCharsets.UTF_8));
-          } else if (name.startsWith(HEADER_BASE64)) {
-            setHeader(
-                response, name.substring(HEADER_BASE64.length()), Base64.getDecoder().decode(text));
-          }
-        });
+    metadata.forEach((name, text) -> {
+      if (name.startsWith(HEADER)) {
+        setHeader(response, name.substring(HEADER.length()), text.getBytes(StandardCharsets.UTF_8));
+      } else if (name.startsWith(HEADER_BASE64)) {
+        setHeader(
+            response, name.substring(HEADER_BASE64.length()), Base64.getDecoder().decode(text));
+      }
+    });
     response.setHeader("Idempotent-Replayed", "true");
     int status = Integer.parseInt(code);
     if (metadata.containsKey(ERROR)) {

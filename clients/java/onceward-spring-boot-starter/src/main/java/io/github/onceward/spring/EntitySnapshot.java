@@ -138,12 +138,11 @@ final class EntitySnapshot {
   boolean canUndoAssociations(Object[] row) {
     return properties()
         .filter(index -> hasPart(types[index], Type::isAssociationType) && isChanged(index))
-        .allMatch(
-            index ->
-                isCollection(index)
-                    ? contents(index)
-                        .anyMatch(content -> isUncommitted(content, elementsOf(row[index])))
-                    : types[index].isEqual(values[index], row[index], persister.getFactory()));
+        .allMatch(index ->
+            isCollection(index)
+                ? contents(index)
+                    .anyMatch(content -> isUncommitted(content, elementsOf(row[index])))
+                : types[index].isEqual(values[index], row[index], persister.getFactory()));
   }
 
   private boolean isUncommitted(Content content, Collection<?> stored) {
@@ -172,9 +171,8 @@ final class EntitySnapshot {
       Object[] storedParts = embeddable.getPropertyValues(stored);
       Type[] parts = embeddable.getSubtypes();
       return IntStream.range(0, parts.length)
-          .anyMatch(
-              index ->
-                  isFilled(parts[index], oldParts[index], newParts[index], storedParts[index]));
+          .anyMatch(index ->
+              isFilled(parts[index], oldParts[index], newParts[index], storedParts[index]));
     }
     return before == null && now != null && isSame(type, now, stored);
   }
@@ -189,9 +187,8 @@ final class EntitySnapshot {
         .filter(index -> !hasPart(types[index], Type::isAssociationType))
         .filter(index -> isChanged(index) && !has(index, row[index]))
         // A version that the application has not seen would bypass its optimistic lock.
-        .filter(
-            index ->
-                index != versionIndex || isSame(types[index], valueOf(entity, index), row[index]))
+        .filter(index ->
+            index != versionIndex || isSame(types[index], valueOf(entity, index), row[index]))
         .forEach(index -> values[index] = row[index]);
   }
 
@@ -220,11 +217,8 @@ final class EntitySnapshot {
   /** Such a collection has no copy to compare, so a change is visible only until a flush. */
   boolean hasChangedLazyCollection() {
     return Stream.of(values)
-        .anyMatch(
-            value ->
-                value instanceof PersistentCollection<?> lazy
-                    && lazy.isDirty()
-                    && !wasLoaded(lazy));
+        .anyMatch(value ->
+            value instanceof PersistentCollection<?> lazy && lazy.isDirty() && !wasLoaded(lazy));
   }
 
   /** Makes an entity that a failed try has inserted new again. */
@@ -238,10 +232,9 @@ final class EntitySnapshot {
   /** Omits synthetic properties, such as the foreign key of a one-way {@code @OneToMany}. */
   IntStream properties() {
     return IntStream.range(0, types.length)
-        .filter(
-            index ->
-                persister.getAttributeMapping(index).getPropertyAccess().getGetter().getMember()
-                    != null);
+        .filter(index ->
+            persister.getAttributeMapping(index).getPropertyAccess().getGetter().getMember()
+                != null);
   }
 
   boolean isCollection(int property) {

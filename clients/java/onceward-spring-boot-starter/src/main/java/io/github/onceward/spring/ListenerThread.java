@@ -67,18 +67,17 @@ final class ListenerThread {
             Objects.requireNonNullElseGet(
                 properties.getListenerTaskExecutor(),
                 () -> new SimpleAsyncTaskExecutor(container.getBeanName() + "-C-")));
-    executor.setTaskDecorator(
-        consumer ->
-            () -> {
-              try (RawRecords rawRecords = new RawRecords(config)) {
-                CURRENT.set(
-                    new ListenerThread(method, rawRecords, watcher, properties.isPauseImmediate()));
-                watcher.watchAssignedTopics();
-                consumer.run();
-              } finally {
-                CURRENT.remove();
-              }
-            });
+    executor.setTaskDecorator(consumer ->
+        () -> {
+          try (RawRecords rawRecords = new RawRecords(config)) {
+            CURRENT.set(
+                new ListenerThread(method, rawRecords, watcher, properties.isPauseImmediate()));
+            watcher.watchAssignedTopics();
+            consumer.run();
+          } finally {
+            CURRENT.remove();
+          }
+        });
     properties.setListenerTaskExecutor(executor);
   }
 

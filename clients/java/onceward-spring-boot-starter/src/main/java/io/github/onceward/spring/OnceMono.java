@@ -24,22 +24,20 @@ final class OnceMono {
    */
   static Object guard(Supplier<Once<Object>> guarded, ProxyMethodInvocation call) {
     Executor blocking = task -> Schedulers.boundedElastic().schedule(task);
-    return Mono.deferContextual(
-        context ->
-            Mono.fromFuture(
-                CompletableFuture.supplyAsync(() -> start(guarded.get(), call, context), blocking)
-                    .thenCompose(Function.identity()),
-                true));
+    return Mono.deferContextual(context ->
+        Mono.fromFuture(
+            CompletableFuture.supplyAsync(() -> start(guarded.get(), call, context), blocking)
+                .thenCompose(Function.identity()),
+            true));
   }
 
   private static CompletableFuture<Object> start(
       Once<Object> guarded, ProxyMethodInvocation call, ContextView context) {
     try {
-      return guarded.runAsync(
-          attempt -> {
-            Mono<?> effect = (Mono<?>) OnceMethod.proceed(call.invocableClone());
-            return effect.cast(Object.class).contextWrite(context).toFuture();
-          });
+      return guarded.runAsync(attempt -> {
+        Mono<?> effect = (Mono<?>) OnceMethod.proceed(call.invocableClone());
+        return effect.cast(Object.class).contextWrite(context).toFuture();
+      });
     } catch (Exception e) {
       throw new CompletionException(e);
     }

@@ -35,12 +35,11 @@ public class OncewardWebAutoConfiguration {
         IdempotencyKeyFilter.builder(client, scope::of)
             .onAmbiguous(options.ambiguous())
             .bodyMemory(options.bodyMemory().toBytes())
-            .repeatableIf(
-                request -> {
-                  String path = UrlPathHelper.defaultInstance.getPathWithinApplication(request);
-                  return options.repeatablePaths().stream()
-                      .anyMatch(pattern -> matcher.match(pattern, path));
-                });
+            .repeatableIf(request -> {
+              String path = UrlPathHelper.defaultInstance.getPathWithinApplication(request);
+              return options.repeatablePaths().stream()
+                  .anyMatch(pattern -> matcher.match(pattern, path));
+            });
     if (options.retryWindow() != null) {
       filter.options(once -> once.retryWindow(options.retryWindow()));
     }

@@ -34,12 +34,11 @@ final class Sessions extends IdempotencyServiceGrpc.IdempotencyServiceImplBase {
 
   /** A call that waits holds up no other. */
   private final ExecutorService threads =
-      Executors.newCachedThreadPool(
-          task -> {
-            Thread thread = new Thread(task, "onceward in memory");
-            thread.setDaemon(true);
-            return thread;
-          });
+      Executors.newCachedThreadPool(task -> {
+        Thread thread = new Thread(task, "onceward in memory");
+        thread.setDaemon(true);
+        return thread;
+      });
 
   Sessions(Records records) {
     this.records = records;
@@ -77,15 +76,14 @@ final class Sessions extends IdempotencyServiceGrpc.IdempotencyServiceImplBase {
 
   private <T> void reply(StreamObserver<T> answer, Supplier<T> call) {
     expectToLeave(answer);
-    threads.execute(
-        () -> {
-          try {
-            answer.onNext(call.get());
-            answer.onCompleted();
-          } catch (StatusRuntimeException e) {
-            answer.onError(e);
-          }
-        });
+    threads.execute(() -> {
+      try {
+        answer.onNext(call.get());
+        answer.onCompleted();
+      } catch (StatusRuntimeException e) {
+        answer.onError(e);
+      }
+    });
   }
 
   /** Lets answers to callers who have left go nowhere, rather than throw. */
@@ -99,13 +97,12 @@ final class Sessions extends IdempotencyServiceGrpc.IdempotencyServiceImplBase {
     return new StreamObserver<>() {
       @Override
       public void onNext(SessionRequest request) {
-        threads.execute(
-            () -> {
-              SessionResponse.Builder response = answer(request);
-              synchronized (answers) {
-                answers.onNext(response.setCorrelationId(request.getCorrelationId()).build());
-              }
-            });
+        threads.execute(() -> {
+          SessionResponse.Builder response = answer(request);
+          synchronized (answers) {
+            answers.onNext(response.setCorrelationId(request.getCorrelationId()).build());
+          }
+        });
       }
 
       @Override

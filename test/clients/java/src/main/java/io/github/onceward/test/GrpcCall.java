@@ -51,9 +51,8 @@ final class GrpcCall {
         ServerServiceDefinition.builder("conformance.Charges")
             .addMethod(
                 CHARGE,
-                ServerCalls.asyncUnaryCall(
-                    (request, observer) ->
-                        charge(call.getAsJsonObject("handler"), observer, result)))
+                ServerCalls.asyncUnaryCall((request, observer) ->
+                    charge(call.getAsJsonObject("handler"), observer, result)))
             .build();
     GuardedMethod.Ambiguous ambiguous =
         GuardedMethod.Ambiguous.valueOf(textOf(call, "ambiguous").toUpperCase(Locale.ROOT));

@@ -22,13 +22,12 @@ final class OnceCall {
       Once<String> once = client.once(textOf(call, "operation"), textOf(call, "key"), String.class);
       configure(once, call);
       String returned =
-          once.run(
-              attempt -> {
-                if (call.has("leaves")) {
-                  Thread.currentThread().interrupt();
-                }
-                return effect.run(attempt);
-              });
+          once.run(attempt -> {
+            if (call.has("leaves")) {
+              Thread.currentThread().interrupt();
+            }
+            return effect.run(attempt);
+          });
       result.addProperty("returns", returned);
     } catch (Exception e) {
       describe(e, result);
@@ -54,13 +53,12 @@ final class OnceCall {
     }
     if (call.has("target")) {
       JsonObject target = call.getAsJsonObject("target");
-      once.ask(
-          attempt -> {
-            if (target.has("fails")) {
-              throw new IllegalStateException(textOf(target, "fails"));
-            }
-            return new Fate<>(target.get("happened").getAsBoolean(), textOf(target, "returns"));
-          });
+      once.ask(attempt -> {
+        if (target.has("fails")) {
+          throw new IllegalStateException(textOf(target, "fails"));
+        }
+        return new Fate<>(target.get("happened").getAsBoolean(), textOf(target, "returns"));
+      });
     }
     JsonElement fingerprint = call.get("fingerprint");
     if (fingerprint != null) {

@@ -28,11 +28,10 @@ record Publishing(Onceward onceward, DataSource dataSource) {
         .once("book", id, Void.class)
         .fingerprint(cents)
         .repeatable()
-        .run(
-            attempt -> {
-              attempt.inTx(dataSource, write);
-              return null;
-            });
+        .run(attempt -> {
+          attempt.inTx(dataSource, write);
+          return null;
+        });
   }
 
   public static void main(String[] ids) {

@@ -75,12 +75,11 @@ public final class Upgrade {
       tx.setAutoCommit(false);
       client
           .once("upgrade", "row", Void.class)
-          .run(
-              attempt -> {
-                print("row", attempt.onceIn(tx, Paid.class, ignored -> new Paid(run, PAID_AT)));
-                tx.commit();
-                throw new CancellationException();
-              });
+          .run(attempt -> {
+            print("row", attempt.onceIn(tx, Paid.class, ignored -> new Paid(run, PAID_AT)));
+            tx.commit();
+            throw new CancellationException();
+          });
     } catch (CancellationException expected) {
       // Only the row has the result.
     }

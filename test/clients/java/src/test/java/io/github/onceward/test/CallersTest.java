@@ -86,16 +86,14 @@ class CallersTest {
     CountDownLatch begun = new CountDownLatch(1);
     CountDownLatch end = new CountDownLatch(1);
     CompletableFuture<String> first =
-        CompletableFuture.supplyAsync(
-            () ->
-                CLIENT
-                    .once("charge", key, String.class)
-                    .run(
-                        attempt -> {
-                          begun.countDown();
-                          awaitQuietly(end);
-                          return "first";
-                        }));
+        CompletableFuture.supplyAsync(() ->
+            CLIENT
+                .once("charge", key, String.class)
+                .run(attempt -> {
+                  begun.countDown();
+                  awaitQuietly(end);
+                  return "first";
+                }));
     begun.await();
     ScheduledExecutorService clock = Executors.newSingleThreadScheduledExecutor();
     try (Context.CancellableContext late =
@@ -152,14 +150,12 @@ class CallersTest {
                 CLIENT
                     .once("outer", key, String.class)
                     .leaseTime(Duration.ofMillis(100))
-                    .run(
-                        outer ->
-                            CLIENT
-                                .once("inner", key, String.class)
-                                .run(
-                                    inner -> {
-                                      throw new RetryableException("the mail server is busy");
-                                    })));
+                    .run(outer ->
+                        CLIENT
+                            .once("inner", key, String.class)
+                            .run(inner -> {
+                              throw new RetryableException("the mail server is busy");
+                            })));
     assertEquals("the mail server is busy", thrown.getMessage());
     OncewardNotRunException held =
         assertThrows(

@@ -85,13 +85,12 @@ class CommitTest extends ClientTestBase {
     Effect<String, SQLException> inside =
         attempt ->
             jdbi.inTransaction(tx -> attempt.onceIn(tx.getConnection(), String.class, this::send));
-    jdbi.useTransaction(
-        tx -> {
-          once()
-              .repeatable()
-              .run(attempt -> attempt.onceIn(tx.getConnection(), String.class, this::send));
-          tx.rollback();
-        });
+    jdbi.useTransaction(tx -> {
+      once()
+          .repeatable()
+          .run(attempt -> attempt.onceIn(tx.getConnection(), String.class, this::send));
+      tx.rollback();
+    });
     assertEquals(Optional.empty(), once().peek());
     assertEquals("sent", once().repeatable().run(inside));
     assertEquals(1, mails(POSTGRES, id));
@@ -138,10 +137,9 @@ class CommitTest extends ClientTestBase {
             EffectException.class,
             () ->
                 once()
-                    .run(
-                        attempt ->
-                            attempt.inTx(database, String.class, this::send)
-                                + attempt.inTx(database, String.class, tx -> "credited"))));
+                    .run(attempt ->
+                        attempt.inTx(database, String.class, this::send)
+                            + attempt.inTx(database, String.class, tx -> "credited"))));
   }
 
   @Test
@@ -276,13 +274,12 @@ class CommitTest extends ClientTestBase {
     assertEquals(
         "sent",
         once()
-            .run(
-                attempt -> {
-                  assertThrows(
-                      EffectException.class,
-                      () -> attempt.inTx(failingAfter("commit"), String.class, this::send));
-                  return attempt.inTx(POSTGRES, String.class, this::send);
-                }));
+            .run(attempt -> {
+              assertThrows(
+                  EffectException.class,
+                  () -> attempt.inTx(failingAfter("commit"), String.class, this::send));
+              return attempt.inTx(POSTGRES, String.class, this::send);
+            }));
     assertEquals(1, mails(POSTGRES, id));
   }
 

@@ -129,10 +129,9 @@ class FilterTest extends ClientTestBase {
                   FatalException.class,
                   () ->
                       once()
-                          .run(
-                              attempt -> {
-                                throw new FatalException("no such address");
-                              }));
+                          .run(attempt -> {
+                            throw new FatalException("no such address");
+                          }));
         };
     start(
         (request, response) -> {
@@ -245,12 +244,11 @@ class FilterTest extends ClientTestBase {
           response.getWriter().print("pa");
           AsyncContext context = request.startAsync();
           var writer = context.getResponse().getWriter();
-          context.start(
-              () -> {
-                response.setStatus(201);
-                writer.print("id");
-                context.complete();
-              });
+          context.start(() -> {
+            response.setStatus(201);
+            writer.print("id");
+            context.complete();
+          });
         },
         filter);
     assertEquals("201 paid", post("/", "k", ""));

@@ -29,11 +29,10 @@ class InMemoryTest {
       List<Integer> returned =
           IntStream.range(0, 50)
               .parallel()
-              .mapToObj(
-                  index ->
-                      onceward
-                          .once("charge", "order-17", Integer.class)
-                          .run(attempt -> runs.incrementAndGet()))
+              .mapToObj(index ->
+                  onceward
+                      .once("charge", "order-17", Integer.class)
+                      .run(attempt -> runs.incrementAndGet()))
               .toList();
       assertEquals(List.of(1), returned.stream().distinct().toList());
     }
@@ -82,10 +81,9 @@ class InMemoryTest {
         () ->
             onceward
                 .once("charge", "order-17", String.class)
-                .run(
-                    attempt -> {
-                      throw new IllegalStateException("the provider's answer timed out");
-                    }));
+                .run(attempt -> {
+                  throw new IllegalStateException("the provider's answer timed out");
+                }));
   }
 
   @Test
@@ -141,10 +139,9 @@ class InMemoryTest {
                 () ->
                     onceward
                         .once("charge", key, String.class)
-                        .run(
-                            attempt -> {
-                              throw BUSY;
-                            }));
+                        .run(attempt -> {
+                          throw BUSY;
+                        }));
         assertEquals("no connection", thrown.getMessage());
         OncewardNotRunException told =
             assertThrows(

@@ -32,16 +32,15 @@ class OrderingRecipesTest extends ClientTestBase {
         .newerOnly("mirror/" + event.order(), event.version())
         .fingerprint(event.status())
         .repeatable()
-        .run(
-            attempt -> {
-              try (var connection = dataSource.getConnection();
-                  var save = connection.prepareStatement(sql)) {
-                save.setString(1, event.order());
-                save.setString(2, event.status());
-                save.setLong(3, event.version());
-                return save.executeUpdate();
-              }
-            });
+        .run(attempt -> {
+          try (var connection = dataSource.getConnection();
+              var save = connection.prepareStatement(sql)) {
+            save.setString(1, event.order());
+            save.setString(2, event.status());
+            save.setLong(3, event.version());
+            return save.executeUpdate();
+          }
+        });
   }
 
   long readVersion(Device device) {
@@ -60,13 +59,12 @@ class OrderingRecipesTest extends ClientTestBase {
         .ordered("configure/" + device.id(), next)
         .fingerprint(settings)
         .retention(Duration.ofDays(90))
-        .run(
-            attempt -> {
-              if (!device.write(settings)) {
-                throw new FatalException("the device rejected the write");
-              }
-              return null;
-            });
+        .run(attempt -> {
+          if (!device.write(settings)) {
+            throw new FatalException("the device rejected the write");
+          }
+          return null;
+        });
   }
 
   record OrderState(String id, String order, String status, long version) {}
@@ -126,11 +124,10 @@ class OrderingRecipesTest extends ClientTestBase {
     Device device = new Device(id, new ArrayList<>());
     try (var shortLease = Onceward.builder().leaseTime(Duration.ofMillis(200)).build()) {
       onceward = shortLease;
-      await(
-          () -> {
-            var thrown = assertThrows(Exception.class, () -> configure(device, "a", "slow", 0));
-            return thrown instanceof OncewardNotRunException e && e.outcome() == Outcome.UNRESOLVED;
-          });
+      await(() -> {
+        var thrown = assertThrows(Exception.class, () -> configure(device, "a", "slow", 0));
+        return thrown instanceof OncewardNotRunException e && e.outcome() == Outcome.UNRESOLVED;
+      });
     }
     onceward = CLIENT;
     notRun(Outcome.CONFLICT, () -> configure(device, "b", "turbo", readVersion(device)));

@@ -173,14 +173,12 @@ class OutageTest extends ClientTestBase {
         };
     Handling handling = client.handle(id, "order").retryFor(Duration.ofMinutes(2));
     var verdict =
-        CompletableFuture.supplyAsync(
-            () ->
-                handling.run(
-                    attempt -> {
-                      if (firstError != null && !hasLapsed.get()) {
-                        throw firstError;
-                      }
-                    }));
+        CompletableFuture.supplyAsync(() ->
+            handling.run(attempt -> {
+              if (firstError != null && !hasLapsed.get()) {
+                throw firstError;
+              }
+            }));
     awaitState(Record.State.UNKNOWN);
     hasLapsed.set(true);
     assertEquals(outcome, verdict.get().outcome());

@@ -105,24 +105,22 @@ class PartsTest extends ClientTestBase {
     Exception failure = isFatal ? new FatalException("sold out") : new SQLException("broken");
     once()
         .repeatable()
-        .run(
-            attempt -> {
-              CompletableFuture<String> response = new CompletableFuture<>();
-              CompletableFuture<String> charge =
-                  inner(attempt)
-                      .runAsync(
-                          own -> {
-                            charges.incrementAndGet();
-                            return response;
-                          });
-              CompletableFuture<String> order =
-                  CompletableFuture.supplyAsync(() -> failInTx(attempt, failure), pool);
-              order.whenComplete((value, error) -> response.cancel(true));
-              assertThrows(CompletionException.class, CompletableFuture.allOf(order, charge)::join);
-              return notRun(
-                  Outcome.IN_PROGRESS,
-                  () -> inner(attempt).run(own -> "charge " + charges.incrementAndGet()));
-            });
+        .run(attempt -> {
+          CompletableFuture<String> response = new CompletableFuture<>();
+          CompletableFuture<String> charge =
+              inner(attempt)
+                  .runAsync(own -> {
+                    charges.incrementAndGet();
+                    return response;
+                  });
+          CompletableFuture<String> order =
+              CompletableFuture.supplyAsync(() -> failInTx(attempt, failure), pool);
+          order.whenComplete((value, error) -> response.cancel(true));
+          assertThrows(CompletionException.class, CompletableFuture.allOf(order, charge)::join);
+          return notRun(
+              Outcome.IN_PROGRESS,
+              () -> inner(attempt).run(own -> "charge " + charges.incrementAndGet()));
+        });
     assertEquals(List.of(1, 0), List.of(charges.get(), rows()));
     expectWarning("");
   }
@@ -136,10 +134,9 @@ class PartsTest extends ClientTestBase {
           Once<String> mail = inner(attempt);
           return CompletableFuture.supplyAsync(
               () ->
-                  mail.run(
-                      own -> {
-                        throw new RetryableException("busy");
-                      }),
+                  mail.run(own -> {
+                    throw new RetryableException("busy");
+                  }),
               pool);
         };
     assertThrows(
@@ -159,25 +156,23 @@ class PartsTest extends ClientTestBase {
   @ValueSource(booleans = {true, false})
   void aFutureThatFailsAsRetryableIsPendingUntilItsNextCall(boolean isRepeatable) {
     (isRepeatable ? once().repeatable() : once())
-        .run(
-            attempt -> {
-              var busy = new RetryableException("busy", null, Duration.ofMillis(1));
-              CompletableFuture<String> call = inner(attempt).runAsync(own -> released);
-              released.completeExceptionally(busy);
-              assertThrows(CompletionException.class, call::join);
-              assertEquals(isRepeatable, attempt.hasPendingCall());
-              Verdict verdict =
-                  CLIENT
-                      .handle(id + " inner", attempt.downstreamKey("inner"))
-                      .retryFor(Duration.ofMinutes(1))
-                      .run(
-                          own -> {
-                            throw new FatalException("declined");
-                          });
-              assertEquals(Verdict.Outcome.FAILED, verdict.outcome());
-              assertFalse(attempt.hasPendingCall());
-              return "declined";
-            });
+        .run(attempt -> {
+          var busy = new RetryableException("busy", null, Duration.ofMillis(1));
+          CompletableFuture<String> call = inner(attempt).runAsync(own -> released);
+          released.completeExceptionally(busy);
+          assertThrows(CompletionException.class, call::join);
+          assertEquals(isRepeatable, attempt.hasPendingCall());
+          Verdict verdict =
+              CLIENT
+                  .handle(id + " inner", attempt.downstreamKey("inner"))
+                  .retryFor(Duration.ofMinutes(1))
+                  .run(own -> {
+                    throw new FatalException("declined");
+                  });
+          assertEquals(Verdict.Outcome.FAILED, verdict.outcome());
+          assertFalse(attempt.hasPendingCall());
+          return "declined";
+        });
     expectWarning("");
   }
 
@@ -187,14 +182,13 @@ class PartsTest extends ClientTestBase {
     FatalException soldOut = isSubclass ? new SoldOut() : new FatalException("sold out");
     once()
         .repeatable()
-        .run(
-            attempt -> {
-              for (int count = 0; count < 3; count++) {
-                assertSame(
-                    soldOut, assertThrows(FatalException.class, () -> failInTx(attempt, soldOut)));
-              }
-              return "sold out";
-            });
+        .run(attempt -> {
+          for (int count = 0; count < 3; count++) {
+            assertSame(
+                soldOut, assertThrows(FatalException.class, () -> failInTx(attempt, soldOut)));
+          }
+          return "sold out";
+        });
     assertEquals(0, rows());
     expectWarning(isSubclass ? "without its class" : "");
   }
@@ -221,14 +215,13 @@ class PartsTest extends ClientTestBase {
   void aHoldingEffectWithTheMarkOfAnotherAttemptWarns(boolean isHolding) {
     once()
         .repeatable()
-        .run(
-            attempt -> {
-              Once<String> charge = isHolding ? inner(attempt) : inner(attempt).repeatable();
-              return assertThrows(
-                      RetryableException.class,
-                      () -> charge.run(own -> failInTx(attempt, new SQLException("broken"))))
-                  .getMessage();
-            });
+        .run(attempt -> {
+          Once<String> charge = isHolding ? inner(attempt) : inner(attempt).repeatable();
+          return assertThrows(
+                  RetryableException.class,
+                  () -> charge.run(own -> failInTx(attempt, new SQLException("broken"))))
+              .getMessage();
+        });
     expectWarning(isHolding ? "another attempt's inTx" : "");
   }
 
@@ -239,11 +232,10 @@ class PartsTest extends ClientTestBase {
       Runnable call =
           () ->
               once()
-                  .run(
-                      attempt -> {
-                        context.cancel(shutdown);
-                        throw shutdown;
-                      });
+                  .run(attempt -> {
+                    context.cancel(shutdown);
+                    throw shutdown;
+                  });
       assertThrows(RetryableException.class, () -> context.run(call));
     }
     expectWarning("its cancelled context");
@@ -254,21 +246,20 @@ class PartsTest extends ClientTestBase {
   void anEffectThatEndsBeforeAPartWarns(String way) {
     boolean awaits = way.startsWith("awaited");
     once()
-        .run(
-            attempt -> {
-              Once<String> call = inner(attempt);
-              CompletableFuture<String> part =
-                  way.endsWith("future")
-                      ? call.runAsync(own -> CompletableFuture.supplyAsync(this::block, pool))
-                      : CompletableFuture.supplyAsync(
-                          () ->
-                              way.equals("call")
-                                  ? call.run(own -> block())
-                                  : attempt.inTx(POSTGRES, String.class, tx -> block()),
-                          pool);
-              started.join();
-              return awaits && released.complete("done") ? part.join() : "done";
-            });
+        .run(attempt -> {
+          Once<String> call = inner(attempt);
+          CompletableFuture<String> part =
+              way.endsWith("future")
+                  ? call.runAsync(own -> CompletableFuture.supplyAsync(this::block, pool))
+                  : CompletableFuture.supplyAsync(
+                      () ->
+                          way.equals("call")
+                              ? call.run(own -> block())
+                              : attempt.inTx(POSTGRES, String.class, tx -> block()),
+                      pool);
+          started.join();
+          return awaits && released.complete("done") ? part.join() : "done";
+        });
     assertEquals("done", once().run(attempt -> "again"));
     expectWarning(awaits ? "" : "was running");
   }
@@ -281,13 +272,12 @@ class PartsTest extends ClientTestBase {
         client
             .handle(id, "order")
             .retryFor(Duration.ofDays(1))
-            .run(
-                attempt -> {
-                  client.close();
-                  if (!succeeds) {
-                    throw new RetryableException("busy");
-                  }
-                });
+            .run(attempt -> {
+              client.close();
+              if (!succeeds) {
+                throw new RetryableException("busy");
+              }
+            });
     assertEquals(Verdict.Action.LATER, verdict.action());
   }
 

@@ -49,11 +49,10 @@ class RecipesTest extends ClientTestBase {
         .once("debit", payment.id(), Void.class)
         .fingerprint(List.of(payment.account(), payment.cents()))
         .repeatable()
-        .run(
-            attempt -> {
-              attempt.inTx(dataSource, write);
-              return null;
-            });
+        .run(attempt -> {
+          attempt.inTx(dataSource, write);
+          return null;
+        });
   }
 
   String sendRefund(Refund refund) {

@@ -182,11 +182,8 @@ class ReplayTest extends ClientTestBase {
   @Test
   void aLostFieldWarnsOnceAndFailsOnlyTheAffectedReplays() {
     List<Card> cards = List.of(new Card(), new CreditCard(), new CreditCard());
-    cards.forEach(
-        card ->
-            CLIENT
-                .once(id, "" + cards.indexOf(card), Wallet.class)
-                .run(attempt -> new Wallet(card)));
+    cards.forEach(card ->
+        CLIENT.once(id, "" + cards.indexOf(card), Wallet.class).run(attempt -> new Wallet(card)));
     assertEquals(1, warnings.size());
     assertEquals("u1", CLIENT.once(id, "0", Wallet.class).run(attempt -> null).card().holder);
     expectText(

@@ -22,11 +22,10 @@ class RetryForTest extends ClientTestBase {
   void anInterruptReturnsTheLastVerdict() {
     Verdict verdict =
         forever()
-            .run(
-                attempt -> {
-                  Thread.currentThread().interrupt();
-                  throw new RetryableException("no connection", null, Duration.ofHours(1));
-                });
+            .run(attempt -> {
+              Thread.currentThread().interrupt();
+              throw new RetryableException("no connection", null, Duration.ofHours(1));
+            });
     assertTrue(Thread.interrupted());
     assertEquals(Verdict.Action.LATER, verdict.action());
     assertEquals(Verdict.Outcome.RETRYABLE, verdict.outcome());
@@ -36,13 +35,11 @@ class RetryForTest extends ClientTestBase {
   void theFailureOfAnInnerCallIsAnUnknownOutcomeOfTheMessage() {
     Verdict verdict =
         forever()
-            .run(
-                attempt ->
-                    once()
-                        .run(
-                            inner -> {
-                              throw new FatalException("no such address");
-                            }));
+            .run(attempt ->
+                once()
+                    .run(inner -> {
+                      throw new FatalException("no such address");
+                    }));
     assertEquals(Verdict.Action.DEAD, verdict.action());
     assertEquals(Verdict.Outcome.UNKNOWN, verdict.outcome());
   }

@@ -115,14 +115,13 @@ class RotationTest extends ClientTestBase {
       CompletableFuture<Path> renewed = new CompletableFuture<>();
       client
           .once(id, "order", String.class)
-          .run(
-              attempt -> {
-                grant(null);
-                // The warning about the empty file shows that Complete is being sent.
-                replace(folder.resolve("token"), "");
-                renewed.completeAsync(this::renewAfterWarning);
-                return "paid";
-              });
+          .run(attempt -> {
+            grant(null);
+            // The warning about the empty file shows that Complete is being sent.
+            replace(folder.resolve("token"), "");
+            renewed.completeAsync(this::renewAfterWarning);
+            return "paid";
+          });
       renewed.join();
       assertEquals("paid", client.once(id, "order", String.class).run(attempt -> "paid twice"));
     }

@@ -39,17 +39,16 @@ class RowFingerprintTest extends ClientTestBase {
 
   private String charge(Once<String> call, DataSource database, String amount) {
     return call.repeatable()
-        .run(
-            attempt -> {
-              rowId.set(attempt.downstreamKey());
-              return attempt.inTx(
-                  database,
-                  String.class,
-                  tx -> {
-                    insertMail(tx, id + amount);
-                    return "charged " + amount;
-                  });
-            });
+        .run(attempt -> {
+          rowId.set(attempt.downstreamKey());
+          return attempt.inTx(
+              database,
+              String.class,
+              tx -> {
+                insertMail(tx, id + amount);
+                return "charged " + amount;
+              });
+        });
   }
 
   @ParameterizedTest
@@ -69,14 +68,13 @@ class RowFingerprintTest extends ClientTestBase {
     notRun(
         Outcome.MISMATCH,
         () ->
-            other.run(
-                attempt -> {
-                  try {
-                    return attempt.inTx(database, String.class, tx -> "charged 999");
-                  } catch (OncewardNotRunException e) {
-                    return "caught";
-                  }
-                }));
+            other.run(attempt -> {
+              try {
+                return attempt.inTx(database, String.class, tx -> "charged 999");
+              } catch (OncewardNotRunException e) {
+                return "caught";
+              }
+            }));
     assertTrue(once().peek().isEmpty());
   }
 

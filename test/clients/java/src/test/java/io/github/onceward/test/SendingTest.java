@@ -76,18 +76,16 @@ class SendingTest extends ClientTestBase {
 
   @Test
   void retriesAfterAnException() {
-    expectRetriesAfter(
-        () -> {
-          throw new IllegalStateException("expected");
-        });
+    expectRetriesAfter(() -> {
+      throw new IllegalStateException("expected");
+    });
   }
 
   @Test
   void retriesAfterAnError() {
-    expectRetriesAfter(
-        () -> {
-          throw new StackOverflowError("expected");
-        });
+    expectRetriesAfter(() -> {
+      throw new StackOverflowError("expected");
+    });
   }
 
   @Test

@@ -109,19 +109,17 @@ class SurroundingsTest {
     AtomicReference<Attempt> seen = new AtomicReference<>();
     try (Onceward client = Onceward.builder().channel(CHANNEL).build();
         Context.CancellableContext call = Context.current().withCancellation()) {
-      call.run(
-          () ->
-              client
-                  .once("charge", Servers.keyOf("detached"), Void.class)
-                  .detached()
-                  .run(
-                      attempt -> {
-                        call.cancel(null);
-                        assertFalse(Context.current().isCancelled());
-                        seen.set(Attempt.current());
-                        assertSame(attempt, seen.get());
-                        return null;
-                      }));
+      call.run(() ->
+          client
+              .once("charge", Servers.keyOf("detached"), Void.class)
+              .detached()
+              .run(attempt -> {
+                call.cancel(null);
+                assertFalse(Context.current().isCancelled());
+                seen.set(Attempt.current());
+                assertSame(attempt, seen.get());
+                return null;
+              }));
     }
     assertNull(Attempt.current());
   }
@@ -136,22 +134,20 @@ class SurroundingsTest {
           () ->
               client
                   .once("book", key, Void.class)
-                  .run(
-                      attempt -> {
-                        assertNull(attempt.reached());
-                        attempt.checkpoint("reserved", data);
-                        throw new RetryableException("died", null, Duration.ofMillis(1));
-                      }));
+                  .run(attempt -> {
+                    assertNull(attempt.reached());
+                    attempt.checkpoint("reserved", data);
+                    throw new RetryableException("died", null, Duration.ofMillis(1));
+                  }));
       Thread.sleep(100);
       client
           .once("book", key, Void.class)
-          .run(
-              attempt -> {
-                assertEquals("reserved", attempt.reached().name());
-                assertArrayEquals(data, attempt.reached().data());
-                assertEquals(2, attempt.number());
-                return null;
-              });
+          .run(attempt -> {
+            assertEquals("reserved", attempt.reached().name());
+            assertArrayEquals(data, attempt.reached().data());
+            assertEquals(2, attempt.number());
+            return null;
+          });
     }
   }
 }

@@ -48,11 +48,10 @@ class TransactionsTest {
             () ->
                 CLIENT
                     .once("effects", key, String.class)
-                    .run(
-                        attempt -> {
-                          effect.run(attempt);
-                          throw new RetryableException("died", null, Duration.ofMillis(1));
-                        }));
+                    .run(attempt -> {
+                      effect.run(attempt);
+                      throw new RetryableException("died", null, Duration.ofMillis(1));
+                    }));
     assertEquals("died", thrown.getMessage());
     Thread.sleep(5); // Outlasts the backoff of 1 ms.
   }
@@ -220,15 +219,14 @@ class TransactionsTest {
             () ->
                 CLIENT
                     .once("effects", key, String.class)
-                    .run(
-                        attempt ->
-                            attempt.inTx(
-                                database,
-                                String.class,
-                                tx -> {
-                                  attempt.ambiguousFromHere();
-                                  throw new SQLException("the provider's answer timed out");
-                                })));
+                    .run(attempt ->
+                        attempt.inTx(
+                            database,
+                            String.class,
+                            tx -> {
+                              attempt.ambiguousFromHere();
+                              throw new SQLException("the provider's answer timed out");
+                            })));
     assertEquals("the provider's answer timed out", thrown.getMessage());
     OncewardNotRunException held =
         assertThrows(OncewardNotRunException.class, () -> run(key, attempt -> "a second charge"));

@@ -169,17 +169,16 @@ public final class Throughput {
       }
       boolean inTx = variant.equals("in-tx");
       (inTx ? consumer.repeatable() : consumer)
-          .run(
-              (record, attempt) -> {
-                if (inTx) {
-                  attempt.inTx(database, tx -> insert(tx, record.value()));
-                } else {
-                  insert(record.value());
-                }
-                if (isLast.getAsBoolean()) {
-                  consumer.close();
-                }
-              });
+          .run((record, attempt) -> {
+            if (inTx) {
+              attempt.inTx(database, tx -> insert(tx, record.value()));
+            } else {
+              insert(record.value());
+            }
+            if (isLast.getAsBoolean()) {
+              consumer.close();
+            }
+          });
     }
   }
 

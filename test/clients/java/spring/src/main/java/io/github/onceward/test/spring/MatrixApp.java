@@ -132,13 +132,10 @@ public class MatrixApp {
       String path = "/provider/" + order.ref();
       return onceward
           .once("provider", order.ref(), Receipt.class)
-          .ask(
-              attempt -> {
-                HttpResponse<String> found = call("GET", path, Duration.ofMinutes(1));
-                return found.statusCode() == 404
-                    ? Fate.notHappened()
-                    : Fate.happened(receiptOf(found));
-              })
+          .ask(attempt -> {
+            HttpResponse<String> found = call("GET", path, Duration.ofMinutes(1));
+            return found.statusCode() == 404 ? Fate.notHappened() : Fate.happened(receiptOf(found));
+          })
           .run(attempt -> receiptOf(call("POST", path, Duration.ofSeconds(1))));
     }
 

@@ -103,9 +103,8 @@ class AfterCommitGuideTest {
             "INSERT INTO wallets VALUES (DEFAULT, 0, true) RETURNING id", Long.class);
     Stream.generate(() -> new Refund(UUID.randomUUID(), id, 10))
         .limit(100)
-        .map(
-            refund ->
-                CompletableFuture.runAsync(() -> List.of(refund, refund).forEach(approve), threads))
+        .map(refund ->
+            CompletableFuture.runAsync(() -> List.of(refund, refund).forEach(approve), threads))
         .toList()
         .forEach(CompletableFuture::join);
     assertEquals(

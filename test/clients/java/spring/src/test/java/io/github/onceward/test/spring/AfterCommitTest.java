@@ -58,15 +58,14 @@ class AfterCommitTest {
   }
 
   private void afterCommit(Runnable callback) {
-    transaction.executeWithoutResult(
-        status ->
-            TransactionSynchronizationManager.registerSynchronization(
-                new TransactionSynchronization() {
-                  @Override
-                  public void afterCommit() {
-                    callback.run();
-                  }
-                }));
+    transaction.executeWithoutResult(status ->
+        TransactionSynchronizationManager.registerSynchronization(
+            new TransactionSynchronization() {
+              @Override
+              public void afterCommit() {
+                callback.run();
+              }
+            }));
   }
 
   private void insert(int cents) {
@@ -148,13 +147,12 @@ class AfterCommitTest {
   @ValueSource(strings = {"jpa=false", "auto-commit=false", "jpa=true"})
   void aFailureKeepsTheCallbacksOwnWrites(String properties) {
     start(properties);
-    afterCommit(
-        () -> {
-          insert(OTHER);
-          assertFails(this::book);
-          book();
-          insert(OTHER);
-        });
+    afterCommit(() -> {
+      insert(OTHER);
+      assertFails(this::book);
+      book();
+      insert(OTHER);
+    });
     assertOneCharge(OTHER, DEBIT, CREDIT, OTHER);
   }
 
@@ -215,12 +213,11 @@ class AfterCommitTest {
   void theCallbacksOwnEventsCauseNoWarning() {
     start("jpa=false");
     listen();
-    afterCommit(
-        () -> {
-          app.publishEvent("before");
-          assertFails(this::book);
-          bookAndPublish();
-        });
+    afterCommit(() -> {
+      app.publishEvent("before");
+      assertFails(this::book);
+      bookAndPublish();
+    });
     assertEquals(List.of("before", "booked"), received);
     assertEquals(List.of(), log.messages);
   }
@@ -246,13 +243,11 @@ class AfterCommitTest {
     failures = 0;
     var separate = new TransactionTemplate(transaction.getTransactionManager());
     separate.setPropagationBehavior(TransactionTemplate.PROPAGATION_REQUIRES_NEW);
-    afterCommit(
-        () ->
-            separate.executeWithoutResult(
-                status -> {
-                  book();
-                  status.setRollbackOnly();
-                }));
+    afterCommit(() ->
+        separate.executeWithoutResult(status -> {
+          book();
+          status.setRollbackOnly();
+        }));
     assertEquals(List.of(), Ledger.amounts(ref));
     assertEquals(1, charges);
   }
@@ -270,13 +265,12 @@ class AfterCommitTest {
     start("jpa=false");
     List<String> seen = new ArrayList<>();
     Runnable read = () -> seen.add(jdbc.queryForObject("SHOW app.tenant", String.class));
-    afterCommit(
-        () -> {
-          jdbc.execute("SET LOCAL app.tenant = 'shop'");
-          app.getBean(Ledger.Methods.class).book(ref + "a", read);
-          app.getBean(Ledger.Methods.class).book(ref + "b", read);
-          read.run();
-        });
+    afterCommit(() -> {
+      jdbc.execute("SET LOCAL app.tenant = 'shop'");
+      app.getBean(Ledger.Methods.class).book(ref + "a", read);
+      app.getBean(Ledger.Methods.class).book(ref + "b", read);
+      read.run();
+    });
     assertEquals(List.of("shop", "shop", "shop"), seen);
   }
 
@@ -285,12 +279,11 @@ class AfterCommitTest {
     start("jpa=false");
     jdbc.execute("CREATE TEMP TABLE parents (id int PRIMARY KEY)");
     jdbc.execute("CREATE TEMP TABLE children (id int REFERENCES parents INITIALLY DEFERRED)");
-    afterCommit(
-        () -> {
-          app.getBean(Ledger.Methods.class)
-              .book(ref, () -> jdbc.update("INSERT INTO children VALUES (1)"));
-          jdbc.update("INSERT INTO parents VALUES (1)");
-        });
+    afterCommit(() -> {
+      app.getBean(Ledger.Methods.class)
+          .book(ref, () -> jdbc.update("INSERT INTO children VALUES (1)"));
+      jdbc.update("INSERT INTO parents VALUES (1)");
+    });
     assertEquals(1, jdbc.queryForObject("SELECT count(*) FROM children", Integer.class));
   }
 
@@ -298,10 +291,9 @@ class AfterCommitTest {
     assertThrows(
         ArithmeticException.class,
         () ->
-            transaction.executeWithoutResult(
-                status -> {
-                  throw new ArithmeticException();
-                }));
+            transaction.executeWithoutResult(status -> {
+              throw new ArithmeticException();
+            }));
   }
 
   @Test
@@ -312,11 +304,10 @@ class AfterCommitTest {
           work();
           catchInnerFailure();
         };
-    assertRetryBooksOnce(
-        () -> {
-          catchInnerFailure();
-          app.getBean(Ledger.Methods.class).book(ref, body);
-        });
+    assertRetryBooksOnce(() -> {
+      catchInnerFailure();
+      app.getBean(Ledger.Methods.class).book(ref, body);
+    });
   }
 
   @Test
@@ -339,12 +330,11 @@ class AfterCommitTest {
   void aCallbackThatATestTriggersStaysInTheTestsTransaction(String properties) {
     start(properties);
     failures = 0;
-    transaction.executeWithoutResult(
-        status -> {
-          TransactionSynchronizationUtils.triggerAfterCommit();
-          book();
-          status.setRollbackOnly();
-        });
+    transaction.executeWithoutResult(status -> {
+      TransactionSynchronizationUtils.triggerAfterCommit();
+      book();
+      status.setRollbackOnly();
+    });
     assertEquals(List.of(List.of(), 1), List.of(Ledger.amounts(ref), charges));
   }
 

@@ -100,12 +100,11 @@ abstract class EntityCase extends WebCase {
     bean(RetryRegistry.class)
         .retry("provider")
         .getEventPublisher()
-        .onRetry(
-            event -> {
-              if (!hasRun.getAndSet(true)) {
-                listener.run();
-              }
-            });
+        .onRetry(event -> {
+          if (!hasRun.getAndSet(true)) {
+            listener.run();
+          }
+        });
   }
 
   /** Sends the request, and describes its status and all charges and rows so far. */
@@ -133,10 +132,10 @@ abstract class EntityCase extends WebCase {
   List<String> describeRows() {
     return jdbc.queryForList(
         """
-            SELECT format('%s cents=%s items=%s', status, cents,
-              (SELECT sum(quantity) FROM line WHERE invoice_id = invoice.id))
-            FROM invoice WHERE ref = ? ORDER BY id
-            """,
+        SELECT format('%s cents=%s items=%s', status, cents,
+          (SELECT sum(quantity) FROM line WHERE invoice_id = invoice.id))
+        FROM invoice WHERE ref = ? ORDER BY id
+        """,
         String.class, ref);
   }
 

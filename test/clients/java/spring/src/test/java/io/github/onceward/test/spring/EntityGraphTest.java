@@ -81,19 +81,18 @@ class EntityGraphTest extends EntityCase {
   }
 
   private String payDetached(Consumer<Cart> caller, Consumer<Cart> beforeCharge) throws Exception {
-    return request(
-        () -> {
-          Cart own = cartWithItems();
-          caller.accept(own);
-          entities.clear();
-          call(
-              own,
-              cart -> {
-                beforeCharge.accept(cart);
-                charge();
-                entities.merge(cart);
-              });
-        });
+    return request(() -> {
+      Cart own = cartWithItems();
+      caller.accept(own);
+      entities.clear();
+      call(
+          own,
+          cart -> {
+            beforeCharge.accept(cart);
+            charge();
+            entities.merge(cart);
+          });
+    });
   }
 
   @ParameterizedTest
@@ -101,14 +100,13 @@ class EntityGraphTest extends EntityCase {
   void aRecursiveHashCodeIsNotCalled(int failed) throws Exception {
     failures.set(failed);
     jdbc.update("INSERT INTO delivery VALUES (?, ?)", ref, ref);
-    assertOneCharge(
-        cart -> {
-          if (failed == 0) {
-            methods.withoutRetry(this::charge);
-          } else {
-            call(ref, unused -> charge());
-          }
-        });
+    assertOneCharge(cart -> {
+      if (failed == 0) {
+        methods.withoutRetry(this::charge);
+      } else {
+        call(ref, unused -> charge());
+      }
+    });
   }
 
   @ParameterizedTest
@@ -118,21 +116,20 @@ class EntityGraphTest extends EntityCase {
     jdbc.update(
         "INSERT INTO label SELECT ? || n, ?, ? FROM generate_series(1, 2) n", ref, ref, ref);
     String query = "FROM Parcel p JOIN FETCH p.labels WHERE p.id = ?1";
-    assertOneCharge(
-        cart -> {
-          Cart.Parcel own =
-              entities.createQuery(query, Cart.Parcel.class).setParameter(1, ref).getSingleResult();
-          if (overflowsStack) {
-            jdbc.update("INSERT INTO delivery VALUES (?, ?)", ref, ref);
-          }
-          own.weight = 5;
-          call(
-              own,
-              parcel -> {
-                parcel.weight++;
-                charge();
-              });
-        });
+    assertOneCharge(cart -> {
+      Cart.Parcel own =
+          entities.createQuery(query, Cart.Parcel.class).setParameter(1, ref).getSingleResult();
+      if (overflowsStack) {
+        jdbc.update("INSERT INTO delivery VALUES (?, ?)", ref, ref);
+      }
+      own.weight = 5;
+      call(
+          own,
+          parcel -> {
+            parcel.weight++;
+            charge();
+          });
+    });
     assertEquals(
         6, jdbc.queryForObject("SELECT weight FROM parcel WHERE id = ?", Integer.class, ref));
     String cause = overflowsStack ? "StackOverflowError" : "Exception";
@@ -148,11 +145,10 @@ class EntityGraphTest extends EntityCase {
         entities.getEntityManagerFactory().unwrap(SessionFactory.class).getStatistics();
     statistics.setStatisticsEnabled(true);
     try {
-      assertOneCharge(
-          cart -> {
-            statistics.clear();
-            methods.withoutRetry(this::charge);
-          });
+      assertOneCharge(cart -> {
+        statistics.clear();
+        methods.withoutRetry(this::charge);
+      });
       assertEquals(0, statistics.getPrepareStatementCount());
     } finally {
       statistics.setStatisticsEnabled(false);
@@ -161,18 +157,17 @@ class EntityGraphTest extends EntityCase {
 
   @Test
   void aReorderedListIsRestoredWithoutEquals() throws Exception {
-    assertOneCharge(
-        own -> {
-          entities.clear(); // An item's equals now throws, because it cannot load the product.
-          String lastId = own.items.get(49).id;
-          call(
-              own,
-              cart -> {
-                Collections.reverse(cart.items);
-                charge();
-              });
-          assertEquals(lastId, own.items.get(0).id);
-        });
+    assertOneCharge(own -> {
+      entities.clear(); // An item's equals now throws, because it cannot load the product.
+      String lastId = own.items.get(49).id;
+      call(
+          own,
+          cart -> {
+            Collections.reverse(cart.items);
+            charge();
+          });
+      assertEquals(lastId, own.items.get(0).id);
+    });
   }
 
   @Test
@@ -181,16 +176,14 @@ class EntityGraphTest extends EntityCase {
     jdbc.update("INSERT INTO cart_coupons SELECT ?, generate_series(1, ?)", ref, size);
     AtomicInteger reads = new AtomicInteger();
     failures.set(0);
-    assertOneCharge(
-        cart -> {
-          assertEquals(size, cart.coupons.size());
-          Cart.Coupon.READS.set(0);
-          methods.withoutRetry(
-              () -> {
-                reads.set(Cart.Coupon.READS.get());
-                charge();
-              });
-        });
+    assertOneCharge(cart -> {
+      assertEquals(size, cart.coupons.size());
+      Cart.Coupon.READS.set(0);
+      methods.withoutRetry(() -> {
+        reads.set(Cart.Coupon.READS.get());
+        charge();
+      });
+    });
     assertTrue(reads.get() <= 10 * size, reads + " reads");
   }
 
@@ -282,15 +275,13 @@ class EntityGraphTest extends EntityCase {
   @Test
   void aSecondFailedTryThatChangesALazyCollectionCausesTheWarning() throws Exception {
     failures.set(2);
-    assertOneCharge(
-        cart ->
-            methods.changingLate(
-                () -> {
-                  if (failures.get() == 1) {
-                    cart.notes.add("charged");
-                  }
-                  charge();
-                }));
+    assertOneCharge(cart ->
+        methods.changingLate(() -> {
+          if (failures.get() == 1) {
+            cart.notes.add("charged");
+          }
+          charge();
+        }));
     assertTrue(log.messages.toString().contains("downstreamKey"), log.messages.toString());
   }
 }

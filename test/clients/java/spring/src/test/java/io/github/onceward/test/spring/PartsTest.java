@@ -227,10 +227,9 @@ class PartsTest extends WebCase {
     assertThrows(
         CancellationException.class,
         () ->
-            billing.transactional(
-                () -> {
-                  throw new CancellationException(retried("method", failsBeforeWriting));
-                }));
+            billing.transactional(() -> {
+              throw new CancellationException(retried("method", failsBeforeWriting));
+            }));
     assertEquals(0, rows(ref));
     tries.set(0);
     assertEquals("saved", billing.transactional(() -> retried("method", failsBeforeWriting)));
@@ -275,12 +274,11 @@ class PartsTest extends WebCase {
 
   private void publish(boolean commits, Object... events) throws Exception {
     try {
-      billing.transactional(
-          () -> {
-            transactions.add(jdbc.queryForObject("SELECT txid_current()", Long.class));
-            List.of(events).forEach(Shop.context()::publishEvent);
-            return commits ? null : fail(false, new CancellationException());
-          });
+      billing.transactional(() -> {
+        transactions.add(jdbc.queryForObject("SELECT txid_current()", Long.class));
+        List.of(events).forEach(Shop.context()::publishEvent);
+        return commits ? null : fail(false, new CancellationException());
+      });
     } catch (CancellationException e) {
       // The transaction is rolled back.
     }
@@ -291,11 +289,10 @@ class PartsTest extends WebCase {
   void listenersAfterATransactionOpenTheirOwn(boolean commits) throws Exception {
     Object[] events =
         List.of(ref, ref + " second").stream()
-            .map(
-                key ->
-                    commits
-                        ? new Listeners.Committed(key, () -> save(key))
-                        : new Listeners.RolledBack(key, () -> save(key)))
+            .map(key ->
+                commits
+                    ? new Listeners.Committed(key, () -> save(key))
+                    : new Listeners.RolledBack(key, () -> save(key)))
             .toArray();
     publish(commits, events);
     assertEquals(3, transactions.size());
@@ -312,12 +309,10 @@ class PartsTest extends WebCase {
     assertThrows(
         CancellationException.class,
         () ->
-            billing.transactional(
-                () -> {
-                  bean(Listeners.class)
-                      .committed(new Listeners.Committed(direct, () -> save(direct)));
-                  throw new CancellationException();
-                }));
+            billing.transactional(() -> {
+              bean(Listeners.class).committed(new Listeners.Committed(direct, () -> save(direct)));
+              throw new CancellationException();
+            }));
     assertEquals(0, rows(direct));
     assertEquals(Optional.empty(), bean(Onceward.class).once("listen", direct, Void.class).peek());
   }

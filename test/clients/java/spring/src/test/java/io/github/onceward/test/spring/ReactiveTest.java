@@ -104,11 +104,10 @@ class ReactiveTest {
     CompletableFuture<Long> started = new CompletableFuture<>();
     CompletableFuture<Long> paid = new CompletableFuture<>();
     Mono<List<Receipt>> work =
-        Mono.deferContextual(
-            values -> {
-              started.complete(values.get("tenant"));
-              return Mono.fromFuture(paid).map(id -> List.of(new Receipt(id)));
-            });
+        Mono.deferContextual(values -> {
+          started.complete(values.get("tenant"));
+          return Mono.fromFuture(paid).map(id -> List.of(new Receipt(id)));
+        });
     var subscription =
         charges.charge(ref, work).contextWrite(values -> values.put("tenant", 7L)).subscribe();
     assertEquals(7L, started.join());

@@ -99,14 +99,13 @@ final class Retried {
     @Around("within(io.github.onceward.test.spring.Retried.Advised) && execution(* advised(..))")
     public Object around(ProceedingJoinPoint call) {
       return ((Advice) call.getArgs()[2])
-          .around(
-              () -> {
-                try {
-                  return (String) call.proceed();
-                } catch (Throwable e) {
-                  throw new IllegalStateException(e);
-                }
-              });
+          .around(() -> {
+            try {
+              return (String) call.proceed();
+            } catch (Throwable e) {
+              throw new IllegalStateException(e);
+            }
+          });
     }
   }
 }

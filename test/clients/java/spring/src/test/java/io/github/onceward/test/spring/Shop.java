@@ -92,15 +92,12 @@ class Shop {
   @Bean
   SecurityFilterChain security(HttpSecurity http) throws Exception {
     return http.httpBasic(Customizer.withDefaults())
-        .csrf(
-            csrf ->
-                csrf.requireCsrfProtectionMatcher(
-                        request -> request.getRequestURI().startsWith("/form"))
-                    .sessionAuthenticationStrategy((user, request, response) -> {}))
-        .cors(
-            cors ->
-                cors.configurationSource(
-                    request -> new CorsConfiguration().applyPermitDefaultValues()))
+        .csrf(csrf ->
+            csrf.requireCsrfProtectionMatcher(
+                    request -> request.getRequestURI().startsWith("/form"))
+                .sessionAuthenticationStrategy((user, request, response) -> {}))
+        .cors(cors ->
+            cors.configurationSource(request -> new CorsConfiguration().applyPermitDefaultValues()))
         .build();
   }
 

@@ -94,30 +94,26 @@ class TransactionTest {
     assertThrows(
         DataAccessException.class,
         () ->
-            billing.transactional(
-                () ->
-                    once()
-                        .run(
-                            attempt -> {
-                              persist().cents = -1;
-                              return "receipt";
-                            })));
+            billing.transactional(() ->
+                once()
+                    .run(attempt -> {
+                      persist().cents = -1;
+                      return "receipt";
+                    })));
     assertEquals(0, rows(ref));
     assertEquals(Outcome.IN_PROGRESS, outcomeOf(() -> once().run(attempt -> insert())));
   }
 
   @Test
   void theSameKeyInOneTransactionGetsTheValue() throws Exception {
-    billing.transactional(
-        () -> {
-          once().fingerprint(order).run(attempt -> insert());
-          assertEquals("receipt", once().fingerprint(order).run(attempt -> insert()));
-          assertEquals(
-              Outcome.MISMATCH,
-              outcomeOf(() -> once().fingerprint("other").run(attempt -> insert())));
-          assertEquals(Optional.empty(), once().peek());
-          return null;
-        });
+    billing.transactional(() -> {
+      once().fingerprint(order).run(attempt -> insert());
+      assertEquals("receipt", once().fingerprint(order).run(attempt -> insert()));
+      assertEquals(
+          Outcome.MISMATCH, outcomeOf(() -> once().fingerprint("other").run(attempt -> insert())));
+      assertEquals(Optional.empty(), once().peek());
+      return null;
+    });
     assertEquals(Optional.of("receipt"), once().peek());
     assertEquals(1, rows(ref));
   }
@@ -128,12 +124,10 @@ class TransactionTest {
         assertThrows(
             OncewardException.class,
             () ->
-                billing.transactional(
-                    () ->
-                        onceIn(
-                            tx -> {
-                              throw new IOException(insert());
-                            })));
+                billing.transactional(() ->
+                    onceIn(tx -> {
+                      throw new IOException(insert());
+                    })));
     assertInstanceOf(IOException.class, thrown.getCause());
     expectRetryToPay();
   }
@@ -143,12 +137,10 @@ class TransactionTest {
     assertThrows(
         OncewardException.class,
         () ->
-            billing.transactional(
-                () -> {
-                  onceIn(tx -> insert());
-                  return assertThrows(
-                      DataAccessException.class, () -> jdbc.execute("SELECT 1 / 0"));
-                }));
+            billing.transactional(() -> {
+              onceIn(tx -> insert());
+              return assertThrows(DataAccessException.class, () -> jdbc.execute("SELECT 1 / 0"));
+            }));
     expectRetryToPay();
   }
 
@@ -158,31 +150,27 @@ class TransactionTest {
     TransactionTemplate nested =
         new TransactionTemplate(new DataSourceTransactionManager(database));
     nested.setPropagationBehavior(TransactionDefinition.PROPAGATION_NESTED);
-    nested.executeWithoutResult(
-        outer -> {
-          earlier.run(attempt -> "reserved");
-          nested.executeWithoutResult(
-              inner -> {
-                onceIn(tx -> insert());
-                inner.setRollbackOnly();
-              });
-        });
+    nested.executeWithoutResult(outer -> {
+      earlier.run(attempt -> "reserved");
+      nested.executeWithoutResult(inner -> {
+        onceIn(tx -> insert());
+        inner.setRollbackOnly();
+      });
+    });
     assertEquals(Optional.of("reserved"), earlier.peek());
     expectRetryToPay();
   }
 
   @Test
   void severalEventsOfAStreamInOneTransactionDoNotBlockIt() throws Exception {
-    billing.transactional(
-        () ->
-            IntStream.of(1, 2)
-                .mapToObj(
-                    n ->
-                        onceward
-                            .once("apply", "event " + n, String.class)
-                            .inOrder(ref, n)
-                            .run(attempt -> insert()))
-                .toList());
+    billing.transactional(() ->
+        IntStream.of(1, 2)
+            .mapToObj(n ->
+                onceward
+                    .once("apply", "event " + n, String.class)
+                    .inOrder(ref, n)
+                    .run(attempt -> insert()))
+            .toList());
     assertEquals(2, onceward.sequences().get(ref).getLast());
   }
 
@@ -190,19 +178,18 @@ class TransactionTest {
   void jdbcTemplateJoinsInTx() {
     once()
         .repeatable()
-        .run(
-            attempt -> {
-              assertThrows(
-                  RetryableException.class,
-                  () ->
-                      attempt.inTx(
-                          database,
-                          tx -> {
-                            throw new IOException(insert());
-                          }));
-              assertEquals(0, rows(ref));
-              return attempt.inTx(database, String.class, tx -> insert());
-            });
+        .run(attempt -> {
+          assertThrows(
+              RetryableException.class,
+              () ->
+                  attempt.inTx(
+                      database,
+                      tx -> {
+                        throw new IOException(insert());
+                      }));
+          assertEquals(0, rows(ref));
+          return attempt.inTx(database, String.class, tx -> insert());
+        });
     assertEquals(1, rows(ref));
   }
 
@@ -211,14 +198,13 @@ class TransactionTest {
     assertThrows(
         CancellationException.class,
         () ->
-            billing.transactional(
-                () -> {
-                  persist();
-                  once().run(attempt -> attempt.inTx(database, String.class, tx -> insert()));
-                  persist();
-                  insert();
-                  throw new CancellationException();
-                }));
+            billing.transactional(() -> {
+              persist();
+              once().run(attempt -> attempt.inTx(database, String.class, tx -> insert()));
+              persist();
+              insert();
+              throw new CancellationException();
+            }));
     assertEquals(1, rows(ref));
   }
 
@@ -234,11 +220,10 @@ class TransactionTest {
             IllegalStateException.class,
             () ->
                 once()
-                    .run(
-                        attempt -> {
-                          attempt.inTx(database, tx -> write.run());
-                          return "receipt";
-                        }));
+                    .run(attempt -> {
+                      attempt.inTx(database, tx -> write.run());
+                      return "receipt";
+                    }));
     assertTrue(thrown.getMessage().contains("@Once"), thrown.getMessage());
     assertEquals(0, rows(ref));
   }

@@ -29,10 +29,9 @@ class WebRetryTest extends WebCase {
     assertThrows(
         RetryableException.class,
         () ->
-            order.run(
-                attempt -> {
-                  throw new RetryableException("busy", null, Duration.ofHours(1));
-                }));
+            order.run(attempt -> {
+              throw new RetryableException("busy", null, Duration.ofHours(1));
+            }));
     Callable<Object> handler =
         () -> {
           try {

@@ -54,13 +54,10 @@ class WebTransactionTest extends WebCase {
       case "key" -> billing.keyed(ref, work);
       case "inTx" -> Attempt.current().inTx(database, Object.class, tx -> work.call());
       default ->
-          billing.transactional(
-              () ->
-                  Attempt.current()
-                      .onceIn(
-                          DataSourceUtils.getConnection(database),
-                          Object.class,
-                          tx -> work.call()));
+          billing.transactional(() ->
+              Attempt.current()
+                  .onceIn(
+                      DataSourceUtils.getConnection(database), Object.class, tx -> work.call()));
     };
   }
 

@@ -65,9 +65,8 @@ public final class PlainConsumers {
       case "keyed" ->
           consumer
               .key(record -> record.value().id())
-              .deadLetters(
-                  (record, reason) ->
-                      System.out.println(record.offset() + ": function got " + reason));
+              .deadLetters((record, reason) ->
+                  System.out.println(record.offset() + ": function got " + reason));
       case "billing" -> consumer.key(record -> record.value().id());
       case "ordered" ->
           consumer
@@ -80,12 +79,11 @@ public final class PlainConsumers {
       default -> {}
     }
     if (name.equals("held") || name.equals("failing")) {
-      consumer.run(
-          (record, attempt) -> {
-            try (Connection connection = database.getConnection()) {
-              Order.insert(connection, "", record);
-            }
-          });
+      consumer.run((record, attempt) -> {
+        try (Connection connection = database.getConnection()) {
+          Order.insert(connection, "", record);
+        }
+      });
     } else if (name.equals("batched") || System.getenv("BATCHED") != null) {
       consumer.runInTx(database, (record, tx) -> Order.insert(tx, "", record));
     } else {

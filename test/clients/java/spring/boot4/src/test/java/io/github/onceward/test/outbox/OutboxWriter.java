@@ -65,17 +65,16 @@ class OutboxWriter {
     var writers = Executors.newFixedThreadPool(8);
     for (var line : Files.readAllLines(Path.of(args[0]))) {
       var fields = line.split("\t");
-      writers.execute(
-          () -> {
-            try {
-              beans
-                  .getBean(Caller.class)
-                  .call(beans.getBean(Wallets.class), fields[0], fields[1], fields[2]);
-            } catch (RuntimeException error) {
-              var cause = NestedExceptionUtils.getMostSpecificCause(error);
-              System.out.println("failed: " + cause.toString().split("\n")[0]);
-            }
-          });
+      writers.execute(() -> {
+        try {
+          beans
+              .getBean(Caller.class)
+              .call(beans.getBean(Wallets.class), fields[0], fields[1], fields[2]);
+        } catch (RuntimeException error) {
+          var cause = NestedExceptionUtils.getMostSpecificCause(error);
+          System.out.println("failed: " + cause.toString().split("\n")[0]);
+        }
+      });
     }
     writers.shutdown();
     writers.awaitTermination(1, TimeUnit.HOURS);

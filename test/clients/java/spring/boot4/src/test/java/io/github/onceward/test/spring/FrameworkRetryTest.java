@@ -60,11 +60,10 @@ class FrameworkRetryTest extends EntityCase {
             Invoice invoice = load();
             context
                 .getBean(Checkout.class)
-                .inAttempt(
-                    () -> {
-                      chargeAndMarkPaid(invoice);
-                      return "paid";
-                    });
+                .inAttempt(() -> {
+                  chargeAndMarkPaid(invoice);
+                  return "paid";
+                });
           };
       assertEquals("200 charges=1 [paid cents=0 items=1]", request(controller));
     }
