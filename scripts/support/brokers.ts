@@ -2,7 +2,7 @@
 import { dirname } from "node:path";
 import { unpack } from "./unpack.ts";
 
-export const ELASTICMQ = "org.elasticmq:elasticmq-server_2.13:1.6.14";
+export const ELASTICMQ = "org.elasticmq:elasticmq-server_2.13:1.7.1";
 
 const ERLANG = "asn1 base crypto eldap inets mnesia os-mon public-key runtime-tools ssl syntax-tools tools xmerl";
 

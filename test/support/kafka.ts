@@ -8,7 +8,7 @@ import { eventually } from "./eventually.ts";
 import { reservePort } from "./ports.ts";
 import { freshFolder, spawnSidecar } from "./sidecar.ts";
 
-export const KAFKA = "org.apache.kafka:kafka_2.13:4.1.2";
+export const KAFKA = "org.apache.kafka:kafka_2.13:4.4.0";
 
 const START_MS_MAX = 240_000;
 const JVM = ["-Xmx384m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData"];

@@ -4,7 +4,7 @@
   <parent>
     <groupId>org.springframework.boot</groupId>
     <artifactId>spring-boot-starter-parent</artifactId>
-    <version>4.2.0</version>
+    <version>4.2.1</version>
     <relativePath />
   </parent>
   <groupId>com.example</groupId>
@@ -14,7 +14,7 @@
   <properties>
     <java.version>25</java.version>
     <!-- Spring Boot would otherwise downgrade the client's gRPC. -->
-    <grpc-java.version>1.85.1</grpc-java.version>
+    <grpc-java.version>1.86.0</grpc-java.version>
   </properties>
 
   <dependencies>
@@ -26,7 +26,7 @@
     <dependency>
       <groupId>com.stripe</groupId>
       <artifactId>stripe-java</artifactId>
-      <version>33.2.0</version>
+      <version>34.1.0</version>
     </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId>

@@ -83,7 +83,7 @@ function writeProject(path: string, dependency: string, program: string): void {
 /** Maven has our own modules, and asks no registry for them. */
 const OPTIONS = ["--batch-mode", `-Dmaven.repo.local=${REPOSITORY}`];
 /** Without the option, the plugin waits 15 s for the client's idle daemon threads. */
-const EXEC = ["org.codehaus.mojo:exec-maven-plugin:3.6.4:java", "-Dexec.cleanupDaemonThreads=false"];
+const EXEC = ["org.codehaus.mojo:exec-maven-plugin:3.8.1:java", "-Dexec.cleanupDaemonThreads=false"];
 const mavenEnv = () => ({ ...servers.env, MAVEN_OPTS: QUICK_JVM.join(" ") });
 
 /** Starts the example, and resolves to its address once it listens. */

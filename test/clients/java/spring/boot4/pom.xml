@@ -9,9 +9,9 @@
   <artifactId>onceward-boot4-tests</artifactId>
 
   <properties>
-    <spring-boot.version>4.2.0</spring-boot.version>
+    <spring-boot.version>4.2.1</spring-boot.version>
     <resilience4j.starter>resilience4j-spring-boot4</resilience4j.starter>
-    <kotlin.version>2.4.21</kotlin.version>
+    <kotlin.version>2.5.0</kotlin.version>
     <!-- The daemon would outlive the test. -->
     <kotlin.compiler.daemon>false</kotlin.compiler.daemon>
   </properties>
