@@ -4,6 +4,7 @@ import com.onceward.v1.BeginRequest;
 import com.onceward.v1.Fingerprint;
 import com.onceward.v1.Ordering;
 import java.time.Duration;
+import java.util.List;
 import java.util.function.Supplier;
 
 /**
@@ -63,7 +64,7 @@ public abstract class CallOptions<S extends CallOptions<S>> {
   public S fingerprint(Object value) {
     JsonCodec json = settings.json;
     settings.orFault(() -> settings.begin.setFingerprint(Fingerprints.of(value, json)));
-    settings.previousFingerprint = () -> Fingerprints.unnormalized(value, json);
+    settings.previousFingerprints = () -> Fingerprints.unnormalized(value, json);
     return self();
   }
 
@@ -75,7 +76,7 @@ public abstract class CallOptions<S extends CallOptions<S>> {
     fingerprint(value);
     settings.orFault(() -> {
       Fingerprint fallback = Fingerprints.of(previous, settings.json);
-      settings.previousFingerprint = () -> fallback;
+      settings.previousFingerprints = () -> List.of(fallback);
     });
     return self();
   }

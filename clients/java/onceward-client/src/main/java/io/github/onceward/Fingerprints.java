@@ -39,15 +39,20 @@ final class Fingerprints {
         .build();
   }
 
-  /** The fingerprint that earlier releases stored for the value; null if they rejected it. */
-  static Fingerprint unnormalized(Object value, JsonCodec json) {
-    JsonCodec codec = json instanceof GsonCodec ? GsonCodec.LOCAL_DATES : json;
+  /** The fingerprints that earlier releases stored for the value; none if they rejected it. */
+  static List<Fingerprint> unnormalized(Object value, JsonCodec json) {
+    List<JsonCodec> codecs =
+        json instanceof GsonCodec
+            ? List.of(GsonCodec.LOCAL_DATES, GsonCodec.LOCAL_DATES_OF_JAVA_17)
+            : List.of(json);
     try {
-      return Fingerprint.newBuilder()
-          .setPayload(ByteString.copyFrom(payloadOf(value, codec, false)))
-          .build();
+      return codecs.stream()
+          .map(codec -> ByteString.copyFrom(payloadOf(value, codec, false)))
+          .distinct()
+          .map(payload -> Fingerprint.newBuilder().setPayload(payload).build())
+          .toList();
     } catch (IllegalArgumentException e) {
-      return null;
+      return List.of();
     }
   }
 

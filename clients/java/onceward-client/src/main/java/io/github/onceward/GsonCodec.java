@@ -3,6 +3,8 @@ package io.github.onceward;
 import com.google.gson.Gson;
 import com.google.gson.GsonBuilder;
 import com.google.gson.JsonPrimitive;
+import com.google.gson.JsonSerializationContext;
+import com.google.gson.JsonSerializer;
 import com.google.gson.TypeAdapter;
 import com.google.gson.TypeAdapterFactory;
 import com.google.gson.reflect.TypeToken;
@@ -34,6 +36,17 @@ final class GsonCodec implements JsonCodec {
               .registerTypeAdapterFactory(new Times())
               .create());
 
+  /** {@link #LOCAL_DATES} as it wrote before Java 20, with an ordinary space before AM and PM. */
+  static final GsonCodec LOCAL_DATES_OF_JAVA_17 =
+      new GsonCodec(
+          LOCAL_DATES
+              .gson
+              .newBuilder()
+              .registerTypeAdapter(Date.class, (JsonSerializer<Date>) GsonCodec::withOrdinarySpace)
+              .registerTypeAdapter(
+                  Timestamp.class, (JsonSerializer<Date>) GsonCodec::withOrdinarySpace)
+              .create());
+
   /** For fingerprints, which are the same in every language and so contain no class names. */
   static final GsonCodec UNTAGGED =
       new GsonCodec(
@@ -54,6 +67,12 @@ final class GsonCodec implements JsonCodec {
 
   GsonCodec(Gson gson) {
     this.gson = gson;
+  }
+
+  private static JsonPrimitive withOrdinarySpace(
+      Date date, Type type, JsonSerializationContext context) {
+    String text = LOCAL_DATES.gson.toJsonTree(date, type).getAsString();
+    return new JsonPrimitive(text.replace('\u202f', ' '));
   }
 
   /** Where no type is declared, a whole number keeps all of its digits. */

@@ -177,9 +177,11 @@ final class Run {
     BeginResponse response = begin(request);
     if (response.getOutcome() == BeginResponse.Outcome.MISMATCH) {
       // An earlier version of this client may have stored the request with another fingerprint.
-      Fingerprint previous = settings.previousFingerprint.get();
-      if (previous != null && !previous.equals(request.getFingerprint())) {
-        response = begin(request.toBuilder().setFingerprint(previous).build());
+      for (Fingerprint previous : settings.previousFingerprints.get()) {
+        if (response.getOutcome() == BeginResponse.Outcome.MISMATCH
+            && !previous.equals(request.getFingerprint())) {
+          response = begin(request.toBuilder().setFingerprint(previous).build());
+        }
       }
     }
     if (response.getOutcome() != BeginResponse.Outcome.STARTED || !response.hasAttempt()) {

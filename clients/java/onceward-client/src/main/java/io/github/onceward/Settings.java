@@ -58,8 +58,8 @@ final class Settings {
 
   Supplier<String> traceparent = () -> null;
 
-  /** The fingerprint to try after a mismatch; supplies null if there is none. */
-  Supplier<Fingerprint> previousFingerprint = () -> null;
+  /** The fingerprints to try after a mismatch. */
+  Supplier<List<Fingerprint>> previousFingerprints = List::of;
 
   /** Whether the caller accepts a CompletableFuture in place of the effect's own future. */
   boolean returnsFuture;
@@ -85,7 +85,7 @@ final class Settings {
     inheritsRepeatable = defaults.inheritsRepeatable;
     question = defaults.question;
     traceparent = defaults.traceparent;
-    previousFingerprint = defaults.previousFingerprint;
+    previousFingerprints = defaults.previousFingerprints;
   }
 
   /** The same settings for a call of its own. */

@@ -16,6 +16,7 @@ import java.io.IOException;
 import java.lang.reflect.Type;
 import java.math.BigDecimal;
 import java.math.BigInteger;
+import java.sql.Timestamp;
 import java.time.OffsetDateTime;
 import java.time.ZoneOffset;
 import java.util.Arrays;
@@ -31,6 +32,7 @@ import javax.sql.DataSource;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** A replay equals the first result, and a fingerprint tells requests apart, with every codec. */
 class ReplayTest extends ClientTestBase {
@@ -253,6 +255,19 @@ class ReplayTest extends ClientTestBase {
     assertEquals(
         send(CLIENT, Map.of("amount", new BigDecimal("100.00"))),
         send(CLIENT, "{\"amount\":\"100\"}"));
+  }
+
+  /** Java 20 changed the space before AM and PM, which an early build put into fingerprints. */
+  @ParameterizedTest
+  @ValueSource(strings = {" ", "\u202f"})
+  void aDateMatchesTheFingerprintOfAnEarlyBuildOnAnyJava(String space) {
+    Timestamp at = Timestamp.valueOf("2026-01-02 15:04:05");
+    String stored = "[\"Jan 2, 2026, 3:04:05%sPM\",\"Jan 2, 2026, 3:04:05%<sPM\",\"1\u202fPM\"]";
+    Date date = new Date(at.getTime());
+    assertEquals(
+        send(CLIENT, stored.formatted(space)), send(CLIENT, List.of(date, at, "1\u202fPM")));
+    notRun(Outcome.MISMATCH, () -> send(CLIENT, List.of(new Date(0), at, "1\u202fPM")));
+    notRun(Outcome.MISMATCH, () -> send(CLIENT, List.of(date, at, "1 PM")));
   }
 
   @Test
