@@ -16,7 +16,7 @@ export async function startServers() {
       ONCEWARD_ADDRESS: ready.listen,
       TEST_DATABASES: [
         `jdbc:postgresql://127.0.0.1:${postgresPort.port}/postgres?user=test&sslmode=disable&gssEncMode=disable`,
-        `jdbc:mariadb://127.0.0.1:${mariadbPort.port}/postgres?user=test`,
+        `jdbc:mariadb://127.0.0.1:${mariadbPort.port}/postgres?user=test&sslMode=disable`,
         `jdbc:sqlite:${folder.path}/effects.db`,
         "jdbc:h2:mem:effects;MODE=PostgreSQL;DB_CLOSE_DELAY=-1",
       ].join(" "),
