@@ -1,6 +1,6 @@
 /** Finds programs on this machine or gets them from Debian, and lets npm scripts start them by name. */
 import { spawnSync } from "node:child_process";
-import { cpSync, existsSync, globSync, mkdirSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, globSync, mkdirSync, realpathSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { findTool, hasTool } from "../../test/support/tools.ts";
 import { BIN, canInstall, download, install, isProgram, linkTool, onPath, pathFolders } from "./apt.ts";
@@ -119,6 +119,8 @@ export async function ensureAlertmanager(): Promise<void> {
 
 const JDK_MAJOR = 25;
 const MAVEN = { min: "3.10", installed: "3.10.3" };
+/** Debian's JDKs use this. Unlike the one that conda-forge bundles, it has the CAs that an administrator has added. */
+const SYSTEM_TRUST_STORE = "/etc/ssl/certs/java/cacerts";
 export const JAVA_TOOLS = `JDK ${JDK_MAJOR} or later and Maven ${MAVEN.min} or later`;
 
 /** Also checks Maven's own JDK, which `JAVA_HOME` may select. */
@@ -136,6 +138,11 @@ export async function ensureJava(): Promise<void> {
   const conda = join(CACHE, `openjdk-${JDK_MAJOR}-maven`);
   await installFromConda(conda, [`openjdk=${JDK_MAJOR}`, "maven"]);
   const javaHome = join(conda, "env/lib/jvm");
+  if (existsSync(SYSTEM_TRUST_STORE)) {
+    const trustStore = join(javaHome, "lib/security/cacerts");
+    rmSync(trustStore, { force: true });
+    symlinkSync(SYSTEM_TRUST_STORE, trustStore);
+  }
   const mvn = await installMaven(MAVEN.installed, { javaHome, olderMaven: join(conda, "env/bin/mvn") });
   for (const name of ["java", "javac", "jar"]) linkTool(name, join(javaHome, "bin", name));
   linkTool("mvn", mvn);
