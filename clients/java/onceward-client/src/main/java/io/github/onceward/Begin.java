@@ -94,7 +94,7 @@ final class Begin {
     CompletableFuture<BeginResponse> answer = calls.begin(caller, asked, traceparent);
     BeginResponse response;
     try {
-      response = VirtualThreads.isCurrent() ? awaitRenewing(answer) : caller.await(answer);
+      response = Thread.currentThread().isVirtual() ? awaitRenewing(answer) : caller.await(answer);
     } catch (ExecutionException e) {
       Throwable error = e.getCause();
       if (Statuses.isPassing(error)) {
@@ -107,14 +107,13 @@ final class Begin {
       throw notRun(error);
     } catch (Caller.LeftException e) {
       calls.beforeClose(
-          answer.whenComplete(
-              (late, error) -> {
-                if (error == null) {
-                  calls.release(asked.getAddress(), late);
-                } else {
-                  calls.giveUp(asked, traceparent);
-                }
-              }));
+          answer.whenComplete((late, error) -> {
+            if (error == null) {
+              calls.release(asked.getAddress(), late);
+            } else {
+              calls.giveUp(asked, traceparent);
+            }
+          }));
       throw e;
     }
     if (Version.isOlder(response.getSidecarVersion())) {

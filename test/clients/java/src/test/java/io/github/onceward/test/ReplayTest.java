@@ -16,6 +16,7 @@ import java.io.IOException;
 import java.lang.reflect.Type;
 import java.math.BigDecimal;
 import java.math.BigInteger;
+import java.sql.Timestamp;
 import java.time.OffsetDateTime;
 import java.time.ZoneOffset;
 import java.util.Arrays;
@@ -31,6 +32,7 @@ import javax.sql.DataSource;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** A replay equals the first result, and a fingerprint tells requests apart, with every codec. */
 class ReplayTest extends ClientTestBase {
@@ -182,11 +184,8 @@ class ReplayTest extends ClientTestBase {
   @Test
   void aLostFieldWarnsOnceAndFailsOnlyTheAffectedReplays() {
     List<Card> cards = List.of(new Card(), new CreditCard(), new CreditCard());
-    cards.forEach(
-        card ->
-            CLIENT
-                .once(id, "" + cards.indexOf(card), Wallet.class)
-                .run(attempt -> new Wallet(card)));
+    cards.forEach(card ->
+        CLIENT.once(id, "" + cards.indexOf(card), Wallet.class).run(attempt -> new Wallet(card)));
     assertEquals(1, warnings.size());
     assertEquals("u1", CLIENT.once(id, "0", Wallet.class).run(attempt -> null).card().holder);
     expectText(
@@ -256,6 +255,19 @@ class ReplayTest extends ClientTestBase {
     assertEquals(
         send(CLIENT, Map.of("amount", new BigDecimal("100.00"))),
         send(CLIENT, "{\"amount\":\"100\"}"));
+  }
+
+  /** Java 20 changed the space before AM and PM, which an early build put into fingerprints. */
+  @ParameterizedTest
+  @ValueSource(strings = {" ", "\u202f"})
+  void aDateMatchesTheFingerprintOfAnEarlyBuildOnAnyJava(String space) {
+    Timestamp at = Timestamp.valueOf("2026-01-02 15:04:05");
+    String stored = "[\"Jan 2, 2026, 3:04:05%sPM\",\"Jan 2, 2026, 3:04:05%<sPM\",\"1\u202fPM\"]";
+    Date date = new Date(at.getTime());
+    assertEquals(
+        send(CLIENT, stored.formatted(space)), send(CLIENT, List.of(date, at, "1\u202fPM")));
+    notRun(Outcome.MISMATCH, () -> send(CLIENT, List.of(new Date(0), at, "1\u202fPM")));
+    notRun(Outcome.MISMATCH, () -> send(CLIENT, List.of(date, at, "1 PM")));
   }
 
   @Test
