@@ -192,7 +192,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
   typescript: { pack: packTypescript, needs: "`npm ci`" },
   python: { pack: packPython, needs: "a git checkout, and Python 3.15 or later with venv" },
   go: { pack: packGo, needs: "a git checkout and Go 1.27" },
-  java: { pack: packJava, needs: "a git checkout, JDK 25 or later, and Maven" },
+  java: { pack: packJava, needs: "a git checkout, JDK 25 or later, and Maven 3.10 or later" },
   charts: { pack: packCharts, needs: "a git checkout, and Helm or micromamba" },
   archive: { pack: packArchive, needs: "`npm ci --omit=dev`, and an official build of Node", onRequest: true },
 };

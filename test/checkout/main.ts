@@ -5,7 +5,7 @@ import { existsSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { ROOT } from "../../scripts/support/run.ts";
-import { hasJava, linkPostgres } from "../../scripts/support/system-programs.ts";
+import { hasJava, JAVA_TOOLS, linkPostgres } from "../../scripts/support/system-programs.ts";
 import { freshFolder } from "../support/sidecar.ts";
 import { startStripe } from "../support/stripe.ts";
 import { POSTGRES_MAJOR_MIN } from "../support/tools.ts";
@@ -40,7 +40,7 @@ const TOOLCHAINS: Readonly<Record<string, { isInstalled(): boolean; readonly nam
   },
   java: {
     isInstalled: hasJava,
-    name: "JDK 25 or later and Maven 3.10",
+    name: JAVA_TOOLS,
   },
 };
 

@@ -39,7 +39,7 @@ it("a copy runs outside the repository, as the README says", BUILDING, async () 
 
 it.each([
   ["go", "Install Go 1.27 or later"],
-  ["java", "Install JDK 25 or later and Maven"],
+  ["java", "Install JDK 25 or later and Maven 3.10 or later"],
   ["python", "Install Python 3.15 or later with venv"],
   ["cobol", "cobol/start does not exist"],
 ])("says what is missing for %s before it starts anything", async (language, message) => {

@@ -69,8 +69,9 @@ it.each(["rebuild", "install"])("links its Node again in npm %s", { timeout: PRO
 
 it("has a hash in the lock file for the Node of each platform, and no script that downloads another", () => {
   const { packages } = JSON.parse(readFileSync(join(ROOT, "package-lock.json"), "utf8"));
-  const [version] = Object.values(runtime.optionalDependencies);
-  for (const name of Object.keys(runtime.optionalDependencies)) {
+  // Not every platform's package is published for every release of Node.
+  for (const [name, version] of Object.entries(runtime.optionalDependencies)) {
+    expect(version).toMatch(/^26\.\d+\.\d+$/);
     expect(packages[`node_modules/${name}`]).toMatchObject({ version, integrity: expect.stringMatching(/^sha512-/) });
     expect(packages[`node_modules/${name}`], "delete this field, as ADR 2 explains").not.toHaveProperty("bin");
   }

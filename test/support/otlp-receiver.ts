@@ -142,20 +142,21 @@ interface TraceRequest {
   }[];
 }
 
+/** JSON omits empty lists. */
 interface SpanMessage {
   readonly traceId: Buffer | string;
   readonly spanId: Buffer | string;
   readonly parentSpanId?: Buffer | string;
   readonly name: string;
   readonly kind: number;
-  readonly attributes: readonly KeyValue[];
-  readonly events: readonly { readonly name: string; readonly attributes: readonly KeyValue[] }[];
-  readonly links: readonly {
+  readonly attributes?: readonly KeyValue[];
+  readonly events?: readonly { readonly name: string; readonly attributes?: readonly KeyValue[] }[];
+  readonly links?: readonly {
     readonly traceId: Buffer | string;
     readonly spanId: Buffer | string;
-    readonly attributes: readonly KeyValue[];
+    readonly attributes?: readonly KeyValue[];
   }[];
-  readonly status: { readonly code: number } | null;
+  readonly status?: { readonly code: number } | null;
 }
 
 const KINDS = ["internal", "internal", "server", "client"] as const;
@@ -173,8 +174,8 @@ function spansIn({ resourceSpans }: TraceRequest, json: boolean): ReceivedSpan[]
         spanId: id(span.spanId),
         parentId: id(span.parentSpanId),
         attributes: told(span.attributes),
-        events: span.events.map(({ name, attributes }) => ({ name, attributes: told(attributes) })),
-        links: span.links.map((link) => ({
+        events: (span.events ?? []).map(({ name, attributes }) => ({ name, attributes: told(attributes) })),
+        links: (span.links ?? []).map((link) => ({
           traceId: id(link.traceId),
           spanId: id(link.spanId),
           attributes: told(link.attributes),
@@ -225,7 +226,7 @@ function metricsIn({ resourceMetrics }: MetricsRequest) {
   );
 }
 
-function told(attributes: readonly KeyValue[]): Told {
+function told(attributes: readonly KeyValue[] = []): Told {
   return Object.fromEntries(attributes.map(({ key, value }) => [key, valueIn(value)]));
 }
 
