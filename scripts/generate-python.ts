@@ -9,8 +9,8 @@ import { join, resolve } from "node:path";
 import { pythonWith } from "./support/python.ts";
 import { ROOT, run } from "./support/run.ts";
 
-/** These have packages for Python 3.10 and 3.11. */
-const TOOLS = ["grpcio-tools==1.49.1", "mypy-protobuf==3.4.0", "protobuf==4.25.9", "setuptools==65.5.0"];
+/** The stubs need at least these versions of grpcio and protobuf: keep clients/python/pyproject.toml in step. */
+const TOOLS = ["grpcio-tools==1.86.1", "mypy-protobuf==5.1.0", "protobuf==7.37.1"];
 const STUBS = "onceward/v1";
 const MINUTES_MAX = 2;
 

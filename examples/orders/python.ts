@@ -2,7 +2,7 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { join } from "node:path";
 
 const VENV = join(import.meta.dirname, "../../node_modules/.cache/example-python");
-export const PACKAGES = ["grpcio-tools==1.85.1", "googleapis-common-protos==1.76.0"];
+export const PACKAGES = ["grpcio-tools==1.86.1", "googleapis-common-protos==1.76.1"];
 
 /** Returns a Python that can generate stubs. If `python3` cannot, installs the packages in a virtual environment. */
 export function pythonWithGrpc(): string {
@@ -18,7 +18,7 @@ export function pythonWithGrpc(): string {
       stdio: "inherit",
     });
   } catch {
-    throw new Error("cannot install Python's gRPC packages: this needs python3 3.10 or later, with venv and pip");
+    throw new Error("cannot install Python's gRPC packages: this needs python3 3.15 or later, with venv and pip");
   }
   return own;
 }

@@ -13,7 +13,7 @@ const folder = freshFolder();
 let python: string;
 let database: RunningDatabase;
 beforeAll(async () => {
-  python = await pythonFor("psycopg[binary]==3.3.10");
+  python = await pythonFor("psycopg[binary]==3.3.11");
   database = await startDatabase("postgres");
 }, PYTHON_MS_MAX);
 afterAll(async () => {

@@ -17,7 +17,7 @@ export const CLIENT = { PYTHONPATH: join(ROOT, "clients/python/src") };
 export const PLUGIN = ["-p", "onceward.pytest_plugin"];
 
 /** What the client needs, in the versions that it is tested with. */
-export const REQUIREMENTS = ["grpcio==1.86.1", "protobuf==7.37.1", "googleapis-common-protos==1.76.0"];
+export const REQUIREMENTS = ["grpcio==1.86.1", "protobuf==7.37.1", "googleapis-common-protos==1.76.1"];
 
 /** A Python with what the client needs, and what else a test asks for. */
 export function pythonFor(...others: readonly string[]): Promise<string> {

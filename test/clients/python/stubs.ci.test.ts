@@ -1,7 +1,6 @@
-import { execFileSync } from "node:child_process";
 import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, describe, expect, it } from "vitest";
+import { afterAll, expect, it } from "vitest";
 import { ROOT } from "../../../scripts/support/run.ts";
 import { freshFolder } from "../../support/sidecar.ts";
 import { execute, PYTHON_MS_MAX } from "./python.ts";
@@ -14,17 +13,9 @@ function contentOf(path: string): Record<string, string> {
   return Object.fromEntries(names.map((name) => [name, readFileSync(join(path, name), "utf8")]));
 }
 
-const [, minor] = execFileSync("python3", ["--version"], { encoding: "utf8" }).split(".").map(Number);
-const CAN_GENERATE = minor === 10 || minor === 11;
-
-describe.skipIf(!CAN_GENERATE)(
-  "Python's stubs (skipped where Python is neither 3.10 nor 3.11, as their protoc needs)",
-  () => {
-    it("are what npm run generate:python makes of proto/", { timeout: PYTHON_MS_MAX }, async () => {
-      await execute({}, process.execPath, "scripts/generate-python.ts", folder.path);
-      const made = contentOf(folder.path);
-      expect(Object.keys(made)).toContain("onceward/v1/idempotency_pb2.pyi");
-      expect(contentOf(join(ROOT, "clients/python/src"))).toEqual(made);
-    });
-  },
-);
+it("Python's stubs are what npm run generate:python makes of proto/", { timeout: PYTHON_MS_MAX }, async () => {
+  await execute({}, process.execPath, "scripts/generate-python.ts", folder.path);
+  const made = contentOf(folder.path);
+  expect(Object.keys(made)).toContain("onceward/v1/idempotency_pb2.pyi");
+  expect(contentOf(join(ROOT, "clients/python/src"))).toEqual(made);
+});

@@ -77,7 +77,7 @@ it.skipIf(!hasTool("chromium"))(
 );
 
 it("Python's httpx repeats a request on its one connection", { timeout: INSTALL_MS }, async () => {
-  const python = await pythonWith(["httpx==0.28.1"]);
+  const python = await pythonWith(["httpx==0.29.0"]);
   const program = `import httpx, sys
 with httpx.Client(cookies={"session": "carol"}) as client:
     for _ in range(3):
