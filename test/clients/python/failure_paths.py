@@ -36,7 +36,7 @@ class Player:
             return getattr(self, command)(*words) or ""
         except (onceward.NotRun, onceward.NotStored, onceward.NotEnqueued) as error:
             return error.outcome.value
-        except (TimeoutError, onceward.Retryable):
+        except TimeoutError, onceward.Retryable:
             return "thrown"
 
     def _charge(self, *flags: str) -> str:

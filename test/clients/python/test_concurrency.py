@@ -66,10 +66,9 @@ async def test_a_caller_who_has_less_time_than_the_lease(aclient: onceward.Async
     await running.wait()
     with pytest.raises(onceward.NotRun, match="retry later, or set a shorter lease_time"):
         await aclient.once("charge", key, asyncio.sleep, 0, wait=0.1)
-    with pytest.raises(asyncio.TimeoutError) as late:
+    with pytest.raises(TimeoutError) as late:
         await asyncio.wait_for(aclient.once("charge", key, asyncio.sleep, 0, wait=1), 0.3)
-    if sys.version_info >= (3, 12):
-        assert "shorter lease_time" in "".join(traceback.format_exception(late.value))
+    assert "shorter lease_time" in "".join(traceback.format_exception(late.value))
     first.cancel()
 
 

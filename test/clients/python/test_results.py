@@ -3,7 +3,7 @@
 import threading
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from datetime import date, datetime, timedelta, timezone
+from datetime import UTC, date, datetime, timedelta
 from decimal import Decimal
 from enum import Enum
 from typing import Any, NamedTuple, TypedDict
@@ -45,7 +45,7 @@ class Receipt:
     currency: Currency
     lines: tuple[Line, ...]
     place: Place | None = None
-    before: "Receipt | None" = None
+    before: Receipt | None = None
     tags: set[str] = field(default_factory=set)
     took: timedelta = timedelta(0)
     seal: bytes = b""
@@ -61,7 +61,7 @@ class Model(pydantic.BaseModel):
 RECEIPT = Receipt(
     number=uuid4(),
     amount=Decimal("12.50"),
-    at=datetime(2026, 12, 24, 18, tzinfo=timezone.utc),
+    at=datetime(2026, 12, 24, 18, tzinfo=UTC),
     day=date(2026, 12, 24),
     currency=Currency.EURO,
     lines=(Line("tea", 2),),

@@ -25,7 +25,7 @@ def stacks_on_timeout(server):
     """Makes the processes of worker_flask.py print their stacks."""
     try:
         yield
-    except (TimeoutError, httpx.TimeoutException):
+    except TimeoutError, httpx.TimeoutException:
         os.killpg(server.pid, signal.SIGURG)
         time.sleep(2)
         raise

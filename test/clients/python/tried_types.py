@@ -1,6 +1,6 @@
 """Type checkers narrow `Tried` on `status`. This is never run, and mypy reports an `ignore` that is not needed."""
 
-from typing_extensions import assert_never, assert_type
+from typing import assert_never, assert_type
 
 from onceward import AsyncClient, Client, Outcome, Status, Tried, key_of
 
@@ -39,3 +39,7 @@ async def with_match(client: AsyncClient) -> None:
             pass
         case _:
             assert_never(tried)
+
+
+def with_a_wider_result(tried: Tried[str]) -> Tried[object]:
+    return tried

@@ -142,7 +142,7 @@ async def drive(address, call):
             own.execute("BEGIN")
             work = make_call(client, call | {"own": own})
             return fields_of(await (asyncio.create_task(work) if IS_ASYNC else work))
-    except (asyncio.CancelledError, KeyboardInterrupt):
+    except asyncio.CancelledError, KeyboardInterrupt:
         return {"throws": "cancelled"}
     except Exception as error:
         is_not_run = isinstance(cause := error.__cause__ or error, NotRun)

@@ -15,7 +15,7 @@ from dataclasses import dataclass, field, replace
 from datetime import timedelta
 from functools import partial
 from time import monotonic
-from typing import TYPE_CHECKING, Any, Generic, Literal, TypedDict
+from typing import TYPE_CHECKING, Any, Literal, TypedDict
 
 from ._errors import NotRun, NotStored, OncewardError, Outcome, Retryable
 from ._exists import exists
@@ -29,7 +29,6 @@ from ._queues.delivery import (
     OWN_HEADERS,
     RECORD_KEY_HEADER,
     Delivery,
-    Message,
     name_of,
     shortened,
 )
@@ -140,7 +139,7 @@ class _Effect(partial[Any]):
         return super().__call__(*args, **named)
 
 
-class Consumer(Generic[Message]):
+class Consumer[Message]:
     """Runs `apply(message)` once per message. The constructor raises TypeError or ValueError for a wrong option."""
 
     def __init__(self, client: AsyncClient | Client, apply: Callable[[Message], Any], options: ConsumerOptions) -> None:

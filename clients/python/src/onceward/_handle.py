@@ -7,7 +7,7 @@ import contextlib
 import threading
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, replace
-from enum import Enum
+from enum import StrEnum
 from time import monotonic
 from typing import Any
 
@@ -22,7 +22,7 @@ _PAUSE_MAX = 60.0
 """The longest pause between retries, in seconds."""
 
 
-class Action(str, Enum):
+class Action(StrEnum):
     """What to do with a message."""
 
     ACK = "ack"
@@ -31,8 +31,6 @@ class Action(str, Enum):
     """Redeliver the message after the verdict's `delay`."""
     DEAD = "dead"
     """Dead-letter the message, because a redelivery would not help."""
-
-    __str__ = str.__str__
 
 
 @dataclass(frozen=True)
@@ -94,7 +92,7 @@ def pause_unless(stop: asyncio.Event | threading.Event | None, is_blocking: bool
         seconds, event = min(verdict.delay, _PAUSE_MAX), stop or kind()
         if isinstance(event, threading.Event):
             return not event.wait(seconds)
-        with contextlib.suppress(asyncio.TimeoutError):
+        with contextlib.suppress(TimeoutError):
             await asyncio.wait_for(event.wait(), seconds)
         return not event.is_set()
 

@@ -6,16 +6,14 @@ import functools
 import secrets
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from datetime import datetime, timezone
-from typing import Any, Concatenate, Literal, ParamSpec
+from datetime import UTC, datetime
+from typing import Any, Concatenate, Literal
 
 from ._errors import NotRun, Outcome
 from ._transport.runtime import T, Work, run_blocking
 from ._transport.sidecar import CALL_TIMEOUT, Sidecar
 from ._transport.status import CallError
 from .v1 import sequence_pb2 as pb
-
-P = ParamSpec("P")
 
 
 @dataclass(frozen=True)
@@ -79,7 +77,7 @@ class AsyncSequences:
         if not response.found:
             return None
         reservation = response.reservation if response.HasField("reservation") else None
-        updated_at = response.updated_at.ToDatetime().replace(tzinfo=timezone.utc)
+        updated_at = response.updated_at.ToDatetime().replace(tzinfo=UTC)
         return StreamPosition(_last(response), response.epoch, response.tiebreak, reservation, updated_at)
 
     async def reset(
@@ -131,7 +129,9 @@ def _last(response: Any) -> int | None:
     return response.last if response.HasField("last") else None
 
 
-def _blocking(method: Callable[Concatenate[AsyncSequences, P], Work[T]]) -> Callable[Concatenate[Sequences, P], T]:
+def _blocking[**P, T](
+    method: Callable[Concatenate[AsyncSequences, P], Work[T]],
+) -> Callable[Concatenate[Sequences, P], T]:
     @functools.wraps(method)
     def call(self: Sequences, /, *args: P.args, **named: P.kwargs) -> T:
         return run_blocking(method(self._calls, *args, **named))

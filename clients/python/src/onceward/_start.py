@@ -117,7 +117,7 @@ async def _begin(sidecar: Sidecar, settings: Settings) -> BeginResponse:
         try:
             response = await _begin_once(sidecar, settings, waiting)
         except BaseException as error:
-            if not isinstance(error, Exception) and hasattr(error, "add_note"):  # Such as that of asyncio.timeout.
+            if not isinstance(error, Exception):  # Such as that of asyncio.timeout.
                 error.add_note(f"onceward: {_BUSY}")
             raise
         # A sidecar that is stopping, or has too many waiting calls, ends a wait early.

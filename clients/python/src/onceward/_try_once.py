@@ -147,5 +147,5 @@ def _has_final_cause(error: BaseException | None, depth: int = 0) -> bool:
     # Without a cause of its own, the copy of a `Retryable` has the error that was being handled, perhaps by the caller.
     if error is None or depth == _CAUSES_MAX or not getattr(error, "_has_own_cause", True):
         return False
-    group = getattr(error, "exceptions", ()) if type(error).__name__ == "ExceptionGroup" else ()
+    group = error.exceptions if isinstance(error, ExceptionGroup) else ()
     return any(_has_final_cause(cause, depth + 1) for cause in (error.__cause__, *group))

@@ -3,18 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Mapping
-from typing import TYPE_CHECKING, Any, Protocol, TypeVar
+from typing import TYPE_CHECKING, Any, Protocol, TypeVar, TypeVarTuple, Unpack
 
 from ._call_groups import CallGroup
 from ._errors import LateRetry, NotRun, Outcome, warn_once
 from ._options import STEPS
 
 if TYPE_CHECKING:
-    from typing_extensions import TypeVarTuple, Unpack
-
     from ._options import Key, Options
 
-    Ts = TypeVarTuple("Ts")
+Ts = TypeVarTuple("Ts")
 T = TypeVar("T")
 
 
@@ -58,8 +56,8 @@ class AsyncWorkflow:
     async def step(
         self,
         step: str,
-        effect: Callable[[Unpack[Ts]], Awaitable[T]],
-        *args: Unpack[Ts],
+        effect: Callable[[*Ts], Awaitable[T]],
+        *args: *Ts,
         **options: Unpack[Options],
     ) -> T:
         """Runs a step, or returns its stored result, so a restarted workflow resumes where it stopped.
@@ -81,7 +79,7 @@ class Workflow:
         self._instance = instance
         self._options = {**options, STEPS: CallGroup()}
 
-    def step(self, step: str, effect: Callable[[Unpack[Ts]], T], *args: Unpack[Ts], **options: Unpack[Options]) -> T:
+    def step(self, step: str, effect: Callable[[*Ts], T], *args: *Ts, **options: Unpack[Options]) -> T:
         """Runs a step, or returns its stored result, so a restarted workflow resumes where it stopped.
 
         It calls `once` with the operation `<workflow>/<step>` and the instance as the key, so each effect needs its

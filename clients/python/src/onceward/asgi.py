@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import inspect
 from collections.abc import Awaitable, Callable, Iterable
-from typing import TYPE_CHECKING, Literal
+from typing import Literal, Unpack
 from urllib.parse import quote
 
 from ._attempt import Attempt
@@ -16,9 +16,6 @@ from ._http.bodies import BODY_MEMORY, BODY_TIMEOUT, BodyMemory, Reserve, incomp
 from ._http.guard import GUARDED, KeyedRequest, admit, run_handler
 from ._http.statuses import ambiguity_of
 from ._options import Duration, Key, Options, seconds_of
-
-if TYPE_CHECKING:
-    from typing_extensions import Unpack
 
 __all__ = ["Ambiguous", "App", "Complete", "IdempotencyKey", "Message", "Receive", "Scope", "Send"]
 
@@ -115,7 +112,7 @@ class IdempotencyKey:
         while True:
             try:
                 message = await asyncio.wait_for(receive(), self._body_timeout)
-            except asyncio.TimeoutError:
+            except TimeoutError:
                 raise incomplete(timed_out=True) from None
             if message["type"] == "http.disconnect":
                 raise _Disconnected

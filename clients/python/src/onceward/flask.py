@@ -5,7 +5,7 @@ from __future__ import annotations
 import functools
 from collections.abc import Callable, Iterable
 from io import BytesIO
-from typing import TYPE_CHECKING, Any
+from typing import Any, Unpack
 
 from flask import Request, Response, current_app, request
 
@@ -29,9 +29,6 @@ from ._http.statuses import Ambiguity, ambiguity_of
 from ._options import Key, Options
 from ._results.values import Result
 from ._transport.runtime import run_blocking
-
-if TYPE_CHECKING:
-    from typing_extensions import Unpack
 
 __all__ = ["idempotent"]
 

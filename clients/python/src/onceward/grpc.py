@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import inspect
 from collections.abc import Awaitable, Callable, Mapping
-from typing import TYPE_CHECKING, Any
+from typing import Any, Unpack
 
 import grpc
 import grpc.aio
@@ -15,9 +15,6 @@ from ._guarded_call import Ambiguous, GuardedCall, Method
 from ._options import Options
 from ._pending import is_rolled_back
 from ._results.values import Result
-
-if TYPE_CHECKING:
-    from typing_extensions import Unpack
 
 __all__ = ["Ambiguous", "AsyncOnce", "Method", "Methods", "Once"]
 

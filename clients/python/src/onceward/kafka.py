@@ -9,7 +9,7 @@ import threading
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager, suppress
 from functools import partial
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import Any, Unpack
 
 from confluent_kafka import Message
 
@@ -22,11 +22,7 @@ from ._kafka.poll_loop import PollLoop, own_dead_letters
 from ._kafka.records import delivery_of
 from ._options import Duration
 
-if TYPE_CHECKING:
-    from typing_extensions import Unpack
-
 DeadLetters = str | Callable[[Message, DeadLetter], object]
-Connection = TypeVar("Connection")
 
 
 def consume(
@@ -54,7 +50,7 @@ def consume(
     run(apply, None, gap_timeout=gap_timeout, stop=stop, options=options)
 
 
-def consume_in_tx(
+def consume_in_tx[Connection](
     client: Client,
     config: Mapping[str, Any],
     topics: Sequence[str],

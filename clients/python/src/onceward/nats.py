@@ -6,7 +6,7 @@ import asyncio
 import contextlib
 import inspect
 from collections.abc import AsyncIterator, Awaitable, Callable
-from typing import TYPE_CHECKING, Protocol, TypeVar
+from typing import Protocol, Unpack
 
 from ._client import AsyncClient
 from ._consumer import DeadLetter, reason_of
@@ -14,13 +14,6 @@ from ._errors import NotRun, Outcome, log_once
 from ._handle import Action, Verdict
 from ._options import Key, Options, settings_of
 from ._queues.delivery import OPERATION_HEADER, REASON_HEADER, RECORD_KEY_HEADER
-
-if TYPE_CHECKING:
-    from typing_extensions import TypeVarTuple, Unpack
-
-    Ts = TypeVarTuple("Ts")
-
-M = TypeVar("M", bound="Message")
 
 _DELAY = 5.0
 """The redelivery delay after a wrong option or a failed dead letter, in seconds."""
@@ -42,13 +35,13 @@ class Message(Protocol):
     async def term(self) -> None: ...
 
 
-async def handle(
+async def handle[M: Message, *Ts](
     client: AsyncClient,
     operation: str,
     key: Key,
     message: M,
-    effect: Callable[[Unpack[Ts]], Awaitable[object]],
-    *args: Unpack[Ts],
+    effect: Callable[[*Ts], Awaitable[object]],
+    *args: *Ts,
     dead_letters: Callable[[M, DeadLetter], object] | None = None,
     **options: Unpack[Options],
 ) -> Verdict:

@@ -8,7 +8,7 @@ import time
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any
+from typing import Any, Unpack
 
 from aio_pika.abc import AbstractIncomingMessage, AbstractQueue, AbstractRobustChannel
 from aiormq import spec
@@ -31,9 +31,6 @@ from ._handle import Action, Verdict, pause_unless
 from ._options import Duration
 from ._queues.amqp_copies import Copies
 from ._queues.delivery import KEY_HEADER, OWN_HEADERS, Delivery, first_origin
-
-if TYPE_CHECKING:
-    from typing_extensions import Unpack
 
 DeadLetters = str | Callable[[AbstractIncomingMessage, DeadLetter], Any]
 

@@ -10,15 +10,12 @@ from __future__ import annotations
 import contextlib
 import math
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, TypeVar
+from typing import Unpack
 from weakref import WeakKeyDictionary
 
 from ._client import AsyncClient, Client
 from ._memory import Crash, EnqueuedEvent, Memory
 from ._options import Duration, Options, seconds_of
-
-if TYPE_CHECKING:
-    from typing_extensions import Unpack
 
 __all__ = [
     "Crash",
@@ -32,7 +29,6 @@ __all__ = [
     "isolated",
 ]
 
-_AnyClient = TypeVar("_AnyClient", Client, AsyncClient)
 _ADDRESS = Memory.address
 _TOKEN = "unused"
 """A dummy token, so that ONCEWARD_TOKEN_FILE is not read. It may name a file that exists only in production."""
@@ -50,7 +46,7 @@ def client(**defaults: Unpack[Options]) -> Client:
     return _with_records(Client(_ADDRESS, token=_TOKEN, **defaults), Memory())
 
 
-def _with_records(made: _AnyClient, memory: Memory) -> _AnyClient:
+def _with_records[AnyClient: (Client, AsyncClient)](made: AnyClient, memory: Memory) -> AnyClient:
     made._connect = lambda endpoint: memory
     _MEMORIES[made] = memory
     if made._stand_in is not None:  # Even inside `isolated`, a new test client has its own records.

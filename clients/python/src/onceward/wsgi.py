@@ -6,7 +6,7 @@ import sys
 from collections.abc import Callable, Iterable
 from http.client import responses
 from io import BytesIO
-from typing import TYPE_CHECKING, Any
+from typing import Any, Unpack
 from urllib.parse import quote
 
 from ._client import Client
@@ -17,9 +17,6 @@ from ._http.statuses import Ambiguity, ambiguity_of
 from ._options import Key, Options
 from ._results.values import Result
 from ._transport.runtime import run_blocking
-
-if TYPE_CHECKING:
-    from typing_extensions import Unpack
 
 Environ = dict[str, Any]
 StartResponse = Callable[..., Any]

@@ -42,7 +42,7 @@ async def turn_on(tx: Any) -> AsyncIterator[None]:
     with _locks_guard:
         lock = _locks.setdefault(id(tx), asyncio.Lock() if is_async(tx) else threading.Lock())
     acquired = False
-    with contextlib.suppress(asyncio.TimeoutError):
+    with contextlib.suppress(TimeoutError):
         acquired = await asyncio.wait_for(lock.acquire(), _WAIT_MAX) if is_async(tx) else lock.acquire(True, _WAIT_MAX)
     if not acquired:
         raise TimeoutError(f"the connection was busy for {_WAIT_MAX:g} s: use one connection per request")

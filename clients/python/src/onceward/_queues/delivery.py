@@ -7,12 +7,10 @@ import hashlib
 import json
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from typing import Any, Generic, TypeVar
+from typing import Any
 from uuid import UUID
 
 from .._options import LIMITS
-
-Message = TypeVar("Message")
 
 KEY_HEADER = "idempotency-key"
 REASON_HEADER = "onceward-reason"
@@ -24,7 +22,7 @@ OWN_HEADERS = frozenset({REASON_HEADER, ORIGIN_HEADER, RECORD_KEY_HEADER, OPERAT
 
 
 @dataclass(frozen=True)
-class Delivery(Generic[Message]):
+class Delivery[Message]:
     """A message, with the parts that every broker has."""
 
     message: Message

@@ -5,12 +5,11 @@ from __future__ import annotations
 import functools
 import json
 from collections.abc import Callable, Mapping
-from typing import Any, NamedTuple, get_args, get_origin
+from typing import Any, NamedTuple, Union, get_args, get_origin
 
 from .._errors import NotRun, Outcome, ReplayDiffers, warn_once
 from ..v1 import types_pb2
 from .differences import Difference, difference_of
-from .models import UNIONS
 from .plain import plain
 from .types import MISFITS, Choice, UnresolvedType, restorer_of, return_type_of
 from .values import Result
@@ -99,7 +98,7 @@ def _json_test(hint: Any) -> Callable[[Any], bool]:
     kind, args = get_origin(hint) or hint or type(None), get_args(hint)
     if kind is Any:
         return _is_json
-    if (members := set(args) if kind in UNIONS else {kind}) <= _SCALARS:
+    if (members := set(args) if kind is Union else {kind}) <= _SCALARS:
         return lambda value: type(value) in members
     if kind is list or (kind is dict and args[:1] in ((), (str,))):
         is_item = _json_test(args[-1] if args else Any)

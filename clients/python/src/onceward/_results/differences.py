@@ -8,7 +8,7 @@ from datetime import datetime
 from decimal import Decimal
 from typing import Any, NamedTuple
 
-from .models import UNIONS, is_model, stored_names
+from .models import is_model, stored_names
 from .plain import plain
 
 _JSON_TYPES = (dict, list, str, int, float, bool, type(None))
@@ -75,7 +75,7 @@ def _is_closed_union(hint: Any, field: str) -> bool:
     if field:
         try:
             hint = typing.get_type_hints(hint).get(field, Any)
-        except (NameError, TypeError):
+        except NameError, TypeError:
             return False
     parts = [hint]
     for part in parts:
@@ -83,5 +83,5 @@ def _is_closed_union(hint: Any, field: str) -> bool:
         parts.extend(arg for arg in inner if arg not in parts)  # A breadth-first walk.
     if any(part in (Any, object, dict, list, tuple) for part in parts):
         return False
-    unions = (typing.get_args(part) for part in parts if typing.get_origin(part) in UNIONS)
+    unions = (typing.get_args(part) for part in parts if typing.get_origin(part) is typing.Union)
     return any(sum(member is not type(None) for member in members) > 1 for members in unions)

@@ -126,12 +126,8 @@ class _Stoppable:
 
     def __enter__(self) -> Stop:
         self._task = asyncio.current_task()
-        self._cancelled_before = self._cancelled()
+        self._cancelled_before = self._task.cancelling()
         return self._stop
-
-    def _cancelled(self) -> int:
-        """How often the task was cancelled. Python 3.10 does not count."""
-        return self._task.cancelling() if hasattr(self._task, "cancelling") else 0
 
     def _stop(self) -> None:
         if not self._is_stopped and not self._has_ended:
@@ -144,8 +140,6 @@ class _Stoppable:
         self._has_ended = True
         if not self._is_stopped:
             return
-        has_left = self._cancelled() - self._cancelled_before > 1
-        if hasattr(self._task, "uncancel"):
-            self._task.uncancel()
+        has_left = self._task.uncancel() > self._cancelled_before
         if isinstance(error, asyncio.CancelledError) and not has_left:
             raise LeaseLost(self._reason) from error

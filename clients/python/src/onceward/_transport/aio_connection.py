@@ -33,7 +33,7 @@ class _Link:
     def __init__(self, target: str, tls: Tls | None) -> None:
         self.tls = tls
         self.channel = open_async_channel(target, tls)
-        self.stub = IdempotencyServiceStub(self.channel)  # type: ignore[arg-type]  # It takes both kinds of channels.
+        self.stub = IdempotencyServiceStub(self.channel)
         self.stream: _Stream | None = None
         self.calls = 0
 
@@ -171,7 +171,7 @@ class _Stream:
                 while message := self.mailbox.next():
                     await self._session.write(message)
             await self._session.done_writing()
-        except (grpc.RpcError, asyncio.InvalidStateError):
+        except grpc.RpcError, asyncio.InvalidStateError:
             return  # The reader learns why, and tells everybody.
 
     async def _read(self) -> None:

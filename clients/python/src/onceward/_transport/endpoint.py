@@ -46,7 +46,7 @@ class Endpoint:
             token, token_file = _setting(None, "TOKEN"), _setting(None, "TOKEN_FILE")
         if token and token_file:
             raise ValueError("both a token and a token file are set (ONCEWARD_TOKEN, ONCEWARD_TOKEN_FILE): remove one")
-        files = TlsFiles(*map(_setting, tls, ("CALLER_CA", "CALLER_CERTIFICATE", "CALLER_PRIVATE_KEY")))
+        files = TlsFiles(*map(_setting, tls, ("CALLER_CA", "CALLER_CERTIFICATE", "CALLER_PRIVATE_KEY"), strict=True))
         if not self.address.startswith("unix:"):
             _check_tcp(self.address, is_secure, files, bool(token or token_file) and not _allows_plaintext(plaintext))
         self._token_file = os.fspath(token_file or "")

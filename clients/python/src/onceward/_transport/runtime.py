@@ -117,7 +117,7 @@ class Runtime(Protocol):
     async def close(self) -> None: ...
 
 
-def checked_result(value: T) -> T:
+def checked_result[T](value: T) -> T:
     """Rejects a generator, whose body has not run, and a failure that an HTTP client returned instead of raising."""
     if isinstance(value, (GeneratorType, AsyncGeneratorType)):
         raise TypeError("the effect returned a generator, which has not run: return a list instead")
@@ -129,7 +129,7 @@ def checked_result(value: T) -> T:
     return value
 
 
-def run_blocking(work: Work[T]) -> T:
+def run_blocking[T](work: Work[T]) -> T:
     """Runs a coroutine of the blocking client."""
     try:
         work.send(None)

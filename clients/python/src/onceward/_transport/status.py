@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable
-from typing import TypeVar
 
 import grpc
 from google.protobuf.any_pb2 import Any as AnyMessage
@@ -17,7 +16,6 @@ _CODES = {code.value[0]: code for code in grpc.StatusCode}
 _UNTRUSTED = re.compile("CERTIFICATE_VERIFY_FAILED|Hostname Verification|is not in peer certificate")
 """gRPC reports a failed handshake only as text."""
 _NO_CONNECTION = re.compile("failed to connect to all addresses|DNS resolution failed|errors resolving")
-_Detail = TypeVar("_Detail", bound=Message)
 
 
 class CallError(Exception):
@@ -97,7 +95,7 @@ class CallError(Exception):
         return str(self)
 
 
-def _find(kind: type[_Detail], details: Iterable[AnyMessage]) -> _Detail | None:
+def _find[Detail: Message](kind: type[Detail], details: Iterable[AnyMessage]) -> Detail | None:
     for detail in details:
         found = kind()
         if detail.Unpack(found):

@@ -8,7 +8,6 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future
-from concurrent.futures import TimeoutError as FutureTimeoutError
 from typing import Any
 from weakref import WeakSet
 
@@ -106,7 +105,7 @@ class ThreadConnection:
         except CallError as error:
             if error.info is None or error.info.reason != "RESPONSE_TOO_LARGE":
                 raise
-        except FutureTimeoutError:
+        except TimeoutError:
             raise CallError(grpc.StatusCode.DEADLINE_EXCEEDED, "the sidecar did not respond in time") from None
         finally:
             if not answer.done():

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
+from typing import Any, ParamSpec, TypeVar, Unpack
 
 from django.db import DEFAULT_DB_ALIAS, connections
 
@@ -14,9 +14,6 @@ from .._options import Key, Options
 from .._results.codec import codec_of
 from ._middleware import IdempotencyKey, idempotent
 from ._settings import client
-
-if TYPE_CHECKING:
-    from typing_extensions import Unpack
 
 __all__ = ["IdempotencyKey", "client", "idempotent", "once"]
 

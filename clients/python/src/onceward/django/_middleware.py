@@ -6,7 +6,7 @@ import contextlib
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
 from types import FunctionType
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import Any, TypeVar, Unpack
 
 from django.conf import settings
 from django.core import checks
@@ -27,9 +27,6 @@ from .._options import Options
 from .._transport.runtime import run_blocking
 from ._request import authenticated, fingerprint_of, ninja_operation, read_body, scope_of
 from ._settings import client, setting
-
-if TYPE_CHECKING:
-    from typing_extensions import Unpack
 
 View = TypeVar("View", bound=Callable[..., Any])
 _NAME = "onceward.django.IdempotencyKey"
