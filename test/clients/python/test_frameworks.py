@@ -218,7 +218,8 @@ def test_wsgi_bodies_share_one_memory_limit(app, key):
 
     app.post("/pay")(lambda: {"concurrent": post("inner").status_code})
     assert [post("a").json, post("b").json] == [{"concurrent": 503}] * 2
-    assert post("c", 11 * MIB).status_code == 413
+    too_large = post("c", 11 * MIB)
+    assert (too_large.status_code, too_large.json["title"]) == (413, "Request Entity Too Large")
 
 
 FORM = "application/x-www-form-urlencoded"

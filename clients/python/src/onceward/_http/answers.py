@@ -42,6 +42,8 @@ _NOT_STORED = {
 _METADATA_MAX = 8 << 10
 """The sidecar's limit for metadata, in bytes. Above it, all metadata would be dropped, including the status."""
 _PREFIX, _BASE64_PREFIX = "header:", "header-base64:"
+_TITLES = {413: "Request Entity Too Large", 422: "Unprocessable Entity"}
+"""The released titles of these problems. Python's own phrases for the two statuses differ."""
 
 
 @dataclass
@@ -211,5 +213,5 @@ def refusal(error: NotRun, *, is_inner: bool = False) -> Answer:
 
 def problem(status: HTTPStatus, detail: str) -> Answer:
     """Returns an RFC 9457 problem response."""
-    body = json.dumps({"title": status.phrase, "status": status, "detail": detail}).encode()
+    body = json.dumps({"title": _TITLES.get(status, status.phrase), "status": status, "detail": detail}).encode()
     return complete(Answer(status, [(b"content-type", b"application/problem+json")], body))
