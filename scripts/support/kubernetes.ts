@@ -26,13 +26,13 @@ export const HELM_3 = clients({ helm: "3.17.3", kubectl: "1.32.3" });
 export const HELM_4 = clients({ helm: "4.2.0", kubectl: "1.34.3" });
 
 /** A virtual environment of Python with what says whether an object is one that Kubernetes takes. */
-const PYTHON = join(CACHE, "schemas-1.37.0-1");
+const PYTHON = join(CACHE, "schemas-1.37.0-2");
 export const VALIDATOR = {
   requirements: [
     // The published schemas of every supported Kubernetes, unknown fields refused.
     ...["kubernetes-validate==1.37.0", "jsonschema==4.26.0"],
     // Models made from the definitions of cert-manager and of the Prometheus operator.
-    ...["cloudcoil-models-cert-manager==1.17.1.0", "cloudcoil-models-prometheus-operator==0.80.1.0"],
+    ...["cloudcoil-models-cert-manager==1.21.1.1", "cloudcoil-models-prometheus-operator==0.93.1.1"],
   ],
   folder: PYTHON,
   python: join(PYTHON, "bin", "python"),
