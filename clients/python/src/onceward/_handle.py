@@ -7,7 +7,7 @@ import contextlib
 import threading
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, replace
-from enum import StrEnum
+from enum import Enum
 from time import monotonic
 from typing import Any
 
@@ -22,7 +22,7 @@ _PAUSE_MAX = 60.0
 """The longest pause between retries, in seconds."""
 
 
-class Action(StrEnum):
+class Action(str, Enum):
     """What to do with a message."""
 
     ACK = "ack"
@@ -31,6 +31,8 @@ class Action(StrEnum):
     """Redeliver the message after the verdict's `delay`."""
     DEAD = "dead"
     """Dead-letter the message, because a redelivery would not help."""
+
+    __str__ = str.__str__
 
 
 @dataclass(frozen=True)

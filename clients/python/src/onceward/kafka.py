@@ -9,7 +9,7 @@ import threading
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager, suppress
 from functools import partial
-from typing import Any, Unpack
+from typing import Any, TypeVar, Unpack
 
 from confluent_kafka import Message
 
@@ -23,6 +23,7 @@ from ._kafka.records import delivery_of
 from ._options import Duration
 
 DeadLetters = str | Callable[[Message, DeadLetter], object]
+Connection = TypeVar("Connection")
 
 
 def consume(
@@ -50,7 +51,7 @@ def consume(
     run(apply, None, gap_timeout=gap_timeout, stop=stop, options=options)
 
 
-def consume_in_tx[Connection](
+def consume_in_tx(  # noqa: UP047  # `Connection` is a released name.
     client: Client,
     config: Mapping[str, Any],
     topics: Sequence[str],

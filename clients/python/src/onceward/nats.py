@@ -6,7 +6,7 @@ import asyncio
 import contextlib
 import inspect
 from collections.abc import AsyncIterator, Awaitable, Callable
-from typing import Protocol, Unpack
+from typing import Protocol, TypeVar, TypeVarTuple, Unpack
 
 from ._client import AsyncClient
 from ._consumer import DeadLetter, reason_of
@@ -14,6 +14,9 @@ from ._errors import NotRun, Outcome, log_once
 from ._handle import Action, Verdict
 from ._options import Key, Options, settings_of
 from ._queues.delivery import OPERATION_HEADER, REASON_HEADER, RECORD_KEY_HEADER
+
+Ts = TypeVarTuple("Ts")
+M = TypeVar("M", bound="Message")
 
 _DELAY = 5.0
 """The redelivery delay after a wrong option or a failed dead letter, in seconds."""
@@ -35,7 +38,7 @@ class Message(Protocol):
     async def term(self) -> None: ...
 
 
-async def handle[M: Message, *Ts](
+async def handle(  # noqa: UP047  # `M` and `Ts` are released names.
     client: AsyncClient,
     operation: str,
     key: Key,
