@@ -94,7 +94,7 @@ def pause_unless(stop: asyncio.Event | threading.Event | None, is_blocking: bool
         seconds, event = min(verdict.delay, _PAUSE_MAX), stop or kind()
         if isinstance(event, threading.Event):
             return not event.wait(seconds)
-        with contextlib.suppress(asyncio.TimeoutError):
+        with contextlib.suppress(TimeoutError):
             await asyncio.wait_for(event.wait(), seconds)
         return not event.is_set()
 
