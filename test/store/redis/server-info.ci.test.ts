@@ -153,6 +153,8 @@ describe("the facts that the store collects about a Redis server", () => {
     expect(serverFacts(info, undefined).persistence).toBe("aof_unknown");
     const paused = new Map(Object.entries({ appendfsync: "always", "no-appendfsync-on-rewrite": "yes" }));
     expect(serverFacts(info, paused).persistence).toBe("aof_paused");
+    const synced = new Map(Object.entries({ appendonly: "yes", appendfsync: "always", save: "" }));
+    expect(serverFacts("loading:1\r\naof_enabled:0", synced).persistence).toBe("aof_always");
     expect(serverFacts("aof_enabled:0\r\nrdb_saves:0", undefined).persistence).toBe("unknown");
     expect(serverFacts("aof_enabled:0", new Map([["save", ""]])).persistence).toBe("none");
     expect(serverFacts("aof_enabled:0\r\nrdb_saves:2", undefined).persistence).toBe("unknown");

@@ -54,7 +54,7 @@ export async function inspectNode(connection: Connection, deps: InspectDeps): Pr
   const [{ time, receivedAt }, info, ...settings] = await Promise.all([
     clockRead,
     optional("info"),
-    optional("config", "GET", "*appendfsync*"), // no-appendfsync-on-rewrite too
+    optional("config", "GET", "*append*"), // appendonly, appendfsync and no-appendfsync-on-rewrite
     optional("config", "GET", "save"),
     optional("config", "GET", "timeout"),
   ]);
