@@ -28,7 +28,7 @@ func (s sku) AppendText(to []byte) ([]byte, error) {
 func (shelf) AppendText(to []byte) ([]byte, error) { return append(to, "shelf"...), nil }
 func (*shelf) UnmarshalText([]byte) error          { return nil }
 
-// The expected values in this file are what release 0.12.0 produced with Go 1.26. They are stored in sidecars and in
+// The expected values in this file are what the client produced with Go 1.26. They are stored in sidecars and in
 // effect rows, so a retry after an upgrade is a mismatch if one of them changes.
 func TestFingerprintsDoNotChange(t *testing.T) {
 	type order struct {

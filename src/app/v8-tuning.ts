@@ -3,7 +3,6 @@
  * program can only set how much they may grow.
  */
 
-import { executionAsyncResource } from "node:async_hooks";
 import { PerformanceObserver } from "node:perf_hooks";
 import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
 import type { StoreKind } from "../config/store-setting.ts";
@@ -38,18 +37,6 @@ export function tuneV8(store: StoreKind, hasBacklog?: () => boolean): void {
   optimizeSooner();
   setHeapGrowth(store);
   limitYoungGeneration(hasBacklog);
-  keepNextTickFast();
-}
-
-const keptTicks: object[] = [];
-
-/**
- * Keeps one of the objects that `process.nextTick` queues. Once garbage collections have found none alive, as in an
- * idle process, V8 discards their hidden class and permanently creates them on a path that is seven times slower.
- * Node's streams queue over ten per call.
- */
-export function keepNextTickFast(): void {
-  process.nextTick(() => keptTicks.push(executionAsyncResource()));
 }
 
 /**
