@@ -18,6 +18,7 @@ mount -o remount,bind,ro "$0"
 mount -t proc proc proc
 mount --rbind /dev dev
 mount -t tmpfs -o noexec,mode=1777 none tmp
+unset NODE_EXTRA_CA_CERTS # it names a file outside the root
 exec chroot --userspec=${NOBODY} . /bin/env --chdir=/data PATH=/usr/local/bin:/bin "$@"`;
 
 /** @param node the root gets the libraries of this program, but not the program */
