@@ -11,7 +11,7 @@ import { DATABASE, startDatabase } from "../support/database.ts";
 import { freshFolder, killAll, startProcess } from "../support/sidecar.ts";
 import { hasTool } from "../support/tools.ts";
 import { servedExamples } from "./served.ts";
-import { execute, OWN_NODE, oldestNodeFolder, PROGRAM_MS_MAX, succeed } from "./stranger.ts";
+import { execute, nodeFolder, OWN_NODE, oldestNodeFolder, PROGRAM_MS_MAX, succeed } from "./stranger.ts";
 
 const { path: project, remove } = freshFolder();
 const env: Record<string, string> = {};
@@ -147,6 +147,12 @@ describe("the TypeScript client, installed from its tarball", () => {
     const runs = [];
     for (const node of nodes) runs.push(await execute({ folder: project, node }, "node", "example.js"));
     expect(runs).toEqual(["charging\n100\n", "100\n"].map((stdout) => ({ code: 0, stdout, stderr: "" })));
+  });
+
+  it("names the Node that it needs, before any effect runs on an older one", async () => {
+    const run = await execute({ folder: project, node: await nodeFolder("20.20.2") }, "node", "example.js");
+    const stderr = expect.stringContaining(`needs Node ${client.engines.node.replace(">=", "")} or later, and this is`);
+    expect(run).toEqual({ code: 1, stdout: "", stderr });
   });
 
   it("loads the SQS adapter in both module systems, and does not install the AWS SDK", async () => {
