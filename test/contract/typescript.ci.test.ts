@@ -1,7 +1,7 @@
 /** The TypeScript client keeps the public API of the latest release. */
 
 import { execFileSync, spawnSync } from "node:child_process";
-import { cpSync, existsSync, globSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, globSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { freshFolder } from "../support/sidecar.ts";
@@ -27,7 +27,6 @@ describe.skipIf(tree === undefined)(`after an upgrade from the TypeScript client
     for (const part of ["src", "proto", "test", "clients/conformance", "examples", "scripts", "package.json"]) {
       cpSync(join(tree!.path, part), join(path, part), { recursive: true });
     }
-    cpSync(join(ROOT, SOURCE), join(path, SOURCE), { recursive: true });
     symlinkSync(join(ROOT, "node_modules"), join(path, "node_modules"));
     // The types of the messages are not committed.
     execFileSync(process.execPath, ["scripts/generate-types.ts"], { cwd: path });
@@ -53,8 +52,17 @@ describe.skipIf(tree === undefined)(`after an upgrade from the TypeScript client
     const { exclude } = JSON.parse(readFileSync(join(tree!.path, "tsconfig.json"), "utf8"));
     const config = { extends: join(ROOT, "tsconfig.json"), include, exclude };
     writeFileSync(join(path, "tsconfig.json"), JSON.stringify(config));
-    const { status, stdout } = spawnSync(join(ROOT, "node_modules/.bin/tsc"), { cwd: path, encoding: "utf8" });
-    expect(unlistedBreaks("typescript", stdout), HOW_TO_BREAK).toEqual([]);
-    expect(status === 0, "only findings make the compiler fail").toBe(stdout === "");
+    const findingsWith = (root: string) => {
+      rmSync(join(path, SOURCE), { recursive: true, force: true });
+      cpSync(join(root, SOURCE), join(path, SOURCE), { recursive: true });
+      const { status, stdout } = spawnSync(join(ROOT, "node_modules/.bin/tsc"), { cwd: path, encoding: "utf8" });
+      expect(status === 0, "only findings make the compiler fail").toBe(stdout === "");
+      expect(stdout, "a syntax or configuration error hides all others").not.toMatch(/^error |error TS100\d:/m);
+      return unlistedBreaks("typescript", stdout);
+    };
+    // What fails with the release's own client too comes from today's versions of other libraries.
+    const unrelated = new Set(findingsWith(tree!.path));
+    const breaks = findingsWith(ROOT).filter((finding) => !unrelated.has(finding));
+    expect(breaks, HOW_TO_BREAK).toEqual([]);
   }, 300_000);
 });
