@@ -102,7 +102,7 @@ export function checkProgress(world: World): void {
     if (outcome.kind !== "gap" && outcome.kind !== "stream_busy") continue;
     const reset = {
       expectedLast: world.stream?.last,
-      to: BigInt(call.sequence - 1),
+      to: BigInt(program.mode === "exact" ? call.sequence : call.sequence - 1),
       epoch: undefined,
       onlyKnown: false,
     };
