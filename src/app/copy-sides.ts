@@ -11,7 +11,7 @@ export type Side = StoreSetting | { readonly kind: "file"; readonly path: string
 
 export interface SideDeps extends Omit<RedisPlace, "name" | "shards" | "setting"> {
   readonly postgres: PostgresSettings;
-  readonly strict: boolean;
+  readonly strict: boolean | undefined;
   readonly clock: Clock;
 }
 

@@ -1,13 +1,13 @@
 /** Schemas for the values of settings. Each converts what people type, or says what is wrong and what to write. */
 
 import { isIPv6 } from "node:net";
-import type * as z from "zod";
+import * as z from "zod";
 import { LOG_LEVELS, type LogLevel } from "../base/log-level.ts";
 import { nearest } from "../base/nearest.ts";
 import { isFileContents, NOT_A_PATH } from "../base/pasted-secret.ts";
 import { type DurationMs, durationMs } from "../base/units.ts";
 import { possibleAmounts, possibleNumbers, showAmount, type Units } from "./amount.ts";
-import { inputSchema, plainInputSchema } from "./input-schema.ts";
+import { inputSchema, plainInputSchema, trimInput } from "./input-schema.ts";
 
 const SECOND = 1000;
 const MINUTE = 60_000;
@@ -187,6 +187,12 @@ const BOOLEAN_SUGGESTIONS = {
 
 export const flag: z.ZodType<boolean> = oneOf(["true", "false"], BOOLEAN_SUGGESTIONS).transform(
   (word) => word === "true",
+);
+
+/** Like {@link flag}; empty for undefined. */
+export const optionalFlag: z.ZodType<boolean | undefined> = z.preprocess(
+  (raw) => (typeof raw === "string" && trimInput(raw) === "" ? undefined : raw),
+  flag.optional(),
 );
 
 export const logLevel: z.ZodType<LogLevel> = oneOf(LOG_LEVELS, {

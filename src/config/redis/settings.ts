@@ -13,7 +13,9 @@ export const REDIS_SETTINGS = {
     inputSchema(parseDurability),
     "none",
     "What Redis must confirm before a response: `none`, `replicas:N` (N replicas have the write) or `synced:N` " +
-      "(it is on the disks of the master and N replicas).",
+      "(it is on the disks of the master and N replicas). It must be set for Sentinel, a Redis with a replica or " +
+      "without AOF, and a PostgreSQL with an asynchronous replica. An explicit `none` accepts the loss of the " +
+      "latest writes.",
   ),
   redis_command_timeout: setting(
     duration({ min: 10, max: MINUTE }),

@@ -29,7 +29,7 @@ export interface DirectoryCheck {
  * @throws {StoreOpenError} if LevelDB would start with an empty database, or go on without records that callers may
  * rely on.
  */
-export function checkDirectory(directory: string, strict: boolean): DirectoryCheck {
+export function checkDirectory(directory: string, strict: boolean | undefined): DirectoryCheck {
   const found = inspectDirectory(directory);
   if (found.kind === "new") return { isNew: true, lost: [] };
   const acceptLoss = join(directory, ACCEPT_LOSS_FILE);

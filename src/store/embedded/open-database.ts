@@ -44,7 +44,7 @@ interface OpenContext {
   readonly clock: Clock;
   readonly losses: KnownLosses;
   readonly logger: Logger;
-  readonly strict: boolean;
+  readonly strict: boolean | undefined;
   readonly openDatabase: OpenDatabase;
   /** The keys that are often looked up before they exist: see `leveldb/key-filter.ts`. */
   readonly filtered?: KeyRange;

@@ -25,7 +25,7 @@ export interface EmbeddedOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   /** Refuses to open a directory that has lost acknowledged records, instead of reporting the loss and going on. */
-  readonly strict?: boolean;
+  readonly strict?: boolean | undefined;
   /** By default that of a sidecar without a key file. */
   readonly formatRange?: FormatRange;
   /** Longest time that any namespace keeps a result; by default the longest that the settings allow. */

@@ -19,7 +19,7 @@ const RECORDS_TUNING = { ...TUNING, maxFileSize: 2 * 1024 * 1024, writeBufferSiz
 export interface EmbeddedPlace {
   /** An absolute path. */
   readonly directory: string;
-  readonly strict: boolean;
+  readonly strict: boolean | undefined;
   readonly clock: Clock;
 }
 

@@ -33,7 +33,7 @@ interface InboxOptions extends InboxTestOptions {
   readonly directory: string;
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly strict: boolean;
+  readonly strict: boolean | undefined;
   readonly retentionMax: DurationMs;
 }
 

@@ -28,10 +28,10 @@ export class PostgresTarget implements CopyTarget {
   readonly name: string;
   readonly needsSlots = false;
   readonly #database: CopyDatabase;
-  readonly #strict: boolean;
+  readonly #strict: boolean | undefined;
   readonly #owner = uniqueId();
 
-  constructor(login: Login, strict: boolean) {
+  constructor(login: Login, strict: boolean | undefined) {
     this.#database = new CopyDatabase(login);
     this.#strict = strict;
     this.name = this.#database.name;

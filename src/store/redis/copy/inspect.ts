@@ -44,7 +44,7 @@ export async function tryCommands(shard: CopyShard, header: Buffer): Promise<voi
  * Applies what a sidecar would find to a server.
  * @throws {CopyError} if no sidecar could serve it, or if `strict` and a strict one would not.
  */
-export async function warningsOf(server: Server, strict: boolean): Promise<string[]> {
+export async function warningsOf(server: Server, strict: boolean | undefined): Promise<string[]> {
   const findings = await server.findings();
   const describe = ({ message }: Finding) => `Redis at ${server.address}: ${message}`;
   if (findings.some(({ code }) => code === "NOT_MASTER")) {

@@ -42,7 +42,9 @@ const COMMANDS_MAX = 1000;
 type StoredMark = TargetMark & { readonly holder: string };
 
 /** @throws {CopyError} */
-export async function openRedisTarget(place: RedisPlace & { readonly strict: boolean }): Promise<CopyTarget> {
+export async function openRedisTarget(
+  place: RedisPlace & { readonly strict: boolean | undefined },
+): Promise<CopyTarget> {
   const side = await RedisSide.connect(place);
   try {
     const runs = [...side.byServer.values()].map(async ([shard]) => {
@@ -75,7 +77,7 @@ class RedisTarget implements CopyTarget {
   readonly #side: RedisSide;
   readonly #runs: ReadonlyMap<Server, string>;
   readonly #now: number;
-  readonly #strict: boolean;
+  readonly #strict: boolean | undefined;
   /** The header while this process writes. Its random end shuts out an earlier process that still runs. */
   readonly #header = Buffer.concat([IMPORTING_STAMP, randomBytes(TOKEN_BYTES)]);
   /** The shards that are not open, each with the start of its header when it was inspected. */
@@ -84,7 +86,7 @@ class RedisTarget implements CopyTarget {
 
   constructor(
     side: RedisSide,
-    { runs, now, strict }: { runs: ReadonlyMap<Server, string>; now: number; strict: boolean },
+    { runs, now, strict }: { runs: ReadonlyMap<Server, string>; now: number; strict: boolean | undefined },
   ) {
     this.#strict = strict;
     this.#side = side;
