@@ -14,7 +14,7 @@ import type { Logger } from "../../telemetry/logger.ts";
 type FileSetting = "access" | "tls_certificate" | "tls_client_ca";
 
 interface Deps {
-  readonly settings: Settings;
+  readonly settings: Partial<Settings>;
   readonly logger: Logger;
   readonly clock: Clock;
 }
@@ -32,26 +32,33 @@ export class AccessFiles {
   #keyPair: WatchedFiles<CheckedKeyPair> | undefined;
   #clientCas: WatchedFiles<readonly X509Certificate[]> | undefined;
 
-  /** Reads the files that the settings name. Rejects with a {@link ConfigError} if one is invalid. */
+  /** Reads the files that the settings name. Rejects with a {@link ConfigError} that names every invalid one. */
   static async open(deps: Deps): Promise<AccessFiles> {
     const { access, tls_certificate: certificate, tls_private_key: key, tls_client_ca: ca } = deps.settings;
     const files = new AccessFiles(deps);
-    try {
-      if (certificate !== "") {
-        const paths = { [KEY_PAIR.certificate]: certificate, [KEY_PAIR.key]: key };
-        files.#keyPair = files.#watch("tls_certificate", parseKeyPair, paths);
+    const problems: string[] = [];
+    const read = <Value>(watch: () => Value): Value | undefined => {
+      try {
+        return watch();
+      } catch (error) {
+        problems.push(...(error instanceof ConfigError ? error.problems : [messageOf(error)]));
+        return undefined;
       }
-      if (ca !== "") files.#clientCas = files.#watch("tls_client_ca", ([text = ""]) => parseCas(text));
-      if (access !== "") {
-        // The import is dynamic so that sidecars without an access file do not have to load the YAML parser for it.
-        const { parseAccessFile } = await import("../../config/access/file.ts");
-        files.#callers = files.#watch("access", ([text = ""]) => parseAccessFile(text, { hasClientCa: ca !== "" }));
-      }
-      return files;
-    } catch (error) {
-      files.close();
-      throw error instanceof ConfigError ? error : new ConfigError([messageOf(error)]);
+    };
+    if (certificate && key) {
+      const paths = { [KEY_PAIR.certificate]: certificate, [KEY_PAIR.key]: key };
+      files.#keyPair = read(() => files.#watch("tls_certificate", parseKeyPair, paths));
     }
+    if (ca) files.#clientCas = read(() => files.#watch("tls_client_ca", ([text = ""]) => parseCas(text)));
+    if (access) {
+      // The import is dynamic so that sidecars without an access file do not have to load the YAML parser for it.
+      const { parseAccessFile } = await import("../../config/access/file.ts");
+      const parse = ([text = ""]: readonly string[]) => parseAccessFile(text, { hasClientCa: ca !== "" });
+      files.#callers = read(() => files.#watch("access", parse));
+    }
+    if (problems.length === 0) return files;
+    files.close();
+    throw new ConfigError(problems);
   }
 
   private constructor(deps: Deps) {
@@ -99,7 +106,7 @@ export class AccessFiles {
   #watch<T>(
     file: FileSetting,
     make: (texts: readonly string[]) => T,
-    paths = { [variableName(file)]: this.#deps.settings[file] },
+    paths = { [variableName(file)]: this.#deps.settings[file] ?? "" },
   ): WatchedFiles<T> {
     const { logger, clock } = this.#deps;
     this.#failures.set(file, undefined);
