@@ -127,6 +127,7 @@ These would repeat effects or expose records, so \`onceward serve\` and \`oncewa
   [move the records](moving-a-store.md#move-an-embedded-store), and set the variable to an empty string.
 * **\`listen\` or \`web_listen\` beyond loopback, without \`access\` or \`tls_client_ca\`.** Turn on
   [access control](../security.md), or set \`open_access\`.
+* **A Sentinel URL without \`durability\`.** [Choose one](../redis.md#durability).
 * **A new embedded store on a container's overlay, tmpfs or ramfs**, also as the target of \`onceward copy\`. Mount a
   volume, also for \`config --check\`, or set \`ephemeral_store\`. For a trial, use a relative path, or one in the
   temporary folder. Only Linux has this check.

@@ -21,7 +21,7 @@ const INLINE_BYTES_MAX = 256 * 1024;
 
 /** A store as a sidecar opens it. */
 export function openStoreOf(setting: string): Promise<IdempotencyStore> {
-  return openStore(loadSettings({ ONCEWARD_STORE: setting }).settings, silentLogger);
+  return openStore(loadSettings({ ONCEWARD_STORE: setting, ONCEWARD_DURABILITY: "none" }).settings, silentLogger);
 }
 
 export function beginCommand(digest: Uint8Array, retention: Retention = RETENTION): BeginCommand {

@@ -3,6 +3,7 @@ import { Redis } from "ioredis";
 import { systemClock } from "../../src/base/clock.ts";
 import { systemRandom } from "../../src/base/random.ts";
 import { durationMs } from "../../src/base/units.ts";
+import { parseDurability } from "../../src/config/redis/durability.ts";
 import type { IdempotencyStore } from "../../src/store/port.ts";
 import { openRedisStore } from "../../src/store/redis/open.ts";
 import { silentLogger } from "../../src/telemetry/logger.ts";
@@ -39,7 +40,8 @@ export async function fillCompactWeek(
   await redis.set(CLOCK_KEY, start);
   const store = await openRedisStore({
     ...{ commandTimeout: timeout, connectTimeout: timeout, firstVerifyTimeout: timeout, retentionMax: timeout },
-    ...{ logger: silentLogger, clock: systemClock, random: systemRandom, strict: false, clockSnippet: CLOCK_SNIPPET },
+    ...{ logger: silentLogger, clock: systemClock, random: systemRandom, clockSnippet: CLOCK_SNIPPET },
+    ...{ strict: undefined, durability: parseDurability("none") },
     shards: [{ name: "main", url: `redis+unix://${socket}` }],
   });
   try {

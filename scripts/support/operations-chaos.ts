@@ -56,10 +56,8 @@ function report(result: OperationsResult): boolean {
     for (const [name, count] of Object.entries(counts)) print(`${procedure}: ${name} ${count}`);
   }
   for (const { beganAt, noticedAt } of gapWindows) print(`gap window from ${beganAt} to ${noticedAt}`);
-  const { inGap, ranAgain } = findExcused(result);
-  print(
-    `ledger rows ${ledger.length}  duplicates in a gap window ${inGap.length}, listed by the merge ${ranAgain.length}`,
-  );
+  const inGap = findExcused(result);
+  print(`ledger rows ${ledger.length}  duplicates in a gap window ${inGap.length}`);
   print(`unknown and pending at the provider ${unknown.length}  audit entries ${audit.length}`);
   const shortfalls = findShortfalls(tallies);
   if (gapWindows.length > 0 && inGap.length === 0) shortfalls.push("loss: no duplicate in the gap window");

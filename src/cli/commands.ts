@@ -206,7 +206,7 @@ export const COMMANDS: readonly CommandEntry[] = [
   {
     name: "accept-loss",
     group: OPERATORS,
-    summary: "let strict sidecars use a store that is empty or has lost writes",
+    summary: "let the sidecars serve a store that has lost writes",
     load: async () => (await import("./commands/accept-loss.ts")).acceptLossCommand,
   },
   {

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { isAbsolute, join, resolve, sep } from "node:path";
 import { isExposed } from "../base/listen-host.ts";
 import { volatileFileSystem } from "../base/volatile-path.ts";
+import { isSeedUrl, parseSeedUrl } from "./redis/seed-url.ts";
 import type { Settings } from "./settings.ts";
 import { IMAGE_STORE, MOVE_FIRST } from "./store-setting.ts";
 import { variableName } from "./variables.ts";
@@ -20,7 +21,19 @@ export function unsafeStart(
   file: { store?: unknown },
 ): string[] {
   const isOverridden = environment[STORE] === IMAGE_STORE && (file.store ?? IMAGE_STORE) !== IMAGE_STORE;
-  return [...openListeners(values), ...(isOverridden ? [OVERRIDDEN_STORE] : newVolatileStore(values, STORE))];
+  const store = isOverridden ? [OVERRIDDEN_STORE] : newVolatileStore(values, STORE);
+  return [...openListeners(values), ...store, ...unchosenFailover(values)];
+}
+
+/** Sentinel exists to fail over, although its master has no replica for a moment in each failover. */
+function unchosenFailover({ store, strict, durability }: Partial<Settings>): string[] {
+  const url = store?.kind === "redis" ? (store.shards[0]?.url ?? "") : "";
+  if (strict === false || !durability?.isDefault || !isSeedUrl(url) || parseSeedUrl(url).family !== "sentinel")
+    return [];
+  return [
+    `${variableName("durability")}: is required with Sentinel, because a failover can lose the latest records: set ` +
+      "replicas:1 and run two replicas, or set none to accept that",
+  ];
 }
 
 const OVERRIDDEN_STORE =

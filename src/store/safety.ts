@@ -1,4 +1,4 @@
-/** When a sidecar stops serving a store that has lost records, or is set up to lose them. The stores share these rules. */
+/** When a sidecar stops serving a store that has lost records, or is set up to lose them. */
 import type { Durability } from "../config/redis/durability.ts";
 
 /** ONCEWARD_STRICT. Undefined stops at what is proven, `true` also at a suspicion, and `false` at nothing. */

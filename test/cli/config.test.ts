@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { SETTINGS } from "../../src/config/settings.ts";
 import { freshFolder } from "../support/sidecar.ts";
 import { onceward } from "./process.ts";
@@ -137,4 +137,20 @@ describe("a target's headers and dead_letter_on", () => {
     expect(code).toBe(78);
     expect(stdout + stderr).toMatch(/targets.a.headers: X-Id must be one of event:id.*must not list 429/s);
   });
+});
+
+it("onceward config --check reports invalid settings, unsafe ones and each invalid file in one run", async () => {
+  const folder = freshFolder();
+  onTestFinished(folder.remove);
+  const file = join(folder.path, "invalid");
+  writeFileSync(file, "neither a key nor a certificate nor a list of callers\n");
+  const files = ["TLS_CERTIFICATE", "TLS_PRIVATE_KEY", "TLS_CLIENT_CA", "ACCESS", "ENCRYPTION_KEYS"];
+  const env = {
+    ...{ ONCEWARD_LEASE: "soon", ONCEWARD_STORE: "redis-sentinel://127.0.0.1:1/main", ONCEWARD_FAILOPEN: "true" },
+    ...Object.fromEntries(files.map((name) => [`ONCEWARD_${name}`, file])),
+  };
+  const { code, stderr } = await onceward(["config", "--check"], { env });
+  expect(code).toBe(78);
+  const named = ["LEASE", "FAILOPEN", "DURABILITY", "TLS_CERTIFICATE", "TLS_CLIENT_CA", "ACCESS", "ENCRYPTION_KEYS"];
+  expect(stderr.match(/(?<=^ONCEWARD_)\w+/gm)).toEqual(named);
 });

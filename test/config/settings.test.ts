@@ -62,7 +62,7 @@ describe("the settings", () => {
       lease_clock_floor: true,
       lease_node_timeout: 150,
       fingerprint_secrets: [],
-      strict: false,
+      strict: undefined,
       log_level: "info",
     });
     expect(new Set(Object.values(sources).map(({ source }) => source))).toEqual(new Set(["default"]));

@@ -90,3 +90,25 @@ describe.runIf(process.platform === "linux")("an embedded store on tmpfs", () =>
     expect(at(path)).toEqual([]);
   });
 });
+
+describe("a Sentinel URL", () => {
+  const SENTINEL = { ONCEWARD_STORE: "rediss-sentinel://s1,s2,s3/payments" };
+
+  it.each<Environment>([{}, { ONCEWARD_DURABILITY: "" }, { ONCEWARD_STRICT: "true" }])(
+    "needs a durability: %j",
+    (more) => {
+      expect(unsafe({ ...SENTINEL, ...more })).toEqual([
+        expect.stringMatching(/^ONCEWARD_DURABILITY: .*replicas:1.*none/),
+      ]);
+    },
+  );
+
+  it.each<Environment>([
+    { ONCEWARD_DURABILITY: "none" },
+    { ONCEWARD_DURABILITY: "replicas:1" },
+    { ONCEWARD_STRICT: "false" },
+    { ONCEWARD_STORE: "redis-cluster://n1,n2" },
+  ])("is not rejected with %j", (more) => {
+    expect(unsafe({ ...SENTINEL, ...more })).toEqual([]);
+  });
+});

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll } from "vitest";
+import { parseDurability } from "../../src/config/redis/durability.ts";
 import { RecordLeases } from "../../src/store/record-leases.ts";
 import { openCluster } from "../support/cluster-harness.ts";
 import { inboxOf } from "../support/inbox-harness.ts";
@@ -13,9 +14,11 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.remove());
 
-conformance("Redis Cluster", () => openCluster(cluster));
-inboxConformance("Redis Cluster", async () => inboxOf(await openCluster(cluster)));
+const open = () => openCluster(cluster, { durability: parseDurability("none") });
+
+conformance("Redis Cluster", open);
+inboxConformance("Redis Cluster", async () => inboxOf(await open()));
 leaseConformance("Redis Cluster", async () => {
-  const { store, advance, close } = await openCluster(cluster);
+  const { store, advance, close } = await open();
   return { leases: new RecordLeases(store), pass: advance, close };
 });

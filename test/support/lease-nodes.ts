@@ -4,7 +4,8 @@ import { RedisServer, type RedisServerOptions } from "./redis-server.ts";
 
 /** A Redis for leases that need not wait for leases of before: as an operator may say of a new one. */
 export async function startLeaseNode(options?: RedisServerOptions): Promise<RedisServer> {
-  const server = await RedisServer.start(options);
+  // A lease node needs no persistence.
+  const server = await RedisServer.start({ ...options, config: ["appendonly no", ...(options?.config ?? [])] });
   await sayNew(server);
   return server;
 }

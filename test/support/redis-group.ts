@@ -16,7 +16,7 @@ export interface GroupOptions {
   readonly acl?: string;
   /** TLS on every port. `names` are the certificate's; by default `localhost` and 127.0.0.1. */
   readonly tls?: boolean | { readonly names: readonly string[] };
-  /** Turns the append-only file on, with this `appendfsync`. */
+  /** The `appendfsync`; by default `no`. */
   readonly aof?: "always" | "everysec";
   /** How long a node may be silent before it counts as failed, ms. The default avoids failovers on a busy machine. */
   readonly failAfterMs?: number;
@@ -78,7 +78,7 @@ export class ServerGroup {
       "repl-diskless-sync-delay 0",
       ...(password === undefined ? [] : [`requirepass "${password}"`, `masterauth "${password}"`]),
       ...(acl === undefined ? [] : [`user ${ACL_USER.username} on >${ACL_USER.password} ${acl}`]),
-      ...(aof === undefined ? [] : ["appendonly yes", `appendfsync ${aof}`]),
+      ...(aof === undefined ? [] : [`appendfsync ${aof}`]),
       ...lines,
       ...config,
     ]);

@@ -2,6 +2,7 @@ import { Redis } from "ioredis";
 import { systemClock } from "../../src/base/clock.ts";
 import { systemRandom } from "../../src/base/random.ts";
 import { durationMs, epochUs, type Slot } from "../../src/base/units.ts";
+import { DEFAULT_DURABILITY } from "../../src/config/redis/durability.ts";
 import { type Location, locationOf, streamLocationOf } from "../../src/domain/address.ts";
 import { withLoss } from "../../src/domain/loss.ts";
 import { packStream } from "../../src/store/format/stream.ts";
@@ -39,7 +40,8 @@ export function storeOptions(
     commandTimeout: durationMs(10_000),
     connectTimeout: durationMs(10_000),
     firstVerifyTimeout: durationMs(20_000),
-    strict: false,
+    strict: undefined,
+    durability: DEFAULT_DURABILITY,
     retentionMax: durationMs(HOUR),
     logger: silentLogger,
     clock: systemClock,

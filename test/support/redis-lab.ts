@@ -1,6 +1,7 @@
 /** Servers, stores and proxies of one test file's own, gone at the end of each test. */
 import { Redis } from "ioredis";
-import { afterEach } from "vitest";
+import { afterEach, expect } from "vitest";
+import { parseDurability } from "../../src/config/redis/durability.ts";
 import type { IdempotencyStore } from "../../src/store/port.ts";
 import { openRedisStore, type RedisStoreOptions } from "../../src/store/redis/open.ts";
 import { ACCEPT_LOSS_KEY, HEADER_KEY } from "../../src/store/redis/scripts/keys.ts";
@@ -14,6 +15,15 @@ import { RedisServer, type RedisServerOptions } from "./redis-server.ts";
 
 /** What a store's status comes to, on a busy machine, ms. */
 export const SOON = { timeout: 20_000, interval: 5 };
+
+/** An explicit durability `none`: the store serves a master with replicas, and after the loss of its latest writes. */
+export const ACCEPTS_LAG = { durability: parseDurability("none") };
+
+/** Waits until the store has stopped for a loss, and accepts that as an operator would. */
+export async function acceptLoss({ lossConfirmation }: IdempotencyStore): Promise<void> {
+  await expect.poll(() => lossConfirmation?.waiting().length, SOON).toBeGreaterThan(0);
+  await lossConfirmation?.accept(lossConfirmation.waiting().map(({ name }) => name));
+}
 
 type Shards = RedisStoreOptions["shards"];
 
@@ -60,7 +70,7 @@ export function redisLab() {
       return atEnd(store, () => store.close());
     },
     client,
-    /** A person's word that a strict sidecar may begin with an empty server, or go on after a loss. */
+    /** Confirms an empty server for strict mode, or accepts a loss. */
     accept: (server: RedisServer) => client(server).set(ACCEPT_LOSS_KEY, "yes"),
     /** Whether a server carries a header. */
     stamped: async (server: RedisServer) => (await client(server).exists(HEADER_KEY)) === 1,

@@ -21,7 +21,7 @@ const CONFIG_FILE = "redis.conf";
 export const TESTED_VERSION = process.env.TEST_REDIS ? toRedisVersion(process.env.TEST_REDIS) : undefined;
 
 export interface RedisServerOptions {
-  /** Further arguments, such as `--appendonly yes`. Without any, nothing is persisted. */
+  /** Further arguments, which override the default, {@link AOF_UNSYNCED}. */
   readonly args?: readonly string[];
   /** Also listens on a reserved port of 127.0.0.1. */
   readonly tcp?: boolean;
@@ -38,10 +38,12 @@ export interface RedisServerOptions {
 /** Everything a Redis needs to keep what it acknowledged over kill -9. */
 export const AOF_ALWAYS: readonly string[] = ["--appendonly", "yes", "--appendfsync", "always"];
 /**
- * A log that is never synced, but survives kill -9. With the default, `everysec`, Redis postpones writing its log while
+ * The default: a log that is never synced, but survives kill -9. With `everysec`, Redis postpones writing its log while
  * the disk is busy, so a kill sometimes loses acknowledged writes.
  */
-export const AOF_UNSYNCED: readonly string[] = ["--appendonly", "yes", "--appendfsync", "no"];
+const AOF_UNSYNCED: readonly string[] = ["appendonly yes", "appendfsync no"];
+/** With this, a restart loses everything. A store on such a server needs ONCEWARD_DURABILITY. */
+export const NO_PERSISTENCE: readonly string[] = ["--appendonly", "no"];
 
 const running = new Set<ChildProcess>();
 process.once("exit", () => {
@@ -53,16 +55,14 @@ export class RedisServer {
   /** Undefined without `tcp`. */
   readonly port: number | undefined;
   readonly #args: readonly string[];
-  /** The program and its configuration file, if any. */
-  readonly #command: readonly [program: string, ...config: string[]];
+  readonly #program: string;
   readonly #isTls: boolean;
   #child: ChildProcess | undefined;
   #held = false;
 
   private constructor(directory: string, port: number | undefined, options: RedisServerOptions) {
-    const { args = [], config, version = TESTED_VERSION } = options;
-    const program = version === undefined ? "redis-server" : redisProgram(version);
-    this.#command = config === undefined ? [program] : [program, join(directory, CONFIG_FILE)];
+    const { args = [], version = TESTED_VERSION } = options;
+    this.#program = version === undefined ? "redis-server" : redisProgram(version);
     this.directory = directory;
     this.port = port;
     this.#args = args;
@@ -74,7 +74,8 @@ export class RedisServer {
     const directory = await mkdtemp(join(tmpdir(), "onceward-redis-"));
     const port = options.tcp === true ? await reservePort() : options.port;
     const server = new RedisServer(directory, port, options);
-    if (options.config !== undefined) await writeFile(join(directory, CONFIG_FILE), `${options.config.join("\n")}\n`);
+    const defaults = options.args?.includes("--sentinel") ? [] : AOF_UNSYNCED;
+    await writeFile(join(directory, CONFIG_FILE), `${[...defaults, ...(options.config ?? [])].join("\n")}\n`);
     await server.restart().catch(async (error: unknown) => {
       await server.remove();
       throw error;
@@ -115,8 +116,8 @@ export class RedisServer {
     await this.kill();
     const ports = this.#isTls ? ["--port", "0", "--tls-port", String(this.port)] : ["--port", String(this.port ?? 0)];
     const where = [...ports, "--bind", "127.0.0.1", "--unixsocket", this.socket];
-    const [program, ...config] = this.#command;
-    const child = spawn(program, [...config, ...where, "--dir", this.directory, "--save", "", ...args], {
+    const config = join(this.directory, CONFIG_FILE);
+    const child = spawn(this.#program, [config, ...where, "--dir", this.directory, "--save", "", ...args], {
       stdio: ["ignore", "pipe", "inherit"],
       env: { ...process.env, PATH: [process.env.PATH ?? "", TOOLS].join(delimiter) },
     });

@@ -22,8 +22,8 @@ const NONE_WAITING = "No shard or lane is waiting for a confirmation.";
 export function acceptLossCommand(): Command {
   const command = new Command("accept-loss")
     .description(
-      "Confirms all stores, shards or cluster lanes that strict mode does not serve because they are empty or have " +
-        "lost writes. Effects that they had recorded can then run again. A new store needs this once.",
+      "Confirms all stores, shards or cluster lanes that are not served because they have lost writes. Effects that " +
+        "they had recorded can then run again, so merge a backup first. In strict mode, a new store needs this once.",
     )
     .option("--check", "only list what is waiting")
     .option("--yes", "do not ask for confirmation")

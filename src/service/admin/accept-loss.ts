@@ -10,8 +10,8 @@ import { FieldChecks } from "../field-checks.ts";
 import { writeAudit } from "../indexes/audit.ts";
 
 /**
- * Records that an operator has confirmed shards that are new or may have lost data. In strict mode, a sidecar does not
- * serve those shards until they are confirmed.
+ * Records that an operator has confirmed shards that are new or may have lost data. A sidecar does not serve
+ * those shards until they are confirmed.
  */
 export async function acceptLoss(
   deps: ServiceDeps,

@@ -53,10 +53,13 @@ function saferPolicies(running: Settings, file: Settings, namespace: string): st
   return changes;
 }
 
+const STRICTNESS = [false, undefined, true];
+
 function saferStore({ store, strict, durability: old }: Settings, file: Settings): string[] {
   const next = file.durability;
   const isStronger = next.replicas > old.replicas || (next.kind === "synced" && old.kind !== "synced");
-  const changes = file.strict && !strict ? [change("strict", "true", "false")] : [];
+  const isStricter = STRICTNESS.indexOf(file.strict) > STRICTNESS.indexOf(strict);
+  const changes = isStricter ? [change("strict", String(file.strict ?? "unset"), String(strict ?? "unset"))] : [];
   if (isStronger && store.kind === "redis") {
     changes.push(change("durability", formatDurability(next), formatDurability(old)));
   }

@@ -34,7 +34,7 @@ export class RedisFormats implements StoreFormats {
     for (const shard of this.#served()) {
       const { monitor } = shard;
       if (!(await monitor.format.upgrade(3, (...call) => shard.runDurably(...call)))) throw changedMeanwhile(shard);
-      if (monitor.isUnsupported) monitor.probe(); // it may have waited for this format
+      if (monitor.forbidsFailOpen) monitor.probe(); // it may have waited for this format
     }
   }
 

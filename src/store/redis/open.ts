@@ -51,8 +51,8 @@ export async function newShardSet(deps: ShardSetDeps): Promise<ShardSet> {
   return new ShardSet(deps, (peers) => new RedisCluster(url, deps, peers));
 }
 
-async function durableMode(durability: Durability | undefined) {
-  if (durability === undefined || durability.kind === "none") return undefined;
+async function durableMode(durability: Durability) {
+  if (durability.kind === "none") return undefined;
   const { DurableMode } = await import("./shards/durability/mode.ts");
   return new DurableMode(durability);
 }

@@ -163,7 +163,7 @@ export class RedisStore implements IdempotencyStore {
       serving,
       reason: serving ? "" : reasons.join("; "),
       wrongTable: this.#shards.conflict !== undefined,
-      isUnsupported: this.#shards.all.some(({ monitor }) => monitor.isUnsupported),
+      isUnsupported: this.#shards.all.some(({ monitor }) => monitor.forbidsFailOpen),
       shards,
       durability: this.#durability(),
       warnings,

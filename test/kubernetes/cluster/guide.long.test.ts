@@ -161,7 +161,7 @@ describe("the current chart and image", () => {
     await node.sh("kubectl delete cronjob payouts -n staging");
   });
 
-  it("replay every payment of a backup that was merged after a loss", async () => {
+  it("stop after a loss, and replay every payment once a backup is merged and the loss is accepted", async () => {
     const claim = { accessModes: ["ReadWriteOnce"], storageClassName: "" };
     const size = { storage: "1Gi" };
     const metadata = { name: "onceward-backups", namespace: "staging" };
@@ -177,10 +177,22 @@ describe("the current chart and image", () => {
     );
     expect(await runJob("onceward-backup", "onceward-backup-1")).toContain("BACKED_UP");
     await node.redis("flushall");
-    const [backup] = /^onceward-backup-1-\S+/m.exec(await node.sh(block("list backups"))) ?? [];
-    expect(await node.sh(`BACKUP=${backup}\n${block("merge")}`)).toContain("MERGED");
-    await expect.poll(() => inSidecar("info"), PATIENT).toMatch(/gap/);
-    await services.underTraffic({ run: "rollout", routes: WITH_EFFECTS, tries: 10 }, async () => {});
+    await services.underTraffic({ run: "rollout", routes: WITH_EFFECTS, tries: 1000, isDown: true }, async () => {
+      await expect.poll(async () => (await services.requests()).length, PATIENT).toBeGreaterThan(32);
+      // Afterwards no sidecar that saw the loss is left, and no pod is ready.
+      const old = (await pods()).filter(({ metadata }) => /^(shop|guarded|hooks|billing)-/.test(metadata.name));
+      const deletions = old.map(({ metadata }) => `kubectl delete pod ${metadata.name} -n ${metadata.namespace} &`);
+      await node.sh(`${deletions.join("\n")}\nwait`);
+      await expect.poll(() => inSidecar("accept-loss --check").catch(String), PATIENT).toContain("its data is gone");
+      expect(await node.sh("kubectl get deployments -n staging -o jsonpath='{..readyReplicas}'")).toBe("");
+
+      const [backup] = /^onceward-backup-1-\S+/m.exec(await node.sh(block("list backups"))) ?? [];
+      expect(await node.sh(`BACKUP=${backup}\n${block("merge")}`)).toContain("MERGED");
+      expect((await services.requests()).filter(({ status }) => status === 200)).toEqual([]);
+      expect(await node.sh(block("accept"))).toContain("Confirmed main");
+      await services.settle();
+    });
+    expect(await inSidecar("info")).toMatch(/gap/);
     await expectExactLedger();
   });
 

@@ -107,14 +107,14 @@ export class Services {
 
   /** Sends traffic from before `action` until after it. A run with the name of an earlier one repeats its keys. */
   async underTraffic(
-    { run, routes, tries = 1 }: { run: string; routes: readonly Route[]; tries?: number },
+    { run, routes, tries = 1, isDown }: { run: string; routes: readonly Route[]; tries?: number; isDown?: boolean },
     action: () => Promise<unknown>,
   ): Promise<Request[]> {
     await this.#ledger.sql("TRUNCATE requests");
     const spec = this.#podSpec({ containers: [{ name: "caller" }] }, ["caller.mjs", run, String(tries), ...routes], {});
     await this.#node.apply({ apiVersion: "v1", kind: "Pod", metadata: { name: "caller" }, spec });
     try {
-      await this.#untilServed(routes);
+      if (!isDown) await this.#untilServed(routes);
       await action();
       await this.#untilServed(routes);
     } finally {

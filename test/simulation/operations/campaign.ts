@@ -68,8 +68,8 @@ export async function runOperations(options: Options): Promise<OperationsResult>
   log("starting the ledger, the stores, the sidecars and the workers");
   const meetsRelease = plan.version === "released" || plan.order.includes("rollback");
   const site = await openSite({ ...plan, meetsRelease, installed, folder, plants }, cleanup);
-  const rehearsal = new Rehearsal(site, { seed, isStrict: plan.isStrict });
-  const { traffic, decisions, ranAgain } = rehearsal;
+  const rehearsal = new Rehearsal(site, seed);
+  const { traffic, decisions } = rehearsal;
   cleanup.defer(async () => {
     await traffic.stop(0);
     writeFileSync(join(folder, "senders.log"), [...traffic.failures, ...traffic.violations].join("\n"));
@@ -87,7 +87,7 @@ export async function runOperations(options: Options): Promise<OperationsResult>
   const wrongWindows = tallies.filter(({ procedure, gapWindows }) => gapWindows !== (procedure === "loss" ? 1 : 0));
   const denied = traffic.failures.filter((line) => /UNAUTHENTICATED|DENIED/i.test(line));
   return {
-    ...{ charges, unknown, tallies, decisions, ranAgain },
+    ...{ charges, unknown, tallies, decisions },
     requests: traffic.requests,
     ledger: (await site.ledger.read()).ledger,
     listed: new Map(unfinished.map((record) => [keyOf(record), record.state])),

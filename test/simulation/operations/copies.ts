@@ -1,14 +1,8 @@
 /** The procedures of docs/backup.md. */
-import { downstreamKeyOf } from "../../../src/reconcile/downstream-key.ts";
-import { keyOf } from "../system/campaign.ts";
 import { PROXY_NAMESPACE } from "../system/deployment.ts";
 import type { Successor } from "../system/member.ts";
 import { type Rehearsal, SLOW_POLL_MS } from "./rehearsal.ts";
-import { OPERATION } from "./site.ts";
 import { type Counts, type GapWindow, isInGap } from "./verdict.ts";
-
-/** A merge lists this many digits of a downstream key. */
-const LISTED_DIGITS = 48;
 
 async function backUp({ site }: Rehearsal, name: string): Promise<void> {
   const source = site.urls[site.next.store];
@@ -22,26 +16,19 @@ export async function acceptLoss({ site, decisions }: Pick<Rehearsal, "site" | "
 }
 
 export async function loseRedis(rehearsal: Rehearsal): Promise<Counts> {
-  const { site, traffic, isStrict } = rehearsal;
-  const backupAt = Date.now();
+  const { site, traffic } = rehearsal;
   await backUp(rehearsal, "latest");
   const afterBackup = Date.now();
   const unsaved = await rehearsal.holdEvents();
   await rehearsal.until("payments after the backup", () => rehearsal.acknowledged("guard", afterBackup).length > 2);
   const [lossAt, logged] = [Date.now(), site.sidecars.map(({ output }) => output.length)];
   await site.loseRedis();
-  if (isStrict) {
-    const haveNoticed = () => site.sidecars.every(({ output }, n) => output.includes("accept-loss", logged[n]));
-    await rehearsal.until("the sidecars to stop serving", haveNoticed);
-  } else {
-    await rehearsal.progress();
-    await rehearsal.retryPayments({ to: backupAt });
-  }
+  const haveNoticed = () => site.sidecars.every(({ output }, n) => output.includes("accept-loss", logged[n]));
+  await rehearsal.until("the sidecars to stop serving", haveNoticed);
   const store = { "redis://cache:6379": site.urls.redis };
   await site.operator.run("checkMerge", store);
   const merged = await site.operator.run("merge", store);
-  await noteRanAgain(rehearsal, merged);
-  if (isStrict) await acceptLoss(rehearsal);
+  await acceptLoss(rehearsal);
   await rehearsal.checkEachSidecar("readGapWindow");
   let windows: GapWindow[] = [];
   const haveStarts = async () => {
@@ -59,7 +46,6 @@ export async function loseRedis(rehearsal: Rehearsal): Promise<Counts> {
   return {
     "lost events": unsaved.filter((key) => !stored.includes(key)).length,
     "resent events": resent.length,
-    ...(isStrict ? {} : { "payments that ran again": rehearsal.ranAgain.size }),
   };
 }
 
@@ -69,17 +55,6 @@ async function resumeMergedQueue({ site, decisions }: Rehearsal, output: string)
   const values = { "--target audit": "--target upstream", "--namespace payments": `--namespace ${PROXY_NAMESPACE}` };
   await site.operator.run("resumeMerged", values);
   decisions.push({ action: "resume", reason: "merged", count: 1 });
-}
-
-/** Finds the payments whose downstream keys the merge printed. */
-async function noteRanAgain(rehearsal: Rehearsal, output: string): Promise<void> {
-  if (rehearsal.isStrict) return; // nothing runs between the loss and the merge, so no duplicate is excused
-  const [sample] = await rehearsal.payments("unknown");
-  const scope = sample?.address.key.replace(keyOf(sample), "");
-  for (const { key } of rehearsal.traffic.requests) {
-    const address = { namespace: PROXY_NAMESPACE, operation: OPERATION, stream: "", key: `${scope}${key}` };
-    if (output.includes(downstreamKeyOf(address).slice(0, LISTED_DIGITS))) rehearsal.ranAgain.add(key);
-  }
 }
 
 /** The old sidecars get traffic until the end, so some attempts lapse in the pause. */

@@ -31,18 +31,15 @@ interface Info {
 export class Rehearsal {
   readonly site: Site;
   readonly traffic: Traffic;
-  readonly isStrict: boolean;
   readonly startedAt = new Date();
   readonly decisions: Decision[] = [];
-  readonly ranAgain = new Set<string>();
   /** When the last sidecar of the released version had stopped, ms since 1970. */
   upgradedAt = 0;
   /** The secret that the sender signs its webhooks with. */
   senderSecret = SENDER_SECRETS.stripe;
 
-  constructor(site: Site, { seed, isStrict }: { readonly seed: number; readonly isStrict: boolean }) {
+  constructor(site: Site, seed: number) {
     this.site = site;
-    this.isStrict = isStrict;
     this.traffic = new Traffic(site, seed, {
       pauseMs: (path) => (path === "guard" || path === "webhook" ? PROXY_PAUSE_MS : CLIENT_PAUSE_MS),
       openMax: OPEN_MAX,

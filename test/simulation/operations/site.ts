@@ -81,7 +81,7 @@ export async function openSite(options: SiteOptions, cleanup: AsyncDisposableSta
     ONCEWARD_TLS_PRIVATE_KEY: file("tls.key"),
     ONCEWARD_TLS_CLIENT_CA: file("ca.crt"),
     ONCEWARD_LEASE: `${LEASE_MS}ms`,
-    ONCEWARD_STRICT: String(options.isStrict),
+    ...(options.isStrict && { ONCEWARD_STRICT: "true" }),
     ONCEWARD_HTTP_LISTEN: "127.0.0.1:0",
     ONCEWARD_HTTP_UPSTREAM: await upstream.open(),
     ONCEWARD_HTTP_NAMESPACE: PROXY_NAMESPACE,

@@ -5,14 +5,13 @@ import { type Charge, type Evidence, findShortfalls, judge, type Tally } from ".
 const at = (ms: number) => new Date(ms).toISOString();
 const WINDOW = { beganAt: at(100), noticedAt: at(200) };
 const NOTHING: Evidence = {
-  ...{ requests: [], ledger: [], listed: new Map(), gapWindows: [WINDOW], ranAgain: new Set() },
+  ...{ requests: [], ledger: [], listed: new Map(), gapWindows: [WINDOW] },
   ...{ charges: [], unknown: [], decisions: [], audit: [] },
 };
 const kindsOf = (evidence: Partial<Evidence>) => judge({ ...NOTHING, ...evidence }).map((line) => line.split(":")[0]);
 
 describe("the ledger", () => {
   const payment: Request = { path: "guard", key: "a", sentAt: 90, receipts: [1, 2], failures: 0, isUnknown: false };
-  const listed = { ranAgain: new Set(["a"]) };
 
   it.for<[string, Partial<Request>, rowTimes: number[], Partial<Evidence>, violations: string[]]>([
     ["one row", { receipts: [1, 1] }, [95], {}, []],
@@ -23,8 +22,7 @@ describe("the ledger", () => {
     ["a duplicate that was sent before the window and released long after", {}, [60_000, 61_000], {}, ["duplicate"]],
     ["a duplicate without a window", {}, [150, 300], { gapWindows: [] }, ["duplicate"]],
     ["a window without a start", {}, [150, 300], { gapWindows: [{ noticedAt: at(200) }] }, ["duplicate"]],
-    ["a duplicate that the merge listed", {}, [95, 300], listed, []],
-    ["a third run", {}, [150, 300, 400], listed, ["duplicate"]],
+    ["a third run", {}, [150, 300, 400], {}, ["duplicate"]],
     ["a client's duplicate in a window", { path: "go" }, [150, 300], {}, ["duplicate"]],
     ["an excused duplicate with a foreign receipt", { receipts: [1, 7] }, [150, 300], {}, ["wrong receipt"]],
     ["an event of a window that stays lost", { path: "webhook", sentAt: 150, receipts: [undefined] }, [], {}, ["lost"]],
@@ -35,16 +33,15 @@ describe("the ledger", () => {
 });
 
 describe("a payment with one ledger row", () => {
-  it.for<[Charge["status"][], firstAt: number, ranAgain: string[], violations: string[]]>([
-    [["failed", "succeeded"], 95, [], []],
-    [["pending", "succeeded"], 95, [], ["charged again"]],
-    [["pending", "succeeded"], 150, [], []],
-    [["pending", "succeeded"], 95, ["a"], []],
-  ])("is judged with the charges %j from %i ms, if the merge listed %j", ([statuses, firstAt, listed, violations]) => {
+  it.for<[Charge["status"][], firstAt: number, violations: string[]]>([
+    [["failed", "succeeded"], 95, []],
+    [["pending", "succeeded"], 95, ["charged again"]],
+    [["pending", "succeeded"], 150, []],
+  ])("is judged with the charges %j from %i ms", ([statuses, firstAt, violations]) => {
     const request: Request = { path: "guard", key: "a", sentAt: 90, receipts: [1], failures: 0, isUnknown: true };
     const charges = statuses.map((status, n) => ({ key: "a", status, at: new Date(n === 0 ? firstAt : 300) }));
     const ledger = [{ id: 1, key: "a", at: new Date(300) }];
-    expect(kindsOf({ requests: [request], ledger, charges, ranAgain: new Set(listed) })).toEqual(violations);
+    expect(kindsOf({ requests: [request], ledger, charges })).toEqual(violations);
   });
 });
 

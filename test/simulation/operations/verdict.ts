@@ -35,8 +35,6 @@ export interface Evidence {
   /** The unfinished guarded payments at the end, with their states. */
   readonly listed: ReadonlyMap<string, string>;
   readonly gapWindows: readonly GapWindow[];
-  /** The payments that the merge listed under `ran again`. */
-  readonly ranAgain: ReadonlySet<string>;
   /** The provider's charges at the end, and the payments that were still unknown after the last reconciliation. */
   readonly charges: readonly Charge[];
   readonly unknown: readonly string[];
@@ -76,24 +74,23 @@ function ranInGap(windows: readonly GapWindow[], sentAt: number, ranAt: Date): b
 }
 
 /**
- * The second ledger rows that onceward reported: the first run was in a gap window, or the merge listed the payment.
+ * The second ledger rows that onceward reported, because the first run was in a gap window.
  * Only the guard's can be excused, because the other paths also deduplicate in the ledger's own transaction.
  */
-export function findExcused({ requests, ledger, gapWindows, ranAgain }: Evidence) {
+export function findExcused({ requests, ledger, gapWindows }: Evidence): Row[] {
   const rowsByKey = Map.groupBy(ledger, ({ key }) => key);
-  const excused = { inGap: [] as Row[], ranAgain: [] as Row[] };
+  const excused: Row[] = [];
   for (const { path, key, sentAt } of requests) {
     const [first, second] = rowsByKey.get(key) ?? [];
     if (path !== "guard" || first === undefined || second === undefined) continue;
-    if (ranInGap(gapWindows, sentAt, first.at)) excused.inGap.push(second);
-    else if (ranAgain.has(key)) excused.ranAgain.push(second);
+    if (ranInGap(gapWindows, sentAt, first.at)) excused.push(second);
   }
   return excused;
 }
 
 /** Returns one line for each broken guarantee. A lost event has no excuse: the senders resend those of a gap window. */
 export function judge(evidence: Evidence): string[] {
-  const excused = new Set(Object.values(findExcused(evidence)).flat());
+  const excused = new Set(findExcused(evidence));
   const excusedIds = new Map([...excused].map(({ key, id }) => [key, id]));
   const ledger = evidence.ledger.filter((row) => !excused.has(row));
   const requests = evidence.requests.map((request) => {
@@ -111,11 +108,11 @@ export function judge(evidence: Evidence): string[] {
 }
 
 /** A pending charge has no ledger row yet, so only the provider's rows show that its payment ran again. */
-function findChargedAgain({ requests, charges, gapWindows, ranAgain }: Evidence): string[] {
+function findChargedAgain({ requests, charges, gapWindows }: Evidence): string[] {
   const chargesByKey = Map.groupBy(charges, ({ key }) => key);
   return requests.flatMap(({ key, sentAt }) => {
     const pending = chargesByKey.get(key)?.find(({ status }, n, all) => status === "pending" && n < all.length - 1);
-    if (pending === undefined || ranAgain.has(key) || ranInGap(gapWindows, sentAt, pending.at)) return [];
+    if (pending === undefined || ranInGap(gapWindows, sentAt, pending.at)) return [];
     return [`charged again: ${key} ran again while its charge was pending`];
   });
 }

@@ -1,6 +1,7 @@
 import { assert, describe, expect, it } from "vitest";
 import { systemClock } from "../../../src/base/clock.ts";
 import { epochMs } from "../../../src/base/units.ts";
+import { DEFAULT_DURABILITY, parseDurability } from "../../../src/config/redis/durability.ts";
 import { CONFIRM } from "../../../src/store/advice.ts";
 import {
   awaitsConfirmation,
@@ -17,8 +18,8 @@ import { silentLogger } from "../../../src/telemetry/logger.ts";
 // decideShardState decides whether a Redis shard may be served. The shard "table" is the list of shard names. Its
 // digest, the "stamp", is stored in a header key on every shard. A sidecar "claims" an unused shard by writing the
 // stamp, and "restamps" a shard after a data loss. A table is "complete" once all its shards were seen with the stamp.
-// After a server restart, each "writer" (a sidecar that wrote recently) checks that its last write survived. A strict
-// sidecar stops serving after a loss until an operator accepts it.
+// After a server restart, each "writer" (a sidecar that wrote recently) checks that its last write survived. Unless a test
+// sets `strict`, it is false here, so that the decision shows which loss was detected instead of stopping for it.
 // Inputs: `tableWon` says that the table is complete. `servedGeneration` identifies the data that this process last
 // served. `missingSince` is the time from which this sidecar's writes are missing. `isSettled` says that the writers
 // have had time to check. `others` are the other shards, and `before` are those whose names sort first.
@@ -53,6 +54,9 @@ const FACTS: ServerFacts = {
   version: "7.2.0",
   role: "master",
   replicas: 0,
+  hasReplica: false,
+  isUnlimited: false,
+  lacksAof: false,
   requiresReplicas: false,
   maxmemoryPolicy: "noeviction",
   persistence: "aof_always",
@@ -86,6 +90,7 @@ function decide(parts: Parts) {
     before: [],
     isStillEmpty: false,
     strict: false,
+    durability: DEFAULT_DURABILITY,
     isReplica: false,
     ...rest,
   });
@@ -223,6 +228,58 @@ describe("a shard with the stamp of another table", () => {
   });
 });
 
+describe("a sidecar without ONCEWARD_STRICT", () => {
+  const served = { servedGeneration: "one" };
+  const lagging = { ...served, missingSince: SINCE };
+  const gone = {
+    facts: RESTARTED,
+    lastRun: { ...RUN, persistence: "aof_everysec" },
+    writes: ONE_WRITER_MISSING,
+  } as const;
+  const promoted = { ...gone, facts: { ...RESTARTED, historyBefore: "an id that no sidecar has recorded" } };
+  const anew = { ...OURS, generation: "two" };
+  const late = (isNew: boolean) => ({
+    ...{ ...served, identity: { ...anew, lossTold: true, accepted: true } },
+    unrecorded: { from: SINCE, isNew },
+  });
+
+  it.each<[string, Parts, unset: string, none: string, replicas: string]>([
+    ["a new shard", { identity: EMPTY }, "claim", "claim", "claim"],
+    ["an emptied shard", { ...served, identity: EMPTY }, "block", "block", "block"],
+    ["an emptied shard after a merge", { ...served, identity: EMPTY, mergedAt: SINCE }, "block", "block", "block"],
+    ["an emptied shard, accepted", { ...served, identity: EMPTY, acceptLoss: true }, "stamp", "stamp", "stamp"],
+    ["a shard that another sidecar has stopped", { identity: PARTIAL }, "refuse", "refuse", "refuse"],
+    ["a shard that another took for new", { ...served, identity: anew }, "block", "block", "block"],
+    ["a recorded loss", { ...served, identity: { ...anew, lossTold: true } }, "serve", "serve", "serve"],
+    ["a confirmed new shard", { ...served, identity: { ...anew, accepted: true } }, "serve", "serve", "serve"],
+    ["lost latest writes", lagging, "block", "stamp", "block"],
+    ["lost writes after the recorded loss", late(true), "block", "serve", "block"],
+    ["lost writes before the recorded loss", late(false), "serve", "serve", "serve"],
+    ["evictions", { hasEvicted: true }, "refuse", "refuse", "refuse"],
+    ["evictions and lost latest writes", { ...lagging, hasEvicted: true }, "block", "block", "block"],
+    ["a writer that is gone after a restart", gone, "serve", "serve", "serve"],
+    ["the same without AOF", { ...gone, lastRun: { ...RUN, persistence: "snapshots" } }, "refuse", "serve", "serve"],
+    ["a writer that is gone after a failover", promoted, "refuse", "serve", "serve"],
+    ["the same before the writers have checked", { ...promoted, isSettled: false }, "wait", "serve", "serve"],
+    ["a failover that lost nothing", { ...promoted, writes: ALL_WRITERS_CHECKED }, "serve", "serve", "serve"],
+    ["a replica", { facts: { hasReplica: true } }, "refuse", "serve", "serve"],
+    ["no AOF", { facts: { lacksAof: true } }, "refuse", "serve", "serve"],
+    ["a replica after a passed check", { facts: { hasReplica: true }, isChecked: true }, "serve", "serve", "serve"],
+    ["a replica while it serves", { ...served, facts: { hasReplica: true } }, "serve", "serve", "serve"],
+  ])("decides by its durability on %s", (_what, parts, ...kinds) => {
+    const durabilities = [DEFAULT_DURABILITY, parseDurability("none"), parseDurability("replicas:1")];
+    expect(durabilities.map((durability) => decide({ ...parts, strict: undefined, durability }).kind)).toEqual(kinds);
+  });
+
+  it("names a missing durability while it waits for a move to finish", () => {
+    const identity: ShardIdentity = { kind: "foreign", copy: "importing", what: "it is receiving a copy" };
+    expect(decide({ identity, facts: { hasReplica: true }, strict: undefined })).toMatchObject({
+      kind: "wait",
+      reason: expect.stringMatching(/receiving a copy; .*ONCEWARD_DURABILITY/),
+    });
+  });
+});
+
 describe("a strict sidecar", () => {
   const loss = { identity: EMPTY, servedGeneration: "one", strict: true };
 
@@ -301,7 +358,13 @@ describe("an operator's confirmation", () => {
   });
 
   it("is still awaited after a disconnection, until the connection fails for a reason of its own", () => {
-    const tracker = new StateTracker({ name: "main", address: () => "", logger: silentLogger, clock: systemClock });
+    const tracker = new StateTracker({
+      name: "main",
+      address: () => "",
+      logger: silentLogger,
+      clock: systemClock,
+      strict: undefined,
+    });
     tracker.set({ kind: "refused", cause: "loss", reason: "it has lost writes" });
     tracker.setDown(new Refusal("", "the connection closed"));
     expect(awaitsConfirmation(tracker.state.cause)).toBe(true);

@@ -32,7 +32,7 @@ const TOO_FEW = {
   ),
 };
 
-function open(server: Parameters<typeof main>[0], level = "replicas:1", strict = false) {
+function open(server: Parameters<typeof main>[0], level = "replicas:1", strict?: boolean) {
   return lab.open(main(server), { durability: parseDurability(level), commandTimeout: durationMs(3000), strict });
 }
 
@@ -48,7 +48,7 @@ describe.for(VERSIONS)("replicas:1 on %s", (version) => {
 
   test("fails every kind of call, even reads, while the replica is paused and cannot confirm", async () => {
     const { master, replicas } = await lab.replicated(1, { version });
-    const plain = await lab.open(main(master));
+    const plain = await open(master, "none");
     const [finished, running] = [effectOn(plain), effectOn(plain)];
     const calls: Record<string, (store: IdempotencyStore, token: bigint) => Promise<unknown>> = {
       begin: (store) => effectOn(store).begin(),
@@ -82,7 +82,7 @@ describe.for(VERSIONS)("replicas:1 on %s", (version) => {
   // A Complete is still sent to the master, although it also fails. Begins work again once the replica is back.
   test("rejects Begins without sending them while the replica is paused, and never fails open", async () => {
     const { master, replicas } = await lab.replicated(1, { version });
-    const [store, plain] = [await open(master), await lab.open(main(master))];
+    const [store, plain] = [await open(master), await open(master, "none")];
     await serving(store);
     const [running, written, unsent] = [effectOn(store), effectOn(store), effectOn(store)];
     const { token } = (await running.start()).record;

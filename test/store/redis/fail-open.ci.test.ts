@@ -55,9 +55,9 @@ describe("with fail_open, a Begin", () => {
     await expect(retry()).rejects.toMatchObject(REJECTED);
   });
 
-  it("still starts the effect, without deduplication, if the shard has lost its data", async () => {
+  it("is rejected if the shard has lost its data", async () => {
     const { redis, retry } = await withFinishedEffect();
     await redis.flushdb();
-    expect(await retry()).toMatchObject({ outcome: "STARTED", attempt: { unguarded: true } });
+    await expect(retry()).rejects.toMatchObject({ code: "STORE_UNAVAILABLE", neverFailOpen: true });
   });
 });

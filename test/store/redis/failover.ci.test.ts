@@ -5,7 +5,7 @@ import { locationOf } from "../../../src/domain/address.ts";
 import type { IdempotencyStore } from "../../../src/store/port.ts";
 import { recordKey } from "../../../src/store/redis/scripts/keys.ts";
 import { address } from "../../support/commands.ts";
-import { live, main, redisLab, SOON } from "../../support/redis-lab.ts";
+import { ACCEPTS_LAG, live, main, redisLab, SOON } from "../../support/redis-lab.ts";
 import { AOF_ALWAYS } from "../../support/redis-server.ts";
 import { subjectOf } from "../../support/subject.ts";
 
@@ -16,6 +16,8 @@ import { subjectOf } from "../../support/subject.ts";
 const lab = redisLab();
 
 const start = (store: IdempotencyStore, at = address()) => subjectOf(live(store), at).start();
+
+const open = (where: Parameters<typeof main>[0], strict?: boolean) => lab.open(main(where), { ...ACCEPTS_LAG, strict });
 
 const NO_SYNC_DELAY = ["--repl-diskless-sync-delay", "0"];
 
@@ -39,11 +41,11 @@ async function masterAndReplica() {
  * the time of that attempt. `promote` kills the master, restarts the replica as the new master, and points the proxy
  * at it.
  */
-async function masterWithStoppedReplica(strict = false) {
+async function masterWithStoppedReplica(strict?: boolean) {
   const [first, second] = await masterAndReplica();
   if (strict) await lab.accept(first);
   const proxy = await lab.proxy(first);
-  const store = await lab.open(main(proxy), { strict });
+  const store = await open(proxy, strict);
   const { record } = await start(store);
   const lastKept = Date.now();
   const replica = lab.client(second);
@@ -62,11 +64,11 @@ async function masterWithStoppedReplica(strict = false) {
 }
 
 describe("a failover", () => {
-  it.each([false, true])("that is planned and loses nothing causes no warning (strict: %s)", async (strict) => {
+  it.each([undefined, true])("that is planned and loses nothing causes no warning (strict: %s)", async (strict) => {
     const [first, second] = await masterAndReplica();
     if (strict) await lab.accept(first);
     const proxy = await lab.proxy(first);
-    const stores = [await lab.open(main(proxy), { strict }), await lab.open(main(proxy), { strict })] as const;
+    const stores = [await open(proxy, strict), await open(proxy, strict)] as const;
     const [one, other] = stores.map((store) => subjectOf(live(store)));
     for (const subject of [one, other]) await subject?.finish((await subject.start()).record.token);
     const replica = lab.client(second);
@@ -83,7 +85,7 @@ describe("a failover", () => {
 
   it("to a replica that missed a result opens a gap window from the replica's last write", async () => {
     const { proxy, record, lastKept, promote } = await masterWithStoppedReplica();
-    const [store, idle] = [await lab.open(main(proxy)), await lab.open(main(proxy))];
+    const [store, idle] = [await open(proxy), await open(proxy)];
     const subject = subjectOf(live(store), record.address);
     expect((await subject.complete(record.token)).kind).toBe("stored");
     await promote();
@@ -97,7 +99,7 @@ describe("a failover", () => {
   it("opens a gap window from the last replicated write, even if other sidecars have written since", async () => {
     const { first, proxy, lastKept, promote } = await masterWithStoppedReplica();
     const writerProxy = await lab.proxy(first);
-    const [writer, other] = [await lab.open(main(writerProxy)), await lab.open(main(proxy))];
+    const [writer, other] = [await open(writerProxy), await open(proxy)];
     const { record } = await start(writer);
     const promoted = await promote();
     await expect.poll(() => start(other).catch(() => "not yet"), SOON).toMatchObject({ kind: "started" });
@@ -111,12 +113,11 @@ describe("a failover", () => {
 
   it("to a replica that missed a result stops all strict sidecars until the loss is accepted", async () => {
     const { proxy, record, promote } = await masterWithStoppedReplica(true);
-    const strict = { strict: true };
-    const [writer, idle] = [await lab.open(main(proxy), strict), await lab.open(main(proxy), strict)];
+    const [writer, idle] = [await open(proxy, true), await open(proxy, true)];
     await subjectOf(live(writer), record.address).finish(record.token);
     const promoted = await promote();
     const lossMessage = /strict: it has lost the writes acknowledged since [-\dT:]+Z; .+ SET onceward:accept-loss yes/;
-    const later = await lab.open(main(proxy), strict);
+    const later = await open(proxy, true);
     for (const store of [writer, idle, later]) {
       await expect.poll(() => store.status().reason, SOON).toMatch(lossMessage);
       await expect(subjectOf(live(store), record.address).begin()).rejects.toMatchObject({
@@ -133,7 +134,7 @@ describe("a failover", () => {
   it("to a new server with an old copy of the data opens a gap window from the copy's last write", async () => {
     const server = await lab.server({ args: AOF_ALWAYS });
     const proxy = await lab.proxy(server);
-    const store = await lab.open(main(proxy));
+    const store = await open(proxy);
     await start(store);
     const other = await lab.server({ args: AOF_ALWAYS });
     await other.stop();

@@ -8,8 +8,8 @@ import { HEADER_KEY } from "../../../src/store/redis/scripts/keys.ts";
 import { silentLogger } from "../../../src/telemetry/logger.ts";
 import { numbered, TestQueue } from "../../support/inbox-queue.ts";
 import { documentedAcl } from "../../support/redis-acl.ts";
-import { live, main, redisLab, SOON } from "../../support/redis-lab.ts";
-import { AOF_ALWAYS, type RedisServer } from "../../support/redis-server.ts";
+import { ACCEPTS_LAG, live, main, redisLab, SOON } from "../../support/redis-lab.ts";
+import { NO_PERSISTENCE, AOF_ALWAYS, type RedisServer } from "../../support/redis-server.ts";
 import { subjectOf } from "../../support/subject.ts";
 
 // An event's payload is uploaded to Redis in chunks before the event is accepted. Trimming deletes delivered events
@@ -231,8 +231,8 @@ describe("the Redis inbox's protection against data loss", () => {
   });
 
   it("reports a gap window if Redis loses an accepted event", async () => {
-    const server = await lab.server();
-    const store = await lab.open(main(server));
+    const server = await lab.server({ args: NO_PERSISTENCE });
+    const store = await lab.open(main(server), ACCEPTS_LAG);
     const queue = await openQueue(store);
     await queue.add("kept");
     await lab.client(server).save();

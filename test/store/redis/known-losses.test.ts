@@ -3,8 +3,8 @@ import { locationOf } from "../../../src/domain/address.ts";
 import type { IdempotencyStore } from "../../../src/store/port.ts";
 import { GENERATION_KEY, LOSSES_KEY, recordKey } from "../../../src/store/redis/scripts/keys.ts";
 import { address } from "../../support/commands.ts";
-import { live, main, redisLab, SOON } from "../../support/redis-lab.ts";
-import { AOF_UNSYNCED, type RedisServer } from "../../support/redis-server.ts";
+import { acceptLoss, live, main, redisLab, SOON } from "../../support/redis-lab.ts";
+import type { RedisServer } from "../../support/redis-server.ts";
 import { subjectOf } from "../../support/subject.ts";
 
 // Each shard lists the periods in which it may have lost data. A Complete whose token was issued in such a period
@@ -19,10 +19,11 @@ const effectOn = (store: IdempotencyStore, at = address()) => subjectOf(live(sto
 const disconnectStores = (server: RedisServer) =>
   lab.client(server).call("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes");
 
-/** Empties a server, and waits until the store has detected that and serves again. */
+/** Empties a server, and accepts the loss once the store has detected it. */
 async function flush(server: RedisServer, store: IdempotencyStore): Promise<void> {
   await lab.client(server).flushall();
   await expect(effectOn(store).begin()).rejects.toMatchObject({ code: "STORE_UNAVAILABLE" });
+  await acceptLoss(store);
   await expect.poll(() => store.status().serving, SOON).toBe(true);
 }
 
@@ -54,7 +55,7 @@ describe("a shard's list of data losses", () => {
   });
 
   it("covers every attempt while the check for losses after a Redis restart is still pending", async () => {
-    const server = await lab.server({ args: AOF_UNSYNCED });
+    const server = await lab.server();
     const gone = await lab.open(main(server));
     const one = effectOn(gone);
     const { record } = await one.start();
@@ -87,6 +88,7 @@ describe("a shard's list of data losses", () => {
     const other = await lab.open(main(server));
     expect(other.status().gaps).toEqual([]);
     await disconnectStores(server);
+    await acceptLoss(store);
     await expect.poll(() => store.status().gaps.length, SOON).toBe(1);
     await expect.poll(() => store.status().serving, SOON).toBe(true);
     expect(await subject.finish(record.token)).toMatchObject({ restored: true });
@@ -96,7 +98,7 @@ describe("a shard's list of data losses", () => {
 
   it("is stored once a full Redis accepts writes again, and results are replayed until then", async () => {
     const server = await lab.server();
-    const store = await lab.open(main(server));
+    const store = await lab.open(main(server), { strict: false });
     const [lost, done] = [effectOn(store), effectOn(store)];
     const { token } = (await lost.start()).record;
     await done.finish((await done.start()).record.token);
@@ -137,6 +139,7 @@ describe("a shard's list of data losses", () => {
     expect(await effectOn(store).complete(record.token)).toEqual({ kind: "not_found" });
     await client.del(GENERATION_KEY);
     await disconnectStores(server);
+    await acceptLoss(store);
     await expect.poll(() => store.status().gaps.length, SOON).toBe(1);
     await expect.poll(() => store.status().serving, SOON).toBe(true);
     await client.del(recordKey(locationOf(subject.at)));

@@ -12,7 +12,7 @@ import { eventually } from "../../support/eventually.ts";
 import { failoverProxy } from "../../support/failover-proxy.ts";
 import { TestQueue } from "../../support/inbox-queue.ts";
 import { untilReady } from "../../support/ready.ts";
-import { redisLab, SOON } from "../../support/redis-lab.ts";
+import { ACCEPTS_LAG, redisLab, SOON } from "../../support/redis-lab.ts";
 import type { RedisServer } from "../../support/redis-server.ts";
 import { prepareCalls, RETRIED_CALLS } from "../../support/retried-calls.ts";
 import { finishedIn, recordIn } from "./cluster/lab.ts";
@@ -34,7 +34,7 @@ async function group(scheme = "redis", replicaCount = 1) {
   /** Each sidecar has a proxy of its own, so that it can stay on the old master. */
   async function sidecar(parts?: Partial<RedisStoreOptions>) {
     const proxy = await failoverProxy(master);
-    return { proxy, store: await lab.open([{ name: "main", url: proxy.url(scheme) }], parts) };
+    return { proxy, store: await lab.open([{ name: "main", url: proxy.url(scheme) }], { ...ACCEPTS_LAG, ...parts }) };
   }
   await (await sidecar()).store.close(); // a strict sidecar would wait for the confirmation of a new store
   return { master, replica, spare, sidecar };
@@ -114,7 +114,7 @@ it("replays, reads and rejected events on the old master open no gap window", as
 
 describe.each(["redis", "redis-cluster"])("a sidecar that stays on the old master, with a %s URL,", (scheme) => {
   /** The first sidecar has recorded a loss on the new master, which covers the late one's writes so far. */
-  async function withRecordedLoss(strict: boolean) {
+  async function withRecordedLoss(strict: boolean | undefined) {
     const { master, replica, sidecar } = await group(scheme);
     const [first, late] = [await sidecar({ strict }), await sidecar({ strict })];
     const kept = await finishedIn(late.store, 0);
@@ -127,7 +127,7 @@ describe.each(["redis", "redis-cluster"])("a sidecar that stays on the old maste
     return { ...late, replica, kept, gaps: first.store.status().gaps };
   }
 
-  it.each([false, true])("extends the gap window to its last write (strict: %s)", async (strict) => {
+  it.each([undefined, true])("extends the gap window to its last write (strict: %s)", async (strict) => {
     const { store, proxy, replica, gaps } = await withRecordedLoss(strict);
     const lost = [await write(store), await write(store)];
     proxy.switchTo(replica);
@@ -165,7 +165,7 @@ describe.each(["redis", "redis-cluster"])("a sidecar that stays on the old maste
     expect(late.store.status().gaps).toMatchObject([{ from: lost }]);
   });
 
-  it.each([false, true])("serves and keeps the window if that covers its writes (strict: %s)", async (strict) => {
+  it.each([undefined, true])("serves and keeps the window if that covers its writes (strict: %s)", async (strict) => {
     const { store, proxy, replica, gaps } = await withRecordedLoss(strict);
     proxy.switchTo(replica);
     await write(store);

@@ -14,7 +14,7 @@ import {
 } from "../../../src/store/redis/scripts/keys.ts";
 import { LEASE, MINUTE, RETENTION, resultOf } from "../../support/commands.ts";
 import { bodyKey } from "../../support/redis-harness.ts";
-import { live, main, redisLab, SOON } from "../../support/redis-lab.ts";
+import { acceptLoss, live, main, redisLab, SOON } from "../../support/redis-lab.ts";
 import { RedisServer } from "../../support/redis-server.ts";
 import { narrow, type Subject, subjectOf } from "../../support/subject.ts";
 
@@ -145,7 +145,7 @@ describe("a record in Redis", () => {
   it("creates no keys besides its own, its body's, the index and the shard's fixed keys", async () => {
     await redis.flushdb();
     await redis.call("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes");
-    await expect.poll(() => store.status().gaps.length).toBe(1);
+    await acceptLoss(store);
     await expect.poll(() => store.status().serving).toBe(true);
     const one = subject();
     await one.finish((await one.start()).record.token, { result: resultOf(2000) });

@@ -5,14 +5,14 @@ import type { IdempotencyStore } from "../../../src/store/port.ts";
 import { GENERATION_KEY, HEADER_KEY, RUN_KEY, TOKENS_KEY } from "../../../src/store/redis/scripts/keys.ts";
 import { address } from "../../support/commands.ts";
 import { shardsOn } from "../../support/redis-harness.ts";
-import { live, main, redisLab, SOON } from "../../support/redis-lab.ts";
-import { AOF_ALWAYS, AOF_UNSYNCED, type RedisServer } from "../../support/redis-server.ts";
+import { ACCEPTS_LAG, acceptLoss, live, main, redisLab, SOON } from "../../support/redis-lab.ts";
+import { NO_PERSISTENCE, AOF_ALWAYS, type RedisServer } from "../../support/redis-server.ts";
 import { subjectOf } from "../../support/subject.ts";
 
 // Each shard has a "header" key with a stamp (a digest of the shard names) and the last token, and a "marker" key with
 // an id of its data. A third key holds the number of each sidecar's last write, at an index that the sidecar picks at
-// random. A sidecar "probes" (checks) these keys whenever it connects. A "gap" is a gap window. A strict sidecar stops
-// serving after a loss until an operator accepts it.
+// random. A sidecar "probes" (checks) these keys whenever it connects. A "gap" is a gap window. After a loss, a sidecar
+// stops serving until an operator accepts it.
 
 const lab = redisLab();
 
@@ -43,7 +43,7 @@ async function rewindLastWrite(server: RedisServer, us: bigint): Promise<number>
 }
 
 describe("a data loss", () => {
-  it("by a flush is detected by the next call and reported as a gap, and the shard serves again", async () => {
+  it("by a flush is detected by the next call and reported as a gap, once it is accepted", async () => {
     const server = await lab.server();
     const store = await lab.open(main(server));
     const at = address();
@@ -51,6 +51,7 @@ describe("a data loss", () => {
     const goodUntil = Date.now();
     await lab.client(server).flushall();
     await expect(start(store)).rejects.toMatchObject({ code: "STORE_UNAVAILABLE", shard: "main" });
+    await acceptLoss(store);
     await expect.poll(() => store.status().serving, SOON).toBe(true);
     const [gap] = store.status().gaps;
     expect(gap).toMatchObject({ shard: "main", from: 0 });
@@ -72,6 +73,7 @@ describe("a data loss", () => {
     expect(before.token).toBeGreaterThan(ahead.readBigUInt64BE());
     await client.flushall();
     await expect(start(store)).rejects.toMatchObject({ code: "STORE_UNAVAILABLE" });
+    await acceptLoss(store);
     await expect.poll(() => store.status().serving, SOON).toBe(true);
     const { record: after } = await start(store, at);
     expect(after.token).toBeGreaterThan(before.token);
@@ -92,6 +94,7 @@ describe("a data loss", () => {
     const [one, two] = [await lab.open(main(server)), await lab.open(main(server))];
     await lab.client(server).flushall();
     await expect(start(one)).rejects.toMatchObject({ code: "STORE_UNAVAILABLE" });
+    await acceptLoss(one);
     await expect.poll(() => one.status().serving, SOON).toBe(true);
     await disconnectStores(server);
     await expect.poll(() => two.status().gaps.length, SOON).toBe(1);
@@ -100,11 +103,12 @@ describe("a data loss", () => {
   });
 
   it("by a restart without data is detected on reconnect, before any call", async () => {
-    const server = await lab.server();
-    const store = await lab.open(main(server));
+    const server = await lab.server({ args: NO_PERSISTENCE });
+    const store = await lab.open(main(server), ACCEPTS_LAG);
     await start(store);
     await server.kill();
     await server.restart();
+    await acceptLoss(store);
     await expect.poll(() => reportsLoss(store), SOON).toBe(true);
     await expect.poll(() => store.status().serving, SOON).toBe(true);
     expect(store.status().gaps).toHaveLength(1);
@@ -116,6 +120,7 @@ describe("a data loss", () => {
       const store = await lab.open(main(server));
       await lab.client(server).del(key);
       await disconnectStores(server);
+      await acceptLoss(store);
       await expect.poll(() => store.status().gaps.length, SOON).toBe(1);
       await expect.poll(() => store.status().serving, SOON).toBe(true);
       expect(await lab.stamped(server)).toBe(true);
@@ -128,6 +133,7 @@ describe("a data loss", () => {
     await start(store);
     const from = await rewindLastWrite(server, 1n);
     await disconnectStores(server);
+    await acceptLoss(store);
     await expect.poll(() => store.status().gaps.length, SOON).toBe(1);
     expect(store.status().warnings.at(-1)?.message).toContain("has lost the writes acknowledged since");
     expect(store.status().gaps[0]?.from).toBe(from);
@@ -145,6 +151,7 @@ describe("a data loss", () => {
     await client.mset(...saved.flat().map((part) => part ?? ""));
     await start(one);
     await disconnectStores(server);
+    await acceptLoss(two);
     await expect.poll(() => two.status().gaps.length, SOON).toBe(1);
     expect(two.status().warnings.at(-1)?.message).toContain("has lost the writes acknowledged since");
   });
@@ -198,6 +205,7 @@ describe("a data loss", () => {
     for (const at of all) await start(store, at);
     const from = await rewindLastWrite(two[1], 1_000_000n);
     for (const server of two) await disconnectStores(server);
+    await acceptLoss(store);
     await expect.poll(() => store.status().gaps.length, SOON).toBe(1);
     expect(store.status().gaps).toEqual([{ shard: "b", from, to: expect.any(Number) }]);
     expect(store.status().warnings.at(-1)?.message).toContain("has lost the writes acknowledged since");
@@ -208,6 +216,7 @@ describe("a data loss", () => {
     await (await lab.open(shardsOn(three))).close();
     await lab.client(three[1]).flushall();
     const store = await lab.open(shardsOn(three));
+    await acceptLoss(store);
     await expect
       .poll(() => store.status().shards.map(({ state }) => state), SOON)
       .toEqual(["serving", "serving", "serving"]);
@@ -215,7 +224,7 @@ describe("a data loss", () => {
   });
 
   it("is not reported if a server without fsync kept every sidecar's last write", async () => {
-    const server = await lab.server({ args: AOF_UNSYNCED });
+    const server = await lab.server();
     const stores = [await lab.open(main(server)), await lab.open(main(server))];
     const at = address();
     for (const store of stores) await start(store);
@@ -227,10 +236,10 @@ describe("a data loss", () => {
     for (const store of stores) expect(store.status()).toMatchObject({ serving: true, gaps: [] });
   });
 
-  it.each([false, true])(
+  it.each([undefined, true])(
     "is not suspected for a sidecar that shut down cleanly before a restart (strict: %s)",
     async (strict) => {
-      const server = await lab.server({ args: AOF_UNSYNCED });
+      const server = await lab.server();
       if (strict) await lab.accept(server);
       const [ended, stays] = [await lab.open(main(server), { strict }), await lab.open(main(server), { strict })];
       await start(ended);
@@ -242,10 +251,10 @@ describe("a data loss", () => {
     },
   );
 
-  it.each([false, true])(
+  it.each([undefined, true])(
     "is assumed if a sidecar never returns after a server without fsync restarts (strict: %s)",
     async (strict) => {
-      const server = await lab.server({ args: AOF_UNSYNCED });
+      const server = await lab.server();
       if (strict) await lab.accept(server);
       const proxy = await lab.proxy(server);
       const [gone, stays] = [await lab.open(main(proxy), { strict }), await lab.open(main(server), { strict })];
@@ -277,6 +286,7 @@ describe("a data loss", () => {
     expect((await subjectOf(live(store), record.address).complete(record.token)).kind).toBe("stored");
     await server.kill();
     await server.restart();
+    await acceptLoss(store);
     await expect.poll(() => store.status().gaps.length, SOON).toBe(1);
     expect(store.status().warnings.at(-1)?.message).toContain("has lost the writes acknowledged since");
   });

@@ -3,15 +3,14 @@ import { cp, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { durationMs } from "../../../src/base/units.ts";
-import { loadSettings } from "../../../src/config/load.ts";
 import { begin } from "../../../src/service/idempotency/begin.ts";
 import { canServe } from "../../../src/service/readiness.ts";
 import type { IdempotencyStore } from "../../../src/store/port.ts";
 import { page } from "../../docs/followed.ts";
 import { address } from "../../support/commands.ts";
 import { TestQueue } from "../../support/inbox-queue.ts";
-import { live, main, redisLab, SOON } from "../../support/redis-lab.ts";
-import { AOF_ALWAYS, type RedisServer } from "../../support/redis-server.ts";
+import { ACCEPTS_LAG, acceptLoss, live, main, redisLab, SOON } from "../../support/redis-lab.ts";
+import { NO_PERSISTENCE, AOF_ALWAYS, type RedisServer } from "../../support/redis-server.ts";
 import { RESTRICTIONS, restrictedRedis } from "../../support/restricted-redis.ts";
 import { beginCall, caller, serviceOver } from "../../support/service.ts";
 import { subjectOf } from "../../support/subject.ts";
@@ -92,11 +91,11 @@ describe("a store on a standalone Redis that rejects keys which a script call ha
 
 describe("strict mode on a Redis without the CONFIG command", () => {
   it("waits for the confirmation of a new store, then serves with a warning, also after a failover", async () => {
-    const args = [...without("CONFIG"), "--repl-diskless-sync-delay", "0"];
+    const args = [...without("CONFIG"), ...NO_PERSISTENCE, "--repl-diskless-sync-delay", "0"];
     const first = await lab.server({ tcp: true, args });
     const second = await lab.server({ args: [...args, "--replicaof", "127.0.0.1", String(first.port)] });
     const proxy = await lab.proxy(first);
-    const store = await lab.open(main(proxy), { strict: true });
+    const store = await lab.open(main(proxy), { ...ACCEPTS_LAG, strict: true });
     await expect.poll(() => store.lossConfirmation?.waiting().length, SOON).toBe(1);
     await store.lossConfirmation?.accept(["main"]);
     await expect.poll(() => store.status().serving, SOON).toBe(true);
@@ -134,7 +133,7 @@ describe("keys that Redis has evicted", () => {
 
   it("are reported as a gap window, which is stored and does not grow without further evictions", async () => {
     const server = await lab.server({ args: EVICTING });
-    const store = await lab.open(main(server));
+    const store = await lab.open(main(server), { strict: false });
     const at = await finishOne(store);
     const finishedAt = Date.now();
     await evictAll(server);
@@ -147,19 +146,19 @@ describe("keys that Redis has evicted", () => {
     expect((await lab.open(main(server))).status().gaps).toEqual(gaps);
   });
 
-  it("need a confirmation in strict mode, even if no sidecar was running during the eviction", async () => {
+  it.each([undefined, true])("need a confirmation, even if no sidecar was running (strict: %s)", async (strict) => {
     const server = await lab.server({ args: EVICTING });
     const before = await lab.open(main(server));
     await finishOne(before);
     await before.close();
     await evictAll(server);
     await lab.client(server).config("SET", "maxmemory-policy", "noeviction");
-    const store = await lab.open(main(server), { strict: true });
+    const store = await lab.open(main(server), { strict });
     await expect.poll(() => store.lossConfirmation?.waiting()[0]?.reason, SOON).toContain("has evicted keys");
     await store.lossConfirmation?.accept(["main"]);
     await expect.poll(() => store.status(), SOON).toMatchObject({ serving: true, gaps: [{ from: 0 }] });
     await store.close();
-    const later = await lab.open(main(server), { strict: true });
+    const later = await lab.open(main(server), { strict });
     await expect.poll(() => later.status().serving, SOON).toBe(true);
   });
 
@@ -192,6 +191,7 @@ describe("restoring an older copy of the data directory of a Redis with appendfs
     await cp(older, data, { recursive: true });
     await server.restart();
     const store = isStopped ? await lab.open(main(server), { strict: true }) : first;
+    if (!isStopped) await acceptLoss(store);
     await expect.poll(() => subjectOf(live(store), at).begin(), SOON).toMatchObject({ kind: "started" });
     expect(store.status().gaps).toHaveLength(gapCount);
   });
@@ -199,8 +199,8 @@ describe("restoring an older copy of the data directory of a Redis with appendfs
 
 describe("the advice to turn on AOF", () => {
   it("says to use CONFIG SET first, and following it keeps the records through the next restart", async () => {
-    const server = await lab.server();
-    const store = await lab.open(main(server));
+    const server = await lab.server({ args: NO_PERSISTENCE });
+    const store = await lab.open(main(server), ACCEPTS_LAG);
     const at = await finishOne(store);
     await store.inbox.open();
     const advice = store.status().warnings.filter(({ message }) => message.includes("CONFIG SET appendonly yes first"));
@@ -216,18 +216,19 @@ describe("the advice to turn on AOF", () => {
 
 describe("the warnings for a Redis that hides CONFIG", () => {
   it.each([
-    ["no", ["INBOX_NOT_DURABLE", "NOT_INSPECTED", "UNCONFIRMED_REPLICAS"]],
-    ["yes", ["INBOX_NOT_DURABLE", "UNCONFIRMED_REPLICAS"]],
+    ["no", ["NOT_INSPECTED", "NOT_SERVED", "UNCONFIRMED_REPLICAS"]],
+    ["yes", ["NOT_SERVED", "UNCONFIRMED_REPLICAS"]],
   ])("link to the table of services, and advise nothing that it may forbid (appendonly %s)", async (aof, expected) => {
     const args = [...without("CONFIG"), "--appendonly", aof, "--repl-diskless-sync-delay", "0"];
     const master = await lab.server({ tcp: true, args });
     await lab.server({ args: ["--replicaof", "127.0.0.1", String(master.port)] });
     const redis = lab.client(master);
     await expect.poll(() => redis.info("replication"), SOON).toContain("state=online");
-    const store = await lab.open(main(master), { durability: loadSettings({}).settings.durability });
-    await store.inbox.open();
-    expect(codes(store).sort()).toEqual(expected);
-    for (const { message } of store.status().warnings) {
+    const [rejected, served] = [await lab.open(main(master)), await lab.open(main(master), ACCEPTS_LAG)];
+    await served.inbox.open();
+    expect(codes(rejected).sort()).toEqual(expected);
+    expect(codes(served)).toContain("INBOX_NOT_DURABLE");
+    for (const { message } of [rejected, served].flatMap((store) => store.status().warnings)) {
       expect(message).toContain("docs/reference/redis.md#managed-redis-services");
       expect(message).not.toMatch(/CONFIG SET|appendfsync|redis\.conf|replicas:1/);
     }

@@ -10,7 +10,7 @@ import { backupFile, copy } from "../../copy/lab.ts";
 import { failoverProxy } from "../../support/failover-proxy.ts";
 import { TestQueue } from "../../support/inbox-queue.ts";
 import { untilReady } from "../../support/ready.ts";
-import { live, main, redisLab, SOON } from "../../support/redis-lab.ts";
+import { ACCEPTS_LAG, acceptLoss, live, main, redisLab, SOON } from "../../support/redis-lab.ts";
 import { AOF_ALWAYS, type RedisServer } from "../../support/redis-server.ts";
 import { beginCall, caller, serviceOver } from "../../support/service.ts";
 import { type Subject, subjectOf } from "../../support/subject.ts";
@@ -62,8 +62,7 @@ async function quiet(server: RedisServer): Promise<void> {
 const finished = (store: IdempotencyStore) => finishedIn(store, 0);
 
 async function accept(store: IdempotencyStore): Promise<void> {
-  await expect.poll(() => store.lossConfirmation?.waiting().length, SOON).toBeGreaterThan(0);
-  await store.lossConfirmation?.accept(store.lossConfirmation.waiting().map(({ name }) => name));
+  await acceptLoss(store);
   await untilReady(store);
 }
 
@@ -72,12 +71,12 @@ async function managedRedis(scheme: string) {
   const replica = replicas[0] as RedisServer;
   const proxy = await failoverProxy(master);
   const shards = [{ name: "main", url: proxy.url(scheme) }];
-  await (await lab.open(shards)).close(); // a strict sidecar would wait for the confirmation of a new store
+  await (await lab.open(shards, ACCEPTS_LAG)).close(); // a strict sidecar would wait for the confirmation of a new store
   return {
     proxy,
     master,
     replica,
-    open: (parts?: Partial<RedisStoreOptions>) => lab.open(shards, parts),
+    open: (parts?: Partial<RedisStoreOptions>) => lab.open(shards, { ...ACCEPTS_LAG, ...parts }),
     /** The replica gets all writes so far, and no later ones. */
     async stopReplication() {
       const client = lab.client(master);
@@ -144,7 +143,7 @@ describe.each(["redis", "redis-cluster"])("a failover behind a proxy, with a %s 
     const redis = await managedRedis(scheme);
     const [store, other] = [await redis.open({ strict: true }), await redis.open({ strict: true, clock: SKEWED })];
     const gone = await failoverProxy(redis.master);
-    await finished(await lab.open([{ name: "main", url: gone.url(scheme) }])); // it never reaches the new master
+    await finished(await lab.open([{ name: "main", url: gone.url(scheme) }], ACCEPTS_LAG)); // it never reaches the new master
     const kept = await finished(other);
     await redis.stopReplication();
     const lost = await finished(store);
@@ -163,7 +162,7 @@ describe.each(["redis", "redis-cluster"])("a failover behind a proxy, with a %s 
     }
   });
 
-  it.each([false, true])("that loses an event is found by the inbox's next call (strict: %s)", async (strict) => {
+  it.each([undefined, true])("that loses an event is found by the inbox's next call (strict: %s)", async (strict) => {
     const redis = await managedRedis(scheme);
     const store = await redis.open({ strict });
     const queue = new TestQueue(await store.inbox.open());
@@ -187,14 +186,17 @@ describe.each(["redis", "redis-cluster"])("a failover behind a proxy, with a %s 
     await expect.poll(() => store.status().gaps.length, SOON).toBe(1);
   });
 
-  it.each([false, true])("that loses a result is found when the sidecar shuts down (strict: %s)", async (strict) => {
-    const { store, open, lost } = await withLostResult(scheme, { strict });
-    await store.close();
-    const next = await open({ strict });
-    if (strict) await expect.poll(() => next.lossConfirmation?.waiting().length, SOON).toBe(1);
-    else expect(next.status().gaps).toHaveLength(1);
-    if (strict) await expect(subjectOf(live(next), lost.at).begin()).rejects.toThrow(LOST);
-  });
+  it.each([undefined, true])(
+    "that loses a result is found when the sidecar shuts down (strict: %s)",
+    async (strict) => {
+      const { store, open, lost } = await withLostResult(scheme, { strict });
+      await store.close();
+      const next = await open({ strict });
+      if (strict) await expect.poll(() => next.lossConfirmation?.waiting().length, SOON).toBe(1);
+      else expect(next.status().gaps).toHaveLength(1);
+      if (strict) await expect(subjectOf(live(next), lost.at).begin()).rejects.toThrow(LOST);
+    },
+  );
 
   it("that loses nothing stops no strict sidecar: busy, idle, with a warning, or started later", async () => {
     const redis = await managedRedis(scheme);
@@ -290,7 +292,7 @@ describe("the check of a sidecar's last write", () => {
 
   it("is not deceived by the shutdown mark of a sidecar with the same index", async () => {
     const server = await lab.server();
-    const store = await lab.open(main(server), { random: () => 0 });
+    const store = await lab.open(main(server), { ...ACCEPTS_LAG, random: () => 0 });
     await finished(store);
     await lab.client(server).set(TOKENS_KEY, Buffer.from([0x80, 0, 0, 0, 0, 0, 0, 1]));
     await finished(store);

@@ -15,7 +15,7 @@ import { HOUR } from "../../support/commands.ts";
 import { eventually } from "../../support/eventually.ts";
 import { reservePort } from "../../support/ports.ts";
 import { documentedSentinelAcl } from "../../support/redis-acl.ts";
-import { live, main, redisLab } from "../../support/redis-lab.ts";
+import { acceptLoss, live, main, redisLab } from "../../support/redis-lab.ts";
 import type { RedisSentinel, SentinelOptions } from "../../support/redis-sentinel.ts";
 import type { RedisServer } from "../../support/redis-server.ts";
 import { beginCall, caller } from "../../support/service.ts";
@@ -127,7 +127,7 @@ it("renews a lease on the old master while a failover hangs and other calls wait
   await store.whenResumed?.();
 });
 
-it("pauses once for a failover that hangs, never fails open, and reports the writes that are lost later", async () => {
+it("pauses once for a failover that hangs, never fails open, and stops at the writes that are lost later", async () => {
   const group = await startGroup();
   const failoverTimes = { pauseMs: 200, renewalMs: 100, guardedMs: HOUR };
   const { store, deps, effect, paused, logged } = await openSidecar(group, { failoverTimes });
@@ -141,11 +141,13 @@ it("pauses once for a failover that hangs, never fails open, and reports the wri
   await group.client(group.nodes[0] as RedisServer).call("client", "kill", "type", "normal");
   await eventually(() => charge.get());
   await failover.promote();
-  while (store.status().gaps.length === 0) {
+  while (store.lossConfirmation?.waiting().length === 0) {
     const response = await begin(deps, beginCall({ address: effect("other").at }), caller()).catch(() => undefined);
     expect(response?.attempt?.unguarded).not.toBe(true);
     await sleep(5);
   }
+  await acceptLoss(store);
+  expect(store.status().gaps).toHaveLength(1);
   expect(await eventually(() => charge.state())).toBe("absent");
   expect([logged("calls wait"), logged("the failover hangs")]).toEqual([1, 1]);
 });

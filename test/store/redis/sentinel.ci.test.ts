@@ -2,13 +2,13 @@ import { writeFileSync } from "node:fs";
 import { describe, expect, it, vi } from "vitest";
 import { durationMs } from "../../../src/base/units.ts";
 import { parseAddressMap } from "../../../src/config/redis/address-map.ts";
-import { DEFAULT_DURABILITY, parseDurability } from "../../../src/config/redis/durability.ts";
+import { parseDurability } from "../../../src/config/redis/durability.ts";
 import type { IdempotencyStore } from "../../../src/store/port.ts";
 import type { RedisStoreOptions } from "../../../src/store/redis/open.ts";
 import { SentinelMaster } from "../../../src/store/redis-client/sentinel/master.ts";
 import { reservePort } from "../../support/ports.ts";
 import { documentedAcl, documentedSentinelAcl } from "../../support/redis-acl.ts";
-import { live, redisLab, SOON } from "../../support/redis-lab.ts";
+import { ACCEPTS_LAG, live, redisLab, SOON } from "../../support/redis-lab.ts";
 import type { RedisSentinel } from "../../support/redis-sentinel.ts";
 import type { RedisServer } from "../../support/redis-server.ts";
 import { subjectOf } from "../../support/subject.ts";
@@ -19,7 +19,12 @@ const NO_FILES = { ca: "", certificate: "", privateKey: "", password: "" };
 
 function open(url: string, parts: Partial<RedisStoreOptions> = {}) {
   const timeouts = { commandTimeout: durationMs(3000), connectTimeout: durationMs(2000) };
-  return lab.open([{ name: "main", url }], { ...timeouts, firstVerifyTimeout: durationMs(10), ...parts });
+  return lab.open([{ name: "main", url }], {
+    ...ACCEPTS_LAG,
+    ...timeouts,
+    firstVerifyTimeout: durationMs(10),
+    ...parts,
+  });
 }
 
 const serving = (store: IdempotencyStore) => expect.poll(() => store.status().serving, SOON).toBe(true);
@@ -117,7 +122,7 @@ describe("a store behind Sentinel", () => {
 
   it("warns that a failover can lose writes, and disconnects from the sentinels when it closes", async () => {
     const sentinel = await lab.sentinel({ aof: "everysec" });
-    const store = await open(sentinel.url(), { durability: DEFAULT_DURABILITY });
+    const store = await open(sentinel.url());
     await serving(store);
     expect(warningCodes(store)).toEqual(["UNSAFE_FAILOVER"]);
     await store.close();

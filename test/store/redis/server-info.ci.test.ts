@@ -4,8 +4,8 @@ import { epochMs } from "../../../src/base/units.ts";
 import { loadSettings } from "../../../src/config/load.ts";
 import type { IdempotencyStore } from "../../../src/store/port.ts";
 import { findingsOf, type ServerFacts, serverFacts } from "../../../src/store/redis/shards/server-info.ts";
-import { live, main, redisLab, SOON } from "../../support/redis-lab.ts";
-import { AOF_ALWAYS } from "../../support/redis-server.ts";
+import { ACCEPTS_LAG, live, main, redisLab, SOON } from "../../support/redis-lab.ts";
+import { NO_PERSISTENCE, AOF_ALWAYS } from "../../support/redis-server.ts";
 import { subjectOf } from "../../support/subject.ts";
 
 const lab = redisLab();
@@ -32,9 +32,9 @@ describe("the store's inspection of the Redis configuration", () => {
   });
 
   it.each([
-    ["nothing is persisted", [], true, "none: a restart loses everything"],
-    ["snapshots are taken", ["--save", "3600 1"], false, "snapshots only"],
-    ["AOF is synced every second", ["--appendonly", "yes"], false, "aof everysec"],
+    ["nothing is persisted", NO_PERSISTENCE, true, "none: a restart loses everything"],
+    ["snapshots are taken", [...NO_PERSISTENCE, "--save", "3600 1"], false, "snapshots only"],
+    ["AOF is synced every second", ["--appendfsync", "everysec"], false, "aof everysec"],
     [
       "AOF syncing is left to the operating system",
       ["--appendonly", "yes", "--appendfsync", "no"],
@@ -42,20 +42,20 @@ describe("the store's inspection of the Redis configuration", () => {
       "operating system",
     ],
   ])("reports how much a crash loses when %s", async (_what, args, warned, durability) => {
-    const store = await lab.open(main(await lab.server({ args })));
+    const store = await lab.open(main(await lab.server({ args })), ACCEPTS_LAG);
     expect("NO_PERSISTENCE" in warnings(store)).toBe(warned);
     expect(store.status().durability).toContain(durability);
   });
 
-  it("advises AOF for the stock configuration, and still serves in strict mode", async () => {
-    const server = await lab.server({ args: ["--save", "3600 1 300 100 60 10000"] });
+  it("advises AOF for the stock configuration, and serves it in strict mode with an explicit none", async () => {
+    const server = await lab.server({ args: [...NO_PERSISTENCE, "--save", "3600 1 300 100 60 10000"] });
     await lab.accept(server);
-    const store = await lab.open(main(server), { strict: true });
+    const store = await lab.open(main(server), { ...ACCEPTS_LAG, strict: true });
     expect(warnings(store)).toEqual({ NO_AOF: expect.stringContaining("CONFIG SET appendonly yes") });
     expect((await subjectOf(live(store)).start()).record.attempts).toBe(1);
   });
 
-  it("advises a durability for a master with a replica, unless none was chosen, and still serves", async () => {
+  it("advises a durability for a replica that is added later, unless none was chosen, and still serves", async () => {
     const master = await lab.server({ tcp: true, args: [...AOF_ALWAYS, "--repl-diskless-sync-delay", "0"] });
     await lab.accept(master);
     const open = (env = {}) =>
@@ -123,6 +123,7 @@ describe("the facts that the store collects about a Redis server", () => {
       maxmemoryPolicy: "noeviction",
     },
     ...{ persistence: "aof_always", history: "h", historyBefore: "" },
+    ...{ hasReplica: false, isUnlimited: false, lacksAof: false },
     ...{ removed: { expired: 0, evicted: 0 }, ...parts },
   });
   const codes = (parts: Partial<ServerFacts>) => findingsOf(facts(parts), 0, 0).map(({ code }) => code);
@@ -153,8 +154,6 @@ describe("the facts that the store collects about a Redis server", () => {
     expect(serverFacts(info, undefined).persistence).toBe("aof_unknown");
     const paused = new Map(Object.entries({ appendfsync: "always", "no-appendfsync-on-rewrite": "yes" }));
     expect(serverFacts(info, paused).persistence).toBe("aof_paused");
-    const synced = new Map(Object.entries({ appendonly: "yes", appendfsync: "always", save: "" }));
-    expect(serverFacts("loading:1\r\naof_enabled:0", synced).persistence).toBe("aof_always");
     expect(serverFacts("aof_enabled:0\r\nrdb_saves:0", undefined).persistence).toBe("unknown");
     expect(serverFacts("aof_enabled:0", new Map([["save", ""]])).persistence).toBe("none");
     expect(serverFacts("aof_enabled:0\r\nrdb_saves:2", undefined).persistence).toBe("unknown");

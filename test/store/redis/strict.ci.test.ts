@@ -5,7 +5,7 @@ import type { IdempotencyStore } from "../../../src/store/port.ts";
 import { ACCEPT_LOSS_KEY } from "../../../src/store/redis/scripts/keys.ts";
 import { shardsOn } from "../../support/redis-harness.ts";
 import { live, main, redisLab, SOON } from "../../support/redis-lab.ts";
-import { AOF_ALWAYS } from "../../support/redis-server.ts";
+import { NO_PERSISTENCE, AOF_ALWAYS } from "../../support/redis-server.ts";
 import { subjectOf } from "../../support/subject.ts";
 
 // In strict mode, a sidecar serves only from a Redis that is configured safely, and needs an operator's confirmation
@@ -72,7 +72,7 @@ describe("a strict sidecar", () => {
   });
 
   it("rejects a Redis without persistence, and serves once AOF is turned on", async () => {
-    const server = await lab.server();
+    const server = await lab.server({ args: NO_PERSISTENCE });
     await lab.accept(server);
     const store = await lab.open(main(server), STRICT);
     expect(store.status()).toMatchObject({ serving: false, reason: expect.stringContaining("neither AOF nor") });

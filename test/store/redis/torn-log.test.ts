@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { result } from "../../support/commands.ts";
 import { streamOf } from "../../support/ordered.ts";
-import { live, main, redisLab, SOON } from "../../support/redis-lab.ts";
+import { ACCEPTS_LAG, live, main, redisLab, SOON } from "../../support/redis-lab.ts";
 import { AOF_ALWAYS, type RedisServer } from "../../support/redis-server.ts";
 import { subjectOf } from "../../support/subject.ts";
 
@@ -21,7 +21,7 @@ function cutLog(server: RedisServer, writes: number): void {
 /** Opens a store. `tear` makes its Redis load half of the last transaction, which happens at the second restart. */
 async function setUp() {
   const server = await lab.server({ args: AOF_ALWAYS });
-  const store = await lab.open(main(server));
+  const store = await lab.open(main(server), ACCEPTS_LAG); // the test tears a write that was acknowledged
   const restart = async () => {
     await server.restart();
     await expect.poll(() => store.status().serving, SOON).toBe(true);

@@ -1,7 +1,10 @@
 /** Checks of the servers of a copy. */
 import { sleep } from "../../../base/wait.ts";
+import { DEFAULT_DURABILITY } from "../../../config/redis/durability.ts";
 import { CopyError, CopyInterrupted } from "../../copy/port.ts";
-import { ADVISORY_FINDINGS, type Finding } from "../shards/server-info.ts";
+import type { Strict } from "../../safety.ts";
+import type { Finding } from "../shards/server-info.ts";
+import { missingDurability, unsafeSettings } from "../shards/unsafe-server.ts";
 import { refusalCode, type Server } from "./server.ts";
 import { type Command, type CopyShard, evenIfFull, writeIf } from "./side.ts";
 
@@ -42,19 +45,20 @@ export async function tryCommands(shard: CopyShard, header: Buffer): Promise<voi
 
 /**
  * Applies what a sidecar would find to a server.
- * @throws {CopyError} if no sidecar could serve it, or if `strict` and a strict one would not.
+ * @throws {CopyError} if no sidecar could serve it, or if one with this `strict` would not.
  */
-export async function warningsOf(server: Server, strict: boolean | undefined): Promise<string[]> {
-  const findings = await server.findings();
+export async function warningsOf(server: Server, strict: Strict): Promise<string[]> {
+  const report = await server.inspect();
+  const { findings } = report;
   const describe = ({ message }: Finding) => `Redis at ${server.address}: ${message}`;
   if (findings.some(({ code }) => code === "NOT_MASTER")) {
     throw new CopyInterrupted(`Redis at ${server.address} is a replica: use its master as the target`);
   }
-  const blocking = findings.filter(
-    ({ code }) => code === "OLD_VERSION" || (strict && !ADVISORY_FINDINGS.includes(code)),
-  );
-  if (blocking.length > 0) throw new CopyError(`${strict ? "strict: " : ""}${blocking.map(describe).join("; ")}`);
-  return findings.map(describe);
+  const unsafe = unsafeSettings(report, strict) ?? findings.find(({ code }) => code === "OLD_VERSION")?.message;
+  if (unsafe !== undefined) throw new CopyError(`Redis at ${server.address}: ${unsafe}`);
+  const unchosen = missingDurability(report.facts, { strict, durability: DEFAULT_DURABILITY });
+  const needs = `Redis at ${server.address}: its sidecars need ONCEWARD_DURABILITY, because it has a replica or no AOF`;
+  return [...findings.map(describe), ...(unchosen === undefined ? [] : [needs])];
 }
 
 /** Infinity if the server has no limit. @param reserveOf the part of the limit that must stay free */

@@ -24,7 +24,7 @@ import type { Script } from "../../redis-client/script.ts";
 import { inboxSlot, SourceKeys } from "../inbox/keys.ts";
 import { copyIdentity, parseCopyMark } from "../shards/copy-mark.ts";
 import { formatMembers, stampOfFormat } from "../shards/format/stamps.ts";
-import { changeMarker, parseShardMarker, reservedMarker } from "../shards/marker.ts";
+import { changeMarker, type DataLoss, parseShardMarker, reservedMarker } from "../shards/marker.ts";
 import { identifyShard } from "../shards/probe.ts";
 import { ANY_TARGET, commandsOf, removalCommands } from "./commands.ts";
 import { freeBytesOf, requireWritable, runOf, warningsOf } from "./inspect.ts";
@@ -91,7 +91,7 @@ async function identify(side: RedisSide, shard: CopyShard) {
   }
   const marked = "format" in identity ? identity.format : undefined;
   if (header.length > 0 && marked === 1) throw new CopyError(`${side.describe(shard)} ${HAS_FORMAT_1}`);
-  // No sidecar serves a shard without a header, and strict ones cannot upgrade it, so a merge may raise it to format 3.
+  // No sidecar serves a shard without a header, and stopped ones cannot upgrade it, so a merge may raise it to format 3.
   const format = marked === 1 || (header.length === 0 && marked === 2) ? undefined : marked;
   return { shard, format, generation: generationIn(marker) };
 }
@@ -231,7 +231,8 @@ class RedisMergeTarget implements MergeTarget {
         `Redis at ${server.address} has evicted keys: raise its maxmemory, and run this command again`,
       );
     }
-    const beginning = { from: epochUs(0), to: epochUs((await this.now()) * 1000), what: "" };
+    const now = await this.now();
+    const beginning = { from: epochUs(0), to: epochUs(now * 1000), what: "" };
     const changes = [...generations].map(async ([shard, generation]) => {
       for (let isWritten = false; !isWritten;) {
         const { marker, losses } = await readShardState(shard);
@@ -240,9 +241,17 @@ class RedisMergeTarget implements MergeTarget {
         }
         const { losses: key } = shard.keys;
         // The data of a shard without a stamp begins now.
-        const known = generation === undefined ? withLoss(readLosses(losses), beginning) : readLosses(losses);
-        const commands: Command[] = [["SET", key, writeLosses(change(known))]];
+        let known = generation === undefined ? withLoss(readLosses(losses), beginning) : readLosses(losses);
+        // The marker of a stopped shard has a loss that is not in the list yet. The merge narrows that one too.
+        const { lacks } = parseShardMarker(marker) ?? {};
+        if (lacks !== undefined)
+          known = withLoss(known, { ...beginning, what: lacks.what, from: epochUs(lacks.from * 1000) });
+        const changed = change(known);
+        const commands: Command[] = [["SET", key, writeLosses(changed)]];
         [isWritten = false] = await this.#swap(shard, [{ key, before: Buffer.from(losses), commands }]);
+        if (isWritten && lacks !== undefined) {
+          await this.#setLacks(shard, marker, { what: changed.at(-1)?.what ?? lacks.what, from: now });
+        }
       }
     });
     await Promise.all(changes);
@@ -251,6 +260,13 @@ class RedisMergeTarget implements MergeTarget {
 
   async close(): Promise<void> {
     this.#side.close();
+  }
+
+  /** Does nothing if the marker has changed, because an operator has then accepted the loss. */
+  async #setLacks(shard: CopyShard, marker: string, lacks: DataLoss): Promise<void> {
+    const { generation: key } = shard.keys;
+    const commands: Command[] = [["SET", key, changeMarker(marker, { lacks })]];
+    await this.#swap(shard, [{ key, before: Buffer.from(marker), commands }]);
   }
 
   /** The first check is not enough: sidecars use memory meanwhile, and one server can be fuller than the others. */

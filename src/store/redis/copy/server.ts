@@ -9,8 +9,7 @@ import type { Refusal } from "../../redis-client/refusal.ts";
 import type { Script } from "../../redis-client/script.ts";
 import type { ShardKeys } from "../scripts/keys.ts";
 import { readStoreScripts } from "../scripts/load.ts";
-import { inspectNode } from "../shards/inspect-node.ts";
-import type { Finding } from "../shards/server-info.ts";
+import { inspectNode, type NodeReport } from "../shards/inspect-node.ts";
 import { runTrial } from "../shards/trial.ts";
 
 /** Error codes that go away by themselves, or with new connections. */
@@ -73,9 +72,9 @@ export class Server {
   }
 
   /** What a sidecar would report about the server. */
-  async findings(): Promise<readonly Finding[]> {
+  inspect(): Promise<NodeReport> {
     const deps = { clock: systemClock, endpoint: this.#endpoint };
-    return (await this.#call(() => inspectNode(this.#connection, deps), "time")).findings;
+    return this.#call(() => inspectNode(this.#connection, deps), "time");
   }
 
   run(script: Script, keys: readonly string[], args: readonly Argument[]): Promise<unknown> {

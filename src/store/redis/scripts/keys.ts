@@ -24,7 +24,7 @@
  * | `onceward:copying` | the mark of an unfinished `onceward copy`: see copy-mark.ts |
  * | `onceward:changed` | the keys that the copy has to read again: a sorted set, by the time of their last use |
  * | `onceward:trial:…` | nothing: they exist only while `upkeep/trial.lua` runs |
- * | `onceward:accept-loss` | set by an operator: a strict sidecar may go on without what was lost |
+ * | `onceward:accept-loss` | set by an operator: a stopped shard may be served without what was lost |
  */
 import { SLOT_COUNT, type Slot, slot } from "../../../base/units.ts";
 import { ID_LENGTH, type Location } from "../../../domain/address.ts";

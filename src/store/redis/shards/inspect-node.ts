@@ -4,7 +4,7 @@ import type { Durability } from "../../../config/redis/durability.ts";
 import type { Connection } from "../../redis-client/connection.ts";
 import type { RedisEndpoint } from "../../redis-client/url.ts";
 import type { DurableMode } from "./durability/mode.ts";
-import { type Finding, findingsOf, hidesConfig, SEE_SERVICES, type ServerFacts, serverFacts } from "./server-info.ts";
+import { type Finding, findingsOf, replicaRisk, type ServerFacts, serverFacts } from "./server-info.ts";
 
 /** What a server reports about itself. */
 export interface NodeReport {
@@ -27,15 +27,6 @@ const UNSAFE_FAILOVER: Finding = {
     "ONCEWARD_DURABILITY=replicas:1, or limit the loss with min-replicas-to-write",
 };
 
-/** `replicas:1` would make every call fail on a service without WAIT. */
-function unconfirmedReplicas(facts: ServerFacts | undefined): Finding {
-  const risk = "writes are acknowledged before a replica has them, so a failover can lose the latest records";
-  const fix = hidesConfig(facts?.persistence)
-    ? `${SEE_SERVICES}, or set ONCEWARD_DURABILITY=none to accept that`
-    : "set ONCEWARD_DURABILITY=replicas:1, or set it to none to accept that";
-  return { code: "UNCONFIRMED_REPLICAS", message: `${risk}: ${fix}` };
-}
-
 interface InspectDeps {
   readonly clock: Clock;
   readonly endpoint: RedisEndpoint;
@@ -47,14 +38,16 @@ interface InspectDeps {
 export async function inspectNode(connection: Connection, deps: InspectDeps): Promise<NodeReport> {
   const { clock, durable } = deps;
   const optional = (...command: [string, ...string[]]) => connection.send(...command).catch(() => undefined);
+  // While Redis loads its AOF, INFO reports that as off. If it is still loading afterwards, the caller's reads fail.
+  const readInfo = () => optional("info").then((info) => (/^loading:1/m.test(String(info)) ? optional("info") : info));
   const sentAt = clock.now();
   const clockRead = connection
     .send("time")
     .then((time) => ({ time: time as [Buffer, Buffer], receivedAt: clock.now() }));
   const [{ time, receivedAt }, info, ...settings] = await Promise.all([
     clockRead,
-    optional("info"),
-    optional("config", "GET", "*append*"), // appendonly, appendfsync and no-appendfsync-on-rewrite
+    readInfo(),
+    optional("config", "GET", "*append*"), // appendfsync and no-appendfsync-on-rewrite
     optional("config", "GET", "save"),
     optional("config", "GET", "timeout"),
   ]);
@@ -76,10 +69,10 @@ function failoverFindings(
 ): Finding[] {
   const problem = discovery?.problem;
   const isUnsafe = discovery !== undefined && !durable?.waitsForReplicas && facts?.requiresReplicas === false;
-  const isUnconfirmed = !isUnsafe && durability?.isDefault === true && (facts?.replicas ?? 0) > 0;
+  const isUnconfirmed = !isUnsafe && durability?.isDefault === true && facts !== undefined && facts.replicas > 0;
   return [
     ...(isUnsafe ? [UNSAFE_FAILOVER] : []),
-    ...(isUnconfirmed ? [unconfirmedReplicas(facts)] : []),
+    ...(isUnconfirmed ? [{ code: "UNCONFIRMED_REPLICAS", message: replicaRisk(facts) } as const] : []),
     ...(problem === undefined ? [] : [{ code: "SENTINEL_UNAVAILABLE", message: problem.message } as const]),
   ];
 }

@@ -11,7 +11,7 @@ import type { StoreScripts } from "../scripts/load.ts";
 import type { DurableMode } from "./durability/mode.ts";
 import { Flusher } from "./flusher.ts";
 import { inspectNode, type NodeReport } from "./inspect-node.ts";
-import { DURABILITY, evicts, type ServerFacts } from "./server-info.ts";
+import { DURABILITY, hasEvictionPolicy, type ServerFacts } from "./server-info.ts";
 import { Subscriber } from "./subscriber.ts";
 
 /** The setting that has the URLs, named in errors and logs. */
@@ -133,7 +133,7 @@ export class RedisNode {
   inspect(): Promise<NodeReport> {
     if (this.#inspection !== undefined) return this.#inspection;
     const noteFacts = (report: NodeReport) => {
-      this.#mayEvict = evicts(report.facts);
+      this.#mayEvict = hasEvictionPolicy(report.facts);
       return report;
     };
     const inspection = inspectNode(this.connection, this.#deps)

@@ -186,14 +186,14 @@ describe("a cluster", () => {
 
   it("is served as soon as it has been created, with one warning per problem instead of per lane", async () => {
     const port = await reservePort();
-    const config = ["cluster-enabled yes", `cluster-port ${await reservePort()}`];
+    const config = ["cluster-enabled yes", `cluster-port ${await reservePort()}`, "maxmemory-policy allkeys-lru"];
     const store = await expectReason(`redis-cluster://127.0.0.1:${port}`, `nothing is listening at 127.0.0.1:${port}`);
     const server = await lab.server({ port, config });
     await expect.poll(() => store.status().reason, SOON).toContain("redis-cli --cluster create");
     await lab.client(server).call("cluster", "addslotsrange", 0, 16_383);
     await untilReady(store);
     expect(store.status().warnings).toMatchObject([
-      { code: "NO_PERSISTENCE", message: expect.stringMatching(/^lanes 0-63: neither AOF/) },
+      { code: "MAXMEMORY_POLICY", message: expect.stringMatching(/^lanes 0-63: maxmemory-policy/) },
       { code: "FULL_COVERAGE", message: expect.stringContaining("set it to no") },
     ]);
   });

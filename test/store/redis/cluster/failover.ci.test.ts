@@ -7,7 +7,7 @@ import { clusterShards } from "../../../support/cluster-harness.ts";
 import { RedisProxy } from "../../../support/proxy.ts";
 import { untilReady } from "../../../support/ready.ts";
 import { storeOptions } from "../../../support/redis-harness.ts";
-import { SOON } from "../../../support/redis-lab.ts";
+import { ACCEPTS_LAG, SOON } from "../../../support/redis-lab.ts";
 import type { RedisServer } from "../../../support/redis-server.ts";
 import { openTcp } from "../../../support/tcp.ts";
 import { fillLanes, finishedIn, lane, openStore, recordIn, startCluster } from "./lab.ts";
@@ -33,7 +33,7 @@ it("a promoted replica is found although the only node named in the URL is down"
   const single = await startCluster({ masters: 1, replicas: 1 });
   const [master, replica] = single.nodes as [RedisServer, RedisServer];
   await expect.poll(async () => String(await single.client(master).cluster("SLOTS")), SOON).toContain(replica.port);
-  const store = await openStore(single.url([master]), { connectTimeout: durationMs(2000) });
+  const store = await openStore(single.url([master]), { ...ACCEPTS_LAG, connectTimeout: durationMs(2000) });
   const finished = await finishedIn(store, 9);
   await single.group.replicated(master, 1);
   await master.kill();
@@ -46,7 +46,7 @@ it("a promoted replica is found although the only node named in the URL is down"
 it("a planned failover fails no call, and an idle sidecar switches to the new master promptly", async () => {
   const cluster = await startCluster({ masters: 1, replicas: 1 });
   const master = cluster.nodes[0] as RedisServer;
-  const [busy, idle] = [await openStore(cluster.url()), await openStore(cluster.url())];
+  const [busy, idle] = [await openStore(cluster.url(), ACCEPTS_LAG), await openStore(cluster.url(), ACCEPTS_LAG)];
   await untilReady(idle);
   const effects = await fillLanes(idle);
   await expect.poll(() => cluster.client(master).pubsub("NUMSUB", "onceward:ended"), SOON).toContain(2);

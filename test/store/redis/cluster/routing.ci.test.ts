@@ -8,7 +8,7 @@ import { resultOf } from "../../../support/commands.ts";
 import { TestQueue } from "../../../support/inbox-queue.ts";
 import { untilReady } from "../../../support/ready.ts";
 import { RedisCluster } from "../../../support/redis-cluster.ts";
-import { live, SOON } from "../../../support/redis-lab.ts";
+import { acceptLoss, live, SOON } from "../../../support/redis-lab.ts";
 import { type RedisServer, TESTED_VERSION } from "../../../support/redis-server.ts";
 import { subjectOf } from "../../../support/subject.ts";
 import { fillLanes, finishedIn, lane, openStore, recordIn } from "./lab.ts";
@@ -243,6 +243,8 @@ describe("a master that has lost its data", () => {
     await fillLanes(store);
     await cluster.client(node(1)).flushall();
     await cluster.client(node(1)).call("client", "kill", "type", "normal");
+    await expect.poll(() => store.lossConfirmation?.waiting().length, SOON).toBe(22);
+    await acceptLoss(store);
     const lost = { code: "DATA_LOST", message: "lanes 21-42: all its data is gone" };
     await expect.poll(() => store.status().warnings, SOON).toMatchObject([lost]);
     expect(store.status().gaps).toMatchObject([{ shard: "lanes 21-42", from: 0 }]);
@@ -260,6 +262,7 @@ describe("a master that has lost its data", () => {
     await finishedIn(store, 7);
     await client.set(lane(7).keys.tokens, earlier ?? "");
     await client.call("client", "kill", "type", "normal");
+    await acceptLoss(store);
     await expect.poll(() => store.status().gaps, SOON).toMatchObject([{ shard: "lane 7" }]);
     expect(store.status().gaps[0]?.from).toBeGreaterThan(0);
   });
