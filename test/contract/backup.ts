@@ -30,7 +30,7 @@ function depsAt(nowUs: number): SideDeps {
     random: Math.random,
     addressMap: [],
     sentinelUsername: "",
-    strict: false,
+    strict: undefined,
     clock: { now: () => epochMs(Math.floor(nowUs / 1000)), nowUs: () => epochUs(nowUs) },
   };
 }

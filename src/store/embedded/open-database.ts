@@ -7,7 +7,7 @@ import type { Logger } from "../../telemetry/logger.ts";
 import { HAS_FORMAT_1, NEEDS_KEY_FILE } from "../advice.ts";
 import { withRemedy } from "../disk.ts";
 import { StoreOpenError } from "../port.ts";
-import { checkDirectory, settleLosses } from "./check-directory.ts";
+import { type CheckOptions, checkDirectory, settleLosses } from "./check-directory.ts";
 import { describeCopyMark, readCopyMark } from "./copy-mark.ts";
 import { makeDirectory, OwnDirectory } from "./directory.ts";
 import { formatOfLayout, formatWrites } from "./formats.ts";
@@ -39,12 +39,11 @@ export function openDirectory(path: string): OwnDirectory {
   }
 }
 
-interface OpenContext {
+interface OpenContext extends CheckOptions {
   readonly own: OwnDirectory;
   readonly clock: Clock;
   readonly losses: KnownLosses;
   readonly logger: Logger;
-  readonly strict: boolean | undefined;
   readonly openDatabase: OpenDatabase;
   /** The keys that are often looked up before they exist: see `leveldb/key-filter.ts`. */
   readonly filtered?: KeyRange;
@@ -54,7 +53,6 @@ interface OpenContext {
   readonly formatMax?: StoreFormat;
   /** Opens the database even if `onceward copy` has marked it. */
   readonly isForCopy?: boolean;
-  readonly isForMerge?: boolean;
 }
 
 export interface OpenedDatabase {
@@ -68,7 +66,7 @@ export interface OpenedDatabase {
 
 /** Opens the database once its directory has been checked, and records what is missing. */
 export async function openChecked(opening: OpenContext): Promise<OpenedDatabase> {
-  const { own, losses, strict, openDatabase, logger, filtered, formatMax = 3 } = opening;
+  const { own, losses, openDatabase, logger, filtered, formatMax = 3 } = opening;
   const onFailure = (err: unknown) =>
     logger.warn(
       { err, directory: own.path },
@@ -76,9 +74,9 @@ export async function openChecked(opening: OpenContext): Promise<OpenedDatabase>
     );
   let database: Database | undefined;
   try {
-    const { isNew, lost } = checkDirectory(own.path, strict);
+    const check = checkDirectory(own.path, opening);
     database = await openDatabase(own.path, {
-      create: isNew,
+      create: check.isNew,
       ...(filtered && { filter: { range: filtered, onFailure, scanKeys } }),
     });
     own.noteOpened();
@@ -87,8 +85,8 @@ export async function openChecked(opening: OpenContext): Promise<OpenedDatabase>
     const token = fencingToken(database.read(TOKEN_KEY)?.readBigUInt64BE(0) ?? 0n);
     losses.read(database);
     if (isEmpty) await losses.add(database, { what: "", from: epochMs(0) });
-    for (const { what, after = token } of lost) await recordLoss({ what, after }, database, opening);
-    settleLosses(own.path);
+    for (const { what, after = token } of check.lost) await recordLoss({ what, after }, database, opening);
+    settleLosses(own.path, check);
     return { database, format, wasRaised, lastToken: token > losses.lastToken ? token : losses.lastToken };
   } catch (cause) {
     await database?.close();

@@ -7,6 +7,7 @@ import { type FormatRange, PLAIN_FORMATS } from "../../domain/store-format.ts";
 import type { Logger } from "../../telemetry/logger.ts";
 import { FORMAT_1_RAISED } from "../advice.ts";
 import { LazyInbox } from "../inbox/access.ts";
+import type { Strict } from "../safety.ts";
 import type { InboxTestOptions } from "./inbox/open.ts";
 import { ID_KEYS } from "./keys.ts";
 import { type OpenDatabase, openDatabase } from "./leveldb/database.ts";
@@ -24,13 +25,12 @@ export interface EmbeddedOptions {
   readonly directory: string;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Refuses to open a directory that has lost acknowledged records, instead of reporting the loss and going on. */
-  readonly strict?: boolean | undefined;
+  readonly strict?: Strict;
   /** By default that of a sidecar without a key file. */
   readonly formatRange?: FormatRange;
   /** Longest time that any namespace keeps a result; by default the longest that the settings allow. */
   readonly retentionMax?: DurationMs;
-  /** True if `onceward copy --merge` opens it, which changes the advice in errors. */
+  /** True if `onceward copy --merge` opens it, which also works on a store that a loss has stopped. */
   readonly isForMerge?: boolean;
   /** How often to look for expired records, ms. */
   readonly sweepEveryMs?: number;
@@ -50,7 +50,7 @@ export interface EmbeddedOptions {
  * some of it is missing.
  */
 export async function openEmbeddedStore(options: EmbeddedOptions): Promise<EmbeddedStore> {
-  const { clock, logger, running, strict = false, sweepEveryMs = SWEEP_EVERY_MS } = options;
+  const { clock, logger, running, strict, isForMerge = false, sweepEveryMs = SWEEP_EVERY_MS } = options;
   const { retentionMax = durationMs(RETENTION_MS_MAX), formatRange = PLAIN_FORMATS } = options;
   const { losses = new KnownLosses({ clock, retentionMax }) } = options;
   const own = openDirectory(resolve(options.directory));
@@ -61,7 +61,7 @@ export async function openEmbeddedStore(options: EmbeddedOptions): Promise<Embed
     logger,
     strict,
     filtered: ID_KEYS,
-    isForMerge: options.isForMerge === true,
+    isForMerge,
     format: formatRange.min,
     formatMax: formatRange.max,
   };
@@ -73,7 +73,8 @@ export async function openEmbeddedStore(options: EmbeddedOptions): Promise<Embed
     load: async () => {
       const { openEmbeddedInbox } = await import("./inbox/open.ts");
       const parent = { own, formats: store.formats };
-      return openEmbeddedInbox({ ...options.inbox, parent, directory, clock, logger, strict, retentionMax });
+      const checks = { strict, isForMerge, storeDirectory: own.path };
+      return openEmbeddedInbox({ ...options.inbox, parent, directory, clock, logger, checks, retentionMax });
     },
   });
   try {

@@ -38,8 +38,8 @@ async function open(directory = newDirectory()) {
 }
 
 /** Opens the store, but not its inbox. */
-async function openStore(directory: string, strict = false) {
-  const store = await openEmbeddedStore({ directory, clock: systemClock, logger: silentLogger, strict });
+async function openStore(directory: string) {
+  const store = await openEmbeddedStore({ directory, clock: systemClock, logger: silentLogger });
   onTestFinished(() => store.close());
   return store;
 }
@@ -118,10 +118,10 @@ describe("the embedded inbox with missing or corrupt files", () => {
     await expect(inbox.find()).rejects.toMatchObject({ ...UNAVAILABLE, message });
   });
 
-  it("reports a corrupt log as a gap window, and in strict mode waits until the loss is accepted", async () => {
+  it("waits until the loss of a corrupt log is accepted, and reports it as a gap window", async () => {
     const { directory, path } = await crashed(/\.log$/);
     writeFileSync(path, readFileSync(path).fill(7, 40_000, 40_100));
-    const store = await openStore(directory, true);
+    const store = await openStore(directory);
     await expect(store.inbox.open()).rejects.toThrow(join(directory, "inbox", "accept-loss"));
     writeFileSync(join(directory, "inbox", "accept-loss"), "");
     const queue = new TestQueue(await store.inbox.open(), { namespace: "crash" });

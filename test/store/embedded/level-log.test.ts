@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { openDatabase } from "../../../src/store/embedded/leveldb/database.ts";
-import { readLevelLog } from "../../../src/store/embedded/leveldb/level-log.ts";
+import { bytesAfterDamage, readLevelLog } from "../../../src/store/embedded/leveldb/level-log.ts";
 import { readManifest } from "../../../src/store/embedded/leveldb/manifest.ts";
 import { SEED } from "../../support/seeded.ts";
 
@@ -87,6 +87,34 @@ describe(`the reader of LevelDB's log format, seed ${SEED}`, () => {
       expect(read(cut).lostBytes).toBe(0);
     }
     expect(read(Buffer.concat([log, Buffer.alloc(100_000)]))).toEqual({ entries: VALUE_BYTES.length, lostBytes: 0 });
+  });
+
+  it("proves the damage of any flipped bit before the last entry", () => {
+    const headers = [0, 1, 2, 3, 4, 5, 6].flatMap((n) => [n, log.length - (log.length % BLOCK_BYTES) + n]);
+    for (const at of [
+      ...headers,
+      ...Array.from({ length: CORRUPTIONS_PER_TEST }, () => randomBelow(log.length - 400)),
+    ]) {
+      const damaged = Buffer.from(log);
+      damaged[at] = (damaged[at] ?? 0) ^ (1 << randomBelow(8));
+      expect(bytesAfterDamage(damaged), `at ${at}`).toBeGreaterThanOrEqual(log.length - at);
+    }
+  });
+
+  it("proves no damage wherever a sector of the last entry is missing, also in its header", async () => {
+    for (let shift = 0; shift < 16; shift++) {
+      const directory = await mkdtemp(join(parent, "torn-"));
+      const database = await openDatabase(directory, { create: true });
+      await database.write([{ key: Buffer.from("a"), value: Buffer.alloc(476 + shift, 1) }]);
+      const start = (await readFile(join(directory, LOG))).length;
+      await database.write([{ key: Buffer.from("b"), value: Buffer.alloc(2000, 2) }]);
+      await database.close();
+      const whole = await readFile(join(directory, LOG));
+      for (let sector = 0; sector < whole.length; sector += 512) {
+        const torn = Buffer.from(whole).fill(0, Math.max(start, sector), Math.min(sector + 512, whole.length));
+        expect([start, sector, bytesAfterDamage(torn)]).toEqual([start, sector, 0]);
+      }
+    }
   });
 
   it("rejects exactly the corrupt MANIFESTs that LevelDB rejects", async () => {

@@ -22,7 +22,7 @@ const KEYS = Array.from({ length: 2 * EFFECTS }, (_, n) => `effect-${n}`);
 
 const lines: string[] = [];
 const logger = openLogger({ level: "error", out: { write: (line) => void lines.push(line) } });
-const open = (directory: string, strict = false, through = openDatabase) =>
+const open = (directory: string, strict?: boolean, through = openDatabase) =>
   openEmbeddedStore({ directory, clock: systemClock, logger, strict, openDatabase: through });
 /** Opens the database on a disk that is full from then on. */
 const openOnFullDisk: OpenDatabase = async (directory, options) => ({
@@ -97,7 +97,7 @@ describe("an embedded store with missing or corrupt files", () => {
   /**
    * The reason why the store does not open. It is checked twice, because the first attempt must not change any file.
    */
-  async function openError(directory: string, strict = false): Promise<string> {
+  async function openError(directory: string, strict?: boolean): Promise<string> {
     const before = await contents(directory);
     const reasons: string[] = [];
     for (let time = 0; time < 2; time++) {
@@ -170,12 +170,12 @@ describe("an embedded store with missing or corrupt files", () => {
     await store.close();
   });
 
-  it("opens without the corrupt part of its log, and reports the loss, also after a restart", async () => {
+  it("with ONCEWARD_STRICT=false, opens without the corrupt part of its log, and keeps reporting the loss", async () => {
     const { directory, log } = await copy();
     await damage(log);
     const damaged = await readFile(log);
     lines.length = 0;
-    const store = await open(directory);
+    const store = await open(directory, false);
     const again = await countRunAgain(store);
     expect(again).toBeGreaterThan(0);
     expect(again).toBeLessThan(EFFECTS);
@@ -196,20 +196,15 @@ describe("an embedded store with missing or corrupt files", () => {
   });
 
   it.each([
-    ["damaged", async ({ log }) => damage(log)],
-    [
-      "missing",
-      async ({ directory, log }) => {
-        await rm(log);
-        await writeFile(join(directory, "accept-loss"), "");
-      },
-    ],
+    ["damaged", ({ log }) => damage(log)],
+    ["missing", ({ log }) => rm(log)],
   ] satisfies ReadonlyArray<readonly [string, (files: Awaited<ReturnType<typeof copy>>) => Promise<void>]>)(
     "reports that its log was %s, even if the startup that detected this then failed",
     async (what, corrupt) => {
       const files = await copy();
       await corrupt(files);
-      await expect(open(files.directory, false, openOnFullDisk)).rejects.toThrow("the disk is full");
+      await writeFile(join(files.directory, "accept-loss"), "");
+      await expect(open(files.directory, undefined, openOnFullDisk)).rejects.toThrow("the disk is full");
       const store = await open(files.directory);
       expect(store.status()).toMatchObject({ warnings: [{ message: expect.stringContaining(what) }], gaps: [{}] });
       await store.close();
@@ -222,7 +217,8 @@ describe("an embedded store with missing or corrupt files", () => {
   it("still reports a loss from a failed startup if the next startup was killed while recording it", async () => {
     const { directory, log } = await copy();
     await damage(log);
-    await expect(open(directory, false, openOnFullDisk)).rejects.toThrow("the disk is full");
+    await writeFile(join(directory, "accept-loss"), "");
+    await expect(open(directory, undefined, openOnFullDisk)).rejects.toThrow("the disk is full");
     await writeFile(join(directory, "untold-losses.new"), '[{"what":"the lo');
     const store = await open(directory);
     expect(store.status().gaps).toHaveLength(1);
@@ -232,27 +228,68 @@ describe("an embedded store with missing or corrupt files", () => {
   it("does not open if the file that lists losses not yet reported (untold-losses) is corrupt", async () => {
     const { directory } = await copy();
     await writeFile(join(directory, "untold-losses"), "[");
-    expect(await openError(directory, false)).toMatch(/untold-losses cannot be read: make it readable, or remove it/);
+    expect(await openError(directory)).toMatch(/untold-losses cannot be read: make it readable, or remove it/);
   });
 
   it("reports its loss even if another process tries to open it concurrently", async () => {
     const { directory, log } = await copy();
     await damage(log);
-    const store = await open(directory, false, openWithCompetitor);
+    await writeFile(join(directory, "accept-loss"), "");
+    const store = await open(directory, undefined, openWithCompetitor);
     expect(store.status().gaps).toHaveLength(1);
     await store.close();
   });
 
-  it("does not open with a corrupt log in strict mode until an operator accepts the loss", async () => {
+  it.each([undefined, true])(
+    "does not open with a corrupt log until the loss is accepted (strict: %s)",
+    async (strict) => {
+      const { directory, log } = await copy();
+      await damage(log);
+      const why = await openError(directory, strict);
+      expect([why, why.startsWith("strict: ")]).toEqual([
+        expect.stringMatching(/is damaged: \d+ bytes/),
+        strict === true,
+      ]);
+      await writeFile(join(directory, "accept-loss"), "");
+      const store = await open(directory, strict);
+      expect(store.status().gaps).toHaveLength(1);
+      await store.close();
+      expect(await readdir(directory)).not.toContain("accept-loss");
+    },
+  );
+
+  it("does not open if a wrong length hides the rest of its log from LevelDB", async () => {
     const { directory, log } = await copy();
-    await damage(log);
-    const why = await openError(directory, true);
-    expect(why).toMatch(/^strict: .* is damaged: \d+ bytes/);
-    await writeFile(join(directory, "accept-loss"), "");
-    const store = await open(directory, true);
+    const bytes = await readFile(log);
+    await writeFile(log, bytes.fill(0xff, 5, 6).subarray(0, BLOCK_BYTES - 1));
+    expect(await openError(directory)).toMatch(/is damaged: \d+ bytes/);
+  });
+
+  it.each([
+    ["is cut short", (bytes) => bytes.subarray(0, -1000)],
+    ["ends in zeros", (bytes) => bytes.fill(0, bytes.length - 1000)],
+    ["lacks a sector", (bytes) => bytes.fill(0, bytes.length - 1512, bytes.length - 1000)],
+  ] satisfies ReadonlyArray<readonly [string, (bytes: Buffer) => Buffer]>)(
+    "needs no operator if its last write %s",
+    async (_how, tear) => {
+      const { directory, log } = await copy();
+      await writeFile(log, tear(await readFile(log)));
+      const store = await open(directory);
+      const found = await Promise.all(KEYS.map((key) => store.get(address({ key }))));
+      const states = found.map((one) => one.kind === "found" && one.record.state);
+      expect(states).toEqual([...KEYS.slice(1).map(() => "succeeded"), "in_progress"]);
+      await store.close();
+    },
+  );
+
+  it("reports an unreadable last write, which stops only a strict sidecar", async () => {
+    const { directory, log } = await copy();
+    const bytes = await readFile(log);
+    await writeFile(log, bytes.fill(0, bytes.length - 1000));
+    expect(await openError(directory, true)).toMatch(/^strict: .* is damaged/);
+    const store = await open(directory);
     expect(store.status().gaps).toHaveLength(1);
     await store.close();
-    expect(await readdir(directory)).not.toContain("accept-loss");
   });
 
   it("is still recognized as an onceward database if its very first write is lost", async () => {
@@ -264,6 +301,7 @@ describe("an embedded store with missing or corrupt files", () => {
     const [log = ""] = (await readdir(join(parent, "young-crashed"))).filter((name) => name.endsWith(".log"));
     const bytes = await readFile(join(parent, "young-crashed", log));
     await writeFile(join(parent, "young-crashed", log), bytes.fill(0, 0, 100));
+    await writeFile(join(parent, "young-crashed", "accept-loss"), "");
     const store = await open(join(parent, "young-crashed"));
     expect(await countRunAgain(store)).toBeLessThan(KEYS.length);
     await store.close();

@@ -83,7 +83,7 @@ describe("an embedded store of format 1", () => {
     await lowerEmbedded(directory);
     await copy(from, other, "--check");
     await copy(from, file);
-    const moving = await openEmbeddedSource({ directory, clock: systemClock, strict: false });
+    const moving = await openEmbeddedSource({ directory, clock: systemClock, strict: undefined });
     await moving.start({ id: "interrupted", to: other, isMoved: false });
     await moving.close();
     await copy(from, other, "--abort");

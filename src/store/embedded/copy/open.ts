@@ -43,7 +43,7 @@ export async function openForCopy(place: EmbeddedPlace, which: "records" | "inbo
   try {
     own = openDirectory(which === "inbox" ? inboxDirectory(place) : place.directory);
     const opening = { own, clock, losses, strict, logger: silentLogger, openDatabase: openTuned, isForCopy: true };
-    const opened = await openChecked(opening);
+    const opened = await openChecked({ ...opening, storeDirectory: place.directory });
     return { ...opened, losses, close: () => opened.database.close().finally(() => own?.close()) };
   } catch (cause) {
     own?.close();

@@ -4,6 +4,7 @@ import type { Logger } from "../../../telemetry/logger.ts";
 import { withRemedy } from "../../disk.ts";
 import type { LoadedInbox } from "../../inbox/access.ts";
 import { StoreOpenError } from "../../port.ts";
+import type { CheckOptions } from "../check-directory.ts";
 import type { OwnDirectory } from "../directory.ts";
 import type { EmbeddedFormats } from "../formats.ts";
 import { type OpenDatabase, openDatabase } from "../leveldb/database.ts";
@@ -33,7 +34,7 @@ interface InboxOptions extends InboxTestOptions {
   readonly directory: string;
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly strict: boolean | undefined;
+  readonly checks: CheckOptions;
   readonly retentionMax: DurationMs;
 }
 
@@ -42,7 +43,7 @@ interface InboxOptions extends InboxTestOptions {
  * @throws {StoreOpenError}
  */
 export async function openEmbeddedInbox(options: InboxOptions): Promise<LoadedInbox> {
-  const { directory, clock, logger, strict, retentionMax } = options;
+  const { directory, clock, logger, checks, retentionMax } = options;
   const { formats } = options.parent;
   const replaced = options.parent.own.findReplaced();
   if (replaced !== undefined) throw new StoreOpenError(`${replaced} was removed or replaced: restart this sidecar`);
@@ -57,7 +58,7 @@ export async function openEmbeddedInbox(options: InboxOptions): Promise<LoadedIn
       clock,
       losses,
       logger,
-      strict,
+      ...checks,
       formatMax: formats.max,
       filtered: HEAD_KEYS,
       openDatabase: openTuned,

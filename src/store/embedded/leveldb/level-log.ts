@@ -15,6 +15,8 @@ import { crc32c } from "./crc32c.ts";
 
 const BLOCK_BYTES = 32 * 1024;
 const HEADER_BYTES = 7;
+/** The smallest unit that a disk writes atomically. */
+const SECTOR_BYTES = 512;
 const UNREADABLE = 0;
 const WHOLE = 1;
 const FIRST = 2;
@@ -68,12 +70,10 @@ function* readFragments(file: Buffer): Generator<Fragment> {
   for (let block = 0; block < file.length; block += BLOCK_BYTES) {
     const end = Math.min(block + BLOCK_BYTES, file.length);
     for (let at = block; end - at >= HEADER_BYTES;) {
-      const length = view.getUint16(at + 4, true);
-      const type = view.getUint8(at + 6);
-      const next = at + HEADER_BYTES + length;
+      const { type, next } = headerAt(view, at);
       if (next > end && end - block < BLOCK_BYTES) return;
-      const neverWritten = type === 0 && length === 0;
-      if (neverWritten || next > end || view.getUint32(at, true) !== mask(crc32c(view, at + 6, next))) {
+      if (!isIntact(view, at)) {
+        const neverWritten = type === 0 && next === at + HEADER_BYTES;
         yield { type: UNREADABLE, data: file.subarray(at, neverWritten ? at : end) };
         break;
       }
@@ -81,6 +81,48 @@ function* readFragments(file: Buffer): Generator<Fragment> {
       at = next;
     }
   }
+}
+
+/**
+ * The number of bytes from the first unreadable fragment on, if a later entry follows it. Each entry is synced before
+ * the next one is appended, so that fragment was acknowledged. It is 0 if a crash may have torn the last entry.
+ * LevelDB itself mistakes a wrong length in the last block for the end of the file.
+ */
+export function bytesAfterDamage(file: Buffer): number {
+  const view = new DataView(file.buffer, file.byteOffset, file.length);
+  let broken: number | undefined;
+  for (let at = 0; at + HEADER_BYTES <= file.length;) {
+    const { type, next } = headerAt(view, at);
+    if (blockEnd(at) - at < HEADER_BYTES) {
+      at = blockEnd(at);
+    } else if (type >= WHOLE && type <= LAST && isIntact(view, at)) {
+      if (broken !== undefined && (type === WHOLE || type === FIRST)) return file.length - broken;
+      at = next;
+    } else {
+      // A torn header can have a type, but only a part of its length.
+      const isHeaderTorn = (at + 4) % SECTOR_BYTES >= SECTOR_BYTES - 2;
+      const endsEarlier = (type === WHOLE || type === LAST) && next < file.length && !isHeaderTorn;
+      if (broken === undefined && endsEarlier) return file.length - at;
+      broken ??= at;
+      at += 1;
+    }
+  }
+  return 0;
+}
+
+/** `next` is the offset after the fragment's data. */
+function headerAt(view: DataView, at: number): { readonly type: number; readonly next: number } {
+  return { type: view.getUint8(at + 6), next: at + HEADER_BYTES + view.getUint16(at + 4, true) };
+}
+
+function isIntact(view: DataView, at: number): boolean {
+  const { next } = headerAt(view, at);
+  if (next > Math.min(blockEnd(at), view.byteLength)) return false;
+  return view.getUint32(at, true) === mask(crc32c(view, at + 6, next));
+}
+
+function blockEnd(at: number): number {
+  return at - (at % BLOCK_BYTES) + BLOCK_BYTES;
 }
 
 /** A checksum as LevelDB stores it. */

@@ -9,7 +9,7 @@ import { hasCode } from "../../disk.ts";
 import { readIfExists } from "../inspect.ts";
 import { TOKEN_KEY } from "../keys.ts";
 import { LevelBytes } from "./level-bytes.ts";
-import { readLevelLog } from "./level-log.ts";
+import { bytesAfterDamage, readLevelLog } from "./level-log.ts";
 
 /**
  * Length of the header before the entries of a write, in bytes: its number among all writes, and its number of entries.
@@ -23,17 +23,21 @@ export interface LogDamage {
   readonly logs: readonly string[];
   /** The last token before the damage; 0 if it is unknown. */
   readonly after: FencingToken;
+  /** False if only the last write is unreadable, which a power failure may have torn before it was acknowledged. */
+  readonly isProven: boolean;
 }
 
-/** Reads all logs, the oldest first. It takes about 2 ms a megabyte. */
+/** Reads all logs, the oldest first. It takes about 4 ms a megabyte. */
 export function findLogDamage(directory: string, logs: readonly string[]): LogDamage | undefined {
   const damaged = new Set<string>();
   const before: (readonly Buffer[])[] = [];
   let lostBytes = 0;
+  let isProven = false;
   for (const log of logs) {
     const content = readLog(join(directory, log));
     if (content === undefined)
-      return { what: `the disk cannot read the log ${log}`, logs: [log], after: fencingToken(0n) };
+      return { what: `the disk cannot read the log ${log}`, logs: [log], after: fencingToken(0n), isProven: true };
+    if (damaged.size > 0 && content.length > 0) isProven = true;
     for (const appended of readLevelLog(content)) {
       if ("lostBytes" in appended) {
         damaged.add(log);
@@ -42,10 +46,15 @@ export function findLogDamage(directory: string, logs: readonly string[]): LogDa
         before.push(appended.parts);
       }
     }
+    const bytes = bytesAfterDamage(content);
+    if (bytes === 0) continue;
+    if (!damaged.has(log)) lostBytes += bytes;
+    damaged.add(log);
+    isProven = true;
   }
   if (damaged.size === 0) return undefined;
   const what = `the log ${[...damaged].join(" and ")} is damaged: ${lostBytes} bytes of it cannot be read`;
-  return { what, logs: [...damaged], after: lastTokenOf(before) };
+  return { what, logs: [...damaged], after: lastTokenOf(before), isProven };
 }
 
 /**
