@@ -26,7 +26,7 @@ type Environment = Readonly<Record<string, string>>;
 export const DEPS = {
   ...{ commandTimeout: durationMs(30_000), connectTimeout: durationMs(30_000), random: Math.random },
   postgres: { postgres_password_file: "", postgres_timeout: durationMs(30_000) },
-  ...{ addressMap: [], sentinelUsername: "", strict: false, clock: systemClock },
+  ...{ addressMap: [], sentinelUsername: "", strict: undefined, clock: systemClock },
 };
 export const OPTIONS = { finish: true, acceptLostStreams: false, onProgress() {}, onNotice() {} } as const;
 

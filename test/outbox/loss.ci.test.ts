@@ -73,6 +73,8 @@ it("finds that PostgreSQL has lost only the newest events", async () => {
   execFileSync("rm", ["-r", store.data]);
   execFileSync("mv", [`${store.data}-old`, store.data]);
   await store.resume();
+  const acceptLoss = async () => (await lab.client().call("AdminService/AcceptLoss", {})).shards;
+  await expect.poll(acceptLoss, POLL).toHaveLength(1);
   await lab.relayed();
   await lab.resume("a");
   await expectInOrder(lab, 5);

@@ -2,6 +2,7 @@ import type { Client } from "pg";
 import { systemClock } from "../../src/base/clock.ts";
 import { durationMs, type EpochUs, epochUs } from "../../src/base/units.ts";
 import { parsePostgresUrl } from "../../src/config/postgres/url.ts";
+import { DEFAULT_DURABILITY } from "../../src/config/redis/durability.ts";
 import { locationOf, type RecordAddress, streamLocationOf } from "../../src/domain/address.ts";
 import { sourceIdOf } from "../../src/domain/inbox/entry.ts";
 import { withLoss } from "../../src/domain/loss.ts";
@@ -31,7 +32,8 @@ export type PostgresParts = Partial<
 export function openPostgresAt(url: string, parts: PostgresParts = {}): Promise<IdempotencyStore> {
   const { timeoutMs = 30_000, passwordFile = "", ...rest } = parts;
   return openPostgresStore({
-    ...{ strict: false, retentionMax: durationMs(1000 * 365 * DAY), clock: systemClock, logger: silentLogger },
+    ...{ strict: undefined, durability: DEFAULT_DURABILITY },
+    ...{ retentionMax: durationMs(1000 * 365 * DAY), clock: systemClock, logger: silentLogger },
     ...{ login: { url: parsePostgresUrl(url), passwordFile, timeoutMs }, firstCheckMs: 60_000 },
     ...rest,
   });

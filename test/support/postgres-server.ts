@@ -247,6 +247,8 @@ export class PostgresServer {
 
   /** Not with `pg_promote()`, because a replica may cancel that query while it replays its log. */
   async promote(): Promise<void> {
+    // A server that is promoted before it has tried to stream looks like a point-in-time recovery.
+    await eventually(async () => (await this.sql("SELECT WHERE pg_last_wal_receive_lsn() IS NOT NULL")).length === 1);
     await this.#run("pg_ctl", "promote", "-D", this.data);
   }
 

@@ -3,7 +3,8 @@ import type { StoreFormat } from "../../domain/store-format.ts";
 import { type FormatCheck, RUNNING_MS, type StoreFormats } from "../port.ts";
 import { SHARD } from "./errors.ts";
 import { FIRST_WRITER_WITH_KEYS, type Found, raiseFormat, readWriters } from "./meta.ts";
-import { copyObstacle, type Session } from "./session.ts";
+import { copyObstacle } from "./obstacles.ts";
+import type { Session } from "./session.ts";
 
 /** The format of a PostgreSQL store. */
 export class PostgresFormats implements StoreFormats {

@@ -47,7 +47,7 @@ export class StatusReporter {
       serving: reason === "",
       reason: reason && `PostgreSQL: ${reason}`,
       wrongTable: meta.exporting?.isMoved === true,
-      isUnsupported: isMisconfigured(obstacle?.error.cause),
+      isUnsupported: obstacle?.staysClosed === true || isMisconfigured(obstacle?.error.cause),
       shards: [{ name: SHARD, address, state, reason, slots: SLOT_COUNT, removed }],
       durability: facts.durability,
       warnings: this.#warnings,

@@ -21,7 +21,7 @@ import { PostgresFormats } from "./formats.ts";
 import { PostgresIndexes } from "./index-rows.ts";
 import { LargeBodies } from "./large-bodies.ts";
 import { countUnfinished, listUnfinished } from "./list.ts";
-import { inUse, mayHaveLeases } from "./meta.ts";
+import { mayHaveLeases, withLossAccepted } from "./meta.ts";
 import { dropSamples } from "./samples.ts";
 import type { Session } from "./session.ts";
 import { StatusReporter } from "./status.ts";
@@ -52,7 +52,7 @@ export class PostgresStore extends TransitionStore implements IdempotencyStore {
       return obstacle?.awaitsOperator ? [{ name: SHARD, reason: obstacle.reason }] : [];
     },
     accept: async () => {
-      await this.#session.changeMeta(({ meta, nowUs }) => ({ ...inUse(meta, nowUs), unaccepted: undefined }));
+      await this.#session.changeMeta(({ meta, nowUs }) => withLossAccepted(meta, nowUs));
     },
   };
   readonly #session: Session;

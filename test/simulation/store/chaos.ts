@@ -56,9 +56,10 @@ export async function runStoreChaos(options: StoreChaosOptions): Promise<StoreCh
     ? FaultyPostgres.start({ isSynchronous: durability !== "none" })
     : FaultyStore.start(kind));
   const sidecars = new Sidecars(options.released);
+  const acceptsLag = durability === "none" && { ONCEWARD_DURABILITY: durability };
   let load: Load | undefined;
   try {
-    if (isPostgres) await sidecars.start(SIDECARS.postgres, { ONCEWARD_STORE: store.url });
+    if (isPostgres) await sidecars.start(SIDECARS.postgres, { ONCEWARD_STORE: store.url, ...acceptsLag });
     else await sidecars.start(SIDECARS.redis, { ONCEWARD_STORE: store.url, ONCEWARD_DURABILITY: durability });
     const addresses = sidecars.links.map(({ address }) => address);
     const open = options.released ? (await releasedClient()).openOnceward : openOnceward;

@@ -98,7 +98,8 @@ interface StartedStore {
 
 async function startPostgres(cleanup: AsyncDisposableStack, isDurable: boolean): Promise<StartedStore> {
   const store = cleanup.adopt(await FaultyPostgres.start({ isSynchronous: isDurable }), (started) => started.remove());
-  return { store, links: [store.link], settings: { ONCEWARD_STORE: store.url } };
+  const settings = { ONCEWARD_STORE: store.url, ...(!isDurable && { ONCEWARD_DURABILITY: "none" }) };
+  return { store, links: [store.link], settings };
 }
 
 /** Only the initial nodes have links. */

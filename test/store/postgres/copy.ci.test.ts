@@ -113,6 +113,7 @@ describe("onceward copy with PostgreSQL", { timeout: 240_000 }, () => {
     await copy(url, file);
     await db.sql("DROP SCHEMA onceward CASCADE", database);
     await expect.poll(() => gapsOf(sidecar), POLL).toMatchObject([{ from: 0 }]);
+    await sidecar.call("AdminService/AcceptLoss", {}); // too early
     await runEffects(sidecar, 3);
     const checked = await copy(file, url, "--merge", "--check");
     expect(await copy(file, url, "--merge")).toMatchObject({ added: checked.added, ranAgainCount: 3 });

@@ -1,65 +1,12 @@
 /** Sidecars that reach the new primary at different times, as with a cached DNS name. */
-import { rmSync, symlinkSync } from "node:fs";
-import { join } from "node:path";
-import { describe, expect, it, type TestContext } from "vitest";
+import { describe, expect, it } from "vitest";
 import type { IdempotencyStore } from "../../../src/store/port.ts";
-import { folder } from "../../copy/lab.ts";
 import { TestQueue } from "../../support/inbox-queue.ts";
-import type { PostgresParts } from "../../support/postgres-harness.ts";
-import type { PostgresServer } from "../../support/postgres-server.ts";
 import { prepareCalls, RETRIED_CALLS } from "../../support/retried-calls.ts";
-import {
-  begin,
-  countKept,
-  effect,
-  effects,
-  isInGap,
-  POLL,
-  releasedStoreAt,
-  replicaOf,
-  server,
-  serving,
-  storeAt,
-} from "./lab.ts";
-
-const VERSIONS = { "this version": storeAt, "the latest release": releasedStoreAt };
-type Version = keyof typeof VERSIONS;
-
-async function group({ skip }: Pick<TestContext, "skip">, isSynchronous: boolean) {
-  const primary = await server();
-  const database = await primary.newDatabase();
-  const replica = await replicaOf(primary, isSynchronous);
-  /** A sidecar with a name of its own for the primary. */
-  async function sidecar(version: Version = "this version", parts: PostgresParts = {}) {
-    const name = join(folder(), "db");
-    const pointAt = (target: PostgresServer) => {
-      rmSync(name, { force: true });
-      symlinkSync(target.folder, name);
-    };
-    pointAt(primary);
-    const url = primary.url(database).replace(encodeURIComponent(primary.folder), encodeURIComponent(name));
-    const store =
-      (await VERSIONS[version](url, { periods: { inspectMs: 200 }, ...parts })) ?? skip("the clone has no history");
-    return { store, pointAt };
-  }
-  const inMeta = async (field: string) =>
-    (await replica.sql(`SELECT state::jsonb -> '${field}' AS value FROM onceward.meta`, database))[0]?.value;
-  return { primary, replica, database, sidecar, inMeta };
-}
+import { failOverLosing, group } from "./group.ts";
+import { ACCEPTS_LAG, begin, countKept, effect, effects, isInGap, POLL, server, serving, storeAt } from "./lab.ts";
 
 const gapCount = (store: IdempotencyStore) => expect.poll(() => store.status().gaps.length, POLL);
-
-/** Starts the replica as the primary, with the commits up to now and without those of `lose`. */
-async function failOverLosing<Lost>(primary: PostgresServer, replica: PostgresServer, lose: () => Promise<Lost>) {
-  const [{ lsn } = {}] = await primary.sql("SELECT pg_current_wal_lsn() AS lsn");
-  await expect.poll(() => replica.sql(`SELECT WHERE pg_last_wal_replay_lsn() >= '${lsn}'`), POLL).toHaveLength(1);
-  await replica.stop();
-  const lost = await lose();
-  await primary.stop();
-  await replica.resume();
-  await replica.promote();
-  return lost;
-}
 
 describe.for(["this version", "the latest release"] as const)("a late sidecar of %s", (version) => {
   it("ends the window of a lossless failover as the last to confirm, and strict sidecars resume", async (context) => {
@@ -86,7 +33,11 @@ describe.for(["this version", "the latest release"] as const)("a late sidecar of
 
   it("keeps the window if its commits are missing, also after all others have confirmed theirs", async (context) => {
     const { primary, replica, sidecar, inMeta } = await group(context, false);
-    const [first, late, last] = [await sidecar(), await sidecar(version), await sidecar()];
+    const [first, late, last] = [
+      await sidecar("this version", ACCEPTS_LAG),
+      await sidecar(version, ACCEPTS_LAG),
+      await sidecar("this version", ACCEPTS_LAG),
+    ];
     // Postpones their heartbeats, which would be lost too and show the loss immediately.
     await Promise.all([effect(first.store, "a"), effect(last.store, "b")]);
     const lost = await failOverLosing(primary, replica, () => effects(late.store, "lost", 5));
@@ -107,12 +58,12 @@ describe.for(["this version", "the latest release"] as const)("a late sidecar of
 describe("a window for a late sidecar stays", () => {
   it("if no sidecar confirmed in time, because one that has stopped may have lost commits", async (context) => {
     const { primary, replica, database, sidecar } = await group(context, false);
-    const late = await sidecar();
+    const late = await sidecar("this version", ACCEPTS_LAG);
     const lost = await failOverLosing(primary, replica, async () => {
       const { store } = await sidecar();
       return effect(store, "lost").finally(() => store.close());
     });
-    await gapCount(await storeAt(replica.url(database))).toBe(1);
+    await gapCount(await storeAt(replica.url(database), ACCEPTS_LAG)).toBe(1);
     late.pointAt(replica);
     expect([await countKept(late.store, "lost", 1), isInGap(late.store, lost)]).toEqual([0, true]);
   });
@@ -123,10 +74,10 @@ it("a window covers a sidecar that starts on the old primary, and commits later 
   await (await sidecar()).store.close();
   await failOverLosing(primary, replica, async () => {});
   await primary.resume();
-  const other = await storeAt(replica.url(database));
+  const other = await storeAt(replica.url(database), ACCEPTS_LAG);
   await gapCount(other).toBe(1);
   const timeoutMs = 3000;
-  const { store, pointAt } = await sidecar("this version", { timeoutMs });
+  const { store, pointAt } = await sidecar("this version", { ...ACCEPTS_LAG, timeoutMs });
   const first = await effect(store, "lost0");
   // A window starts one timeout early, which would cover the first effect by chance.
   await expect.poll(() => Date.now() - first, POLL).toBeGreaterThan(timeoutMs + 100);

@@ -1,6 +1,7 @@
 /** Stores on the real clock, and effects on them. */
 
 import { expect, onTestFinished } from "vitest";
+import { parseDurability } from "../../../src/config/redis/durability.ts";
 import type { IdempotencyStore } from "../../../src/store/port.ts";
 import { LATEST_RELEASE } from "../../contract/releases.ts";
 import { treeOf } from "../../contract/tree.ts";
@@ -11,6 +12,9 @@ import { PostgresServer, type PostgresServerParts } from "../../support/postgres
 import { narrow } from "../../support/subject.ts";
 
 export const POLL = { timeout: 60_000, interval: 25 };
+
+/** ONCEWARD_DURABILITY=none. */
+export const ACCEPTS_LAG = { durability: parseDurability("none") };
 
 /** Removes the server when the test ends. */
 export function owned<Server extends { remove(): Promise<void> }>(server: Server): Server {
@@ -30,6 +34,10 @@ export async function storeAt(url: string, parts?: PostgresParts): Promise<Idemp
 
 export const serving = (store: IdempotencyStore) => expect.poll(() => store.status().reason, POLL).toBe("");
 
+/** Waits until a loss has stopped the store. */
+export const stopped = (store: IdempotencyStore) =>
+  expect.poll(() => store.lossConfirmation?.waiting(), POLL).toHaveLength(1);
+
 export const at = (key: string) => address({ namespace: "default", key });
 export const begin = (store: IdempotencyStore, key: string, attemptId = "other") =>
   store.begin(at(key), beginCommand({ attemptId, leaseMs: HOUR }));
@@ -43,6 +51,12 @@ export async function effect(store: IdempotencyStore, key: string): Promise<numb
 
 export function effects(store: IdempotencyStore, prefix: string, count: number): Promise<number[]> {
   return Promise.all(Array.from({ length: count }, (_, n) => effect(store, prefix + n)));
+}
+
+/** Retries those effects once, and returns how many of them run again. */
+export async function countRunAgain(store: IdempotencyStore, prefix: string, count: number): Promise<number> {
+  const retries = await Promise.allSettled(Array.from({ length: count }, (_, n) => begin(store, prefix + n)));
+  return retries.filter((retry) => retry.status === "fulfilled" && retry.value.kind === "started").length;
 }
 
 /** The number of those effects that the store still has. It retries while the store reconnects. */

@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "v
 import { systemClock } from "../../../src/base/clock.ts";
 import { durationMs } from "../../../src/base/units.ts";
 import { parsePostgresUrl } from "../../../src/config/postgres/url.ts";
+import { DEFAULT_DURABILITY } from "../../../src/config/redis/durability.ts";
 import { CHUNK_BYTES } from "../../../src/domain/inbox/event.ts";
 import type { IdempotencyStore } from "../../../src/store/port.ts";
 import { DatabaseClock } from "../../../src/store/postgres/clock.ts";
@@ -188,7 +189,12 @@ describe("the upkeep connection", () => {
   async function sessionOn(database: string, timeoutMs: number): Promise<Session> {
     const session = new Session({
       login: { url: parsePostgresUrl(db.url(database)), passwordFile: "", timeoutMs },
-      ...{ strict: false, retentionMax: durationMs(NEVER), time: new DatabaseClock() },
+      ...{
+        strict: undefined,
+        durability: DEFAULT_DURABILITY,
+        retentionMax: durationMs(NEVER),
+        time: new DatabaseClock(),
+      },
       ...{ clock: systemClock, logger: silentLogger },
     });
     onTestFinished(() => session.close());

@@ -8,6 +8,7 @@ import { TestQueue } from "../../support/inbox-queue.ts";
 import { type PostgresServer, startPooler } from "../../support/postgres-server.ts";
 import { narrow } from "../../support/subject.ts";
 import {
+  ACCEPTS_LAG,
   at,
   begin,
   countKept,
@@ -33,7 +34,7 @@ describe("nothing is lost or reported", () => {
   it("after a crash, although the server commits asynchronously by default", async () => {
     const db = await server({ settings: ["synchronous_commit = off", "wal_writer_delay = 10s"] });
     const database = await db.newDatabase();
-    const store = await storeAt(db.url(database), { strict: false });
+    const store = await storeAt(db.url(database));
     const queue = new TestQueue(await store.inbox.open());
     await effects(store, "k", 50);
     await db.stop();
@@ -169,8 +170,8 @@ describe("a gap window covers every lost effect", () => {
     const primary = await server();
     const [database, pooler] = [await primary.newDatabase(), owned(await startPooler(primary))];
     const [store, strict] = [
-      await storeAt(pooler.url(database), { timeoutMs: 10_000 }),
-      await storeAt(pooler.url(database), { strict: true }),
+      await storeAt(pooler.url(database), { ...ACCEPTS_LAG, timeoutMs: 10_000 }),
+      await storeAt(pooler.url(database), { ...ACCEPTS_LAG, strict: true }),
     ];
     const startedAt = Date.now();
     await effects(store, "kept", 10);
@@ -225,15 +226,6 @@ describe("a gap window covers every lost effect", () => {
     expect(lost.filter((time) => !isInGap(store, time))).toEqual([]);
     await store.lossConfirmation?.accept(["main"]);
     expect([await countKept(store, "kept", 10), await countKept(store, "lost", 10)]).toEqual([10, 0]);
-  });
-
-  it("after the schema is dropped under a running sidecar", async () => {
-    const db = await server();
-    const database = await db.newDatabase();
-    const store = await storeAt(db.url(database));
-    const lost = await effect(store, "k0");
-    await db.sql("DROP SCHEMA onceward CASCADE", database);
-    expect([await countKept(store, "k", 1), isInGap(store, lost)]).toEqual([0, true]);
   });
 });
 

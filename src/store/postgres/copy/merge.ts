@@ -14,11 +14,12 @@ import {
 } from "../../copy/port.ts";
 import { bytesArray } from "../arrays.ts";
 import type { Query } from "../connection.ts";
-import { withUncheckedRecovery } from "../decide-losses.ts";
+import { withUnseenRecovery } from "../decide-losses.ts";
 import { CODE, codeOf } from "../errors.ts";
 import { applyChanges, type Change } from "../inbox/changes.ts";
 import { LockedSource, type LockRow, lockStatements } from "../inbox/locked-source.ts";
 import { readHeads } from "../inbox/rows.ts";
+import { readServer } from "../lineage.ts";
 import type { Login } from "../login.ts";
 import { type Found, inUse, type Meta, publishMeta, raiseFormat, readWriters, saveMeta, startRun } from "../meta.ts";
 import { idBytes, idText } from "../rows.ts";
@@ -172,10 +173,8 @@ class PostgresMergeTarget implements MergeTarget {
   }
 }
 
-/** No sidecar has seen the database since it was recovered, so none can confirm that nothing was lost. */
 async function settleRecovery(query: Query, found: Found): Promise<Found> {
-  const losses = withUncheckedRecovery({ ...found, ...(await readWriters(query)) });
-  const meta = { ...found.meta, losses, recovery: undefined };
+  const meta = withUnseenRecovery({ ...found, ...(await readWriters(query)), server: await readServer(query) });
   await startRun(query);
   await saveMeta(query, meta);
   return { ...found, meta, isSameRun: true };

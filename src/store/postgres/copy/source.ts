@@ -129,7 +129,7 @@ class PostgresSource implements CopySource {
     const isMoved = this.mark?.isMoved === true;
     this.#endSnapshot();
     this.#tracksChanges = !isMoved;
-    // This can remove the row of `onceward.run` that a restore has left, and so change the generation.
+    // This can invalidate the row of `onceward.run` that a restore has left, and so change the generation.
     await this.#database.withMeta(async () => {});
     const horizon = await readHorizon(this.#database.query);
     await this.#change(() => ({ id, to, isMoved, ...horizon }));

@@ -55,10 +55,12 @@ export class PostgresTarget implements CopyTarget {
       const problem = await creationProblem(query);
       if (problem !== undefined) throw new CopyError(`${this.name}: ${problem}`);
     }
-    const { findings } = await new Inspector().inspect(query, 0);
+    const { findings, replicas } = await new Inspector().inspect(query, 0);
     const unsafe = findings.find(({ code }) => code === NO_PERSISTENCE);
     if (this.#strict && unsafe) throw new CopyError(`strict sidecars would reject ${this.name}: ${unsafe.message}`);
-    return { freeBytes: Infinity, warnings: findings.map(({ message }) => `${this.name}: ${message}`) };
+    const warnings = findings.map(({ message }) => `${this.name}: ${message}`);
+    if (replicas.risk) warnings.push(`sidecars without ONCEWARD_DURABILITY will reject ${this.name}: ${replicas.risk}`);
+    return { freeBytes: Infinity, warnings };
   }
 
   claim(mark: TargetMark): Promise<void> {
