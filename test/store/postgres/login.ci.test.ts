@@ -12,7 +12,7 @@ import { reservePort } from "../../support/ports.ts";
 import { openPostgresAt } from "../../support/postgres-harness.ts";
 import { PASSWORD, PostgresServer, ROLE, startPooler } from "../../support/postgres-server.ts";
 import { killAll, startProcess } from "../../support/sidecar.ts";
-import { begin, effect, owned, POLL, server, serving, statementsIn, storeAt } from "./lab.ts";
+import { ACCEPTS_LAG, begin, effect, owned, POLL, server, serving, statementsIn, storeAt } from "./lab.ts";
 
 let db: PostgresServer;
 beforeAll(async () => {
@@ -257,7 +257,7 @@ describe("a login", () => {
     const readOnly = both.replace(encodeURIComponent(db.folder), encodeURIComponent(`${db.folder}/down`));
     expect(await reasonAt(readOnly)).toMatch(/check that default_transaction_read_only is off/);
     await replica.sql(`ALTER DATABASE ${database} RESET default_transaction_read_only`);
-    expect(await reasonAt(readOnly)).toBe("");
+    await serving(await storeAt(readOnly, ACCEPTS_LAG));
   });
 
   it("does not fail open if one host is a replica and the other rejects the password", async () => {
