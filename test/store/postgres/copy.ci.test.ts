@@ -104,16 +104,15 @@ describe("onceward copy with PostgreSQL", { timeout: 240_000 }, () => {
     expect(await rejection(url, backupFile())).toMatch(/has been moved to redis/);
   });
 
-  it("merges a backup into a database that was emptied under its sidecar", async () => {
+  it("merges a backup into a database that was emptied under a sidecar with ONCEWARD_STRICT=false", async () => {
     const [shop, database, file] = [await openShop(), await db.newDatabase(), backupFile()];
     const [url, startedAt] = [db.url(database), Date.now()];
     const filled = await shop.fill(url);
-    const sidecar = await readySidecar(url, PATIENT);
+    const sidecar = await readySidecar(url, { ...PATIENT, ONCEWARD_STRICT: "false" });
     await runEffects(sidecar, 700);
     await copy(url, file);
     await db.sql("DROP SCHEMA onceward CASCADE", database);
     await expect.poll(() => gapsOf(sidecar), POLL).toMatchObject([{ from: 0 }]);
-    await sidecar.call("AdminService/AcceptLoss", {}); // too early
     await runEffects(sidecar, 3);
     const checked = await copy(file, url, "--merge", "--check");
     expect(await copy(file, url, "--merge")).toMatchObject({ added: checked.added, ranAgainCount: 3 });
