@@ -170,7 +170,7 @@ describe("an embedded store with missing or corrupt files", () => {
     await store.close();
   });
 
-  it("with ONCEWARD_STRICT=false, opens without the corrupt part of its log, and keeps reporting the loss", async () => {
+  it("with ONCEWARD_STRICT=false, skips the corrupt part of its log, and keeps reporting the loss", async () => {
     const { directory, log } = await copy();
     await damage(log);
     const damaged = await readFile(log);
