@@ -104,11 +104,11 @@ describe("onceward copy with PostgreSQL", { timeout: 240_000 }, () => {
     expect(await rejection(url, backupFile())).toMatch(/has been moved to redis/);
   });
 
-  it("merges a backup into a database that was emptied under its sidecar", async () => {
+  it("merges a backup into a database that was emptied under a sidecar with ONCEWARD_STRICT=false", async () => {
     const [shop, database, file] = [await openShop(), await db.newDatabase(), backupFile()];
     const [url, startedAt] = [db.url(database), Date.now()];
     const filled = await shop.fill(url);
-    const sidecar = await readySidecar(url, PATIENT);
+    const sidecar = await readySidecar(url, { ...PATIENT, ONCEWARD_STRICT: "false" });
     await runEffects(sidecar, 700);
     await copy(url, file);
     await db.sql("DROP SCHEMA onceward CASCADE", database);
