@@ -30,6 +30,7 @@ const LEFT_OUT: readonly LimitName[] = [
   // Not limits.
   "DEFAULT_NAMESPACE",
   "UPSTREAM",
+  "PART_RETENTION_MS",
   // Shown as the maximum of `result_inline` and `checkpoint_inline`.
   "RESULT_BYTES_MAX",
   // docs/reference/process.md has the shutdown times.

@@ -1,12 +1,14 @@
 /** Redrive, discard and replay, each previewed by a dry run; and pause and resume. */
 import { mayBeTruncated, STALE_RUN, TRUNCATED_STREAM_ADVICE } from "../../src/domain/inbox/advice.ts";
+import { OLD_RETRY_RISK } from "../../src/reconcile/advice.ts";
 import { allPages, call } from "../lib/api.ts";
 import { counted, formatCount } from "../lib/format.ts";
 import { AGES, ageMs } from "../lib/record-filter.ts";
-import type { Action, RunContext } from "../ui/action.tsx";
+import type { Action, Outcome, RunContext } from "../ui/action.tsx";
 import type { Input, Values } from "../ui/form.tsx";
 import { type Fact, Loading, Notice } from "../ui/layout.tsx";
 import { Text } from "../ui/text.tsx";
+import { RetryOld } from "./retry-old.tsx";
 
 export interface Selection {
   readonly namespace: string;
@@ -18,6 +20,8 @@ export interface Selection {
   readonly eventId?: string | undefined;
   /** The name of a replay run, if the operator does not choose it. */
   readonly run?: string;
+  /** Makes Redrive include the dead letters that the sidecar finds too old. */
+  readonly allowOld?: true;
 }
 
 const KINDS = {
@@ -117,11 +121,12 @@ export function inboxAction(
 ): Action {
   const isRetryNow = kind === "Redrive" && state === "WAITING";
   const { title, effect, noun, done } = isRetryNow ? RETRY_NOW : KINDS[kind];
-  const { source, eventId: _, ...options } = selection;
+  const { source, eventId: _, allowOld, ...options } = selection;
   const things = (count: number) =>
     kind === "Discard" || isRetryNow
       ? counted(count, `${state.toLowerCase()} delivery`, `${state.toLowerCase()} deliveries`)
       : counted(count, noun);
+  const summary = (count: number) => `${things(count)} ${done}.`;
   const requestOf = ({ from, run = selection.run }: Values) => ({
     ...selection,
     state,
@@ -141,45 +146,40 @@ export function inboxAction(
       !!selection.key && ["Key", <Text of={selection.key} code short />],
     ],
     effect,
+    warning: allowOld === true && OLD_RETRY_RISK,
     confirm: isRetryNow ? title : kind,
     danger: kind === "Discard",
     inputs: kind === "Replay" ? REPLAY_INPUTS : [],
     command: (values) => ({
       name: `inbox ${kind.toLowerCase()}`,
       argument: source,
-      options: { ...options, ...values, state: (kind === "Discard" || isRetryNow) && state.toLowerCase() },
+      options: {
+        ...options,
+        ...values,
+        "allow-old": allowOld,
+        state: (kind === "Discard" || isRetryNow) && state.toLowerCase(),
+      },
     }),
     async preview(values, { signal, partial }) {
       const request = requestOf(values);
       let total = 0;
       let stale = 0;
+      let tooOld = 0;
       for await (const page of pages({ ...request, dryRun: true }, signal)) {
         total += page.count;
         if ("stale" in page) stale += Number(page.stale);
+        if ("tooOld" in page) tooOld += Number(page.tooOld);
         partial({ content: <Loading>Found {things(total)} so far…</Loading> });
       }
-      const run = async ({ audit, signal: stop, progress }: RunContext) => {
-        let [count, skipped] = [0, 0];
-        progress(0, total);
-        for await (const page of pages({ ...request, ...audit })) {
-          count += page.count;
-          if ("skipped" in page) skipped += Number(page.skipped);
-          progress(count, total);
-          if (stop.aborted) break;
-        }
-        const notes = [
-          skipped > 0 && ` Skipped ${formatCount(skipped)} being sent.`,
-          stop.aborted && " Stopped.",
-        ].filter(Boolean);
-        const again = notes.length > 0 ? `${notes.join("")} Run the action again to continue.` : "";
-        return { tone: again ? "warn" : "good", text: `${things(count)} ${done}.${again}` } as const;
-      };
+      const withOld = () => inboxAction(kind, { ...selection, allowOld: true });
+      const run = (context: RunContext) => applyPages(pages({ ...request, ...context.audit }), total, context, summary);
       return {
         content: (
-          <Notice tone={stale > 0 ? "warn" : "info"}>
+          <Notice tone={stale + tooOld > 0 ? "warn" : "info"}>
             <strong>
               {things(total)} will be {done}.
-            </strong>
+            </strong>{" "}
+            {tooOld > 0 && <RetryOld what={things(tooOld)} action={withOld} />}
             {stale > 0 && ` ${counted(stale, "is", "are")} stale, and will be dropped again. See the stale events.`}
             {total === 0 && mayBeTruncated(selection.stream ?? "") && ` ${TRUNCATED_STREAM_ADVICE}`}
           </Notice>
@@ -188,4 +188,26 @@ export function inboxAction(
       };
     },
   };
+}
+
+/** Reads the pages of an action until they end or the operator stops it. */
+async function applyPages(
+  pages: AsyncIterable<{ readonly count: number; readonly skipped?: number }>,
+  total: number,
+  { signal, progress }: RunContext,
+  summary: (count: number) => string,
+): Promise<Outcome> {
+  let count = 0;
+  let skipped = 0;
+  progress(0, total);
+  for await (const page of pages) {
+    count += page.count;
+    skipped += page.skipped ?? 0;
+    progress(count, total);
+    if (signal.aborted) break;
+  }
+  const notes = [skipped > 0 && ` Skipped ${formatCount(skipped)} being sent.`, signal.aborted && " Stopped."];
+  const note = notes.filter(Boolean).join("");
+  if (note === "") return { tone: "good", text: summary(count) };
+  return { tone: "warn", text: `${summary(count)}${note} Run the action again to continue.` };
 }

@@ -7,6 +7,7 @@ import { RETENTION_MS_MIN, TOMBSTONE_MS_MAX } from "../base/limits.ts";
 import { type DurationMs, durationMs } from "../base/units.ts";
 import { trimInput } from "../config/input-schema.ts";
 import { duration, listenAddress, oneOf } from "../config/values.ts";
+import { OLD_RETRY_RISK } from "../reconcile/advice.ts";
 import { JSON_HELP } from "./json.ts";
 import { whoAmI } from "./whoami.ts";
 
@@ -136,6 +137,13 @@ export function tombstoneOption(note = ""): Option {
   const length = parseWith(duration({ min: RETENTION_MS_MIN, max: TOMBSTONE_MS_MAX }));
   return new Option("--tombstone-retention <duration>", `how long a second run is prevented${note}`).argParser(length);
 }
+
+export function allowOldOption(): Option {
+  return new Option("--allow-old", "also retry work so old that its finished steps and effect rows may have expired");
+}
+
+/** Follows the news that a retry was not allowed because of its age. */
+export const ALLOW_OLD_ADVICE = `${OLD_RETRY_RISK} If none would repeat, pass --allow-old`;
 
 /** Why and by whom an operator decides, for the audit log. */
 export function withAudit(command: Command): Command {

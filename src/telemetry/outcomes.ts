@@ -17,7 +17,7 @@ export const OUTCOMES = {
   Renew: ["renewed", "fenced", "finished", "not_found"],
   Checkpoint: ["saved", "stale", "fenced", "finished", "not_found"],
   Release: ["released", "fenced", "finished", "not_found"],
-  Resolve: ["resolved", "in_progress", "finished", "fenced", "not_found"],
+  Resolve: ["resolved", "in_progress", "finished", "fenced", "not_found", "too_old"],
   Forget: ["forgotten", "fenced", "not_found"],
   LeaseAcquire: ["acquired", "busy"],
   LeaseRenew: ["renewed", "lost"],

@@ -64,6 +64,11 @@ export interface ResolveOptions extends DecisionOptions {
    * value, normally 7 days.
    */
   readonly tombstoneRetentionMs?: number | undefined;
+  /**
+   * Confirms a `retry` that would return `tooOld`, because finished steps, inner calls and effect rows may have expired.
+   * Default: false.
+   */
+  readonly allowOld?: boolean | undefined;
 }
 
 export interface ForgetOptions extends DecisionOptions {

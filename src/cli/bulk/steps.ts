@@ -7,7 +7,7 @@ import { type Change, listAll, type RunDescription, runChanges, type Seen, type 
 import { errorHidesOutcome } from "../../reconcile/preview.ts";
 import { CommandFailed, printError } from "../exit.ts";
 import { printable } from "../format.ts";
-import type { ConnectionOptions } from "../options.ts";
+import { ALLOW_OLD_ADVICE, type ConnectionOptions } from "../options.ts";
 import { table } from "../output.ts";
 import { openProgressLine } from "../progress.ts";
 import { type CallSidecar, withClient } from "../sidecar.ts";
@@ -44,7 +44,7 @@ export async function applyToAll<Target>(
   const stop = new AbortController();
   const onSignal = () => stop.abort();
   for (const signal of STOP_SIGNALS) process.once(signal, onSignal);
-  let tally: Tally<Target> = { runId: undefined, done: [], skipped: [], left: targets.length };
+  let tally: Tally<Target> = { runId: undefined, done: [], skipped: [], tooOld: [], left: targets.length };
   let exit: ExitCode = EXIT_CODE.done;
   try {
     await withClient(options, async (call) => {
@@ -62,11 +62,13 @@ export async function applyToAll<Target>(
   } finally {
     for (const signal of STOP_SIGNALS) process.off(signal, onSignal);
   }
-  const { runId, done, skipped, left } = tally;
+  const { runId, done, skipped, tooOld, left } = tally;
+  if (tooOld.length > 0) printError(`did not retry ${records(tooOld.length, "old")}. ${ALLOW_OLD_ADVICE}`);
   // A rejected request, such as one without the role, would be rejected again.
   const next = exit === EXIT_CODE.usage ? "Fix the error above, and run the command again" : "Run the command again";
   if (left > 0) printError(`stopped with ${records(left)} left. ${next} to continue`);
-  return { runId, done, skipped, left, exit: exit || (left + skipped.length > 0 ? EXIT_CODE.no : EXIT_CODE.done) };
+  exit ||= done.length < targets.length ? EXIT_CODE.no : EXIT_CODE.done;
+  return { runId, done, skipped, tooOld, left, exit };
 }
 
 /** The error of one change, as the single call would have thrown it. */

@@ -1,8 +1,8 @@
 import type { ResolveRequest__Output } from "../../api/gen/onceward/v1/ResolveRequest.ts";
 import type { ResolveResponse } from "../../api/gen/onceward/v1/ResolveResponse.ts";
 import { ERROR_BYTES_MAX, OWNER_BYTES_MAX, RETENTION_MS_MIN, TOMBSTONE_MS_MAX } from "../../base/limits.ts";
-import { locationOf } from "../../domain/address.ts";
-import type { ResolveOutcome } from "../../domain/resolve.ts";
+import { locationOf, type RecordAddress } from "../../domain/address.ts";
+import type { ResolveCommand, ResolveOutcome } from "../../domain/resolve.ts";
 import { toStoredResult } from "../../domain/result.ts";
 import { auditedCredential } from "../access/identity.ts";
 import type { Caller } from "../caller.ts";
@@ -11,6 +11,7 @@ import { FieldChecks } from "../field-checks.ts";
 import { auditRow } from "../indexes/audit.ts";
 import { expectFailure } from "../indexes/note-blocked.ts";
 import { observe } from "../observe.ts";
+import { isTooOldToRetry } from "./too-old.ts";
 
 const RESOLUTION = { SUCCEEDED: "succeeded", FAILED: "failed", RETRY: "retry" } as const;
 const TOMBSTONE = { min: RETENTION_MS_MIN, max: TOMBSTONE_MS_MAX };
@@ -20,7 +21,8 @@ const OUTCOME = {
   finished: "FINISHED",
   fenced: "FENCED",
   not_found: "NOT_FOUND",
-} as const satisfies Record<ResolveOutcome["kind"], ResolveResponse["outcome"]>;
+  too_old: "TOO_OLD",
+} as const satisfies Record<ResolveOutcome["kind"] | "too_old", ResolveResponse["outcome"]>;
 
 /** Stores an operator's decision on a record that no attempt will finish. The audit log records who decided and why. */
 export async function resolve(
@@ -46,15 +48,19 @@ export async function resolve(
   const isTooShort = request.tombstoneAtLeast && (tombstoneMs ?? 0) < policy.tombstone_retention;
   const noteFailure = resolution === "failed" && address.stream !== "" ? await expectFailure(deps, address) : undefined;
   const who = { actor, credential: caller.identity.name, reason };
-  const outcome = await deps.store.resolve(address, {
+  const allowOld = !isFinal && request.allowOld;
+  const details = { resolution, ...(allowOld && { allow_old: "true" }) };
+  const command: ResolveCommand = {
     resolution,
     result: result && toStoredResult(result, deps.settings.result_inline),
     token,
     seenUpdatedAt,
-    audit: auditRow(deps, { ...address, action: "resolve", ...who, ...(runId && { runId }), details: { resolution } }),
+    audit: auditRow(deps, { ...address, action: "resolve", ...who, ...(runId && { runId }), details }),
     retention: retentionOf(policy, isTooShort ? undefined : tombstoneMs),
-  });
-  noteFailure?.(outcome);
+  };
+  const needsConfirmation = !isFinal && !allowOld && (await isTooOld(deps, address));
+  const outcome = needsConfirmation ? ({ kind: "too_old" } as const) : await deps.store.resolve(address, command);
+  if (outcome.kind !== "too_old") noteFailure?.(outcome);
   observe(deps, address, "Resolve", outcome.kind);
   deps.logger.info(
     {
@@ -62,7 +68,7 @@ export async function resolve(
       namespace: address.namespace,
       record: locationOf(address).id,
       lookedAt: String(token),
-      resolution,
+      ...details,
       outcome: outcome.kind,
       actor,
       credential: auditedCredential(caller.identity),
@@ -72,4 +78,10 @@ export async function resolve(
     "an operator resolved a record",
   );
   return { outcome: OUTCOME[outcome.kind] };
+}
+
+/** This read need not be atomic with the change: a record that replaces this one meanwhile is younger. */
+async function isTooOld(deps: ServiceDeps, address: RecordAddress): Promise<boolean> {
+  const found = await deps.store.get(address);
+  return found.kind === "found" && isTooOldToRetry(found, policies(deps, address));
 }

@@ -33,9 +33,10 @@ interface About {
   readonly state?: string;
   readonly run?: string;
   readonly event?: string;
+  readonly allow_old?: "true";
 }
 
-type ActionRequest = Omit<RedriveRequest__Output, "state" | "eventId">;
+type ActionRequest = Omit<RedriveRequest__Output, "state" | "eventId" | "allowOld">;
 
 export function readAction(fields: FieldChecks, request: ActionRequest, caller: Caller): Action {
   return {

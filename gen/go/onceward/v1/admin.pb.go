@@ -213,6 +213,10 @@ const (
 	ResolveResponse_FENCED ResolveResponse_Outcome = 4
 	// There is no such record.
 	ResolveResponse_NOT_FOUND ResolveResponse_Outcome = 5
+	// A `RETRY` could repeat finished workflow steps, inner calls or transactions, whose records and effect rows may
+	// have expired. The first attempt began at least 90 days ago, or, for a step or an inner call, longer ago than its
+	// key would be kept. Nothing was changed: check those parts, and then set `allow_old`.
+	ResolveResponse_TOO_OLD ResolveResponse_Outcome = 6
 )
 
 // Enum value maps for ResolveResponse_Outcome.
@@ -224,6 +228,7 @@ var (
 		3: "FINISHED",
 		4: "FENCED",
 		5: "NOT_FOUND",
+		6: "TOO_OLD",
 	}
 	ResolveResponse_Outcome_value = map[string]int32{
 		"OUTCOME_UNSPECIFIED": 0,
@@ -232,6 +237,7 @@ var (
 		"FINISHED":            3,
 		"FENCED":              4,
 		"NOT_FOUND":           5,
+		"TOO_OLD":             6,
 	}
 )
 
@@ -2326,8 +2332,10 @@ type ResolveRequest struct {
 	SeenUpdatedAtMs uint64 `protobuf:"varint,8,opt,name=seen_updated_at_ms,json=seenUpdatedAtMs,proto3" json:"seen_updated_at_ms,omitempty"`
 	// Uses the namespace's tombstone retention if that is longer than `tombstone_retention_ms`.
 	TombstoneAtLeast bool `protobuf:"varint,9,opt,name=tombstone_at_least,json=tombstoneAtLeast,proto3" json:"tombstone_at_least,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// Confirms a `RETRY` that would otherwise return `TOO_OLD`.
+	AllowOld      bool `protobuf:"varint,10,opt,name=allow_old,json=allowOld,proto3" json:"allow_old,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ResolveRequest) Reset() {
@@ -2419,6 +2427,13 @@ func (x *ResolveRequest) GetSeenUpdatedAtMs() uint64 {
 func (x *ResolveRequest) GetTombstoneAtLeast() bool {
 	if x != nil {
 		return x.TombstoneAtLeast
+	}
+	return false
+}
+
+func (x *ResolveRequest) GetAllowOld() bool {
+	if x != nil {
+		return x.AllowOld
 	}
 	return false
 }
@@ -3081,7 +3096,7 @@ type EndRunRequest struct {
 	Released uint32 `protobuf:"varint,5,opt,name=released,proto3" json:"released,omitempty"`
 	// Records that were forgotten.
 	Forgotten uint32 `protobuf:"varint,6,opt,name=forgotten,proto3" json:"forgotten,omitempty"`
-	// Records that were skipped because they had changed.
+	// Records that were skipped because they had changed, or were too old to retry.
 	Skipped uint32 `protobuf:"varint,7,opt,name=skipped,proto3" json:"skipped,omitempty"`
 	// Records without a result, because the run was stopped or a call failed. The entry's outcome is `done` if this is 0,
 	// and otherwise `stopped`.
@@ -6488,7 +6503,7 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\x06run_id\x18\x0e \x01(\tR\x05runId\x1a:\n" +
 	"\fDetailsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xef\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x8c\x04\n" +
 	"\x0eResolveRequest\x124\n" +
 	"\aaddress\x18\x01 \x01(\v2\x1a.onceward.v1.RecordAddressR\aaddress\x12F\n" +
 	"\n" +
@@ -6500,16 +6515,18 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\rfencing_token\x18\x06 \x01(\x04R\ffencingToken\x124\n" +
 	"\x16tombstone_retention_ms\x18\a \x01(\x04R\x14tombstoneRetentionMs\x12+\n" +
 	"\x12seen_updated_at_ms\x18\b \x01(\x04R\x0fseenUpdatedAtMs\x12,\n" +
-	"\x12tombstone_at_least\x18\t \x01(\bR\x10tombstoneAtLeast\"N\n" +
+	"\x12tombstone_at_least\x18\t \x01(\bR\x10tombstoneAtLeast\x12\x1b\n" +
+	"\tallow_old\x18\n" +
+	" \x01(\bR\ballowOld\"N\n" +
 	"\n" +
 	"Resolution\x12\x1a\n" +
 	"\x16RESOLUTION_UNSPECIFIED\x10\x00\x12\r\n" +
 	"\tSUCCEEDED\x10\x01\x12\n" +
 	"\n" +
 	"\x06FAILED\x10\x02\x12\t\n" +
-	"\x05RETRY\x10\x03\"\xbd\x01\n" +
+	"\x05RETRY\x10\x03\"\xca\x01\n" +
 	"\x0fResolveResponse\x12>\n" +
-	"\aoutcome\x18\x01 \x01(\x0e2$.onceward.v1.ResolveResponse.OutcomeR\aoutcome\"j\n" +
+	"\aoutcome\x18\x01 \x01(\x0e2$.onceward.v1.ResolveResponse.OutcomeR\aoutcome\"w\n" +
 	"\aOutcome\x12\x17\n" +
 	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\f\n" +
 	"\bRESOLVED\x10\x01\x12\x0f\n" +
@@ -6517,7 +6534,8 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\bFINISHED\x10\x03\x12\n" +
 	"\n" +
 	"\x06FENCED\x10\x04\x12\r\n" +
-	"\tNOT_FOUND\x10\x05\"\x9c\x02\n" +
+	"\tNOT_FOUND\x10\x05\x12\v\n" +
+	"\aTOO_OLD\x10\x06\"\x9c\x02\n" +
 	"\rForgetRequest\x124\n" +
 	"\aaddress\x18\x01 \x01(\v2\x1a.onceward.v1.RecordAddressR\aaddress\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x14\n" +

@@ -2207,7 +2207,9 @@ type RedriveRequest struct {
 	// `DEAD`, or `WAITING` for deliveries that have failed and wait for their retry. Unspecified = `DEAD`.
 	State Delivery_State `protobuf:"varint,13,opt,name=state,proto3,enum=onceward.v1.Delivery_State" json:"state,omitempty"`
 	// Only the deliveries of this event, which take one page. Empty = all.
-	EventId       string `protobuf:"bytes,14,opt,name=event_id,json=eventId,proto3" json:"event_id,omitempty"`
+	EventId string `protobuf:"bytes,14,opt,name=event_id,json=eventId,proto3" json:"event_id,omitempty"`
+	// Also retries the dead letters that would otherwise be counted in `too_old`.
+	AllowOld      bool `protobuf:"varint,15,opt,name=allow_old,json=allowOld,proto3" json:"allow_old,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2340,6 +2342,13 @@ func (x *RedriveRequest) GetEventId() string {
 	return ""
 }
 
+func (x *RedriveRequest) GetAllowOld() bool {
+	if x != nil {
+		return x.AllowOld
+	}
+	return false
+}
+
 // What one Redrive call did.
 type RedriveResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2347,6 +2356,9 @@ type RedriveResponse struct {
 	Count uint32 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
 	// Continues with the rest of the selection. Opaque. Empty = finished.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	// Dead letters that were left unchanged because their first attempt began at least 90 days ago. The target's
+	// workflow steps, inner calls and effect rows may have expired. Check them, and then set `allow_old`.
+	TooOld        uint32 `protobuf:"varint,3,opt,name=too_old,json=tooOld,proto3" json:"too_old,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2393,6 +2405,13 @@ func (x *RedriveResponse) GetNextPageToken() string {
 		return x.NextPageToken
 	}
 	return ""
+}
+
+func (x *RedriveResponse) GetTooOld() uint32 {
+	if x != nil {
+		return x.TooOld
+	}
+	return 0
 }
 
 // Which deliveries to discard.
@@ -3294,7 +3313,7 @@ const file_onceward_v1_inbox_proto_rawDesc = "" +
 	"\x05_last\"3\n" +
 	"\rSequenceRange\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x04R\x04from\x12\x0e\n" +
-	"\x02to\x18\x02 \x01(\x04R\x02to\"\x87\x03\n" +
+	"\x02to\x18\x02 \x01(\x04R\x02to\"\xa4\x03\n" +
 	"\x0eRedriveRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x16\n" +
 	"\x06source\x18\x02 \x01(\tR\x06source\x12\x16\n" +
@@ -3311,10 +3330,12 @@ const file_onceward_v1_inbox_proto_rawDesc = "" +
 	"\x05actor\x18\v \x01(\tR\x05actor\x12\x17\n" +
 	"\adry_run\x18\f \x01(\bR\x06dryRun\x121\n" +
 	"\x05state\x18\r \x01(\x0e2\x1b.onceward.v1.Delivery.StateR\x05state\x12\x19\n" +
-	"\bevent_id\x18\x0e \x01(\tR\aeventId\"O\n" +
+	"\bevent_id\x18\x0e \x01(\tR\aeventId\x12\x1b\n" +
+	"\tallow_old\x18\x0f \x01(\bR\ballowOld\"h\n" +
 	"\x0fRedriveResponse\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\rR\x05count\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xec\x02\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x17\n" +
+	"\atoo_old\x18\x03 \x01(\rR\x06tooOld\"\xec\x02\n" +
 	"\x0eDiscardRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x16\n" +
 	"\x06source\x18\x02 \x01(\tR\x06source\x12\x16\n" +

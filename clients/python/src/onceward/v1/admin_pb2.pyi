@@ -1060,6 +1060,7 @@ class ResolveRequest(_message.Message):
     TOMBSTONE_RETENTION_MS_FIELD_NUMBER: _builtins.int
     SEEN_UPDATED_AT_MS_FIELD_NUMBER: _builtins.int
     TOMBSTONE_AT_LEAST_FIELD_NUMBER: _builtins.int
+    ALLOW_OLD_FIELD_NUMBER: _builtins.int
     resolution: Global___ResolveRequest.Resolution.ValueType
     """What the operator found. Required."""
     reason: _builtins.str
@@ -1080,6 +1081,8 @@ class ResolveRequest(_message.Message):
     """
     tombstone_at_least: _builtins.bool
     """Uses the namespace's tombstone retention if that is longer than `tombstone_retention_ms`."""
+    allow_old: _builtins.bool
+    """Confirms a `RETRY` that would otherwise return `TOO_OLD`."""
     @_builtins.property
     def address(self) -> _types_pb2.RecordAddress:
         """The record's address. Required."""
@@ -1102,10 +1105,11 @@ class ResolveRequest(_message.Message):
         tombstone_retention_ms: _builtins.int = ...,
         seen_updated_at_ms: _builtins.int = ...,
         tombstone_at_least: _builtins.bool = ...,
+        allow_old: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["address", b"address", "result", b"result"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["actor", b"actor", "address", b"address", "fencing_token", b"fencing_token", "reason", b"reason", "resolution", b"resolution", "result", b"result", "seen_updated_at_ms", b"seen_updated_at_ms", "tombstone_at_least", b"tombstone_at_least", "tombstone_retention_ms", b"tombstone_retention_ms"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["actor", b"actor", "address", b"address", "allow_old", b"allow_old", "fencing_token", b"fencing_token", "reason", b"reason", "resolution", b"resolution", "result", b"result", "seen_updated_at_ms", b"seen_updated_at_ms", "tombstone_at_least", b"tombstone_at_least", "tombstone_retention_ms", b"tombstone_retention_ms"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -1135,6 +1139,11 @@ class ResolveResponse(_message.Message):
         """The record no longer matches `fencing_token` or `seen_updated_at_ms`. Nothing was changed: read it again."""
         NOT_FOUND: ResolveResponse._Outcome.ValueType  # 5
         """There is no such record."""
+        TOO_OLD: ResolveResponse._Outcome.ValueType  # 6
+        """A `RETRY` could repeat finished workflow steps, inner calls or transactions, whose records and effect rows may
+        have expired. The first attempt began at least 90 days ago, or, for a step or an inner call, longer ago than its
+        key would be kept. Nothing was changed: check those parts, and then set `allow_old`.
+        """
 
     class Outcome(_Outcome, metaclass=_OutcomeEnumTypeWrapper):
         """Whether the record was resolved."""
@@ -1151,6 +1160,11 @@ class ResolveResponse(_message.Message):
     """The record no longer matches `fencing_token` or `seen_updated_at_ms`. Nothing was changed: read it again."""
     NOT_FOUND: ResolveResponse.Outcome.ValueType  # 5
     """There is no such record."""
+    TOO_OLD: ResolveResponse.Outcome.ValueType  # 6
+    """A `RETRY` could repeat finished workflow steps, inner calls or transactions, whose records and effect rows may
+    have expired. The first attempt began at least 90 days ago, or, for a step or an inner call, longer ago than its
+    key would be kept. Nothing was changed: check those parts, and then set `allow_old`.
+    """
 
     OUTCOME_FIELD_NUMBER: _builtins.int
     outcome: Global___ResolveResponse.Outcome.ValueType
@@ -1522,7 +1536,7 @@ class EndRunRequest(_message.Message):
     forgotten: _builtins.int
     """Records that were forgotten."""
     skipped: _builtins.int
-    """Records that were skipped because they had changed."""
+    """Records that were skipped because they had changed, or were too old to retry."""
     left: _builtins.int
     """Records without a result, because the run was stopped or a call failed. The entry's outcome is `done` if this is 0,
     and otherwise `stopped`.

@@ -99,8 +99,8 @@ class BeginRequest(_message.Message):
     """
     retention_ms: _builtins.int
     """How long the result is kept after the record finishes, in milliseconds, unless Complete overrides it.
-    1000..7776000000 (90 d); 0 = the namespace's retention, 24 h by default. Replays do not extend it. Afterwards Begin
-    returns `REPLAY` with `result_omitted` until the tombstone expires.
+    1000..7776000000 (90 d); 0 = 90 d with `parent`, and otherwise the namespace's retention, 24 h by default. Replays
+    do not extend it. Afterwards Begin returns `REPLAY` with `result_omitted` until the tombstone expires.
     """
     lapse_policy: Global___BeginRequest.LapsePolicy.ValueType
     """What happens if this attempt's lease lapses. It is stored with the attempt. `HOLD` applies if either the lapsed
@@ -138,8 +138,9 @@ class BeginRequest(_message.Message):
 
     @_builtins.property
     def parent(self) -> _types_pb2.RecordAddress:
-        """The effect that makes this call, if `address.key` is one of its downstream keys. It is only shown to operators, and
-        affects no outcome. It is ignored if it is invalid or in another namespace, or if the record exists.
+        """The effect that makes this call, if `address.key` is one of its downstream keys. It changes the default of
+        `retention_ms`, so that a late retry of that effect gets this call's result. A new record also stores it for
+        operators, unless it is invalid or in another namespace.
         """
 
     def __init__(

@@ -1125,6 +1125,7 @@ class RedriveRequest(_message.Message):
     DRY_RUN_FIELD_NUMBER: _builtins.int
     STATE_FIELD_NUMBER: _builtins.int
     EVENT_ID_FIELD_NUMBER: _builtins.int
+    ALLOW_OLD_FIELD_NUMBER: _builtins.int
     namespace: _builtins.str
     """As in ListDeliveries."""
     source: _builtins.str
@@ -1153,6 +1154,8 @@ class RedriveRequest(_message.Message):
     """`DEAD`, or `WAITING` for deliveries that have failed and wait for their retry. Unspecified = `DEAD`."""
     event_id: _builtins.str
     """Only the deliveries of this event, which take one page. Empty = all."""
+    allow_old: _builtins.bool
+    """Also retries the dead letters that would otherwise be counted in `too_old`."""
     def __init__(
         self,
         *,
@@ -1170,10 +1173,11 @@ class RedriveRequest(_message.Message):
         dry_run: _builtins.bool = ...,
         state: Global___Delivery.State.ValueType = ...,
         event_id: _builtins.str = ...,
+        allow_old: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["actor", b"actor", "dry_run", b"dry_run", "event_id", b"event_id", "from_ms", b"from_ms", "key", b"key", "namespace", b"namespace", "page_size", b"page_size", "page_token", b"page_token", "reason", b"reason", "source", b"source", "state", b"state", "stream", b"stream", "target", b"target", "to_ms", b"to_ms"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["actor", b"actor", "allow_old", b"allow_old", "dry_run", b"dry_run", "event_id", b"event_id", "from_ms", b"from_ms", "key", b"key", "namespace", b"namespace", "page_size", b"page_size", "page_token", b"page_token", "reason", b"reason", "source", b"source", "state", b"state", "stream", b"stream", "target", b"target", "to_ms", b"to_ms"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -1187,19 +1191,25 @@ class RedriveResponse(_message.Message):
 
     COUNT_FIELD_NUMBER: _builtins.int
     NEXT_PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    TOO_OLD_FIELD_NUMBER: _builtins.int
     count: _builtins.int
     """Deliveries that were queued again, or would be in a dry run."""
     next_page_token: _builtins.str
     """Continues with the rest of the selection. Opaque. Empty = finished."""
+    too_old: _builtins.int
+    """Dead letters that were left unchanged because their first attempt began at least 90 days ago. The target's
+    workflow steps, inner calls and effect rows may have expired. Check them, and then set `allow_old`.
+    """
     def __init__(
         self,
         *,
         count: _builtins.int = ...,
         next_page_token: _builtins.str = ...,
+        too_old: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["count", b"count", "next_page_token", b"next_page_token"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["count", b"count", "next_page_token", b"next_page_token", "too_old", b"too_old"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
