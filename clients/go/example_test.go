@@ -85,10 +85,9 @@ func ExampleHandle() {
 	}
 }
 
-// A restarted workflow needs the stored results of its finished steps. Set a retention that covers the time for which a
-// later step may wait for an operator.
+// A restarted workflow gets the stored results of its finished steps, which are kept for 90 days.
 func ExampleStep() {
-	flow := client.Workflow("checkout", "checkout-17", onceward.Fingerprint(payment), onceward.Retention(90*24*time.Hour))
+	flow := client.Workflow("checkout", "checkout-17", onceward.Fingerprint(payment))
 	log.Print(onceward.Step(ctx, flow, "charge", charge))
 }
 

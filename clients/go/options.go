@@ -61,7 +61,7 @@ func Namespace(name string) Option {
 
 // Repeatable allows the effect to run again after a crash. Use it only if an effect row or the target prevents a
 // duplicate. If you rely on [Attempt.DownstreamKey], also set [RetryWindow]. By default, a crash blocks the key until
-// an operator or [Ask] resolves it, for at most 30 days.
+// an operator or [Ask] resolves it.
 func Repeatable() Option {
 	return func(s *settings) {
 		s.begin.LapsePolicy, s.inheritsRepeatable = oncewardv1.BeginRequest_TAKE_OVER, false
@@ -110,7 +110,8 @@ func LeaseTime(duration time.Duration) Option {
 	return func(s *settings) { s.begin.LeaseMs = s.milliseconds("LeaseTime", duration) }
 }
 
-// Retention sets how long the result is replayed. The default is 0, which is the namespace's retention, normally 24 h.
+// Retention sets how long the result is replayed. The default is 90 days for a workflow step or an inner call, and
+// otherwise the namespace's retention, normally 24 h.
 func Retention(duration time.Duration) Option {
 	return func(s *settings) {
 		s.begin.RetentionMs, s.hasRetention = s.millisecondsOrZero("Retention", duration), true
@@ -127,7 +128,7 @@ func Tombstone(duration time.Duration) Option {
 }
 
 // MaxAttempts limits the number of attempts. After the last one, calls fail with [Unresolved] until an operator
-// resolves the record, for at most 30 days. The default is 0, which is unlimited.
+// resolves the record. The default is 0, which is unlimited.
 func MaxAttempts(count uint32) Option {
 	return func(s *settings) { s.begin.MaxAttempts = count }
 }

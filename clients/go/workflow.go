@@ -5,7 +5,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 )
+
+// stepRetention is the default [Retention] of a step.
+const stepRetention = 90 * 24 * time.Hour
 
 // Workflow is one instance of a workflow. Each of its steps runs once, for as long as its record is retained.
 type Workflow struct {
@@ -16,8 +20,8 @@ type Workflow struct {
 }
 
 // Workflow returns one instance of a workflow, such as the checkout of an order. The options apply to all its steps.
-// Set a [Retention] that covers the time for which a step with an unknown outcome may wait for an operator: the
-// workflow can resume only while its earlier results are stored.
+// It can resume while the results of its earlier steps are stored: for 90 days, unless the client, the workflow or the
+// step sets a [Retention].
 func (c *Client) Workflow(name, instance string, options ...Option) Workflow {
 	if strings.Contains(name, "/") {
 		options = append(options, func(s *settings) {
@@ -43,8 +47,6 @@ func Step[T any](
 func (w Workflow) asStep(s *settings) {
 	s.steps = w.steps
 	if !s.hasRetention {
-		w.client.warnings.Warn(w.name, "the workflow sets no Retention: by default it cannot resume after 24 hours, "+
-			"and runs finished steps again after 7 days; set Retention to outlast a held step, such as 90 days, "+
-			"or to 0 for the namespace's value")
+		s.begin.RetentionMs = uint64(stepRetention.Milliseconds())
 	}
 }

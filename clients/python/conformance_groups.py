@@ -56,7 +56,7 @@ async def group_aio(_: onceward.AsyncClient, group: Told) -> Told:
             if outer is None:
                 await flow.step(call["name"], effect)
             elif "child" in call:
-                await client.workflow(operation, key_of(outer, call), retention=0).step(call["name"], effect)
+                await client.workflow(operation, key_of(outer, call)).step(call["name"], effect)
             else:
                 await client.once(f"{operation}/{call['name']}", key_of(outer, call), effect, **options_of(call))
 
@@ -66,7 +66,7 @@ async def group_aio(_: onceward.AsyncClient, group: Told) -> Told:
 
     operation = group["operation"]
     async with onceward.AsyncClient(repeatable=group.get("client_repeatable", False)) as client:
-        flow = client.workflow(operation, "k", retention=0)
+        flow = client.workflow(operation, "k")
         with result_of(group) as result:
             await (client.once(operation, "k", make_all) if group["within"] == "attempt" else make_all())
     return result
@@ -86,7 +86,7 @@ def group_threads(_: onceward.Client, group: Told) -> Told:
             if outer is None:
                 flow.step(call["name"], effect)
             elif "child" in call:
-                client.workflow(operation, key_of(outer, call), retention=0).step(call["name"], effect)
+                client.workflow(operation, key_of(outer, call)).step(call["name"], effect)
             else:
                 client.once(f"{operation}/{call['name']}", key_of(outer, call), effect, **options_of(call))
 
@@ -96,7 +96,7 @@ def group_threads(_: onceward.Client, group: Told) -> Told:
 
     operation = group["operation"]
     with onceward.Client(repeatable=group.get("client_repeatable", False)) as client, result_of(group) as result:
-        flow = client.workflow(operation, "k", retention=0)
+        flow = client.workflow(operation, "k")
         if group["within"] == "attempt":
             client.once(operation, "k", make_all)
         else:

@@ -22,7 +22,6 @@ function documented(option: string): number {
   return Number(count) * Number(unit?.replaceAll("_", ""));
 }
 const retryWindowMs = documented("retryWindowMs");
-const retentionMs = documented("retentionMs");
 
 /** The database and the provider. The first attempt fails at the point `failsAt`, such as "before charge". */
 class Shop {
@@ -82,7 +81,7 @@ afterEach(async () => {
 const chargeWithKey = (attempt: OnceAttempt) => shop.call("charge", attempt.downstreamKey);
 
 /** Posts to a repeatable Express route whose provider accepts no key. */
-async function postOrder(innerRetentionMs: number): Promise<void> {
+async function postOrder(innerRetentionMs?: number): Promise<void> {
   const app = express();
   const idempotent = idempotencyKey(onceward, () => "customer-1", { repeatable: true });
   app.post("/orders", idempotent, async (request, response) => {
@@ -100,7 +99,7 @@ async function postOrder(innerRetentionMs: number): Promise<void> {
   if (status !== 201) throw new Error(`status ${status}`);
 }
 
-async function checkOut(stepRetentionMs: number): Promise<void> {
+async function checkOut(stepRetentionMs?: number): Promise<void> {
   const flow = onceward.workflow("checkout", "k", { retentionMs: stepRetentionMs });
   await flow.step("pay", () => shop.call("charge"));
   await flow.step("ship", () => shop.call("shipment"));
@@ -158,10 +157,10 @@ const RECIPES: readonly Recipe[] = [
   {
     name: "an inner once",
     effects: ["charge", "order"],
-    run: () => postOrder(retentionMs),
+    run: () => postOrder(),
     finishes: (failsAt) => failsAt.endsWith("order"),
   },
-  { name: "a workflow", effects: ["charge", "shipment"], run: () => checkOut(retentionMs), finishes: () => false },
+  { name: "a workflow", effects: ["charge", "shipment"], run: () => checkOut(), finishes: () => false },
   { name: "a queue consumer", effects: ["charge"], run: deliver, finishes: insideWindow },
 ];
 
@@ -204,20 +203,24 @@ describe.each(RECIPES)("$name", ({ effects, run, finishes }) => {
 });
 
 it("resumes a workflow whose held step an operator releases on day 29", async () => {
-  await retry(() => checkOut(retentionMs), "before shipment", 29 * DAY);
+  await retry(checkOut, "before shipment", 29 * DAY);
   const address = { operation: "checkout/ship", key: "k" };
   const held = await onceward.begin(address, { lapsePolicy: "hold" });
   await onceward.complete(address, { kind: "retryable", token: Object(held).token, retryAfterMs: 1 });
   await wire.advance(MINUTE);
-  await checkOut(retentionMs);
+  await checkOut();
   expect([shop.count("charge"), shop.count("shipment")]).toEqual([1, 1]);
 });
 
 it.each([
-  ["a downstream key", "after charge", () => onceward.once("charge", "k", chargeWithKey, { repeatable: true })],
-  ["an inner once", "before order", () => postOrder(0)],
-  ["a workflow", "before shipment", () => checkOut(0)],
-])("charges twice on day 8 with %s that lacks the documented option", async (_, failsAt, run) => {
+  [
+    "a downstream key without a window",
+    "after charge",
+    () => onceward.once("charge", "k", chargeWithKey, { repeatable: true }),
+  ],
+  ["an inner once with a short retention", "before order", () => postOrder(DAY)],
+  ["a workflow with the namespace's retention", "before shipment", () => checkOut(0)],
+])("charges twice on day 8 with %s", async (_, failsAt, run) => {
   await retry(run, failsAt, 8 * DAY);
   expect(shop.count("charge")).toBe(2);
 });

@@ -17,6 +17,13 @@
       answer: { outcome: STORED }
   result: { returns: [paid, sent], effect_runs: 1 }
 
+- name: a step is kept for 90 days by default
+  call: { workflow: { name: checkout, key: order-1, steps: [{ name: pay, effect: { returns: paid } }] } }
+  sidecar:
+    - { expect: { begin: { retention_ms: 7776000000 } }, answer: *started }
+    - { expect: { complete: { kind: SUCCEEDED, retention_ms: 0 } }, answer: { outcome: STORED } }
+  result: { returns: [paid], effect_runs: 1 }
+
 - name: a workflow stops at the first step that fails
   call:
     workflow:

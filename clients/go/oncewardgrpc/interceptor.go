@@ -24,8 +24,7 @@ const keyMax = 479
 type Ambiguous int
 
 const (
-	// Hold blocks the key until an operator resolves it, for at most 30 days. It is the default, and the safe choice for
-	// payments.
+	// Hold blocks the key until an operator resolves it. It is the default, and the safe choice for payments.
 	Hold Ambiguous = iota
 	// Store stores the error and replays it to retries.
 	Store

@@ -34,7 +34,8 @@ func AdvanceTime(client *onceward.Client, duration time.Duration) {
 	m.advanced += duration
 	for key, found := range m.records {
 		age := m.advanced - found.retainedFrom
-		if age >= found.expiresAfter {
+		mayExpire := found.state != oncewardv1.Record_IN_PROGRESS && found.state != oncewardv1.Record_DEAD_LETTERED
+		if mayExpire && age >= found.expiresAfter {
 			delete(m.records, key)
 		} else if size := len(found.result.GetBody()); size > 0 && age >= found.retention {
 			found.result = proto.CloneOf(found.result)

@@ -17,10 +17,11 @@ import (
 
 // The sidecar's defaults.
 const (
-	leaseDefault      = 30 * time.Second
-	resultDefault     = 24 * time.Hour
-	tombstoneDefault  = 7 * 24 * time.Hour
-	unfinishedDefault = 30 * 24 * time.Hour
+	leaseDefault       = 30 * time.Second
+	resultDefault      = 24 * time.Hour
+	tombstoneDefault   = 7 * 24 * time.Hour
+	innerResultDefault = 90 * 24 * time.Hour
+	retryableDefault   = 30 * 24 * time.Hour
 )
 
 // causePrefix starts the name of a checkpoint that explains a failure to operators instead of saving progress. As in
@@ -186,7 +187,11 @@ func (m *memory) start(request *oncewardv1.BeginRequest, next *record) *onceward
 		MaybeExecuted: lapsed || next.attempt.GetMaybeExecuted(), Checkpoint: next.attempt.GetCheckpoint(),
 	}
 	next.state, next.policy = oncewardv1.Record_IN_PROGRESS, request.LapsePolicy
-	next.retention, next.expiresAfter = cmp.Or(milliseconds(request.RetentionMs), resultDefault), unfinishedDefault
+	retention := resultDefault
+	if request.Parent != nil {
+		retention = innerResultDefault
+	}
+	next.retention, next.expiresAfter = cmp.Or(milliseconds(request.RetentionMs), retention), retryableDefault
 	next.crash = m.takeCrash(request.Address.GetOperation())
 	m.endIn(next, next.lease)
 	m.records[keyOf(request.Address)] = next

@@ -22,7 +22,7 @@ import { resultOf } from "./result.ts";
 /** The sidecar's defaults. */
 const LEASE_MS = 30_000;
 const DAY_MS = 86_400_000;
-const RETENTION_MS = { result: DAY_MS, tombstone: 7 * DAY_MS, unfinished: 30 * DAY_MS };
+const RETENTION_MS = { result: DAY_MS, innerResult: 90 * DAY_MS, tombstone: 7 * DAY_MS, retryable: 30 * DAY_MS };
 const RESULT_BYTES_MAX = 256 * 1024;
 /** How often a waiting call checks its record, ms. */
 const POLL_MS = 5;
@@ -127,7 +127,8 @@ function lookUp(records: Records, address: Address): Stored | undefined {
   const stored = records.get(addressKey(address));
   if (stored === undefined) return undefined;
   const ageMs = controls.advancedMs - stored.retainedFrom;
-  if (ageMs >= stored.expiresAfterMs) return undefined;
+  const mayExpire = stored.state !== "inProgress" && stored.state !== "deadLettered";
+  if (mayExpire && ageMs >= stored.expiresAfterMs) return undefined;
   if (stored.result?.body.length && ageMs >= stored.retentionMs) stored.result = withoutBody(stored.result);
   if (stored.attempt.token <= controls.crashedToken) {
     // Give the record a new token, because the crashed attempt's token is now rejected, and `ask` must be able to
@@ -214,8 +215,8 @@ function start(records: Records, address: Address, options: BeginOptions): Begin
     attempt,
     attempts: attempt.number,
     ...endingIn(attempt.leaseMs),
-    retentionMs: options.retentionMs || RETENTION_MS.result,
-    expiresAfterMs: RETENTION_MS.unfinished,
+    retentionMs: options.retentionMs || (encode.PARENT in options ? RETENTION_MS.innerResult : RETENTION_MS.result),
+    expiresAfterMs: RETENTION_MS.retryable,
     planned: takeCrash(address.operation),
     result: undefined,
     lastError: before?.lastError ?? "",

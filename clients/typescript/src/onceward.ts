@@ -67,9 +67,8 @@ export interface Onceward extends IdempotencyCalls {
     options?: HandleOptions,
   ): Promise<Handled>;
   /**
-   * Returns one instance of a workflow, such as the checkout of an order. The options apply to all its steps. Set
-   * `retentionMs` longer than a step may stay unresolved, because the workflow can resume only while the results of its
-   * earlier steps are stored.
+   * Returns one instance of a workflow, such as the checkout of an order. The options apply to all its steps. It can
+   * resume while the results of its earlier steps are stored: for 90 days, unless you set `retentionMs`.
    */
   workflow(name: string, instance: string, options?: OnceOptions): Workflow;
   /**

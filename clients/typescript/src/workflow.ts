@@ -3,11 +3,9 @@ import type { IdempotencyCalls } from "./idempotency-calls.ts";
 import { type OnceOptions, once } from "./once.ts";
 import type { OnceAttempt } from "./once-attempt.ts";
 import { NotRun } from "./once-errors.ts";
-import { warnOnce } from "./warnings.ts";
 
-const NO_RETENTION =
-  "the workflow sets no retentionMs. By default it cannot resume after 24 hours, and runs finished steps again after " +
-  "7 days. Set retentionMs to outlast a held step, such as 90 days, or to 0 for the namespace's value.";
+/** The default `retentionMs` of a step. A workflow can resume only while the results of its earlier steps exist. */
+const STEP_RETENTION_MS = 90 * 86_400_000;
 
 /** One instance of a workflow. Each of its steps runs once, for as long as its record is retained. */
 export interface Workflow {
@@ -37,7 +35,7 @@ export function workflow(client: IdempotencyCalls, { name, instance, options }: 
       }
       const operation = `${name}/${step}`;
       const merged = { ...options, ...own };
-      if (merged.retentionMs === undefined) warnOnce(name, "retention", NO_RETENTION);
+      merged.retentionMs ??= STEP_RETENTION_MS;
       return once(client, { operation, key: instance, effect, options: merged, steps });
     },
   };

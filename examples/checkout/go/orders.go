@@ -9,8 +9,8 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// sweepDays is how long an order is swept. onceward forgets a held key after its unfinished_retention, and the sweep
-// would then run the effect again. Keep that setting at its default of 30 days, or higher.
+// sweepDays is how long an order is swept. It must end before any record of the order can expire, or the sweep could
+// run an effect again. The earliest to expire is a retryable record, after unfinished_retention, by default 30 days.
 const sweepDays = 29
 
 // minCents is the lowest total that Stripe accepts.

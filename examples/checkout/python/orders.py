@@ -9,8 +9,8 @@ from psycopg.rows import kwargs_row
 from psycopg_pool import ConnectionPool
 from pydantic import BaseModel, Field, StringConstraints
 
-# onceward forgets a held key after its `unfinished_retention`, and the sweep would then run the effect again. Keep
-# that setting at its default of 30 days, or higher.
+# The sweep must end before any record of the order can expire, or it could run an effect again. The earliest to expire
+# is a retryable record, after `unfinished_retention`, by default 30 days.
 SWEEP_DAYS = 29
 MIN_CENTS = 50  # Stripe rejects a lower total
 

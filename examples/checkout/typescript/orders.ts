@@ -18,8 +18,8 @@ export interface Order extends Purchase {
 }
 
 /**
- * onceward forgets a held key after its `unfinished_retention`, and the sweep would then run the effect again. Keep
- * that setting at its default of 30 days, or higher.
+ * The sweep must end before any record of the order can expire, or it could run an effect again. The earliest to expire
+ * is a retryable record, after `unfinished_retention`, by default 30 days.
  */
 const SWEEP_DAYS = 29;
 /** Stripe rejects a lower total. */

@@ -38,6 +38,7 @@ var pathOptions = map[string]onceward.Option{
 	"repeatable": onceward.Repeatable(),
 	"window":     onceward.RetryWindow(23 * time.Hour),
 	"retention":  onceward.Retention(90 * 24 * time.Hour),
+	"brief":      onceward.Retention(48 * time.Hour),
 	"tombstone":  onceward.Tombstone(20 * 24 * time.Hour),
 	"twice":      onceward.MaxAttempts(2),
 	"ask":        onceward.Ask(func(context.Context, *onceward.Attempt) (string, bool, error) { return "found", true, nil }),
@@ -88,16 +89,21 @@ func (p *pathPlayer) charge(ctx context.Context, attempt *onceward.Attempt, flag
 
 func (p *pathPlayer) run(ctx context.Context, command string, words []string) (any, error) {
 	options := []onceward.Option{onceward.Wait(0)}
+	for _, flag := range words {
+		if option, found := pathOptions[flag]; found {
+			options = append(options, option)
+		}
+	}
+	charge := func(ctx context.Context, a *onceward.Attempt) (string, error) { return p.charge(ctx, a, words) }
 	switch command {
 	case "once":
-		for _, flag := range words {
-			if option, found := pathOptions[flag]; found {
-				options = append(options, option)
-			}
-		}
-		return onceward.Once(ctx, p.client, "charge", "1", func(ctx context.Context, a *onceward.Attempt) (string, error) {
-			return p.charge(ctx, a, words)
-		}, options...)
+		return onceward.Once(ctx, p.client, "charge", "1", charge, options...)
+	case "step":
+		return onceward.Step(ctx, p.client.Workflow("checkout", "1", options...), "charge", charge)
+	case "inner":
+		return onceward.Once(ctx, p.client, "pay", "1", func(ctx context.Context, a *onceward.Attempt) (string, error) {
+			return onceward.Once(ctx, p.client, "charge", a.DownstreamKey("charge"), charge)
+		}, onceward.Repeatable())
 	case "nested":
 		return onceward.Once(ctx, p.client, "pay", "1", func(ctx context.Context, _ *onceward.Attempt) (string, error) {
 			return pathOutcome(p.run(ctx, "once", words)), nil

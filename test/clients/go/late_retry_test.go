@@ -46,12 +46,8 @@ func TestOptionsThatAreUnsafeForALateRetryWarnOnce(t *testing.T) {
 		onceward.Once(ctx, client, "late-skips-ask", key, effect, onceward.Repeatable(), reports(false))
 		onceward.Once(ctx, client, "late-has-window", key, effect, onceward.Repeatable(), reports(false),
 			onceward.RetryWindow(time.Hour))
-		onceward.Step(ctx, client.Workflow("late-forgets", "k"), key, effect)
-		if _, err := onceward.Step(ctx, client.Workflow("late-explicit", "k", onceward.Retention(0)), key, effect); err != nil {
-			t.Fatal(err)
-		}
 	}
-	for name, want := range map[string]int{"late-skips-ask": 1, "late-forgets": 1, "late-has-window": 0, "late-explicit": 0} {
+	for name, want := range map[string]int{"late-skips-ask": 1, "late-has-window": 0} {
 		if got := logged.count(name); got != want {
 			t.Errorf("%s: %d warnings, want %d", name, got, want)
 		}

@@ -46,8 +46,7 @@ func sendRefund(ctx context.Context, client *onceward.Client, provider Provider,
 
 func checkOut(ctx context.Context, client *onceward.Client, provider Provider, checkout Checkout) error {
 	fingerprint := onceward.Fingerprint([]any{checkout.Card, checkout.Cents, checkout.Parcels})
-	flow := client.Workflow("checkout", checkout.ID,
-		fingerprint, onceward.Retention(90*24*time.Hour), onceward.Detached())
+	flow := client.Workflow("checkout", checkout.ID, fingerprint, onceward.Detached())
 	charge := func(ctx context.Context, attempt *onceward.Attempt) (string, error) {
 		return provider.Charge(ctx, checkout.Card, checkout.Cents, attempt.DownstreamKey("charge"))
 	}

@@ -14,6 +14,7 @@ OPTIONS: dict[str, tuple[str, Any]] = {
     "repeatable": ("repeatable", True),
     "window": ("retry_window", timedelta(hours=23)),
     "retention": ("retention", timedelta(days=90)),
+    "brief": ("retention", timedelta(days=2)),
     "tombstone": ("tombstone", timedelta(days=20)),
     "twice": ("max_attempts", 2),
     "ask": ("ask", lambda: onceward.Happened("found")),
@@ -56,6 +57,16 @@ class Player:
 
     def nested(self, *flags: str) -> str:
         return self.client.once("pay", "1", lambda: self.run("once", *flags), repeatable=True)
+
+    def inner(self) -> str:
+        def pay() -> str:
+            return self.client.once("charge", onceward.attempt().downstream_key_of("charge"), self._charge)
+
+        return self.client.once("pay", "1", pay, repeatable=True)
+
+    def step(self, *flags: str) -> str:
+        options = dict(OPTIONS[flag] for flag in flags if flag in OPTIONS)
+        return self.client.workflow("checkout", "1", **options).step("charge", self._charge, *flags)
 
     def handle(self) -> str:
         return self.client.handle("charge", "1", self._charge, retry_for=3600).action.value

@@ -161,10 +161,16 @@ def test_options_that_are_unsafe_for_a_late_retry_warn_once(onceward_client):
         for key in "ab":
             onceward_client.once("skips-ask", key, str, repeatable=True, ask=bool)
             onceward_client.once("has-window", key, str, repeatable=True, ask=bool, retry_window=60)
-            onceward_client.workflow("forgets", "1").step(key, str)
-            onceward_client.workflow("explicit", "1", retention=0).step(key, str)
-            onceward.testing.client(retention=60).workflow("inherits", "1").step(key, str)
-    assert [str(warning.message).split("'")[1] for warning in caught] == ["skips-ask", "forgets"]
+    assert [str(warning.message).split("'")[1] for warning in caught] == ["skips-ask"]
+
+
+def test_a_step_inherits_the_retention_of_its_client() -> None:
+    with onceward.testing.client(retention=timedelta(days=2)) as own:
+        own.workflow("checkout", "1").step("pay", lambda: "receipt")
+        onceward.testing.advance_time(timedelta(days=3), client=own)
+        with pytest.raises(onceward.NotRun) as caught:
+            own.workflow("checkout", "1").step("pay", lambda: "again")
+    assert caught.value.outcome is onceward.Outcome.RESULT_GONE
 
 
 @pytest.mark.parametrize("title", SCENARIOS)
@@ -179,9 +185,9 @@ async def test_the_controls_reach_every_client_under_the_fixture(onceward_async_
 
     crash = onceward.testing.crash_after_effect()
     with pytest.raises(onceward.NotStored, match="simulated a crash"):
-        await async_client.once("book", "1", book)
-    onceward.testing.advance_time(31 * 86400, client=async_client)
-    await onceward_async_client.once("book", "1", book)
+        await async_client.once("book", "1", book, repeatable=True)
+    onceward.testing.advance_time(60, client=async_client)
+    await onceward_async_client.once("book", "1", book, repeatable=True)
     assert crash.happened
     assert [event.body for event in onceward.testing.enqueued()] == [b'{"cents":100}']
 

@@ -24,7 +24,7 @@ export function keyOf(attempt: OnceAttempt, part: string | undefined): string {
 export async function callGroup(client: Onceward, { operation, within, calls }: AskedGroup): Promise<object> {
   const warnings: string[] = [];
   const note = ({ message }: Error) => message.includes(operation) && warnings.push(message);
-  const flow = client.workflow(operation, "k", { retentionMs: 0 });
+  const flow = client.workflow(operation, "k");
   let runs = 0;
   async function make(call: Member, outer?: OnceAttempt): Promise<void> {
     const effect = async () => {
@@ -36,7 +36,7 @@ export async function callGroup(client: Onceward, { operation, within, calls }: 
     const key = outer && (call.key ?? keyOf(outer, call.part));
     const made =
       key === undefined || call.child
-        ? (key === undefined ? flow : client.workflow(operation, key, { retentionMs: 0 })).step(call.name, effect)
+        ? (key === undefined ? flow : client.workflow(operation, key)).step(call.name, effect)
         : client.once(`${operation}/${call.name}`, key, effect);
     await made.catch(() => {});
   }

@@ -89,7 +89,7 @@ async function callConsume(onceward: Onceward, { key, effect }: AskedMessage): P
 
 async function callWorkflow(client: Onceward, { name, key, repeatable, steps }: AskedWorkflow): Promise<object> {
   const course = { runs: 0 };
-  const flow = client.workflow(name, key, { repeatable, retentionMs: 0 });
+  const flow = client.workflow(name, key, { repeatable });
   const all = async () => {
     const returned: unknown[] = [];
     for (const step of steps) {

@@ -14,6 +14,7 @@ const OPTIONS: Readonly<Record<string, object>> = {
   repeatable: { repeatable: true },
   window: { retryWindowMs: 23 * HOUR },
   retention: { retentionMs: 90 * 24 * HOUR },
+  brief: { retentionMs: 48 * HOUR },
   tombstone: { tombstoneRetentionMs: 20 * 24 * HOUR },
   twice: { maxAttempts: 2 },
   ask: { ask: () => ({ happened: true, result: "found" }) },
@@ -105,16 +106,22 @@ function commandsOf(side: Side): Record<string, (words: string[], client: Oncewa
       if (flags.includes("throws")) throw new Error("timeout");
       return attempt.reached?.name ?? "paid";
     });
-  const once = (flags: string[], client: Onceward): Promise<string> => {
-    const options = Object.assign({ waitMs: 0 }, ...flags.map((flag) => OPTIONS[flag]));
-    return client.once("charge", key, charge(flags), options).catch(outcomeOf);
-  };
+  const optionsOf = (flags: string[]) => Object.assign({ waitMs: 0 }, ...flags.map((flag) => OPTIONS[flag]));
+  const once = (flags: string[], client: Onceward): Promise<string> =>
+    client.once("charge", key, charge(flags), optionsOf(flags)).catch(outcomeOf);
   return {
     once,
     nested: (flags, client) =>
       client
         .once("pay", key, () => side.runEffect("pay", () => once(flags, client)), { repeatable: true })
         .catch(outcomeOf),
+    inner(_, client) {
+      const pay = (attempt: OnceAttempt) =>
+        side.runEffect("pay", () => client.once("charge", attempt.downstreamKeyOf("charge"), charge([])));
+      return client.once("pay", key, pay, { repeatable: true }).catch(outcomeOf);
+    },
+    step: (flags, client) =>
+      client.workflow("checkout", key, optionsOf(flags)).step("charge", charge(flags)).catch(outcomeOf),
     handle: async (flags, client) => (await client.handle("charge", key, charge(flags), { retryForMs: HOUR })).action,
     charges: () => charges.size,
     crash([operation]) {

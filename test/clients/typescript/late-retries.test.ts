@@ -35,11 +35,3 @@ it("warns once that repeatable skips ask, if no window is set", async () => {
     await client.once("skips-ask", key, () => 1, { repeatable: true, ask: () => undefined });
   expect(warnings).toEqual([expect.stringMatching(/"skips-ask".*Remove repeatable unless.*retryWindowMs/)]);
 });
-
-it("warns once of a workflow without a retention, but not of an explicit 0", async () => {
-  const client = openOnceward();
-  await client.workflow("explicit", "k", { retentionMs: 0 }).step("pay", () => 1);
-  await client.workflow("per-step", "k").step("pay", () => 1, { retentionMs: HOUR });
-  for (const step of ["pay", "ship"]) await client.workflow("forgetful", "k").step(step, () => 1);
-  expect(warnings).toEqual([expect.stringMatching(/"forgetful".*sets no retentionMs/)]);
-});

@@ -16,7 +16,6 @@ FIRST = {"id": "re_1"}
 SHORT_ATTEMPTS = ("timedelta(minutes=1)", "timedelta(seconds=3)")
 """An attempt that a slow machine does not finish in that time is only retried."""
 SHORT_DEADLINE = ("timedelta(days=25)", "timedelta(seconds=4)")
-NO_DEADLINE = ("schedule_to_close_timeout=timedelta(days=25),", "")
 RUN_ID_AS_KEY = ("key_of(user, refund_id)", "activity.info().workflow_run_id")
 UUID_AS_ID = ("args=[user, refund_id,", "args=[user, str(workflow.uuid4()),")
 FLOAT_IN_FINGERPRINT = ("fingerprint=request", "fingerprint=[order, cents / 100]")
@@ -190,16 +189,14 @@ async def test_a_reused_id_needs_a_review_only_if_its_amount_differs(lab, shop):
     assert len(lab.provider.refunds) == 1
 
 
-async def test_the_pages_deadline_ends_days_before_the_default_hold(lab, shop):
+async def test_the_pages_deadline_ends_days_before_the_result_expires(lab, shop):
     lab.load("refunds")
     await shop.hold()
     await shop.start_worker("no-activities")
     await shop.start()
     [pending] = await eventually(shop.pending)
-    record = lab.record(shop.key)
-    hold = record.expires_at.ToDatetime() - record.created_at.ToDatetime()
     deadline = pending.activity_options.schedule_to_close_timeout.ToTimedelta()
-    assert timedelta(0) < deadline < hold - timedelta(days=1)
+    assert timedelta(0) < deadline < timedelta(days=89)
 
 
 @pytest.mark.parametrize("flags", [(), ["no-activities"]], ids=["retrying", "waiting for a worker"])
@@ -212,16 +209,6 @@ async def test_a_held_activity_stops_at_its_deadline(lab, shop, flags):
     assert isinstance(failure.cause, exceptions.TimeoutError) or failure.cause.type == "REVIEW"
     assert not await shop.pending()
     assert len(lab.provider.refunds) == 1
-
-
-async def test_without_the_deadline_an_expired_hold_refunds_again(lab, shop):
-    lab.load("refunds", NO_DEADLINE)
-    await shop.hold()
-    await shop.start_worker()
-    await shop.start()
-    await shop.until_retried()
-    lab.advance_days(31)
-    assert await shop.result() == {"id": "re_2"}
 
 
 async def test_after_the_deadline_a_resolved_key_and_a_reset_finish_the_workflow(lab, shop):
@@ -241,14 +228,15 @@ async def test_after_the_deadline_a_resolved_key_and_a_reset_finish_the_workflow
     assert len(lab.provider.refunds) == 1
 
 
-async def test_a_reset_after_the_hold_has_expired_refunds_again_as_the_page_warns(lab, shop):
+async def test_a_reset_after_the_key_has_expired_refunds_again_as_the_page_warns(lab, shop):
     lab.load("refunds", SHORT_DEADLINE)
     await shop.hold()
     worker = await shop.start_worker()
     await shop.start()
     await shop.failure()
     await kill(worker)
-    lab.advance_days(31)
+    await lab.resolve(shop.key)
+    lab.advance_days(91)
     lab.load("refunds")
     await shop.start_worker()
     await shop.reset()

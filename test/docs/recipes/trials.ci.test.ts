@@ -156,7 +156,11 @@ it.each<[string, Trial, () => Recipe]>([
   ],
   ["a provider's key without a retry window", "late", () => changed(provider, "retryWindowMs: 23 * HOUR,", "")],
   ["Fatal for every error of the SDK", "outage", () => changed(provider, "isDecided ?", "true ?")],
-  ["a workflow without a retention", "late", () => changed(workflow, "parcels }, retentionMs: 90 * DAY", "parcels }")],
+  [
+    "a workflow with a short retention",
+    "late",
+    () => changed(workflow, "parcels } }", "parcels }, retentionMs: DAY }"),
+  ],
   [
     "a repeatable call without a provider's key",
     "kill",

@@ -58,7 +58,7 @@ func (g *groupCall) run(client *onceward.Client) result {
 			log.Fatal(err)
 		}
 	}
-	g.client, g.flow = client, client.Workflow(g.Operation, "k", onceward.Retention(0))
+	g.client, g.flow = client, client.Workflow(g.Operation, "k")
 	var logged strings.Builder
 	log.SetOutput(&logged) // The default logger of slog writes there.
 	makeAll := func(ctx context.Context, outer *onceward.Attempt) (string, error) {
@@ -92,7 +92,7 @@ func (g *groupCall) make(ctx context.Context, call *member, outer *onceward.Atte
 	case outer == nil:
 		_, _ = onceward.Step(ctx, g.flow, call.Name, effect)
 	case call.Child:
-		child := g.client.Workflow(g.Operation, call.key(outer), onceward.Retention(0))
+		child := g.client.Workflow(g.Operation, call.key(outer))
 		_, _ = onceward.Step(ctx, child, call.Name, effect)
 	default:
 		_, _ = onceward.Once(ctx, g.client, g.Operation+"/"+call.Name, call.key(outer), effect, call.options()...)

@@ -21,8 +21,8 @@ from ._results.values import Result
 Ambiguous = Literal["hold", "store", "retry"]
 """What happens when a handler returns an error that leaves its outcome unknown, such as INTERNAL.
 
-`hold` blocks the key until an operator resolves it, for at most 30 days; it is the default, and the safe choice for
-payments. `store` replays the error. `retry` lets a retry run the handler again.
+`hold` blocks the key until an operator resolves it; it is the default, and the safe choice for payments.
+`store` replays the error. `retry` lets a retry run the handler again.
 """
 
 _KEY_MAX = 479

@@ -40,7 +40,8 @@ if TYPE_CHECKING:
 _LEASE_MS = 30_000
 _RESULT_MS = 86_400_000
 _TOMBSTONE_MS = 7 * _RESULT_MS
-_UNFINISHED_MS = 30 * _RESULT_MS
+_INNER_RESULT_MS = 90 * _RESULT_MS
+_RETRYABLE_MS = 30 * _RESULT_MS
 _KEY_BYTES_MAX = 512
 _RESULT_BYTES_MAX = 256 << 10
 _CRASHED = "crash_after_effect simulated a crash"
@@ -88,7 +89,7 @@ class _Kept:
     retained_from: int = 0
     """The same moment in advanced time. Retentions count from it, so that a fake clock expires no record."""
     retention: int = _RESULT_MS
-    expires_after: int = _UNFINISHED_MS
+    expires_after: int = _RETRYABLE_MS
     created_at: int = 0
     dead_lettered_at: int = 0
     """Both in Unix time."""
@@ -159,7 +160,7 @@ class Memory:
             self._advanced += ms
             for address, kept in list(self._kept.items()):
                 age = self._advanced - kept.retained_from
-                if age >= kept.expires_after:
+                if age >= kept.expires_after and kept.state not in (Record.IN_PROGRESS, Record.DEAD_LETTERED):
                     del self._kept[address]
                 elif age >= kept.retention and kept.result.body:
                     kept.result = _without_body(kept.result)
@@ -267,7 +268,7 @@ class Memory:
             checkpoint=before.checkpoint if before.HasField("checkpoint") else None,
         )
         kept.state, kept.hold = Record.IN_PROGRESS, request.lapse_policy == BeginRequest.HOLD
-        kept.retention = request.retention_ms or _RESULT_MS
+        kept.retention = request.retention_ms or (_INNER_RESULT_MS if request.HasField("parent") else _RESULT_MS)
         self._end_in(kept, lease_ms)
         kept.crash = next((one for one in self._planned if one.operation in (None, request.address.operation)), None)
         self._planned = [one for one in self._planned if one is not kept.crash]

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Mapping
+from datetime import timedelta
 from typing import TYPE_CHECKING, Any, Protocol, TypeVar, TypeVarTuple, Unpack
 
 from ._call_groups import CallGroup
-from ._errors import LateRetry, NotRun, Outcome, warn_once
+from ._errors import NotRun, Outcome
 from ._options import STEPS
 
 if TYPE_CHECKING:
@@ -14,6 +15,9 @@ if TYPE_CHECKING:
 
 Ts = TypeVarTuple("Ts")
 T = TypeVar("T")
+
+_STEP_RETENTION = timedelta(days=90)
+"""The default for a step. A workflow can resume only while the results of its earlier steps exist."""
 
 
 class _Client(Protocol):
@@ -32,16 +36,9 @@ def operation_of(name: str, step: str) -> str:
     return f"{name}/{step}"
 
 
-def _step_options(client: _Client, name: str, options: dict[str, Any]) -> dict[str, Any]:
-    """Returns the options, and warns if neither they nor the client set a retention."""
-    if "retention" not in options and "retention" not in client._defaults:
-        text = (
-            f"the workflow {name!r} sets no retention. By default it cannot resume after 24 hours, and runs finished "
-            "steps again after 7 days. Set retention to outlast a held step, such as timedelta(days=90), or to 0 for "
-            "the namespace's value."
-        )
-        warn_once((name, "retention"), LateRetry(text))
-    return options
+def _options_of_steps(client: _Client, options: Any) -> dict[Any, Any]:
+    """Returns the options that all steps of a workflow share."""
+    return {"retention": client._defaults.get("retention", _STEP_RETENTION), **options, STEPS: CallGroup()}
 
 
 class AsyncWorkflow:
@@ -51,7 +48,7 @@ class AsyncWorkflow:
         self._client = client
         self._name = name
         self._instance = instance
-        self._options = {**options, STEPS: CallGroup()}
+        self._options = _options_of_steps(client, options)
 
     async def step(
         self,
@@ -65,7 +62,7 @@ class AsyncWorkflow:
         It calls `once` with the operation `<workflow>/<step>` and the instance as the key, so each effect needs its
         own step name.
         """
-        merged = _step_options(self._client, self._name, {**self._options, **options})
+        merged = {**self._options, **options}
         result: T = await self._client.once(operation_of(self._name, step), self._instance, effect, *args, **merged)
         return result
 
@@ -77,7 +74,7 @@ class Workflow:
         self._client = client
         self._name = name
         self._instance = instance
-        self._options = {**options, STEPS: CallGroup()}
+        self._options = _options_of_steps(client, options)
 
     def step(self, step: str, effect: Callable[[*Ts], T], *args: *Ts, **options: Unpack[Options]) -> T:
         """Runs a step, or returns its stored result, so a restarted workflow resumes where it stopped.
@@ -85,6 +82,6 @@ class Workflow:
         It calls `once` with the operation `<workflow>/<step>` and the instance as the key, so each effect needs its
         own step name.
         """
-        merged = _step_options(self._client, self._name, {**self._options, **options})
+        merged = {**self._options, **options}
         result: T = self._client.once(operation_of(self._name, step), self._instance, effect, *args, **merged)
         return result

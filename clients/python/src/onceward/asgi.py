@@ -31,9 +31,9 @@ class IdempotencyKey:
 
     `scope` returns the owner of the key, such as the id of the user or tenant, so that clients cannot read each other's
     responses. It receives the ASGI scope, and may be async. `required` rejects requests without a key. `ambiguous`
-    selects what happens after a 5xx or an exception; the default, "hold", blocks the key until it is resolved, for at
-    most 30 days. `ambiguous_on` lists statuses that leave the outcome unknown and are never stored, such as a
-    provider's 429. `body_memory` limits the bytes of all buffered request bodies (default 32 MiB), and `body_timeout`
+    selects what happens after a 5xx or an exception; the default, "hold", blocks the key until it is resolved.
+    `ambiguous_on` lists statuses that leave the outcome unknown and are never stored, such as a provider's 429.
+    `body_memory` limits the bytes of all buffered request bodies (default 32 MiB), and `body_timeout`
     the wait for the next part of a body (default 30 s). `complete="response"` stores the response as soon as it is
     complete, instead of when the application returns.
     """

@@ -36,7 +36,7 @@ class IdempotencyKey:
 
     `scope` returns the owner of the key, such as the id of the user or tenant, so that clients cannot read each other's
     responses. It receives the environ. `required` rejects requests without a key. `ambiguous` selects what happens
-    after a 5xx or an exception; the default, "hold", blocks the key until it is resolved, for at most 30 days.
+    after a 5xx or an exception; the default, "hold", blocks the key until it is resolved.
     `ambiguous_on` lists statuses that leave the outcome unknown and are never stored, such as a provider's 429.
     `body_memory` limits the bytes of all buffered request bodies (default 32 MiB). Only the WSGI server limits the time
     to read a body.

@@ -21,8 +21,8 @@ from .._results.values import Result
 Ambiguous = Literal["hold", "store", "retry"]
 """What happens when a request ends with an exception or a status of 500 or above. Its outcome is then unknown.
 
-`hold` blocks the key until an operator resolves it, for at most 30 days; it is the default, and the safe choice for
-payments. `store` replays the response. `retry` lets a retry run the handler again.
+`hold` blocks the key until an operator resolves it; it is the default, and the safe choice for payments.
+`store` replays the response. `retry` lets a retry run the handler again.
 """
 Headers = list[tuple[bytes, bytes]]
 

@@ -12,8 +12,8 @@ import org.springframework.transaction.annotation.Transactional;
 @Repository
 class Orders {
   /**
-   * onceward forgets a held key after its unfinished_retention, and the sweep would then run the
-   * effect again. Keep that setting at its default of 30 days, or higher.
+   * The sweep must end before any record of the order can expire, or it could run an effect again.
+   * The earliest to expire is a retryable record, after unfinished_retention, by default 30 days.
    */
   private static final int SWEEP_DAYS = 29;
 

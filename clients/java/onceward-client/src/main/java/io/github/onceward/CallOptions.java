@@ -33,7 +33,7 @@ public abstract class CallOptions<S extends CallOptions<S>> {
   /**
    * Allows the effect to run again after a crash. Use it only if an effect row or the target
    * prevents a duplicate. If you rely on {@link Attempt#downstreamKey}, also set {@link
-   * #retryWindow}. By default, a crash blocks the key until it is resolved, for at most 30 days.
+   * #retryWindow}. By default, a crash blocks the key until it is resolved.
    */
   public S repeatable() {
     settings.begin.setLapsePolicy(BeginRequest.LapsePolicy.TAKE_OVER);
@@ -102,8 +102,8 @@ public abstract class CallOptions<S extends CallOptions<S>> {
   }
 
   /**
-   * Sets how long the result is replayed. The default is zero, which is the namespace's value,
-   * normally 24 h.
+   * Sets how long the result is replayed. The default is 90 days for a workflow step or an inner
+   * call, and otherwise the namespace's value, normally 24 h.
    */
   public S retention(Duration duration) {
     settings.begin.setRetentionMs(settings.millisecondsOrZero("retention", duration));
@@ -122,8 +122,7 @@ public abstract class CallOptions<S extends CallOptions<S>> {
 
   /**
    * Limits the number of attempts. After the last one, calls fail with {@link Outcome#UNRESOLVED}
-   * until an operator resolves the record, for at most 30 days. The default is 0, which is
-   * unlimited.
+   * until an operator resolves the record. The default is 0, which is unlimited.
    */
   public S maxAttempts(int count) {
     settings.begin.setMaxAttempts((int) settings.notNegative("maxAttempts", count));

@@ -224,14 +224,6 @@ final class Run {
               + " docs/reference/switching.md first). Only if it does, keep"
               + " repeatable() and set retryWindow below the time that it remembers a key");
     }
-    if (settings.workflow != null && !settings.hasRetention) {
-      Warnings.once(
-          settings.workflow,
-          "retention",
-          "the workflow sets no retention. By default it cannot resume after 24 hours, and runs"
-              + " finished steps again after 7 days. Set retention to outlast a held step, such as"
-              + " 90 days, or to Duration.ZERO for the namespace's value");
-    }
   }
 
   /** Reads the record without changing it. */

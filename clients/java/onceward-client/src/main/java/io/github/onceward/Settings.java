@@ -44,10 +44,7 @@ final class Settings {
   /** Whether the option retention was set, even to zero. */
   boolean hasRetention;
 
-  /** The name of the workflow that the call is a step of, or null. */
-  String workflow;
-
-  /** The steps of that workflow, or null. */
+  /** The steps of the workflow that the call belongs to, or null. */
   CallGroup steps;
 
   /** Whether the call is repeatable only through the client's default. */
@@ -80,7 +77,6 @@ final class Settings {
     tombstoneMs = defaults.tombstoneMs;
     isDetached = defaults.isDetached;
     hasRetention = defaults.hasRetention;
-    workflow = defaults.workflow;
     steps = defaults.steps;
     inheritsRepeatable = defaults.inheritsRepeatable;
     question = defaults.question;

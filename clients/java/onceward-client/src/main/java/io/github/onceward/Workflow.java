@@ -1,11 +1,16 @@
 package io.github.onceward;
 
+import java.time.Duration;
+
 /**
  * One instance of a workflow. Each step runs once, so a restarted workflow resumes after its last
- * finished step. The options apply to all its steps. Set a {@link #retention} that outlasts a held
- * step: the workflow can resume only while its earlier results are stored.
+ * finished step. The options apply to all its steps. It can resume while the results of its earlier
+ * steps are stored: for 90 days, unless the client, the workflow or the step sets a {@link
+ * #retention}.
  */
 public final class Workflow extends CallOptions<Workflow> {
+  private static final Duration STEP_RETENTION = Duration.ofDays(90);
+
   private final Calls calls;
   private final String name;
   private final String instance;
@@ -15,8 +20,10 @@ public final class Workflow extends CallOptions<Workflow> {
     this.calls = calls;
     this.name = name;
     this.instance = instance;
-    settings.workflow = name;
     settings.steps = new CallGroup();
+    if (!settings.hasRetention) {
+      retention(STEP_RETENTION);
+    }
     if (name.contains("/")) {
       settings.fault("a workflow name must not contain a slash: " + name);
     }

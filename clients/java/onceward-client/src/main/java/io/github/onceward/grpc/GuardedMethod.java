@@ -23,10 +23,7 @@ public record GuardedMethod<Q>(
 
   /** What happens after an error that leaves the outcome unknown, such as {@code INTERNAL}. */
   public enum Ambiguous {
-    /**
-     * Blocks the key until an operator resolves it, for at most 30 days. The default, and the safe
-     * choice for payments.
-     */
+    /** Blocks the key until an operator resolves it. The default, and safe for payments. */
     HOLD,
     /** Stores the error and replays it to retries. */
     STORE,

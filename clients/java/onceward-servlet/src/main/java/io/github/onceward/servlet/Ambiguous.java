@@ -5,10 +5,7 @@ package io.github.onceward.servlet;
  * then unknown.
  */
 public enum Ambiguous {
-  /**
-   * Blocks the key until an operator resolves it, for at most 30 days. The default, and the safe
-   * choice for payments.
-   */
+  /** Blocks the key until an operator resolves it. The default, and safe for payments. */
   HOLD,
   /** Stores the response and replays it to retries. */
   STORE,

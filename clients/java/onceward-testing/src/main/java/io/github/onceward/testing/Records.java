@@ -37,7 +37,8 @@ final class Records {
   private static final long LEASE_MS = 30_000;
   private static final long RESULT_MS = TimeUnit.DAYS.toMillis(1);
   private static final long TOMBSTONE_MS = TimeUnit.DAYS.toMillis(7);
-  private static final long UNFINISHED_MS = TimeUnit.DAYS.toMillis(30);
+  private static final long INNER_RESULT_MS = TimeUnit.DAYS.toMillis(90);
+  private static final long RETRYABLE_MS = TimeUnit.DAYS.toMillis(30);
 
   /** Marks a checkpoint that explains a failure. It never replaces the effect's own checkpoint. */
   private static final String CAUSE_PREFIX = "onceward:cause ";
@@ -86,13 +87,16 @@ final class Records {
     }
 
     private long retentionMs() {
-      return orDefault(begun.getRetentionMs(), RESULT_MS);
+      return orDefault(begun.getRetentionMs(), begun.hasParent() ? INNER_RESULT_MS : RESULT_MS);
     }
 
     private long expiresAfterMs() {
-      return state == Record.State.SUCCEEDED || state == Record.State.FAILED
-          ? Math.max(retentionMs(), orDefault(completed.getTombstoneRetentionMs(), TOMBSTONE_MS))
-          : UNFINISHED_MS;
+      return switch (state) {
+        case SUCCEEDED, FAILED ->
+            Math.max(retentionMs(), orDefault(completed.getTombstoneRetentionMs(), TOMBSTONE_MS));
+        case IN_PROGRESS, DEAD_LETTERED -> Long.MAX_VALUE;
+        default -> RETRYABLE_MS;
+      };
     }
 
     private Record.Builder toRecord() {

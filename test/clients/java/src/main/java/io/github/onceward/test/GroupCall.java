@@ -9,7 +9,6 @@ import io.github.onceward.Once;
 import io.github.onceward.Onceward;
 import io.github.onceward.RetryableException;
 import io.github.onceward.Workflow;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.logging.Logger;
@@ -28,7 +27,7 @@ final class GroupCall {
     this.client = client;
     this.group = group;
     operation = textOf(group, "operation");
-    flow = client.workflow(operation, "k").retention(Duration.ZERO);
+    flow = client.workflow(operation, "k");
   }
 
   static String keyOf(Attempt outer, JsonObject call) {
@@ -67,7 +66,7 @@ final class GroupCall {
     }
     String key = keyOf(outer, call);
     return call.has("child")
-        ? client.workflow(operation, key).retention(Duration.ZERO).step(name, String.class)
+        ? client.workflow(operation, key).step(name, String.class)
         : client.once(operation + "/" + name, key, String.class);
   }
 

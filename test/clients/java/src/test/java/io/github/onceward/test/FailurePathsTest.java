@@ -3,6 +3,7 @@ package io.github.onceward.test;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import io.github.onceward.Attempt;
+import io.github.onceward.CallOptions;
 import io.github.onceward.Enqueued;
 import io.github.onceward.Fate;
 import io.github.onceward.Handling;
@@ -85,6 +86,18 @@ class FailurePathsTest {
               .once("pay", "1", String.class)
               .repeatable()
               .run(attempt -> outcomeOf("once", words));
+      case "inner" ->
+          onceward
+              .once("pay", "1", String.class)
+              .repeatable()
+              .run(
+                  outer ->
+                      onceward
+                          .once("charge", outer.downstreamKey("charge"), String.class)
+                          .run(attempt -> charge(attempt, words)));
+      case "step" ->
+          withFlags(onceward.workflow("checkout", "1"), words)
+              .step("charge", String.class, attempt -> charge(attempt, words));
       case "handle" -> {
         Handling call = onceward.handle("charge", "1").retryFor(Duration.ofHours(1));
         yield call.run(attempt -> charge(attempt, words)).action().name().toLowerCase(Locale.ROOT);
@@ -108,15 +121,22 @@ class FailurePathsTest {
 
   private Once<String> once(List<String> flags) {
     Once<String> call = onceward.once("charge", "1", String.class).waitAtMost(Duration.ZERO);
+    if (flags.contains("ask")) {
+      call.ask(attempt -> Fate.happened("found"));
+    }
+    return withFlags(call, flags);
+  }
+
+  private static <S extends CallOptions<S>> S withFlags(S call, List<String> flags) {
     for (String flag : flags) {
       switch (flag) {
         case "repeatable" -> call.repeatable();
         case "window" -> call.retryWindow(Duration.ofHours(23));
         case "retention" -> call.retention(Duration.ofDays(90));
+        case "brief" -> call.retention(Duration.ofDays(2));
         case "tombstone" -> call.tombstone(Duration.ofDays(20));
         case "twice" -> call.maxAttempts(2);
-        case "ask" -> call.ask(attempt -> Fate.happened("found"));
-        default -> {} // A flag of the effect.
+        default -> {} // Not an option of every call.
       }
     }
     return call;

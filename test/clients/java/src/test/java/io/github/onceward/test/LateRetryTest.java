@@ -37,17 +37,22 @@ class LateRetryTest extends ClientTestBase {
   }
 
   @Test
-  void optionsThatAreUnsafeForALateRetryWarnOnce() {
-    for (String step : List.of("pay", "ship")) {
+  void repeatableWithAskAndNoWindowWarnsOnce() {
+    for (int call = 0; call < 2; call++) {
       once().repeatable().ask(attempt -> new Fate<>(false, null)).run(attempt -> "receipt");
-      CLIENT.workflow(id, "order").step(step, String.class, attempt -> step);
-      CLIENT
-          .workflow(id + "-explicit", "order")
-          .retention(Duration.ZERO)
-          .step(step, String.class, attempt -> step);
     }
-    assertEquals(2, warnings.size(), warnings.toString());
+    assertEquals(1, warnings.size(), warnings.toString());
     expectText("Remove repeatable() unless", warnings.get(0));
-    expectText("the workflow sets no retention", warnings.get(1));
+  }
+
+  @Test
+  void aStepInheritsTheRetentionOfItsClient() {
+    InMemory memory = new InMemory();
+    try (Onceward onceward = memory.client().retention(Duration.ofDays(2)).build()) {
+      var step = onceward.workflow(id, "order").step("pay", String.class);
+      step.run(attempt -> "receipt");
+      memory.advanceTime(Duration.ofDays(3));
+      notRun(Outcome.RESULT_GONE, () -> step.run(attempt -> "again"));
+    }
   }
 }

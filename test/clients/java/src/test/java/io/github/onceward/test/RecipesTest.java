@@ -68,7 +68,6 @@ class RecipesTest extends ClientTestBase {
   void checkOut(Checkout checkout) {
     Workflow flow = onceward.workflow("checkout", checkout.id());
     flow.fingerprint(List.of(checkout.card(), checkout.cents(), checkout.parcels()));
-    flow.retention(Duration.ofDays(90));
     flow.step("charge", String.class)
         .run(attempt -> provider.charge(checkout, attempt.downstreamKey("charge")));
     for (int index = 0; index < checkout.parcels().size(); index++) {
