@@ -71,7 +71,7 @@ describe("a run", () => {
         : retry(target),
     );
     const { runId } = tally;
-    expect(tally).toEqual({ runId, done: targets.slice(0, 3), skipped: targets.slice(3), left: 0 });
+    expect(tally).toEqual({ runId, done: targets.slice(0, 3), skipped: targets.slice(3), tooOld: [], left: 0 });
     const details = { kind: "reconcile", file: "a.csv", total: "4", succeeded: "1", released: "2", skipped: "1" };
     expect(await audit({ runs: "COLLAPSED", runId })).toMatchObject([
       { action: "run", outcome: "done", ...WHO, details },

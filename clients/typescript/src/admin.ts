@@ -65,8 +65,8 @@ export interface ResolveOptions extends DecisionOptions {
    */
   readonly tombstoneRetentionMs?: number | undefined;
   /**
-   * Confirms a `retry` that would return `tooOld`, because finished steps, inner calls and effect rows may have expired.
-   * Default: false.
+   * Confirms a `retry` that would return `tooOld`, because finished steps, inner calls and effect rows may have
+   * expired. Default: false.
    */
   readonly allowOld?: boolean | undefined;
 }

@@ -6,8 +6,8 @@ import { isFinished, type RecordAsOf, type StoredRecord } from "../../domain/rec
 const STEP_OPERATION = /^[^/]*[^/ ]\//;
 
 /**
- * True if an operator must confirm a retry of this record. A retry skips the finished parts of its work only while their
- * steps, inner calls and effect rows exist. Those date from the first attempt, so later attempts do not reset the age.
+ * True if an operator must confirm a retry of this record. A retry skips the finished parts of its work only while
+ * their steps, inner calls and effect rows exist. Those can date from the first attempt, so the age counts from there.
  */
 export function isTooOldToRetry({ record, now }: RecordAsOf, policy: Policies): boolean {
   return !isFinished(record) && now - record.createdAt >= partsKeptMs(record, policy);

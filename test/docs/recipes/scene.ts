@@ -101,7 +101,9 @@ export class Scene implements World {
       const parts = this.recipe.parts ?? [];
       const found = await this.find(address.key, ...parts.map((part) => downstreamKeyOf(address, part)));
       const result = { body: JSON.stringify(found ?? null), contentType: "application/json" };
-      await onceward.admin.resolve(address, { resolution: found ? "succeeded" : "retry", result, token });
+      // The operator confirms every retry, so that only the recipe protects the effect.
+      const resolution = found ? "succeeded" : "retry";
+      await onceward.admin.resolve(address, { resolution, result, token, allowOld: true });
       if (found === undefined) await this.recipe.afterRelease?.(this, address.key);
       this.resolved.push(found !== undefined);
     }

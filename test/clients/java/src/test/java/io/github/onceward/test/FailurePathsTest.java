@@ -90,11 +90,10 @@ class FailurePathsTest {
           onceward
               .once("pay", "1", String.class)
               .repeatable()
-              .run(
-                  outer ->
-                      onceward
-                          .once("charge", outer.downstreamKey("charge"), String.class)
-                          .run(attempt -> charge(attempt, words)));
+              .run(outer ->
+                  onceward
+                      .once("charge", outer.downstreamKey("charge"), String.class)
+                      .run(attempt -> charge(attempt, words)));
       case "step" ->
           withFlags(onceward.workflow("checkout", "1"), words)
               .step("charge", String.class, attempt -> charge(attempt, words));
