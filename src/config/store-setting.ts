@@ -35,7 +35,8 @@ export const STORE_TRAITS: Readonly<Record<StoreKind, StoreTraits>> = {
     isShared: true,
     removal: "swept",
     insteadOfDurability:
-      "PostgreSQL waits for its replicas itself: remove this setting, and set synchronous_standby_names on the server",
+      "PostgreSQL waits for its replicas itself: remove this setting, and set synchronous_standby_names on the " +
+      "server, or set it to none",
     spanAttributes: { "db.system.name": "postgresql" },
   },
   redis: {
