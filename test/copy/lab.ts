@@ -20,6 +20,8 @@ import { RedisServer, type RedisServerOptions } from "../support/redis-server.ts
 import { freshFolder, LONG_TIMEOUTS } from "../support/sidecar.ts";
 
 export const POLL = { timeout: 60_000, interval: 25 };
+/** For a sidecar on a store with replicas. */
+export const NO_DURABILITY = { ONCEWARD_DURABILITY: "none" };
 type Environment = Readonly<Record<string, string>>;
 
 /** For running the steps of a copy in this process. */
@@ -92,6 +94,11 @@ export async function readySidecar(...given: Parameters<typeof sidecarOn>): Prom
   const sidecar = await sidecarOn(...given);
   await sidecar.ready();
   return sidecar;
+}
+
+/** Waits until the sidecar has stopped for a loss, and accepts it. */
+export async function acceptLoss({ call }: Pick<Sidecar, "call">): Promise<void> {
+  await expect.poll(async () => (await call("AdminService/AcceptLoss", {})).shards, POLL).not.toEqual([]);
 }
 
 export function runCopy(args: readonly string[], env: Environment = {}) {

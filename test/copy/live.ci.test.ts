@@ -2,7 +2,18 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { documentedAcl } from "../support/redis-acl.ts";
 import { RedisCluster } from "../support/redis-cluster.ts";
 import { RedisSentinel } from "../support/redis-sentinel.ts";
-import { copy, countReplays, POLL, readySidecar, redis, rejection, runEffects, sidecarOn, whyNoBegin } from "./lab.ts";
+import {
+  copy,
+  countReplays,
+  NO_DURABILITY,
+  POLL,
+  readySidecar,
+  redis,
+  rejection,
+  runEffects,
+  sidecarOn,
+  whyNoBegin,
+} from "./lab.ts";
 import { startLoad } from "./load.ts";
 import { openShop } from "./shop.ts";
 
@@ -39,7 +50,7 @@ describe("onceward copy from a Redis in use", { timeout: 180_000 }, () => {
     onTestFinished(() => group.remove());
     await (await readySidecar(from)).stop();
     expect(await copy(from, group.url())).toMatchObject({ outcome: "COPIED", records: 0 });
-    const waiting = await shop.start(group.url());
+    const waiting = await shop.start(group.url(), NO_DURABILITY);
     const filled = await shop.fill(from);
     const { warnings } = await (await readySidecar(from)).call("AdminService/GetServerInfo", {});
     expect(warnings).toContainEqual(expect.objectContaining({ code: "COPYING" }));

@@ -92,7 +92,7 @@ describe("onceward copy --merge", { timeout: 180_000 }, () => {
 
   it("after a total loss under traffic, runs no effect again that is neither listed nor in a gap window", async () => {
     const [server, file] = [await redis(), backupFile()];
-    const sidecar = await readySidecar(server.url());
+    const sidecar = await readySidecar(server.url(), { ONCEWARD_STRICT: "false" }); // it serves until the merge
     const runs = new Map<string, number[]>();
     const once = (key: string) =>
       sidecar.client.once("", key, async () => void runs.set(key, [...(runs.get(key) ?? []), Date.now()]));
@@ -112,7 +112,7 @@ describe("onceward copy --merge", { timeout: 180_000 }, () => {
     const backedUp = [...runs.keys()].slice(0, 50);
     await copy(server.url(), file);
     await traffic();
-    await server.restart();
+    await server.restartEmpty();
     await traffic();
     await once("k0");
     expect(await rejection(file, server.url())).toMatch(/is not empty: pass --merge/);

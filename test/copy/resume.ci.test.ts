@@ -12,6 +12,7 @@ import {
   countReplays,
   DEPS,
   embedded,
+  NO_DURABILITY,
   OPTIONS,
   POLL,
   readySidecar,
@@ -158,7 +159,7 @@ describe("the steps of a copy", { timeout: 180_000 }, () => {
   it("do not begin the pause while a replica of the source is stalled", async () => {
     const source = await redis({ tcp: true, args: ["--repl-diskless-sync-delay", "0"] });
     const replica = await redis({ args: ["--replicaof", "127.0.0.1", String(source.port)] });
-    const old = await readySidecar(source.url());
+    const old = await readySidecar(source.url(), NO_DURABILITY);
     const replicated = replica.client();
     await expect.poll(() => replicated.exists("onceward:header"), POLL).toBe(1);
     replica.hold();
@@ -178,7 +179,7 @@ describe("the steps of a copy", { timeout: 180_000 }, () => {
     await expect(finish()).rejects.toThrow("does not confirm writes");
     replica.letGo();
     await finish();
-    expect(await countReplays(await readySidecar(target.url()), 5)).toBe(5);
+    expect(await countReplays(await readySidecar(target.url(), NO_DURABILITY), 5)).toBe(5);
   });
 
   it("shut out an earlier process that is still running", async () => {

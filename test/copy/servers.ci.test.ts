@@ -18,6 +18,7 @@ import {
   embedded,
   folder,
   gapsOf,
+  NO_DURABILITY,
   POLL,
   readySidecar,
   redis,
@@ -179,7 +180,7 @@ describe("the source of a copy", { timeout: 180_000 }, () => {
   it.each(["replica", "snapshot"])("gives a gap window that has the effects that a %s lacks", async (kind) => {
     const pair = kind === "replica" ? await withReplica() : undefined;
     const [store, snapshot, file, to] = [pair?.master.url() ?? embedded(), embedded(), backupFile(), embedded()];
-    const sidecar = await readySidecar(store);
+    const sidecar = await readySidecar(store, NO_DURABILITY);
     const startedAt = Date.now();
     await runEffects(sidecar, 3);
     if (pair === undefined) {

@@ -69,7 +69,10 @@ describe("the check fails, with the cause and the fix, if two sidecars differ in
 
   it("durability", async () => {
     const store = (await lab.sentinel()).url();
-    const [one, other] = await Promise.all([start(store), start(store, { ONCEWARD_DURABILITY: "replicas:1" })]);
+    const [one, other] = await Promise.all([
+      start(store, { ONCEWARD_DURABILITY: "none" }),
+      start(store, { ONCEWARD_DURABILITY: "replicas:1" }),
+    ]);
     for (const sidecar of [other, one]) await sidecar.use();
     expect((await one.check()).stdout).toMatch(/SETTINGS_DIFFER.* durability is none here, but replicas:1 on/);
   });

@@ -6,8 +6,8 @@ import type { IdempotencyStore } from "../../src/store/port.ts";
 import { onceward } from "../cli/process.ts";
 import { server as postgres, storeAt } from "../store/postgres/lab.ts";
 import { eventually } from "../support/eventually.ts";
-import { live, main, redisLab } from "../support/redis-lab.ts";
-import { AOF_ALWAYS } from "../support/redis-server.ts";
+import { ACCEPTS_LAG, live, main, redisLab } from "../support/redis-lab.ts";
+import { AOF_ALWAYS, NO_PERSISTENCE } from "../support/redis-server.ts";
 import { subjectOf } from "../support/subject.ts";
 import { joinFleet, pod } from "./fleet.ts";
 
@@ -64,8 +64,8 @@ it("makes no more store calls per sidecar among 1,000 sidecars than among 100", 
 
 describe("a lost note opens no gap window", () => {
   it("on Redis", async () => {
-    const server = await lab.server();
-    const store = await lab.open(main(server));
+    const server = await lab.server({ args: NO_PERSISTENCE });
+    const store = await lab.open(main(server), ACCEPTS_LAG);
     const effect = subjectOf(live(store));
     await effect.finish((await effect.start()).record.token);
     await lab.client(server).save();

@@ -1,5 +1,7 @@
 /** With a shared store, a row is kept until its event is delivered, and restores only an event that was lost. */
+
 import { describe, expect, it } from "vitest";
+import { acceptLoss } from "../copy/lab.ts";
 import { keys, ORDERS, POLL } from "../service/inbox/lab.ts";
 import { DAY } from "../support/commands.ts";
 import { redisLab } from "../support/redis-lab.ts";
@@ -158,8 +160,8 @@ describe("after the store has lost an event", () => {
     await lab.relayed();
     await lab.settle({ waiting: 1 });
     await lab.check();
-    await store.kill();
-    await store.restart();
+    await store.restartEmpty();
+    await acceptLoss(lab.client());
     await lab.check();
     await lab.receives(["1"], "b");
     await lab.settle();

@@ -1,11 +1,11 @@
 /** After the store has lost events, each stream still arrives in order. */
 import { execFileSync } from "node:child_process";
 import { afterEach, expect, it, onTestFinished } from "vitest";
+import { acceptLoss } from "../copy/lab.ts";
 import { keys, POLL } from "../service/inbox/lab.ts";
 import { PostgresServer } from "../support/postgres-server.ts";
 import { untilReady } from "../support/ready.ts";
 import { redisLab } from "../support/redis-lab.ts";
-import { AOF_ALWAYS } from "../support/redis-server.ts";
 import { killAll, startProcess } from "../support/sidecar.ts";
 import { type OutboxLab, openOutbox, usePostgres } from "./lab.ts";
 
@@ -42,7 +42,8 @@ it("restores all rows before a new one, when Redis restarts empty under two side
   await commitWhilePaused(lab, 1, KEPT);
   await store.kill();
   await commit(lab, KEPT + 1);
-  await store.restart();
+  await store.restartEmpty();
+  await acceptLoss(lab.client());
   await expectInOrder(lab, KEPT + 1);
 });
 
@@ -51,7 +52,8 @@ it("finds the loss at startup, without a new or a due row", async () => {
   const lab = await openOutbox(server(), { store: store.url() });
   await commitWhilePaused(lab, 1, 2);
   await lab.deploy({ outbox: { topics: ["mails"] }, otherTopics: ["mails"] });
-  await store.restart();
+  await store.restartEmpty();
+  await acceptLoss(lab.client());
   await lab.deploy({});
   await expectInOrder(lab, 2);
 });
@@ -73,8 +75,7 @@ it("finds that PostgreSQL has lost only the newest events", async () => {
   execFileSync("rm", ["-r", store.data]);
   execFileSync("mv", [`${store.data}-old`, store.data]);
   await store.resume();
-  const acceptLoss = async () => (await lab.client().call("AdminService/AcceptLoss", {})).shards;
-  await expect.poll(acceptLoss, POLL).toHaveLength(1);
+  await acceptLoss(lab.client());
   await lab.relayed();
   await lab.resume("a");
   await expectInOrder(lab, 5);
@@ -95,14 +96,11 @@ it("restores the older rows first if a young row's check finds the loss", async 
   await lab.receives(["old", "young"]);
 });
 
-it("restores nothing in strict mode until the operator accepts the loss", async () => {
-  const store = await redis.server({ args: AOF_ALWAYS });
-  await redis.accept(store);
-  const lab = await openOutbox(server(), { store: store.url(), environment: { ONCEWARD_STRICT: "true" } });
+it("restores nothing until the operator accepts the loss", async () => {
+  const store = await redis.server();
+  const lab = await openOutbox(server(), { store: store.url() });
   await commitWhilePaused(lab, 1, 2);
-  await store.kill();
-  execFileSync("rm", ["-r", `${store.directory}/appendonlydir`]);
-  await store.restart();
+  await store.restartEmpty();
   const info = () => lab.client().call("AdminService/GetServerInfo", {});
   await expect.poll(async () => JSON.stringify(await info()), POLL).toContain("accept-loss");
   await expect.poll(() => lab.logged.map(({ msg }) => msg), POLL).toContain("outbox rows wait for the inbox");

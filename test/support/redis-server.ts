@@ -127,6 +127,15 @@ export class RedisServer {
     await ready(child);
   }
 
+  /** Kills it, and starts it again without its data. */
+  async restartEmpty(): Promise<void> {
+    await this.kill();
+    for (const name of ["appendonlydir", "appendonly.aof", "dump.rdb"]) {
+      await rm(join(this.directory, name), { recursive: true, force: true });
+    }
+    await this.restart();
+  }
+
   /** Asks it to stop, and waits until it has. */
   async stop(): Promise<void> {
     await this.#end("SIGTERM");

@@ -1,5 +1,5 @@
 /** Two sidecars on a Redis, a worker for each client, the upstream, the ledger, and a PostgreSQL to move to. */
-import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { parseEnv } from "node:util";
 import { findRedisCli } from "../../../scripts/support/system-programs.ts";
@@ -207,10 +207,6 @@ async function startStores(cleanup: AsyncDisposableStack) {
     urls: { redis: `redis://onceward@127.0.0.1:${redis.port}`, postgres: postgresUrl(ROLE) },
     adminUrls: { redis: redis.tcpUrl(), postgres: postgresUrl("admin") },
     /** Restarts Redis with its configuration file, but without any data. */
-    async loseRedis(): Promise<void> {
-      await redis.kill();
-      rmSync(join(redis.directory, "appendonlydir"), { recursive: true });
-      await redis.restart();
-    },
+    loseRedis: () => redis.restartEmpty(),
   };
 }

@@ -17,6 +17,7 @@ import { folderOf, LATEST_RELEASE, readRelease } from "../../contract/releases.t
 import { storedCases } from "../../contract/stored.cases.ts";
 import { ROOT, treeOf } from "../../contract/tree.ts";
 import {
+  acceptLoss,
   backupFile,
   copy,
   countReplays,
@@ -181,7 +182,8 @@ describe("a Redis store of format 1", () => {
   it.each([GENERATION_KEY, HEADER_KEY])("is raised without its key %s, which is reported as a loss", async (key) => {
     const server = await redisInFormat1();
     await server.client().del(key);
-    const sidecar = await readySidecar(server.url());
+    const sidecar = await sidecarOn(server.url());
+    await acceptLoss(sidecar);
     expect([await formatOfShard(server.client()), await countReplays(sidecar, EFFECTS)]).toEqual([2, EFFECTS]);
     expect(await gapsOf(sidecar)).toHaveLength(1);
   });

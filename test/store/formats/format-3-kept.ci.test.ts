@@ -16,6 +16,7 @@ import { GENERATION_KEY, HEADER_KEY } from "../../../src/store/redis/scripts/key
 import { backupFile, copy, DEPS, embedded, folder, OPTIONS, POLL, redis } from "../../copy/lab.ts";
 import { TestQueue } from "../../support/inbox-queue.ts";
 import { untilReady } from "../../support/ready.ts";
+import { acceptLoss } from "../../support/redis-lab.ts";
 import { begin, countKept, effect, effects, owned, server as postgres } from "../postgres/lab.ts";
 import { open, ready, STORES } from "./lab.ts";
 
@@ -169,7 +170,9 @@ describe("after a loss", { timeout: 120_000 }, () => {
     const server = await redis();
     const store = await ready(await filled(server.url(), "id"), "file");
     await server.client().flushall();
-    await expect.poll(() => begin(store, "new").then(({ kind }) => kind, String), POLL).toBe("started");
+    await expect(begin(store, "new")).rejects.toMatchObject({ code: "STORE_UNAVAILABLE" });
+    await acceptLoss(store);
+    expect(await begin(store, "new")).toMatchObject({ kind: "started" });
     await expect(open(server.url(), "none")).rejects.toThrow(NEEDS_KEYS);
   });
 
@@ -186,6 +189,7 @@ describe("after a loss", { timeout: 120_000 }, () => {
     expect([upload, others]).toEqual([expect.stringMatching(/:p[\w-]{22}0$/), []]);
     expect(await server.client().pttl(upload)).toBeGreaterThan(0);
 
+    await acceptLoss(store);
     await untilReady(store);
     await effect(store, "new");
     await expect(begin(plain, "new")).rejects.toMatchObject({ code: "SHARD_TABLE_CHANGED" });

@@ -8,7 +8,7 @@ import { DAY, HOUR, MINUTE, result } from "../../support/commands.ts";
 import { TestQueue } from "../../support/inbox-queue.ts";
 import { streamOf } from "../../support/ordered.ts";
 import { shardsOn } from "../../support/redis-harness.ts";
-import { live, main, redisLab, SOON } from "../../support/redis-lab.ts";
+import { acceptLoss, live, main, redisLab, SOON } from "../../support/redis-lab.ts";
 import type { RedisServer } from "../../support/redis-server.ts";
 import { narrow, subjectOf } from "../../support/subject.ts";
 import { lowerShard } from "./format-1.ts";
@@ -108,7 +108,9 @@ describe("the format of a Redis store", () => {
     await store.formats.upgrade();
     const stamp = await stampOf(server);
     await lab.client(server).flushall();
-    await expect.poll(() => runEffect(store).catch(() => "not served"), SOON).toBe(1);
+    await expect(runEffect(store)).rejects.toMatchObject({ code: "STORE_UNAVAILABLE" });
+    await acceptLoss(store);
+    expect(await runEffect(store)).toBe(1);
     expect(await stampOf(server)).toEqual(stamp);
   });
 
@@ -116,7 +118,7 @@ describe("the format of a Redis store", () => {
     const [a, b] = await Promise.all([lab.server(), lab.server()]);
     await (await lab.open(shardsOn([a, b]), { formatRange: { min: 3, max: 3 } })).close();
     await lab.client(a).flushall();
-    await lab.open(shardsOn([a, b]), WITH_KEYS);
+    await acceptLoss(await lab.open(shardsOn([a, b]), WITH_KEYS));
     await expect.poll(() => stampOf(a), SOON).toEqual(await stampOf(b));
   });
 

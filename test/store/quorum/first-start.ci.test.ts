@@ -39,7 +39,7 @@ describe("new lease nodes with a new record store", () => {
     await expect.poll(() => first.status().serving, SOON).toBe(true);
     acquired(await first.acquire(ADDRESS, leaseOf()));
     await first.close();
-    for (const node of nodes) await node.restart(); // they have no persistence
+    for (const node of nodes) await node.restartEmpty();
     const second = await sidecar(nodes, server);
     await expect.poll(() => second.status().reason, SOON).toMatch(WAITING_REASON);
   });

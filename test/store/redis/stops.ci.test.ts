@@ -1,4 +1,4 @@
-import { cpSync, rmSync } from "node:fs";
+import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, it } from "vitest";
 import { onceward } from "../../cli/process.ts";
@@ -8,7 +8,7 @@ import { backupFile, copy, folder, gapsOf, POLL, readySidecar, redis, sidecarOn 
 import { openClient } from "../../support/grpc.ts";
 import { untilReady } from "../../support/ready.ts";
 import { redisLab } from "../../support/redis-lab.ts";
-import { NO_PERSISTENCE, type RedisServer } from "../../support/redis-server.ts";
+import { NO_PERSISTENCE } from "../../support/redis-server.ts";
 import { killAll, startProcess } from "../../support/sidecar.ts";
 import { startCluster } from "./cluster/lab.ts";
 
@@ -47,12 +47,6 @@ async function acceptLoss(address: string): Promise<void> {
   expect(await onceward(["accept-loss", "--yes", "--address", address])).toMatchObject({ code: 0 });
 }
 
-async function restartEmpty(server: RedisServer): Promise<void> {
-  await server.kill();
-  rmSync(join(server.directory, "appendonlydir"), { recursive: true });
-  await server.restart();
-}
-
 const STORES = {
   async "a flushed Redis"() {
     const server = await redis();
@@ -60,7 +54,7 @@ const STORES = {
   },
   async "a Redis that restarts empty"() {
     const server = await redis();
-    return { url: server.url(), env: NONE, lose: () => restartEmpty(server) };
+    return { url: server.url(), env: NONE, lose: () => server.restartEmpty() };
   },
   async "three flushed shards"() {
     const servers = [await redis(), await redis(), await redis()];
