@@ -14,6 +14,7 @@ import { targetFields, UPSTREAM_TIMEOUT } from "../src/config/target.ts";
 import { BOUNDS } from "../src/config/values.ts";
 import { variableName } from "../src/config/variables.ts";
 import { SENDERS } from "../src/config/webhook-senders.ts";
+import { UNFINISHED_RETENTION } from "../src/domain/record.ts";
 import { LEASE_MS_MAX as PROXY_LEASE_MS_MAX } from "../src/proxy/guard/begin.ts";
 import { KEY_LENGTH_MAX } from "../src/proxy/guard/key.ts";
 import { CONNECT_MS_MAX } from "../src/proxy/inbox/endpoint.ts";
@@ -75,6 +76,7 @@ A feature's edge cases are on its own reference page, which you can find in the 
 function timeoutRows(): Row[] {
   const lease = variable("lease", time);
   const [base, cap] = [variable("backoff_base", time), variable("backoff_cap", time)];
+  const unfinished = { name: code(variableName("unfinished_retention")), max: time(limits.TOMBSTONE_MS_MAX) };
   const remember = field("remember", topicFields().remember, time);
   const delivery = field("timeout", targetFields().timeout, time);
   const row = (what: string, { value, max, name }: Shown): Row => [what, value, max, name];
@@ -116,7 +118,8 @@ function timeoutRows(): Row[] {
         `${remember.name}; the adapter's [tombstone option](consumers.md#options). ` +
         `The NATS functions and \`handle\` use the ${variable("tombstone_retention", time).value} above.`,
     }),
-    row("An unfinished record is kept for", variable("unfinished_retention", time)),
+    row("A retryable record is kept for", { ...unfinished, value: time(UNFINISHED_RETENTION) }),
+    row("An unknown or dead-lettered record is kept for", { ...unfinished, value: "As long as it is unresolved" }),
     [
       "An inbox delivery",
       `${time(UPSTREAM_TIMEOUT)} to \`upstream\`, ${delivery.value} to a \`url\``,

@@ -4,6 +4,7 @@ import { loadSettings } from "../../src/config/load.ts";
 import type { BeginCommand } from "../../src/domain/begin.ts";
 import type { CompleteCommand } from "../../src/domain/complete.ts";
 import type { Retention } from "../../src/domain/record.ts";
+import { UNTIL_RESOLVED } from "../../src/domain/record.ts";
 import { toStoredResult } from "../../src/domain/result.ts";
 import type { IdempotencyStore } from "../../src/store/port.ts";
 import { silentLogger } from "../../src/telemetry/logger.ts";
@@ -15,6 +16,7 @@ export const RETENTION = {
   result: durationMs(RETENTION_MS),
   tombstone: durationMs(7 * RETENTION_MS),
   unfinished: durationMs(30 * RETENTION_MS),
+  unresolved: UNTIL_RESOLVED,
 };
 const BACKOFF = { base: durationMs(1000), cap: durationMs(300_000) };
 const INLINE_BYTES_MAX = 256 * 1024;

@@ -132,7 +132,7 @@ function Defaults({ info: { defaults, limits, lapsePolicy } }: { readonly info: 
           lapsePolicy !== "" && ["Lapse policy", <Text of={lapsePolicy} code />],
           ["Results kept", formatDuration(defaults.retentionMs)],
           ["Duplicates blocked", formatDuration(defaults.tombstoneRetentionMs)],
-          ["Unfinished kept", formatDuration(defaults.unfinishedRetentionMs)],
+          ["Retryable kept", formatDuration(defaults.unfinishedRetentionMs)],
           ["Backoff", `${formatDuration(defaults.backoffBaseMs)} to ${formatDuration(defaults.backoffCapMs)}`],
           ["Largest result", formatBytes(limits.resultInlineMaxBytes)],
         ]}

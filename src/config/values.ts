@@ -189,11 +189,12 @@ export const flag: z.ZodType<boolean> = oneOf(["true", "false"], BOOLEAN_SUGGEST
   (word) => word === "true",
 );
 
-/** Like {@link flag}; empty for undefined. */
-export const optionalFlag: z.ZodType<boolean | undefined> = z.preprocess(
-  (raw) => (typeof raw === "string" && trimInput(raw) === "" ? undefined : raw),
-  flag.optional(),
-);
+/** Like `schema`; empty for undefined. */
+export function optional<T>(schema: z.ZodType<T>): z.ZodType<T | undefined> {
+  return z.preprocess((raw) => (typeof raw === "string" && trimInput(raw) === "" ? undefined : raw), schema.optional());
+}
+
+export const optionalFlag = optional(flag);
 
 export const logLevel: z.ZodType<LogLevel> = oneOf(LOG_LEVELS, {
   ...({ warning: "warn", err: "error", fatal: "error", critical: "error" } as const),

@@ -1,6 +1,6 @@
 import { addDuration, type FencingToken } from "../base/units.ts";
 import { endedAttemptFields } from "./complete.ts";
-import { type Decision, isPresent, type Retention, type StoredRecord } from "./record.ts";
+import { type Decision, isPresent, type Retention, retryableRetention, type StoredRecord } from "./record.ts";
 import { findHeldAttempt, type NotHeld } from "./renew.ts";
 import { releaseReservation } from "./stream.ts";
 import { recordNow, requireStream, type TransitionContext } from "./transition-context.ts";
@@ -30,7 +30,7 @@ export function decideRelease(
     attempts: held.record.attempts - 1,
     retryAt: now,
     updatedAt: now,
-    expiresAt: addDuration(now, command.retention.unfinished),
+    expiresAt: addDuration(now, retryableRetention(held.record, command.retention)),
   } as const;
   const { ordering, token } = held.record;
   const released = ordering && releaseReservation(requireStream(context), { ordering, token }, false, now);

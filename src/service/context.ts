@@ -6,7 +6,7 @@ import type { Random } from "../base/random.ts";
 import type { DurationMs } from "../base/units.ts";
 import { type Policies, policiesOf, type Settings } from "../config/settings.ts";
 import type { RecordAddress } from "../domain/address.ts";
-import type { Retention } from "../domain/record.ts";
+import { type Retention, UNFINISHED_RETENTION, UNTIL_RESOLVED } from "../domain/record.ts";
 import type { IdempotencyStore, LeaseStore } from "../store/port.ts";
 import type { Logger } from "../telemetry/logger.ts";
 import type { Telemetry } from "../telemetry/telemetry.ts";
@@ -94,7 +94,10 @@ let cached: { readonly of: Policies; readonly retention: Retention } | undefined
 export function retentionOf(policy: Policies, tombstoneMs?: DurationMs): Retention {
   if (tombstoneMs) return { ...retentionOf(policy), tombstone: tombstoneMs };
   if (cached?.of === policy) return cached.retention;
-  const { retention: result, tombstone_retention: tombstone, unfinished_retention: unfinished } = policy;
-  cached = { of: policy, retention: { result, tombstone, unfinished, compact: policy.tombstones === "compact" } };
+  const { retention: result, tombstone_retention: tombstone, unfinished_retention: given } = policy;
+  const unfinished = given ?? UNFINISHED_RETENTION;
+  const unresolved = given ?? UNTIL_RESOLVED;
+  const compact = policy.tombstones === "compact";
+  cached = { of: policy, retention: { result, tombstone, unfinished, unresolved, compact } };
   return cached.retention;
 }

@@ -34,6 +34,7 @@ export function observedStore(store: IdempotencyStore, observers: Observers): Id
     resolve: (at, command) => observe("resolve", at, () => store.resolve(at, command)),
     forget: (at, command) => observe("forget", at, () => store.forget(at, command)),
     erase: (at) => observe("erase", at, () => store.erase(at)),
+    keep: (at) => observe("keep", at, () => store.keep(at)),
     get: (at, options) => observe("get", at, () => store.get(at, options)),
     sequences: observedSequences(store.sequences, observe),
     inbox: store.inbox,

@@ -30,6 +30,7 @@ const RETENTION = {
   result: LAST_TOKEN_RETENTION_MS,
   tombstone: LAST_TOKEN_RETENTION_MS,
   unfinished: LAST_TOKEN_RETENTION_MS,
+  unresolved: LAST_TOKEN_RETENTION_MS,
 };
 /**
  * The limit on all renewals together: 100 years, so none in practice. Added to any start time, it still fits the 48

@@ -8,6 +8,7 @@ import { type CompleteCommand, decideComplete } from "../domain/complete.ts";
 import { decideErase } from "../domain/erase.ts";
 import { decideForget, type ForgetCommand, isConditional } from "../domain/forget.ts";
 import { decideGet } from "../domain/get.ts";
+import { decideKeep } from "../domain/keep.ts";
 import type { Decision, Retention, StoredRecord } from "../domain/record.ts";
 import { decideRelease, type ReleaseCommand } from "../domain/release.ts";
 import { decideRenew, type RenewCommand } from "../domain/renew.ts";
@@ -125,6 +126,10 @@ export abstract class TransitionStore {
 
   erase(at: RecordAddress) {
     return this.record(at, { decide: decideErase });
+  }
+
+  keep(at: RecordAddress) {
+    return this.record(at, { decide: decideKeep });
   }
 
   get(at: RecordAddress, { notifyWhenEnded }: StoreCallOptions = {}) {

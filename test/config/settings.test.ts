@@ -45,7 +45,7 @@ describe("the settings", () => {
       lease_total: 86_400_000,
       retention: 86_400_000,
       tombstone_retention: 604_800_000,
-      unfinished_retention: 2_592_000_000,
+      unfinished_retention: undefined,
       backoff_base: 1000,
       backoff_cap: 300_000,
       fail_open: false,

@@ -17,6 +17,7 @@ import { lapseCases } from "./lapse.cases.ts";
 import { lifecycleRowCases } from "./lifecycle-rows.cases.ts";
 import { listCases } from "./list.cases.ts";
 import { lossCases } from "./loss.cases.ts";
+import { holdCases } from "./operator/holds.cases.ts";
 import { conditionCases, indexCases } from "./operator/indexes.cases.ts";
 import { operatorCases } from "./operator/rpcs.cases.ts";
 import { orderingCases } from "./ordering.cases.ts";
@@ -32,6 +33,7 @@ import { retryWindowCases } from "./retry-window.cases.ts";
 import { sequenceCases } from "./sequence.cases.ts";
 import { stubCases } from "./stub.cases.ts";
 import { tombstoneCases } from "./tombstone.cases.ts";
+import { unresolvedCases } from "./unresolved.cases.ts";
 import { watchCases } from "./watch.cases.ts";
 
 /**
@@ -74,6 +76,7 @@ export function decisionCases(on: () => Harness): void {
   forgetCases(on);
   eraseCases(on);
   retentionCases(on);
+  unresolvedCases(on);
   clockCases(on);
   lossCases(on);
   orderingCases(on);
@@ -94,4 +97,5 @@ function allCases(on: () => Harness): void {
   raceCases(on);
   indexCases(on);
   operatorCases(on);
+  holdCases(on);
 }

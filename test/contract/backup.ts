@@ -8,12 +8,13 @@ import { parseStore } from "../../src/config/store-setting.ts";
 import { copyStore } from "../../src/store/copy/copy.ts";
 import { noCounts } from "../../src/store/copy/items.ts";
 import { mergeStore } from "../../src/store/copy/merge/merge.ts";
+import type { HoldPolicy } from "../../src/store/copy/records.ts";
 import { freshFolder } from "../support/sidecar.ts";
 import type { Build } from "./builds.ts";
 
 const FILE = "onceward.backup.gz";
 
-interface Backup {
+interface Backup extends HoldPolicy {
   /** The release's folder. */
   readonly folder: string;
   /** The store to back up or restore to, as in `ONCEWARD_STORE`. */
@@ -55,19 +56,20 @@ export async function saveBackup({ from }: Build, { folder, url, nowUs }: Backup
 }
 
 /** Restores a release's backup with the current code, or merges it into an existing store. */
-export async function restoreBackup({ folder, url, nowUs }: Backup, merges = false): Promise<void> {
+export async function restoreBackup({ folder, ...target }: Backup, merges = false): Promise<void> {
   const temporary = freshFolder();
   const path = join(temporary.path, "backup");
   writeFileSync(path, gunzipSync(readFileSync(join(folder, FILE))));
-  await copyInto({ kind: "file", path }, { url, nowUs }, merges).finally(temporary.remove);
+  await copyInto({ kind: "file", path }, target, merges).finally(temporary.remove);
 }
 
 /** Copies or merges with the current code, at the given time. */
-export async function copyInto(from: Side, { url, nowUs }: Omit<Backup, "folder">, merges: boolean): Promise<void> {
+export async function copyInto(from: Side, to: Omit<Backup, "folder">, merges: boolean): Promise<void> {
+  const { url, nowUs, ...policy } = to;
   const deps = depsAt(nowUs);
   const source = await openSource(from, deps, false);
   const target = await (merges ? openMergeTarget : openTarget)(parseStore(url), deps);
-  const options = { finish: true, acceptLostStreams: true, onProgress() {}, onNotice() {} } as const;
+  const options = { ...policy, finish: true, acceptLostStreams: true, onProgress() {}, onNotice() {} } as const;
   try {
     if ("swap" in target) await mergeStore(source, target, { ...options, check: false, added: noCounts() });
     else await copyStore(source, target, options);

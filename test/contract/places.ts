@@ -3,7 +3,8 @@ import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { gunzipSync, gzipSync } from "node:zlib";
 import type { RecordAddress } from "../../src/domain/address.ts";
-import { PostgresServer } from "../support/postgres-server.ts";
+import { schemaScript } from "../../src/store/postgres/schema.ts";
+import { PostgresServer, ROLE } from "../support/postgres-server.ts";
 import { RedisCluster } from "../support/redis-cluster.ts";
 import { RedisServer } from "../support/redis-server.ts";
 import { freshFolder } from "../support/sidecar.ts";
@@ -21,6 +22,8 @@ export interface Place {
   /** As in `ONCEWARD_STORE`. */
   readonly url: string;
   serve(build: Build, fromUs: number): Promise<Serving>;
+  /** Lets a copy write to a store that no sidecar has used. */
+  prepare?(): Promise<unknown>;
   /** Writes a compact tombstone that is due. Redis has written it with the record. */
   compact?(build: Build, nowUs: number, address: RecordAddress): Promise<void>;
   /** Writes the store's contents at that time to a release's folder. */
@@ -75,6 +78,7 @@ export const PLACES = {
     return {
       url: server.url(),
       serve: (build, fromUs) => build.postgres(server, fromUs),
+      prepare: () => server.sql(schemaScript(ROLE)),
       async save(folder) {
         await server.client("pg_dump", "--schema=onceward", "--file=dump.sql", "postgres");
         const sql = readFileSync(join(server.folder, "dump.sql"), "utf8");

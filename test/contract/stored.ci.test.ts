@@ -71,16 +71,18 @@ for (const release of [...RELEASES, ...ENCRYPTED]) {
   });
 
   if (!isEarly) {
+    // With an explicit `unfinished_retention`, a copy changes no date. holds.ci.test.ts has the default.
+    const backup = { folder, nowUs: stored.nowUs, expiresHolds: () => true };
     const restored = async () => {
       const place = await open("embedded");
-      await restoreBackup({ folder, url: place.url, nowUs: stored.nowUs });
+      await restoreBackup({ ...backup, url: place.url });
       return { ...stored, ...byStore.redis, serving: await place.serve(today, stored.nowUs) };
     };
     storedCases(`a restored backup that ${version} has written`, restored, moreCases);
     const merged = async () => {
       const place = await open("embedded");
       await (await place.serve(today, stored.nowUs)).stop();
-      await restoreBackup({ folder, url: place.url, nowUs: stored.nowUs }, true);
+      await restoreBackup({ ...backup, url: place.url }, true);
       return { ...stored, ...byStore.redis, serving: await place.serve(today, stored.nowUs) };
     };
     storedCases(`a merged backup that ${version} has written`, merged, moreCases);

@@ -11,7 +11,12 @@ import type { Call, Plan, World } from "./world.ts";
 
 /** The error of every `Retryable`. It precedes the effect. */
 export const REFUSED = "connection refused";
-export const RETENTION = { result: durationMs(DAY), tombstone: durationMs(7 * DAY), unfinished: durationMs(30 * DAY) };
+export const RETENTION = {
+  result: durationMs(DAY),
+  tombstone: durationMs(7 * DAY),
+  unfinished: durationMs(30 * DAY),
+  unresolved: durationMs(30 * DAY),
+};
 /** The default of `onceward resolve`. */
 export const RESOLVED_TOMBSTONE_MS = 30 * DAY;
 

@@ -148,6 +148,7 @@ function retention(parts: RetentionParts = {}): Retention {
     result: durationMs(all.result),
     tombstone: durationMs(all.tombstone),
     unfinished: durationMs(all.unfinished),
+    unresolved: durationMs(all.unresolved ?? all.unfinished),
     compact: all.compact ?? false,
   };
 }

@@ -7,7 +7,7 @@ import { monotonicMs, systemClock } from "../../base/clock.ts";
 import { systemRandom } from "../../base/random.ts";
 import { flushStderr } from "../../base/stderr.ts";
 import { durationMs, longestOf } from "../../base/units.ts";
-import type { Settings } from "../../config/settings.ts";
+import { keepsUnresolved, type Settings } from "../../config/settings.ts";
 import type { StoreSetting } from "../../config/store-setting.ts";
 import { checkBackupPath, writeBackup } from "../../store/copy/backup/write.ts";
 import { checkBeforePause, checkTarget, estimate } from "../../store/copy/check.ts";
@@ -86,6 +86,7 @@ export async function runCopy({ from, to, flags, settings }: CopyRequest): Promi
       finish: flags.finish === true,
       pause: flags.pause === true,
       acceptLostStreams: flags.acceptLostStreams === true,
+      expiresHolds: (namespace) => !keepsUnresolved(settings, namespace),
       onNotice,
       onProgress(progress) {
         signals.throwIfReceived();

@@ -1,9 +1,10 @@
 /**
  * Wakes entries whose stream or record was changed from outside, such as by `resolve`, `forget` or `sequence skip`,
- * and discards dead letters whose records are about to expire.
+ * and discards dead letters whose records are about to expire under `unfinished_retention`.
  */
 
 import { durationMs } from "../../base/units.ts";
+import { keepsUnresolved } from "../../config/settings.ts";
 import { runOf } from "../../domain/inbox/entry.ts";
 import { withoutResponse } from "../../domain/inbox/response.ts";
 import { isLive, type RecordAsOf } from "../../domain/record.ts";
@@ -71,7 +72,12 @@ async function checkDead({ deps }: DispatchContext, { route, entry, head }: Queu
   if (outcome.kind !== "found" || !needsOperator(outcome)) return "wake";
   const { record, now } = outcome;
   const retention = retentionOf(policies(deps, address), durationMs(route.source.remember));
-  if (record.expiresAt - now > Math.min(EXPIRY_MARGIN_MS, retention.unfinished / 2)) return undefined;
+  if (record.expiresAt - now > Math.min(EXPIRY_MARGIN_MS, retention.unresolved / 2)) return undefined;
+  if (keepsUnresolved(deps.settings, address.namespace)) {
+    // The date is from an earlier release or setting, and the census has not removed it yet.
+    await deps.store.keep(address);
+    return undefined;
+  }
   const command = { resolution: "failed", result: undefined, token: record.token, retention } as const;
   if ((await deps.store.resolve(address, command)).kind !== "resolved") return undefined;
   deps.inboxCounters.source(route.queue.source).queue(route.queue.target).deliveries.expired++;

@@ -10,6 +10,7 @@ import type { Environment } from "../../config/load.ts";
 import { formatDurability } from "../../config/redis/durability.ts";
 import { policiesOf, type Settings } from "../../config/settings.ts";
 import { showDuration } from "../../config/values.ts";
+import { UNFINISHED_RETENTION } from "../../domain/record.ts";
 import type { InboxHub, SourceSettings } from "../inbox/hub.ts";
 import { type Content, digest } from "./board.ts";
 import { NAMESPACES_MAX, type Usage } from "./usage.ts";
@@ -50,6 +51,7 @@ export interface Setup {
 }
 
 export const WHOLE_STORE = "this store";
+const HOLD_EXPIRY = "the expiry of holds (unfinished_retention)";
 /** What Kubernetes appends to the name of a Deployment, CronJob, Job or StatefulSet. */
 const POD_SUFFIX = /((-([b-df-hj-np-tv-xz2-9]{6,10}|\d+))?-[b-df-hj-np-tv-xz2-9]{5}|-\d+)$/;
 /** A pod name of this length may have been truncated, and then has no recognizable suffix. */
@@ -67,9 +69,19 @@ export function claimsOf(setup: Setup): Claim[] {
     ...(service && configured.length > 0 ? [{ subject: `deployment ${service}`, facts: configured }] : []),
     ...[...namespaces].slice(0, NAMESPACES_MAX).map((namespace) => {
       const facts = [identityFacts, policyFacts, scopeFacts, sourceFacts].flatMap((of) => of(setup, namespace));
-      return { subject: `namespace ${namespace}`, facts: facts.map((one) => ({ ...one, namespace })) };
+      return { subject: namespaceSubject(namespace), facts: facts.map((one) => ({ ...one, namespace })) };
     }),
   ];
+}
+
+export function namespaceSubject(namespace: string): string {
+  return `namespace ${namespace}`;
+}
+
+/** True if the author of a namespace's note sets `unfinished_retention`. A note of 0.11.0 has only the duration. */
+export function setsUnfinishedRetention({ values }: Content): boolean {
+  const standard = showDuration(UNFINISHED_RETENTION);
+  return values[HOLD_EXPIRY] === "on" || (values.unfinished_retention ?? standard) !== standard;
 }
 
 export function contentOf({ facts, replica }: Claim): Content {
@@ -130,7 +142,8 @@ function policyFacts({ settings, usage }: Setup, namespace: string): Fact[] {
   return [
     fact("policy", "retention", showDuration(retention)),
     fact("policy", "tombstone_retention", showDuration(Math.max(retention, tombstone_retention))),
-    fact("policy", "unfinished_retention", showDuration(unfinished_retention)),
+    fact("policy", "unfinished_retention", showDuration(unfinished_retention ?? UNFINISHED_RETENTION)),
+    fact("policy", HOLD_EXPIRY, unfinished_retention === undefined ? "off" : "on"),
     // The clients and the proxy send their own lapse policy, so the setting matters only once a Begin has none.
     ...(usage.omitsLapsePolicy(namespace) ? [fact("policy", "lapse_policy", lapse_policy)] : []),
     ...(settings.store.kind === "redis" ? [fact("policy", "durability", formatDurability(settings.durability))] : []),

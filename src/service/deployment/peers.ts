@@ -5,7 +5,7 @@
 import type { Clock } from "../../base/clock.ts";
 import type { IndexStore } from "../../store/indexes/port.ts";
 import { type Author, Board, NOTE_LIFE_MS, RENEW_MS } from "./board.ts";
-import { type Claim, contentOf, WHOLE_STORE } from "./claims.ts";
+import { type Claim, contentOf, namespaceSubject, setsUnfinishedRetention, WHOLE_STORE } from "./claims.ts";
 import { differences } from "./differences.ts";
 import type { Finding } from "./finding.ts";
 import { missingPaths } from "./replicas.ts";
@@ -25,6 +25,12 @@ interface PeersDeps {
   readonly clock: Clock;
   readonly self: Author & Omit<SeenSidecar, "at">;
   readonly claims: () => readonly Claim[];
+}
+
+/** True if a running sidecar that uses the namespace sets its `unfinished_retention`. */
+export async function peersExpireHolds(indexes: IndexStore, clock: Clock, namespace: string): Promise<boolean> {
+  const reader = new Board(indexes, clock, { id: "", name: "" });
+  return (await reader.read(namespaceSubject(namespace))).some(setsUnfinishedRetention);
 }
 
 export class Peers {

@@ -39,13 +39,17 @@ function change(name: string, inFile: string, inUse: string): string {
 function saferPolicies(running: Settings, file: Settings, namespace: string): string[] {
   const inEffect = (settings: Settings) => {
     const policies = policiesOf(settings, namespace);
-    return { ...policies, tombstone_retention: Math.max(policies.retention, policies.tombstone_retention) };
+    return {
+      ...policies,
+      tombstone_retention: Math.max(policies.retention, policies.tombstone_retention),
+      unfinished_retention: policies.unfinished_retention ?? Infinity,
+    };
   };
   const old = inEffect(running);
   const next = inEffect(file);
   const changes = (["retention", "tombstone_retention", "unfinished_retention"] as const)
     .filter((name) => next[name] > old[name])
-    .map((name) => change(name, showDuration(next[name]), showDuration(old[name])));
+    .map((name) => change(name, next[name] === Infinity ? "unset" : showDuration(next[name]), showDuration(old[name])));
   if (next.lapse_policy === "hold" && old.lapse_policy !== "hold") {
     changes.push(change("lapse_policy", next.lapse_policy, old.lapse_policy));
   }

@@ -12,6 +12,7 @@ import { ownAddress, streamDetails } from "../../domain/inbox/records.ts";
 import { isPassed } from "../../domain/inbox/stale.ts";
 import { isFinished } from "../../domain/record.ts";
 import type { OutboxRow, Verdict } from "../../store/outbox-port.ts";
+import { retentionOf } from "../context.ts";
 import { deliveryRecord } from "../inbox/delivery-record.ts";
 import { readStream } from "../inbox/stale.ts";
 import { keepFor, queueNamed } from "./pending.ts";
@@ -72,7 +73,7 @@ async function stateIn(queue: InboxQueue, { deps, topic }: RelayedTopic, row: Ou
  */
 function ageLimits({ deps, topic }: RelayedTopic, queues: readonly InboxQueue[]): (readonly [string, number])[] {
   return [
-    ["unfinished_retention", policiesOf(deps.settings, topic.namespace).unfinished_retention],
+    ["unfinished_retention", retentionOf(policiesOf(deps.settings, topic.namespace)).unfinished],
     ["remember", topic.remember],
     ...queues.map(({ target }) => ["max_age", deps.inbox.target(target)?.max_age ?? 0] as const),
   ];

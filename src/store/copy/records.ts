@@ -1,12 +1,15 @@
 /** What a copy needs to know about a packed record. */
 import type { Slot } from "../../base/units.ts";
 import { locationOf, slotOf } from "../../domain/address.ts";
-import { isFinished, type StoredRecord } from "../../domain/record.ts";
+import { needsKeeping } from "../../domain/keep.ts";
+import { isFinished, type StoredRecord, UNTIL_RESOLVED } from "../../domain/record.ts";
 import type { Stream } from "../../domain/stream.ts";
+import { SUCCEEDED } from "../format/compaction.ts";
+import { RECORD_OFFSETS } from "../format/record.ts";
 import { storedSlot, withSlot } from "../format/record-slot.ts";
 import { unpackStream } from "../format/stream.ts";
 import { NO_ADDRESS, type UnpackedRecord, unpackRecord } from "../format/unpack-record.ts";
-import type { RecordItem } from "./items.ts";
+import type { Item, RecordItem } from "./items.ts";
 import type { Survey } from "./port.ts";
 
 /** Undefined if the record is damaged. */
@@ -42,6 +45,27 @@ export function slotIn(item: Pick<RecordItem, "id" | "bytes">, unpacked = readRe
   const record = unpacked?.record;
   if (record === undefined) return slotOf(item.id);
   return hasEnded(record) ? (storedSlot(item.bytes) ?? slotOf(item.id)) : locationOf(record.address).slot;
+}
+
+/**
+ * Removes the expiry that an earlier release gave an unresolved record. The target would otherwise skip the holds of a
+ * backup that is restored over 30 days later.
+ */
+export function withHoldsKept(items: readonly Item[], { expiresHolds }: HoldPolicy): Item[] {
+  return items.map((item) => {
+    // Nearly all records have succeeded, and need not be unpacked.
+    if (item.kind !== "record" || item.bytes[RECORD_OFFSETS.state] === SUCCEEDED) return item;
+    const record = readRecord(item)?.record;
+    if (record === undefined || !needsKeeping(record) || expiresHolds?.(record.address.namespace)) return item;
+    const bytes = Buffer.from(item.bytes);
+    bytes.writeUIntBE(record.updatedAt + UNTIL_RESOLVED, RECORD_OFFSETS.expiry, 6);
+    return { ...item, bytes };
+  });
+}
+
+export interface HoldPolicy {
+  /** True if the namespace has an `unfinished_retention`. Absent if none has. */
+  readonly expiresHolds?: (namespace: string) => boolean;
 }
 
 /** The bytes to store. A record keeps its slot, because a cluster's or an embedded key does not. */

@@ -63,6 +63,7 @@ export function encryptedStore(
     },
     renew: (at, command) => store.renew(at, command),
     release: (at, command) => store.release(at, command),
+    keep: (at) => store.keep(at),
     sequences: store.sequences,
     indexes: store.indexes,
     formats: store.formats,

@@ -48,6 +48,7 @@ export const RECORD_OFFSETS = {
   flags: 2,
   token: TOKEN_OFFSET,
   deadline: 16,
+  expiry: 28,
   started: 40,
   leaseLength: CHECKSUM_OFFSET,
   duplicates: DUPLICATES_OFFSET,
@@ -167,7 +168,7 @@ function packHeader(record: StoredRecord, resultFlags: number, hasResult: boolea
   out.uint64At(TOKEN_OFFSET, record.token);
   out.uint48At(RECORD_OFFSETS.deadline, deadlineOf(record));
   out.uint48At(22, record.updatedAt);
-  out.uint48At(28, record.expiresAt);
+  out.uint48At(RECORD_OFFSETS.expiry, record.expiresAt);
   out.uint48At(CREATED_OFFSET, record.createdAt);
   out.uint48At(RECORD_OFFSETS.started, "finishedAt" in record ? record.finishedAt : (running?.startedAt ?? 0));
   out.uint32At(RECORD_OFFSETS.leaseLength, running?.leaseMs ?? 0);

@@ -131,7 +131,7 @@ export class BeginCall extends RedisCall<BeginOutcome> {
       return;
     }
     try {
-      const outcome = readFirstStart(replies, at, this.#command.retention.unfinished, this.#first);
+      const outcome = readFirstStart(replies, at, this.#command.retention.unresolved, this.#first);
       this.shard.monitor.lastServed.noteToken(outcome.record.token);
       this.callbacks.resolve(outcome);
     } catch (fault) {

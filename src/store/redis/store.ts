@@ -9,6 +9,7 @@ import type { CompleteCommand, CompleteOutcome } from "../../domain/complete.ts"
 import { type EraseOutcome, eraseFound } from "../../domain/erase.ts";
 import type { ForgetCommand, ForgetOutcome } from "../../domain/forget.ts";
 import type { GetOutcome } from "../../domain/get.ts";
+import type { KeepOutcome } from "../../domain/keep.ts";
 import type { ReleaseCommand, ReleaseOutcome } from "../../domain/release.ts";
 import type { RenewCommand, RenewOutcome } from "../../domain/renew.ts";
 import type { ResolveCommand, ResolveOutcome } from "../../domain/resolve.ts";
@@ -79,6 +80,10 @@ export class RedisStore implements IdempotencyStore {
 
   renew(at: RecordAddress, command: RenewCommand): Promise<RenewOutcome> {
     return this.#run(at, { script: "renew", args: () => args.renewArguments(command), read: replies.renewOutcome });
+  }
+
+  keep(at: RecordAddress): Promise<KeepOutcome> {
+    return this.#run(at, { script: "keep", args: () => [], read: replies.keepOutcome });
   }
 
   checkpoint(at: RecordAddress, command: CheckpointCommand): Promise<CheckpointOutcome> {

@@ -1,8 +1,9 @@
 import { once } from "node:events";
 import { expect, it } from "vitest";
 import { monotonicMs } from "../../../src/base/clock.ts";
-import { epochMs } from "../../../src/base/units.ts";
+import { durationMs, epochMs } from "../../../src/base/units.ts";
 import { sleep } from "../../../src/base/wait.ts";
+import { hasExpiry } from "../../../src/domain/record.ts";
 import { acceptEvent } from "../../../src/service/inbox/accept.ts";
 import { forgetCommand } from "../../support/commands.ts";
 import {
@@ -115,8 +116,25 @@ onBothStores("a failed delivery", (store) => {
     expect(lab.metrics().deliveries.dead).toBe(4);
   });
 
-  it("is discarded with an error when its dead letter's record is about to expire", async (context) => {
+  it("stays a dead letter whose record is about to expire by an earlier release's date", async (context) => {
     const lab = await openLab(context, store(), { targets: { upstream: { ...QUICK, max_attempts: 1 } } });
+    const { store: records } = lab.deps;
+    const [begin, get] = [records.begin.bind(records), records.get.bind(records)];
+    const unresolved = durationMs(59 * 60_000);
+    records.begin = (at, command) => begin(at, { ...command, retention: { ...command.retention, unresolved } });
+    lab.upstream.respond = () => 500;
+    await lab.accept(event("a"));
+    await eventually(async () => {
+      const found = await get(lab.address("a"));
+      expect(found.kind === "found" && [found.record.state, hasExpiry(found.record)]).toEqual(["dead_lettered", false]);
+    });
+    await lab.settled({ dead: 1 });
+    expect([lab.upstream.attempts(), lab.metrics().deliveries.expired]).toEqual([["a@1"], 0]);
+  });
+
+  it("is discarded with an error when its dead letter is about to expire by unfinished_retention", async (context) => {
+    const env = { ONCEWARD_UNFINISHED_RETENTION: "30d" };
+    const lab = await openLab(context, store(), { env, targets: { upstream: { ...QUICK, max_attempts: 1 } } });
     const get = lab.deps.store.get.bind(lab.deps.store);
     // The recheck sees each record as it will be 59 minutes before it expires.
     lab.deps.store.get = async (at) => {

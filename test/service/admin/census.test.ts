@@ -22,7 +22,7 @@ async function taking(...namespaces: readonly string[]) {
   const harness = await openReference();
   const { store, broken } = breakable(harness.store);
   const names = [...namespaces];
-  const parts = { store, clock: systemClock, logger: silentLogger };
+  const parts = { store, clock: systemClock, logger: silentLogger, keepsUnresolved: async () => true };
   const newIndexer = () => new Indexer({ ...parts, auditRetention: durationMs(DAY) });
   const census = new CensusJob({ ...parts, namespaces: () => names, indexer: newIndexer() });
   return { harness, broken, census, names, otherSidecar: newIndexer() };
@@ -38,7 +38,7 @@ describe("the census", () => {
       { namespace, source: "/sync", targets: [] },
       { namespace, source: "/queued", targets: ["upstream"] },
     ] as unknown as SourceSettings[];
-    const parts = { store: harness.store, clock: systemClock, logger: silentLogger };
+    const parts = { store: harness.store, clock: systemClock, logger: silentLogger, keepsUnresolved: async () => true };
     const indexer = new Indexer({ ...parts, auditRetention: durationMs(DAY) });
     const census = new CensusJob({ ...parts, namespaces: () => [namespace], indexer, inbox: { sources } });
     onTestFinished(() => census.close());
@@ -60,7 +60,7 @@ describe("the census", () => {
     const { at, effect, commit } = streamOf(harness, "last_write_wins");
     const failed = effect(5n);
     const sources = [{ ...at, source: failed.at.operation, targets: [] }] as unknown as SourceSettings[];
-    const parts = { store: harness.store, clock: systemClock, logger: silentLogger };
+    const parts = { store: harness.store, clock: systemClock, logger: silentLogger, keepsUnresolved: async () => true };
     const indexer = new Indexer({ ...parts, auditRetention: durationMs(DAY) });
     const census = new CensusJob({ ...parts, namespaces: () => [at.namespace], indexer, inbox: { sources } });
     onTestFinished(() => census.close());

@@ -4241,7 +4241,8 @@ type Defaults struct {
 	// How long a finished record prevents a second run, in milliseconds from finishing, so including `retention_ms`. By
 	// default 604800000 (7 d). A longer retention takes precedence.
 	TombstoneRetentionMs uint64 `protobuf:"varint,4,opt,name=tombstone_retention_ms,json=tombstoneRetentionMs,proto3" json:"tombstone_retention_ms,omitempty"`
-	// How long an unfinished record is kept, in milliseconds. By default 2592000000 (30 d).
+	// How long a retryable record is kept, in milliseconds. By default 2592000000 (30 d). Unknown and dead-lettered
+	// records expire only if `unfinished_retention` is set.
 	UnfinishedRetentionMs uint64 `protobuf:"varint,5,opt,name=unfinished_retention_ms,json=unfinishedRetentionMs,proto3" json:"unfinished_retention_ms,omitempty"`
 	// The maximum number of attempts. Always 0, which means unlimited.
 	MaxAttempts uint32 `protobuf:"varint,6,opt,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty"`

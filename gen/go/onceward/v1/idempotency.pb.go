@@ -31,8 +31,8 @@ const (
 	// The next Begin starts with `takeover` set, so the effect may run twice. Use it for effects that are idempotent,
 	// or that write a row for the address in their own transaction.
 	BeginRequest_TAKE_OVER BeginRequest_LapsePolicy = 1
-	// The next Begin returns `UNRESOLVED`, until an operator resolves the record, the attempt completes late, or the
-	// record expires after `unfinished_retention` (30 days). Use it for all other effects.
+	// The next Begin returns `UNRESOLVED`, until an operator resolves the record or the attempt completes late.
+	// Use it for all other effects.
 	BeginRequest_HOLD BeginRequest_LapsePolicy = 2
 )
 

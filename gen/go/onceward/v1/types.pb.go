@@ -1020,7 +1020,8 @@ type Record struct {
 	// When the record became `SUCCEEDED` or `FAILED`. Not set before.
 	FinishedAt *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=finished_at,json=finishedAt,proto3" json:"finished_at,omitempty"`
 	// When the record expires, after which a Begin starts a new one. For a finished record, this is the end of its
-	// tombstone retention.
+	// tombstone retention. Not set = it does not expire, which is the default for a record that is in progress,
+	// unknown, dead-lettered or `maybe_executed`.
 	ExpiresAt *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`
 	// The `owner` of the latest attempt's Begin, for display. Empty = none was given.
 	Owner string `protobuf:"bytes,9,opt,name=owner,proto3" json:"owner,omitempty"`

@@ -6,7 +6,7 @@ import { type CopyOptions, inLargePages } from "../copy.ts";
 import { type Counts, countItems, type Item, type KeyedItem, noCounts } from "../items.ts";
 import { requireSlots, timeText } from "../plan.ts";
 import { CopyError, CopyInterrupted, type CopySource, type MergeTarget, type Swap, type WholeEvent } from "../port.ts";
-import { bytesToStore } from "../records.ts";
+import { bytesToStore, type HoldPolicy, withHoldsKept } from "../records.ts";
 import { decideMerge, mergeLosses, type TwoRuns } from "./decide.ts";
 import { EventAssembler } from "./events.ts";
 import { type MergedQueue, MergedQueues, SourceStillDelivers } from "./queues.ts";
@@ -16,7 +16,7 @@ const LISTED_MAX = 100_000;
 /** A key that sidecars change before each of this many writes is in constant use, and cannot be merged. */
 const ROUNDS_MAX = 100;
 
-export interface MergeOptions extends Pick<CopyOptions, "acceptLostStreams" | "pause" | "onProgress" | "onNotice"> {
+export interface MergeOptions extends Omit<CopyOptions, "finish" | "onPause"> {
   /** Writes nothing, and reports what would be added. */
   readonly check: boolean;
   /** Stops a source store first, and marks it as moved. */
@@ -77,7 +77,7 @@ export async function mergeStore(source: CopySource, target: MergeTarget, option
     };
     // A check collects all queues first. A merge must not add an event that has arrived since its check.
     const merge = new Merge(target, { report, check: isCheck, queues, beforeAddingEvents: requireOneSender });
-    const orphans = await addAll(source, merge, () => {
+    const orphans = await addAll(source, merge, options, () => {
       onProgress(
         isCheck ? { step: "survey", seen: report.read.records } : { step: "records", counts: report.read, survey },
       );
@@ -118,13 +118,13 @@ export async function mergeStore(source: CopySource, target: MergeTarget, option
 }
 
 /** Reads the whole source. Returns the number of deliveries whose events it has lost. */
-async function addAll(source: CopySource, merge: Merge, showProgress: () => void): Promise<number> {
+async function addAll(source: CopySource, merge: Merge, policy: HoldPolicy, showProgress: () => void): Promise<number> {
   // Events come last, so that the records of their finished deliveries prevent a second delivery.
   const assembler = new EventAssembler();
   let sourcesAmongRecords = 0;
   let sourcesRead = 0;
   for await (const { items } of inLargePages(source.readRecords(""))) {
-    await merge.addItems(items);
+    await merge.addItems(withHoldsKept(items, policy));
     assembler.noteSources(items);
     sourcesAmongRecords += countSources(items);
     showProgress();

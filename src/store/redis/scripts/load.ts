@@ -12,6 +12,7 @@ const TRANSITIONS = [
   "resolve",
   "forget",
   "erase",
+  "keep",
   "get",
   "advance",
   "reset",
@@ -41,12 +42,16 @@ export type StoreScriptName = TransitionName | (typeof UPKEEP)[number] | "trial"
 /** All scripts by name. Transitions run within `lib/batch.lua`. */
 export type StoreScripts = Readonly<Record<StoreScriptName, Script>>;
 
-/** Transitions that a full Redis has to run all the same: the outcome of an effect that has run must be recorded. */
-const WHEN_FULL: ReadonlySet<StoreScriptName> = new Set(["complete", "renew", "checkpoint", "release"]);
+const OF_RUNNING_ATTEMPT: ReadonlySet<StoreScriptName> = new Set(["complete", "renew", "checkpoint", "release"]);
+/**
+ * Transitions that a full Redis has to run all the same: the outcome of an effect that has run must be recorded, and a
+ * hold must not expire.
+ */
+const WHEN_FULL: ReadonlySet<StoreScriptName> = new Set([...OF_RUNNING_ATTEMPT, "keep"]);
 const variants = new WeakMap<Script, Script>();
 
 export function isAboutRunningAttempt(name: TransitionName): boolean {
-  return WHEN_FULL.has(name);
+  return OF_RUNNING_ATTEMPT.has(name);
 }
 
 /**

@@ -7,6 +7,7 @@ import type { CheckpointOutcome } from "../../../domain/checkpoint.ts";
 import { type CompleteCommand, type CompleteOutcome, resultDiffers } from "../../../domain/complete.ts";
 import type { ForgetOutcome } from "../../../domain/forget.ts";
 import type { GetOutcome } from "../../../domain/get.ts";
+import type { KeepOutcome } from "../../../domain/keep.ts";
 import {
   type FinishedRecord,
   isFinished,
@@ -63,7 +64,7 @@ export function beginOutcome(
   first: RunningRecord,
 ): BeginOutcome {
   if (Buffer.isBuffer(reply)) {
-    if (reply.length === FIRST_START_BYTES) return readFirstStart(dataViewOf(reply), 0, retention.unfinished, first);
+    if (reply.length === FIRST_START_BYTES) return readFirstStart(dataViewOf(reply), 0, retention.unresolved, first);
     const letter = reply.toString("latin1", 0, 1);
     return duplicateOutcome(DUPLICATE_KINDS[letter] ?? letter, readPacked(reply, context), context);
   }
@@ -113,7 +114,7 @@ function duplicateOutcome(kind: string, { record, now }: RecordAsOf, context: Re
 export function readFirstStart(
   replies: DataView,
   at: number,
-  unfinished: DurationMs,
+  unresolved: DurationMs,
   record: { -readonly [Name in keyof RunningRecord]: RunningRecord[Name] },
 ): BeginOutcome & { readonly kind: "started" } {
   const now = epochMs(replies.getUint16(at) * TWO_TO_32 + replies.getUint32(at + 2));
@@ -122,7 +123,7 @@ export function readFirstStart(
   record.updatedAt = now;
   record.startedAt = now;
   record.leaseUntil = addDuration(now, record.leaseMs);
-  record.expiresAt = addDuration(record.leaseUntil, unfinished);
+  record.expiresAt = addDuration(record.leaseUntil, unresolved);
   return { kind: "started", takeover: false, resumed: false, record, now };
 }
 
@@ -233,6 +234,10 @@ export function renewOutcome(reply: StoreReply, context: ReplyContext): RenewOut
   const tagged = requireTag(reply, context);
   const { kind } = outcomeIn(tagged, context, ["renewed", "fenced", "finished", "not_found"]);
   return kind === "renewed" ? { kind, leaseLeftMs: leaseLeftIn(tagged) } : { kind };
+}
+
+export function keepOutcome(reply: StoreReply, context: ReplyContext): KeepOutcome {
+  return { kind: outcomeIn(requireTag(reply, context), context, ["kept", "skipped"]).kind };
 }
 
 export function checkpointOutcome(reply: StoreReply, context: ReplyContext): CheckpointOutcome {

@@ -21,7 +21,7 @@ const NEEDED_KEYS = 4;
 const MINUTE = durationMs(60_000);
 
 function trialArguments(): readonly Argument[] {
-  const retention = { result: MINUTE, tombstone: MINUTE, unfinished: MINUTE, compact: false };
+  const retention = { result: MINUTE, tombstone: MINUTE, unfinished: MINUTE, unresolved: MINUTE, compact: false };
   const common = { token: fencingToken(LAST_TOKEN + 1n), leaseMs: MINUTE, retentionMs: MINUTE, retention };
   const begin: BeginCommand = {
     ...common,

@@ -2174,7 +2174,9 @@ class Defaults(_message.Message):
     default 604800000 (7 d). A longer retention takes precedence.
     """
     unfinished_retention_ms: _builtins.int
-    """How long an unfinished record is kept, in milliseconds. By default 2592000000 (30 d)."""
+    """How long a retryable record is kept, in milliseconds. By default 2592000000 (30 d). Unknown and dead-lettered
+    records expire only if `unfinished_retention` is set.
+    """
     max_attempts: _builtins.int
     """The maximum number of attempts. Always 0, which means unlimited."""
     backoff_base_ms: _builtins.int

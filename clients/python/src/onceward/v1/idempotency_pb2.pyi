@@ -40,8 +40,8 @@ class BeginRequest(_message.Message):
         or that write a row for the address in their own transaction.
         """
         HOLD: BeginRequest._LapsePolicy.ValueType  # 2
-        """The next Begin returns `UNRESOLVED`, until an operator resolves the record, the attempt completes late, or the
-        record expires after `unfinished_retention` (30 days). Use it for all other effects.
+        """The next Begin returns `UNRESOLVED`, until an operator resolves the record or the attempt completes late.
+        Use it for all other effects.
         """
 
     class LapsePolicy(_LapsePolicy, metaclass=_LapsePolicyEnumTypeWrapper):
@@ -54,8 +54,8 @@ class BeginRequest(_message.Message):
     or that write a row for the address in their own transaction.
     """
     HOLD: BeginRequest.LapsePolicy.ValueType  # 2
-    """The next Begin returns `UNRESOLVED`, until an operator resolves the record, the attempt completes late, or the
-    record expires after `unfinished_retention` (30 days). Use it for all other effects.
+    """The next Begin returns `UNRESOLVED`, until an operator resolves the record or the attempt completes late.
+    Use it for all other effects.
     """
 
     ADDRESS_FIELD_NUMBER: _builtins.int

@@ -641,7 +641,8 @@ class Record(_message.Message):
     @_builtins.property
     def expires_at(self) -> _timestamp_pb2.Timestamp:
         """When the record expires, after which a Begin starts a new one. For a finished record, this is the end of its
-        tombstone retention.
+        tombstone retention. Not set = it does not expire, which is the default for a record that is in progress,
+        unknown, dead-lettered or `maybe_executed`.
         """
 
     @_builtins.property
