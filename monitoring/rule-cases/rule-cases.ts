@@ -25,6 +25,20 @@ const STORE: readonly RuleCase[] = [
   },
   {
     rule: "OncewardShardDown",
+    story: "one of three shards is stopped after a loss, and the only pod is new and not ready",
+    series: { [shard("a")]: "_x3 1x7", [shard("b")]: "_x3 0x7", [shard("c")]: "_x3 1x7", [uptime]: "_x3 2+60x7" },
+    at: "6m",
+    fires: [{ labels: { onceward_shard: "b" }, summary: "Shard b is not served by every sidecar" }],
+  },
+  {
+    rule: "OncewardShardDown",
+    story: "the only shard is stopped after a loss, and no call arrives",
+    series: { [shard("main")]: "1x3 0x7", [uptime]: "9000+60x10" },
+    at: "6m",
+    fires: [{ labels: { onceward_shard: "main" }, summary: "Shard main is not served by every sidecar" }],
+  },
+  {
+    rule: "OncewardShardDown",
     story: "each new pod of a rolling update is first scraped while it connects",
     series: {
       ...{ [shard("a")]: "_x3 0 1x6", [uptime]: "_x3 2+60x7" },

@@ -142,7 +142,7 @@ const CRASHES: readonly Panel[] = [
     queries: [
       query(unfinished(HERE, ".*"), `{{${NAMESPACE}}} {{onceward_state}}`),
       query(held(HERE), `{{${NAMESPACE}}} held`),
-      query(`max by (${NAMESPACE}) (${select("expiring", HERE)})`, `{{${NAMESPACE}}} expiring within a week`),
+      query(`max by (${NAMESPACE}) (${select("expiring", HERE)})`, `{{${NAMESPACE}}} overdue`),
     ],
   },
   {
