@@ -2,7 +2,6 @@ import { createHash } from "node:crypto";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { sleep } from "../../src/base/wait.ts";
 import { effectIdOf } from "../../src/cli/effect-row.ts";
-import { POLICIES } from "../../src/config/settings.ts";
 import { DAY } from "../support/commands.ts";
 import { type DatabaseKind, type RunningDatabase, startDatabase } from "../support/database.ts";
 import { MAIN } from "../support/program.ts";
@@ -26,8 +25,8 @@ const BLOCKED = {
   mariadb: `SELECT variable_value FROM information_schema.global_status
     WHERE variable_name = 'INNODB_ROW_LOCK_CURRENT_WAITS';`,
 };
-/** How long the page keeps a row: three times as long as the record of an attempt that died waits for the next one. */
-const KEPT_DAYS = 3 * Number.parseInt(POLICIES.unfinished_retention.default, 10);
+/** How long the page keeps a row. */
+const KEPT_DAYS = 90;
 /** Callers are processes, and each takes a second to start on a busy machine. */
 const TEST_MS_MAX = 120_000;
 

@@ -117,18 +117,18 @@ it("finishes an event after its held mail is resolved", async () => {
   expect([shop.responses, await shop.counts()]).toEqual([["503", "409 3600", "204"], { credits: 1, mails: 1 }]);
 });
 
-it.for([8, 28])("does not repeat a held mail on day 40, after a last retry on day %s", async (day) => {
+it.for([8, 88])("does not repeat a held mail on day 100, after a last retry on day %s", async (day) => {
   const shop = await failOnce("timeout");
   await shop.retryOn(day, HELD);
-  await shop.retryOn(40, { dead: "1" });
+  await shop.retryOn(100, { dead: "1" });
   expect([shop.responses, await shop.counts()]).toEqual([["503", "409 3600"], { credits: 1, mails: 1 }]);
   const { stdout } = await shop.sidecar.onceward("inbox", "show", QUEUE.source, "evt_1");
-  expect(stdout).toMatch(/repeats any step whose hold has expired.*\nTo retry upstream/);
+  expect(stdout).toMatch(/repeats any step whose record has expired.*\nTo retry upstream/);
 });
 
 it.for([
   ["the retention", 8, "lost response", { handler: HANDLER.replace(/retentionMs: [^}]*/, "") }],
-  ["max_age", 40, "timeout", { settings: SETTINGS.replace(", max_age: 29d", "") }],
+  ["max_age", 100, "lost response", { settings: SETTINGS.replace(", max_age: 89d", "") }],
 ] as const)("would repeat the mail without %s on day %s", async ([, day, fault, changed]) => {
   const shop = await failOnce(fault, changed);
   await shop.retryOn(day, EMPTY);

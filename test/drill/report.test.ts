@@ -8,7 +8,7 @@ import type { Verdict } from "../../src/drill/plan.ts";
 describe("the last line", () => {
   const STEP = { dependency: "db", reply: 1, follows: 0, word: "COMMIT", isHttp: false, opensConnection: false };
   const RELAYED = { start: "true", dependency: ["db=127.0.0.1:1"] };
-  const HELD = "Still held: 2 keys, 1 of them after the effect; if the hold expires, a retry may repeat that effect.";
+  const HELD = "Still held: 2 keys, 1 of them after the effect.";
   const PASSED = "PASSED: nothing was duplicated, lost or wrong in 1 case.";
 
   it.each<[Partial<DrillOptions>, string[], string]>([

@@ -5,7 +5,7 @@ import { STREAM_BYTES_MAX } from "../../base/limits.ts";
 export const STALE_RUN = "stale";
 
 export const LATE_REDRIVE_ADVICE =
-  "A redrive sends it once, and repeats any step whose hold has expired in the handler, so check those steps first";
+  "A redrive sends it once, and repeats any step whose record has expired in the handler, so check those steps first";
 
 export const TRUNCATED_STREAM_ADVICE =
   "The stream may be truncated. If no event is selected, run the command with the sender's whole value in --stream.";

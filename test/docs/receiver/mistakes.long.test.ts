@@ -39,28 +39,22 @@ it("books every payment whose response was lost again without the key", async ()
   );
 });
 
-it.for([
-  ["the three retentions", /^namespaces:\n.*\n/m, [...HELD, "every response lost"]],
-  ["unfinished_retention", /, unfinished_retention: 90d/, HELD],
-] as const)("books twice at a late redrive without %s", async ([, setting, expected]) => {
-  const lab = await openLab(postgres(), { text: pageWithout(setting) });
+it("books twice at a late redrive without the retentions", async () => {
+  const lab = await openLab(postgres(), { text: pageWithout(/^namespaces:\n.*\n/m) });
   await runFaults(lab);
   expect(await doubled(lab)).toEqual([]);
   await redriveLate(lab);
-  expect(await victims(lab)).toEqual(new Set(expected));
+  expect(await victims(lab)).toEqual(new Set(["every response lost"]));
 });
 
-it("books a held payment twice if failed redrives keep its dead letter for over 90 days", async () => {
+it("books a held payment once although failed redrives keep its dead letter for over 90 days", async () => {
   const lab = await openLab(postgres());
   lab.faults.set("handler held", async (forward) => void (await forward()));
   await lab.publish("one", [payment("held")]);
   await lab.settled();
   lab.faults.clear();
-  await redriveLate(lab);
-  await redriveLate(lab);
+  for (let n = 0; n < 3; n++) await redriveLate(lab);
   expect(await lab.booked()).toEqual(["held"]);
-  await redriveLate(lab);
-  expect(await lab.booked()).toEqual(["held", "held"]);
 });
 
 it.for([

@@ -10,9 +10,6 @@ import { evaluate, recipeOf } from "./blocks.ts";
 import type { Host } from "./host.ts";
 import type { Intent, Recipe, World } from "./recipe.ts";
 
-/** What the pages say about an unfinished record. */
-export const EXPIRES = { late: "expires after 30 days" };
-
 const DECLINED = { id: "payment-0", card: "stolen", cents: 100, parcels: ["a"] };
 
 export const named = (name: string) => ({ name, code: recipeOf(name) });
@@ -103,7 +100,6 @@ export const provider: Recipe = {
   rows: [["refund 100"], ["refund 100", "refund 30"]],
   parts: ["refund"],
   holds: "late",
-  cannotPass: EXPIRES,
 };
 
 export const hold: Recipe = {
@@ -117,7 +113,6 @@ export const hold: Recipe = {
   rows: [["mail home"], ["mail home", "mail work"]],
   parts: ["mail"],
   holds: "always",
-  cannotPass: EXPIRES,
 };
 
 export const ask: Recipe = {
@@ -128,7 +123,6 @@ export const ask: Recipe = {
   rows: CHARGES,
   parts: ["charge"],
   holds: "unsent",
-  cannotPass: EXPIRES,
 };
 
 const inner: Recipe = {
@@ -161,7 +155,6 @@ export const workflow: Recipe = {
   ],
   parts: ["charge", "ship"],
   holds: "always",
-  cannotPass: EXPIRES,
 };
 
 const TOPIC = {
@@ -241,7 +234,6 @@ const fromRedis: Recipe = {
   intents: PAYMENTS,
   rows: CHARGES,
   holds: "always",
-  cannotPass: EXPIRES,
 };
 
 export const ONCE = [

@@ -2,7 +2,7 @@
 import { Fatal, NotRun } from "../../../clients/typescript/src/index.ts";
 import { page } from "../followed.ts";
 import { evaluate } from "./blocks.ts";
-import { calling, EXPIRES, named } from "./once.ts";
+import { calling, named } from "./once.ts";
 import type { Intent, Recipe } from "./recipe.ts";
 
 const changes: Recipe = {
@@ -116,7 +116,6 @@ const onDevice = (name: string): Recipe => ({
   ],
   rows: [["bright"], ["bright", "loud"]],
   holds: "always",
-  cannotPass: EXPIRES,
 });
 
 export const ORDERING = [

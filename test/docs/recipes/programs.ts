@@ -25,7 +25,7 @@ import { toolEnvironment } from "../../support/tools.ts";
 import { page, withTestedProgram } from "../followed.ts";
 import { constructing, evaluateModule } from "./blocks.ts";
 import type { Host } from "./host.ts";
-import { EXPIRES, named, PAYMENTS, stripeOf } from "./once.ts";
+import { named, PAYMENTS, stripeOf } from "./once.ts";
 import type { Intent, Recipe } from "./recipe.ts";
 
 type Handler = (request: Request) => Response | Promise<Response>;
@@ -150,7 +150,6 @@ const nightlyJob: Recipe = {
   rows: [["invoices 2026-11-29"], ["invoices 2026-11-29", "invoices 2026-11-30"]],
   holds: "always",
   hasNoFingerprint: true,
-  cannotPass: EXPIRES,
 };
 
 export const PROGRAMS = [tutorial, inExpress, inFastify, inNest, inHono, inFetch, nightlyJob];

@@ -78,8 +78,6 @@ export interface Recipe {
   readonly hasNoFingerprint?: true;
   /** Limits the other trials. Default: all. */
   readonly only?: readonly Trial[];
-  /** The trials that must fail, each with the words by which the page says so. */
-  readonly cannotPass?: Partial<Record<Trial, string>>;
 }
 
 export type Run = (intent: Intent) => Promise<unknown>;

@@ -4,9 +4,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { PYTHON_MS_MAX } from "../../clients/python/python.ts";
 import { DAY } from "../../support/commands.ts";
 import { DATABASE, type RunningDatabase, startDatabase } from "../../support/database.ts";
-import { page } from "../followed.ts";
 import { RECIPES } from "./all.ts";
-import { blockOf } from "./blocks.ts";
 import { kafka, rabbitmq } from "./consumers.ts";
 import { ask, calling, hold, provider, workflow } from "./once.ts";
 import { state } from "./ordering.ts";
@@ -47,18 +45,8 @@ describe.each(RECIPES)("the recipe $name", (recipe) => {
   afterEach(() => expect(warnings.splice(0)).toEqual([]));
 
   for (const [trial, title] of Object.entries(TRIALS) as [Trial, string][]) {
-    if (!applies(trial, recipe)) continue;
-    const words = recipe.cannotPass?.[trial];
-    if (words === undefined) it(`survives ${title}`, () => trials[trial]());
-    else
-      it(`does not survive ${title}, and its page says so`, async () => {
-        await expect(trials[trial]()).rejects.toThrow(WRONG_ROWS);
-        expect(page(blockOf(recipe.name).page).replaceAll("\n", " ")).toContain(words);
-      });
+    if (applies(trial, recipe)) it(`survives ${title}`, () => trials[trial]());
   }
-
-  if (recipe.cannotPass?.late)
-    it("survives a retry after a finished key's default retention", () => trials.late(DAY_8));
 });
 
 /** The recipe with one piece of its code replaced. */

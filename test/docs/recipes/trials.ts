@@ -7,7 +7,7 @@ import { openEmbedded } from "../../support/embedded-harness.ts";
 import type { Database, Intent, Recipe } from "./recipe.ts";
 import { type Caller, PAST_LEASE, PROVIDER_TABLE, Scene } from "./scene.ts";
 
-/** Past every default retention, including that of an unfinished record. */
+/** Past every default retention, including that of a retryable record. */
 const LATE = 31 * DAY;
 
 export class Trials {

@@ -223,18 +223,15 @@ describe.concurrent("a BullMQ job", () => {
     expect(lab.provider.requestsFor(run.order)).toEqual([]);
   });
 
-  it("has a hold that expires about 5 days after the deadline, as the page warns", async (test) => {
-    expect(page("docs/queues.md")).toContain("only about 5 of the hold's 30 days may be left");
+  it("still holds its key on day 400", async (test) => {
     const { sidecar, setAhead } = await startSidecarWithClock("hold");
     const run = start("BullMQ", test, { sidecar });
     lab.provider.faults.set(run.order, { pays: false, status: 500 });
     expect(await run.call()).toEqual(failure("review"));
     lab.provider.faults.delete(run.order);
-    setAhead(29 * DAY);
+    setAhead(400 * DAY);
     expect(await run.call()).toEqual(failure("review"));
-    setAhead(31 * DAY);
-    expectOneRefund(run, await run.call());
-    expect(lab.provider.requestsFor(run.order)).toHaveLength(2);
+    expect(lab.provider.requestsFor(run.order)).toHaveLength(1);
   });
 
   it("fails with plain once after a lost response, although it has paid", async (test) => {

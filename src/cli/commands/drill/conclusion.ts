@@ -26,8 +26,7 @@ export function conclude(plan: DrillPlan, result: DrillResult): { readonly tone:
 function describeHeld(held: readonly DrillCase[]): string[] {
   if (held.length === 0) return [];
   const executed = held.filter(({ effects }) => effects !== 0).length;
-  const risk = executed === 0 ? "" : "; if the hold expires, a retry may repeat that effect";
-  return [`Still held: ${counted(held.length, "key")}, ${executed} of them after the effect${risk}.`];
+  return [`Still held: ${counted(held.length, "key")}, ${executed} of them after the effect.`];
 }
 
 function untested({ scenarios }: DrillPlan, { cases, steps }: DrillResult): string[] {

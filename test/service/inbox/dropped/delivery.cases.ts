@@ -80,7 +80,9 @@ export function deliveryCases(open: OpenLab): void {
     await lab.call("Redrive", QUEUE);
     await lab.settle({ dead: 1 });
     expect(lab.receiver.received).toHaveLength(1);
-    expect((await targetOf(lab, "e"))?.record?.lastError).toMatch(/older than max_age.*returned 409.*hold has expired/);
+    expect((await targetOf(lab, "e"))?.record?.lastError).toMatch(
+      /older than max_age.*returned 409.*record has expired/,
+    );
     lab.respond = () => 200;
     await lab.call("Redrive", QUEUE).then(() => lab.settle());
     await lab.enqueue("e", "s", 1).then(() => lab.settle());
