@@ -7,9 +7,10 @@ import type { SourceSettings } from "../../../src/service/inbox/hub.ts";
 import { Indexer } from "../../../src/service/indexes/indexer.ts";
 import { silentLogger } from "../../../src/telemetry/logger.ts";
 import { DAY, freshNamespace, LEASE, MINUTE } from "../../support/commands.ts";
-import { breakable, unavailable } from "../../support/interposed.ts";
+import { breakable, interposed, unavailable } from "../../support/interposed.ts";
 import { streamOf } from "../../support/ordered.ts";
 import { openReference } from "../../support/reference-store.ts";
+import { serviceOver } from "../../support/service.ts";
 import { subjectOf } from "../../support/subject.ts";
 
 beforeEach(() => {
@@ -32,6 +33,25 @@ const records = (census: Census | undefined) =>
   Object.fromEntries([...(census?.counted ?? [])].map(([state, counted]) => [state, counted.records]));
 
 describe("the census", () => {
+  it("removes old expiry dates on every page, retries a failure, and then lists nothing more", async () => {
+    const [namespace, harness] = [freshNamespace(), await openReference()];
+    const calls = { keep: 0, list: 0 };
+    const store = interposed(harness.store, async (call) => {
+      if (call === "list") calls.list++;
+      if (call === "keep" && ++calls.keep === 1) throw unavailable();
+    });
+    const { census } = serviceOver(store, { namespaces: { [namespace]: {} } });
+    onTestFinished(() => census.close());
+    const subjects = Array.from({ length: 450 }, () => subjectOf(harness, { namespace }));
+    for (const subject of subjects) await subject.start({ retention: { unresolved: 30 * DAY } });
+    await harness.advance(LEASE);
+    census.start();
+    await vi.advanceTimersByTimeAsync(10 * MINUTE);
+    expect(calls).toEqual({ keep: 451, list: 4 });
+    await harness.advance(400 * DAY);
+    expect(new Set(await Promise.all(subjects.map((subject) => subject.state())))).toEqual(new Set(["unknown"]));
+  });
+
   it("reports the age of the oldest failed event of a synchronous webhook path, until it is delivered", async () => {
     const [namespace, harness] = [freshNamespace(), await openReference()];
     const sources = [

@@ -146,7 +146,7 @@ describe.each(["restored", "merged"])("a %s backup of format 1", (how) => {
     closing.push(place.remove);
     if (how === "merged") await (await place.serve(today, stored.nowUs)).stop();
     const backup = { folder: join(import.meta.dirname, "format-1"), url: place.url, nowUs: stored.nowUs };
-    await restoreBackup(backup, how === "merged");
+    await restoreBackup({ ...backup, expiresHolds: () => true }, how === "merged");
     return { ...stored, serving: await place.serve(today, stored.nowUs) };
   });
 });
