@@ -34,7 +34,7 @@ export const BLOCKS = sources("README.md", "{docs,examples,clients,charts}/**/*.
   .filter(({ path }) => !/^docs\/adr\/|^clients\/conformance\//.test(path))
   .flatMap(({ path }) => blocksOf(path, textOf(path)));
 
-export function blockOf(name: string): Block {
+function blockOf(name: string): Block {
   const block = BLOCKS.find(({ recipe }) => recipe === name);
   if (block === undefined) throw new Error(`no page has a block with <!-- recipe: ${name} -->`);
   return block;
