@@ -23,6 +23,10 @@ async function runSuite(options: Options, deps: SuiteDeps): Promise<SuiteResult>
       const { scale } = await import("./scale/suite.ts");
       return scale(options, deps);
     }
+    case "holds": {
+      const { holds } = await import("./holds/suite.ts");
+      return holds(options, deps);
+    }
     case "process": {
       const { processSuite } = await import("./process/suite.ts");
       return processSuite(options, deps);

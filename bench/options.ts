@@ -8,6 +8,7 @@ import { AGAINST, AGAINST_QUICK, FULL, GUARD, KAFKA, LATENCY, OUTBOX, QUICK, typ
 const SUITES = [
   "growth",
   "scale",
+  "holds",
   "process",
   "latency",
   "guard",
@@ -93,6 +94,7 @@ npm run bench -- --against DIR [options]
                   accepts --against; --only accepts parts: ${GROWTH_PARTS.join(", ")}
   scale           latency and record size with ${FULL.scaleRecords.join(", ")} records, and
                   bytes per effect over a week, beside Powertools
+  holds           startup, census and listing by number of held keys; --only accepts stores: ${STORES.join(", ")}
   process         the sidecar's memory, idle and under load, and its startup time
   latency         latency and throughput of the client, gRPC and the guard on each store
   guard           the guard's added latency and CPU, beside a plain proxy and node-idempotency in the service
@@ -117,7 +119,7 @@ npm run bench -- --against DIR [options]
                   ${wrapped(SIDECAR_VARIANT_NAMES)}
   --quick         fewer and shorter rounds, and ${QUICK.scaleRecords.join(" and ")} records (scale)
   --only a,b      run only these parts of the suite
-  --records a,b   record counts for scale and postgres, in ascending order; 10000000 is slow
+  --records a,b   record counts for scale, holds and postgres, in ascending order; 10000000 is slow
   --stores DIR    keep the stores that growth fills in DIR, and reuse them
   --rate N        calls per second for open-loop latency (default: half the slowest variant's throughput)
   --minutes N     length of the soak on each store (${SOAK_MINUTES.full})
@@ -145,7 +147,7 @@ function minutes({ secondsMax }: RunSize): number {
 /** What `--only` chooses from. */
 function namesOf(suite: SuiteName): readonly string[] {
   if (suite === "inbox") return INBOX_PARTS;
-  if (suite === "outbox") return STORES;
+  if (suite === "outbox" || suite === "holds") return STORES;
   if (suite === "postgres") return POSTGRES_PARTS;
   if (suite === "growth") return GROWTH_PARTS;
   if (suite === "soak") return SOAK_STORES;
