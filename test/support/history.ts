@@ -2,7 +2,6 @@
 import * as fc from "fast-check";
 import type { AdvanceCommand } from "../../src/domain/advance.ts";
 import type { RecordState } from "../../src/domain/record.ts";
-import { UNTIL_RESOLVED } from "../../src/domain/record.ts";
 import type { ResetCommand } from "../../src/domain/reset.ts";
 import type { Ordering, OrderingMode, Stream } from "../../src/domain/stream.ts";
 import type { BeginParts, CheckpointParts, CompleteParts, ForgetParts, RenewParts, ResolveParts } from "./commands.ts";
@@ -69,7 +68,7 @@ const retention = fc.record({
   tombstone: fc.constantFrom(HOUR + SECOND, DAY),
   compact: fc.boolean(),
   unfinished: fc.constantFrom(10 * SECOND, HOUR, 2 * DAY),
-  unresolved: fc.constantFrom(10 * SECOND, 2 * DAY, UNTIL_RESOLVED),
+  unresolved: fc.constantFrom(10 * SECOND, HOUR, 9 * DAY),
 });
 const length = fc.constantFrom(...LENGTHS_MS);
 const lengthOrDefault = fc.constantFrom(0, 0, ...LENGTHS_MS);

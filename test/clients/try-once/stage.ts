@@ -31,7 +31,9 @@ export async function openStage() {
       return typeof member === "function" ? member.bind(target) : member;
     },
   });
-  const sidecar = await serveStore(store, { env: { ONCEWARD_FAIL_OPEN: "true" } });
+  // With this retention, `expire` also removes the record of a running attempt.
+  const env = { ONCEWARD_FAIL_OPEN: "true", ONCEWARD_UNFINISHED_RETENTION: "30d" };
+  const sidecar = await serveStore(store, { env });
   const relay = await openRelay(sidecar.address);
   const rival = openOnceward({ address: sidecar.address, timeoutMs: MINUTE });
   const runs: Record<string, number> = {};
