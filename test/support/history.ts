@@ -68,6 +68,7 @@ const retention = fc.record({
   tombstone: fc.constantFrom(HOUR + SECOND, DAY),
   compact: fc.boolean(),
   unfinished: fc.constantFrom(10 * SECOND, HOUR, 2 * DAY),
+  unresolved: fc.constantFrom(10 * SECOND, HOUR, 9 * DAY),
 });
 const length = fc.constantFrom(...LENGTHS_MS);
 const lengthOrDefault = fc.constantFrom(0, 0, ...LENGTHS_MS);

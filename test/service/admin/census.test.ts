@@ -7,9 +7,10 @@ import type { SourceSettings } from "../../../src/service/inbox/hub.ts";
 import { Indexer } from "../../../src/service/indexes/indexer.ts";
 import { silentLogger } from "../../../src/telemetry/logger.ts";
 import { DAY, freshNamespace, LEASE, MINUTE } from "../../support/commands.ts";
-import { breakable, unavailable } from "../../support/interposed.ts";
+import { breakable, interposed, unavailable } from "../../support/interposed.ts";
 import { streamOf } from "../../support/ordered.ts";
 import { openReference } from "../../support/reference-store.ts";
+import { serviceOver } from "../../support/service.ts";
 import { subjectOf } from "../../support/subject.ts";
 
 beforeEach(() => {
@@ -22,7 +23,7 @@ async function taking(...namespaces: readonly string[]) {
   const harness = await openReference();
   const { store, broken } = breakable(harness.store);
   const names = [...namespaces];
-  const parts = { store, clock: systemClock, logger: silentLogger };
+  const parts = { store, clock: systemClock, logger: silentLogger, keepsUnresolved: async () => true };
   const newIndexer = () => new Indexer({ ...parts, auditRetention: durationMs(DAY) });
   const census = new CensusJob({ ...parts, namespaces: () => names, indexer: newIndexer() });
   return { harness, broken, census, names, otherSidecar: newIndexer() };
@@ -32,13 +33,32 @@ const records = (census: Census | undefined) =>
   Object.fromEntries([...(census?.counted ?? [])].map(([state, counted]) => [state, counted.records]));
 
 describe("the census", () => {
+  it("removes old expiry dates on every page, retries a failure, and then lists nothing more", async () => {
+    const [namespace, harness] = [freshNamespace(), await openReference()];
+    const calls = { keep: 0, list: 0 };
+    const store = interposed(harness.store, async (call) => {
+      if (call === "list") calls.list++;
+      if (call === "keep" && ++calls.keep === 1) throw unavailable();
+    });
+    const { census } = serviceOver(store, { namespaces: { [namespace]: {} } });
+    onTestFinished(() => census.close());
+    const subjects = Array.from({ length: 450 }, () => subjectOf(harness, { namespace }));
+    for (const subject of subjects) await subject.start({ retention: { unresolved: 30 * DAY } });
+    await harness.advance(LEASE);
+    census.start();
+    await vi.advanceTimersByTimeAsync(10 * MINUTE);
+    expect(calls).toEqual({ keep: 451, list: 4 });
+    await harness.advance(400 * DAY);
+    expect(new Set(await Promise.all(subjects.map((subject) => subject.state())))).toEqual(new Set(["unknown"]));
+  });
+
   it("reports the age of the oldest failed event of a synchronous webhook path, until it is delivered", async () => {
     const [namespace, harness] = [freshNamespace(), await openReference()];
     const sources = [
       { namespace, source: "/sync", targets: [] },
       { namespace, source: "/queued", targets: ["upstream"] },
     ] as unknown as SourceSettings[];
-    const parts = { store: harness.store, clock: systemClock, logger: silentLogger };
+    const parts = { store: harness.store, clock: systemClock, logger: silentLogger, keepsUnresolved: async () => true };
     const indexer = new Indexer({ ...parts, auditRetention: durationMs(DAY) });
     const census = new CensusJob({ ...parts, namespaces: () => [namespace], indexer, inbox: { sources } });
     onTestFinished(() => census.close());
@@ -60,7 +80,7 @@ describe("the census", () => {
     const { at, effect, commit } = streamOf(harness, "last_write_wins");
     const failed = effect(5n);
     const sources = [{ ...at, source: failed.at.operation, targets: [] }] as unknown as SourceSettings[];
-    const parts = { store: harness.store, clock: systemClock, logger: silentLogger };
+    const parts = { store: harness.store, clock: systemClock, logger: silentLogger, keepsUnresolved: async () => true };
     const indexer = new Indexer({ ...parts, auditRetention: durationMs(DAY) });
     const census = new CensusJob({ ...parts, namespaces: () => [at.namespace], indexer, inbox: { sources } });
     onTestFinished(() => census.close());
