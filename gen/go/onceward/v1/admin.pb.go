@@ -395,9 +395,9 @@ const (
 	// records fail with UNAVAILABLE and are not rerouted.
 	Shard_UNAVAILABLE Shard_State = 2
 	// It responds but must not be used: it belongs to a different set of shards, has a newer format or has been moved
-	// by `onceward copy`, or strict mode found it empty, missing data or unsafely configured. Calls for its records
-	// fail with UNAVAILABLE. A shard that only rejects writes, for example because it is out of memory, has this state
-	// too. `reason` and `warnings` have the cause.
+	// by `onceward copy`, or it has lost data, is unsafely configured or in strict mode is empty. Calls for its
+	// records fail with UNAVAILABLE. A shard that only rejects writes, for example because it is out of memory, has
+	// this state too. `reason` and `warnings` have the cause.
 	Shard_REFUSED Shard_State = 3
 )
 

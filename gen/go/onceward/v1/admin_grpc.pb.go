@@ -97,8 +97,8 @@ type AdminServiceClient interface {
 	// be undone: sidecars without a key file can no longer use the store. Safe to retry, for example after a shard was
 	// unavailable. Needs the role `operator` for all namespaces. Audited.
 	Upgrade(ctx context.Context, in *UpgradeRequest, opts ...grpc.CallOption) (*UpgradeResponse, error)
-	// Confirms the Redis shards or lanes that this sidecar does not use in strict mode because they are empty or have
-	// lost writes. Effects that they had recorded can then run again. Needs the role `operator` for all namespaces.
+	// Confirms the stores, shards or lanes that this sidecar does not use because they have lost writes, or in strict
+	// mode are empty. Effects that they had recorded can then run again. Needs the role `operator` for all namespaces.
 	// Logged, and audited if the store is served again within 5 seconds.
 	AcceptLoss(ctx context.Context, in *AcceptLossRequest, opts ...grpc.CallOption) (*AcceptLossResponse, error)
 	// Returns the next part of a backup of this sidecar's embedded store. The backup is a snapshot from the time of the
@@ -385,8 +385,8 @@ type AdminServiceServer interface {
 	// be undone: sidecars without a key file can no longer use the store. Safe to retry, for example after a shard was
 	// unavailable. Needs the role `operator` for all namespaces. Audited.
 	Upgrade(context.Context, *UpgradeRequest) (*UpgradeResponse, error)
-	// Confirms the Redis shards or lanes that this sidecar does not use in strict mode because they are empty or have
-	// lost writes. Effects that they had recorded can then run again. Needs the role `operator` for all namespaces.
+	// Confirms the stores, shards or lanes that this sidecar does not use because they have lost writes, or in strict
+	// mode are empty. Effects that they had recorded can then run again. Needs the role `operator` for all namespaces.
 	// Logged, and audited if the store is served again within 5 seconds.
 	AcceptLoss(context.Context, *AcceptLossRequest) (*AcceptLossResponse, error)
 	// Returns the next part of a backup of this sidecar's embedded store. The backup is a snapshot from the time of the

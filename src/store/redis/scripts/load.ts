@@ -23,6 +23,7 @@ const TRANSITIONS = [
 const UPKEEP = [
   "stamp",
   "block",
+  "change-marker",
   "upgrade",
   "mark-present",
   "record-lease-nodes",

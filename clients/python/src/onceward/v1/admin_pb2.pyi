@@ -1931,9 +1931,9 @@ class Shard(_message.Message):
         """
         REFUSED: Shard._State.ValueType  # 3
         """It responds but must not be used: it belongs to a different set of shards, has a newer format or has been moved
-        by `onceward copy`, or strict mode found it empty, missing data or unsafely configured. Calls for its records
-        fail with UNAVAILABLE. A shard that only rejects writes, for example because it is out of memory, has this state
-        too. `reason` and `warnings` have the cause.
+        by `onceward copy`, or it has lost data, is unsafely configured or in strict mode is empty. Calls for its
+        records fail with UNAVAILABLE. A shard that only rejects writes, for example because it is out of memory, has
+        this state too. `reason` and `warnings` have the cause.
         """
 
     class State(_State, metaclass=_StateEnumTypeWrapper):
@@ -1949,9 +1949,9 @@ class Shard(_message.Message):
     """
     REFUSED: Shard.State.ValueType  # 3
     """It responds but must not be used: it belongs to a different set of shards, has a newer format or has been moved
-    by `onceward copy`, or strict mode found it empty, missing data or unsafely configured. Calls for its records
-    fail with UNAVAILABLE. A shard that only rejects writes, for example because it is out of memory, has this state
-    too. `reason` and `warnings` have the cause.
+    by `onceward copy`, or it has lost data, is unsafely configured or in strict mode is empty. Calls for its
+    records fail with UNAVAILABLE. A shard that only rejects writes, for example because it is out of memory, has
+    this state too. `reason` and `warnings` have the cause.
     """
 
     NAME_FIELD_NUMBER: _builtins.int

@@ -261,8 +261,8 @@ class AdminServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def AcceptLoss(self, request, context):
-        """Confirms the Redis shards or lanes that this sidecar does not use in strict mode because they are empty or have
-        lost writes. Effects that they had recorded can then run again. Needs the role `operator` for all namespaces.
+        """Confirms the stores, shards or lanes that this sidecar does not use because they have lost writes, or in strict
+        mode are empty. Effects that they had recorded can then run again. Needs the role `operator` for all namespaces.
         Logged, and audited if the store is served again within 5 seconds.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)

@@ -96,8 +96,8 @@ class AdminServiceStub:
     unavailable. Needs the role `operator` for all namespaces. Audited.
     """
     AcceptLoss: _grpc.UnaryUnaryMultiCallable[_admin_pb2.AcceptLossRequest, _admin_pb2.AcceptLossResponse]
-    """Confirms the Redis shards or lanes that this sidecar does not use in strict mode because they are empty or have
-    lost writes. Effects that they had recorded can then run again. Needs the role `operator` for all namespaces.
+    """Confirms the stores, shards or lanes that this sidecar does not use because they have lost writes, or in strict
+    mode are empty. Effects that they had recorded can then run again. Needs the role `operator` for all namespaces.
     Logged, and audited if the store is served again within 5 seconds.
     """
     ReadBackup: _grpc.UnaryUnaryMultiCallable[_admin_pb2.ReadBackupRequest, _admin_pb2.ReadBackupResponse]
@@ -190,8 +190,8 @@ class AdminServiceAsyncStub(AdminServiceStub):
     unavailable. Needs the role `operator` for all namespaces. Audited.
     """
     AcceptLoss: _aio.UnaryUnaryMultiCallable[_admin_pb2.AcceptLossRequest, _admin_pb2.AcceptLossResponse]  # type: ignore[assignment]
-    """Confirms the Redis shards or lanes that this sidecar does not use in strict mode because they are empty or have
-    lost writes. Effects that they had recorded can then run again. Needs the role `operator` for all namespaces.
+    """Confirms the stores, shards or lanes that this sidecar does not use because they have lost writes, or in strict
+    mode are empty. Effects that they had recorded can then run again. Needs the role `operator` for all namespaces.
     Logged, and audited if the store is served again within 5 seconds.
     """
     ReadBackup: _aio.UnaryUnaryMultiCallable[_admin_pb2.ReadBackupRequest, _admin_pb2.ReadBackupResponse]  # type: ignore[assignment]
@@ -365,8 +365,8 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _admin_pb2.AcceptLossRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_admin_pb2.AcceptLossResponse, _abc.Awaitable[_admin_pb2.AcceptLossResponse]]:
-        """Confirms the Redis shards or lanes that this sidecar does not use in strict mode because they are empty or have
-        lost writes. Effects that they had recorded can then run again. Needs the role `operator` for all namespaces.
+        """Confirms the stores, shards or lanes that this sidecar does not use because they have lost writes, or in strict
+        mode are empty. Effects that they had recorded can then run again. Needs the role `operator` for all namespaces.
         Logged, and audited if the store is served again within 5 seconds.
         """
 
