@@ -194,8 +194,6 @@ export function optional<T>(schema: z.ZodType<T>): z.ZodType<T | undefined> {
   return z.preprocess((raw) => (typeof raw === "string" && trimInput(raw) === "" ? undefined : raw), schema.optional());
 }
 
-export const optionalFlag = optional(flag);
-
 export const logLevel: z.ZodType<LogLevel> = oneOf(LOG_LEVELS, {
   ...({ warning: "warn", err: "error", fatal: "error", critical: "error" } as const),
   ...({ trace: "debug", verbose: "debug", notice: "info", off: "silent", none: "silent", quiet: "silent" } as const),

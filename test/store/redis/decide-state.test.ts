@@ -18,8 +18,8 @@ import { silentLogger } from "../../../src/telemetry/logger.ts";
 // decideShardState decides whether a Redis shard may be served. The shard "table" is the list of shard names. Its
 // digest, the "stamp", is stored in a header key on every shard. A sidecar "claims" an unused shard by writing the
 // stamp, and "restamps" a shard after a data loss. A table is "complete" once all its shards were seen with the stamp.
-// After a server restart, each "writer" (a sidecar that wrote recently) checks that its last write survived. Unless a test
-// sets `strict`, it is false here, so that the decision shows which loss was detected instead of stopping for it.
+// After a server restart, each "writer" (a sidecar that wrote recently) checks that its last write survived. Unless a
+// test sets `strict`, it is false here, so that the decision shows which loss was detected instead of stopping for it.
 // Inputs: `tableWon` says that the table is complete. `servedGeneration` identifies the data that this process last
 // served. `missingSince` is the time from which this sidecar's writes are missing. `isSettled` says that the writers
 // have had time to check. `others` are the other shards, and `before` are those whose names sort first.

@@ -71,7 +71,7 @@ async function managedRedis(scheme: string) {
   const replica = replicas[0] as RedisServer;
   const proxy = await failoverProxy(master);
   const shards = [{ name: "main", url: proxy.url(scheme) }];
-  await (await lab.open(shards, ACCEPTS_LAG)).close(); // a strict sidecar would wait for the confirmation of a new store
+  await (await lab.open(shards, ACCEPTS_LAG)).close(); // a strict sidecar would not serve a new store
   return {
     proxy,
     master,
@@ -143,7 +143,8 @@ describe.each(["redis", "redis-cluster"])("a failover behind a proxy, with a %s 
     const redis = await managedRedis(scheme);
     const [store, other] = [await redis.open({ strict: true }), await redis.open({ strict: true, clock: SKEWED })];
     const gone = await failoverProxy(redis.master);
-    await finished(await lab.open([{ name: "main", url: gone.url(scheme) }], ACCEPTS_LAG)); // it never reaches the new master
+    // This one never reaches the new master.
+    await finished(await lab.open([{ name: "main", url: gone.url(scheme) }], ACCEPTS_LAG));
     const kept = await finished(other);
     await redis.stopReplication();
     const lost = await finished(store);

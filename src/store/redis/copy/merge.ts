@@ -91,7 +91,7 @@ async function identify(side: RedisSide, shard: CopyShard) {
   }
   const marked = "format" in identity ? identity.format : undefined;
   if (header.length > 0 && marked === 1) throw new CopyError(`${side.describe(shard)} ${HAS_FORMAT_1}`);
-  // No sidecar serves a shard without a header, and stopped ones cannot upgrade it, so a merge may raise it to format 3.
+  // No sidecar serves or can upgrade a shard without a header, so a merge may raise it to format 3.
   const format = marked === 1 || (header.length === 0 && marked === 2) ? undefined : marked;
   return { shard, format, generation: generationIn(marker) };
 }
