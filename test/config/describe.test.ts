@@ -29,8 +29,6 @@ describe("docs/reference/configuration.md", () => {
 
   it("tells defaults that are valid when they are written out", () => {
     const written = Object.entries(SETTINGS).map(([name, { default: fallback }]) => [variableName(name), fallback]);
-    // Writing the durability out accepts its risk.
-    const expected = { ...loadSettings({}).settings, durability: { kind: "none", replicas: 0 } };
-    expect(loadSettings(Object.fromEntries(written)).settings).toEqual(expected);
+    expect(loadSettings(Object.fromEntries(written)).settings).toEqual(loadSettings({}).settings);
   });
 });

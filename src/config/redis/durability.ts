@@ -11,6 +11,7 @@ const NO_DURABILITY: Durability = { kind: "none", replicas: 0 };
 export const DEFAULT_DURABILITY: Durability = { ...NO_DURABILITY, isDefault: true };
 
 export function parseDurability(text: string): Durability {
+  if (text === "") return DEFAULT_DURABILITY;
   if (text.toLowerCase() === "none") return NO_DURABILITY;
   const [, kind, count] = /^(replicas|synced):\s*(\d{1,2})$/.exec(text.toLowerCase()) ?? [];
   const replicas = Number(count);

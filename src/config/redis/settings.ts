@@ -11,10 +11,10 @@ const MINUTE = 60_000;
 export const REDIS_SETTINGS = {
   durability: setting(
     inputSchema(parseDurability),
-    "none",
+    "",
     "What Redis must confirm before a response: `none`, `replicas:N` (N replicas have the write) or `synced:N` " +
       "(it is on the disks of the master and N replicas). It must be set for Sentinel, a Redis with a replica or " +
-      "without AOF, and a PostgreSQL with an asynchronous replica. An explicit `none` accepts the loss of the " +
+      "without AOF, and a PostgreSQL with an asynchronous replica. `none` accepts the loss of the " +
       "latest writes.",
   ),
   redis_command_timeout: setting(

@@ -64,6 +64,13 @@ export function claimsOf(setup: Setup): Claim[] {
   const configured = namespaceChoices(setup);
   const namespaces = new Set([...configured.map(({ value }) => value), ...usage.namespaces()]);
   const service = settings.deployment || workloadOf(pod);
+  // Before its first call too, so that the census of another service leaves that namespace's expiry alone.
+  const expiring = [...settings.namespaces]
+    .filter(([namespace, own]) => own.unfinished_retention !== undefined && !namespaces.has(namespace))
+    .map(([namespace]) => ({
+      subject: namespaceSubject(namespace),
+      facts: [{ ...fact("policy", HOLD_EXPIRY, "on"), namespace }],
+    }));
   return [
     { subject: WHOLE_STORE, facts: leaseFacts(setup) },
     ...(service && configured.length > 0 ? [{ subject: `deployment ${service}`, facts: configured }] : []),
@@ -71,6 +78,7 @@ export function claimsOf(setup: Setup): Claim[] {
       const facts = [identityFacts, policyFacts, scopeFacts, sourceFacts].flatMap((of) => of(setup, namespace));
       return { subject: namespaceSubject(namespace), facts: facts.map((one) => ({ ...one, namespace })) };
     }),
+    ...expiring.slice(0, NAMESPACES_MAX),
   ];
 }
 

@@ -9,7 +9,7 @@ import { silentLogger } from "../../../src/telemetry/logger.ts";
 import { numbered, TestQueue } from "../../support/inbox-queue.ts";
 import { documentedAcl } from "../../support/redis-acl.ts";
 import { ACCEPTS_LAG, live, main, redisLab, SOON } from "../../support/redis-lab.ts";
-import { NO_PERSISTENCE, AOF_ALWAYS, type RedisServer } from "../../support/redis-server.ts";
+import { AOF_ALWAYS, NO_PERSISTENCE, type RedisServer } from "../../support/redis-server.ts";
 import { subjectOf } from "../../support/subject.ts";
 
 // An event's payload is uploaded to Redis in chunks before the event is accepted. Trimming deletes delivered events

@@ -6,7 +6,7 @@ import { GENERATION_KEY, HEADER_KEY, RUN_KEY, TOKENS_KEY } from "../../../src/st
 import { address } from "../../support/commands.ts";
 import { shardsOn } from "../../support/redis-harness.ts";
 import { ACCEPTS_LAG, acceptLoss, live, main, redisLab, SOON } from "../../support/redis-lab.ts";
-import { NO_PERSISTENCE, AOF_ALWAYS, type RedisServer } from "../../support/redis-server.ts";
+import { AOF_ALWAYS, NO_PERSISTENCE, type RedisServer } from "../../support/redis-server.ts";
 import { subjectOf } from "../../support/subject.ts";
 
 // Each shard has a "header" key with a stamp (a digest of the shard names) and the last token, and a "marker" key with

@@ -10,7 +10,7 @@ import { page } from "../../docs/followed.ts";
 import { address } from "../../support/commands.ts";
 import { TestQueue } from "../../support/inbox-queue.ts";
 import { ACCEPTS_LAG, acceptLoss, live, main, redisLab, SOON } from "../../support/redis-lab.ts";
-import { NO_PERSISTENCE, AOF_ALWAYS, type RedisServer } from "../../support/redis-server.ts";
+import { AOF_ALWAYS, NO_PERSISTENCE, type RedisServer } from "../../support/redis-server.ts";
 import { RESTRICTIONS, restrictedRedis } from "../../support/restricted-redis.ts";
 import { beginCall, caller, serviceOver } from "../../support/service.ts";
 import { subjectOf } from "../../support/subject.ts";

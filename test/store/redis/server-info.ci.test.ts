@@ -5,7 +5,7 @@ import { loadSettings } from "../../../src/config/load.ts";
 import type { IdempotencyStore } from "../../../src/store/port.ts";
 import { findingsOf, type ServerFacts, serverFacts } from "../../../src/store/redis/shards/server-info.ts";
 import { ACCEPTS_LAG, live, main, redisLab, SOON } from "../../support/redis-lab.ts";
-import { NO_PERSISTENCE, AOF_ALWAYS } from "../../support/redis-server.ts";
+import { AOF_ALWAYS, NO_PERSISTENCE } from "../../support/redis-server.ts";
 import { subjectOf } from "../../support/subject.ts";
 
 const lab = redisLab();

@@ -1,6 +1,7 @@
 import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, it } from "vitest";
+import { ACCEPT_LOSS_KEY, GENERATION_KEY } from "../../../src/store/redis/scripts/keys.ts";
 import { onceward } from "../../cli/process.ts";
 import { LATEST_RELEASE } from "../../contract/releases.ts";
 import { releasedPath, treeOf } from "../../contract/tree.ts";
@@ -96,6 +97,27 @@ describe("after a proven loss", () => {
     const gaps = await gapsOf(second);
     expect(gaps).not.toEqual([]);
     for (const { from } of gaps) expect(from).toBeGreaterThan(lastWriteAt - 60_000);
+  });
+
+  it("an idle sidecar that is stopped after the loss still records it", async () => {
+    const [server, { effects, pay, payAll }] = [await redis(), ledger()];
+    const first = await readySidecar(server.url());
+    await payAll(first.address);
+    await first.call("AdminService/GetServerInfo", { listSidecars: true });
+    await server.client().flushall();
+    await first.stop();
+    const second = await sidecarOn(server.url());
+    await expect.poll(second.readiness, POLL).toMatch(WAITS);
+    expect(await pay(second.address)).toBe(KEYS.length);
+    expect(effects.toSorted()).toEqual(KEYS);
+  });
+
+  it("a spare confirmation does not accept the next loss", async () => {
+    const server = await redis();
+    await (await readySidecar(server.url())).stop();
+    await lab.accept(server);
+    await readySidecar(server.url());
+    await expect.poll(() => lab.client(server).pttl(ACCEPT_LOSS_KEY), POLL).not.toBe(-1);
   });
 
   it("no call fails open, also while Redis is down afterwards", async () => {
@@ -217,6 +239,22 @@ describe("a Redis with an eviction policy", () => {
     expect(effects.toSorted()).toEqual(KEYS);
   });
 
+  it.for(["was emptied", "has evicted records"])("still stops after the fix's restarts if it %s", async (loss) => {
+    const [server, { effects, pay, payAll }] = [await redis({ args: POLICY }), ledger()];
+    const [first, client] = [await readySidecar(server.url()), server.client()];
+    await payAll(first.address);
+    if (loss === "was emptied") await client.multi().config("SET", "maxmemory", "100mb").flushall().exec();
+    else await client.config("SET", "maxmemory", "1").then(() => client.config("SET", "maxmemory", "100mb"));
+    await expect.poll(() => client.get(GENERATION_KEY), POLL).toContain("lacks");
+    expect(await first.readiness()).toMatch(/^503 .*set noeviction/);
+    await first.stop();
+    await server.restart([]);
+    const second = await sidecarOn(server.url());
+    await expect.poll(second.readiness, POLL).toMatch(WAITS);
+    expect(await pay(second.address)).toBe(KEYS.length);
+    expect(effects.toSorted()).toEqual(KEYS);
+  });
+
   it("waits for noeviction and then for an operator, once it has evicted records", async () => {
     const [server, { effects, pay, payAll }, backup] = [await redis({ args: POLICY }), ledger(), backupFile()];
     const sidecar = await readySidecar(server.url());
@@ -240,11 +278,13 @@ describe("without ONCEWARD_DURABILITY", () => {
     const [server, { effects, payAll }] = [await redis({ args: [...NO_PERSISTENCE, "--save", "3600 1"] }), ledger()];
     await payAll((await readySidecar(server.url(), NONE)).address);
     const sidecar = await sidecarOn(server.url());
-    const fix = /^503 .*run CONFIG SET appendonly yes first, and set it in redis.conf once INFO shows (\S+),/;
+    const fix =
+      /^503 .*run CONFIG SET appendonly yes first, and set it in redis.conf once INFO shows (\S+), (\S+) and (\S+),/;
     await expect.poll(sidecar.readiness, POLL).toMatch(fix);
-    const [, shown] = fix.exec(await sidecar.readiness()) ?? [];
+    const [, ...shown] = fix.exec(await sidecar.readiness()) ?? [];
     await server.client().config("SET", "appendonly", "yes");
-    await expect.poll(() => server.client().info(), POLL).toContain(shown);
+    const client = server.client();
+    await expect.poll(async () => (await client.info()).split("\r\n"), POLL).toEqual(expect.arrayContaining(shown));
     await sidecar.ready();
     await server.restart([]);
     await payAll(sidecar.address);

@@ -5,7 +5,7 @@ import type { IdempotencyStore } from "../../../src/store/port.ts";
 import { ACCEPT_LOSS_KEY } from "../../../src/store/redis/scripts/keys.ts";
 import { shardsOn } from "../../support/redis-harness.ts";
 import { live, main, redisLab, SOON } from "../../support/redis-lab.ts";
-import { NO_PERSISTENCE, AOF_ALWAYS } from "../../support/redis-server.ts";
+import { AOF_ALWAYS, NO_PERSISTENCE } from "../../support/redis-server.ts";
 import { subjectOf } from "../../support/subject.ts";
 
 // In strict mode, a sidecar serves only from a Redis that is configured safely, and needs an operator's confirmation

@@ -99,6 +99,7 @@ export class Shard {
         this.send("setrange", this.keys.tokens, sidecarIndex * TOKEN_BYTES, HAS_ENDED),
       ]);
     }
+    await this.monitor.finishLossCheck();
     this.monitor.close();
   }
 }
