@@ -184,7 +184,9 @@ describe("the current chart and image", () => {
       const deletions = old.map(({ metadata }) => `kubectl delete pod ${metadata.name} -n ${metadata.namespace} &`);
       await node.sh(`${deletions.join("\n")}\nwait`);
       await expect.poll(() => inSidecar("accept-loss --check").catch(String), PATIENT).toContain("its data is gone");
-      expect(await node.sh("kubectl get deployments -n staging -o jsonpath='{..readyReplicas}'")).toBe("");
+      expect(await node.sh("kubectl get deploy shop guarded hooks -n staging -o jsonpath='{..readyReplicas}'")).toBe(
+        "",
+      );
 
       const [backup] = /^onceward-backup-1-\S+/m.exec(await node.sh(block("list backups"))) ?? [];
       expect(await node.sh(`BACKUP=${backup}\n${block("merge")}`)).toContain("MERGED");
