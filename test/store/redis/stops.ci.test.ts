@@ -117,7 +117,7 @@ describe("after a proven loss", () => {
     await (await readySidecar(server.url())).stop();
     await lab.accept(server);
     await readySidecar(server.url());
-    await expect.poll(() => lab.client(server).pttl(ACCEPT_LOSS_KEY), POLL).not.toBe(-1);
+    await expect.poll(() => lab.client(server).exists(ACCEPT_LOSS_KEY), POLL).toBe(0);
   });
 
   it("no call fails open, also while Redis is down afterwards", async () => {
