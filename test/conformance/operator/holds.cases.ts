@@ -138,7 +138,7 @@ export function holdCases(on: On): void {
     it("of a namespace is respected by that census before the namespace's first call", async () => {
       const writer = await operatorOver(on().store, EXPIRING);
       await storeAll(writer);
-      const namespaces = { [writer.at({}).namespace]: { unfinished_retention: durationMs(30 * DAY) } };
+      const namespaces = { [writer.at({ key: "held" }).namespace]: { unfinished_retention: durationMs(30 * DAY) } };
       const { settings, inbox, deployment, clock } = (await operatorOver(on().store, { namespaces })).deps;
       const claims = claimsOf({ settings, inbox, usage: deployment.usage, routes: [], pod: {}, environment: {} });
       const board = new Board(on().store.indexes, clock, { id: "restarted", name: "restarted" });
