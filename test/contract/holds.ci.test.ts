@@ -66,7 +66,7 @@ function expectDeadLetters(sidecar: Serving): Promise<void> {
       const queue = { namespace, source, target: targetOf(source) };
       const { targets } = await shop.call("InboxService/GetEvent", { namespace, source, key: "dead", stream: "dead" });
       expect(targets).toMatchObject([{ record: { state: "DEAD_LETTERED" } }]);
-      await shop.call("InboxService/Redrive", { ...queue, ...WHO });
+      await shop.call("InboxService/Redrive", { ...queue, ...WHO, allowOld: true });
     }
     await expectQueues({ waiting: "0", dead: "0" });
     expect(sent().toSorted()).toEqual(SOURCES.toSorted());

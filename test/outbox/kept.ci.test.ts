@@ -107,8 +107,8 @@ for (const [name, newStore] of Object.entries(STORES)) {
       await lab.holdChecks();
       await lab.settle({ dead: 1 });
       lab.respond = () => 200;
-      // With the default retention, a dead letter is discarded an hour before its record expires.
-      await lab.deploy({ topic: NOT_KEPT });
+      // With a long retention, a dead letter is discarded an hour before its record expires.
+      await lab.deploy({ topic: NOT_KEPT, environment: { ONCEWARD_UNFINISHED_RETENTION: "30d" } });
       await trimmed(lab);
       await expectGone(lab, []);
     });
