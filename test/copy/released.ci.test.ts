@@ -49,7 +49,8 @@ for (const { version, folder, stored } of RELEASES) {
       await writeBackup(source, { path, startedAt: now, onProgress() {} });
       const backup = await openSource({ kind: "file", path }, deps, false);
       const target = await openTarget({ kind: "embedded", directory: `${directory}/new` }, deps);
-      await copyStore(backup, target, OPTIONS);
+      // With an explicit `unfinished_retention`, a copy changes no date. contract/holds.ci.test.ts has the default.
+      await copyStore(backup, target, { ...OPTIONS, expiresHolds: () => true });
       await Promise.all([source.close(), backup.close(), target.close()]);
       return { ...stored, serving: await today.embedded(`${directory}/new`, stored.nowUs) };
     });
