@@ -62,7 +62,7 @@ async def perform(client, call, name, effect):
     if (inner := effect.get("inner")) is not None:
         key, args = attempt.downstream_key_of("inner"), (client, call, "inner", inner.get("effect", {}))
         try:
-            await value_of(client.once("inner", key, perform, *args, **PATIENT, **inner.get("options", {})))
+            await value_of(client.once("inner", key, perform, *args, **options_of({"options": {}} | inner)))
         except Exception as error:
             if inner.get("caught") == "wrapped":
                 raise Retryable("a part failed") from error
@@ -91,6 +91,8 @@ async def perform(client, call, name, effect):
 
 def options_of(call):
     options = {re.sub("[A-Z]", r"_\g<0>", name).lower(): value for name, value in call["options"].items()}
+    if "retention_ms" in options:
+        options["retention"] = options.pop("retention_ms") / 1000
     if "retry_window_ms" in options:
         options["retry_window"] = options.pop("retry_window_ms") / 1000
     if call.get("misuse") == "ordered":

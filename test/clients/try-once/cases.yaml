@@ -287,7 +287,7 @@ An inner call's `Fatal`, `failed`, `mismatch`, `unresolved` or `resultGone`:
   - name: resultGone, also if the effect catches it
     options: { repeatable: true }
     calls:
-      - { effect: { inner: {}, ends: error }, expect: *later }
+      - { effect: { inner: { options: { retentionMs: 86400000 } }, ends: error }, expect: *later }
       - { effect: *inner, before: [twoDays], expect: *review }
       - { effect: *replaced, before: [lapse], expect: *review }
       - { effect: *retried, before: [lapse], expect: *review }
