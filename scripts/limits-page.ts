@@ -32,6 +32,7 @@ const LEFT_OUT: readonly LimitName[] = [
   "DEFAULT_NAMESPACE",
   "UPSTREAM",
   "PART_RETENTION_MS",
+  "RETRY_WINDOW_MS_DEFAULT",
   // Shown as the maximum of `result_inline` and `checkpoint_inline`.
   "RESULT_BYTES_MAX",
   // docs/reference/process.md has the shutdown times.
@@ -162,7 +163,7 @@ function recordRows(): Row[] {
     fixed("Checkpoint: `name`", limit("CHECKPOINT_NAME_BYTES_MAX")),
     fixed("Attempt's `lease_ms`", range("LEASE_MS_MIN", "LEASE_MS_MAX")),
     fixed("Begin: `retention_ms`", range("RETENTION_MS_MIN", "RETENTION_MS_MAX")),
-    fixed("Begin: `retry_window_ms`", limit("RETENTION_MS_MAX")),
+    fixed("Begin: `retry_window_ms`", limit("RETRY_WINDOW_MS_MAX")),
     fixed("Complete: `retention_ms`", range("RETENTION_MS_MIN", "RETENTION_MS_MAX"), "Clamped"),
     fixed("Complete: `tombstone_retention_ms`", range("RETENTION_MS_MIN", "TOMBSTONE_MS_MAX"), "Clamped"),
     fixed("Complete: `retry_after_ms`", limit("RETRY_AFTER_MS_MAX"), "Clamped"),

@@ -133,9 +133,8 @@ func MaxAttempts(count uint32) Option {
 	return func(s *settings) { s.begin.MaxAttempts = count }
 }
 
-// RetryWindow limits how long after the first attempt a retry may start, up to 90 days. A later retry dead-letters the
-// record, and fails with [Unresolved]. Set it below the time for which the target remembers a key. The default is 0,
-// which is unlimited.
+// RetryWindow limits how long after the first attempt a retry may start. A later retry dead-letters the record, and
+// fails with [Unresolved]. Set it below the time for which the target remembers a key. The default is 89 days.
 func RetryWindow(duration time.Duration) Option {
 	return func(s *settings) { s.begin.RetryWindowMs = s.millisecondsOrZero("RetryWindow", duration) }
 }

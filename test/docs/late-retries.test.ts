@@ -1,4 +1,4 @@
-/** Retries each protection of docs/reference/late-retries.md after a minute, or after up to 29 days. */
+/** Retries each protection of docs/reference/late-retries.md after a minute, or after days. */
 import { once } from "node:events";
 import type { AddressInfo } from "node:net";
 import { DatabaseSync } from "node:sqlite";
@@ -210,6 +210,28 @@ it("resumes a workflow whose held step an operator releases on day 29", async ()
   await wire.advance(MINUTE);
   await checkOut();
   expect([shop.count("charge"), shop.count("shipment")]).toEqual([1, 1]);
+});
+
+it.each([
+  [88, true],
+  [92, false],
+])("charges once in an inner call whose outer effect keeps failing for %i days", async (days, finishes) => {
+  shop.failsAt = "before order";
+  for (let day = 0; day < days; day += 4) {
+    await expect(postOrder()).rejects.toThrow("status 500");
+    await wire.advance(4 * DAY);
+  }
+  shop.failsAt = "";
+  await (finishes ? postOrder() : expect(postOrder()).rejects.toThrow("status 409"));
+  expect([shop.count("charge"), shop.count("order")]).toEqual([1, finishes ? 1 : 0]);
+  expect(await alertedRecords()).toHaveLength(finishes ? 0 : 1);
+});
+
+it("lets a call with a longer window retry on day 400", async () => {
+  const options = { repeatable: true, retryWindowMs: 36_500 * DAY };
+  const order = () => onceward.once("order", "k", (attempt) => shop.saveOrder(attempt), options);
+  expect(await retry(order, "after order", 400 * DAY)).toBe(true);
+  expect(shop.count("order")).toBe(1);
 });
 
 it.each([

@@ -17,6 +17,17 @@
     - call: { once: { key: out-of-attempts, repeatable: true, retry_window_ms: 120000, effect: *charge } }
       sidecar: [{ expect: { begin: {} }, answer: *dead }]
       result: { outcome: UNRESOLVED, message: !pattern "(?!.*window).*", effect_runs: 0 }
+    - call: { once: { key: default-window, repeatable: true, effect: *charge } }
+      sidecar:
+        - expect: { begin: { retry_window_ms: 0 } }
+          answer:
+            outcome: UNRESOLVED
+            record:
+              { state: DEAD_LETTERED, attempts: 2, fencing_token: 9, created_at: { seconds: 1000 }, updated_at: { seconds: 7690601 } }
+      result:
+        outcome: UNRESOLVED
+        message: !pattern ".*: the retry window of (7689600000 ms|7689600 s|2136h0m0s) has passed.*"
+        effect_runs: 0
     - call: { ask: { key: asked, repeatable: true, retry_window_ms: 60000, target: { happened: false }, effect: *charge } }
       sidecar:
         - { expect: { begin: {} }, answer: *dead }

@@ -22,6 +22,7 @@ const (
 	tombstoneDefault   = 7 * 24 * time.Hour
 	innerResultDefault = 90 * 24 * time.Hour
 	retryableDefault   = 30 * 24 * time.Hour
+	retryWindowDefault = 89 * 24 * time.Hour
 )
 
 // causePrefix starts the name of a checkpoint that explains a failure to operators instead of saving progress. As in
@@ -152,8 +153,8 @@ func (m *memory) decide(request *oncewardv1.BeginRequest) *oncewardv1.BeginRespo
 	default:
 		return &oncewardv1.BeginResponse{Outcome: oncewardv1.BeginResponse_REPLAY, Record: found.message()}
 	}
-	window := time.Duration(request.RetryWindowMs) * time.Millisecond
-	if isExhausted || window > 0 && found.attempt.Number > 0 && m.now().Sub(found.createdAt) > window {
+	window := cmp.Or(time.Duration(request.RetryWindowMs)*time.Millisecond, retryWindowDefault)
+	if isExhausted || found.attempt.Number > 0 && m.now().Sub(found.createdAt) > window {
 		m.endIn(found, 0)
 		found.state, found.deadLetteredAt = oncewardv1.Record_DEAD_LETTERED, m.now()
 		return found.unresolved(found.state)

@@ -17,6 +17,7 @@ import { ProtobufWriter } from "./gen/protobuf-writer.ts";
 import type { IdempotencyCalls } from "./idempotency-calls.ts";
 import { checkAlive, controls, now, type PlannedCrash, takeCrash } from "./memory-controls.ts";
 import type { Attempt, BeginOutcome, CompleteOutcome, NotHeld, OncewardRecord, Result } from "./outcomes.ts";
+import { retryWindowOf } from "./rejection.ts";
 import { resultOf } from "./result.ts";
 
 /** The sidecar's defaults. */
@@ -170,7 +171,7 @@ function decideBegin(stored: Stored | undefined, options: BeginOptions): BeginOu
   if (state === "inProgress" && (stored.holds || options.lapsePolicy !== "takeOver")) {
     return { kind: "unresolved", record, token: attempt.token, ...(isOwn && { ownAttempt: true }) };
   }
-  const isLate = options.retryWindowMs && stored.attempts > 0 && now() - stored.createdAt > options.retryWindowMs;
+  const isLate = stored.attempts > 0 && now() - stored.createdAt > retryWindowOf(options);
   if (isLate) return deadLetter(stored);
   return backoffOf(stored) > 0 ? { kind: "backingOff", retryAfterMs: backoffOf(stored) } : undefined;
 }

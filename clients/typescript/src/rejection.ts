@@ -21,14 +21,19 @@ export function rejectionOf(outcome: BeginOutcome, options: BeginOptions): strin
   const { address, state } = outcome.record;
   const place = `--namespace ${shellWord(address.namespace)} --operation ${shellWord(address.operation)}`;
   const listing = `\`onceward list ${place}\` shows its record`;
-  const isLate = state === "deadLettered" && isPastWindow(outcome.record, options);
-  return isLate ? `the retry window of ${options.retryWindowMs} ms has passed: ${listing}` : listing;
+  const windowMs = retryWindowOf(options);
+  const isLate = state === "deadLettered" && isPastWindow(outcome.record, windowMs);
+  return isLate ? `the retry window of ${windowMs} ms has passed: ${listing}` : listing;
+}
+
+/** The call's retry window, or else the sidecar's default, ms. */
+export function retryWindowOf({ retryWindowMs }: BeginOptions): number {
+  return retryWindowMs || 89 * 86_400_000;
 }
 
 /** Whether the record's last change came after the retry window. Both timestamps are from the store's clock. */
-function isPastWindow({ createdAt, updatedAt }: OncewardRecord, { retryWindowMs }: BeginOptions): boolean {
-  if (!retryWindowMs || createdAt === undefined || updatedAt === undefined) return false;
-  return updatedAt - createdAt > retryWindowMs;
+function isPastWindow({ createdAt, updatedAt }: OncewardRecord, windowMs: number): boolean {
+  return createdAt !== undefined && updatedAt !== undefined && updatedAt - createdAt > windowMs;
 }
 
 function shellWord(text: string): string {

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 import grpc
 
 from ._attempt import _CAUSE_PREFIX
+from ._retry_window import window_ms
 from ._transport.status import CallError, ClosedError
 from ._version import CLIENT_VERSION
 from .v1.idempotency_pb2 import (
@@ -241,7 +242,7 @@ class Memory:
         kept.crash = None  # The next Complete may be that of `ask`.
         is_held = kept.state == Record.IN_PROGRESS and (kept.hold or request.lapse_policy == BeginRequest.HOLD)
         is_retry = kept.state in (Record.IN_PROGRESS, Record.RETRYABLE) and kept.attempt.number > 0
-        is_late = not is_held and 0 < request.retry_window_ms < self._unix_time() - kept.created_at
+        is_late = not is_held and self._unix_time() - kept.created_at > window_ms(request)
         if is_retry and (is_late or 0 < request.max_attempts <= kept.attempt.number):
             kept.state, kept.dead_lettered_at = Record.DEAD_LETTERED, self._unix_time()
             self._end_in(kept, 0)

@@ -6,15 +6,20 @@ from .v1.idempotency_pb2 import BeginRequest
 from .v1.types_pb2 import Record
 
 
+def window_ms(begin: BeginRequest) -> int:
+    """The call's retry window, or else the sidecar's default."""
+    return begin.retry_window_ms or 89 * 86_400_000
+
+
 def _is_past_window(begin: BeginRequest, record: Record) -> bool:
     """Whether the record's last change came after the window. Both timestamps are from the store's clock."""
     age_ms = record.updated_at.ToMilliseconds() - record.created_at.ToMilliseconds()
-    return 0 < begin.retry_window_ms < age_ms
+    return age_ms > window_ms(begin)
 
 
 def with_window(begin: BeginRequest, record: Record, reason: str) -> str:
     """Adds the window to the reason of an error, if the record was dead-lettered after it."""
     if record.state != Record.DEAD_LETTERED or not _is_past_window(begin, record):
         return reason
-    passed = f"the retry window of {begin.retry_window_ms / 1000:.10g} s has passed"
+    passed = f"the retry window of {window_ms(begin) / 1000:.10g} s has passed"
     return f"{passed}: {reason}" if reason else passed

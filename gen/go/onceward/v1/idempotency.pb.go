@@ -535,8 +535,9 @@ type BeginRequest struct {
 	Ordering *Ordering `protobuf:"bytes,10,opt,name=ordering,proto3" json:"ordering,omitempty"`
 	// How long after the record's creation a further attempt may start, in milliseconds, as checked by this Begin. An
 	// older record becomes `DEAD_LETTERED` instead, unless `HOLD` already holds it. Set it below the lifetime of whatever
-	// makes a retry safe, such as a provider's idempotency key. 0..7776000000 (90 d); 0 = unlimited. Released attempts do
-	// not count, and an operator's `RETRY` allows one more attempt.
+	// makes a retry safe, such as a provider's idempotency key. 0..3153600000000 (36,500 d); 0 = 89 d, a day less than
+	// the results of inner calls are kept. Released attempts do not count, and an operator's `RETRY` allows one more
+	// attempt.
 	RetryWindowMs uint64 `protobuf:"varint,11,opt,name=retry_window_ms,json=retryWindowMs,proto3" json:"retry_window_ms,omitempty"`
 	// Only look up the attempt that an earlier Begin with this `attempt_id` started, in order to release it. Requires
 	// `attempt_id`. The call writes nothing, does not wait, needs no encryption key and ignores `fail_open`. Its outcome

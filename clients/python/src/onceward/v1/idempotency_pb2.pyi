@@ -113,8 +113,9 @@ class BeginRequest(_message.Message):
     retry_window_ms: _builtins.int
     """How long after the record's creation a further attempt may start, in milliseconds, as checked by this Begin. An
     older record becomes `DEAD_LETTERED` instead, unless `HOLD` already holds it. Set it below the lifetime of whatever
-    makes a retry safe, such as a provider's idempotency key. 0..7776000000 (90 d); 0 = unlimited. Released attempts do
-    not count, and an operator's `RETRY` allows one more attempt.
+    makes a retry safe, such as a provider's idempotency key. 0..3153600000000 (36,500 d); 0 = 89 d, a day less than
+    the results of inner calls are kept. Released attempts do not count, and an operator's `RETRY` allows one more
+    attempt.
     """
     resume_only: _builtins.bool
     """Only look up the attempt that an earlier Begin with this `attempt_id` started, in order to release it. Requires

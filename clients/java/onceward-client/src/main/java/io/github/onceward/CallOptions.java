@@ -130,9 +130,9 @@ public abstract class CallOptions<S extends CallOptions<S>> {
   }
 
   /**
-   * Limits how long after the first attempt a retry may start, up to 90 days. A later retry
-   * dead-letters the record, and fails with {@link Outcome#UNRESOLVED}. Set it below the time for
-   * which the target remembers a key. The default is zero, which is unlimited.
+   * Limits how long after the first attempt a retry may start. A later retry dead-letters the
+   * record, and fails with {@link Outcome#UNRESOLVED}. Set it below the time for which the target
+   * remembers a key. The default is 89 days.
    */
   public S retryWindow(Duration duration) {
     settings.begin.setRetryWindowMs(settings.millisecondsOrZero("retryWindow", duration));

@@ -3,10 +3,16 @@ package io.github.onceward;
 import com.google.protobuf.Timestamp;
 import com.onceward.v1.BeginRequest;
 import com.onceward.v1.Record;
+import java.util.concurrent.TimeUnit;
 
 /** Checks a record's age against {@link CallOptions#retryWindow}. */
 final class RetryWindow {
   private RetryWindow() {}
+
+  /** The call's retry window, or else the sidecar's default. */
+  private static long windowMs(BeginRequest request) {
+    return request.getRetryWindowMs() > 0 ? request.getRetryWindowMs() : TimeUnit.DAYS.toMillis(89);
+  }
 
   /**
    * Whether the record's last change came after the window. Both timestamps are from the store's
@@ -14,7 +20,7 @@ final class RetryWindow {
    */
   private static boolean hasPassed(BeginRequest request, Record record) {
     long ageMs = millisecondsOf(record.getUpdatedAt()) - millisecondsOf(record.getCreatedAt());
-    return request.getRetryWindowMs() > 0 && ageMs > request.getRetryWindowMs();
+    return ageMs > windowMs(request);
   }
 
   /** Adds the window to a reason, which may be null, if the record was dead-lettered after it. */
@@ -22,7 +28,7 @@ final class RetryWindow {
     if (record.getState() != Record.State.DEAD_LETTERED || !hasPassed(request, record)) {
       return reason;
     }
-    String passed = "the retry window of " + request.getRetryWindowMs() + " ms has passed";
+    String passed = "the retry window of " + windowMs(request) + " ms has passed";
     return reason == null ? passed : passed + ": " + reason;
   }
 

@@ -38,6 +38,7 @@ final class Records {
   private static final long RESULT_MS = TimeUnit.DAYS.toMillis(1);
   private static final long TOMBSTONE_MS = TimeUnit.DAYS.toMillis(7);
   private static final long INNER_RESULT_MS = TimeUnit.DAYS.toMillis(90);
+  private static final long RETRY_WINDOW_MS = TimeUnit.DAYS.toMillis(89);
   private static final long RETRYABLE_MS = TimeUnit.DAYS.toMillis(30);
 
   /** Marks a checkpoint that explains a failure. It never replaces the effect's own checkpoint. */
@@ -244,8 +245,7 @@ final class Records {
 
   private BeginResponse retry(BeginRequest request, Kept found) {
     long now = System.currentTimeMillis() + advancedMs;
-    long windowMs = request.getRetryWindowMs();
-    boolean isLate = windowMs > 0 && now - found.createdAt > windowMs;
+    boolean isLate = now - found.createdAt > orDefault(request.getRetryWindowMs(), RETRY_WINDOW_MS);
     if ((isLate && found.attempt.getNumber() > 0) || isExhausted(request, found)) {
       found.last(0);
       found.state = Record.State.DEAD_LETTERED;
