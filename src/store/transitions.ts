@@ -1,5 +1,5 @@
 /** The record and stream calls of every store that decides their outcomes in TypeScript. Redis decides in Lua. */
-import { durationMs, type EpochMs, epochMs, fencingToken } from "../base/units.ts";
+import { type DurationMs, durationMs, type EpochMs, epochMs, fencingToken } from "../base/units.ts";
 import type { RecordAddress, StreamAddress } from "../domain/address.ts";
 import { decideAdvance, type StreamDecision } from "../domain/advance.ts";
 import { type BeginCommand, decideBegin } from "../domain/begin.ts";
@@ -8,8 +8,8 @@ import { type CompleteCommand, decideComplete } from "../domain/complete.ts";
 import { decideErase } from "../domain/erase.ts";
 import { decideForget, type ForgetCommand, isConditional } from "../domain/forget.ts";
 import { decideGet } from "../domain/get.ts";
-import { decideKeep } from "../domain/keep.ts";
-import type { Decision, Retention, StoredRecord } from "../domain/record.ts";
+import { decideKeep, decideKeepKey } from "../domain/keep.ts";
+import { type Decision, isFinished, type Retention, type StoredRecord } from "../domain/record.ts";
 import { decideRelease, type ReleaseCommand } from "../domain/release.ts";
 import { decideRenew, type RenewCommand } from "../domain/renew.ts";
 import { decideReset } from "../domain/reset.ts";
@@ -130,6 +130,12 @@ export abstract class TransitionStore {
 
   keep(at: RecordAddress) {
     return this.record(at, { decide: decideKeep });
+  }
+
+  async keepKey(at: RecordAddress, forMs: DurationMs) {
+    const found = await this.get(at);
+    const result = found.kind === "found" && isFinished(found.record) ? found.record.result : undefined;
+    return this.record(at, { decide: (record, context) => decideKeepKey(record, { forMs, result }, context) });
   }
 
   get(at: RecordAddress, { notifyWhenEnded }: StoreCallOptions = {}) {

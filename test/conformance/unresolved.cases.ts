@@ -1,9 +1,11 @@
 import { describe, expect, it } from "vitest";
-import { hasExpiry, OVERDUE_MS, UNTIL_RESOLVED } from "../../src/domain/record.ts";
+import { durationMs } from "../../src/base/units.ts";
+import { hasExpiry, KEPT_LATER, OVERDUE_MS, UNTIL_RESOLVED } from "../../src/domain/record.ts";
 import { censusOf } from "../support/census.ts";
-import { DAY, freshNamespace, LEASE, MINUTE, RETENTION } from "../support/commands.ts";
+import { DAY, freshNamespace, HOUR, LEASE, MINUTE, RETENTION, result } from "../support/commands.ts";
+import { plain } from "../support/plain.ts";
 import { reach } from "../support/situations.ts";
-import { subjectOf } from "../support/subject.ts";
+import { bodyOf, narrow, type Subject, subjectOf } from "../support/subject.ts";
 import type { Harness } from "./harness.ts";
 
 /** Which records get the retention of unresolved ones, and how Keep removes an expiry. */
@@ -45,7 +47,7 @@ export function unresolvedCases(on: () => Harness): void {
         await on().advance(1);
         expect(await on().store.keep(subject.at)).toEqual({ kind: "kept" });
         await on().advance(400 * DAY);
-        expect(await subject.read()).toEqual({ ...before, expiresAt: before.updatedAt + UNTIL_RESOLVED });
+        expect(await subject.read()).toEqual({ ...before, expiresAt: before.updatedAt + KEPT_LATER });
       },
     );
 
@@ -71,6 +73,61 @@ export function unresolvedCases(on: () => Harness): void {
       expect(await on().store.keep(subject.at)).toEqual({ kind: "skipped" });
       expect(await subject.snapshot()).toEqual(before);
     });
+  });
+
+  describe("Keep of a finished key", () => {
+    const KEPT = durationMs(30 * DAY);
+    const layouts = [6, 6000].flatMap((size) =>
+      [{ tombstone: HOUR }, { tombstone: DAY }, { tombstone: DAY, compact: true }].flatMap((retention) =>
+        ["", "s"].map((stream) => ({ size, stream, retention: { result: HOUR, ...retention } })),
+      ),
+    );
+    async function finished({ size, stream, retention }: (typeof layouts)[number]) {
+      const subject = subjectOf(on(), { stream });
+      const { token } = (await subject.start({ retention })).record;
+      await subject.finish(token, { result: result({ body: Buffer.alloc(size, "paid") }), retention });
+      return subject;
+    }
+    async function expectKept(subject: Subject, forMs: number) {
+      await on().advance(forMs - 1);
+      expect(bodyOf(narrow("replay", await subject.begin()))).toBeUndefined();
+      await on().advance(1);
+      expect(await subject.state()).toBe("absent");
+    }
+
+    it.each(layouts)("changes only the expiry, and the result ends as before: %j", async (layout) => {
+      const subject = await finished(layout);
+      const before = await subject.read();
+      expect(await on().store.keepKey(subject.at, KEPT)).toEqual({ kind: "kept" });
+      expect(await on().store.keepKey(subject.at, KEPT)).toEqual({ kind: "skipped" });
+      expect(plain(await subject.read())).toEqual(plain({ ...before, expiresAt: before.updatedAt + KEPT }));
+      await on().advance(HOUR - 1);
+      expect(bodyOf(narrow("replay", await subject.begin()))).toHaveLength(layout.size);
+      await expectKept(subject, KEPT - HOUR + 1);
+    });
+
+    it.each(layouts.filter(({ retention }) => retention.tombstone > HOUR))("keeps a tombstone: %j", async (layout) => {
+      const subject = await finished(layout);
+      await on().advance(2 * HOUR);
+      expect(await on().store.keepKey(subject.at, KEPT)).toEqual({ kind: "kept" });
+      await expectKept(subject, KEPT);
+    });
+
+    it("keeps a failed record", async () => {
+      const subject = await reach(on(), "failed");
+      expect(await on().store.keepKey(subject.at, KEPT)).toEqual({ kind: "kept" });
+      await expectKept(subject, KEPT);
+    });
+
+    it.each(["with a lapsed lease", "backing off", "forgotten", "expired", "never begun"] as const)(
+      "skips a record that is %s",
+      async (situation) => {
+        const subject = await reach(on(), situation);
+        const before = await subject.snapshot();
+        expect(await on().store.keepKey(subject.at, durationMs(400 * DAY))).toEqual({ kind: "skipped" });
+        expect(await subject.snapshot()).toEqual(before);
+      },
+    );
   });
 
   describe("a census", () => {

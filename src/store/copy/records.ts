@@ -2,7 +2,7 @@
 import type { Slot } from "../../base/units.ts";
 import { locationOf, slotOf } from "../../domain/address.ts";
 import { needsKeeping } from "../../domain/keep.ts";
-import { isFinished, type StoredRecord, UNTIL_RESOLVED } from "../../domain/record.ts";
+import { isFinished, KEPT_LATER, type StoredRecord } from "../../domain/record.ts";
 import type { Stream } from "../../domain/stream.ts";
 import { SUCCEEDED } from "../format/compaction.ts";
 import { RECORD_OFFSETS } from "../format/record.ts";
@@ -58,7 +58,7 @@ export function withHoldsKept(items: readonly Item[], { expiresHolds }: HoldPoli
     const record = readRecord(item)?.record;
     if (record === undefined || !needsKeeping(record) || expiresHolds?.(record.address.namespace)) return item;
     const bytes = Buffer.from(item.bytes);
-    bytes.writeUIntBE(record.updatedAt + UNTIL_RESOLVED, RECORD_OFFSETS.expiry, 6);
+    bytes.writeUIntBE(record.updatedAt + KEPT_LATER, RECORD_OFFSETS.expiry, 6);
     return { ...item, bytes };
   });
 }

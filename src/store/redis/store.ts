@@ -1,6 +1,6 @@
 import { monotonicMs } from "../../base/clock.ts";
 import { OncewardError } from "../../base/errors.ts";
-import type { Slot } from "../../base/units.ts";
+import type { DurationMs, Slot } from "../../base/units.ts";
 import { sleep } from "../../base/wait.ts";
 import { locationOf, type RecordAddress } from "../../domain/address.ts";
 import type { BeginCommand, BeginOutcome } from "../../domain/begin.ts";
@@ -84,6 +84,10 @@ export class RedisStore implements IdempotencyStore {
 
   keep(at: RecordAddress): Promise<KeepOutcome> {
     return this.#run(at, { script: "keep", args: () => [], read: replies.keepOutcome });
+  }
+
+  keepKey(at: RecordAddress, forMs: DurationMs): Promise<KeepOutcome> {
+    return this.#run(at, { script: "keep-key", args: () => [forMs], read: replies.keepOutcome });
   }
 
   checkpoint(at: RecordAddress, command: CheckpointCommand): Promise<CheckpointOutcome> {

@@ -67,8 +67,33 @@ export function holdCases(on: On): void {
       }
       const late = await operator.begin({ key: "released after a crash" }, { ...TAKE_OVER, retryWindowMs: DAY });
       expect(late).toMatchObject({ outcome: "UNRESOLVED" });
-      const takeover = await operator.begin({ key: "repeatable" }, TAKE_OVER);
+      const takeover = await operator.begin({ key: "repeatable" }, { ...TAKE_OVER, retryWindowMs: 500 * DAY });
       expect(takeover).toMatchObject({ outcome: "STARTED", attempt: { takeover: true, maybeExecuted: true } });
+    });
+
+    it("the retry window is 89 days", async () => {
+      const { begin } = await operatorOver(on().store);
+      for (const key of ["early", "late"]) await begin({ key }, TAKE_OVER);
+      await on().advance(89 * DAY);
+      expect(await begin({ key: "early" }, TAKE_OVER)).toMatchObject({ outcome: "STARTED" });
+      await on().advance(1);
+      const late = await begin({ key: "late" }, TAKE_OVER);
+      expect(late).toMatchObject({ outcome: "UNRESOLVED", record: { state: "DEAD_LETTERED" } });
+    });
+
+    it("a hold that was stored with an expiry needs a confirmation for a retry from day 7", async () => {
+      const [old, current] = [await operatorOver(on().store, EXPIRING), await operatorOver(on().store)];
+      const [kept, unkept, held] = [old.at({ key: "kept" }), old.at({ key: "not kept yet" }), old.at({ key: "new" })];
+      for (const address of [kept, unkept, old.at({ key: "young" })]) await old.begin(address);
+      await current.begin(held);
+      await on().store.keep({ stream: "", ...kept });
+      const retry = async (address: typeof held, allowOld = false) =>
+        (await current.call("AdminService/Resolve", { address, resolution: "RETRY", allowOld, ...WHO })).outcome;
+      await on().advance(7 * DAY - 1);
+      expect(await retry(old.at({ key: "young" }))).toBe("RESOLVED");
+      await on().advance(1);
+      expect([await retry(kept), await retry(unkept), await retry(held)]).toEqual(["TOO_OLD", "TOO_OLD", "RESOLVED"]);
+      expect(await retry(kept, true)).toBe("RESOLVED");
     });
 
     it("a hold shows no expiry, and expires like any finished record once it is resolved", async () => {
@@ -93,6 +118,55 @@ export function holdCases(on: On): void {
       expect(await begin(second, inOrder(2))).toMatchObject({ outcome: "GAP" });
       await call("AdminService/Resolve", { address: first, resolution: "SUCCEEDED", ...WHO });
       expect(await begin(second, inOrder(2))).toMatchObject({ outcome: "STARTED" });
+    });
+  });
+
+  describe("the finished steps of a workflow", () => {
+    const [CHARGE, SHIP] = [{ operation: "checkout/charge" }, { operation: "checkout/ship" }];
+    const paid = { result: { body: "ch_1" } };
+
+    /** Lets the days pass, while a sidecar that has had no call counts the namespace. */
+    async function pass({ namespace, deps }: Operator, days: readonly number[]): Promise<void> {
+      await deps.indexer.flush();
+      for (const some of days) {
+        await on().advance(some * DAY);
+        await runCensus((await operatorOver(on().store, { namespaces: { [namespace]: {} } })).deps, [namespace]);
+      }
+    }
+
+    it.each([
+      ["90 days", 90 * DAY, [80, 20]],
+      ["the namespace's retention, as in 0.11.0,", 0, [2, 20]],
+    ])("with %s do not run again while a later step is held", async (_, retentionMs, days) => {
+      const operator = await operatorOver(on().store);
+      const { begin, run, call, at } = operator;
+      const others = [
+        { ...CHARGE, key: "complete" },
+        { operation: "refund/charge", key: "stuck" },
+        { operation: "charge", key: "stuck" },
+      ];
+      for (const place of [{ ...CHARGE, key: "stuck" }, ...others]) await run(place, paid, { retentionMs });
+      await begin({ ...SHIP, key: "stuck" }, { retentionMs });
+      await pass(operator, days);
+      const { outcome, record } = await begin({ ...CHARGE, key: "stuck" });
+      expect([outcome, record?.result?.body || ""]).toEqual(["REPLAY", ""]);
+      const stored = await on().store.get({ stream: "", ...at({ ...CHARGE, key: "stuck" }) });
+      expect(stored).toMatchObject({ record: { result: { body: undefined } } });
+      for (const place of others) expect(await begin(place), place.operation).toMatchObject({ outcome: "STARTED" });
+
+      await call("AdminService/Resolve", { address: at({ ...SHIP, key: "stuck" }), resolution: "SUCCEEDED", ...WHO });
+      await pass(operator, [14]);
+      expect(await begin({ ...CHARGE, key: "stuck" })).toMatchObject({ outcome: "REPLAY" });
+      await pass(operator, [17]);
+      expect(await begin({ ...CHARGE, key: "stuck" })).toMatchObject({ outcome: "STARTED" });
+    });
+
+    it("keep their results until day 90", async () => {
+      const operator = await operatorOver(on().store);
+      await operator.run({ ...CHARGE, key: "stuck" }, paid, { retentionMs: 90 * DAY });
+      await operator.begin({ ...SHIP, key: "stuck" });
+      await pass(operator, [80, 9]);
+      expect(await operator.begin({ ...CHARGE, key: "stuck" })).toMatchObject({ outcome: "REPLAY", record: paid });
     });
   });
 

@@ -52,6 +52,25 @@ describe("the census", () => {
     expect(new Set(await Promise.all(subjects.map((subject) => subject.state())))).toEqual(new Set(["unknown"]));
   });
 
+  it("checks the finished steps of a stuck workflow once an hour, and in the next round after a failure", async () => {
+    const [namespace, harness] = [freshNamespace(), await openReference()];
+    let reads = 0;
+    const store = interposed(harness.store, async (call) => {
+      if (call === "get" && ++reads === 1) throw unavailable();
+    });
+    const { census, indexer } = serviceOver(store, { namespaces: { [namespace]: {} } });
+    onTestFinished(() => census.close());
+    const step = (name: string) => subjectOf(harness, { namespace, operation: `checkout/${name}`, key: "k" });
+    for (const name of ["charge", "ship"]) indexer.noteOperation(step(name).at);
+    await step("ship").start();
+    census.start();
+    await vi.advanceTimersByTimeAsync(90 * MINUTE);
+    expect(reads).toBe(0);
+    await harness.advance(DAY);
+    await vi.advanceTimersByTimeAsync(80 * MINUTE);
+    expect(reads).toBe(2);
+  });
+
   it("reports the age of the oldest failed event of a synchronous webhook path, until it is delivered", async () => {
     const [namespace, harness] = [freshNamespace(), await openReference()];
     const sources = [

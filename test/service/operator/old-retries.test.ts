@@ -4,7 +4,7 @@ import type { BeginRequest } from "../../../src/api/gen/onceward/v1/BeginRequest
 import { DAY, MINUTE } from "../../support/commands.ts";
 import { fresh, openWire } from "../../support/wire.ts";
 
-const wire = await openWire({ env: { ONCEWARD_UNFINISHED_RETENTION: "365d" } });
+const wire = await openWire();
 const { client } = wire;
 afterAll(() => wire.stop().finally(wire.close));
 
