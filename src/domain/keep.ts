@@ -1,16 +1,14 @@
-/** Keeps records beyond their expiry: unresolved ones from an earlier release or setting, and finished steps. */
-import { addDuration, type DurationMs } from "../base/units.ts";
+/** Removes the expiry that an unresolved record got from an earlier release, or from an earlier setting. */
+import { addDuration } from "../base/units.ts";
 import {
   type Decision,
   hasExpiry,
-  isFinished,
   isPresent,
   isUnresolved,
   KEPT_LATER,
   type StoredRecord,
   UNFINISHED_RETENTION,
 } from "./record.ts";
-import { type StoredResult, sameResult } from "./result.ts";
 import { recordNow, type TransitionContext } from "./transition-context.ts";
 
 /** `skipped`: nothing was changed. */
@@ -20,25 +18,6 @@ export type KeepOutcome = { readonly kind: "kept" | "skipped" };
 export function decideKeep(record: StoredRecord | undefined, context: TransitionContext): Decision<KeepOutcome> {
   if (!isPresent(record, recordNow(record, context)) || !isUnresolved(record)) return { outcome: { kind: "skipped" } };
   return { outcome: { kind: "kept" }, write: { ...record, expiresAt: addDuration(record.updatedAt, KEPT_LATER) } };
-}
-
-export interface KeepKeyCommand {
-  readonly forMs: DurationMs;
-  /** The record's result with its body. A store reads records without a separate body, but writes them with it. */
-  readonly result: StoredResult | undefined;
-}
-
-/** Lets a finished key block duplicates for `forMs` from now, unless it already does. Its result ends as before. */
-export function decideKeepKey(
-  record: StoredRecord | undefined,
-  { forMs, result }: KeepKeyCommand,
-  context: TransitionContext,
-): Decision<KeepOutcome> {
-  const now = recordNow(record, context);
-  const expiresAt = addDuration(now, forMs);
-  const isDue = isPresent(record, now) && isFinished(record) && record.expiresAt < expiresAt;
-  if (!isDue || !sameResult(record.result, result)) return { outcome: { kind: "skipped" } };
-  return { outcome: { kind: "kept" }, write: { ...record, result, expiresAt } };
 }
 
 /** True if the record is unresolved and was stored with an expiry, as every release up to 0.11.0 did. */
