@@ -63,7 +63,7 @@ describe.concurrent("onceward drill", { timeout: DRILL_MS_MAX }, () => {
     const args = ["--only", "crash", "--settle", "1s", "--fail-on-held"];
     const { code, summary, scenarios } = await drillService("php", "lock for 120 s", ...args);
     expect([code, scenarios("held"), scenarios("duplicated")]).toEqual([1, ["crash"], []]);
-    expect(summary).toMatch(/^FAILED \(--fail-on-held\): no duplicate within 1s .* [1-9] of them after the effect; if/);
+    expect(summary).toMatch(/^FAILED \(--fail-on-held\): no duplicate within 1s .* [1-9] of them after the effect\./);
   });
 
   it.for(["a file", "SQLite", "a provider"])("finds a duplicate in %s, which has no relay", async (effect, context) => {
