@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { durationMs } from "../../src/base/units.ts";
+import { hadExpiry } from "../../src/domain/keep.ts";
 import { hasExpiry, KEPT_LATER, OVERDUE_MS, UNTIL_RESOLVED } from "../../src/domain/record.ts";
 import { censusOf } from "../support/census.ts";
 import { DAY, freshNamespace, HOUR, LEASE, MINUTE, RETENTION, result } from "../support/commands.ts";
@@ -50,6 +51,15 @@ export function unresolvedCases(on: () => Harness): void {
         expect(await subject.read()).toEqual({ ...before, expiresAt: before.updatedAt + KEPT_LATER });
       },
     );
+
+    it("leaves a sign that the record had an expiry", async () => {
+      const [kept, never] = [await reach(on(), "with a lapsed lease"), subjectOf(on())];
+      await on().store.keep(kept.at);
+      await never.start({ retention: { unresolved: UNTIL_RESOLVED } });
+      const subjects = [kept, await reach(on(), "with a lapsed lease"), never, await reach(on(), "backing off")];
+      const records = await Promise.all(subjects.map((subject) => subject.read()));
+      expect(records.map(hadExpiry)).toEqual([true, true, false, false]);
+    });
 
     it("keeps a retryable record whose earlier attempt lapsed", async () => {
       const subject = await reach(on(), "taken over");
