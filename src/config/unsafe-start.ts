@@ -1,10 +1,12 @@
 /** Finds the settings with which a sidecar would repeat effects or expose records. It does not start with them. */
+
 import { existsSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { isAbsolute, join, resolve, sep } from "node:path";
 import { isExposed } from "../base/listen-host.ts";
 import { volatileFileSystem } from "../base/volatile-path.ts";
 import { isSeedUrl, parseSeedUrl } from "./redis/seed-url.ts";
+import { needsChoice } from "./safety.ts";
 import type { Settings } from "./settings.ts";
 import { IMAGE_STORE, MOVE_FIRST } from "./store-setting.ts";
 import { variableName } from "./variables.ts";
@@ -28,8 +30,8 @@ export function unsafeStart(
 /** Sentinel exists to fail over, although its master has no replica for a moment in each failover. */
 function unchosenFailover({ store, strict, durability }: Partial<Settings>): string[] {
   const url = store?.kind === "redis" ? (store.shards[0]?.url ?? "") : "";
-  if (strict === false || !durability?.isDefault || !isSeedUrl(url) || parseSeedUrl(url).family !== "sentinel")
-    return [];
+  const isSentinel = isSeedUrl(url) && parseSeedUrl(url).family === "sentinel";
+  if (!isSentinel || durability === undefined || !needsChoice({ strict, durability })) return [];
   return [
     `${variableName("durability")}: is required with Sentinel, because a failover can lose the latest records: set ` +
       "replicas:1 and run two replicas, or set none to accept that",

@@ -1,9 +1,9 @@
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fencingToken } from "../../base/units.ts";
+import { type Strict, stopsAtLoss } from "../../config/safety.ts";
 import { syncDirectory } from "../disk.ts";
 import { StoreOpenError } from "../port.ts";
-import { type Strict, stopsAtLoss } from "../safety.ts";
 import { inspectDirectory } from "./inspect.ts";
 import { findLogDamage, keepDamaged, type LogDamage } from "./leveldb/log-damage.ts";
 import {

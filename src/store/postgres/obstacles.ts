@@ -1,8 +1,8 @@
 /** Why a sidecar does not serve the database. */
 import { OncewardError } from "../../base/errors.ts";
 import type { PostgresUrl } from "../../config/postgres/url.ts";
+import { needsChoice, type Safety, stopsAtLoss } from "../../config/safety.ts";
 import { CONFIRM, EMPTY_STORE, MERGE_FIRST, movedReason } from "../advice.ts";
-import { needsChoice, type Safety, stopsAtLoss } from "../safety.ts";
 import { stopsIfUnconfirmed } from "./decide-losses.ts";
 import { explain, RETRY_AFTER_MS, SHARD, unavailable } from "./errors.ts";
 import { NO_PERSISTENCE, type ServerFacts } from "./inspect.ts";

@@ -1,8 +1,8 @@
 /** Checks of the servers of a copy. */
 import { sleep } from "../../../base/wait.ts";
 import { DEFAULT_DURABILITY } from "../../../config/redis/durability.ts";
+import type { Strict } from "../../../config/safety.ts";
 import { CopyError, CopyInterrupted } from "../../copy/port.ts";
-import type { Strict } from "../../safety.ts";
 import type { Finding } from "../shards/server-info.ts";
 import { missingDurability, unsafeSettings } from "../shards/unsafe-server.ts";
 import { refusalCode, type Server } from "./server.ts";

@@ -1,5 +1,5 @@
 /** Decides whether a server is set up to lose records, so that a sidecar does not use it. */
-import { needsChoice, type Safety, type Strict, stopsAtLoss } from "../../safety.ts";
+import { needsChoice, type Safety, type Strict, stopsAtLoss } from "../../../config/safety.ts";
 import type { NodeReport } from "./inspect-node.ts";
 import {
   ADVISORY_FINDINGS,

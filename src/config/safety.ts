@@ -1,5 +1,5 @@
 /** When a sidecar stops serving a store that has lost records, or is set up to lose them. */
-import type { Durability } from "../config/redis/durability.ts";
+import type { Durability } from "./redis/durability.ts";
 
 /** ONCEWARD_STRICT. Undefined stops at what is proven, `true` also at a suspicion, and `false` at nothing. */
 export type Strict = boolean | undefined;
