@@ -6,6 +6,9 @@ import type { GapWindow, StoreStatus } from "./port.ts";
 /** Code of the warning about lost data. */
 export const DATA_LOST = "DATA_LOST";
 
+/** How long a closing store may take to look for a loss and record it, ms. It covers a reconnection's backoff. */
+export const LOSS_CHECK_MS = 3000;
+
 /**
  * Writes the losses as JSON, so that people can read them too. `scripts/lib/may-be-lost.lua` depends on this exact
  * form.

@@ -96,6 +96,18 @@ describe("a running sidecar that has lost commits", () => {
     expect(await runAgainUntilStopped(await storeAt(url, ACCEPTS_LAG))).toBe(0);
   });
 
+  it.each(["connected", "disconnected"])("records the loss if it is closed right after it, while %s", async (how) => {
+    const { url, sql, distant } = await newStore();
+    const { store, cutOff } = await distant();
+    await effects(store, "lost", KEYS);
+    const reconnect = how === "connected" ? undefined : await cutOff();
+    await expect.poll(() => store.status().serving, POLL).toBe(how === "connected");
+    await sql(DROP);
+    reconnect?.();
+    await store.close();
+    expect((await storeAt(url)).status().reason).toMatch(/it has lost the commits .*accept-loss$/);
+  });
+
   it("never fails open, also not while the stopped database is down", async () => {
     const { db, url, sql } = await newStore();
     const store = await storeAt(url);
@@ -337,6 +349,7 @@ describe("the recovery of a stopped store runs no effect again", () => {
     await expect.poll(first.readiness, POLL).toMatch(/^503.*accept-loss/s);
     await first.stop();
     const sidecar = await sidecarOn(url);
+    await expect.poll(sidecar.readiness, POLL).toMatch(/^503.*accept-loss/s);
     await copy(file, url, "--merge", "--check");
     expect(await copy(file, url, "--merge", "--pause")).toMatchObject({ ranAgainCount: 0 });
     expect(await acceptLoss(sidecar.address)).toBe("Confirmed main.\n");

@@ -1,4 +1,6 @@
 /** The shard table is the list of shard names. */
+import { monotonicMs } from "../../../base/clock.ts";
+import { LOSS_CHECK_MS } from "../../losses.ts";
 import type { ShardStatus } from "../../port.ts";
 import { type Argument, encodeScript } from "../../redis-client/encoded.ts";
 import type { Script } from "../../redis-client/script.ts";
@@ -17,6 +19,7 @@ export class Shard {
   readonly monitor: ShardMonitor;
   readonly batcher: Batcher;
   readonly #deps: ShardDeps;
+  #closed: Promise<void> | undefined;
 
   constructor(deps: ShardDeps) {
     this.#deps = deps;
@@ -90,16 +93,24 @@ export class Shard {
    * Records a clean shutdown, and then closes. Without that record, other sidecars must assume after a restart of Redis
    * that this process's last writes may be lost. No other sidecar can check those writes, so they are checked here.
    */
-  async close(): Promise<void> {
+  close(): Promise<void> {
+    this.#closed ??= this.#checkAndClose();
+    return this.#closed;
+  }
+
+  async #checkAndClose(): Promise<void> {
     await this.batcher.close(); // a later batch would overwrite the record
+    const deadline = monotonicMs() + LOSS_CHECK_MS;
     const { sidecarIndex, lastServed } = this.monitor;
     if (lastServed.lastWrite > 0) {
-      await Promise.allSettled([
+      const [check] = await Promise.allSettled([
         this.monitor.checkLastWrite(),
         this.send("setrange", this.keys.tokens, sidecarIndex * TOKEN_BYTES, HAS_ENDED),
       ]);
+      // A command can fail before the monitor learns that the connection has closed.
+      if (check.status === "rejected") this.monitor.noteMissingWrite();
     }
-    await this.monitor.finishLossCheck();
+    await this.monitor.finishLossCheck(deadline);
     this.monitor.close();
   }
 }
