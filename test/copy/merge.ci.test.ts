@@ -50,6 +50,9 @@ async function merge(from: string, to: string, options: Partial<MergeOptions> = 
   return await mergeStore(source, target, { ...OPTIONS, finish: false, check: false, added: noCounts(), ...options });
 }
 
+/** By default, a sidecar stops at its next inspection of a Redis that has a memory limit and an eviction policy. */
+const ALLOWS_EVICTION = { ONCEWARD_STRICT: "false" };
+
 async function leaveFree(client: Redis, bytes: number): Promise<void> {
   const used = Number(/used_memory:(\d+)/.exec(await client.info("memory"))?.[1]);
   await client.config("SET", "maxmemory", used + bytes);
@@ -328,7 +331,7 @@ describe("onceward copy --merge", { timeout: 180_000 }, () => {
 
   it("rejects what does not fit before it writes or stops the source, and counts only what is missing", async () => {
     const [old, server, file] = [await redis(), await redis(), backupFile()];
-    const [source, sidecar] = [await readySidecar(old.url()), await readySidecar(server.url())];
+    const [source, sidecar] = [await readySidecar(old.url()), await readySidecar(server.url(), ALLOWS_EVICTION)];
     await Promise.all([runLargeEffects(source, 30), runEffects(sidecar, 100, "new")]);
     await copy(old.url(), file);
     const client = server.client();
@@ -365,7 +368,7 @@ describe("onceward copy --merge", { timeout: 180_000 }, () => {
     await source.stop();
     // The shard b has the inbox of the default namespace.
     const to = `a=${large.url()},b=${small.url()}`;
-    const [sidecar, client] = [await readySidecar(to), small.client()];
+    const [sidecar, client] = [await readySidecar(to, ALLOWS_EVICTION), small.client()];
     await runEffects(sidecar, 100, "new");
     await client.config("SET", "maxmemory-policy", "volatile-lru");
     await leaveFree(client, 4_700_000);
