@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { Redis } from "ioredis";
 import { type EpochUs, epochMs, epochUs } from "../../src/base/units.ts";
-import { parseDurability } from "../../src/config/redis/durability.ts";
+import type { Safety } from "../../src/config/safety.ts";
 import type { Settings } from "../../src/config/settings.ts";
 import type { RecordAddress } from "../../src/domain/address.ts";
 import { locationOf } from "../../src/domain/address.ts";
@@ -129,7 +129,7 @@ export async function buildIn(folder: string, encryption?: Encryption) {
       await eventually(async () => sweepsAt() !== before).finally(close);
     },
     /** Serves the store of one Redis, whose clock is set to `fromUs`. */
-    async redis(server: RedisServer, fromUs: number): Promise<Serving> {
+    async redis(server: RedisServer, fromUs: number, safety: Partial<Safety> = {}): Promise<Serving> {
       let nowUs = fromUs;
       const pass = (ms: number) => {
         nowUs += ms * 1000;
@@ -138,9 +138,9 @@ export async function buildIn(folder: string, encryption?: Encryption) {
       await pass(0);
       const seat = seats++;
       const options = { clockSnippet: CLOCK_SNIPPET, random: () => seat / SIDECAR_INDEX_COUNT, ...formats };
-      // A recording is from a server without AOF, and its sidecar may not have shut down.
-      const parts = { ...options, durability: parseDurability("none") };
-      const store = await openRedisStore(storeOptions([{ name: "main", url: server.url() }], parts));
+      const store = await openRedisStore(
+        storeOptions([{ name: "main", url: server.url() }], { ...options, ...safety }),
+      );
       return serve(store, { pass, nowUs: () => nowUs }, () => store.close());
     },
     /** Serves the store of a Redis Cluster, whose clock is set to `fromUs`. */

@@ -2,6 +2,7 @@
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { gunzipSync, gzipSync } from "node:zlib";
+import type { Safety } from "../../src/config/safety.ts";
 import type { RecordAddress } from "../../src/domain/address.ts";
 import { schemaScript } from "../../src/store/postgres/schema.ts";
 import { PostgresServer, ROLE } from "../support/postgres-server.ts";
@@ -21,7 +22,8 @@ const POSTGRES_DUMP = "postgres.sql.gz";
 export interface Place {
   /** As in `ONCEWARD_STORE`. */
   readonly url: string;
-  serve(build: Build, fromUs: number): Promise<Serving>;
+  /** Only a single Redis uses `safety`. */
+  serve(build: Build, fromUs: number, safety?: Partial<Safety>): Promise<Serving>;
   /** Lets a copy write to a store that no sidecar has used. */
   prepare?(): Promise<unknown>;
   /** Writes a compact tombstone that is due. Redis has written it with the record. */
@@ -57,7 +59,7 @@ export const PLACES = {
     const server = await RedisServer.start();
     return {
       url: server.url(),
-      serve: (build, fromUs) => build.redis(server, fromUs),
+      serve: (build, fromUs, safety) => build.redis(server, fromUs, safety),
       ...dumpedTo("redis", server),
       remove: () => server.remove(),
     };

@@ -3,6 +3,7 @@ import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "vitest";
+import type { Safety } from "../../src/config/safety.ts";
 import { SECOND } from "../support/commands.ts";
 import { COMPILE_CACHE } from "../support/program.ts";
 import { freshFolder } from "../support/sidecar.ts";
@@ -49,6 +50,7 @@ interface Recorded {
   readonly kind: PlaceName;
   /** Opens a new store instead, and then merges the archive's embedded store into it. */
   readonly isMerged?: boolean;
+  readonly safety?: Partial<Safety>;
 }
 
 /**
@@ -57,7 +59,7 @@ interface Recorded {
  */
 export async function openSnapshot<Notes = object>(
   { onTestFinished }: Pick<TestContext, "onTestFinished">,
-  { version, name, kind, isMerged = false }: Recorded,
+  { version, name, kind, isMerged = false, safety }: Recorded,
 ) {
   const { path, remove, notes, aheadMs } = unpackSnapshot<Notes>(version, name);
   const place = await PLACES[kind]();
@@ -69,7 +71,7 @@ export async function openSnapshot<Notes = object>(
   });
   if (!isMerged) await place.load(path);
   Date.now = () => now() + aheadMs;
-  const { store, pass, nowUs, stop } = await place.serve(await buildIn(ROOT), Date.now() * 1000);
+  const { store, pass, nowUs, stop } = await place.serve(await buildIn(ROOT), Date.now() * 1000, safety);
   let ticked = Promise.resolve();
   const ticking = setInterval(() => {
     ticked = ticked.then(() => pass(Date.now() - nowUs() / 1000));

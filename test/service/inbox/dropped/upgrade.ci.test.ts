@@ -1,9 +1,11 @@
 /** 0.7.0 was the last release without lists of fields and the stale state. */
+
 import { expect, it } from "vitest";
 import { openOnceward } from "../../../../clients/typescript/src/index.ts";
 import { startGrpcServer } from "../../../../src/server/grpc/server.ts";
 import { openSnapshot } from "../../../contract/snapshots.ts";
 import { openLab, PATH } from "../../../proxy/inbox/lab.ts";
+import { ACCEPTS_LAG } from "../../../support/redis-lab.ts";
 import { sendNow } from "../../../support/webhook-lab.ts";
 import { HMAC } from "./steps.ts";
 
@@ -14,7 +16,9 @@ const QUEUE = { namespace: "shop", source: PATH, target: "upstream" };
 it.for(["embedded", "redis", "postgres"] as const)(
   "delivers what 0.7.0 queued, lists what it dropped and shares its keys, on the %s store",
   async (kind, context) => {
-    const { openStore } = await openSnapshot(context, { version: "0.7.0-1171254", name: "inbox", kind });
+    // The recorded Redis had no AOF, and its sidecar did not shut down, so the defaults would suspect a loss.
+    const recorded = { version: "0.7.0-1171254", name: "inbox", kind, safety: ACCEPTS_LAG };
+    const { openStore } = await openSnapshot(context, recorded);
     const lab = await openLab(context, undefined, { webhook, openStore });
     const server = await startGrpcServer(lab.deps, "127.0.0.1:0");
     const client = openOnceward({ address: server.address, timeoutMs: 60_000 });
