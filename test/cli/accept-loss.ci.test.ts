@@ -59,3 +59,12 @@ it("accept-loss confirms a new standalone Redis with an audit entry, and does no
   });
   expect(await lab.client(server).exists("onceward:accept-loss")).toBe(0);
 });
+
+it("accept-loss reports why a store that has nothing to confirm is not served", async () => {
+  const server = await lab.server();
+  await server.kill();
+  const beside = await strictSidecar(server.url());
+  await expect
+    .poll(async () => (await beside.onceward("accept-loss", "--yes")).stdout, SLOWLY)
+    .toMatch(/^No shard or lane .*\nHowever, shard main is not served: nothing is listening/);
+});

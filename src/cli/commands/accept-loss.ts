@@ -8,6 +8,7 @@ import { type ConnectionOptions, withConnection, withExample } from "../options.
 import { printAnswer } from "../output.ts";
 import { withClient } from "../sidecar.ts";
 import { whoAmI } from "../whoami.ts";
+import { troublesOf } from "./info-check.ts";
 
 interface Options extends ConnectionOptions {
   readonly check?: boolean;
@@ -34,7 +35,8 @@ export function acceptLossCommand(): Command {
 async function acceptLoss(options: Options) {
   const waiting = await withClient(options, (call) => call("AdminService/AcceptLoss", { check: true }));
   if (options.check || waiting.shards.length === 0) {
-    printAnswer(waiting, options, () => describe(waiting.shards));
+    const troubles = waiting.shards.length === 0 && !options.json ? await otherTroubles(options) : [];
+    printAnswer(waiting, options, () => [describe(waiting.shards), ...troubles].join("\n"));
     return EXIT_CODE.done;
   }
   if (!options.yes && !(await confirm(`${describe(waiting.shards)}\nContinue without the missing data?`))) {
@@ -46,6 +48,12 @@ async function acceptLoss(options: Options) {
     accepted.shards.length === 0 ? NONE_WAITING : `Confirmed ${namesOf(accepted.shards)}.`,
   );
   return EXIT_CODE.done;
+}
+
+/** A store that still checks for a loss has nothing to confirm yet, but it does not serve either. */
+async function otherTroubles(options: Options): Promise<string[]> {
+  const info = await withClient(options, (call) => call("AdminService/GetServerInfo", {}));
+  return troublesOf(info, { withCause: true }).map((trouble) => `However, ${printable(trouble)}`);
 }
 
 function describe(shards: Shards): string {
