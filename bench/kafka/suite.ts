@@ -5,6 +5,7 @@ import { buildJava, JAVA_CLASS_PATH } from "../../test/queues/kafka/programs.ts"
 import { DATABASE, startDatabase } from "../../test/support/database.ts";
 import { KAFKA, startKafka } from "../../test/support/kafka.ts";
 import { reservePort } from "../../test/support/ports.ts";
+import { untilReady } from "../../test/support/ready.ts";
 import { budgetTable, type Checked } from "../budgets.ts";
 import { describeMachine, machineLines } from "../machine.ts";
 import type { Options } from "../options.ts";
@@ -93,8 +94,11 @@ async function startServers(servers: AsyncDisposableStack, { workspace, progress
   const port = await reservePort();
   servers.adopt(await startDatabase("postgres", port), (server) => server.stop());
   const redis = await startRedis(workspace, "redis");
-  const sidecar = async (name: string, store: string) =>
-    (await startSidecar(workspace, name, { store, program: BUNDLE, flags: [] })).address;
+  const sidecar = async (name: string, store: string) => {
+    const { address, ops } = await startSidecar(workspace, name, { store, program: BUNDLE, flags: [] });
+    await untilReady(ops);
+    return address;
+  };
   const sidecars = {
     redis: await sidecar("on-redis", `redis+unix://${redis.address}`),
     embedded: await sidecar("embedded", `embedded:${join(workspace.directory, "store")}`),

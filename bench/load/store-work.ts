@@ -8,6 +8,7 @@ import { UNTIL_RESOLVED } from "../../src/domain/record.ts";
 import { toStoredResult } from "../../src/domain/result.ts";
 import type { IdempotencyStore } from "../../src/store/port.ts";
 import { silentLogger } from "../../src/telemetry/logger.ts";
+import { untilReady } from "../../test/support/ready.ts";
 import { expectAnswer, type Work } from "./loops.ts";
 import { FINGERPRINT_ALGORITHM, LEASE_MS, RETENTION_MS, randomKey, randomRecord, randomResult } from "./payloads.ts";
 
@@ -21,9 +22,12 @@ export const RETENTION = {
 const BACKOFF = { base: durationMs(1000), cap: durationMs(300_000) };
 const INLINE_BYTES_MAX = 256 * 1024;
 
-/** A store as a sidecar opens it. */
-export function openStoreOf(setting: string): Promise<IdempotencyStore> {
-  return openStore(loadSettings({ ONCEWARD_STORE: setting, ONCEWARD_DURABILITY: "none" }).settings, silentLogger);
+/** Opens a store as a sidecar does, and waits until it serves. */
+export async function openStoreOf(setting: string): Promise<IdempotencyStore> {
+  const { settings } = loadSettings({ ONCEWARD_STORE: setting, ONCEWARD_DURABILITY: "none" });
+  const store = await openStore(settings, silentLogger);
+  await untilReady(store);
+  return store;
 }
 
 export function beginCommand(digest: Uint8Array, retention: Retention = RETENTION): BeginCommand {

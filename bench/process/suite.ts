@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
+import { untilReady } from "../../test/support/ready.ts";
 import { budgetTable, type Checked } from "../budgets.ts";
 import { describeMachine, machineLines } from "../machine.ts";
 import type { Options } from "../options.ts";
@@ -114,6 +115,7 @@ interface Load {
 
 async function measureMemory(kind: Start, { loops, seconds, workspace, signal }: Load): Promise<Memory> {
   const sidecar = await startSidecar(workspace, kind.name, kind.options);
+  await untilReady(sidecar.ops);
   await pause(IDLE_AFTER_MS, undefined, { signal });
   const idleMb = residentMb(sidecar.pid);
   const loader = await Loader.start(workspace, `the load process (${kind.name})`);

@@ -1,3 +1,4 @@
+import { untilReady } from "../../test/support/ready.ts";
 import { grpcReplays } from "../load/grpc-work.ts";
 import { repeat, Stopwatch } from "../load/loops.ts";
 import { recordAt } from "../load/payloads.ts";
@@ -38,6 +39,7 @@ export async function compareServed(small: Stored, large: Stored, options: Optio
   await using ends = new AsyncDisposableStack();
   const serve = async (name: string, { url, records }: Stored) => {
     const sidecar = ends.adopt(await startSidecar(workspace, name, { store: url }), ({ end }) => end());
+    await untilReady(sidecar.ops);
     const work = grpcReplays(sidecar.address, () => {
       const { address, digest } = recordAt(Math.floor(random() * records));
       return { key: address.key, digest };

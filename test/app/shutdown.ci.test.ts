@@ -13,10 +13,10 @@ import { needsLinux } from "../support/linux.ts";
 import { RedisServer } from "../support/redis-server.ts";
 import { writeCredentials } from "../support/secured.ts";
 import { openSession } from "../support/session.ts";
-import { freshFolder, killAll, startProcess } from "../support/sidecar.ts";
+import { freshFolder, killAll, startProcess, startReadyProcess } from "../support/sidecar.ts";
 import { sendNow } from "../support/webhook-lab.ts";
 import { fresh } from "../support/wire.ts";
-import { clientOf, openBalancer, postOn, start } from "./shutdown.ts";
+import { clientOf, openBalancer, postOn, start, startUnready } from "./shutdown.ts";
 
 /** Finishing then lasts until the test has ended its attempts. */
 const LONG_DRAIN = { ONCEWARD_DRAIN: "30s" };
@@ -54,7 +54,7 @@ describe("startup readiness", () => {
     const first = await start({ ONCEWARD_STORE: own.url() });
     await own.stop();
     await expect.poll(() => first.ready()).toBe(503);
-    const second = await start({ ONCEWARD_STORE: own.url() });
+    const second = await startUnready({ ONCEWARD_STORE: own.url() });
     expect([await first.ready(STARTUP), await second.ready(STARTUP)]).toEqual([200, 503]);
     await own.restart();
     await expect.poll(() => second.ready(STARTUP)).toBe(200);
@@ -65,7 +65,7 @@ describe("startup readiness", () => {
     const old = await start({ ONCEWARD_STORE: from });
     await (await beginOn(clientOf(old.listen))).complete();
     expect(await onceward(["copy", from, to])).toMatchObject({ code: 0 });
-    const next = await start({ ONCEWARD_STORE: to });
+    const next = await startUnready({ ONCEWARD_STORE: to });
     const readiness = async () => [await old.ready(STARTUP), await next.ready(STARTUP)];
     expect(await readiness()).toEqual([200, 503]);
     expect(await onceward(["copy", from, to, "--finish"])).toMatchObject({ code: 0 });
@@ -73,7 +73,7 @@ describe("startup readiness", () => {
   });
 
   it("waits for an empty strict store to be confirmed", async () => {
-    const sidecar = await start({ ONCEWARD_STORE: redis.url(7), ONCEWARD_STRICT: "true" });
+    const sidecar = await startUnready({ ONCEWARD_STORE: redis.url(7), ONCEWARD_STRICT: "true" });
     expect(await sidecar.ready(STARTUP)).toBe(503);
   });
 });
@@ -84,7 +84,7 @@ describe("Leaving", () => {
     const upstream = await openReceiver(context);
     const pod = { K8S_POD_NAME: randomUUID() };
     const proxy = { ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM: upstream.address };
-    const sidecar = await startProcess({ ONCEWARD_STORE: redis.url(), ...proxy, ...pod });
+    const sidecar = await startReadyProcess({ ONCEWARD_STORE: redis.url(), ...proxy, ...pod });
     const agent = keepAlive();
     const call = () => postOn(agent, `http://${sidecar.ready.http}/`);
     const hook = (env: typeof pod) => promisify(execFile)(process.execPath, preStopOf(guardedPod()).slice(1), { env });

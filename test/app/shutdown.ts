@@ -1,4 +1,5 @@
 /** Sidecars in this process that a test takes through the phases of a shutdown. */
+
 import { once } from "node:events";
 import { type Agent, request } from "node:http";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
@@ -9,11 +10,19 @@ import { parseYaml } from "../../src/config/yaml.ts";
 import { hostAndPort, socketPath } from "../../src/server/listen-address.ts";
 import { openLogger } from "../../src/telemetry/logger.ts";
 import { openClient } from "../support/grpc.ts";
+import { untilReady } from "../support/ready.ts";
 import { LONG_TIMEOUTS } from "../support/sidecar.ts";
 
 const LISTENERS = { ONCEWARD_LISTEN: "127.0.0.1:0", ONCEWARD_OPS_LISTEN: "127.0.0.1:0" };
 
+/** Starts a sidecar, and waits until its store serves. */
 export async function start(env: Readonly<Record<string, string>>) {
+  const sidecar = await startUnready(env);
+  await untilReady(sidecar.ops);
+  return sidecar;
+}
+
+export async function startUnready(env: Readonly<Record<string, string>>) {
   const environment = { ...LONG_TIMEOUTS, ...LISTENERS, ...env };
   const logged: Record<string, unknown>[] = [];
   const logger = openLogger({ level: "info", out: { write: (line) => void logged.push(JSON.parse(line)) } });

@@ -7,7 +7,7 @@ import { eventually } from "../support/eventually.ts";
 import { type Client, openClient } from "../support/grpc.ts";
 import { MAIN } from "../support/program.ts";
 import { RedisServer } from "../support/redis-server.ts";
-import { freshFolder, killAll, type SidecarProcess, spawnSidecar, startProcess } from "../support/sidecar.ts";
+import { freshFolder, killAll, type SidecarProcess, spawnSidecar, startReadyProcess } from "../support/sidecar.ts";
 import { type Beside, labels, startBeside } from "./process.ts";
 
 const LONG_WAIT = { timeout: 25_000, interval: 5 };
@@ -199,7 +199,7 @@ describe("a command under a lease", () => {
     "is killed before another caller can acquire the lease, when its sidecar gets %s",
     async (signal) => {
       const env = { ONCEWARD_STORE: redis.url(), ONCEWARD_LOG_LEVEL: "silent" };
-      const [mine, other] = await Promise.all([startProcess(env), startProcess(env)]);
+      const [mine, other] = await Promise.all([startReadyProcess(env), startReadyProcess(env)]);
       const resource = uniqueId();
       const { command, beats } = heartbeat();
       const leaseRun = start(mine.ready.listen, resource, "--ttl", "4s", ...command);

@@ -64,6 +64,7 @@ function execute(program: string, args: readonly string[], { env = {}, stdin = "
 export interface Beside {
   /** `host:port` of the sidecar. */
   readonly address: string;
+  readonly ops: string;
   /** Runs one command against it. */
   onceward(...args: readonly string[]): Promise<Ended>;
   /** Runs one command with `--json`, and parses its output. */
@@ -89,6 +90,7 @@ export async function startBeside(environment: Readonly<Record<string, string>> 
   const run = (...args: readonly string[]) => onceward(args, { env: { ONCEWARD_ADDRESS: sidecar.listen } });
   return {
     address: sidecar.listen,
+    ops: sidecar.ops,
     onceward: run,
     async json(...args) {
       const ended = await run(...args, "--json");

@@ -6,6 +6,7 @@ import { type OnceAttempt, type Onceward, openOnceward } from "../../clients/typ
 import { listAll, onlyIfUnchanged, runChanges } from "../../src/reconcile/bulk.ts";
 import { previewOf } from "../../src/reconcile/preview.ts";
 import { eventually } from "../support/eventually.ts";
+import { untilReady } from "../support/ready.ts";
 import { RedisServer } from "../support/redis-server.ts";
 import { freshFolder } from "../support/sidecar.ts";
 import { times } from "../support/times.ts";
@@ -23,6 +24,7 @@ describe.each(["embedded", "redis"])("bulk operator commands on the %s store:", 
     const config = join(folder.path, "onceward.yaml");
     writeFileSync(config, "namespaces:\n  long:\n    tombstone_retention: 90d\n");
     beside = await startBeside({ ONCEWARD_CONFIG: config, ...(redis && { ONCEWARD_STORE: redis.url() }) });
+    await untilReady(beside.ops);
     client = openOnceward({ address: beside.address });
   });
   afterAll(async () => {

@@ -16,7 +16,7 @@ import { MAIN } from "../support/program.ts";
 import { RedisServer } from "../support/redis-server.ts";
 import { openReference } from "../support/reference-store.ts";
 import { serviceOver } from "../support/service.ts";
-import { freshFolder, killAll, spawnSidecar, startProcess } from "../support/sidecar.ts";
+import { freshFolder, killAll, spawnSidecar, startProcess, startReadyProcess } from "../support/sidecar.ts";
 import { type Beside, startBeside } from "./process.ts";
 
 const SLOW_TEST = { timeout: 120_000 };
@@ -253,7 +253,7 @@ it(
   async () => {
     const redis = await RedisServer.start();
     const env = { ONCEWARD_STORE: redis.url(), ONCEWARD_FAIL_OPEN: "true", ONCEWARD_LOG_LEVEL: "silent" };
-    const { ready } = await startProcess(env);
+    const { ready } = await startReadyProcess(env);
     await redis.remove();
     const args = ["--", "sh", "-c", "echo token $ONCEWARD_FENCING_TOKEN; exit 4"];
     const running = start(ready.listen, uniqueId(), "--take-over", ...args);

@@ -7,7 +7,7 @@ import type { Drive } from "../../clients/conformance/src/play.ts";
 import { interposed } from "../support/interposed.ts";
 import { RedisServer } from "../support/redis-server.ts";
 import { openReference } from "../support/reference-store.ts";
-import { freshFolder, serveStore, startProcess } from "../support/sidecar.ts";
+import { freshFolder, serveStore, startReadyProcess } from "../support/sidecar.ts";
 
 /** A stall is real time, because the clients' timeouts are. */
 const STALL_MS = 2000;
@@ -133,7 +133,7 @@ export function stallCases(driver: () => DriverProcess): void {
         return redis.remove();
       });
       const env = { ONCEWARD_STORE: redis.url(), ONCEWARD_REDIS_COMMAND_TIMEOUT: "1s", ONCEWARD_FAIL_OPEN: "true" };
-      const sidecar = await startProcess(env);
+      const sidecar = await startReadyProcess(env);
       onTestFinished(async () => {
         sidecar.signal("SIGKILL");
         await sidecar.exited;

@@ -8,7 +8,7 @@ import { labels, paste } from "../cli/process.ts";
 import { folder, redis } from "../copy/lab.ts";
 import { blockOf, page } from "../docs/followed.ts";
 import { reservePort } from "../support/ports.ts";
-import { killAll, type RunningSidecar, startProcess } from "../support/sidecar.ts";
+import { killAll, type RunningSidecar, startReadyProcess } from "../support/sidecar.ts";
 import { FIRST, keySettings, SECOND } from "./keys.ts";
 
 const PAGE = page("docs/reference/encryption.md");
@@ -40,7 +40,7 @@ it("rotates and retires a key with an exact ledger, and shows only its id", { ti
     await running[n]?.exited;
     shown += running[n]?.stdout() ?? "";
     const settings = { ONCEWARD_STORE: store, ONCEWARD_CONFIG: config, ONCEWARD_LISTEN: sockets[n] };
-    running[n] = await startProcess({ ...settings, ...keySettings(folder(), keys, { current }) });
+    running[n] = await startReadyProcess({ ...settings, ...keySettings(folder(), keys, { current }) });
   };
   for (const n of [0, 1] as const) await restart(n, [FIRST], FIRST);
 

@@ -16,7 +16,7 @@ import { follow, labels, onceward, paste } from "../cli/process.ts";
 import { eventually } from "../support/eventually.ts";
 import { startPrometheus } from "../support/prometheus.ts";
 import { RedisServer } from "../support/redis-server.ts";
-import { freshFolder, killAll, startProcess } from "../support/sidecar.ts";
+import { freshFolder, killAll, startReadyProcess } from "../support/sidecar.ts";
 
 const RULE_FILE = fileURLToPath(new URL("../../monitoring/prometheus-rules.yaml", import.meta.url));
 const POLL = { timeout: 90_000, interval: 250 };
@@ -43,7 +43,7 @@ beforeAll(async () => {
   };
   writeFileSync(join(folder, "onceward.yaml"), JSON.stringify(config));
   started.defer(killAll);
-  ({ ready: sidecar } = await startProcess({
+  ({ ready: sidecar } = await startReadyProcess({
     ONCEWARD_STORE: redis.url(),
     ONCEWARD_CONFIG: join(folder, "onceward.yaml"),
     ONCEWARD_HTTP_LISTEN: "127.0.0.1:0",

@@ -5,7 +5,7 @@ import { GO_MS_MAX } from "../clients/go/go.ts";
 import { type ProxyProgram, startProxy } from "../docs/proxies/program.ts";
 import { MINUTE, SECOND } from "../support/commands.ts";
 import { RedisServer } from "../support/redis-server.ts";
-import { freshFolder, killAll, type RunningSidecar, startProcess } from "../support/sidecar.ts";
+import { freshFolder, killAll, type RunningSidecar, startReadyProcess } from "../support/sidecar.ts";
 import { type Caller, callerCommand, LANGUAGES, startCaller } from "./callers.ts";
 
 const folder = freshFolder();
@@ -18,8 +18,8 @@ let current: RunningSidecar;
 beforeAll(async () => {
   redis = await RedisServer.start();
   const env = { ONCEWARD_STORE: redis.url() };
-  const other = await startProcess(env);
-  current = await startProcess(env);
+  const other = await startReadyProcess(env);
+  current = await startReadyProcess(env);
   addresses.set("direct", current.ready.listen);
   for (const name of ["nginx", "HAProxy", "Envoy"] as const) {
     const proxy = await startProxy(name, [current.ready, other.ready]);

@@ -5,7 +5,7 @@ import { beforeAll, describe, expect, it } from "vitest";
 import { sleep } from "../../src/base/wait.ts";
 import { untilReady } from "../support/ready.ts";
 import { AOF_ALWAYS, RedisServer } from "../support/redis-server.ts";
-import { type RunningSidecar, startProcess } from "../support/sidecar.ts";
+import { type RunningSidecar, startProcess, startReadyProcess } from "../support/sidecar.ts";
 import { beginAgain, runCaller, runOrderedCaller, type Standing, standingOf, Told } from "./caller.ts";
 
 const CALLERS = 16;
@@ -51,7 +51,7 @@ const REDIS_WITH_AOF: Victim = {
   keepsHalves: true,
   async crash(load, check) {
     const redis = await RedisServer.start({ args: AOF_ALWAYS });
-    const sidecar = await startProcess({ ONCEWARD_STORE: redis.url() });
+    const sidecar = await startReadyProcess({ ONCEWARD_STORE: redis.url() });
     for (const round of LOAD_MS.keys()) {
       await load(sidecar, round, () => redis.kill());
       await redis.restart();

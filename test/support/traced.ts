@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { uniqueId } from "../../src/base/random.ts";
 import { type Client, openClient } from "./grpc.ts";
 import { RedisServer } from "./redis-server.ts";
-import { freshFolder, killAll, type RunningSidecar, startProcess } from "./sidecar.ts";
+import { freshFolder, killAll, type RunningSidecar, startReadyProcess } from "./sidecar.ts";
 
 /** In every key, owner, payload and result: what must be found nowhere. */
 export const SECRET = "4111-1111-1111-1111";
@@ -41,7 +41,7 @@ export function sidecars() {
       kind: "embedded" | "redis" = "embedded",
       commandLine?: readonly [string, ...string[]],
     ): Promise<{ readonly sidecar: RunningSidecar; readonly client: Client }> {
-      const sidecar = await startProcess({ ...SOON, ...env, ONCEWARD_STORE: await store(kind) }, commandLine);
+      const sidecar = await startReadyProcess({ ...SOON, ...env, ONCEWARD_STORE: await store(kind) }, commandLine);
       const client = openClient(sidecar.ready.listen);
       closing.push(() => client.close());
       return { sidecar, client };

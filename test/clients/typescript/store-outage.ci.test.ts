@@ -5,7 +5,7 @@ import { type Address, type Onceward, openOnceward } from "../../../clients/type
 import { eventually } from "../../support/eventually.ts";
 import { type Client, openClient, refusalOf } from "../../support/grpc.ts";
 import { RedisServer } from "../../support/redis-server.ts";
-import { killAll, startProcess } from "../../support/sidecar.ts";
+import { killAll, startReadyProcess } from "../../support/sidecar.ts";
 import { anAddress, started, stateOf } from "./lab.ts";
 
 const HOLD = { lapsePolicy: "hold", leaseMs: 600_000, attemptId: "attempt-1" } as const;
@@ -18,7 +18,7 @@ let second: Onceward;
 beforeAll(async () => {
   redis = await RedisServer.start();
   const env = { ONCEWARD_STORE: redis.url(), ONCEWARD_REDIS_COMMAND_TIMEOUT: "1s" };
-  const start = async () => (await startProcess(env)).ready.listen;
+  const start = async () => (await startReadyProcess(env)).ready.listen;
   const address = await start();
   withoutRetries = openClient(address);
   [first, second] = [openOnceward({ address }), openOnceward({ address: await start() })];

@@ -11,7 +11,7 @@ import { SECOND } from "../../support/commands.ts";
 import { eventually } from "../../support/eventually.ts";
 import { protos } from "../../support/protos.ts";
 import { RedisServer } from "../../support/redis-server.ts";
-import { killAll, type RunningSidecar, startProcess } from "../../support/sidecar.ts";
+import { killAll, type RunningSidecar, startReadyProcess } from "../../support/sidecar.ts";
 import { fresh } from "../../support/wire.ts";
 import { codeOf, type ProxyName, type ProxyProgram, startProxy } from "./program.ts";
 
@@ -44,7 +44,7 @@ afterAll(async () => {
 
 /** A sidecar; in the place of another one that has ended. */
 function start(place?: RunningSidecar["ready"]): Promise<RunningSidecar> {
-  return startProcess({
+  return startReadyProcess({
     ONCEWARD_STORE: redis.url(),
     ONCEWARD_RESULT_INLINE: "1MiB",
     ONCEWARD_STOP_NOTICE: `${NOTICE_MS}ms`,

@@ -12,7 +12,7 @@ import { eventually } from "../../support/eventually.ts";
 import { openService } from "../../support/guarded.ts";
 import { reservePort } from "../../support/ports.ts";
 import { PostgresServer, ROLE } from "../../support/postgres-server.ts";
-import { freshFolder, killAll, type RunningSidecar, startProcess } from "../../support/sidecar.ts";
+import { freshFolder, killAll, type RunningSidecar, startReadyProcess } from "../../support/sidecar.ts";
 import { Customers, deploy, installPackages, isServing, POLL, ROUTES, TABLES } from "./shop.ts";
 import { Timeline } from "./timeline.ts";
 
@@ -32,7 +32,7 @@ let client: Onceward;
 let customers: Customers;
 
 async function startSidecar(): Promise<void> {
-  sidecar = await startProcess({
+  sidecar = await startReadyProcess({
     ONCEWARD_STORE: env.DATABASE_URL,
     ONCEWARD_LISTEN: env.ONCEWARD_ADDRESS,
     ONCEWARD_CONFIG: `${folder}/onceward.yaml`,

@@ -21,9 +21,12 @@ const KEYS = {
   id: { encryption_keys: "keys", encryption_key_id: "0123abcd" },
 };
 
+/** A store rejects its format at the start only if the server responds in this time, ms. */
+const FIRST_CHECK_MS = 60_000;
+
 export async function open(url: string, keys: keyof typeof KEYS, env = {}): Promise<IdempotencyStore> {
   const { settings } = loadSettings({ ONCEWARD_STORE: url, ...LONG_TIMEOUTS, ...env }, parseYaml);
-  const store = await openStore({ ...settings, ...KEYS[keys] }, silentLogger);
+  const store = await openStore({ ...settings, ...KEYS[keys] }, silentLogger, FIRST_CHECK_MS);
   onTestFinished(() => store.close());
   return store;
 }
