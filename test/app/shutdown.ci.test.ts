@@ -13,7 +13,7 @@ import { needsLinux } from "../support/linux.ts";
 import { RedisServer } from "../support/redis-server.ts";
 import { writeCredentials } from "../support/secured.ts";
 import { openSession } from "../support/session.ts";
-import { freshFolder, killAll, startProcess, startReadyProcess } from "../support/sidecar.ts";
+import { freshFolder, killAll, startReadyProcess } from "../support/sidecar.ts";
 import { sendNow } from "../support/webhook-lab.ts";
 import { fresh } from "../support/wire.ts";
 import { clientOf, openBalancer, postOn, start, startUnready } from "./shutdown.ts";
@@ -102,7 +102,7 @@ describe("Leaving", () => {
     ["SIGWINCH", "outside a pod, where a terminal sends it", {}],
   ] as const)("does not start with %s, %s", async ([signal, , pod], context) => {
     const { upstream, environment } = await prepareSidecar(context, redis.url(), {});
-    const sidecar = await startProcess({ ...environment, ...pod });
+    const sidecar = await startReadyProcess({ ...environment, ...pod });
     sidecar.signal(signal);
     await post(sidecar.ready.http, event("later"));
     await expect.poll(upstream.ids).toEqual(["later"]);

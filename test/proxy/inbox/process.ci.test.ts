@@ -1,7 +1,7 @@
 import { Webhook } from "standardwebhooks";
 import { afterAll, expect, it } from "vitest";
 import { startReceiver } from "../../support/otlp-receiver.ts";
-import { killAll, startProcess } from "../../support/sidecar.ts";
+import { killAll, startReadyProcess } from "../../support/sidecar.ts";
 import { trace } from "../../support/traced.ts";
 import { event, eventually, onBothStores, openReceiver, post, prepareSidecar, QUICK, TARGET_SECRETS } from "./lab.ts";
 
@@ -11,7 +11,7 @@ onBothStores("a sidecar process", (store) => {
   it("finishes quick requests on SIGTERM, claims no more, and leaves the rest to its successor", async (context) => {
     const targets = { upstream: { ...QUICK, concurrency: 2, timeout: "1h" } };
     const { environment, upstream } = await prepareSidecar(context, store(), { targets });
-    const first = await startProcess(environment);
+    const first = await startReadyProcess(environment);
     const quick = Promise.withResolvers<number>();
     upstream.respond = ({ id }) => (id === "quick" ? quick.promise : undefined);
     for (const id of ["quick", "hanging", "waiting"]) await post(first.ready.http, event(id));
@@ -22,7 +22,7 @@ onBothStores("a sidecar process", (store) => {
     expect(await first.exited).toEqual({ code: 0, signal: null });
     expect(upstream.received.splice(0)).toHaveLength(2);
     upstream.respond = () => 200;
-    const second = await startProcess(environment);
+    const second = await startReadyProcess(environment);
     await eventually(() => expect(upstream.attempts().sort()).toEqual(["hanging@2", "waiting@1"]));
     second.signal("SIGKILL");
   });
@@ -36,7 +36,7 @@ onBothStores("a sidecar process", (store) => {
       OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: `${collector.httpUrl}/v1/traces`,
       OTEL_BSP_SCHEDULE_DELAY: "50",
     };
-    const [first, sender] = [await startProcess(traced), trace()];
+    const [first, sender] = [await startReadyProcess(traced), trace()];
     upstream.respond = () => undefined;
     await post(first.ready.http, event("a", {}, sender.metadata));
     const spanNamed = (name: string) =>
@@ -46,7 +46,7 @@ onBothStores("a sidecar process", (store) => {
     first.signal("SIGKILL");
     await first.exited;
     upstream.respond = () => 200;
-    const second = await startProcess(traced);
+    const second = await startReadyProcess(traced);
     await eventually(() => expect(upstream.attempts()).toEqual(["a@1", "a@2"]));
     expect(accept.traceId).toBe(sender.traceId);
     const delivered = () => collector.spans.find((span) => span.attributes["onceward.outcome"] === "delivered");
@@ -75,7 +75,7 @@ onBothStores("a sidecar process", (store) => {
     configure(wrong);
     wrong.respond = () => 404;
     const listeners = { ONCEWARD_HTTP_LISTEN: "", ONCEWARD_HTTP_UPSTREAM: "", ONCEWARD_WEB_LISTEN: "127.0.0.1:0" };
-    const sidecar = await startProcess({ ...environment, ...listeners });
+    const sidecar = await startReadyProcess({ ...environment, ...listeners });
     for (const key of ["c", "a", "b"]) {
       const request = { namespace, topic: "orders", key, stream: "s", body: btoa(`{"id":"${key}"}`) };
       const sent = { headers: { "content-type": "application/json" }, body: Buffer.from(JSON.stringify(request)) };
