@@ -35,7 +35,7 @@ export function observedStore(store: IdempotencyStore, observers: Observers): Id
     forget: (at, command) => observe("forget", at, () => store.forget(at, command)),
     erase: (at) => observe("erase", at, () => store.erase(at)),
     keep: (at) => observe("keep", at, () => store.keep(at)),
-    keepKey: (at, forMs) => observe("keep", at, () => store.keepKey(at, forMs)),
+    keepResult: (at, forMs) => observe("keep", at, () => store.keepResult(at, forMs)),
     get: (at, options) => observe("get", at, () => store.get(at, options)),
     sequences: observedSequences(store.sequences, observe),
     inbox: store.inbox,

@@ -9,7 +9,7 @@ import { decideErase } from "../domain/erase.ts";
 import { decideForget, type ForgetCommand, isConditional } from "../domain/forget.ts";
 import { decideGet } from "../domain/get.ts";
 import { decideKeep } from "../domain/keep.ts";
-import { decideKeepKey } from "../domain/keep-key.ts";
+import { decideKeepResult } from "../domain/keep-result.ts";
 import { type Decision, isFinished, type Retention, type StoredRecord } from "../domain/record.ts";
 import { decideRelease, type ReleaseCommand } from "../domain/release.ts";
 import { decideRenew, type RenewCommand } from "../domain/renew.ts";
@@ -133,10 +133,11 @@ export abstract class TransitionStore {
     return this.record(at, { decide: decideKeep });
   }
 
-  async keepKey(at: RecordAddress, forMs: DurationMs) {
+  async keepResult(at: RecordAddress, forMs: DurationMs) {
     const found = await this.get(at);
-    const result = found.kind === "found" && isFinished(found.record) ? found.record.result : undefined;
-    return this.record(at, { decide: (record, context) => decideKeepKey(record, { forMs, result }, context) });
+    if (found.kind !== "found" || !isFinished(found.record)) return { kind: "skipped" } as const;
+    const command = { forMs, seen: found.record };
+    return this.record(at, { decide: (record, context) => decideKeepResult(record, command, context) });
   }
 
   get(at: RecordAddress, { notifyWhenEnded }: StoreCallOptions = {}) {

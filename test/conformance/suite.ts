@@ -19,6 +19,7 @@ import { listCases } from "./list.cases.ts";
 import { lossCases } from "./loss.cases.ts";
 import { holdCases } from "./operator/holds.cases.ts";
 import { conditionCases, indexCases } from "./operator/indexes.cases.ts";
+import { partCases } from "./operator/parts.cases.ts";
 import { operatorCases } from "./operator/rpcs.cases.ts";
 import { orderingCases } from "./ordering.cases.ts";
 import { orderingAttemptCases } from "./ordering-attempt.cases.ts";
@@ -98,4 +99,5 @@ function allCases(on: () => Harness): void {
   indexCases(on);
   operatorCases(on);
   holdCases(on);
+  partCases(on);
 }

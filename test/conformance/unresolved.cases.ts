@@ -85,48 +85,57 @@ export function unresolvedCases(on: () => Harness): void {
     });
   });
 
-  describe("Keep of a finished key", () => {
-    const KEPT = durationMs(30 * DAY);
+  describe("Keep of a result", () => {
+    const KEPT = durationMs(2 * DAY);
     const layouts = [6, 6000].flatMap((size) =>
-      [{ tombstone: HOUR }, { tombstone: DAY }, { tombstone: DAY, compact: true }].flatMap((retention) =>
-        ["", "s"].map((stream) => ({ size, stream, retention: { result: HOUR, ...retention } })),
+      [HOUR, DAY, 3 * DAY].flatMap((tombstone) =>
+        [false, true].map((compact) => ({ size, retention: { result: HOUR, tombstone, compact } })),
       ),
     );
-    async function finished({ size, stream, retention }: (typeof layouts)[number]) {
+    async function finished({ size = 6000, retention = {}, stream = "" } = {}) {
       const subject = subjectOf(on(), { stream });
       const { token } = (await subject.start({ retention })).record;
       await subject.finish(token, { result: result({ body: Buffer.alloc(size, "paid") }), retention });
       return subject;
     }
-    async function expectKept(subject: Subject, forMs: number) {
-      await on().advance(forMs - 1);
-      expect(bodyOf(narrow("replay", await subject.begin()))).toBeUndefined();
-      await on().advance(1);
-      expect(await subject.state()).toBe("absent");
-    }
+    const keep = async ({ at }: Subject, forMs = KEPT) => (await on().store.keepResult(at, forMs)).kind;
+    const replayed = async (subject: Subject) => bodyOf(narrow("replay", await subject.begin()));
 
-    it.each(layouts)("changes only the expiry, and the result ends as before: %j", async (layout) => {
+    it.each([...layouts, { ...layouts[0], size: 6000, stream: "s" }])("changes only its dates: %j", async (layout) => {
       const subject = await finished(layout);
       const before = await subject.read();
-      expect(await on().store.keepKey(subject.at, KEPT)).toEqual({ kind: "kept" });
-      expect(await on().store.keepKey(subject.at, KEPT)).toEqual({ kind: "skipped" });
-      expect(plain(await subject.read())).toEqual(plain({ ...before, expiresAt: before.updatedAt + KEPT }));
-      await on().advance(HOUR - 1);
-      expect(bodyOf(narrow("replay", await subject.begin()))).toHaveLength(layout.size);
-      await expectKept(subject, KEPT - HOUR + 1);
+      expect([await keep(subject), await keep(subject)]).toEqual(["kept", "skipped"]);
+      const resultUntil = before.updatedAt + KEPT;
+      const expiresAt = Math.max(before.expiresAt, resultUntil);
+      expect(plain(await subject.read())).toEqual(plain({ ...before, resultUntil, expiresAt }));
+      await on().advance(KEPT - 1);
+      expect(await replayed(subject)).toHaveLength(layout.size);
+      await on().advance(1);
+      if (expiresAt > resultUntil) expect(await replayed(subject)).toBeUndefined();
+      await on().advance(expiresAt - resultUntil);
+      expect(await subject.state()).toBe("absent");
     });
 
-    it.each(layouts.filter(({ retention }) => retention.tombstone > HOUR))("keeps a tombstone: %j", async (layout) => {
-      const subject = await finished(layout);
-      await on().advance(2 * HOUR);
-      expect(await on().store.keepKey(subject.at, KEPT)).toEqual({ kind: "kept" });
-      await expectKept(subject, KEPT);
+    it.each([false, true])("skips a result that has expired (compact: %s)", async (compact) => {
+      const subject = await finished({ retention: { result: HOUR, tombstone: DAY, compact } });
+      await on().advance(HOUR);
+      expect([await keep(subject), await replayed(subject)]).toEqual(["skipped", undefined]);
     });
 
     it("keeps a failed record", async () => {
       const subject = await reach(on(), "failed");
-      expect(await on().store.keepKey(subject.at, KEPT)).toEqual({ kind: "kept" });
-      await expectKept(subject, KEPT);
+      expect(await keep(subject, durationMs(400 * DAY))).toBe("kept");
+      await on().advance(399 * DAY);
+      expect(await subject.state()).toBe("failed");
+    });
+
+    it("neither loses a body nor restores one when it races with another change", async () => {
+      const [twice, erased, forgotten] = [await finished(), await finished(), await finished()];
+      await Promise.all([keep(twice), keep(twice, durationMs(KEPT + 1))]);
+      await Promise.all([keep(erased), on().store.erase(erased.at)]);
+      await Promise.all([keep(forgotten), forgotten.forget()]);
+      expect(await replayed(twice)).toHaveLength(6000);
+      expect([await replayed(erased), await forgotten.state()]).toEqual([undefined, "absent"]);
     });
 
     it.each(["with a lapsed lease", "backing off", "forgotten", "expired", "never begun"] as const)(
@@ -134,7 +143,7 @@ export function unresolvedCases(on: () => Harness): void {
       async (situation) => {
         const subject = await reach(on(), situation);
         const before = await subject.snapshot();
-        expect(await on().store.keepKey(subject.at, durationMs(400 * DAY))).toEqual({ kind: "skipped" });
+        expect(await keep(subject, durationMs(400 * DAY))).toBe("skipped");
         expect(await subject.snapshot()).toEqual(before);
       },
     );

@@ -1,12 +1,15 @@
 /** The holds and dead letters of every release outlast the 30 days with which that release stored them. */
+
 import { describe, expect, it, onTestFinished } from "vitest";
 import { parseStore } from "../../src/config/store-setting.ts";
+import { hadExpiry } from "../../src/domain/keep.ts";
 import { RUNNING_MS } from "../../src/store/port.ts";
 import { runCensus } from "../support/census.ts";
 import { DAY, HOUR, SECOND } from "../support/commands.ts";
 import { SOON } from "../support/redis-lab.ts";
 import { serviceOver } from "../support/service.ts";
 import { freshFolder } from "../support/sidecar.ts";
+import { narrow } from "../support/subject.ts";
 import { hasTool } from "../support/tools.ts";
 import { copyInto, restoreBackup, saveBackup } from "./backup.ts";
 import { buildIn, type Serving } from "./builds.ts";
@@ -115,6 +118,8 @@ describe.each(STORES)("on the %s store", (name) => {
     else await place.prepare?.();
     await restoreBackup({ folder: RECORDED.folder, url: place.url, nowUs }, how === "merged");
     const sidecar = await serving(place.serve(today, nowUs));
+    const held = await sidecar.store.get(addressOf("held"));
+    expect(hadExpiry(narrow("found", held).record)).toBe(true);
     await sidecar.pass(400 * DAY);
     await expectHeld(sidecar);
     await expectDeadLetters(sidecar);

@@ -227,6 +227,17 @@ it.each([
   expect(await alertedRecords()).toHaveLength(finishes ? 0 : 1);
 });
 
+it("charges once in an inner call whose outer record expires between retries", async () => {
+  shop.failsAt = "before order";
+  for (const days of [35, 35, 35]) {
+    await expect(postOrder()).rejects.toThrow("status 500");
+    await wire.advance(days * DAY);
+  }
+  shop.failsAt = "";
+  await postOrder();
+  expect([shop.count("charge"), shop.count("order")]).toEqual([1, 1]);
+});
+
 it("lets a call with a longer window retry on day 400", async () => {
   const options = { repeatable: true, retryWindowMs: 36_500 * DAY };
   const order = () => onceward.once("order", "k", (attempt) => shop.saveOrder(attempt), options);

@@ -2,7 +2,7 @@ import { PART_RETENTION_MS } from "../../base/limits.ts";
 import type { Policies } from "../../config/settings.ts";
 import { hadExpiry } from "../../domain/keep.ts";
 import { isFinished, type RecordAsOf, type StoredRecord } from "../../domain/record.ts";
-import { workflowOf } from "./finished-steps.ts";
+import { workflowOf } from "../finished-parts.ts";
 
 /**
  * True if an operator must confirm a retry of this record. A retry skips the finished parts of its work only while

@@ -64,7 +64,7 @@ export function encryptedStore(
     renew: (at, command) => store.renew(at, command),
     release: (at, command) => store.release(at, command),
     keep: (at) => store.keep(at),
-    keepKey: (at, forMs) => store.keepKey(at, forMs),
+    keepResult: (at, forMs) => store.keepResult(at, forMs),
     sequences: store.sequences,
     indexes: store.indexes,
     formats: store.formats,

@@ -86,8 +86,8 @@ export class RedisStore implements IdempotencyStore {
     return this.#run(at, { script: "keep", args: () => [], read: replies.keepOutcome });
   }
 
-  keepKey(at: RecordAddress, forMs: DurationMs): Promise<KeepOutcome> {
-    return this.#run(at, { script: "keep-key", args: () => [forMs], read: replies.keepOutcome });
+  keepResult(at: RecordAddress, forMs: DurationMs): Promise<KeepOutcome> {
+    return this.#run(at, { script: "keep-result", args: () => [forMs], read: replies.keepOutcome });
   }
 
   checkpoint(at: RecordAddress, command: CheckpointCommand): Promise<CheckpointOutcome> {

@@ -121,55 +121,6 @@ export function holdCases(on: On): void {
     });
   });
 
-  describe("the finished steps of a workflow", () => {
-    const [CHARGE, SHIP] = [{ operation: "checkout/charge" }, { operation: "checkout/ship" }];
-    const paid = { result: { body: "ch_1" } };
-
-    /** Lets the days pass, while a sidecar that has had no call counts the namespace. */
-    async function pass({ namespace, deps }: Operator, days: readonly number[]): Promise<void> {
-      await deps.indexer.flush();
-      for (const some of days) {
-        await on().advance(some * DAY);
-        await runCensus((await operatorOver(on().store, { namespaces: { [namespace]: {} } })).deps, [namespace]);
-      }
-    }
-
-    it.each([
-      ["90 days", 90 * DAY, [80, 20]],
-      ["the namespace's retention, as in 0.11.0,", 0, [2, 20]],
-    ])("with %s do not run again while a later step is held", async (_, retentionMs, days) => {
-      const operator = await operatorOver(on().store);
-      const { begin, run, call, at } = operator;
-      const others = [
-        { ...CHARGE, key: "complete" },
-        { operation: "refund/charge", key: "stuck" },
-        { operation: "charge", key: "stuck" },
-      ];
-      for (const place of [{ ...CHARGE, key: "stuck" }, ...others]) await run(place, paid, { retentionMs });
-      await begin({ ...SHIP, key: "stuck" }, { retentionMs });
-      await pass(operator, days);
-      const { outcome, record } = await begin({ ...CHARGE, key: "stuck" });
-      expect([outcome, record?.result?.body || ""]).toEqual(["REPLAY", ""]);
-      const stored = await on().store.get({ stream: "", ...at({ ...CHARGE, key: "stuck" }) });
-      expect(stored).toMatchObject({ record: { result: { body: undefined } } });
-      for (const place of others) expect(await begin(place), place.operation).toMatchObject({ outcome: "STARTED" });
-
-      await call("AdminService/Resolve", { address: at({ ...SHIP, key: "stuck" }), resolution: "SUCCEEDED", ...WHO });
-      await pass(operator, [14]);
-      expect(await begin({ ...CHARGE, key: "stuck" })).toMatchObject({ outcome: "REPLAY" });
-      await pass(operator, [17]);
-      expect(await begin({ ...CHARGE, key: "stuck" })).toMatchObject({ outcome: "STARTED" });
-    });
-
-    it("keep their results until day 90", async () => {
-      const operator = await operatorOver(on().store);
-      await operator.run({ ...CHARGE, key: "stuck" }, paid, { retentionMs: 90 * DAY });
-      await operator.begin({ ...SHIP, key: "stuck" });
-      await pass(operator, [80, 9]);
-      expect(await operator.begin({ ...CHARGE, key: "stuck" })).toMatchObject({ outcome: "REPLAY", record: paid });
-    });
-  });
-
   describe("an explicit unfinished_retention", () => {
     it("expires every record, also if it equals the old default", async () => {
       const operator = await operatorOver(on().store, EXPIRING);

@@ -1,8 +1,9 @@
 import { describe, expect, it } from "vitest";
 import { systemClock } from "../../../src/base/clock.ts";
+import { durationMs } from "../../../src/base/units.ts";
 import { locationOf } from "../../../src/domain/address.ts";
 import { recordKey } from "../../../src/store/redis/scripts/keys.ts";
-import { address, beginCommand, HOUR, resultOf } from "../../support/commands.ts";
+import { address, beginCommand, DAY, HOUR, resultOf } from "../../support/commands.ts";
 import { live, main, redisLab, SOON } from "../../support/redis-lab.ts";
 import { bodyOf, narrow, subjectOf } from "../../support/subject.ts";
 
@@ -52,6 +53,21 @@ describe("with the real clock of Redis instead of a test clock,", () => {
     await expect.poll(expiring.state, SOON).toBe("absent");
     const client = lab.client(server);
     await expect.poll(() => client.exists(recordKey(locationOf(expiring.at))), SOON).toBe(0);
+  });
+
+  it.each([
+    [{ tombstone: HOUR }, 2],
+    [{ tombstone: 3 * DAY }, 3],
+    [{ tombstone: 3 * DAY, compact: true }, 2],
+  ])("a kept result postpones the expiry of its keys: %j", async (more, recordDays) => {
+    const server = await lab.server();
+    const store = await lab.open(main(server));
+    const [subject, client, retention] = [subjectOf(live(store)), lab.client(server), { result: HOUR, ...more }];
+    await subject.finish((await subject.start()).record.token, { result: resultOf(3000), retention });
+    await store.keepResult(subject.at, durationMs(2 * DAY));
+    const keys = [recordKey(locationOf(subject.at)), ...(await client.keys("{ow*}b*"))];
+    const days = await Promise.all(keys.map(async (key) => Math.round((await client.pttl(key)) / DAY)));
+    expect(days).toEqual([recordDays, 2]);
   });
 });
 

@@ -521,8 +521,9 @@ type BeginRequest struct {
 	// If an attempt starts for a caller that has disconnected, it keeps its lease, because a retry may have resumed it.
 	WaitMs uint64 `protobuf:"varint,6,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"`
 	// How long the result is kept after the record finishes, in milliseconds, unless Complete overrides it.
-	// 1000..7776000000 (90 d); 0 = 90 d with `parent`, and otherwise the namespace's retention, 24 h by default. Replays
-	// do not extend it. Afterwards Begin returns `REPLAY` with `result_omitted` until the tombstone expires.
+	// 1000..7776000000 (90 d); 0 = 90 d with `parent`, and otherwise the namespace's retention, 24 h by default. A replay
+	// without `parent` does not extend it. Afterwards Begin returns `REPLAY` with `result_omitted` until the tombstone
+	// expires.
 	RetentionMs uint64 `protobuf:"varint,7,opt,name=retention_ms,json=retentionMs,proto3" json:"retention_ms,omitempty"`
 	// What happens if this attempt's lease lapses. It is stored with the attempt. `HOLD` applies if either the lapsed
 	// attempt or the next Begin sets it.
@@ -545,8 +546,8 @@ type BeginRequest struct {
 	// `own_attempt` and `record.fencing_token`. Otherwise it has no record.
 	ResumeOnly bool `protobuf:"varint,12,opt,name=resume_only,json=resumeOnly,proto3" json:"resume_only,omitempty"`
 	// The effect that makes this call, if `address.key` is one of its downstream keys. It changes the default of
-	// `retention_ms`, so that a late retry of that effect gets this call's result. A new record also stores it for
-	// operators, unless it is invalid or in another namespace.
+	// `retention_ms`, so that a late retry of that effect gets this call's result. A replay restarts those 90 d, at most
+	// once a week, and a new record stores the parent for operators. Both need a valid parent in the same namespace.
 	Parent        *RecordAddress `protobuf:"bytes,13,opt,name=parent,proto3" json:"parent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

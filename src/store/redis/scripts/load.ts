@@ -13,7 +13,7 @@ const TRANSITIONS = [
   "forget",
   "erase",
   "keep",
-  "keep-key",
+  "keep-result",
   "get",
   "advance",
   "reset",
@@ -47,9 +47,9 @@ export type StoreScripts = Readonly<Record<StoreScriptName, Script>>;
 const OF_RUNNING_ATTEMPT: ReadonlySet<StoreScriptName> = new Set(["complete", "renew", "checkpoint", "release"]);
 /**
  * Transitions that a full Redis has to run all the same: the outcome of an effect that has run must be recorded, and a
- * hold and its finished steps must not expire.
+ * hold and the finished parts of its work must not expire.
  */
-const WHEN_FULL: ReadonlySet<StoreScriptName> = new Set([...OF_RUNNING_ATTEMPT, "keep", "keep-key"]);
+const WHEN_FULL: ReadonlySet<StoreScriptName> = new Set([...OF_RUNNING_ATTEMPT, "keep", "keep-result"]);
 const variants = new WeakMap<Script, Script>();
 
 export function isAboutRunningAttempt(name: TransitionName): boolean {

@@ -99,8 +99,9 @@ class BeginRequest(_message.Message):
     """
     retention_ms: _builtins.int
     """How long the result is kept after the record finishes, in milliseconds, unless Complete overrides it.
-    1000..7776000000 (90 d); 0 = 90 d with `parent`, and otherwise the namespace's retention, 24 h by default. Replays
-    do not extend it. Afterwards Begin returns `REPLAY` with `result_omitted` until the tombstone expires.
+    1000..7776000000 (90 d); 0 = 90 d with `parent`, and otherwise the namespace's retention, 24 h by default. A replay
+    without `parent` does not extend it. Afterwards Begin returns `REPLAY` with `result_omitted` until the tombstone
+    expires.
     """
     lapse_policy: Global___BeginRequest.LapsePolicy.ValueType
     """What happens if this attempt's lease lapses. It is stored with the attempt. `HOLD` applies if either the lapsed
@@ -140,8 +141,8 @@ class BeginRequest(_message.Message):
     @_builtins.property
     def parent(self) -> _types_pb2.RecordAddress:
         """The effect that makes this call, if `address.key` is one of its downstream keys. It changes the default of
-        `retention_ms`, so that a late retry of that effect gets this call's result. A new record also stores it for
-        operators, unless it is invalid or in another namespace.
+        `retention_ms`, so that a late retry of that effect gets this call's result. A replay restarts those 90 d, at most
+        once a week, and a new record stores the parent for operators. Both need a valid parent in the same namespace.
         """
 
     def __init__(

@@ -1,0 +1,88 @@
+import { describe, expect, it } from "vitest";
+import { runCensus } from "../../support/census.ts";
+import { DAY } from "../../support/commands.ts";
+import { eventually } from "../../support/eventually.ts";
+import { operatorOver, WHO } from "../../support/operator.ts";
+import type { Harness } from "../harness.ts";
+
+type On = () => Pick<Harness, "store" | "advance">;
+type Operator = Awaited<ReturnType<typeof operatorOver>>;
+
+const STEP = { retentionMs: 90 * DAY };
+const PAID = { result: { body: "ch_1" } };
+const REPLAYED = { outcome: "REPLAY", record: PAID };
+const CHARGE = { operation: "checkout/charge", key: "stuck" };
+const SHIP = { operation: "checkout/ship", key: "stuck" };
+
+/** The finished steps and inner calls of unfinished work outlast their 90 days. */
+export function partCases(on: On): void {
+  /** Lets the days pass. After each period, a sidecar that has had no call counts the namespace. */
+  async function pass({ namespace, deps }: Operator, periods: readonly number[]): Promise<void> {
+    await deps.indexer.flush();
+    for (const days of periods) {
+      await on().advance(days * DAY);
+      await runCensus((await operatorOver(on().store, { namespaces: { [namespace]: {} } })).deps, [namespace]);
+    }
+  }
+
+  describe("the finished steps of a workflow", () => {
+    it.each(["", "warehouse"])("are kept while a step in the stream %j is held, and 90 days more", async (stream) => {
+      const operator = await operatorOver(on().store);
+      const { begin, run, call, at } = operator;
+      const steps = [CHARGE, { ...CHARGE, operation: "checkout/pack", stream }];
+      for (const step of steps) await run(step, PAID, STEP);
+      await begin({ ...SHIP, stream }, STEP);
+      await pass(operator, [80, 80]);
+      await call("AdminService/Resolve", { address: at({ ...SHIP, stream }), resolution: "SUCCEEDED", ...WHO });
+      await pass(operator, [89]);
+      for (const step of steps) expect(await begin(step)).toMatchObject(REPLAYED);
+      await on().advance(DAY);
+      expect(await begin(CHARGE)).toMatchObject({ outcome: "STARTED" });
+    });
+
+    it("expire if they have a shorter retention, or belong to other work", async () => {
+      const operator = await operatorOver(on().store);
+      const { begin, run } = operator;
+      const short = { ...CHARGE, operation: "checkout/poll" };
+      const others = [
+        { ...CHARGE, key: "complete" },
+        { ...CHARGE, operation: "refund/charge" },
+        { ...CHARGE, operation: "charge" },
+      ];
+      await run(short, PAID, { retentionMs: 85 * DAY });
+      for (const other of others) await run(other, PAID, STEP);
+      for (const held of [SHIP, { ...SHIP, operation: "ship" }]) await begin(held, STEP);
+      await pass(operator, [80]);
+      await on().advance(10 * DAY);
+      for (const one of [short, ...others])
+        expect(await begin(one), one.operation).toMatchObject({ outcome: "STARTED" });
+    });
+
+    it("expire beside a step that has been unfinished for less than a day", async () => {
+      const operator = await operatorOver(on().store);
+      await operator.run(CHARGE, PAID, STEP);
+      await operator.begin({ ...SHIP, key: "old" }, STEP);
+      await on().advance(80 * DAY);
+      await operator.begin(SHIP, STEP);
+      await pass(operator, [0.5]);
+      await on().advance(10 * DAY);
+      expect(await operator.begin(CHARGE)).toMatchObject({ outcome: "STARTED" });
+    });
+  });
+
+  describe("an inner call", () => {
+    it("is kept for 90 days after a retry of its outer effect, but not after another replay", async () => {
+      const { begin, run, call, at } = await operatorOver(on().store);
+      const [inner, other, parent] = [{ key: "inner" }, { key: "other" }, at({ operation: "order", key: "outer" })];
+      const expiry = async () => (await call("IdempotencyService/Get", { address: at(inner) })).record?.expiresAt;
+      for (const place of [inner, other]) await run(place, PAID, { parent });
+      const first = await expiry();
+      await on().advance(80 * DAY);
+      await begin(other);
+      await begin(inner, { parent });
+      await eventually(async () => (await expiry()) !== first);
+      await on().advance(89 * DAY);
+      expect([await begin(inner), await begin(other)]).toMatchObject([REPLAYED, { outcome: "STARTED" }]);
+    });
+  });
+}
