@@ -10,9 +10,12 @@ type Operator = Awaited<ReturnType<typeof operatorOver>>;
 
 const STEP = { retentionMs: 90 * DAY };
 const PAID = { result: { body: "ch_1" } };
-const REPLAYED = { outcome: "REPLAY", record: PAID };
 const CHARGE = { operation: "checkout/charge", key: "stuck" };
 const SHIP = { operation: "checkout/ship", key: "stuck" };
+
+async function get({ call, at }: Operator, place: Parameters<Operator["at"]>[0]) {
+  return (await call("IdempotencyService/Get", { address: at(place) })).record;
+}
 
 /** The finished steps and inner calls of unfinished work outlast their 90 days. */
 export function partCases(on: On): void {
@@ -35,7 +38,7 @@ export function partCases(on: On): void {
       await pass(operator, [80, 80]);
       await call("AdminService/Resolve", { address: at({ ...SHIP, stream }), resolution: "SUCCEEDED", ...WHO });
       await pass(operator, [89]);
-      for (const step of steps) expect(await begin(step)).toMatchObject(REPLAYED);
+      for (const step of steps) expect(await get(operator, step)).toMatchObject(PAID);
       await on().advance(DAY);
       expect(await begin(CHARGE)).toMatchObject({ outcome: "STARTED" });
     });
@@ -70,19 +73,19 @@ export function partCases(on: On): void {
     });
   });
 
-  describe("an inner call", () => {
-    it("is kept for 90 days after a retry of its outer effect, but not after another replay", async () => {
-      const { begin, run, call, at } = await operatorOver(on().store);
-      const [inner, other, parent] = [{ key: "inner" }, { key: "other" }, at({ operation: "order", key: "outer" })];
-      const expiry = async () => (await call("IdempotencyService/Get", { address: at(inner) })).record?.expiresAt;
-      for (const place of [inner, other]) await run(place, PAID, { parent });
-      const first = await expiry();
-      await on().advance(80 * DAY);
-      await begin(other);
-      await begin(inner, { parent });
-      await eventually(async () => (await expiry()) !== first);
-      await on().advance(89 * DAY);
-      expect([await begin(inner), await begin(other)]).toMatchObject([REPLAYED, { outcome: "STARTED" }]);
-    });
+  it("a replay restarts the 90 days of an inner call and of a step, and of no other record", async () => {
+    const operator = await operatorOver(on().store);
+    const { begin, run, at } = operator;
+    const [inner, step, other] = [{ key: "inner" }, { ...CHARGE, stream: "account" }, { key: "other" }];
+    for (const place of [inner, step, other]) await run(place, PAID, STEP);
+    const first = (await get(operator, other))?.expiresAt;
+    await on().advance(89.5 * DAY);
+    await begin(other);
+    await begin(step);
+    await begin(inner, { parent: at({ operation: "order", key: "outer" }) });
+    for (const place of [inner, step]) await eventually(async () => (await get(operator, place))?.expiresAt !== first);
+    await on().advance(89 * DAY);
+    const records = await Promise.all([inner, step, other].map((place) => get(operator, place)));
+    expect(records).toMatchObject([PAID, PAID, undefined]);
   });
 }

@@ -21,7 +21,7 @@ afterEach(killAll);
 const KEYS = Array.from({ length: 20 }, (_, n) => `k${n + 10}`);
 const NONE = { ONCEWARD_DURABILITY: "none" };
 const FAILS_OPEN = { ONCEWARD_FAIL_OPEN: "true", ONCEWARD_LAPSE_POLICY: "take_over" };
-const WAITS = /^503 .*first merge a backup .* run onceward accept-loss/;
+const WAITS = /^503 .*first merge a backup .* run onceward accept-loss(?!, or SET)/;
 
 /** A caller's effects, which are counted where they happen. */
 function ledger() {

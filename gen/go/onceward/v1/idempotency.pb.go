@@ -522,8 +522,8 @@ type BeginRequest struct {
 	WaitMs uint64 `protobuf:"varint,6,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"`
 	// How long the result is kept after the record finishes, in milliseconds, unless Complete overrides it.
 	// 1000..7776000000 (90 d); 0 = 90 d with `parent`, and otherwise the namespace's retention, 24 h by default. A replay
-	// without `parent` does not extend it. Afterwards Begin returns `REPLAY` with `result_omitted` until the tombstone
-	// expires.
+	// restarts only a retention of 90 d, and only with `parent` or an operation of the form `workflow/step`. Afterwards
+	// Begin returns `REPLAY` with `result_omitted` until the tombstone expires.
 	RetentionMs uint64 `protobuf:"varint,7,opt,name=retention_ms,json=retentionMs,proto3" json:"retention_ms,omitempty"`
 	// What happens if this attempt's lease lapses. It is stored with the attempt. `HOLD` applies if either the lapsed
 	// attempt or the next Begin sets it.

@@ -100,8 +100,8 @@ class BeginRequest(_message.Message):
     retention_ms: _builtins.int
     """How long the result is kept after the record finishes, in milliseconds, unless Complete overrides it.
     1000..7776000000 (90 d); 0 = 90 d with `parent`, and otherwise the namespace's retention, 24 h by default. A replay
-    without `parent` does not extend it. Afterwards Begin returns `REPLAY` with `result_omitted` until the tombstone
-    expires.
+    restarts only a retention of 90 d, and only with `parent` or an operation of the form `workflow/step`. Afterwards
+    Begin returns `REPLAY` with `result_omitted` until the tombstone expires.
     """
     lapse_policy: Global___BeginRequest.LapsePolicy.ValueType
     """What happens if this attempt's lease lapses. It is stored with the attempt. `HOLD` applies if either the lapsed
