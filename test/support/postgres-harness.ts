@@ -83,6 +83,8 @@ export async function openPostgres({
     ...{ store, admin, another },
     nowUs: () => nowUs,
     advance: async (ms) => {
+      // Sidecars commit every few seconds. After a jump of days, one would delete the other's row as abandoned.
+      if (stores.length > 1) await admin.query("UPDATE onceward.writers SET at = at + $1", [ms * 1000]);
       nowUs += ms * 1000;
       await admin.query("SELECT setval('onceward.clock', $1)", [nowUs]);
     },
