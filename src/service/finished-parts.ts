@@ -26,6 +26,7 @@ export function workflowOf({ operation }: Pick<RecordAddress, "operation">): str
 /** Restarts the retention of a finished part. A shorter one than the default is the caller's choice, and stays. */
 export async function keepPart(store: IdempotencyStore, { record, now }: RecordAsOf): Promise<void> {
   if (!isFinished(record) || record.retentionMs !== PART_RETENTION_MS) return;
+  if (record.resultUntil - record.finishedAt < PART_RETENTION_MS) return; // Complete has shortened it
   const leftMs = record.resultUntil - now;
   if (leftMs <= PART_RETENTION_MS - RENEW_MS) await store.keepResult(record.address, durationMs(PART_RETENTION_MS));
 }

@@ -47,17 +47,19 @@ export function partCases(on: On): void {
       const operator = await operatorOver(on().store);
       const { begin, run } = operator;
       const short = { ...CHARGE, operation: "checkout/poll" };
+      const shortened = { ...CHARGE, operation: "checkout/quote" };
       const others = [
         { ...CHARGE, key: "complete" },
         { ...CHARGE, operation: "refund/charge" },
         { ...CHARGE, operation: "charge" },
       ];
       await run(short, PAID, { retentionMs: 85 * DAY });
+      await run(shortened, { ...PAID, retentionMs: 85 * DAY }, STEP);
       for (const other of others) await run(other, PAID, STEP);
       for (const held of [SHIP, { ...SHIP, operation: "ship" }]) await begin(held, STEP);
       await pass(operator, [80]);
       await on().advance(10 * DAY);
-      for (const one of [short, ...others])
+      for (const one of [short, shortened, ...others])
         expect(await begin(one), one.operation).toMatchObject({ outcome: "STARTED" });
     });
 

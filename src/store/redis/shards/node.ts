@@ -147,7 +147,9 @@ export class RedisNode {
 
   /** Loads the scripts, once per connection. Call it after a probe: Redis rejects large commands before login. */
   loadScripts(): void {
-    this.connection.preload(Object.values(this.#deps.scripts));
+    // No call waits for these two, and most connections never need them.
+    const { keep: _keep, "keep-result": _keepResult, ...usual } = this.#deps.scripts;
+    this.connection.preload(Object.values(usual));
   }
 
   close(): void {
