@@ -10,7 +10,7 @@ registerHooks({
   resolve: (name, context, next) => next(name === "vitest" && context.parentURL !== ADAPTER ? ADAPTER : name, context),
 });
 
-for (const name of ["backoff", "fingerprint", "loss", "record", "result", "transition-context"]) {
+for (const name of ["backoff", "fingerprint", "keep-result", "loss", "record", "result", "transition-context"]) {
   await import(`../../test/domain/${name}.test.ts`);
 }
 await import("../../test/store/redis/loss-rule.test.ts");
