@@ -3,6 +3,7 @@ package oncewardtest
 import (
 	"cmp"
 	"context"
+	"regexp"
 	"strings"
 	"sync"
 	"time"
@@ -151,6 +152,7 @@ func (m *memory) decide(request *oncewardv1.BeginRequest) *oncewardv1.BeginRespo
 	case oncewardv1.Record_DEAD_LETTERED:
 		return found.unresolved(found.state)
 	default:
+		m.restartRetention(request, found)
 		return &oncewardv1.BeginResponse{Outcome: oncewardv1.BeginResponse_REPLAY, Record: found.message()}
 	}
 	window := cmp.Or(time.Duration(request.RetryWindowMs)*time.Millisecond, retryWindowDefault)
@@ -163,6 +165,18 @@ func (m *memory) decide(request *oncewardv1.BeginRequest) *oncewardv1.BeginRespo
 		return &oncewardv1.BeginResponse{Outcome: oncewardv1.BeginResponse_BACKING_OFF, RetryAfterMs: retryAfter}
 	}
 	return m.start(request, found)
+}
+
+// stepOperation matches the operation of a workflow's step.
+var stepOperation = regexp.MustCompile(`^[^/]*[^/ ]/`)
+
+// restartRetention restarts the 90 days of a replayed step or inner call, at most once a week.
+func (m *memory) restartRetention(request *oncewardv1.BeginRequest, found *record) {
+	isPart := request.Parent != nil || stepOperation.MatchString(request.Address.GetOperation())
+	age := m.advanced - found.retainedFrom
+	if isPart && found.retention == innerResultDefault && age >= 7*24*time.Hour && age < found.retention {
+		found.retainedFrom = m.advanced
+	}
 }
 
 func (r *record) unresolved(state oncewardv1.Record_State) *oncewardv1.BeginResponse {

@@ -31,6 +31,8 @@ const POLL_MS = 5;
 interface Stored {
   readonly address: Address;
   readonly createdAt: number;
+  /** The same moment on the clock that only `advanceTime` moves. */
+  readonly advancedAtCreation: number;
   /** When the latest attempt started. */
   readonly startedAt: number;
   readonly fingerprint: string | undefined;
@@ -158,7 +160,10 @@ function decideBegin(stored: Stored | undefined, options: BeginOptions): BeginOu
   const { state, attempt } = stored;
   const record = recordOf(stored);
   if (differs(stored.fingerprint, digestOf(options.fingerprint))) return { kind: "mismatch", record };
-  if (state === "succeeded" || state === "failed") return { kind: "replay", record };
+  if (state === "succeeded" || state === "failed") {
+    restartRetention(stored, options);
+    return { kind: "replay", record };
+  }
   const isOwn = attempt.attemptId === options.attemptId;
   if (isRunning(stored)) {
     if (isOwn)
@@ -171,9 +176,18 @@ function decideBegin(stored: Stored | undefined, options: BeginOptions): BeginOu
   if (state === "inProgress" && (stored.holds || options.lapsePolicy !== "takeOver")) {
     return { kind: "unresolved", record, token: attempt.token, ...(isOwn && { ownAttempt: true }) };
   }
-  const isLate = stored.attempts > 0 && now() - stored.createdAt > retryWindowOf(options);
-  if (isLate) return deadLetter(stored);
+  // Like a retention, the default window ignores a fake clock, whose date is often years from the real one.
+  const ageMs = options.retryWindowMs ? now() - stored.createdAt : controls.advancedMs - stored.advancedAtCreation;
+  if (stored.attempts > 0 && ageMs > retryWindowOf(options)) return deadLetter(stored);
   return backoffOf(stored) > 0 ? { kind: "backingOff", retryAfterMs: backoffOf(stored) } : undefined;
+}
+
+/** A replay restarts the 90 days of a step or an inner call, at most once a week. */
+function restartRetention(stored: Stored, options: BeginOptions): void {
+  const isPart = encode.PARENT in options || /^[^/]*[^/ ]\//.test(stored.address.operation ?? "");
+  const ageMs = controls.advancedMs - stored.retainedFrom;
+  const isDue = stored.retentionMs === RETENTION_MS.innerResult && ageMs >= 7 * DAY_MS && ageMs < stored.retentionMs;
+  if (isPart && isDue) stored.retainedFrom = controls.advancedMs;
 }
 
 function deadLetter(stored: Stored): BeginOutcome {
@@ -208,6 +222,7 @@ function start(records: Records, address: Address, options: BeginOptions): Begin
   const stored: Stored = {
     address,
     createdAt: before?.createdAt ?? now(),
+    advancedAtCreation: before?.advancedAtCreation ?? controls.advancedMs,
     startedAt: now(),
     fingerprint: before === undefined || neverExecuted(before) ? fingerprint : before.fingerprint,
     owner: options.owner ?? "",

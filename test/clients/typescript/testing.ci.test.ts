@@ -88,8 +88,8 @@ it.each([
   expect(await client.once("charge", "k", () => 2, { ask: () => fate })).toBe(result);
 });
 
-it("retries an effect that failed under a fake clock in the future", async () => {
-  vi.useFakeTimers({ toFake: ["Date"], now: Date.now() + 86_400_000 });
+it.each([1, -2000])("retries an effect that failed under a fake clock %i days ahead", async (days) => {
+  vi.useFakeTimers({ toFake: ["Date"], now: Date.now() + days * 86_400_000 });
   onTestFinished(() => void vi.useRealTimers());
   const client = openOnceward();
   const charge = (effect: () => unknown) => client.once("charge", "k", effect, { repeatable: true, waitMs: 0 });

@@ -1,7 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { runCensus } from "../../support/census.ts";
 import { DAY } from "../../support/commands.ts";
-import { eventually } from "../../support/eventually.ts";
 import { operatorOver, WHO } from "../../support/operator.ts";
 import type { Harness } from "../harness.ts";
 
@@ -80,12 +79,10 @@ export function partCases(on: On): void {
     const { begin, run, at } = operator;
     const [inner, step, other] = [{ key: "inner" }, { ...CHARGE, stream: "account" }, { key: "other" }];
     for (const place of [inner, step, other]) await run(place, PAID, STEP);
-    const first = (await get(operator, other))?.expiresAt;
     await on().advance(89.5 * DAY);
     await begin(other);
-    await begin(step);
+    await operator.call("IdempotencyService/BeginBatch", { items: [{ address: at(step) }] });
     await begin(inner, { parent: at({ operation: "order", key: "outer" }) });
-    for (const place of [inner, step]) await eventually(async () => (await get(operator, place))?.expiresAt !== first);
     await on().advance(89 * DAY);
     const records = await Promise.all([inner, step, other].map((place) => get(operator, place)));
     expect(records).toMatchObject([PAID, PAID, undefined]);

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+import re
 import threading
 from copy import deepcopy
 from dataclasses import dataclass, field
@@ -42,6 +43,7 @@ _LEASE_MS = 30_000
 _RESULT_MS = 86_400_000
 _TOMBSTONE_MS = 7 * _RESULT_MS
 _INNER_RESULT_MS = 90 * _RESULT_MS
+_RESTART_MS = 7 * _RESULT_MS
 _RETRYABLE_MS = 30 * _RESULT_MS
 _KEY_BYTES_MAX = 512
 _RESULT_BYTES_MAX = 256 << 10
@@ -94,6 +96,7 @@ class _Kept:
     created_at: int = 0
     dead_lettered_at: int = 0
     """Both in Unix time."""
+    advanced_at_creation: int = 0
     crash: Crash | None = None
     """Happens at this attempt's Complete."""
 
@@ -224,11 +227,13 @@ class Memory:
         if request.resume_only:
             return _find_own_attempt(request, kept)
         if kept is None:
-            return self._start(request, _Kept(request.fingerprint, created_at=self._unix_time()))
+            kept = _Kept(request.fingerprint, created_at=self._unix_time(), advanced_at_creation=self._advanced)
+            return self._start(request, kept)
         checked = kept.fingerprint.WhichOneof("source") and request.fingerprint.WhichOneof("source")
         if checked and kept.fingerprint != request.fingerprint:
             return BeginResponse(outcome=BeginResponse.MISMATCH)
         if kept.state in (Record.SUCCEEDED, Record.FAILED):
+            self._restart_retention(request, kept)
             return BeginResponse(outcome=BeginResponse.REPLAY, record=kept.record())
         if kept.state != Record.IN_PROGRESS or not self._left(kept):
             return self._retry(request, kept)
@@ -238,11 +243,24 @@ class Memory:
         response.attempt.resumed = True
         return response
 
+    def _restart_retention(self, request: BeginRequest, kept: _Kept) -> None:
+        """A replay restarts the 90 days of a step or an inner call, at most once a week."""
+        is_part = request.HasField("parent") or re.match(r"[^/]*[^/ ]/", request.address.operation)
+        age = self._advanced - kept.retained_from
+        if is_part and kept.retention == _INNER_RESULT_MS and _RESTART_MS <= age < kept.retention:
+            kept.retained_from = self._advanced
+
+    def _is_late(self, request: BeginRequest, kept: _Kept) -> bool:
+        """Like a retention, the default window ignores a fake clock, whose date is often years from the real one."""
+        if request.retry_window_ms:
+            return self._unix_time() - kept.created_at > request.retry_window_ms
+        return self._advanced - kept.advanced_at_creation > window_ms(request)
+
     def _retry(self, request: BeginRequest, kept: _Kept) -> BeginResponse:
         kept.crash = None  # The next Complete may be that of `ask`.
         is_held = kept.state == Record.IN_PROGRESS and (kept.hold or request.lapse_policy == BeginRequest.HOLD)
         is_retry = kept.state in (Record.IN_PROGRESS, Record.RETRYABLE) and kept.attempt.number > 0
-        is_late = not is_held and self._unix_time() - kept.created_at > window_ms(request)
+        is_late = not is_held and self._is_late(request, kept)
         if is_retry and (is_late or 0 < request.max_attempts <= kept.attempt.number):
             kept.state, kept.dead_lettered_at = Record.DEAD_LETTERED, self._unix_time()
             self._end_in(kept, 0)

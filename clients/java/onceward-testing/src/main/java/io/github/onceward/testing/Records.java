@@ -29,6 +29,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
 
 /** Decides as a sidecar does, one call at a time. */
 final class Records {
@@ -40,6 +41,7 @@ final class Records {
   private static final long INNER_RESULT_MS = TimeUnit.DAYS.toMillis(90);
   private static final long RETRY_WINDOW_MS = TimeUnit.DAYS.toMillis(89);
   private static final long RETRYABLE_MS = TimeUnit.DAYS.toMillis(30);
+  private static final Pattern STEP_OPERATION = Pattern.compile("[^/]*[^/ ]/");
 
   /** Marks a checkpoint that explains a failure. It never replaces the effect's own checkpoint. */
   private static final String CAUSE_PREFIX = "onceward:cause ";
@@ -229,8 +231,19 @@ final class Records {
         yield answer(BeginResponse.Outcome.IN_PROGRESS).setRetryAfterMs(retryAfterMs).build();
       }
       case DEAD_LETTERED -> unresolved(found, found.state);
-      default -> answer(BeginResponse.Outcome.REPLAY).setRecord(found.toRecord()).build();
+      default -> replay(request, found);
     };
+  }
+
+  /** Restarts the 90 days of a step or an inner call, at most once a week. */
+  private BeginResponse replay(BeginRequest request, Kept found) {
+    boolean isStep = STEP_OPERATION.matcher(request.getAddress().getOperation()).lookingAt();
+    long ageMs = advancedMs - found.retainedFrom;
+    boolean isDue = ageMs >= TimeUnit.DAYS.toMillis(7) && ageMs < INNER_RESULT_MS;
+    if ((isStep || request.hasParent()) && isDue && found.retentionMs() == INNER_RESULT_MS) {
+      found.retainedFrom = advancedMs;
+    }
+    return answer(BeginResponse.Outcome.REPLAY).setRecord(found.toRecord()).build();
   }
 
   private BeginResponse afterCrash(BeginRequest request, Kept found) {
