@@ -117,7 +117,11 @@ export function httpFields() {
       "File with the public keys for `jwt:` scopes. An RSA signing key needs at least 2048 bits.",
     ),
     issuer: setting(inputSchema(parseClaimValues, { list: true }), "", "Accepted `iss` claims; any by default."),
-    audience: setting(inputSchema(parseClaimValues, { list: true }), "", "Accepted `aud` claims; any by default."),
+    audience: setting(
+      inputSchema(parseClaimValues, { list: true }),
+      "",
+      "Accepted `aud` claims. Required for a `jwt:` scope; `[]` accepts any, and tokens without one.",
+    ),
   };
 }
 

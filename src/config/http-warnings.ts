@@ -73,11 +73,11 @@ function tokenWarnings({ http, http_scope: fallback }: Settings): readonly Confi
     .map(({ scope = fallback }) => scope.flatMap((part) => (part.kind === "jwt" ? [part.name] : [])))
     .filter((claims) => claims.length > 0);
   if (claimsByRoute.length === 0) return [];
-  const unset = (["issuer", "audience"] as const).filter((field) => http[field].length === 0);
-  const warnings = unset.map((field) => ({
-    name: `http.${field}`,
-    text: `http.${field} is not set, so a token with any ${field} can read stored responses. Set yours`,
-  }));
+  const warnings: ConfigWarning[] = [];
+  if (http.issuer.length === 0) {
+    const text = "http.issuer is not set, so a token with any issuer can read stored responses. Set yours";
+    warnings.push({ name: "http.issuer", text });
+  }
   if (http.issuer.length > 1 && claimsByRoute.some((claims) => !claims.includes("iss"))) {
     const text = "http.issuer lists several issuers, whose user ids may collide. Add jwt:iss to the scope";
     warnings.push({ name: "http.issuer", text });

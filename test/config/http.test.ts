@@ -103,7 +103,7 @@ describe("a warning", () => {
   });
 
   it.each([
-    ["jwt:sub", "", ["http.issuer", "http.audience"]],
+    ["jwt:sub", "audience: []", ["http.issuer"]],
     ["jwt:sub", "issuer: a, audience: b", []],
     ["jwt:sub", "issuer: [a, b], audience: c", ["http.issuer"]],
     ["[jwt:sub, jwt:iss]", "issuer: [a, b], audience: c", []],
@@ -114,11 +114,19 @@ describe("a warning", () => {
   });
 });
 
+it.each(["", "audience: ", 'audience: ""'])("rejects a jwt scope with %j, and names both fixes", (field) => {
+  const jwks = join(folder.path, "keys.pem");
+  writeFileSync(jwks, CERTIFICATE);
+  expect(() => load(`http:\n  jwks: ${jwks}\n  routes: [{ scope: jwt:sub }]\n  ${field}`)).toThrow(
+    /http\.audience: is required for a jwt scope.* Set your API's audience, or \[\]/,
+  );
+});
+
 it("rejects a key file that has an RSA key below 2048 bits, and names the fix", () => {
   const jwks = join(folder.path, "short.pem");
   const { publicKey } = generateKeyPairSync("rsa", { modulusLength: 1024 });
   writeFileSync(jwks, `${CERTIFICATE}\n${publicKey.export({ format: "pem", type: "spki" })}`);
-  expect(() => load(`http_scope: jwt:sub\nhttp: { jwks: ${jwks} }`)).toThrow(
+  expect(() => load(`http_scope: jwt:sub\nhttp: { jwks: ${jwks}, audience: [] }`)).toThrow(
     /http\.jwks: .*short\.pem .* at least 2048 bits, and remove key 2$/m,
   );
 });
@@ -134,7 +142,7 @@ it("names every short RSA key for signing, and accepts those for encryption", ()
       { ...short, alg: "RSA-OAEP" },
     ];
     writeFileSync(jwks, JSON.stringify({ keys: [...keys, ...more] }));
-    return load(`http_scope: jwt:sub\nhttp: { jwks: ${jwks} }`);
+    return load(`http_scope: jwt:sub\nhttp: { jwks: ${jwks}, audience: [] }`);
   };
   expect(() => start()).not.toThrow();
   expect(() => start(short, { ...short, kid: "old", key_ops: ["verify"] })).toThrow('remove key 5 and 6 ("old")');

@@ -175,7 +175,7 @@ describe("the scope", () => {
     const { privateKey, publicKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
     const jwks = join(folder.path, "keys.json");
     writeFileSync(jwks, JSON.stringify({ keys: [{ ...publicKey.export({ format: "jwk" }), kid: "1" }] }));
-    await open({ jwks, routes: [{ scope: "jwt:sub" }] });
+    await open({ jwks, audience: [], routes: [{ scope: "jwt:sub" }] });
     const send = (claims: object) => {
       const unsigned = bearer(claims, "").replace(/^Bearer |\.$/g, "");
       const signature = sign("sha256", Buffer.from(unsigned), { key: privateKey, dsaEncoding: "ieee-p1363" });

@@ -34,7 +34,7 @@ function token(claims: object | string, header: JWSHeaderParameters = {}, key: K
 async function open(http: object = {}, keys: readonly object[] = [jwk(EC, "1")]) {
   const jwks = join(folder.path, randomUUID());
   writeFileSync(jwks, JSON.stringify({ keys }));
-  const { guard } = await guardedService({ http: { jwks, routes: [{ scope: "jwt:sub" }], ...http } });
+  const { guard } = await guardedService({ http: { jwks, audience: [], routes: [{ scope: "jwt:sub" }], ...http } });
   const post = async (bearer: Promise<string> | string) =>
     guard.post("/", "k", { headers: { authorization: `Bearer ${await bearer}` } });
   const send = async (bearer: Promise<string> | string) => {
