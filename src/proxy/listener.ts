@@ -8,7 +8,7 @@ import { listenWith } from "../server/listen.ts";
 import type { ServiceDeps } from "../service/context.ts";
 import { type ThrottledWarn, throttledWarnings } from "../telemetry/throttled-warnings.ts";
 import { openGuard } from "./guard/guard.ts";
-import { findRoute, findRouteForErrors, isGuarded, preflightKeyHeader } from "./guard/route.ts";
+import { findRoute, findRouteForErrors, isGuarded, preflightKeyHeader, routeToServe } from "./guard/route.ts";
 import { Connections } from "./http/connections.ts";
 import { contain } from "./http/contain.ts";
 import { allowKeyHeader } from "./http/cors.ts";
@@ -72,7 +72,7 @@ export async function startGuardServer(deps: ServiceDeps): Promise<GuardServer> 
       const detail = "No webhook is configured for this method and path, and the sidecar has no upstream.";
       return sendProblem(response, { name: "webhook_no_upstream", detail });
     }
-    const route = findRoute(routes, request);
+    const route = routeToServe(routes, request);
     if (route !== undefined && isGuarded(route, request)) guard(request, response, route);
     else {
       deps.http.count("passed");

@@ -12,6 +12,19 @@ export function findRoute(routes: readonly HttpRoute[], { method = "", url = "" 
 }
 
 /**
+ * Like {@link findRoute}, but a request that would pass unguarded is matched again without regard to letter case, as
+ * Express routes it. Such a request has no record otherwise, so no address changes.
+ */
+export function routeToServe(routes: readonly HttpRoute[], request: IncomingMessage): HttpRoute | undefined {
+  const exact = findRoute(routes, request);
+  // A route without a wildcard names this spelling, so it decides.
+  if (isGuarded(exact, request) || exact?.path.endsWith("*") === false) return exact;
+  const { method = "", url = "" } = request;
+  const similar = routes.find((route) => route.methods.includes(method) && patternOf(route, "i").test(pathOf(url)));
+  return isGuarded(similar, request) ? similar : exact;
+}
+
+/**
  * Lets a route with the `stripe` preset and the default methods also match DELETE. Stripe's SDKs send a key with DELETE
  * under /v2 but not under /v1, so the key is optional. This applies only if no route that lists DELETE matches, because
  * the existing records of such a route must keep their addresses.
@@ -75,15 +88,16 @@ function plainPath(path: string): string {
   return `/${parts.join("/")}`;
 }
 
-const patterns = new WeakMap<HttpRoute, RegExp>();
+/** By the flags of the expression. */
+const patterns = { "": new WeakMap<HttpRoute, RegExp>(), i: new WeakMap<HttpRoute, RegExp>() };
 
-function patternOf(route: HttpRoute): RegExp {
-  const known = patterns.get(route);
+function patternOf(route: HttpRoute, flags: keyof typeof patterns = ""): RegExp {
+  const known = patterns[flags].get(route);
   if (known !== undefined) return known;
   const source = route.path
     .split(/(\{\w+\}|\*$)/)
     .map((part, n) => (n % 2 === 0 ? RegExp.escape(part) : part === "*" ? ".*" : "[^/]+"));
-  const pattern = new RegExp(`^${source.join("")}/?$`);
-  patterns.set(route, pattern);
+  const pattern = new RegExp(`^${source.join("")}/?$`, flags);
+  patterns[flags].set(route, pattern);
   return pattern;
 }
