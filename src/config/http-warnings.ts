@@ -29,14 +29,7 @@ export function proxyWarnings(settings: Settings, isNamespaceSet: boolean): read
         "service its own namespace, or set it to default to keep this service's existing records",
     );
   }
-  for (const [index, { stream, order, events, sender, secrets, targets }] of settings.webhooks.entries()) {
-    if (stream !== undefined && order === "newer" && events === undefined) {
-      warn(
-        `webhooks[${index}].events`,
-        "is not set, so order: newer drops late events of every type, including comments and payments. List only " +
-          "the types whose payload carries the complete state, such as events: [orders/updated]",
-      );
-    }
+  for (const [index, { sender, secrets, targets }] of settings.webhooks.entries()) {
     const keepsSignature = targets.some((name) => settings.targets.get(name)?.sign === "sender");
     if (keepsSignature && secrets.some(({ kind }) => kind === "public")) {
       warn(
