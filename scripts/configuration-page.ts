@@ -110,9 +110,9 @@ applies as soon as that file is in place.
 
 **Replace the file by a rename**, as in \`render > onceward.new && mv onceward.new onceward.yaml\`, because a partly
 written file can be valid. If a file that had settings becomes blank or has only comments, a running sidecar keeps the
-settings and reports \`RELOAD_FAILED\`. A proxy that starts with that file, or with nothing after \`webhooks:\`,
-checks no webhook signatures, and reports \`INCOMPLETE_SETTINGS\`. To remove all settings, write \`{}\`. To remove the
-last webhook, write \`webhooks: []\`: a file that just omits the webhooks is applied too, but logs a warning.
+settings and reports \`RELOAD_FAILED\`. A proxy does not start with that file, or with nothing after \`webhooks:\`.
+To remove all settings, write \`{}\`. A webhook that you remove is still verified and delivered until a restart,
+because its requests would otherwise reach the upstream unverified. \`webhooks: []\` removes all of them immediately.
 
 ## Unsafe settings
 

@@ -84,16 +84,12 @@ describe("a planned failover that the sidecar cannot hear", () => {
   });
 });
 
-it("reports a proxy that started with a cut file until the file is restored, and logs the next cut", async () => {
-  const { env, reached } = await proxyFor({ webhooks: null });
+it("still verifies a webhook after the settings file has lost it", async () => {
+  const { env, reached } = await proxyFor(HOOK);
   const sidecar = await start(await redis(), env);
-  await expectFailure(sidecar, "INCOMPLETE_SETTINGS", /Restore the file, or write webhooks: \[\]/);
-  expect([await post(sidecar, "/hook"), reached()]).toEqual([200, 1]);
-  edit(env, HOOK);
-  await expectPass(sidecar);
-  expect([await post(sidecar, "/hook"), reached()]).toEqual([400, 1]);
   edit(env, { http: {} });
-  await expect.poll(sidecar.stdout).toMatch(/"webhooks":\["\/hook"\].*has lost its webhooks.*webhooks: \[\]/);
+  await expect.poll(sidecar.stdout).toContain("restart the sidecar to apply changes to: webhook /hook");
+  expect([await post(sidecar, "/hook"), reached()]).toEqual([400, 0]);
 });
 
 it("reports a replica without a webhook path, and then with another operation, until the files agree", async () => {

@@ -35,7 +35,7 @@ export function topicWith(targets: Record<string, object>, topic: object = {}) {
 }
 
 export async function joinFleet(indexes: IndexStore, environment: Environment = {}, version = "0.9.0") {
-  const { settings, hints, unknown, mayBeCut } = loadSettings(
+  const { settings, hints, unknown } = loadSettings(
     { ONCEWARD_STORE: "redis+unix:///nonexistent", ...environment },
     parseYaml,
   );
@@ -65,7 +65,6 @@ export async function joinFleet(indexes: IndexStore, environment: Environment = 
     environment,
     listen: settings.listen,
     unknown: hints.filter(({ name }) => unknown.includes(name)),
-    mayBeCut,
   });
   return {
     checks,

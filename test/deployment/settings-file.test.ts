@@ -21,19 +21,13 @@ async function startWith(content: string, more: object = {}) {
   return { checks, logger, edit };
 }
 
-describe("a proxy that starts", () => {
-  it.each(["", "# Generated\n", "log_level: info\nwebhooks:\n"])("with %j warns until it lists none", async (text) => {
-    const { checks, edit } = await startWith(text, GUARD);
-    const warning = { code: "INCOMPLETE_SETTINGS", message: expect.stringContaining("webhooks: []") };
-    expect(checks.findings()).toMatchObject([warning]);
-    expect(edit(`${text}\n`)).toMatchObject([warning]);
-    expect(edit("webhooks: []")).toEqual([]);
+describe("a proxy", () => {
+  it.each(["", "# Generated\n", "log_level: info\nwebhooks:\n"])("does not start with %j", async (text) => {
+    await expect(startWith(text, GUARD)).rejects.toThrow(/no webhook signature .* Restore it, or write webhooks: \[\]/);
   });
 
-  it.each(["{}", "log_level: info", "webhooks: []", "retention: 45d"])("with %j reports nothing", async (text) => {
-    const { checks, edit } = await startWith(text, GUARD);
-    expect(checks.findings()).toEqual([]);
-    expect(edit(`${text.includes("retention") ? text : ""}\nwebhooks:`)).toEqual([]);
+  it.each(["{}", "log_level: info", "webhooks: []"])("starts with %j, and reports nothing", async (text) => {
+    expect((await startWith(text, GUARD)).checks.findings()).toEqual([]);
   });
 });
 

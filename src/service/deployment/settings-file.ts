@@ -4,15 +4,6 @@ import { policiesOf, type Settings } from "../../config/settings.ts";
 import { showDuration } from "../../config/values.ts";
 import { type Finding, seeRunbook } from "./finding.ts";
 
-export const INCOMPLETE_FILE: Finding = {
-  id: "settings file",
-  code: "INCOMPLETE_SETTINGS",
-  message:
-    "the proxy checks no signature, because the settings file is blank or its webhooks have no value. Restore the " +
-    `file, or write webhooks: [] if there are none. ${seeRunbook("the-settings-file-is-incomplete")}`,
-  isCertain: false,
-};
-
 /** Finds the settings that are safer in the file than in this process, and need a restart to apply. */
 export function pendingProtections(running: Settings, file: Settings): Finding[] {
   // The empty name matches no namespace, so it selects the default policies.

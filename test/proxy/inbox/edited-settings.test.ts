@@ -14,13 +14,13 @@ const TOPIC = "topics: [{name: orders, targets: [a]}]\ntargets: {a: {url: 'http:
 const STORE = "store: redis://:first@redis.invalid\n";
 
 /** Returns a function that replaces the file, and returns the number of sources in use and the warnings' codes. */
-async function watched(first: string, { isApplied = true, logger = silentLogger } = {}) {
+async function watched(first: string, { isApplied = true, hasProxy = true, logger = silentLogger } = {}) {
   const folder = freshFolder();
   onTestFinished(folder.remove);
   const file = join(folder.path, "settings");
   writeFileSync(file, first);
   const proxy = { ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM: "127.0.0.1:1" };
-  const environment = { ...proxy, ONCEWARD_CONFIG: file, SECRET: "a".repeat(32) };
+  const environment = { ...(hasProxy && proxy), ONCEWARD_CONFIG: file, SECRET: "a".repeat(32) };
   const { settings } = await readSettings(environment);
   const access = new Access({ settings, files: undefined, logger: silentLogger, clock: systemClock });
   const apply = vi.fn();
@@ -54,10 +54,10 @@ describe("an emptied settings file", () => {
     expect(await edit(WEBHOOK)).toEqual([1]);
   });
 
-  it("is rejected only while settings from the file are in use, and {} removes them", async () => {
-    const edit = await watched("");
+  it("is rejected without a proxy only while settings from the file are in use, and {} removes them", async () => {
+    const edit = await watched("", { hasProxy: false });
     expect(await edit("# nothing yet\n")).toEqual([0]);
-    expect(await edit(WEBHOOK)).toEqual([1]);
+    expect(await edit(TOPIC)).toEqual([1]);
     expect(await edit("")).toEqual([1, "RELOAD_FAILED"]);
     expect(await edit("\n")).toEqual([1, "RELOAD_FAILED"]);
     expect(await edit("{}")).toEqual([0]);
@@ -70,20 +70,23 @@ describe("an emptied settings file", () => {
   });
 });
 
-describe("a settings file without its webhooks", () => {
+describe("a settings file without a webhook that is in use", () => {
   const HEAD = "log_level: info\n";
+  const SECOND = "  - { path: /second, scheme: github, secrets: env:SECRET }\n";
   it.each([
-    ["is cut before them", HEAD, 1],
-    ["is cut at them", `${HEAD}webhooks:\n`, 1],
-    ["is cut before the first one", `${HEAD}webhooks:\n  `, 1],
-    ["lists none", `${HEAD}webhooks: []\n`, 0],
-  ])("is applied if it %s, and warns unless that is explicit", async (_, content, warnings) => {
+    ["is cut before them", HEAD, [2], ["webhook /hook, webhook /second"]],
+    ["is cut at them", `${HEAD}webhooks:\n`, [2, "RELOAD_FAILED"], []],
+    ["is cut between them", HEAD + WEBHOOK, [2], ["webhook /second"]],
+    ["renames one", HEAD + WEBHOOK + SECOND.replace("second", "third"), [3], ["webhook /second"]],
+    ["lists none", `${HEAD}webhooks: []\n`, [0], []],
+  ])("leaves no path unverified by accident if it %s", async (_, content, state, pending) => {
     const logger = { ...silentLogger, warn: vi.fn() };
-    const edit = await watched(HEAD + WEBHOOK, { logger });
-    expect(await edit(content)).toEqual([0]);
-    expect(await edit(`${content}\n`)).toEqual([0]);
-    const logged = logger.warn.mock.calls.filter(([, message]) => message.includes("webhooks: []"));
-    expect(logged.map(([fields]) => fields.webhooks)).toEqual(Array(warnings).fill(["/hook"]));
+    const edit = await watched(HEAD + WEBHOOK + SECOND, { logger });
+    expect(await edit(content)).toEqual(state);
+    expect(logger.warn.mock.calls.flatMap(([, message]) => message.split("apply changes to: ")[1] ?? [])).toEqual(
+      pending,
+    );
+    expect(await edit(`${content}\n`)).toEqual(state);
   });
 });
 
@@ -102,12 +105,12 @@ describe("another store in the settings file", () => {
     const edit = await watched("{}");
     await edit(STORE + INBOX);
     expect(await edit("")).toEqual([1, "RELOAD_FAILED", "RESTART_NEEDED"]);
-    expect(await edit(STORE)).toEqual([0, "RESTART_NEEDED"]);
+    expect(await edit(`${STORE}webhooks: []`)).toEqual([0, "RESTART_NEEDED"]);
   });
 
   it("is reported if the same edit removes the inbox that the sidecar started with", async () => {
     const edit = await watched(INBOX);
-    expect(await edit(STORE)).toEqual([0, "RESTART_NEEDED"]);
+    expect(await edit(`${STORE}webhooks: []`)).toEqual([0, "RESTART_NEEDED"]);
   });
 
   it.each([
