@@ -7,8 +7,9 @@ import { type Fingerprint, sameFingerprint } from "../../domain/fingerprint.ts";
 import type { EventDetails, NewEvent } from "../../domain/inbox/event.ts";
 import { needsQueueing, TYPE_BYTES_MAX } from "../../domain/inbox/filter.ts";
 import { ownAddress, streamDetails } from "../../domain/inbox/records.ts";
+import { DIGEST_METADATA } from "../../domain/inbox/response.ts";
 import { MISSING_TYPE, typeFingerprint } from "../../domain/inbox/type-digest.ts";
-import { isFinished } from "../../domain/record.ts";
+import { isFinished, type StoredRecord } from "../../domain/record.ts";
 import type { Add, AddOutcome, Full } from "../../store/inbox-port.ts";
 import type { ServiceDeps } from "../context.ts";
 import { deliveryRecord } from "./delivery-record.ts";
@@ -26,6 +27,8 @@ export interface IncomingEvent extends Pick<NewEvent, "digest" | "request" | "bo
   readonly details: Omit<EventDetails, "streamDigest" | "order">;
   /** Required with a stream, unless the source's order is `arrival`. */
   readonly sequence: bigint | undefined;
+  /** If it is set, the event is a mismatch if its id was delivered with another body. */
+  readonly bodyDigest?: string | undefined;
 }
 
 /** An event with the store's options for it. */
@@ -41,7 +44,7 @@ export interface Accepted {
 }
 
 /**
- * Resolves once the event is stored, and counts the outcome. An id that is redelivered with another event type is a
+ * Resolves once the event is stored, and counts the outcome. An id that is redelivered as another event is a
  * mismatch, not a duplicate.
  * @throws {OncewardError} STORE_UNAVAILABLE if the outcome is unknown. Repeating the call is safe.
  */
@@ -49,8 +52,7 @@ export async function acceptEvent(deps: Deps, source: SourceSettings, incoming: 
   const { events } = deps.inboxCounters.source(source.source);
   try {
     const add = planAdd(deps, source, incoming);
-    const type = typeFingerprint(add.event.digest);
-    const isReused = type !== undefined && (await wasDeliveredAsOtherType(deps, source, add.event, type));
+    const isReused = await wasDeliveredAsOtherEvent(deps, source, add.event, incoming.bodyDigest);
     const outcome = isReused ? MISMATCH : await addEvent(deps, source, add);
     events[outcome.kind]++;
     return { eventId: add.event.eventId, outcome };
@@ -115,25 +117,38 @@ async function afterAdd(
 }
 
 /**
- * True if the event's id was already delivered with a different event type. The inbox detects that only while it stores
- * the event, so this checks the delivery records, which are stored for longer.
+ * True if the event's id was already delivered with another event type or body. The inbox detects that only while it
+ * stores the event, so this checks the delivery records, which are stored for longer.
  */
-async function wasDeliveredAsOtherType(
+async function wasDeliveredAsOtherEvent(
   deps: Deps,
   { namespace, source, targets }: SourceSettings,
   event: NewEvent,
-  type: Fingerprint,
+  bodyDigest: string | undefined,
 ): Promise<boolean> {
+  const type = typeFingerprint(event.digest);
+  if (type === undefined && bodyDigest === undefined) return false;
   const records = targets.map((target) => deliveryRecord(deps, { namespace, source, target }, event, ""));
-  return (await Promise.all(records)).some(({ outcome }) => {
-    if (outcome.kind !== "found") return false;
-    // An unfinished record may predate the `type` setting, so a record without a type matches too.
-    const untyped = isFinished(outcome.record) ? undefined : typeFingerprint(MISSING_TYPE);
-    return !sameFingerprint(outcome.record.fingerprint, untyped ? [type, untyped] : [type]);
-  });
+  return (await Promise.all(records)).some(
+    ({ outcome }) =>
+      outcome.kind === "found" && (hasOtherType(outcome.record, type) || hasOtherBody(outcome.record, bodyDigest)),
+  );
 }
 
-function newEvent(settings: SourceSettings, { details: given, sequence, ...payload }: IncomingEvent): NewEvent {
+function hasOtherType(record: StoredRecord, type: Fingerprint | undefined): boolean {
+  if (type === undefined) return false;
+  // An unfinished record may predate the `type` setting, so a record without a type matches too.
+  const untyped = isFinished(record) ? undefined : typeFingerprint(MISSING_TYPE);
+  return !sameFingerprint(record.fingerprint, untyped ? [type, untyped] : [type]);
+}
+
+function hasOtherBody(record: StoredRecord, digest: string | undefined): boolean {
+  if (digest === undefined || !isFinished(record)) return false;
+  return record.result?.metadata.some(([name, value]) => name === DIGEST_METADATA && value !== digest) === true;
+}
+
+function newEvent(settings: SourceSettings, incoming: IncomingEvent): NewEvent {
+  const { details: given, sequence, bodyDigest: _bodyDigest, ...payload } = incoming;
   const { namespace, source } = settings;
   const order = given.stream === undefined || settings.order === "arrival" ? undefined : settings.order;
   const stream = given.stream === undefined ? undefined : { ...streamDetails(source, given.stream), order };

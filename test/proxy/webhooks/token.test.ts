@@ -261,9 +261,7 @@ describe("the senders in the manual", () => {
 
   it.each(Object.entries(REQUESTS))("deliver each event at %s once", async (path, requests) => {
     expect(await deliverAll(lab, `${path}?token=${TOKEN}`, ...requests)).toEqual([FIRST, 200, FIRST]);
-    // Pub/Sub's retry has another deliveryAttempt.
-    const warnings = path === "/Sub" ? [{ msg: expect.stringContaining("body differs from the first") }] : [];
-    expect(lab.logged.filter(({ webhook }) => webhook === path)).toMatchObject(warnings);
+    expect(lab.logged.filter(({ webhook }) => webhook === path)).toEqual([]);
   });
 
   it("count a Basic challenge apart from the rejections", async () => {

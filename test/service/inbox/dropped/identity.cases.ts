@@ -4,7 +4,7 @@ import { page } from "../../../docs/followed.ts";
 import { blocksOf } from "../../../docs/recipes/blocks.ts";
 import { SENDER_SECRETS } from "../../../support/webhook-senders.ts";
 import { HOOK, type InboxLab, type OpenLab } from "../lab.ts";
-import { drops, HMAC, PATHS, send, warningOf } from "./steps.ts";
+import { drops, HMAC, PATHS, send } from "./steps.ts";
 
 const [SHOPIFY, STRIPE] = blocksOf("", page("docs/reference/inbox.md"))
   .filter(({ anchor }) => anchor === "ordering-webhooks")
@@ -19,14 +19,13 @@ async function deliveredKeys(lab: InboxLab, target = "upstream") {
 
 export function identityCases(open: OpenLab): void {
   describe.for(PATHS)("%s", ([, path]) => {
-    it("warns when two shops share an id, and delivers both once the shop is part of it", async () => {
+    it("rejects the id of another shop, and delivers both once the shop is part of it", async () => {
       const lab = await open({ webhook: { ...HMAC, ...path } });
       const order = (shop: string) => send(lab, { id: 1001, shop }, { "x-shop": shop }).finally(lab.settle);
       for (const shop of ["north", "north"]) await order(shop);
-      expect(await drops(lab, "differing_duplicate")).toBe(0);
-      for (const shop of ["south", "east"]) expect(await order(shop)).toMatchObject({ status: 200 });
-      expect([ids(lab), await drops(lab, "differing_duplicate")]).toEqual([[1001], 2]);
-      expect(await warningOf(lab.client(), "DUPLICATE_DIFFERS")).toContain("add a field to id");
+      const rejected = { status: 422, text: expect.stringContaining("add a field to id") };
+      for (const shop of ["south", "east"]) expect(await order(shop)).toMatchObject(rejected);
+      expect(ids(lab)).toEqual([1001]);
 
       await lab.restart({ webhook: { ...HMAC, ...path, id: ["json:/id", "header:X-Shop"] } });
       for (const shop of ["south", "east", "south"]) await order(shop);
@@ -45,7 +44,6 @@ export function identityCases(open: OpenLab): void {
       ])
         await send(lab, { ...event, ...plan }, {}, "stripe").finally(lab.settle);
       expect(ids(lab)).toEqual(["test", "live", "connected"]);
-      expect(await warningOf(lab.client(), "DUPLICATE_DIFFERS")).toBeUndefined();
     });
 
     it("does not let a retried Shopify update revive a deleted product, with the manual's settings", async () => {
@@ -119,6 +117,5 @@ export function identityCases(open: OpenLab): void {
     expect(lab.accepted.map(({ headers }) => [headers["x-shop"], headers["x-other"]])).toEqual([["north", undefined]]);
     expect(lab.accepted[0]?.headers.host).toBe(lab.address);
     expect(JSON.stringify(lab.logged)).not.toContain(token);
-    expect(await drops(lab, "differing_duplicate")).toBe(0);
   });
 }
