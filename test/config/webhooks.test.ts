@@ -94,9 +94,10 @@ describe("webhooks in the settings file", () => {
     [github("secret: x"), /^webhooks\[0\]\.secret: is not known here: did you mean secrets\?$/],
     [github().replace("/hooks/github", "hooks?x=1"), /path: must be a path .* such as \/hooks\/github$/],
     [github().replace("scheme: github", "scheme: svix"), /scheme: .*: write standard, not svix$/],
-    [github("stream: json:/issue/id"), /stream: needs sequence, the field with an increasing number or timestamp$/],
+    [github("stream: json:/issue/id", "order: newer"), /stream: needs sequence, the field with an increasing number or timestamp$/],
     [github("sequence: json:/issue/id"), /sequence: needs stream/],
     [github("events: [issues]"), /events: needs stream/],
+    [github(...ORDERED), /events: is required with stream.* or write order: newer/],
     [github(...ORDERED, "events: []"), /events: must list at least one event type/],
     [github(...ORDERED, "events: [orders/*]"), /events: must list exact event types/],
     [github("id: body"), /id: applies only to scheme: hmac/],
@@ -118,7 +119,7 @@ describe("webhooks in the settings file", () => {
     [hmac({ signed: "{timestamp}{body}" }), /signed: .* needs timestamp/],
     [hmac({ tolerance: "1m" }), /tolerance: needs timestamp/],
     [hmac({ algoritm: "sha1" }), /algoritm: .* algorithm\?/],
-    [hmac({ id: "none", stream: "json:/a", sequence: "json:/b" }), /stream: cannot order events with id: none/],
+    [hmac({ id: "none", stream: "json:/a", sequence: "json:/b", order: "newer" }), /stream: cannot order events with id: none/],
     [github("order: next"), /order: needs stream/],
     [
       github("stream: issue.id", "sequence: json:/at"),
@@ -133,7 +134,7 @@ describe("webhooks in the settings file", () => {
 });
 
 it.each([
-  [github(...ORDERED), ["webhooks[0].events"]],
+  [github(...ORDERED, "order: newer"), []],
   [github(...ORDERED, "events: [issues]"), []],
   [github(...ORDERED, "order: next"), []],
   [hmac({ timestamp: "header:x-time" }), ["webhooks[0].timestamp"]],
@@ -189,7 +190,7 @@ describe("a secret of a webhook that cannot be used", () => {
 });
 
 describe("lists of fields and sequences", () => {
-  const ordered = { stream: "json:/id", sequence: "json:/at" };
+  const ordered = { stream: "json:/id", sequence: "json:/at", order: "newer" };
 
   it.each([
     [hmac({ id: ["json:/id", "header:Authorization"] }), "id: header:authorization may authenticate"],

@@ -68,7 +68,7 @@ it("shows stale events in each command, and prints one that sends only the chose
 });
 
 it("says how to send an event whose stream is shown truncated", { timeout: 300_000 }, async () => {
-  const lab = await openLab({ webhook: { ...HMAC, stream: "json:/stream", sequence: "json:/id" } });
+  const lab = await openLab({ webhook: { ...HMAC, stream: "json:/stream", sequence: "json:/id", order: "newer" } });
   const stream = `s${"🎉".repeat(80)}`;
   for (const id of [2, 1]) await send(lab, { id, stream }).finally(lab.settle);
   const run = async (line = "") => (await paste(line, lab.sidecar().listen)).stdout;

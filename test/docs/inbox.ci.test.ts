@@ -114,7 +114,7 @@ it("ends on the newest state if the target compares versions, but not if it dedu
   onTestFinished(() => database.close());
   database.exec("CREATE TABLE orders (id TEXT PRIMARY KEY, status TEXT, version BIGINT NOT NULL DEFAULT -1)");
   const lab = await openLab(context, undefined, {
-    webhook: { stream: "json:/s", sequence: "json:/n" },
+    webhook: { stream: "json:/s", sequence: "json:/n", order: "newer" },
     targets: { upstream: { backoff_base: "1s", breaker_failures: 0 } },
   });
   // It processes every request, but the response to 3 is a timeout until 2 has arrived.

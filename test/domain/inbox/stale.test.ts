@@ -25,6 +25,7 @@ it.each([
   [1n, NOW, "counter restarted"],
   [NOW - 86_400n, NOW, "late"],
   [NOW, NOW + 3600n, "late"],
+  [NOW - 1n, NOW * NANOS - 1n, "late"],
   ...[1n, 1000n, 1_000_000n, NANOS].map((unit) => [NOW * unit, (NOW + 3601n) * unit, "in the future"] as const),
   [NOW, NOW * 1000n, "in another unit"],
   [NOW - 31n * 86_400n, NOW + 7200n, "late"],

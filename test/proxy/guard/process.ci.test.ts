@@ -132,7 +132,7 @@ describe("a sidecar in front of a service", () => {
 
   it("starts with a warning if the key file is missing", async () => {
     const file = join(folder.path, "onceward.yaml");
-    writeFileSync(file, `http: { jwks: ${folder.path}/missing.json }`);
+    writeFileSync(file, `http: { jwks: ${folder.path}/missing.json, audience: [] }`);
     const sidecar = await start({ ONCEWARD_CONFIG: file, ONCEWARD_HTTP_SCOPE: "jwt:sub" });
     await eventually(() => expect(sidecar.stdout()).toContain("http.jwks: cannot read"), BOUND);
     expect((await post(sidecar, "k")).status).toBe(401);

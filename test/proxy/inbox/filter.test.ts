@@ -15,7 +15,7 @@ import {
   QUICK,
 } from "./lab.ts";
 
-const ORDERED = { stream: "json:/s", sequence: "json:/n" };
+const ORDERED = { stream: "json:/s", sequence: "json:/n", order: "newer" };
 const typed = (id: string, type: string, fields: object = {}) => event(id, fields, { "x-github-event": type });
 
 /** A target `audit` that wants the types that start with `paid`. */

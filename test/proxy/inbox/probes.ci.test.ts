@@ -9,7 +9,7 @@ const TARGET = {
   ...{ breaker_pause: "1s", breaker_pause_max: "1h" },
 };
 const BACKLOG = ["a", "b", "c", "d", "e", "f", "g", "h", "i", "j", "k", "l", "m", "n"];
-const ORDERED = { stream: "json:/id", sequence: "json:/n" };
+const ORDERED = { stream: "json:/id", sequence: "json:/n", order: "newer" };
 
 onBothStores("an open circuit breaker", (store) => {
   async function withBacklog(context: TestContext, target: object, webhook: LabOptions["webhook"] = {}): Promise<Lab> {

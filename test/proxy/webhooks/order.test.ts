@@ -4,7 +4,7 @@ import { openWebhookLab, sendNow, type WebhookLab } from "../../support/webhook-
 let lab: WebhookLab;
 beforeAll(async () => {
   lab = await openWebhookLab([
-    { path: "/newer", scheme: "stripe", stream: "json:/order", sequence: "json:/at", wait: "20s" },
+    { path: "/newer", scheme: "stripe", stream: "json:/order", sequence: "json:/at", order: "newer", wait: "20s" },
     { path: "/next", scheme: "stripe", stream: "json:/order", sequence: "json:/number", order: "next", wait: "20s" },
     {
       path: "/next/impatient",

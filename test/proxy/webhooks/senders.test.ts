@@ -8,7 +8,7 @@ import { KeyedSender, SENDER_SECRETS, type Sent, sendAs } from "../../support/we
 import { DEEP, FORM, fromGitHub, fromStandard, fromStripe, gitHubTarget, issueAt } from "./libraries.ts";
 
 const FIRST = "attempt 1";
-const ORDERED = { stream: "json:/order", sequence: "json:/n" };
+const ORDERED = { stream: "json:/order", sequence: "json:/n", order: "newer" };
 const POLAR = {
   A: `whsec_${"a".repeat(42)}A`,
   B: `whsec_${"b".repeat(43)}`,

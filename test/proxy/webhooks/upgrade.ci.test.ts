@@ -7,8 +7,8 @@ import { HMAC_SENDER, type Sent } from "../../support/webhook-senders.ts";
 import { openLab } from "../inbox/lab.ts";
 import { DEEP, FORM, fromGitHub, fromStandard, fromStripe, gitHubTarget, issueAt } from "./libraries.ts";
 
-const ORDERED = { scheme: "stripe", stream: "json:/order", sequence: "json:/n", wait: "0s" };
-const ISSUES = { scheme: "github", stream: "json:/issue/id", sequence: "json:/issue/updated_at" };
+const ORDERED = { scheme: "stripe", stream: "json:/order", sequence: "json:/n", order: "newer", wait: "0s" };
+const ISSUES = { scheme: "github", stream: "json:/issue/id", sequence: "json:/issue/updated_at", order: "newer" };
 const NAMESPACES = { inherited: {}, default: { namespace: "default" }, explicit: { namespace: "hooks" } };
 
 /** Every webhook once for each way to get its namespace. The recorded sidecar had the same ones, without `events`. */

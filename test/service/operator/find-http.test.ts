@@ -38,7 +38,7 @@ describe("FindRecords", () => {
   it("finds a webhook's event id, also one that is too long for a key or in a stream", async () => {
     const lab = await openWebhookLab([
       { path: "/plain", scheme: "stripe" },
-      { path: "/ordered", scheme: "stripe", stream: "json:/order", sequence: "json:/at" },
+      { path: "/ordered", scheme: "stripe", stream: "json:/order", sequence: "json:/at", order: "newer" },
     ]);
     const client = openOnceward({ address: lab.listen });
     onTestFinished(() => {

@@ -47,4 +47,4 @@ export async function metric(lab: InboxLab, series: string) {
   return Number(new RegExp(`^onceward_${series}.* (\\d+)$`, "m").exec(text)?.[1]);
 }
 
-export const drops = (lab: InboxLab, reason = "stale") => metric(lab, `inbox_unexpected_drops_total.*"${reason}"`);
+export const drops = (lab: InboxLab) => metric(lab, 'inbox_unexpected_drops_total.*"stale"');
