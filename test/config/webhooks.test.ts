@@ -94,7 +94,10 @@ describe("webhooks in the settings file", () => {
     [github("secret: x"), /^webhooks\[0\]\.secret: is not known here: did you mean secrets\?$/],
     [github().replace("/hooks/github", "hooks?x=1"), /path: must be a path .* such as \/hooks\/github$/],
     [github().replace("scheme: github", "scheme: svix"), /scheme: .*: write standard, not svix$/],
-    [github("stream: json:/issue/id", "order: newer"), /stream: needs sequence, the field with an increasing number or timestamp$/],
+    [
+      github("stream: json:/issue/id", "order: newer"),
+      /stream: needs sequence, the field with an increasing number or timestamp$/,
+    ],
     [github("sequence: json:/issue/id"), /sequence: needs stream/],
     [github("events: [issues]"), /events: needs stream/],
     [github(...ORDERED), /events: is required with stream.* or write order: newer/],
@@ -119,7 +122,10 @@ describe("webhooks in the settings file", () => {
     [hmac({ signed: "{timestamp}{body}" }), /signed: .* needs timestamp/],
     [hmac({ tolerance: "1m" }), /tolerance: needs timestamp/],
     [hmac({ algoritm: "sha1" }), /algoritm: .* algorithm\?/],
-    [hmac({ id: "none", stream: "json:/a", sequence: "json:/b", order: "newer" }), /stream: cannot order events with id: none/],
+    [
+      hmac({ id: "none", stream: "json:/a", sequence: "json:/b", order: "newer" }),
+      /stream: cannot order events with id: none/,
+    ],
     [github("order: next"), /order: needs stream/],
     [
       github("stream: issue.id", "sequence: json:/at"),

@@ -194,7 +194,10 @@ export const CASES: Readonly<Record<string, Cases>> = {
       starting(variable("ONCEWARD_ACCESS")),
     ),
   "http.jwks": (place) =>
-    pemCases(place, (jwks) => ({ env: { ...PROXY, ONCEWARD_HTTP_SCOPE: "jwt:sub" }, file: { http: { audience: [], jwks } } })),
+    pemCases(place, (jwks) => ({
+      env: { ...PROXY, ONCEWARD_HTTP_SCOPE: "jwt:sub" },
+      file: { http: { audience: [], jwks } },
+    })),
   "webhooks.secrets": (place) =>
     signingSecretCases(place, (secrets) => ({ webhooks: [{ path: "/in", scheme: "standard", secrets }] })),
   "webhooks.token": ({ file }) => {

@@ -164,7 +164,10 @@ onBothStores("a queue", (open) => {
   });
 
   it("drops a failed webhook under order: newer", async () => {
-    const lab = await open({ webhook: { scheme: "github", stream: "json:/s", sequence: "json:/n", order: "newer" }, target: SLOW });
+    const lab = await open({
+      webhook: { scheme: "github", stream: "json:/s", sequence: "json:/n", order: "newer" },
+      target: SLOW,
+    });
     lab.respond = ({ body }) => (JSON.parse(String(body)).n === 1 ? 500 : 200);
     await lab.post(sendNow("github", { s: "s", n: 1 }, "v1"));
     await expect.poll(() => lab.call("ListDeliveries", HOOK), POLL).toMatchObject({ deliveries: [{ attempts: 1 }] });

@@ -9,7 +9,14 @@ import { ACCEPTS_LAG } from "../../../support/redis-lab.ts";
 import { sendNow } from "../../../support/webhook-lab.ts";
 import { HMAC } from "./steps.ts";
 
-const webhook = { ...HMAC, namespace: "shop", secrets: "env:github", stream: "json:/stream", sequence: "json:/at", order: "newer" };
+const webhook = {
+  ...HMAC,
+  namespace: "shop",
+  secrets: "env:github",
+  stream: "json:/stream",
+  sequence: "json:/at",
+  order: "newer",
+};
 const QUEUE = { namespace: "shop", source: PATH, target: "upstream" };
 
 // 0.7.0 has delivered the event 5, dropped 4, paused the queue and queued 6.
