@@ -127,6 +127,8 @@ describe("a sidecar in front of a service", () => {
     expect(sidecar.stdout()).toContain('restart the sidecar to apply changes to: http_namespace, http.body_max"');
     expect(await deliver("a-long-test-secret")).toEqual([200, "true"]);
     await reload({ http: {} });
+    expect(await deliver("wrong")).toEqual([403, null]);
+    await reload({ webhooks: [] });
     expect(await deliver("wrong")).toEqual([200, null]);
   });
 

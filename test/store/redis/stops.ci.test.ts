@@ -260,7 +260,8 @@ describe("a Redis with an eviction policy", () => {
     const sidecar = await readySidecar(server.url());
     await payAll(sidecar.address);
     await copy(server.url(), backup);
-    await server.client().multi().config("SET", "maxmemory", "1").exec();
+    // The reconnection causes a check. The periodic one could come later than this test waits.
+    await server.client().multi().config("SET", "maxmemory", "1").call("client", "KILL", "TYPE", "normal").exec();
     await expect.poll(sidecar.readiness, POLL).toMatch(/^503 .*set noeviction/);
     await server.client().config("SET", "maxmemory-policy", "noeviction");
     await server.client().config("SET", "maxmemory", "0");
