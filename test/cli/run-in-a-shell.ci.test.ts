@@ -65,18 +65,15 @@ describe("onceward run on a signal", SLOW_TEST, () => {
     expect(await stateOf(key)).toBe("IN_PROGRESS");
   });
 
-  it.each([
-    [5, 5, "FAILED"],
-    // A Java program exits with 143 when SIGTERM interrupts it.
-    [143, 143, "IN_PROGRESS"],
-  ])("lets a command trap SIGTERM and exit with %i", async (status, code, state) => {
+  // A Java program exits with 143 when SIGTERM interrupts it.
+  it.each([5, 143])("lets a command trap SIGTERM and exit with %i, and records no result", async (code) => {
     const key = uniqueId();
-    const script = `trap "exit ${status}" TERM; echo up; while :; do sleep 0.05; done`;
+    const script = `trap "exit ${code}" TERM; echo up; while :; do sleep 0.05; done`;
     const running = start(process.execPath, MAIN, "run", key, "--", "sh", "-c", script);
     await eventually(() => running.stdout() === "up\n");
     running.signal("SIGTERM");
     expect(await running.exited).toEqual({ code, signal: null });
-    expect(await stateOf(key)).toBe(state);
+    expect(await stateOf(key)).toBe("IN_PROGRESS");
   });
 });
 
@@ -199,10 +196,10 @@ describe("onceward run in a pipe", SLOW_TEST, () => {
 
 describe("onceward run on a terminal", SLOW_TEST, () => {
   /** Runs a script on its own terminal, with the output of `typing` as keyboard input. */
-  function onTerminal(typing: string, key: string, script: string) {
+  function onTerminal(typing: string, key: string, script: string, flags = "") {
     const file = join(folder.path, uniqueId());
     writeFileSync(file, script);
-    const run = `${process.execPath} ${MAIN} run ${key} -- sh ${file}`;
+    const run = `${process.execPath} ${MAIN} run ${key} ${flags} -- sh ${file}`;
     return start("bash", "-c", `(${typing}) | script -qefc "$0" /dev/null; exit \${PIPESTATUS[1]}`, run);
   }
 
@@ -221,11 +218,12 @@ describe("onceward run on a terminal", SLOW_TEST, () => {
     // Types Ctrl-S, and Ctrl-Q at the end of the test.
     writeFileSync(`${pid}.held`, "");
     const typing = `printf '\\023'; while [ -e ${pid}.held ]; do sleep 0.05; done; printf '\\021'`;
-    const running = onTerminal(typing, key, `trap "exit 7" TERM; echo $PPID > ${pid}; seq 1000000 & wait`);
+    const script = `trap "exit 7" TERM; echo $PPID > ${pid}; seq 1000000 & wait`;
+    const running = onTerminal(typing, key, script, "--retry-on 7");
     const cliPid = await pidIn(pid);
     await sleep(500);
     process.kill(cliPid, "SIGTERM");
-    await eventually(async () => expect(await stateOf(key)).toBe("FAILED"));
+    await eventually(async () => expect(await stateOf(key)).toBe("RETRYABLE"));
     rmSync(`${pid}.held`);
     expect(await running.exited).toEqual({ code: 7, signal: null });
   });

@@ -94,6 +94,9 @@ describe("a script that loses its lease", () => {
 });
 
 describe.each(["run", "lease run"] as const)("a script under %s", (command) => {
+  /** The status after the script has trapped SIGTERM and exited with 0. */
+  const TRAPPED = command === "run" ? 143 : 0;
+
   it("has its worker under timeout ended after SIGTERM, but no daemon and no unrelated process", async () => {
     const unrelated = spawnSidecar({}, ["sleep", "600"]);
     const running = start(command, `setsid ${worker("daemon")} &\ntimeout 600 ${worker()}; true`);
@@ -119,20 +122,20 @@ describe.each(["run", "lease run"] as const)("a script under %s", (command) => {
     running.signal("SIGTERM");
     await eventually(() => read("told") !== "");
     touch("go");
-    expect([(await running.exited).code, running.stdout()]).toEqual([0, "booked\n"]);
+    expect([(await running.exited).code, running.stdout()]).toEqual([TRAPPED, "booked\n"]);
   });
 
   it("leaves its worker under timeout running, with a warning, if it exits with 0 after SIGTERM", async () => {
     const running = start(command, `trap 'exit 0' TERM\ntimeout 600 ${worker()} >/dev/null 2>&1 &\nwait`);
     const pid = await pidIn();
     running.signal("SIGTERM");
-    expect([(await running.exited).code, isAlive(pid)]).toEqual([0, true]);
+    expect([(await running.exited).code, isAlive(pid)]).toEqual([TRAPPED, true]);
     expect(running.stderr()).toContain("left processes running");
   });
 
   it.each([
     ["a shell", "bash worker; true", 143],
-    ["a shell that exits with 0", "trap 'exit 0' TERM; bash worker & wait", 0],
+    ["a shell that exits with 0", "trap 'exit 0' TERM; bash worker & wait", TRAPPED],
     ["npm run", "exec npm run --silent --no-update-notifier work", 143],
   ])("lets the worker of %s book its charge after SIGTERM, and keeps the lease meanwhile", async (_, script, code) => {
     // The worker outlasts the 0.2 s that it would get after a normal exit.
@@ -149,9 +152,12 @@ describe.each(["run", "lease run"] as const)("a script under %s", (command) => {
     expect([(await running.exited).code, read("booked")]).toEqual([code, "\n"]);
   });
 
-  it("does not wait for a rollback timer after a normal exit, and warns", async () => {
-    const { code, stderr } = await run(command, `(sleep 600; echo > rolled-back) >/dev/null 2>&1 &\necho $! > pid`);
-    expect([code, isAlive(await pidIn()), read("rolled-back")]).toEqual([0, false, ""]);
+  it("kills a worker that outlasts an exit with 0, which leaves the outcome of run unknown", async () => {
+    // The short lease of `run` shortens its grace period.
+    const lease = command === "run" ? "1s" : "5m";
+    const { code, stderr } = await run(command, "sleep 600 >/dev/null 2>&1 &\necho $! > pid", { lease });
+    expect([code, isAlive(await pidIn())]).toEqual([command === "run" ? 137 : 0, false]);
+    if (command === "run") await expect.poll(stateOf).toBe("UNKNOWN");
     expect(stderr).toMatch(/were killed: use --wait-for-children/);
   });
 
@@ -181,38 +187,36 @@ describe.each(["run", "lease run"] as const)("a script under %s", (command) => {
   });
 });
 
-describe("a job that stops halfway", () => {
-  const KILLED = "sh -c 'kill -9 $$' 2>/dev/null & wait $! 2>/dev/null";
-  const TRAPS = `trap 'exit 0' TERM; echo $$ > pid; ${awaiting("never")}`;
-
-  it("is stored as final with a warning, and its replay says that it failed", async () => {
-    const first = await run("run", KILLED);
-    expect(first).toMatchObject({ code: 137, stderr: expect.stringContaining("use --unknown-on 137") });
-    const replay = await run("run", "echo ran");
-    expect(replay).toEqual({
-      code: 137,
-      stdout: "",
-      stderr: "onceward: the command has run before, and exited with 137\n",
-    });
-  });
-
-  it.each(["--unknown-on 124,137,143", "--unknown-on 137 --unknown-on 143"])("is unknown with %s", async (flags) => {
-    const { code, stderr } = await run("run", KILLED, { flags, lease: "1s" });
-    expect([code, stderr]).toEqual([137, expect.stringContaining("exited with 137. Its outcome is unknown")]);
-    await expect.poll(stateOf).toBe("UNKNOWN");
-  });
-
+describe("a job that exits with 0", () => {
   it.each([
-    ["", 0, "SUCCEEDED", "use --unknown-on signal"],
-    ["--unknown-on 124,137,143", 0, "SUCCEEDED", "use --unknown-on signal"],
-    ["--unknown-on signal", 143, "IN_PROGRESS", "after SIGTERM. Its outcome is unknown"],
-  ])("catches SIGTERM and exits with 0, given the flags %j", async (flags, code, state, message) => {
-    const running = start("run", TRAPS, { flags });
+    ["has a worker that finishes within the grace period", "(sleep 0.5; echo booked) &"],
+    ["stops its helper", "sleep 600 & trap 'kill $!' EXIT; echo booked"],
+  ])("succeeds if it %s", async (_, script) => {
+    expect(await run("run", script)).toEqual({ code: 0, stdout: "booked\n", stderr: "" });
+    expect(await stateOf()).toBe("SUCCEEDED");
+  });
+
+  it("has an unknown outcome if SIGTERM then ends its worker", async () => {
+    const running = start("run", `${worker()} &\necho $$ > shell`);
+    const [shell] = [await pidIn("shell"), await pidIn()];
+    await eventually(() => statusOf(shell) === undefined);
+    running.signal("SIGTERM");
+    expect([(await running.exited).code, await stateOf()]).toEqual([137, "IN_PROGRESS"]);
+  });
+
+  it("has an unknown outcome if it has trapped SIGTERM", async () => {
+    const running = start("run", `trap 'exit 0' TERM; echo $$ > pid; ${awaiting("never")}`);
     await pidIn();
     running.signal("SIGTERM");
-    expect([(await running.exited).code, await stateOf()]).toEqual([code, state]);
-    expect(running.stderr()).toContain(message);
+    expect([(await running.exited).code, await stateOf()]).toEqual([143, "IN_PROGRESS"]);
+    expect(running.stderr()).toContain("after SIGTERM. Its outcome is unknown");
   });
+});
+
+it("the replay of a failed job without output says that it failed", async () => {
+  await run("run", "exit 3");
+  const stderr = "onceward: the command has run before, and exited with 3\n";
+  expect(await run("run", "exit 3")).toEqual({ code: 3, stdout: "", stderr });
 });
 
 it.for(["run", "lease run"] as const)("%s waits for 5m, through a restart of the sidecar", async (command) => {
