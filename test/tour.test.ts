@@ -135,8 +135,8 @@ for (const [name, openStore] of Object.entries(STORES)) {
     });
 
     it("runs a command once, and keeps a stream in order", async () => {
-      expect(await cli("run event-1 --stream cart --sequence 1 -- echo first")).toBe("first\n");
-      expect(await cli("run event-1 --stream cart --sequence 1 -- echo second")).toMatch(/^first\n/);
+      expect(await cli("run event-1 --payload 1 --stream cart --sequence 1 -- echo first")).toBe("first\n");
+      expect(await cli("run event-1 --payload 1 --stream cart --sequence 1 -- echo second")).toMatch(/^first\n/);
       expect(await cli("begin event-3 --stream cart --sequence 3")).toMatch(/^GAP/);
     });
 
@@ -185,11 +185,11 @@ for (const [name, openStore] of Object.entries(STORES)) {
     it("writes a backup that another sidecar can merge", async () => {
       const side = name === "embedded" ? `sidecar:https://${sidecar.ready.listen}` : store;
       const backup = `file:${folder.path}/${name}.backup`;
-      expect(await cli("run order-3 -- echo paid")).toBe("paid\n");
+      expect(await cli("run order-3 -o pay -- echo paid")).toBe("paid\n");
       expect(await cli(`copy ${side} ${backup}`)).toMatch(/^records +[1-9]/m);
       const { ready } = await startProcess({ ONCEWARD_STORE: `embedded:${folder.path}/${name}-spare` });
       expect((await onceward(["copy", backup, `sidecar:${ready.listen}`, "--merge"])).stdout).toMatch(/^MERGED/);
-      const replay = await onceward(["run", "order-3", "--address", ready.listen, "--", "echo", "again"]);
+      const replay = await onceward(["run", "order-3", "-o", "pay", "--address", ready.listen, "--", "echo", "again"]);
       expect(replay.stdout).toBe("paid\n");
     });
 

@@ -50,7 +50,7 @@ it("two replicas that ignored ONCEWARD_STORE_URL keep their records through the 
 }, async () => {
   const url = (await redis()).url();
   const charge = async (address: string, key: string, output: string) =>
-    (await onceward(["run", key, "--address", address, "--", "echo", output])).stdout;
+    (await onceward(["run", key, "-o", "charge", "--address", address, "--", "echo", output])).stdout;
   const stores = [`embedded:${folder()}`, `embedded:${folder()}`];
   for (const [n, store] of stores.entries()) {
     const replica = await startProcess({ ONCEWARD_STORE: store });

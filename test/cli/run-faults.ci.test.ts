@@ -50,7 +50,7 @@ describe("onceward run while its sidecar restarts", SLOW_TEST, () => {
     const { listen, startSidecar } = restartableSidecar();
     const sidecar = await startSidecar();
     const [key, command] = [uniqueId(), stoppableScript()];
-    const running = start(listen, key, "--lease", "1s", "--", "sh", "-c", command.script);
+    const running = start(listen, key, "-o", "job", "--lease", "1s", "--", "sh", "-c", command.script);
     await eventually(() => running.stdout() === "up\n");
     sidecar.signal("SIGKILL");
     await sidecar.exited;
@@ -61,7 +61,7 @@ describe("onceward run while its sidecar restarts", SLOW_TEST, () => {
     await startSidecar();
     expect(await running.exited).toEqual({ code: 0, signal: null });
     expect(running.stderr()).not.toContain("onceward complete");
-    const again = start(listen, key, "--", "echo", "ran");
+    const again = start(listen, key, "-o", "job", "--", "echo", "ran");
     expect(await again.exited).toEqual({ code: 0, signal: null });
     expect(again.stdout()).toBe("up\ndone\n");
   });
@@ -90,7 +90,8 @@ describe("onceward run while its sidecar restarts", SLOW_TEST, () => {
     await startSidecar();
     const complete = [process.execPath, MAIN, "complete", "--token", token, "--succeeded", "--", key] as const;
     expect(await spawnSidecar({ ONCEWARD_ADDRESS: listen }, complete).exited).toEqual({ code: 0, signal: null });
-    expect(await start(listen, key, "--", "false").exited).toEqual({ code: 0, signal: null });
+    const again = start(listen, key, "--", "sh", "-c", command.script);
+    expect([await again.exited, again.stdout()]).toEqual([{ code: 0, signal: null }, ""]);
   });
 
   it("terminates a --take-over command shortly before its lease would lapse", async () => {

@@ -114,14 +114,14 @@ describe("onceward run in a pipe", SLOW_TEST, () => {
 
   it("lets the command finish after the reader closes the pipe, and stores all its output", async () => {
     const [key, file] = [uniqueId(), join(folder.path, uniqueId())];
-    const script = 'run "$1" -- sh -c "seq 40000; echo done > $2; exit 3" | head -n 1; echo "$PIPESTATUS"';
+    const script = 'run "$1" --payload p -- sh -c "seq 40000; echo done > $2; exit 3" | head -n 1; echo "$PIPESTATUS"';
     const running = shell(script, key, file);
     await running.exited;
     expect({ out: running.stdout(), err: running.stderr() }).toEqual({ out: "1\n3\n", err: "" });
     expect(readFileSync(file, "utf8")).toBe("done\n");
     const record = (await client.get({ address: { key } })).record;
     expect(record?.result?.body.toString()).toBe(execFileSync("seq", ["40000"], { encoding: "utf8" }));
-    const again = shell('run "$1" -- false | head -n 2; echo "$PIPESTATUS"', key);
+    const again = shell('run "$1" --payload p -- false | head -n 2; echo "$PIPESTATUS"', key);
     await again.exited;
     expect({ out: again.stdout(), err: again.stderr() }).toEqual({ out: "1\n2\n3\n", err: "" });
   });
@@ -168,10 +168,10 @@ describe("onceward run in a pipe", SLOW_TEST, () => {
   it("reports a full disk under its output, and replays the output to the next call", async (context) => {
     needsLinux(context);
     const key = uniqueId();
-    const full = shell('run "$1" -- echo all > /dev/full', key);
+    const full = shell('run "$1" --payload p -- echo all > /dev/full', key);
     expect(await full.exited).toEqual({ code: 1, signal: null });
     expect(full.stderr()).toMatch(/^onceward: the output could not be written \(ENOSPC.+call again.+\n$/);
-    const again = shell('run "$1" -- false', key);
+    const again = shell('run "$1" --payload p -- false', key);
     expect(await again.exited).toEqual({ code: 0, signal: null });
     expect(again.stdout()).toBe("all\n");
   });

@@ -1,5 +1,5 @@
 import { execFile } from "node:child_process";
-import { randomBytes } from "node:crypto";
+import { hash, randomBytes } from "node:crypto";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
@@ -75,7 +75,9 @@ describe("onceward run", SLOW_TEST, () => {
     const [key, file] = [uniqueId(), join(folder.path, "bytes")];
     const bytes = randomBytes(200_000);
     writeFileSync(file, bytes);
-    const all = [await printed(key, "--", "cat", file), await printed(key, "--", "echo", "ran")];
+    const first = await printed(key, "--", "cat", file);
+    writeFileSync(file, "changed");
+    const all = [first, await printed(key, "--", "cat", file)];
     expect(all.map((one) => one.equals(bytes))).toEqual([true, true]);
   });
 
@@ -110,7 +112,7 @@ describe("onceward run", SLOW_TEST, () => {
 
   it("reruns a killed command with --take-over, and sets ONCEWARD_MAYBE_EXECUTED", async () => {
     const key = uniqueId();
-    const again = ["--take-over", "--wait", "20s", "--lease", "4s", "--", "sh", "-c"];
+    const again = ["-o", "job", "--take-over", "--wait", "20s", "--lease", "4s", "--", "sh", "-c"];
     expect((await run(key, ...again, "kill -9 $$")).code).toBe(137);
     const { code, stdout } = await run(key, ...again, "echo $ONCEWARD_MAYBE_EXECUTED");
     expect({ code, stdout }).toEqual({ code: 0, stdout: "true\n" });
@@ -149,6 +151,25 @@ describe("an attempt started by onceward run", SLOW_TEST, () => {
     expect(JSON.parse(json.stdout)).toMatchObject({ outcome: "MISMATCH" });
   });
 
+  it("is rejected if the key was used with a different command, and neither call has an operation", async () => {
+    const key = uniqueId();
+    await run(key, "--", "echo", "send", "invoices");
+    const stderr = expect.stringMatching(/^onceward: MISMATCH: .* different command: .*--operation.*--payload/);
+    expect(await run(key, "--", "echo", "send invoices")).toEqual({ code: 1, stdout: "", stderr });
+  });
+
+  it("is replayed for a different command with the same operation", async () => {
+    const key = uniqueId();
+    await run(key, "-o", "charge", "--", "echo", "first");
+    expect(await run(key, "-o", "charge", "--", "echo", "second")).toEqual({ code: 0, stdout: "first\n", stderr: "" });
+  });
+
+  it("keeps the format of the command's fingerprint, which stored records have", async () => {
+    const key = uniqueId();
+    await client.begin({ address: { key }, fingerprint: { payload: hash("sha256", "echo\0ran", "buffer") } });
+    expect((await run(key, "--", "echo", "ran")).stderr).toMatch(/^onceward: (IN_PROGRESS|UNRESOLVED): /);
+  });
+
   it.each(["--payload-file", "--json-file"])("gives its command the stdin that `%s -` has read", async (option) => {
     const [key, text] = [uniqueId(), `{"cents":1000, "note":"é${"-".repeat(200_000)}"}`];
     const args = ["run", key, option, "-", "--", "sh", "-c", "cat /dev/stdin; echo end > /dev/stdout"];
@@ -160,15 +181,16 @@ describe("an attempt started by onceward run", SLOW_TEST, () => {
   it("is blocked by a running attempt, and waits for it with --wait", async () => {
     const key = uniqueId();
     const file = join(folder.path, uniqueId());
-    const first = run(key, "--", "sh", "-c", `echo > ${file}; while test -e ${file}; do sleep 0.02; done; echo one`);
+    const command = ["--", "sh", "-c", `echo > ${file}; while test -e ${file}; do sleep 0.02; done; echo one`];
+    const first = run(key, ...command);
     await eventually(() => existsSync(file));
-    const busy = await run(key, "--", "echo", "two");
+    const busy = await run(key, ...command);
     expect(busy).toMatchObject({
       code: 1,
       stdout: "",
       stderr: expect.stringMatching(/^onceward: IN_PROGRESS: .+ in /),
     });
-    const waiting = run(key, "--wait", "25s", "--", "echo", "two");
+    const waiting = run(key, "--wait", "25s", ...command);
     await expect.poll(async () => (await client.getStats({})).waiters).toBe(1);
     execFile("rm", [file]);
     expect(await Promise.all([first, waiting])).toEqual([1, 2].map(() => ({ code: 0, stdout: "one\n", stderr: "" })));

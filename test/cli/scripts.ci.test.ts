@@ -178,9 +178,10 @@ describe.each(["run", "lease run"] as const)("a script under %s", (command) => {
   });
 
   it("exits with --busy-status while another host runs it", async () => {
-    const first = start(command, `echo $$ > pid; ${awaiting("go")}`);
+    const script = `echo $$ > pid; ${awaiting("go")}; echo ran`;
+    const first = start(command, script);
     await pidIn();
-    const codes = await Promise.all(["", "--busy-status 75"].map((flags) => run(command, "echo ran", { flags })));
+    const codes = await Promise.all(["", "--busy-status 75"].map((flags) => run(command, script, { flags })));
     expect(codes).toMatchObject([1, 75].map((code) => ({ code, stdout: "" })));
     touch("go");
     expect((await first.exited).code).toBe(0);

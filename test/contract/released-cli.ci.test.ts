@@ -3,6 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { Onceward } from "../../clients/typescript/src/index.ts";
+import { onceward as todays } from "../cli/process.ts";
 import { lapseAll } from "../support/end-lease.ts";
 import { freshFolder, killAll, spawnSidecar, startProcess } from "../support/sidecar.ts";
 import { LATEST_RELEASE } from "./releases.ts";
@@ -52,6 +53,15 @@ describe.skipIf(treeOf(LATEST_RELEASE) === undefined)(`the CLI of ${LATEST_RELEA
     const log = join(folder.path, "log");
     const run = () => onceward("run", "job", "--", "sh", "-c", `echo ran >> '${log}'; cat '${log}'`);
     expect([await run(), await run()]).toEqual(["ran\n", "ran\n"]);
+  });
+
+  it("shares the records of commands without an operation with today's CLI", async () => {
+    const run = (key: string, script: string) => todays(["run", key, "--address", address, "--", "sh", "-c", script]);
+    const stdout = await onceward("run", "old", "--", "sh", "-c", "echo $$");
+    // The record has no fingerprint, so any command replays it.
+    expect(await run("old", "echo other")).toEqual({ code: 0, stdout, stderr: "" });
+    const first = await run("new", "echo $$");
+    expect(await onceward("run", "new", "--", "sh", "-c", "echo $$")).toBe(first.stdout);
   });
 
   it("lists and groups with filters", async () => {

@@ -79,7 +79,15 @@ describe("the archive", () => {
 describe.skipIf(!MAY_MOUNT)("in a read-only root without Node, as another user, the archive", () => {
   const run = (...command: readonly string[]) => execute(here, ...inRoot(root, ...command));
   const serve = (env: Readonly<Record<string, string>>) => startProcess(env, inRoot(root, "onceward", "serve"));
-  const calling = ({ ready }: RunningSidecar, key: string) => ["run", key, "--address", ready.listen, "--"];
+  const calling = ({ ready }: RunningSidecar, key: string) => [
+    "run",
+    key,
+    "-o",
+    "job",
+    "--address",
+    ready.listen,
+    "--",
+  ];
   const charge = async (sidecar: RunningSidecar, text: string) =>
     (await run("onceward", ...calling(sidecar, "payment-14"), "sh", "-c", `echo ${text}`)).stdout;
 

@@ -65,7 +65,7 @@ function yamlBlocks(start: string): string[] {
 /** Runs a job in the pod's application container, and returns what the job printed when it first ran. */
 async function runNightly(namespace: string, text: string): Promise<string> {
   const { local } = await node.pod(namespace, SHOP);
-  const { code, output } = await local.run("app", ["run", "nightly", "--", "echo", text]);
+  const { code, output } = await local.run("app", ["run", "nightly", "-o", "job", "--", "echo", text]);
   expect(code, output).toBe(0);
   return output.split("\n")[0] ?? "";
 }

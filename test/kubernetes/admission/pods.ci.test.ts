@@ -430,7 +430,8 @@ it("the sidecars of both modes share records in the PostgreSQL that the guide sh
   for (const mode of MODES) {
     const { local, process } = await node.pod(mode, ENABLED);
     await eventually(async () => (await fetch(`http://${process.ready.ops}/readyz`)).ok, SOON);
-    expect((await local.run("app", ["run", "nightly", "--", "echo", mode])).output).toMatch(/^webhook$/m);
+    const { output } = await local.run("app", ["run", "nightly", "-o", "job", "--", "echo", mode]);
+    expect(output).toMatch(/^webhook$/m);
     await cluster.call("DELETE", `/api/v1/namespaces/${mode}/pods/app`);
   }
 });
