@@ -13,7 +13,7 @@ import { MARGIN_MS_DEFAULT } from "./period.ts";
 import { formsOf, KeyIndex, type KeyOptions } from "./record-keys.ts";
 import { type RepeatedKey, RepeatedKeys } from "./repeated-keys.ts";
 import { isErrorValue, isScientific } from "./spreadsheet.ts";
-import { isPlainSuccess, type Role, roleOf, roleOfValues } from "./status-columns.ts";
+import { isPlainSuccess, isTypeColumn, type Role, roleOf, roleOfValues } from "./status-columns.ts";
 import { doubtsInTitle } from "./title-lines.ts";
 import { type ColumnValues, ValueCounts } from "./value-counts.ts";
 
@@ -57,7 +57,7 @@ export interface Reconciliation {
   readonly statuses: readonly ColumnValues[];
   /** Those of the statuses that are known as such: by their name, their values or a condition. */
   readonly knownStatuses: readonly ColumnValues[];
-  /** Those that may change the meaning of a row, but have no condition. Each has a warning. */
+  /** Those that may change the meaning of a row, but lack a condition. Any of them prevents applying the result. */
   readonly unnamedStatuses: readonly ColumnValues[];
   /** The distinct options with which rows would name records that are undecided. */
   readonly keyHints: readonly KeyHint[];
@@ -258,8 +258,11 @@ class Comparison {
       return !options.where?.length && found.length > 0 && (options.allSucceeded || isPlainSuccess(column, value));
     });
     const byValues = this.#columnsByValues(columns);
+    // An export with only payments says nothing about refunds, so a success needs `where` even for a single type.
+    const deciding = columns.filter((one) => byValues.includes(one) || (found.length > 0 && this.#isType(one)));
+    const isNamed = (column: string) => (found.length > 0 ? this.#isSelecting(column) : this.#isNamed(column));
     const knownStatuses = columns.filter(
-      (one) => this.#isNamed(one.column) || roleOf(one.column) !== undefined || byValues.includes(one),
+      (one) => this.#isNamed(one.column) || roleOf(one.column) !== undefined || deciding.includes(one),
     );
     // Beside a known status column, the names and descriptions of a wide export would only be noise.
     const hasRole = columns.some(({ column }) => roleOf(column) !== undefined);
@@ -278,7 +281,7 @@ class Comparison {
       missing,
       undecided,
       knownStatuses,
-      unnamedStatuses: byValues.filter(({ column }) => !this.#isNamed(column)),
+      unnamedStatuses: deciding.filter(({ column }) => !isNamed(column)),
       keyHints: [...keyHints.values()],
       hasUnknownColumns: !hasRole && [...this.#unexplained.values()].some((cell) => counts(cell)),
       repeated: this.#repeated.list(),
@@ -297,6 +300,17 @@ class Comparison {
       if (hasMore || foldedName(column) === foldedName(this.#options.keyColumn)) return false;
       return wanted.includes(roleOfValues(values.map(({ value }) => foldedValue(value))));
     });
+  }
+
+  #isType({ column, values, hasMore }: ColumnValues): boolean {
+    if (hasMore || foldedName(column) === foldedName(this.#options.keyColumn)) return false;
+    const folded = values.map(({ value }) => foldedValue(value));
+    return isTypeColumn(column, folded);
+  }
+
+  /** True if `where` names the column. A condition on failures alone lets all of its other values count as happened. */
+  #isSelecting(column: string): boolean {
+    return this.#named.some((named) => named.happened.size > 0 && foldedName(named.column) === foldedName(column));
   }
 
   #isNamed(column: string): boolean {
@@ -325,14 +339,9 @@ class Comparison {
   }
 
   #warnings(result: Omit<Reconciliation, "warnings">, withFailure: number): string[] {
-    const { files, rows, failed, missing, unnamedStatuses } = result;
+    const { files, rows, failed, missing } = result;
     const innerCalls = missing.filter(({ record, retry }) => retry && record.parent).length;
     return [
-      ...unnamedStatuses.map(
-        (one) =>
-          `The column "${one.column}" has values such as ${examplesOf(one)}, but no condition names it. ` +
-          "Say which of them are this operation's effect, or a row of another kind may decide a record.",
-      ),
       rows === 0 && "The file has no rows below its header.",
       rows > 0 &&
         missing.length > 0 &&

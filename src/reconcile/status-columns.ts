@@ -92,12 +92,26 @@ function wordsOf(column: string): string {
 }
 
 /**
+ * True for a column such as `Type`, and for one such as `Event Type` that has payments, even if it has nothing else.
+ * @param values its distinct values, in lower case
+ */
+export function isTypeColumn(column: string, values: readonly string[]): boolean {
+  if (roleOf(column) === "type") return values.some((value) => value !== "");
+  const words = wordsOf(column).split(" ");
+  return words.some((word) => roleOf(word) === "type") && values.some(isPayment);
+}
+
+function isPayment(value: string): boolean {
+  return PAYMENT.test(value) || TRANSLATED_PAYMENT.test(value);
+}
+
+/**
  * Recognizes a column by a plain word in some rows and another value in others, whatever its name.
  * @param values its distinct values, in lower case
  */
 export function roleOfValues(values: readonly string[]): Role | undefined {
   const isMixed = (isPlain: (value: string) => boolean) =>
     values.some(isPlain) && values.some((value) => value !== "" && !isPlain(value));
-  if (isMixed((value) => PAYMENT.test(value) || TRANSLATED_PAYMENT.test(value))) return "type";
+  if (isMixed(isPayment)) return "type";
   return isMixed((value) => SUCCESS.test(value)) ? "status" : undefined;
 }

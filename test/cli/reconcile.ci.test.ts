@@ -164,15 +164,18 @@ ch_6,Paid,104234,WC-77120
     expect(second.stdout).toContain("--where 'Status=Pending' if it happened");
   });
 
-  it("reconcile warns of an Event Type column, and suggests a filter so that only refund rows count", async () => {
+  it("reconcile rejects --apply until a type column is named, and suggests a filter for refund rows", async () => {
     const [lost, refunded] = [at("square", "ord-1001", "refund"), at("square", "ord-0990", "refund")];
     await crash(lost, refunded);
     const csv = "Event Type,Transaction Status,key\nPayment,Complete,ord-1001\nRefund,Complete,ord-0990\n";
     const args = ["-n", "square", "-o", "refund", "--where", "Transaction Status=Complete"];
     const report = await reconcile(csv, ...args);
     expect(report.stdout).toMatch(/^Event Type +RECORDS/m);
-    expect(report.stderr).toContain('warning: The column "Event Type"');
-    args.push(...suggestedOptions(report.stdout, /^Select the rows .* or (--where .*)\.$/m), ...APPLY);
+    expect(report.stdout).toContain('--apply would be rejected: no condition selects values of "Event Type"');
+    const rejected = await reconcile(csv, ...args, ...APPLY);
+    expect(rejected).toMatchObject({ code: 2, stdout: "" });
+    expect(await Promise.all([lost, refunded].map(stateAt))).toEqual(["UNKNOWN", "UNKNOWN"]);
+    args.push(...suggestedOptions(rejected.stderr, /Select the rows .* or (--where .*)\.$/m), ...APPLY);
     const applied = await reconcile(csv, ...args);
     expect(applied).toMatchObject({ code: 1, stderr: "" });
     expect(await Promise.all([lost, refunded].map(stateAt))).toEqual(["UNKNOWN", "SUCCEEDED"]);

@@ -3,7 +3,7 @@ import { hash } from "node:crypto";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { reconcileCommand } from "../../src/cli/commands/reconcile/command.ts";
-import { decisionsOf } from "../../src/reconcile/decisions.ts";
+import { decisionsOf, whyNotApplicable } from "../../src/reconcile/decisions.ts";
 import { downstreamKeyOf } from "../../src/reconcile/downstream-key.ts";
 import { blockOf, page } from "../docs/followed.ts";
 import { compare, DAY, unknown } from "./compare.ts";
@@ -147,6 +147,7 @@ describe.each(Object.entries(PROVIDERS))("an export of %s", (name, provider) => 
         parts.map((part) => `\ufeff${part.map(line).join("")}`),
         { ...optionsOf(name, translate), retryMissing: DAY, trustKeyColumn: true },
       );
+      expect(whyNotApplicable(result)).toBeUndefined();
       const decisions = new Map(decisionsOf(result).map(({ record, resolution }) => [record, resolution]));
       const openCells = ledger
         .flatMap(({ openRows }) => openRows)

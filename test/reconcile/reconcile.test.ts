@@ -2,6 +2,7 @@ import { hash } from "node:crypto";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { effectIdOf } from "../../src/cli/effect-row.ts";
+import { whyNotApplicable } from "../../src/reconcile/decisions.ts";
 import { FirstRows } from "../../src/reconcile/first-rows.ts";
 import { KeyFilter } from "../../src/reconcile/key-filter.ts";
 import { parsePeriod, periodText } from "../../src/reconcile/period.ts";
@@ -582,13 +583,39 @@ describe("a column that is known only by its values", () => {
     ["Art", "Zahlung", "Erstattung", "Status"],
     ["Type", "Payment", "Refund", "Status"],
     ["Wynik", "OK", "Odrzucona", "Type"],
-  ])("is shown as %s, with a warning until a condition names it", async (column, plain, other, known) => {
+  ])("is shown as %s, and prevents applying until a condition names it", async (column, plain, other, known) => {
     const file = `${column},${known},Shop,key\n${plain},x,Payment,a\n${other},x,Payment,b\n`;
     const { result } = await compare(["a"], file, { where: pairs(`${known}=x`) });
     expect(result.statuses.map((one) => one.column)).toEqual([column, known]);
-    expect(result.warnings).toEqual([expect.stringContaining(`"${column}" has values such as "${plain}", "${other}"`)]);
+    expect(whyNotApplicable(result)).toContain(`values of "${column}",`);
     const named = await compare(["a", "b"], file, { where: pairs(`${known}=x`, `${column}=${other}`) });
-    expect(named).toMatchObject({ found: ["b"], undecided: ["a"], result: { warnings: [] } });
+    expect(named).toMatchObject({ found: ["b"], undecided: ["a"], result: { unnamedStatuses: [] } });
+  });
+});
+
+describe("a type column", () => {
+  const where = pairs("Status=Complete");
+  const exportOf = (column: string, ...types: readonly string[]) =>
+    `${column},Status,key\n${types.map((type, n) => `${type},Complete,ord-${n}\n`).join("")}`;
+
+  it.each<[string, string, Parameters<typeof compare>[2]]>([
+    ["has only payments", exportOf("Type", "Payment"), {}],
+    ["has only payments and a longer name", exportOf("Event Type", "Payment"), {}],
+    ["has no condition, with allSucceeded", exportOf("Action", "Payment", "Refund"), { allSucceeded: true }],
+    ["has unknown words, with allSucceeded", exportOf("Type", "Debit", "Credit"), { allSucceeded: true }],
+    ["is named only for failures", exportOf("Action", "Payment", "Void"), { failedWhere: pairs("Action=Void") }],
+  ])("prevents applying a success if it %s", async (_, file, options) => {
+    const { result } = await compare(["ord-0"], file, { where, ...options });
+    expect(whyNotApplicable(result)).toBeDefined();
+    expect(result.statuses).toEqual(expect.arrayContaining([...result.unnamedStatuses]));
+  });
+
+  it.each([
+    ["Card Type", "Visa", "Amex"],
+    ["Description", "Payment", "Payment"],
+  ])("is not assumed in %s", async (column, ...values) => {
+    const { found, result } = await compare(["ord-0"], exportOf(column, ...values), { where });
+    expect([found, whyNotApplicable(result)]).toEqual([["ord-0"], undefined]);
   });
 });
 

@@ -8,6 +8,7 @@ import {
   runDetails,
   SKIPPED_WORK_WARNING,
   summaryOf,
+  whyNotApplicable,
 } from "../../../src/reconcile/decisions.ts";
 import { periodText } from "../../../src/reconcile/period.ts";
 import type { Found, Noted, ReconcileOptions, Reconciliation } from "../../../src/reconcile/reconcile.ts";
@@ -22,6 +23,7 @@ import { Card, type Fact, Notice, Tile } from "../../ui/layout.tsx";
 import { type Column, Table } from "../../ui/table.tsx";
 import { Text } from "../../ui/text.tsx";
 import { RecordLink } from "../records.tsx";
+import { Problem } from "./controls.tsx";
 
 const ROWS_SHOWN_MAX = 20;
 
@@ -37,6 +39,7 @@ export function Report({ report, options, progress, onApplied }: ReportProps): V
   const { namespace } = useSession();
   const { files, found, failed, missing, undecided, repeated, rows } = report;
   const decisions = decisionsOf(report);
+  const obstacle = whyNotApplicable(report);
   const retried = missing.filter(({ retry }) => retry).length;
   const placeOf = (file: string, row: number) => <Text of={files.length > 1 ? `${row} of ${file}` : `${row}`} short />;
   const key: Column<Found | Noted> = ["Key", "main", ({ record }) => <RecordLink of={record.address} />];
@@ -61,7 +64,7 @@ export function Report({ report, options, progress, onApplied }: ReportProps): V
             <button type="button" class="button" onClick={() => downloadCsv("reconciliation.csv", reportRows(report))}>
               <Icon name="download" /> Export report
             </button>
-            {decisions.length > 0 && (
+            {decisions.length > 0 && obstacle === undefined && (
               <ActionButton primary action={() => applyAction(namespace, { report, options, onApplied })}>
                 Apply to {counted(decisions.length, "record")}…
               </ActionButton>
@@ -69,6 +72,9 @@ export function Report({ report, options, progress, onApplied }: ReportProps): V
           </div>
         )}
       </div>
+      {obstacle !== undefined && (
+        <Problem>{`This cannot be applied yet: ${obstacle}. Mark this operation's values as "Happened".`}</Problem>
+      )}
       {warningsOf(report).map((warning) => (
         <Notice key={warning} tone="warn">
           <Text of={warning} />

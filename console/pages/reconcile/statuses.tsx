@@ -56,8 +56,11 @@ export function Statuses({ report, isStale, marks, onChange }: StatusesProps): V
   const hasHappened = marks.values.some(({ meaning }) => meaning === "happened");
   const isMarked = (column: string, value: string) =>
     marks.values.find((mark) => mark.column === column && mark.value === value);
+  // Only the operator knows which type is this operation's, so none is preselected.
+  const mayPreselect = (column: string) =>
+    !hasHappened && !isStale && !report.unnamedStatuses.some((one) => one.column === column);
   const meaningOf = (column: string, { value, meaning }: ValueCount): Meaning =>
-    isMarked(column, value)?.meaning ?? (!hasHappened && meaning === "happened" && !isStale ? meaning : "undecided");
+    isMarked(column, value)?.meaning ?? (meaning === "happened" && mayPreselect(column) ? meaning : "undecided");
   const mark = (column: string, value: string, meaning: Meaning) => {
     const values = shown
       .flatMap((one) =>

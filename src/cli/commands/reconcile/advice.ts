@@ -47,7 +47,7 @@ function mayTellRowsApart({ values }: ColumnValues): boolean {
   return filled.length > 1 && !filled.every(({ value, rows }) => rows === 1 && /^\d+$/.test(value));
 }
 
-function choiceLine({ column, values }: ColumnValues): string {
+export function choiceLine({ column, values }: ColumnValues): string {
   const words = values.flatMap(({ value }) => (value === "" ? [] : (shellWord(`${column}=${value}`) ?? [])));
   const choices = words.slice(0, ALTERNATIVES_MAX).map((word) => `--where ${word}`);
   return `Select the rows that are this operation's effect, as in ${choices.join(" or ")}.`;
