@@ -9,7 +9,6 @@
 import type { WebhookSettings } from "../../config/webhooks.ts";
 import { subscriptionFingerprint } from "../../domain/fingerprint.ts";
 import type { RecordAddresses } from "../../domain/inbox/records.ts";
-import { inNanosOfStream } from "../../domain/inbox/stale.ts";
 import { MISSING_TYPE, typeFingerprint } from "../../domain/inbox/type-digest.ts";
 import { type AttemptRequest, type BeginResult, beginAttempt, getRecord } from "../../service/attempt.ts";
 import type { Caller } from "../../service/caller.ts";
@@ -22,21 +21,7 @@ interface EventRequest extends Pick<AttemptRequest, "waitMs" | "leaseMs" | "orde
   readonly order: WebhookSettings["order"];
 }
 
-/** A sender may omit a fraction of zero, so stale whole seconds are tried again in ns if their stream counts in ns. */
 export async function beginForSubscription(
-  deps: ServiceDeps,
-  request: EventRequest,
-  caller: Caller,
-): Promise<BeginResult> {
-  const result = await beginAtEitherKey(deps, request, caller);
-  const { order, ordering } = request;
-  if ("error" in result || result.response.outcome !== "STALE" || order !== "newer" || !ordering) return result;
-  const nanos = inNanosOfStream(BigInt(ordering.sequence), BigInt(String(result.response.expectedSequence ?? 0)));
-  if (nanos === undefined) return result;
-  return beginAtEitherKey(deps, { ...request, ordering: { ...ordering, sequence: String(nanos) } }, caller);
-}
-
-async function beginAtEitherKey(
   deps: ServiceDeps,
   { event, digest, order, ...options }: EventRequest,
   caller: Caller,

@@ -25,11 +25,11 @@ it.each([
   [1n, NOW, "counter restarted"],
   [NOW - 86_400n, NOW, "late"],
   [NOW, NOW + 3600n, "late"],
-  [NOW - 1n, NOW * NANOS - 1n, "late"],
   ...[1n, 1000n, 1_000_000n, NANOS].map((unit) => [NOW * unit, (NOW + 3601n) * unit, "in the future"] as const),
   [NOW, NOW * 1000n, "in another unit"],
   [NOW - 31n * 86_400n, NOW + 7200n, "late"],
   [NOW + 7200n, NOW + 7201n, "late"],
+  [NOW, NOW * NANOS - 1n, "sequence_format: seconds"],
 ] as const)("under newer, explains %s behind %s as: %s", (sequence, last, cause) => {
   const found = unexpectedCause({ order: "newer", sequence }, { epoch: 0n, last }, Number(NOW) * 1000);
   expect(found ?? "late").toContain(cause);

@@ -64,26 +64,26 @@ export function identityCases(open: OpenLab): void {
       expect(lab.bodies("hook")).toEqual(['{"id":7,"topic":"delete"}']);
     });
 
-    it("orders whole and fractional seconds, and names the sequence_format that a local time needs", async () => {
+    it("names the sequence_format that a time needs, and delivers with it", async () => {
       const webhook = { ...HMAC, ...path, stream: "json:/s", sequence: "json:/at", order: "newer" };
       const lab = await open({ webhook });
       const at = (id: string, time: number | string) => send(lab, { id, s: "s", at: time }).finally(lab.settle);
-      await at("fraction", 1785251365.5);
-      await at("late", 1785251365);
-      await at("whole", 1785251366);
-      await at("late fraction", 1785251365.999);
-      await at("whole", 1785251366);
-      expect([ids(lab), await drops(lab)]).toEqual([["fraction", "whole"], 0]);
+      await at("fraction", 1785251365.999);
+      await at("dropped", 1785251366);
+      expect([await drops(lab), await warningOf(lab.client(), "EVENTS_DROPPED")]).toEqual([
+        1,
+        expect.stringContaining("sequence_format: seconds"),
+      ]);
       expect(await at("local", "2026-07-29 15:09:25")).toMatchObject({
         status: 422,
         text: expect.stringContaining("sequence_format: utc"),
       });
       await lab.restart({ webhook: { ...webhook, sequence_format: "seconds" } });
-      await at("seconds", 1785251367);
+      await at("whole", 1785251366);
       await at("named", "2026-07-29 15:09:24 UTC");
       await lab.restart({ webhook: { ...webhook, sequence_format: "utc" } });
       await at("local", "2026-07-29 15:09:25");
-      expect(ids(lab)).toEqual(["fraction", "whole", "seconds", "named", "local"]);
+      expect(ids(lab)).toEqual(["fraction", "whole", "named", "local"]);
     });
   });
 
