@@ -114,13 +114,16 @@ describe("a warning", () => {
   });
 });
 
-it.each(["", "audience: ", 'audience: ""'])("rejects a jwt scope with %j, and names both fixes", (field) => {
-  const jwks = join(folder.path, "keys.pem");
-  writeFileSync(jwks, CERTIFICATE);
-  expect(() => load(`http:\n  jwks: ${jwks}\n  routes: [{ scope: jwt:sub }]\n  ${field}`)).toThrow(
-    /http\.audience: is required for a jwt scope.* Set your API's audience, or \[\]/,
-  );
-});
+it.each(["", "audience: ", 'audience: ""', 'audience: " "'])(
+  "rejects a jwt scope with %j, and names both fixes",
+  (field) => {
+    const jwks = join(folder.path, "keys.pem");
+    writeFileSync(jwks, CERTIFICATE);
+    expect(() => load(`http:\n  jwks: ${jwks}\n  routes: [{ scope: jwt:sub }]\n  ${field}`)).toThrow(
+      /http\.audience: is required for a jwt scope.* Set your API's audience, or \[\]/,
+    );
+  },
+);
 
 it("rejects a key file that has an RSA key below 2048 bits, and names the fix", () => {
   const jwks = join(folder.path, "short.pem");

@@ -50,6 +50,7 @@ it("alerts on each queue that is down, rejected, paused or renamed, with its nam
   await (await lab.inbox()).setPaused(lab.queue("paused"), true);
   for (const path of [PATH, "/old"]) await lab.post(event("a"), path);
   await eventually(() => expect([rejecting.received.length, lab.metrics("down").isBreakerOpen]).toEqual([3, true]));
+  await lab.reload({ targets: all, file: { webhooks: [] } }); // otherwise /old would stay until a restart
   await lab.reload({ targets: all, file: { webhooks: [kept, webhook("/new", ["old"])] } });
   const scrape = await eventually(async () => {
     const text = prometheusText(await metricsReader(lab.deps)());

@@ -43,7 +43,7 @@ export function queryOf(target: string): string {
  * Normalizes a path so that all spellings that any framework treats as the same are equal. Otherwise a request could
  * bypass the verification with another spelling.
  */
-function comparablePath(target: string): string {
+export function comparablePath(target: string): string {
   const path = target.replace(/^[a-z][\w+.-]*:\/\/[^/?#]*/i, "").replace(/[?#].*$/s, "");
   const decoded = path.replace(/%[0-9a-f]{2}/gi, (code) => String.fromCharCode(Number.parseInt(code.slice(1), 16)));
   const parts: string[] = [];

@@ -78,6 +78,8 @@ describe("a settings file without a webhook that is in use", () => {
     ["is cut at them", `${HEAD}webhooks:\n`, [2, "RELOAD_FAILED"], []],
     ["is cut between them", HEAD + WEBHOOK, [2], ["webhook /second"]],
     ["renames one", HEAD + WEBHOOK + SECOND.replace("second", "third"), [3], ["webhook /second"]],
+    ["adds a slash to one", HEAD + WEBHOOK + SECOND.replace("second", "second/"), [2], []],
+    ["makes one an upstream path", HEAD + WEBHOOK + SECOND.replace("/second", "/third, upstream: /second"), [2], []],
     ["lists none", `${HEAD}webhooks: []\n`, [0], []],
   ])("leaves no path unverified by accident if it %s", async (_, content, state, pending) => {
     const logger = { ...silentLogger, warn: vi.fn() };
@@ -88,6 +90,13 @@ describe("a settings file without a webhook that is in use", () => {
     );
     expect(await edit(`${content}\n`)).toEqual(state);
   });
+});
+
+it("does not apply a route with a jwt scope before its audience", async () => {
+  const http = (more: string) => `http: { jwks: /nonexistent, ${more} }\n`;
+  const edit = await watched(http(""));
+  expect(await edit(http("audience: [pay], routes: [{ scope: jwt:sub }]"))).toEqual([0, "RELOAD_FAILED"]);
+  expect(await edit(http("audience: [], routes: [{ scope: jwt:sub }]"))).toEqual([0]);
 });
 
 describe("another store in the settings file", () => {

@@ -4,7 +4,7 @@ import { page } from "../../../docs/followed.ts";
 import { blocksOf } from "../../../docs/recipes/blocks.ts";
 import { SENDER_SECRETS } from "../../../support/webhook-senders.ts";
 import { HOOK, type InboxLab, type OpenLab } from "../lab.ts";
-import { drops, HMAC, PATHS, send } from "./steps.ts";
+import { drops, HMAC, PATHS, send, warningOf } from "./steps.ts";
 
 const [SHOPIFY, STRIPE] = blocksOf("", page("docs/reference/inbox.md"))
   .filter(({ anchor }) => anchor === "ordering-webhooks")
