@@ -256,7 +256,11 @@ sources.
 #### Filtering events
 
 \`events\` is case-sensitive, and \`*\` is allowed only at the end. The type of a topic's event is the top-level
-\`type\` of its JSON body. **An event without a type goes to every target.**
+\`type\` of its JSON body.
+
+An event without a type becomes a [dead letter](../inbox.md#delivery) for a \`url\` target with \`events\`, and is not
+sent. Correct the webhook's \`type\` or remove \`events\`, and then redrive the event. Otherwise discard it.
+\`upstream\` gets such an event, as does a target without \`events\` or with \`events: ["*"]\`.
 
 An event that is filtered out is still acknowledged and kept, and leaves no gap in its stream. A changed filter also
 applies to waiting events. After you widen it, \`onceward inbox replay\` sends the kept events that the target missed.

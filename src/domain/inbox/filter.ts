@@ -13,7 +13,7 @@ interface Filtering {
   readonly events: readonly string[] | undefined;
 }
 
-/** An event without a type passes every filter, so that a wrong `type` setting loses nothing. */
+/** An event without a type is queued for every target, so that a wrong `type` setting loses nothing. */
 export function wantsType(target: Filtering | undefined, type: string | undefined): boolean {
   if (target?.events === undefined || !type) return true;
   return target.events.some((wanted) =>

@@ -58,11 +58,41 @@ const replay = (lab: Lab) =>
 onBothStores("a target's events filter", (store) => {
   it("leaves other types out of its queue, and shows them as filtered", async (context) => {
     const { lab, audit } = await openFiltered(context, store(), { webhook: { targets: ["upstream", "audit"] } });
-    await lab.accept(typed("a", "paid.late"), typed("b", "unpaid"), event("untyped"));
+    await lab.accept(typed("a", "paid.late"), typed("b", "unpaid"));
     await lab.settled();
-    expect([audit.ids().sort(), lab.upstream.ids().length]).toEqual([["a", "untyped"], 3]);
+    expect([audit.ids(), lab.upstream.ids().length]).toEqual([["a"], 2]);
     expect(await filteredAt(lab, "b")).toEqual({ audit: true, upstream: false });
-    expect(lab.metrics("audit").deliveries).toMatchObject({ filtered: 1, delivered: 2 });
+    expect(lab.metrics("audit").deliveries).toMatchObject({ filtered: 1, delivered: 1 });
+  });
+
+  it("makes dead letters of events without a type, and filters them once type is corrected", async (context) => {
+    const webhook = { scheme: "hmac", ...HMAC_SENDER };
+    const { lab, audit, settings } = await openFiltered(context, store(), { webhook });
+    await lab.accept(...["paid", "other"].map((kind) => sendNow("hmac", { id: kind, kind })));
+    await lab.settled({ dead: 2 });
+    const queue = { namespace: lab.namespace, source: PATH, target: "audit" };
+    const { deliveries } = await withClient(lab, (call) => call("InboxService/ListDeliveries", queue));
+    expect(deliveries).toMatchObject(Array(2).fill({ lastError: expect.stringMatching(/no type.*Correct/) }));
+    const redrive = () => withClient(lab, (call) => call("InboxService/Redrive", { ...queue, reason: "test" }));
+    await redrive();
+    await lab.settled({ dead: 2 });
+    expect([audit.ids(), lab.metrics("audit").deliveries.dead]).toEqual([[], 4]);
+    await lab.restart({ ...settings(["paid"]), webhook: { ...webhook, targets: ["audit"], type: "json:/kind" } });
+    await redrive();
+    await lab.settled();
+    expect(audit.ids()).toEqual(["paid"]);
+  });
+
+  it.for([
+    ["newer", { dead: 1 }, ["a1", "a3"]],
+    ["next", { dead: 1, parked: 1 }, ["a1"]],
+  ] as const)("drops no event beside one without a type under order: %s", async ([order, left, sent], context) => {
+    const { lab, audit } = await openFiltered(context, store(), { webhook: { ...ORDERED, order } });
+    await lab.accept(event("a2", { s: "a", n: 2 }));
+    await lab.settled(order === "next" ? { parked: 1 } : { dead: 1 });
+    await lab.accept(...[1, 3].map((n) => typed(`a${n}`, "paid", { s: "a", n })));
+    await eventually(() => expect(audit.ids()).toEqual(sent));
+    await lab.settled(left);
   });
 
   it("counts a filtered event once, however often it is sent", async (context) => {
@@ -151,17 +181,29 @@ it.concurrent.for([
   expect(audit.ids()).toEqual(["paid"]);
 });
 
+it.concurrent("sends an event without a type to upstream, and to a url that wants every type", async (context) => {
+  const receiver = await openReceiver(context);
+  const url = (name: string, events?: string[]) => ({ url: `${receiver.url}/${name}`, sign: "none", events });
+  const targets = { upstream: { events: ["paid"] }, all: url("all"), star: url("star", ["*"]), few: url("few", ["a"]) };
+  const lab = await openLab(context, undefined, { webhook: { targets: Object.keys(targets) }, targets });
+  await lab.accept(event("untyped"));
+  await lab.settled({ dead: 1 });
+  expect(receiver.received.map(({ url }) => url).sort()).toEqual(["/in/all", "/in/star"]);
+  expect(lab.upstream.ids()).toEqual(["untyped"]);
+});
+
 it.concurrent("filters a topic by its body's type, and sends it with a User-Agent", async (context) => {
   const { lab, audit, settings } = await openFiltered(context, undefined);
   const topics = [{ name: "orders", namespace: lab.namespace, targets: ["audit"] }];
   await lab.reload(settings(["paid"], { file: { topics } }));
-  const bodies = { other: '{"id":"other","type":"other"}', paid: '{"id":"paid","type":"paid"}', text: '"id":"text"' };
+  const bodies = { other: '{"id":"other","type":"other"}', text: '"id":"text"', paid: '{"id":"paid","type":"paid"}' };
   for (const [key, body] of Object.entries(bodies)) {
     const request = { topic: "orders", key, stream: "a", body };
     expect(
       await withClient(lab, (call) => call("InboxService/Enqueue", { namespace: lab.namespace, ...request })),
     ).toMatchObject({ outcome: "ACCEPTED" });
   }
-  await eventually(() => expect(audit.ids()).toEqual(["paid", "text"]));
+  await eventually(() => expect(audit.ids()).toEqual(["paid"]));
+  expect(lab.deps.inboxCounters.source("orders").queue("audit").deliveries).toMatchObject({ filtered: 1, dead: 1 });
   expect(audit.received[0]?.headers["user-agent"]).toMatch(/^onceward\/\d/);
 });

@@ -56,16 +56,16 @@ export function staleCases(open: OpenLab): void {
 
   it("does not list a waiting event, a dead letter or a filtered event that its stream has passed", async () => {
     const lab = await open({ topic: { order: "newer", targets: ["a", "b"] }, target: { events: ["paid"] } });
-    lab.respond = ({ body }) => (String(body) === "dead" ? 422 : 200);
-    await lab.enqueue("dead", "s", 1);
+    const enqueue = (key: string, type: string, sequence: number) =>
+      lab.client().enqueue("orders", key, { key, type }, { namespace: lab.namespace, stream: "s", sequence });
+    lab.respond = ({ body }) => (body.includes("dead") ? 422 : 200);
+    await enqueue("dead", "paid", 1);
     await lab.settle({ dead: 2 });
-    await lab.enqueue("sent", "s", 5);
+    await enqueue("sent", "paid", 5);
     await lab.settle({ dead: 2 });
     await lab.call("PauseQueue", { ...ORDERS, ...REASON });
-    await lab.enqueue("late", "s", 2);
-    await lab
-      .client()
-      .enqueue("orders", "other", { type: "x" }, { namespace: lab.namespace, stream: "s", sequence: 3 });
+    await enqueue("late", "paid", 2);
+    await enqueue("other", "x", 3);
     await lab.settle({ dead: 2, waiting: 1 });
     expect([await staleKeys(lab), await staleKeys(lab, { ...ORDERS, target: "b" })]).toEqual([[], ["late"]]);
   });
