@@ -244,9 +244,7 @@ attempt. Use \`none\` only on a trusted network.
 original, or else the first. A public-key signature cannot be renewed, so it expires.
 
 \`upstream\` gets the original method, query and headers. A \`url\` target gets a POST without the query, and only
-\`Content-*\`, \`User-Agent\` and the sender's own headers, because a proxy may have added credentials. **With
-\`scheme: hmac\`, it gets every header whose name does not suggest a credential or URL.** If your proxy adds a secret
-such as \`X-Origin-Verify\`, remove it there or replace it with a fixed header.
+[the sender's own headers](targets.md#the-senders-headers), because a proxy may have added credentials.
 
 #### Fixed headers
 

@@ -37,7 +37,7 @@ function read(fields: object, name = "audit") {
 
 it.each<readonly [object, RegExp]>([
   [{ "X-Id": "event:name" }, /^headers: X-Id must be one of event:id, event:delivery, .*event:sequence$/],
-  [{ "ce-specversion": 1 }, /^headers: ce-specversion must be .* use text:VALUE or event:FIELD$/],
+  [{ "ce-specversion": 1 }, /^headers: ce-specversion must be .* use text:VALUE, event:FIELD or sender$/],
   [{ Authorization: "Basic env:TOKEN" }, /Only Bearer may precede it/],
   [{ Authorization: "Bearer text:t0ken" }, /^headers: Authorization must be one env:NAME or file:PATH/],
   [{ Authorization: "Bearer env:WHOLE" }, /^headers.Authorization: env:WHOLE contains a space: .* without Bearer$/],

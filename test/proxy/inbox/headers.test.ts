@@ -14,7 +14,7 @@ const CREDENTIALS = {
   ...{ "x-api-key": "1", "cf-access-client-secret": "1", "x-original-uri": "/hook?token=q", authorization: "1" },
   ...{ "x-github-token": "1", "x-shopify-access-token": "1", referer: "/hook?token=q" },
 };
-const UNKNOWN = { "x-gateway-proof": "1", "x-forwarded-for": "192.0.2.1" };
+const UNKNOWN = { "x-gateway-proof": "1", "x-origin-verify": "1", "x-forwarded-for": "192.0.2.1" };
 const COMMON = [
   ...["content-language", "content-length", "content-type", "host", "user-agent"],
   ...["onceward-attempt", "onceward-fencing-token"],
@@ -38,11 +38,32 @@ it.concurrent.for([
   await lab.settled();
   const received = audit.received[0]?.headers ?? {};
   const expected = [...new Set([...COMMON, ...Object.keys({ ...headers, ...own })])].sort();
-  if (hmac) expect(Object.keys(received)).toEqual(expect.arrayContaining(expected));
-  else expect(Object.keys(received).sort()).toEqual(expected);
+  expect(Object.keys(received).sort()).toEqual(expected);
   expect(Object.keys(CREDENTIALS).filter((name) => name in received)).toEqual([]);
   expect(received).toMatchObject({ host: audit.address, "user-agent": "node" });
   expect(lab.upstream.received).toMatchObject([{ headers: { ...CREDENTIALS, ...UNKNOWN } }]);
+});
+
+it.concurrent.for([
+  ["X-Square-HmacSha256-Signature", ["square-environment", "x-square-retry"]],
+  ["Square-Signature", ["square-environment", "x-square-retry"]],
+  ["X-Signature", []],
+  ["Signature", []],
+] as const)("a url target gets the headers that it names, and those like %s", async ([name, alike], context) => {
+  const audit = await openReceiver(context);
+  const webhook = { scheme: "hmac", ...HMAC_SENDER, signature: `header:${name}`, targets: ["audit"] };
+  const named = { "X-Event-Name": "sender", "X-Absent": "sender" };
+  const targets = { audit: { url: audit.url, sign: "none", headers: named } };
+  const lab = await openLab(context, undefined, { webhook, targets });
+  const { body, headers } = sendNow("hmac", { id: "a" });
+  const others = ["square-environment", "x-square-retry", "x-square-token", "squared", "x-origin-verify", "x-other"];
+  const further = { ...Object.fromEntries(others.map((other) => [other, "1"])), "x-event-name": "paid" };
+  const signature = { [name.toLowerCase()]: headers["x-signature"] ?? "" };
+  await lab.accept({ body, headers: { ...headers, ...signature, ...further } });
+  await lab.settled();
+  const received = audit.received[0]?.headers ?? {};
+  expect([...others, "x-absent"].filter((other) => other in received)).toEqual(alike);
+  expect(received["x-event-name"]).toBe("paid");
 });
 
 it.concurrent("sends fixed headers, and keeps them when new settings are invalid", async (context) => {
@@ -97,6 +118,7 @@ it.each<readonly [object, RegExp]>([
   [{ headers: { "X-Key": "env:UNSET" } }, /headers\.X-Key: env:UNSET is not set/],
   [{ headers: { "X-Key": "env:LINES" } }, /headers\.X-Key: env:LINES must be one line/],
   [{ headers: { "X-Key": "env:KEY", "x-key": "env:KEY" } }, /headers: x-key appears twice/],
+  [{ headers: { "X-Key": "sender" } }, /headers: X-Key may be a credential.*Remove it/],
   [{ headers: ["X-Key"] }, /headers: must map header names/],
   ...["Host", "Transfer-Encoding", "content-type", "Webhook-Signature", "Onceward-Attempt", "X-Hub-Signature-256"].map(
     (name) => [{ headers: { [name]: "env:KEY" } }, RegExp(`headers: ${name} .*Remove it`)] as const,
