@@ -10,7 +10,7 @@ import { httpFields } from "../src/config/http-routes.ts";
 import { limitFields, topicFields } from "../src/config/inbox.ts";
 import type { Setting } from "../src/config/setting.ts";
 import { SETTINGS } from "../src/config/settings.ts";
-import { targetFields, UPSTREAM_TIMEOUT } from "../src/config/target.ts";
+import { targetFields } from "../src/config/target.ts";
 import { BOUNDS } from "../src/config/values.ts";
 import { variableName } from "../src/config/variables.ts";
 import { SENDERS } from "../src/config/webhook-senders.ts";
@@ -124,7 +124,7 @@ function timeoutRows(): Row[] {
     row("An unknown or dead-lettered record is kept for", { ...unfinished, value: "As long as it is unresolved" }),
     [
       "An inbox delivery",
-      `${time(UPSTREAM_TIMEOUT)} to \`upstream\`, ${delivery.value} to a \`url\``,
+      delivery.value,
       `${delivery.max}; at most ${time(CONNECT_MS_MAX)} to connect`,
       `The target's ${delivery.name}`,
     ],

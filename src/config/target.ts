@@ -13,10 +13,10 @@ import { SENDERS } from "./webhook-senders.ts";
 const HOUR = 3_600_000;
 export const NAME_RULE = "up to 63 lowercase letters, digits and . _ -";
 /**
- * A server with few workers queues requests, and runs them even after the sidecar has timed out and retried. So the
- * upstream gets as long as on a synchronous path.
+ * The default of `timeout` is long, because a server with few workers queues requests, and runs them even after the
+ * sidecar has timed out and retried. The breaker waits only this long for a probe, ms.
  */
-export const UPSTREAM_TIMEOUT = durationMs(600_000);
+const HANGS_AFTER = durationMs(30_000);
 /** An expired credential, a timeout, a request that came too early, and a rate limit. */
 const TEMPORARY_STATUSES = ["401", "408", "425", "429"];
 
@@ -50,7 +50,7 @@ export function targetFields() {
       "",
       "Event types to send, such as `[invoice.paid, charge.*]`; all by default.",
     ),
-    timeout: setting(time(HOUR), "30s", "Time limit for one request; `10m` by default for `upstream`."),
+    timeout: setting(time(HOUR), "10m", "Time limit for one request."),
     concurrency: setting(integer({ min: 1, max: 1000 }), "16", "Concurrent requests per sidecar."),
     rate: setting(plainInputSchema(parseRate), "", "Limit for all sidecars together, such as `20/s` or `100/m`."),
     max_attempts: setting(integer({ min: 0, max: 1e6 }), "60", "Attempts before a dead letter; 0 for no limit."),
@@ -89,7 +89,7 @@ export function targetFields() {
 /** `url` is empty for `upstream`. `rate` is in requests per second; 0 means no limit. */
 export interface TargetSettings extends Omit<FieldValues<ReturnType<typeof targetFields>>, "sign" | "secrets"> {
   readonly name: string;
-  /** When the breaker stops waiting for any probe: `timeout`, but without the longer default of `upstream`. */
+  /** When the breaker stops waiting for any probe: `timeout`, but without its long default. */
   readonly hangs_after: DurationMs;
   readonly sign: "standard" | "sender" | "none";
   readonly secrets: readonly WebhookSecret[];
@@ -126,8 +126,7 @@ export function readTarget(
   const target: TargetSettings = {
     ...fields,
     name,
-    timeout: name === UPSTREAM && !Object.hasOwn(given, "timeout") ? UPSTREAM_TIMEOUT : fields.timeout,
-    hangs_after: fields.timeout,
+    hangs_after: Object.hasOwn(given, "timeout") ? fields.timeout : HANGS_AFTER,
     sign: fields.sign ?? (name === UPSTREAM ? "sender" : "standard"),
     secrets: fields.secrets.flatMap((source) => read("secrets", () => readSigningSecret(source, environment))),
     secret_sources: fields.secrets,

@@ -46,16 +46,17 @@ describe("the inbox's settings", () => {
     [{}, { timeout: 600_000, hangs_after: 30_000 }],
     [{ timeout: "5s" }, { timeout: 5000, hangs_after: 5000 }],
     [{ timeout: "10m" }, { timeout: 600_000, hangs_after: 600_000 }],
-  ])("do not make the breaker wait for the upstream's long default timeout: %j", (upstream, expected) => {
-    const { settings } = load(hook({ targets: ["upstream"] }, { upstream }));
+  ])("do not make the breaker wait for the long default timeout: %j", (fields, expected) => {
+    const { settings } = load(hook({ targets: ["upstream"] }, { upstream: fields }));
     expect(settings.targets.get("upstream")).toMatchObject(expected);
+    expect(load(topic({}, fields)).settings.targets.get("audit")).toMatchObject(expected);
   });
 
   it("accept a topic without a listener, and cap keep by remember", () => {
     const { settings } = load(topic({ remember: "2h", inbox: { backlog_bytes: "2GiB" } }, { rate: "30/m" }));
     const inbox = { keep: 7_200_000, backlog_bytes: 2 ** 31 };
     expect(settings.topics).toMatchObject([{ namespace: "default", order: "arrival", inbox }]);
-    expect(settings.targets.get("audit")).toMatchObject({ sign: "standard", rate: 0.5, timeout: 30_000 });
+    expect(settings.targets.get("audit")).toMatchObject({ sign: "standard", rate: 0.5, timeout: 600_000 });
   });
 
   it("are shown by onceward config without secrets or the path of a URL", () => {

@@ -34,27 +34,30 @@ async function openSlowService() {
   return { address, received };
 }
 
-it("waits for an upstream that keeps a request queued for nine minutes", async () => {
+it.for(["upstream", "audit"])("waits for the target %s, which queues a request for nine minutes", async (name) => {
   const { address, received } = await openSlowService();
-  const delivery = deliver("upstream", {}, address);
+  const delivery = deliver(name, name === "upstream" ? {} : { url: `http://${address}/`, sign: "none" }, address);
   const response = await received;
   vi.advanceTimersByTime(9 * 60_000);
   response.end();
   expect(await delivery).toMatchObject({ kind: "status", status: 200 });
 });
 
-it("times out at a url after 30 s, and names the settings to change", async () => {
+it.for([
+  ["10m", {}, 600_000],
+  ["30s", { timeout: "30s" }, 30_000],
+] as const)("times out at a url after %s with %j, and names the settings to change", async ([shown, fields, ms]) => {
   const { address, received } = await openSlowService();
-  const delivery = deliver("audit", { url: `http://${address}/`, sign: "none" });
+  const delivery = deliver("audit", { url: `http://${address}/`, sign: "none", ...fields });
   await received;
-  vi.advanceTimersByTime(30_000);
-  const reason = expect.stringMatching(/^timed out after 30s; the request may still run.*timeout.*concurrency/);
+  vi.advanceTimersByTime(ms);
+  const reason = expect.stringMatching(`^timed out after ${shown}; the request may still run.*timeout.*concurrency`);
   expect(await delivery).toEqual({ kind: "no_response", reason });
 });
 
 it("reads a response that arrived while the sidecar was frozen, instead of timing out", async () => {
   const { address, received } = await openSlowService();
-  const delivery = deliver("audit", { url: `http://${address}/`, sign: "none" });
+  const delivery = deliver("audit", { url: `http://${address}/`, sign: "none", timeout: "30s" });
   const response = await received;
   await freeze(40_000, () => response.end());
   expect(await delivery).toMatchObject({ kind: "status", status: 200 });
@@ -94,7 +97,7 @@ it("gives up connecting after 30 s, whatever the timeout", async () => {
   await once(server, "listening");
   onTestFinished(() => void server.close());
   const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}/`;
-  const delivery = deliver("audit", { url, sign: "none", timeout: "10m" });
+  const delivery = deliver("audit", { url, sign: "none" });
   const [socket] = await once(server, "connection");
   vi.advanceTimersByTime(30_000);
   expect(await delivery).toEqual({ kind: "unreachable", reason: "timed out after 30s" });
