@@ -3,6 +3,8 @@
 import { describe, expect, it, onTestFinished } from "vitest";
 import { parseStore } from "../../src/config/store-setting.ts";
 import { hadExpiry } from "../../src/domain/keep.ts";
+import { recheck } from "../../src/proxy/inbox/recheck.ts";
+import type { DispatchContext, Route } from "../../src/proxy/inbox/request.ts";
 import { RUNNING_MS } from "../../src/store/port.ts";
 import { runCensus } from "../support/census.ts";
 import { DAY, HOUR, SECOND } from "../support/commands.ts";
@@ -57,7 +59,7 @@ async function expectHeld(sidecar: Serving, keys = UNRESOLVED): Promise<void> {
 }
 
 /** The inbox sends no dead letter by itself, and sends each once when it is redriven. */
-function expectDeadLetters(sidecar: Serving): Promise<void> {
+function expectDeadLetters(sidecar: Serving, hasRecords = true): Promise<void> {
   return withShop(sidecar, async (shop) => {
     const sent = () => shop.received.filter(({ id }) => id === "dead").map(({ source }) => source);
     const expectQueues = (counts: object) =>
@@ -68,7 +70,7 @@ function expectDeadLetters(sidecar: Serving): Promise<void> {
     for (const source of SOURCES) {
       const queue = { namespace, source, target: targetOf(source) };
       const { targets } = await shop.call("InboxService/GetEvent", { namespace, source, key: "dead", stream: "dead" });
-      expect(targets).toMatchObject([{ record: { state: "DEAD_LETTERED" } }]);
+      expect(targets).toMatchObject([{ record: hasRecords ? { state: "DEAD_LETTERED" } : undefined }]);
       await shop.call("InboxService/Redrive", { ...queue, ...WHO, allowOld: true });
     }
     await expectQueues({ waiting: "0", dead: "0" });
@@ -96,6 +98,19 @@ describe.each(RELEASES)("the holds of $version", ({ folder, format, stored }) =>
     await expectHeld(sidecar);
     expect(await retries(sidecar, ["retryable", "released"])).toEqual(["STARTED", "STARTED"]);
   });
+});
+
+it("the recorded dead letters wait for a redrive if their records have expired before the upgrade", async () => {
+  const place = await newPlace("embedded");
+  await place.load(RECORDED.folder);
+  const sidecar = await serving(place.serve(today, RECORDED.stored.nowUs + 31 * DAY_US));
+  const deps: DispatchContext["deps"] = serviceOver(sidecar.store);
+  const context = { deps, inbox: await sidecar.store.inbox.open() } as DispatchContext;
+  for (const source of SOURCES) {
+    const queue = { namespace, source, target: targetOf(source) };
+    await recheck(context, { queue } as Route, { set: "dead", size: 1, cursor: "" });
+  }
+  await expectDeadLetters(sidecar, false);
 });
 
 describe.each(STORES)("on the %s store", (name) => {

@@ -1,5 +1,5 @@
 /**
- * Wakes entries whose stream or record was changed from outside, such as by `resolve`, `forget` or `sequence skip`,
+ * Wakes entries whose stream or record was changed from outside, such as by `resolve` or `sequence skip`,
  * and discards dead letters whose records are about to expire under `unfinished_retention`.
  */
 
@@ -69,7 +69,9 @@ async function checkParked({ deps: { store } }: DispatchContext, { route, entry,
 
 async function checkDead({ deps }: DispatchContext, { route, entry, head }: Queued): Verdict {
   const { address, outcome } = await findRecord(deps.store, route.queue, head.details, runOf(entry));
-  if (outcome.kind !== "found" || !needsOperator(outcome)) return "wake";
+  // The record may have expired under an earlier release's date, or been lost. Only a redrive may send the event then.
+  if (outcome.kind !== "found") return undefined;
+  if (!needsOperator(outcome)) return "wake";
   const { record, now } = outcome;
   const retention = retentionOf(policies(deps, address), durationMs(route.source.remember));
   if (record.expiresAt - now > Math.min(EXPIRY_MARGIN_MS, retention.unresolved / 2)) return undefined;

@@ -1,5 +1,6 @@
 import type { RedriveRequest__Output } from "../../api/gen/onceward/v1/RedriveRequest.ts";
 import type { RedriveResponse } from "../../api/gen/onceward/v1/RedriveResponse.ts";
+import { PART_RETENTION_MS } from "../../base/limits.ts";
 import type { RecordAddress } from "../../domain/address.ts";
 import { runOf } from "../../domain/inbox/entry.ts";
 import { isFinished, type StoredRecord } from "../../domain/record.ts";
@@ -70,8 +71,11 @@ export async function redrive(
 async function resetRecord(deps: ServiceDeps, action: Redrive, { entry, head }: ListedEntry): Promise<Prepared> {
   if (head === undefined) return "skipped";
   const { address, outcome } = await deliveryRecord(deps, action.queue, head, runOf(entry));
-  if (outcome.kind !== "found") return outcome.kind === "not_found" ? "ready" : "skipped";
-  if (isFinished(outcome.record)) return "skipped";
+  if (outcome.kind === "not_found") {
+    // The first attempt's time was in the record, so the age counts from the event's acceptance.
+    return action.allowOld || deps.clock.now() - head.acceptedAt < PART_RETENTION_MS ? "ready" : "too_old";
+  }
+  if (outcome.kind !== "found" || isFinished(outcome.record)) return "skipped";
   if (!action.allowOld && isTooOldToRetry(outcome, policies(deps, address))) return "too_old";
   return action.dryRun || (await resolveRetry(deps, address, outcome.record)) !== "finished" ? "ready" : "skipped";
 }

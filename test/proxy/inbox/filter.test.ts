@@ -1,6 +1,4 @@
 import { expect, it, type TestContext } from "vitest";
-import { type Onceward, openOnceward } from "../../../clients/typescript/src/index.ts";
-import { startGrpcServer } from "../../../src/server/grpc/server.ts";
 import { sendNow } from "../../support/webhook-lab.ts";
 import { HMAC_SENDER } from "../../support/webhook-senders.ts";
 import {
@@ -13,6 +11,7 @@ import {
   openReceiver,
   PATH,
   QUICK,
+  withClient,
 } from "./lab.ts";
 
 const ORDERED = { stream: "json:/s", sequence: "json:/n", order: "newer" };
@@ -29,18 +28,6 @@ async function openFiltered(context: TestContext, store: string | undefined, opt
   });
   const lab = await openLab(context, store, settings(["paid*"]));
   return { audit, settings, lab };
-}
-
-/** Runs `work` with a client of the lab's current sidecar. */
-async function withClient<Result>(lab: Lab, work: (call: Onceward["call"]) => Promise<Result>): Promise<Result> {
-  const server = await startGrpcServer(lab.deps, "127.0.0.1:0");
-  const client = openOnceward({ address: server.address, timeoutMs: 60_000 });
-  try {
-    return await work(client.call);
-  } finally {
-    client.close();
-    await server.stop(0);
-  }
 }
 
 async function filteredAt(lab: Lab, key: string) {

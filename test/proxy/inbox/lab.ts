@@ -5,6 +5,7 @@ import { createServer, type IncomingMessage, type RequestListener, type ServerRe
 import { createServer as createTlsServer } from "node:https";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, type TestContext } from "vitest";
+import { type Onceward, openOnceward } from "../../../clients/typescript/src/index.ts";
 import { compose, openLeases } from "../../../src/app/compose.ts";
 import { openStore } from "../../../src/app/stores.ts";
 import { uniqueId } from "../../../src/base/random.ts";
@@ -15,6 +16,7 @@ import type { RecordAddress } from "../../../src/domain/address.ts";
 import type { ResolveCommand } from "../../../src/domain/resolve.ts";
 import { startBackground } from "../../../src/proxy/background.ts";
 import { startGuardServer } from "../../../src/proxy/listener.ts";
+import { startGrpcServer } from "../../../src/server/grpc/server.ts";
 import { retentionOf, type ServiceDeps } from "../../../src/service/context.ts";
 import { openLogger } from "../../../src/telemetry/logger.ts";
 import type { Identity } from "../../support/certificates.ts";
@@ -215,6 +217,18 @@ export async function openLab(context: Cleanup, store: string | undefined, optio
       sidecar = await startInProcess(environment, logged, changed);
     },
   };
+}
+
+/** Runs `work` with a client of the lab's current sidecar. */
+export async function withClient<Result>(lab: Lab, work: (call: Onceward["call"]) => Promise<Result>): Promise<Result> {
+  const server = await startGrpcServer(lab.deps, "127.0.0.1:0");
+  const client = openOnceward({ address: server.address, timeoutMs: 60_000 });
+  try {
+    return await work(client.call);
+  } finally {
+    client.close();
+    await server.stop(0);
+  }
 }
 
 /** Does what `onceward resolve` does. */

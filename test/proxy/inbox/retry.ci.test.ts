@@ -99,21 +99,20 @@ onBothStores("a failed delivery", (store) => {
     expect(lab.upstream.ids()).toEqual(["a", "a"]);
   });
 
-  it("becomes a dead letter, which follows resolve and forget", async (context) => {
+  it("becomes a dead letter, which follows resolve", async (context) => {
     const lab = await openLab(context, store(), { targets: { upstream: { ...QUICK, max_attempts: 2 } } });
     lab.upstream.respond = () => 500;
-    await lab.accept(event("retried"), event("failed"), event("forgotten"), event("left"));
-    await lab.settled({ dead: 4 });
-    expect(lab.upstream.received.splice(0)).toHaveLength(8);
+    await lab.accept(event("retried"), event("failed"), event("left"));
+    await lab.settled({ dead: 3 });
+    expect(lab.upstream.received.splice(0)).toHaveLength(6);
     expect(lab.logged).toContainEqual(expect.objectContaining({ id: "left", cause: "the target returned 500" }));
     lab.upstream.respond = () => 200;
     await resolve(lab, lab.address("retried"), "retry");
     await resolve(lab, lab.address("failed"), "failed");
-    await lab.deps.store.forget(lab.address("forgotten"), forgetCommand());
     await lab.settled({ dead: 1 });
-    expect(lab.upstream.attempts().sort()).toEqual(["forgotten@1", "retried@2"]);
+    expect(lab.upstream.attempts()).toEqual(["retried@2"]);
     await eventually(() => expect(lab.metrics().entries).toEqual({ waiting: 0, parked: 0, dead: 1 }));
-    expect(lab.metrics().deliveries.dead).toBe(4);
+    expect(lab.metrics().deliveries.dead).toBe(3);
   });
 
   it("stays a dead letter whose record is about to expire by an earlier release's date", async (context) => {
