@@ -33,15 +33,16 @@ export function checkAccess(table: string): string {
     DELETE FROM ${table} WHERE false`;
 }
 
-/** The table is locked for writing first, because upgrading a weaker lock can deadlock with a migration. */
+/**
+ * The table is locked for writing first, because upgrading a weaker lock can deadlock with a migration. The commit is
+ * synced to disk, but waits for no replica: the application may not wait either, and a failover that loses the commit
+ * only makes its rows due again.
+ */
 export function lockTopic(table: string, topic: string): string {
-  return `LOCK ${table} IN ROW EXCLUSIVE MODE;
+  return `LOCK ${table} IN ROW EXCLUSIVE MODE; SET LOCAL synchronous_commit = local;
     SELECT pg_try_advisory_xact_lock(${escapeLiteral(table)}::regclass::oid::int, hashtext(${escapeLiteral(topic)}))
-    AS locked, current_setting('synchronous_commit') = 'off' AS "isAsynchronous"`;
+    AS locked`;
 }
-
-/** With `on`, the commit would also wait for a synchronous replica, which the application has chosen not to do. */
-export const SYNC_AT_COMMIT = "SET LOCAL synchronous_commit = local";
 
 export function selectDueSets(table: string, topics: readonly string[]): string {
   const list = unnest(topics);
