@@ -619,7 +619,7 @@ type ListRecordsRequest struct {
 	// Only records whose `created_at` is before this time, in milliseconds since 1970. 0 = all.
 	StartedBeforeMs uint64 `protobuf:"varint,11,opt,name=started_before_ms,json=startedBeforeMs,proto3" json:"started_before_ms,omitempty"`
 	// Leaves out the records of inbox deliveries: those with the operation of a queue that InboxService.ListQueues
-	// returns, or of a replay to it. Resolving or forgetting one drops or resends its event.
+	// returns, or of a replay to it. Resolving or forgetting one can drop or resend its event.
 	ExcludeInbox bool `protobuf:"varint,12,opt,name=exclude_inbox,json=excludeInbox,proto3" json:"exclude_inbox,omitempty"`
 	// `error_contains` also searches causes: what the HTTP guard or a middleware saved about the failure of a record's
 	// latest attempt. It always does if `states` has `UNKNOWN`.

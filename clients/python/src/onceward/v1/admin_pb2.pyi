@@ -69,7 +69,7 @@ class ListRecordsRequest(_message.Message):
     """Only records whose `created_at` is before this time, in milliseconds since 1970. 0 = all."""
     exclude_inbox: _builtins.bool
     """Leaves out the records of inbox deliveries: those with the operation of a queue that InboxService.ListQueues
-    returns, or of a replay to it. Resolving or forgetting one drops or resends its event.
+    returns, or of a replay to it. Resolving or forgetting one can drop or resend its event.
     """
     match_causes: _builtins.bool
     """`error_contains` also searches causes: what the HTTP guard or a middleware saved about the failure of a record's
