@@ -41,7 +41,9 @@ it("alerts on each queue that is down, rejected, paused or renamed, with its nam
   const to = ({ url }: typeof down, more = {}) => ({ url, sign: "none", backoff_base: "1h", ...more });
   const targets = { healthy: to(healthy), paused: to(healthy), rejecting: to(rejecting), old: to(rejecting) };
   const all = { ...targets, down: to(down, { backoff_base: "10ms", breaker_pause: "30s" }) };
-  const lab = await openLab(context, undefined, { webhook: { targets: Object.keys(all) }, targets: all });
+  // With an upstream, a renamed path would stay until a restart.
+  const env = { ONCEWARD_HTTP_UPSTREAM: "" };
+  const lab = await openLab(context, undefined, { webhook: { targets: Object.keys(all) }, targets: all, env });
   const webhook = (path: string, names: string[]) => {
     return { path, scheme: "github", secrets: "env:github", namespace: lab.namespace, targets: names };
   };
@@ -50,7 +52,6 @@ it("alerts on each queue that is down, rejected, paused or renamed, with its nam
   await (await lab.inbox()).setPaused(lab.queue("paused"), true);
   for (const path of [PATH, "/old"]) await lab.post(event("a"), path);
   await eventually(() => expect([rejecting.received.length, lab.metrics("down").isBreakerOpen]).toEqual([3, true]));
-  await lab.reload({ targets: all, file: { webhooks: [] } }); // otherwise /old would stay until a restart
   await lab.reload({ targets: all, file: { webhooks: [kept, webhook("/new", ["old"])] } });
   const scrape = await eventually(async () => {
     const text = prometheusText(await metricsReader(lab.deps)());
