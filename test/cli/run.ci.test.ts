@@ -154,7 +154,7 @@ describe("an attempt started by onceward run", SLOW_TEST, () => {
   it("is rejected if the key was used with a different command, and neither call has an operation", async () => {
     const key = uniqueId();
     await run(key, "--", "echo", "send", "invoices");
-    const stderr = expect.stringMatching(/^onceward: MISMATCH: .* different command: .*--operation.*--payload/);
+    const stderr = expect.stringMatching(/^onceward: MISMATCH: .* different command\. .* new key.*--payload/);
     expect(await run(key, "--", "echo", "send invoices")).toEqual({ code: 1, stdout: "", stderr });
   });
 

@@ -191,7 +191,8 @@ describe.each(["run", "lease run"] as const)("a script under %s", (command) => {
 describe("a job that exits with 0", () => {
   it.each([
     ["has a worker that finishes within the grace period", "(sleep 0.5; echo booked) &"],
-    ["stops its helper", "sleep 600 & trap 'kill $!' EXIT; echo booked"],
+    ["stops its helper", "sleep 600 & pid=$!; trap 'kill $pid 2>/dev/null || true' EXIT; echo booked"],
+    ["has no helper left", "set -e; true & pid=$!; trap 'kill $pid 2>/dev/null || true' EXIT; wait; echo booked"],
   ])("succeeds if it %s", async (_, script) => {
     expect(await run("run", script)).toEqual({ code: 0, stdout: "booked\n", stderr: "" });
     expect(await stateOf()).toBe("SUCCEEDED");

@@ -59,7 +59,7 @@ onBothStores("a target's events filter", (store) => {
     await lab.settled({ dead: 2 });
     const queue = { namespace: lab.namespace, source: PATH, target: "audit" };
     const { deliveries } = await withClient(lab, (call) => call("InboxService/ListDeliveries", queue));
-    expect(deliveries).toMatchObject(Array(2).fill({ lastError: expect.stringMatching(/no type.*Correct/) }));
+    expect(deliveries).toMatchObject(Array(2).fill({ lastError: expect.stringMatching(/no type.*correct a webhook/) }));
     const redrive = () => withClient(lab, (call) => call("InboxService/Redrive", { ...queue, reason: "test" }));
     await redrive();
     await lab.settled({ dead: 2 });
