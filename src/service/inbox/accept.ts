@@ -1,4 +1,5 @@
 /** Stores an event for all targets of its source. Webhooks, Enqueue and the outbox use it. */
+import { OncewardError } from "../../base/errors.ts";
 import { UPSTREAM } from "../../base/limits.ts";
 import { truncateUtf8 } from "../../base/text.ts";
 import { showSize } from "../../config/values.ts";
@@ -128,11 +129,19 @@ async function wasDeliveredAsOtherEvent(
 ): Promise<boolean> {
   const type = typeFingerprint(event.digest);
   if (type === undefined && bodyDigest === undefined) return false;
-  const records = targets.map((target) => deliveryRecord(deps, { namespace, source, target }, event, ""));
-  return (await Promise.all(records)).some(
-    ({ outcome }) =>
-      outcome.kind === "found" && (hasOtherType(outcome.record, type) || hasOtherBody(outcome.record, bodyDigest)),
-  );
+  const differsAt = async (target: string) => {
+    try {
+      const { outcome } = await deliveryRecord(deps, { namespace, source, target }, event, "");
+      return (
+        outcome.kind === "found" && (hasOtherType(outcome.record, type) || hasOtherBody(outcome.record, bodyDigest))
+      );
+    } catch (error) {
+      // Only an id that the user chose has a type digest. A sender's own id is unique, so an outage need not stop it.
+      if (type === undefined && error instanceof OncewardError && error.code === "STORE_UNAVAILABLE") return false;
+      throw error;
+    }
+  };
+  return (await Promise.all(targets.map(differsAt))).includes(true);
 }
 
 function hasOtherType(record: StoredRecord, type: Fingerprint | undefined): boolean {
