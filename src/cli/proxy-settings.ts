@@ -33,7 +33,11 @@ export function proxySections({ settings, proxyInFile }: Loaded): Section {
 function inboxSections({ webhooks, topics, targets, outbox }: Loaded["settings"]): Section {
   if (topics.length === 0 && webhooks.every((webhook) => webhook.targets.length === 0)) return {};
   return {
-    topics: topics.map((one) => ({ ...one, remember: showDuration(one.remember), inbox: limitsSection(one.inbox) })),
+    topics: topics.map(({ isNamespaceSet: _isNamespaceSet, ...topic }) => ({
+      ...topic,
+      remember: showDuration(topic.remember),
+      inbox: limitsSection(topic.inbox),
+    })),
     targets: Object.fromEntries([...targets].map(([name, target]) => [name, targetSection(target)])),
     ...(outbox && { outbox: outboxSection(outbox) }),
   };

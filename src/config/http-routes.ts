@@ -33,7 +33,7 @@ export interface HttpRoute {
   readonly preset: (typeof HTTP_PRESETS)[number];
   /** What becomes of a key whose request ended with a status of 500 or above, or without an answer. */
   readonly ambiguous: (typeof HTTP_AMBIGUOUS)[number];
-  /** Further statuses after which the upstream has certainly done nothing, so that a retry may execute. */
+  /** Adds to `http_retry_on`: after these statuses the upstream has done nothing, so a retry may execute. */
   readonly retry_on: readonly number[];
   /** Statuses that leave the outcome unknown and are never stored, such as a provider's that the upstream copies. */
   readonly ambiguous_on: readonly number[];
@@ -148,12 +148,13 @@ export function routeFields() {
     retry_on: setting(
       inputSchema(parseStatuses, { list: true }),
       "",
-      "Further statuses after which a retry executes. List only those that are returned before any side effect.",
+      "Adds to `http_retry_on` for this route. List only statuses that are returned before any side effect.",
     ),
     ambiguous_on: setting(
       inputSchema(parseStatuses, { list: true }),
       "",
-      "Statuses that leave the outcome unknown. They are never stored, and hold the key unless `ambiguous` is `retry`.",
+      "Statuses that leave the outcome unknown, even if `http_retry_on` lists them. They are never stored, and hold " +
+        "the key unless `ambiguous` is `retry`.",
     ),
     wait: setting(
       duration({ min: 0, max: WAIT_MS_MAX }),
@@ -209,6 +210,18 @@ function readRoute(content: unknown, index: number, problems: string[]): HttpRou
   return route;
 }
 
+/** The guarded routes that a request can reach. */
+export function guardedRoutes(routes: readonly HttpRoute[]): HttpRoute[] {
+  return routes.filter((route) => route.mode === "guard" && isReached(routes, route));
+}
+
+/** False if earlier catch-all routes match every method of this route. */
+export function isReached(routes: readonly HttpRoute[], route: HttpRoute): boolean {
+  const firstFor = (method: string) =>
+    routes.find((one) => one === route || (one.path === ALL_PATHS && one.methods.includes(method)));
+  return route.methods.some((method) => firstFor(method) === route);
+}
+
 /** The same schema, with undefined for an empty text. */
 export function optional<T>(schema: Setting<T>["schema"]): Setting<T | undefined>["schema"] {
   return inputSchema((text) => {
@@ -230,7 +243,7 @@ function parseClaimValues(text: string, given: unknown): readonly string[] {
   throw new Error("must be a string or a list of strings");
 }
 
-function parseStatuses(text: string): readonly number[] {
+export function parseStatuses(text: string): readonly number[] {
   const statuses = text === "" ? [] : text.split(/[\s,]+/);
   if (statuses.every((status) => /^[45]\d\d$/.test(status))) return statuses.map(Number);
   throw new Error("must be statuses from 400 to 599, such as [402, 503]");

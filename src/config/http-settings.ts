@@ -1,4 +1,5 @@
 import { NAMESPACE_PATTERN } from "../base/limits.ts";
+import { parseStatuses } from "./http-routes.ts";
 import { parseScope } from "./http-scope.ts";
 import { inputSchema } from "./input-schema.ts";
 import { setting } from "./setting.ts";
@@ -31,12 +32,20 @@ export const HTTP_SETTINGS = {
     "header:authorization",
     "Identifies the client that owns a key, so clients cannot read each other's responses: header:NAME, " +
       "cookie:NAME, jwt:CLAIM, several of these separated by commas, or `shared` for all clients together. " +
-      "The value must not change between retries. Of several parts, only the first is required.",
+      "The value must not change between retries. Of several parts, only the first is required. " +
+      "Required for the guard: the default applies only to observe mode.",
+  ),
+  http_retry_on: setting(
+    inputSchema(parseRetryOn, { list: true }),
+    "",
+    "Statuses that your service sends only before any effect, such as 401,429, or `none`. After them, a retry " +
+      "executes. An unlisted 401, 408, 425 or 429 holds the key. Required for the guard.",
   ),
   http_namespace: setting(
     inputSchema(parseNamespace),
     "default",
-    "Namespace of the service's idempotency keys and webhook events. Services that share a store each need their own.",
+    "Namespace of the service's idempotency keys and webhook events. Required with Redis or PostgreSQL, where " +
+      "each service needs its own.",
   ),
   http_observations: setting(
     path,
@@ -49,6 +58,18 @@ export const HTTP_SETTINGS = {
     "Size at which the observation log is rotated. One previous file is kept, with the suffix `.1`.",
   ),
 } as const;
+
+/** No value of these is safe for every service, so a sidecar that needs one does not start with its default. */
+export const CHOICES = ["http_scope", "http_retry_on", "http_namespace"] as const;
+export type Choice = (typeof CHOICES)[number];
+
+function parseRetryOn(text: string): readonly number[] {
+  try {
+    return text.toLowerCase() === "none" ? [] : parseStatuses(text);
+  } catch {
+    throw new Error("must be statuses from 400 to 599, such as 401,429, or none");
+  }
+}
 
 function parseNamespace(text: string): string {
   if (NAMESPACE_PATTERN.test(text)) return text;

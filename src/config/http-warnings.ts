@@ -4,7 +4,6 @@ import { X509Certificate } from "node:crypto";
 import { systemClock } from "../base/clock.ts";
 import { readKeyFile } from "./jwks.ts";
 import type { Settings } from "./settings.ts";
-import { STORE_TRAITS } from "./store-setting.ts";
 import type { Hint } from "./suggest-setting.ts";
 import { isKeyHeader } from "./target-headers.ts";
 import { WITHOUT_EVENT_ID } from "./webhook-custom.ts";
@@ -14,20 +13,12 @@ export interface ConfigWarning extends Hint {
   readonly failsCheck?: boolean;
 }
 
-/** @param isNamespaceSet whether `http_namespace` is set explicitly, even if to `default` */
-export function proxyWarnings(settings: Settings, isNamespaceSet: boolean): readonly ConfigWarning[] {
+export function proxyWarnings(settings: Settings): readonly ConfigWarning[] {
   const warnings = [...keyFileWarnings(settings.http.jwks), ...tokenWarnings(settings), ...keyWarnings(settings)];
   warnings.push(...certificateWarnings(settings));
   const warn = (name: string, text: string) => warnings.push({ name, text: `${name} ${text}` });
   if (settings.http_observations !== "" && !settings.http.routes.some(({ mode }) => mode === "observe")) {
     warn("ONCEWARD_HTTP_OBSERVATIONS", "has no effect: no route in http.routes has mode: observe");
-  }
-  if (settings.http_listen !== "" && STORE_TRAITS[settings.store.kind].isShared && !isNamespaceSet) {
-    warn(
-      "ONCEWARD_HTTP_NAMESPACE",
-      "is not set, so services that share this store also share idempotency keys and webhook events. Give each " +
-        "service its own namespace, or set it to default to keep this service's existing records",
-    );
   }
   for (const [index, { sender, secrets, targets }] of settings.webhooks.entries()) {
     const keepsSignature = targets.some((name) => settings.targets.get(name)?.sign === "sender");

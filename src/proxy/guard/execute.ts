@@ -24,8 +24,11 @@ const RECORDING_MS_MAX = 5000;
  * the outcome is unknown.
  */
 const ABANDONED_STREAM_MS_MAX = 60_000;
-/** Statuses that mean that the upstream did not execute the request. */
-const NOT_EXECUTED: ReadonlySet<number> = new Set([401, 408, 425, 429]);
+/**
+ * Statuses that ask for a retry, so they must not be replayed. They do not prove that nothing has happened, because the
+ * upstream may pass on a provider's status after an effect.
+ */
+const TEMPORARY: ReadonlySet<number> = new Set([401, 408, 425, 429]);
 /** Request headers that no longer apply, because the body has been buffered. */
 const REPLACED: ReadonlySet<string> = new Set(["content-length", "expect", "trailer"]);
 const EVENTS = /^text\/event-stream\b/i;
@@ -42,6 +45,8 @@ export interface Exchange {
   readonly response: ServerResponse;
   readonly counters: HttpCounters;
 }
+
+type Ending = HttpRoute["ambiguous"];
 
 interface Work {
   readonly route: HttpRoute;
@@ -71,10 +76,11 @@ async function sendAndRecord(tools: UpstreamTools, exchange: Exchange, work: Wor
   const headers = endToEnd(upstreamResponse.rawHeaders);
   const isStream = EVENTS.test(upstreamResponse.headers["content-type"] ?? "") && status < 300;
   if (isStream) limitAbandonedStream(upstreamResponse, response);
+  const ending = endingOf(tools, route, status);
   const relay = new ResponseRelay(upstreamResponse, response, {
     // With `hold`, a retry gets 409 until an operator resolves the key. An SDK that retried automatically would report
     // that 409 instead of the upstream's error, so SDKs are asked not to retry.
-    headers: endingOf(route, status) === "hold" ? withoutRetry(headers, route.preset) : headers,
+    headers: ending === "hold" ? withoutRetry(headers, route.preset) : headers,
     keepMax: isStream ? 0 : tools.deps.settings.result_inline,
     // A client follows a redirect as soon as it has the headers, so the redirect must be stored before they are sent.
     isBuffered: repeatsRequest(status),
@@ -86,7 +92,7 @@ async function sendAndRecord(tools: UpstreamTools, exchange: Exchange, work: Wor
   }
   await tools.completes.join();
   const recorded = await within(
-    record(exchange, work, isStream ? { ...relayed, body: undefined } : relayed),
+    record(exchange, work, ending, isStream ? { ...relayed, body: undefined } : relayed),
     RECORDING_MS_MAX,
   );
   if (recorded === true) counters.count(isStream ? "streamed" : "carried_out");
@@ -136,18 +142,24 @@ function sendUpstream(
  * What a complete response with this status means for its key. `store`: retries get this response. `retry`: a retry
  * runs again. `hold`: retries are rejected until an operator resolves the record.
  */
-function endingOf(route: HttpRoute, status: number): HttpRoute["ambiguous"] {
-  if (route.ambiguous_on.includes(status)) return route.ambiguous === "retry" ? "retry" : "hold";
-  if (NOT_EXECUTED.has(status) || route.retry_on.includes(status)) return "retry";
+function endingOf({ deps }: UpstreamTools, route: HttpRoute, status: number): Ending {
+  const unknown = route.ambiguous === "retry" ? "retry" : "hold";
+  if (route.ambiguous_on.includes(status)) return unknown;
+  if (deps.settings.http_retry_on.includes(status) || route.retry_on.includes(status)) return "retry";
+  if (TEMPORARY.has(status)) return unknown;
   return status < 500 ? "store" : route.ambiguous;
 }
 
 /** Stores the outcome of a complete response. Returns false if that failed. */
-async function record(exchange: Exchange, work: Work, upstreamResponse: RelayedResponse): Promise<boolean> {
-  const { route, attempt } = work;
+async function record(
+  exchange: Exchange,
+  work: Work,
+  ending: Ending,
+  upstreamResponse: RelayedResponse,
+): Promise<boolean> {
+  const { attempt } = work;
   const { status, headers, body, length } = upstreamResponse;
   const why = `the upstream returned ${status}`;
-  const ending = endingOf(route, status);
   if (ending === "store") {
     return attempt.succeed(toHttpResult({ status, headers, body }), { bodySize: body === undefined ? length : 0 });
   }

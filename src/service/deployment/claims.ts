@@ -3,7 +3,7 @@
  * this sidecar's facts about one *subject*, such as the store or a namespace. This module does no I/O.
  */
 import { DEFAULT_NAMESPACE } from "../../base/limits.ts";
-import type { HttpRoute } from "../../config/http-routes.ts";
+import { guardedRoutes, type HttpRoute } from "../../config/http-routes.ts";
 import { showScope } from "../../config/http-scope.ts";
 import { nameLeaseNodes } from "../../config/lease-nodes-setting.ts";
 import type { Environment } from "../../config/load.ts";
@@ -120,14 +120,7 @@ function leaseFacts({ settings: { lease_nodes, lease_ttl_max }, usage }: Setup):
 
 /** False if no request can reach a guarded route, as when a proxy for webhooks turns all paths off. */
 function hasGuard({ http_upstream }: Settings, routes: readonly HttpRoute[]): boolean {
-  return http_upstream !== "" && routes.some((route) => route.mode === "guard" && isReached(routes, route));
-}
-
-/** False if earlier catch-all routes match every method of this route. */
-export function isReached(routes: readonly HttpRoute[], route: HttpRoute): boolean {
-  const firstFor = (method: string) =>
-    routes.find((one) => one === route || (one.path === "/*" && one.methods.includes(method)));
-  return route.methods.some((method) => firstFor(method) === route);
+  return http_upstream !== "" && guardedRoutes(routes).length > 0;
 }
 
 /** The namespaces that come from the settings rather than from callers. */

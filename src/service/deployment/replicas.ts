@@ -3,9 +3,9 @@
  * request can reach any of them. This module does no I/O.
  */
 import type { Clock } from "../../base/clock.ts";
-import { type HttpRoute, showField } from "../../config/http-routes.ts";
+import { type HttpRoute, isReached, showField } from "../../config/http-routes.ts";
 import type { Content, Note } from "./board.ts";
-import { type Claim, type Fact, fact, isReached, type Setup, workloadOf } from "./claims.ts";
+import { type Claim, type Fact, fact, type Setup, workloadOf } from "./claims.ts";
 import { type Finding, seeRunbook } from "./finding.ts";
 
 /** How long a new path may take to reach every replica: Kubernetes' default progress deadline, ms. */
