@@ -15,7 +15,10 @@ it("a Redis permission that the inbox lacks is named in the log, /readyz and `on
   await lab.client(server).acl("SETUSER", "app", "on", ">password", "~*", "&*", "+@all", "-zcard");
   const file = join(server.directory, "onceward.yaml");
   const targets = { audit: { url: "http://127.0.0.1:1/", sign: "none" } };
-  writeFileSync(file, JSON.stringify({ topics: [{ name: "orders", targets: ["audit"] }], targets }));
+  writeFileSync(
+    file,
+    JSON.stringify({ topics: [{ name: "orders", namespace: "default", targets: ["audit"] }], targets }),
+  );
   const store = `redis+unix://app:password@localhost${server.socket}`;
   const sidecar = await startProcess({ ONCEWARD_CONFIG: file, ONCEWARD_STORE: store });
   const readiness = async () => {

@@ -1,6 +1,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { GUARD_CHOICES } from "../support/choices.ts";
 import { eventually } from "../support/eventually.ts";
 import { type Client, openClient } from "../support/grpc.ts";
 import { reservePort } from "../support/ports.ts";
@@ -116,7 +117,11 @@ describe("a sidecar that gets a stop signal", () => {
   });
 
   it("serves its running attempts and their nested ones until they end, but closes the guard", async () => {
-    const guard = { ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM: `127.0.0.1:${await reservePort()}` };
+    const guard = {
+      ONCEWARD_HTTP_LISTEN: "127.0.0.1:0",
+      ...GUARD_CHOICES,
+      ONCEWARD_HTTP_UPSTREAM: `127.0.0.1:${await reservePort()}`,
+    };
     const sidecar = await startProcess({ ...env, ...guard, ONCEWARD_DRAIN: "10m" });
     const client = clientOf(sidecar);
     const [outer, inner] = [fresh(), fresh()];

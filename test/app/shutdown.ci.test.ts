@@ -8,6 +8,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vites
 import { onceward } from "../cli/process.ts";
 import { guardedPod, preStopOf } from "../kubernetes/injector/hooks.ts";
 import { event, openReceiver, post, prepareSidecar } from "../proxy/inbox/lab.ts";
+import { GUARD_CHOICES } from "../support/choices.ts";
 import type { Client } from "../support/grpc.ts";
 import { needsLinux } from "../support/linux.ts";
 import { RedisServer } from "../support/redis-server.ts";
@@ -83,7 +84,7 @@ describe("Leaving", () => {
     needsLinux(context);
     const upstream = await openReceiver(context);
     const pod = { K8S_POD_NAME: randomUUID() };
-    const proxy = { ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM: upstream.address };
+    const proxy = { ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM: upstream.address, ...GUARD_CHOICES };
     const sidecar = await startReadyProcess({ ONCEWARD_STORE: redis.url(), ...proxy, ...pod });
     const agent = keepAlive();
     const call = () => postOn(agent, `http://${sidecar.ready.http}/`);

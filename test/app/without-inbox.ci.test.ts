@@ -68,7 +68,7 @@ it.for([false, true])("a sidecar loads the relay and the driver only with an out
   const { path, remove } = freshFolder();
   onTestFinished(remove);
   const settings = {
-    topics: [{ name: "orders", targets: ["a"] }],
+    topics: [{ name: "orders", namespace: "default", targets: ["a"] }],
     targets: { a: { url: `http://127.0.0.1:${await reservePort()}`, sign: "none" } },
     ...(hasOutbox && { outbox: { url: "env:SHOP_URL", topics: ["orders"] } }),
   };

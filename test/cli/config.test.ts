@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { SETTINGS } from "../../src/config/settings.ts";
+import { GUARD_CHOICES } from "../support/choices.ts";
 import { freshFolder } from "../support/sidecar.ts";
 import { onceward } from "./process.ts";
 
@@ -90,6 +91,7 @@ describe("onceward config with guard routes and webhooks", () => {
   const env = {
     ONCEWARD_CONFIG: join(folder.path, "proxy.yaml"),
     ONCEWARD_HTTP_LISTEN: "127.0.0.1:0",
+    ...GUARD_CHOICES,
     ONCEWARD_HTTP_UPSTREAM: "127.0.0.1:1",
     HOOK_SECRET: "a-secret-that-is-never-printed",
   };

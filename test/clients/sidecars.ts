@@ -22,7 +22,7 @@ async function startTarget() {
 
 const inboxSettings = (url: string) => ({
   topics: [
-    { name: "orders", targets: ["up"] },
+    { name: "orders", namespace: "default", targets: ["up"] },
     { name: "prices", targets: ["up"], order: "next", namespace: "payments" },
     { name: "full", targets: ["down"], inbox: { backlog_entries: 1 } },
   ],

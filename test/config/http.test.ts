@@ -96,12 +96,6 @@ describe("http.routes", () => {
 describe("a warning", () => {
   const warned = (yaml: string, environment?: Environment) => loadAll(yaml, environment).hints.map(({ name }) => name);
 
-  it("names the namespace if a proxy uses Redis without setting one", () => {
-    const redis = "store: redis://127.0.0.1:1";
-    expect(warned(redis)).toEqual(["ONCEWARD_HTTP_NAMESPACE"]);
-    expect([warned(`${redis}\nhttp_namespace: default`), warned(redis, {}), warned("http: {}")]).toEqual([[], [], []]);
-  });
-
   it.each([
     ["jwt:sub", "audience: []", ["http.issuer"]],
     ["jwt:sub", "issuer: a, audience: b", []],

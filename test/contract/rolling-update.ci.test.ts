@@ -75,12 +75,14 @@ it.for(["Redis", "PostgreSQL"] as const)(
       ONCEWARD_STORE: await STORES[kind](context),
       ONCEWARD_CONFIG: join(folder.path, "onceward.yaml"),
       ONCEWARD_HTTP_UPSTREAM: target.address,
+      // The release ignores an unknown variable, but would reject this name in the file.
+      ONCEWARD_HTTP_RETRY_ON: "401,408,425,429",
       SECRET: SENDER_SECRETS.standard,
     };
     const settings = {
       // No lease may lapse and no shutdown may abort an effect, however busy the machine is.
-      ...{ lease: "10m", drain: "2m", http_scope: "header:authorization" },
-      topics: [{ name: "orders", targets: ["ledger"] }],
+      ...{ lease: "10m", drain: "2m", http_scope: "header:authorization", http_namespace: "default" },
+      topics: [{ name: "orders", namespace: "default", targets: ["ledger"] }],
       webhooks: [{ path: "/hook", scheme: "standard", secrets: "env:SECRET", targets: ["ledger"] }],
       targets: { ledger: { ...QUICK, url: target.url, sign: "none", timeout: "2m" } },
     };

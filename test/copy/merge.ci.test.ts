@@ -201,7 +201,7 @@ describe("onceward copy --merge", { timeout: 180_000 }, () => {
     const delivered: string[] = [];
     receiver.respond = async ({ body }) => delivered.push(body.toString()) && 200;
     const config = {
-      topics: [{ name: "orders", targets: ["a"], order: "next" }],
+      topics: [{ name: "orders", namespace: "default", targets: ["a"], order: "next" }],
       targets: { a: { url: `http://${receiver.address}/a`, sign: "none" } },
     };
     const enqueue = ({ client }: Sidecar, sequence: number) =>
@@ -361,7 +361,11 @@ describe("onceward copy --merge", { timeout: 180_000 }, () => {
   it.each(["records", "events"])("stops before its %s fill one of several servers", async (kind) => {
     const [large, small, from] = [await redis(), await redis(), embedded()];
     const targets = { a: { url: `http://${(await openReceiver({ onTestFinished })).address}/a`, sign: "none" } };
-    const source = await readySidecar(from, {}, { topics: [{ name: "orders", targets: ["a"] }], targets });
+    const source = await readySidecar(
+      from,
+      {},
+      { topics: [{ name: "orders", namespace: "default", targets: ["a"] }], targets },
+    );
     if (kind === "records") await runLargeEffects(source, 100);
     else
       for (let n = 0; n < 30; n++) await source.client.enqueue("orders", `o${n}`, randomBytes(150_000).toString("hex"));

@@ -32,7 +32,7 @@ import {
 const without = (...commands: string[]) => commands.flatMap((command) => ["--rename-command", command, ""]);
 const MASTER = ["--repl-diskless-sync-delay", "0"];
 const TOPIC = {
-  topics: [{ name: "files", targets: ["a"] }],
+  topics: [{ name: "files", namespace: "default", targets: ["a"] }],
   targets: { a: { url: "http://127.0.0.1:1/", sign: "none" } },
 };
 

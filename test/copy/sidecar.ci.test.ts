@@ -136,7 +136,7 @@ describe("a merge into a running sidecar", () => {
     const sources = ["orders", "files"];
     const target = { sign: "none", url: (await openReceiver({ onTestFinished })).url };
     const config = {
-      topics: sources.map((name) => ({ name, targets: ["a", "b"] })),
+      topics: sources.map((name) => ({ name, namespace: "default", targets: ["a", "b"] })),
       targets: { a: target, b: target },
     };
     const sidecar = await readySidecar(embedded(), {}, config);

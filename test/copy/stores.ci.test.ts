@@ -38,7 +38,7 @@ describe("onceward copy", { timeout: 180_000 }, () => {
     const delivered: string[] = [];
     receiver.respond = async ({ body }) => delivered.push(body.toString()) && 200;
     const config = {
-      topics: [{ name: "orders", targets: ["a"], order: "next" }],
+      topics: [{ name: "orders", namespace: "default", targets: ["a"], order: "next" }],
       targets: { a: { url: `http://${receiver.address}/a`, sign: "none" } },
     };
     const [streams, sequences] = [["x", "y", "z"], Array.from({ length: 180 }, (_, n) => n + 1)];

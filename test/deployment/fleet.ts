@@ -11,9 +11,14 @@ import { DeploymentChecks } from "../../src/service/deployment/checks.ts";
 import { InboxHub } from "../../src/service/inbox/hub.ts";
 import type { IndexStore } from "../../src/store/indexes/port.ts";
 import { silentLogger } from "../../src/telemetry/logger.ts";
+import { GUARD_CHOICES } from "../support/choices.ts";
 import { freshFolder } from "../support/sidecar.ts";
 
-export const GUARD = { ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM: "unix:/nonexistent/app.sock" };
+export const GUARD = {
+  ONCEWARD_HTTP_LISTEN: "127.0.0.1:0",
+  ...GUARD_CHOICES,
+  ONCEWARD_HTTP_UPSTREAM: "unix:/nonexistent/app.sock",
+};
 
 export const pod = (name: string, place = "prod") => ({ K8S_POD_NAME: name, K8S_NAMESPACE_NAME: place });
 
@@ -31,7 +36,10 @@ export function topicWith(targets: Record<string, object>, topic: object = {}) {
     name,
     { url: "http://127.0.0.1:1/", sign: "none", ...more },
   ]);
-  return { topics: [{ name: "orders", targets: Object.keys(targets), ...topic }], targets: Object.fromEntries(full) };
+  return {
+    topics: [{ name: "orders", namespace: "default", targets: Object.keys(targets), ...topic }],
+    targets: Object.fromEntries(full),
+  };
 }
 
 export async function joinFleet(indexes: IndexStore, environment: Environment = {}, version = "0.9.0") {

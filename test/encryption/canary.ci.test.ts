@@ -5,6 +5,7 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { backupFile, copy, embedded, folder, POLL, readySidecar, type Sidecar } from "../copy/lab.ts";
 import { embeddedStore, postgresStore, shardedStore, withNoise } from "../erase/dumps.ts";
 import { openReceiver, post } from "../proxy/inbox/lab.ts";
+import { GUARD_CHOICES } from "../support/choices.ts";
 import { WHO } from "../support/operator.ts";
 import { sendNow } from "../support/webhook-lab.ts";
 import { SENDER_SECRETS } from "../support/webhook-senders.ts";
@@ -90,14 +91,14 @@ describe("the payloads in a store and its backup", { timeout: 180_000 }, () => {
     };
     const webhook = { scheme: "standard", secrets: "env:standard" };
     const config = {
-      topics: [{ name: "orders", targets: ["a"] }],
+      topics: [{ name: "orders", namespace: "default", targets: ["a"] }],
       targets: { a: { url: receiver.url, sign: "none", backoff_base: "10ms" } },
       webhooks: [
         { ...webhook, path: "/queued", targets: ["upstream"] },
         { ...webhook, path: "/direct" },
       ],
     };
-    const proxy = { ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM: receiver.address };
+    const proxy = { ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ...GUARD_CHOICES, ONCEWARD_HTTP_UPSTREAM: receiver.address };
     const env = { ...SENDER_SECRETS, ...proxy, ...(encrypts && keySettings(folder())) };
     const sidecar = await readySidecar(store.url, env, config);
     await fill(sidecar);

@@ -10,16 +10,17 @@ import { treeOf } from "../contract/tree.ts";
 import { embedded, folder, POLL, readySidecar, type Sidecar } from "../copy/lab.ts";
 import { linesOf, page } from "../docs/followed.ts";
 import { openReceiver, post } from "../proxy/inbox/lab.ts";
+import { GUARD_CHOICES } from "../support/choices.ts";
 import { FIRST, keySettings, SECOND } from "./keys.ts";
 
 /** Leaves a paid request, a finished effect, a checkpoint and a waiting event, all under the first key. */
 async function storeWithWork(moreEvents: readonly string[] = []) {
   const [store, receiver] = [embedded(), await openReceiver({ onTestFinished })];
   const config = {
-    topics: [{ name: "orders", targets: ["a"] }],
+    topics: [{ name: "orders", namespace: "default", targets: ["a"] }],
     targets: { a: { url: receiver.url, sign: "none", max_attempts: 1 } },
   };
-  const proxy = { ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM: receiver.address };
+  const proxy = { ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ...GUARD_CHOICES, ONCEWARD_HTTP_UPSTREAM: receiver.address };
   const start = (keys: object) =>
     readySidecar(store, { ...proxy, ONCEWARD_FAIL_OPEN: "true", ONCEWARD_LAPSE_POLICY: "take_over", ...keys }, config);
   receiver.respond = ({ url }, response) => void response.end(url);

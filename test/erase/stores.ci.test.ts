@@ -70,7 +70,7 @@ describe("after Erase", { timeout: 180_000 }, () => {
     const bodies: Buffer[] = [];
     receiver.respond = async ({ body }) => bodies.push(body) && 200;
     const config = {
-      topics: [{ name: "orders", targets: ["a"] }],
+      topics: [{ name: "orders", namespace: "default", targets: ["a"] }],
       targets: { a: { url: `http://${receiver.address}/a`, sign: "none" } },
     };
     const env = { ONCEWARD_TOMBSTONES: tombstones };

@@ -13,6 +13,7 @@ import { IN_NAMESPACE } from "../../monitoring/source/expressions.ts";
 import { RULES } from "../../monitoring/source/rules.ts";
 import { downstreamKeyOf } from "../../src/reconcile/downstream-key.ts";
 import { follow, labels, onceward, paste } from "../cli/process.ts";
+import { GUARD_CHOICES } from "../support/choices.ts";
 import { eventually } from "../support/eventually.ts";
 import { startPrometheus } from "../support/prometheus.ts";
 import { RedisServer } from "../support/redis-server.ts";
@@ -47,6 +48,7 @@ beforeAll(async () => {
     ONCEWARD_STORE: redis.url(),
     ONCEWARD_CONFIG: join(folder, "onceward.yaml"),
     ONCEWARD_HTTP_LISTEN: "127.0.0.1:0",
+    ...GUARD_CHOICES,
     ONCEWARD_HTTP_UPSTREAM: service,
     ONCEWARD_HTTP_NAMESPACE: "guarded",
   }));

@@ -13,6 +13,7 @@ import { prometheusName } from "../../src/telemetry/prometheus.ts";
 import { keySettings } from "../encryption/keys.ts";
 import { keepBusy, SECRET, type Work } from "../support/busy-sidecar.ts";
 import { CERTIFICATE, KEY } from "../support/certificates.ts";
+import { GUARD_CHOICES } from "../support/choices.ts";
 import { eventually } from "../support/eventually.ts";
 import { openClient } from "../support/grpc.ts";
 import { openService } from "../support/guarded.ts";
@@ -68,7 +69,8 @@ beforeAll(async () => {
   // Only its certificate is measured: nothing is sent to the second target.
   const pem = join(folder.path, "client.pem");
   writeFileSync(pem, CERTIFICATE + KEY);
-  const topic = `topics: [{ name: devices, order: next, targets: [log] }, { name: idle, targets: [secure] }]
+  const topic = `topics: [{ name: devices, namespace: default, order: next, targets: [log] },
+  { name: idle, namespace: default, targets: [secure] }]
 targets:
   log: { url: "http://${service.address}/", sign: none }
   secure: { url: "https://${service.address}/", sign: none, certificate: "${pem}", private_key: "${pem}" }
@@ -76,7 +78,7 @@ outbox: { url: env:SHOP_URL, topics: [devices] }`;
   writeFileSync(join(folder.path, "onceward.yaml"), `namespaces: { payments: {} }\nwebhooks: [${webhook}]\n${topic}\n`);
   const env = {
     ...{ ONCEWARD_CONFIG: join(folder.path, "onceward.yaml"), GITHUB_SECRET: SENDER_SECRETS.github },
-    ...{ ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM: service.address },
+    ...{ ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ...GUARD_CHOICES, ONCEWARD_HTTP_UPSTREAM: service.address },
     // The outbox has all of its series while its database is down.
     SHOP_URL: `postgres://relay@/shop?host=${folder.path}`,
   };
@@ -94,7 +96,7 @@ outbox: { url: env:SHOP_URL, topics: [devices] }`;
     started.defer(() => clearInterval(sender));
   }
   // Its proxy gets no requests, which one of the alerts measures.
-  const idleProxy = { ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM: service.address };
+  const idleProxy = { ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ...GUARD_CHOICES, ONCEWARD_HTTP_UPSTREAM: service.address };
   const secured = await untilTheEnd(startSecured({ env: idleProxy }), (one) => one.stop());
   const scraped = [...sidecars, secured].map(({ ready }) => ready.ops);
   prometheus = await untilTheEnd(startPrometheus(scraped, join(MONITORING, "prometheus-rules.yaml")), (one) =>

@@ -28,7 +28,7 @@ describe.runIf(HAS_NAMESPACES)(NEEDS_NAMESPACES, { timeout: 240_000 }, () => {
     const url = `postgres://${ROLE}:${PASSWORD}@db.test/${database}`;
     const environment = { ONCEWARD_STORE: url, ONCEWARD_DURABILITY: "none", SHOP_URL: url };
     const inbox = {
-      topics: [{ name: "orders", targets: ["shop"] }],
+      topics: [{ name: "orders", namespace: "default", targets: ["shop"] }],
       targets: { shop: targetAt(firstPod.address, await startApplication(firstPod, events)) },
     };
     const charge = (client: Onceward, key: string) => {

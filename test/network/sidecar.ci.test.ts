@@ -28,8 +28,11 @@ describe.runIf(HAS_NAMESPACES).concurrent(NEEDS_NAMESPACES, { timeout: 240_000 }
     network.names.addresses.set("shop.test", first.address);
     const socketPath = pathOf(host, "http.sock");
     const env = { ONCEWARD_HTTP_LISTEN: `unix:${socketPath}`, ONCEWARD_HTTP_UPSTREAM: `shop.test:${port}` };
-    const inbox = { topics: [{ name: "orders", targets: ["shop"] }], targets: { shop: targetAt("shop.test", port) } };
-    const { client } = await startSidecar(host, env, { http_scope: "shared", ...inbox });
+    const inbox = {
+      topics: [{ name: "orders", namespace: "default", targets: ["shop"] }],
+      targets: { shop: targetAt("shop.test", port) },
+    };
+    const { client } = await startSidecar(host, env, { http_scope: "shared", http_retry_on: "none", ...inbox });
     const sent: string[] = [];
     const statuses = new Set<number>();
     /** Sends one event and one request, and returns which kinds have reached a server. */
@@ -60,7 +63,7 @@ describe.runIf(HAS_NAMESPACES).concurrent(NEEDS_NAMESPACES, { timeout: 240_000 }
     const keys = ["a", "b", "c", "d", "e"];
     const holdFirst = (response: ServerResponse) => (held.length < keys.length ? held.push(response) : response.end());
     const shop = targetAt(target.address, await startApplication(target, ledger, 0, holdFirst));
-    const file = { topics: [{ name: "orders", targets: ["shop"] }], targets: { shop } };
+    const file = { topics: [{ name: "orders", namespace: "default", targets: ["shop"] }], targets: { shop } };
     const { client, sidecar } = await startSidecar(inbox, {}, file);
 
     for (const key of keys) await client.enqueue("orders", key, key);
@@ -88,7 +91,7 @@ describe.runIf(HAS_NAMESPACES).concurrent(NEEDS_NAMESPACES, { timeout: 240_000 }
     guard.sh("echo 5 > /proc/sys/net/ipv4/tcp_retries2"); // TCP gives up after 13 s instead of 16 minutes
     const socketPath = pathOf(guard, "http.sock");
     const env = { ONCEWARD_HTTP_LISTEN: `unix:${socketPath}`, ONCEWARD_HTTP_UPSTREAM: `shop.test:${port}` };
-    await startSidecar(guard, env, { http_scope: "shared" });
+    await startSidecar(guard, env, { http_scope: "shared", http_retry_on: "none" });
     const pay = payingAt(socketPath);
 
     first.drop("tcp flags & syn == 0");
@@ -143,7 +146,7 @@ describe.runIf(HAS_NAMESPACES).concurrent(NEEDS_NAMESPACES, { timeout: 240_000 }
       ONCEWARD_STORE: `postgres://${ROLE}:${PASSWORD}@${database.address}/${await postgres.newDatabase()}`,
     };
     const file = {
-      topics: [{ name: "orders", targets: ["shop"] }],
+      topics: [{ name: "orders", namespace: "default", targets: ["shop"] }],
       targets: { shop: targetAt(database.address, port) },
     };
     const { client: vanishing } = await startSidecar(first, env, file);

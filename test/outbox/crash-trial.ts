@@ -41,7 +41,7 @@ async function openShop(kind: string, programs: readonly string[]) {
   const file = join(folder.path, "onceward.yaml");
   const settings = {
     store: store ?? `embedded:${folder.path}/store`,
-    topics: [{ name: "orders", targets: ["a"] }],
+    topics: [{ name: "orders", namespace: "default", targets: ["a"] }],
     targets: { a: { url: target.url, sign: "none", ...QUICK, max_attempts: 0 } },
     outbox: { url: "env:SHOP_URL", topics: ["orders"], poll: "10ms" },
   };

@@ -11,6 +11,7 @@ import { ROOT } from "../../scripts/support/run.ts";
 import { onceward as packaged } from "../cli/process.ts";
 import { blockOf, page } from "../docs/followed.ts";
 import { PATIENT } from "../drill/run.ts";
+import { GUARD_CHOICES } from "../support/choices.ts";
 import { fetchConsole } from "../support/console-files.ts";
 import { reservePort } from "../support/ports.ts";
 import { PASSWORD, PostgresServer, ROLE } from "../support/postgres-server.ts";
@@ -162,7 +163,7 @@ describe.skipIf(!MAY_MOUNT)("in a read-only root without Node, as another user, 
     await once(upstream.listen(0, "127.0.0.1"), "listening");
     onTestFinished(() => upstream.close().closeAllConnections());
     const ONCEWARD_HTTP_UPSTREAM = `127.0.0.1:${(upstream.address() as AddressInfo).port}`;
-    const { ready } = await serve({ ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM });
+    const { ready } = await serve({ ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM, ...GUARD_CHOICES });
     const request = { method: "POST", headers: { authorization: "Bearer a", "idempotency-key": "payment-18" } };
     const send = async () => (await fetch(`http://${ready.http}/charges`, request)).text();
     expect([await send(), await send(), receipts]).toEqual(["receipt 1", "receipt 1", 1]);

@@ -5,6 +5,7 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { hostAndPort } from "../../src/server/listen-address.ts";
+import { GUARD_CHOICES } from "../support/choices.ts";
 import { eventually } from "../support/eventually.ts";
 import { openService, type Service } from "../support/guarded.ts";
 import { type ReceivedSpan, type Receiver, startReceiver } from "../support/otlp-receiver.ts";
@@ -35,7 +36,7 @@ let proxy: string;
 async function startProxy(env: Readonly<Record<string, string>> = {}) {
   const { sidecar } = await start({
     ...{ OTEL_EXPORTER_OTLP_ENDPOINT: receiver.httpUrl, OTEL_METRICS_EXPORTER: "none" },
-    ...{ ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM: service.address },
+    ...{ ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ...GUARD_CHOICES, ONCEWARD_HTTP_UPSTREAM: service.address },
     ...{ ONCEWARD_CONFIG: join(folder.path, "onceward.yaml"), GITHUB_SECRET: SENDER_SECRETS.github },
     ...env,
   });

@@ -3,6 +3,7 @@
 import { afterAll, expect, it, onTestFinished } from "vitest";
 import { onceward } from "../cli/process.ts";
 import { openReceiver } from "../proxy/inbox/lab.ts";
+import { GUARD_CHOICES } from "../support/choices.ts";
 import { eventually } from "../support/eventually.ts";
 import { startReceiver } from "../support/otlp-receiver.ts";
 import { RedisServer } from "../support/redis-server.ts";
@@ -57,7 +58,12 @@ async function start() {
     ONCEWARD_TLS_CLIENT_CA: write("clients.crt", CA.certificate),
     ONCEWARD_ACCESS: write("access.yaml", accessFileText([entry])),
     ONCEWARD_CONFIG: write("onceward.yaml", JSON.stringify(file)),
-    ...{ ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM: failing.address, SECRET: WHSEC },
+    ...{
+      ONCEWARD_HTTP_LISTEN: "127.0.0.1:0",
+      ...GUARD_CHOICES,
+      ONCEWARD_HTTP_UPSTREAM: failing.address,
+      SECRET: WHSEC,
+    },
     OTEL_EXPORTER_OTLP_HEADERS: `api-key=${PASSWORD}`,
     OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: `${collector.httpUrl}/v1/traces`,
     OTEL_EXPORTER_OTLP_METRICS_ENDPOINT: `http://app:${PASSWORD}@${failing.address}/?key=${PASSWORD}`,

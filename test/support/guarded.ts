@@ -6,6 +6,7 @@ import { readHttp } from "../../src/config/http-routes.ts";
 import type { Environment } from "../../src/config/load.ts";
 import { type GuardServer, startGuardServer } from "../../src/proxy/listener.ts";
 import { openLogger } from "../../src/telemetry/logger.ts";
+import { GUARD_CHOICES } from "./choices.ts";
 import { reservePort } from "./ports.ts";
 import { openReference } from "./reference-store.ts";
 import { serviceOver } from "./service.ts";
@@ -64,7 +65,7 @@ export type Guarded = Awaited<ReturnType<typeof openGuarded>>;
 export async function openGuarded(upstream: string, { http = {}, env = {} }: Given = {}) {
   const harness = await openReference();
   const problems: string[] = [];
-  const variables = { ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM: upstream, ...env };
+  const variables = { ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ...GUARD_CHOICES, ONCEWARD_HTTP_UPSTREAM: upstream, ...env };
   const warnings: string[] = [];
   const logger = openLogger({ level: "warn", out: { write: (line) => void warnings.push(line) } });
   const deps = serviceOver(harness.store, { env: variables, logger });

@@ -23,7 +23,7 @@ export async function startInbox() {
   const settings = {
     targets: { up: { url: `${url}/`, sign: "none" }, down: { url: `${url}/down`, sign: "none" } },
     topics: [
-      { name: "orders", targets: ["up"] },
+      { name: "orders", namespace: "default", targets: ["up"] },
       { name: "ledger", targets: ["up"], order: "next", namespace: "books" },
       { name: "small", targets: ["down"], inbox: { backlog_entries: 1 } },
     ],

@@ -53,7 +53,7 @@ export async function openBank() {
   await once(target.listen(0, "127.0.0.1"), "listening");
   const settings = {
     ...parse(blockOf(PAGE, "settings")),
-    topics: [{ name: "wallets", targets: ["audit"] }],
+    topics: [{ name: "wallets", namespace: "default", targets: ["audit"] }],
     targets: { audit: { url: `http://127.0.0.1:${(target.address() as AddressInfo).port}/`, sign: "none" } },
   };
   const config = join(folder.path, "onceward.yaml");

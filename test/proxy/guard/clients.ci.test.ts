@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { pythonWith } from "../../../scripts/support/python.ts";
+import { GUARD_CHOICES } from "../../support/choices.ts";
 import { freshFolder, killAll, type RunningSidecar, startProcess } from "../../support/sidecar.ts";
 import { hasTool } from "../../support/tools.ts";
 
@@ -26,7 +27,7 @@ beforeAll(async () => {
   await openShop();
   sidecar = await startProcess({
     ONCEWARD_STORE: `embedded:${join(folder.path, "store")}`,
-    ...{ ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM: `127.0.0.1:${port}` },
+    ...{ ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ...GUARD_CHOICES, ONCEWARD_HTTP_UPSTREAM: `127.0.0.1:${port}` },
     ONCEWARD_HTTP_SCOPE: "cookie:session",
   });
 });

@@ -1,6 +1,7 @@
 /** The real process at its limit of open files, and during a shutdown that clients do nothing to end. */
 import { once } from "node:events";
 import { expect, it, onTestFinished } from "vitest";
+import { GUARD_CHOICES } from "../../support/choices.ts";
 import { openClient } from "../../support/grpc.ts";
 import { MAIN } from "../../support/program.ts";
 import { freshFolder, killAll, startProcess } from "../../support/sidecar.ts";
@@ -12,6 +13,7 @@ async function start(upstream: string, descriptors = 1024) {
   const env = {
     ONCEWARD_STORE: `embedded:${folder.path}`,
     ONCEWARD_HTTP_LISTEN: "127.0.0.1:0",
+    ...GUARD_CHOICES,
     ONCEWARD_HTTP_UPSTREAM: upstream,
   };
   const sidecar = await startProcess(env, [

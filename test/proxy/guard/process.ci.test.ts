@@ -37,6 +37,7 @@ afterEach(async () => {
 const start = (env: Readonly<Record<string, string>> = {}) =>
   startProcess({
     ...{ ONCEWARD_STORE: `embedded:${folder.path}/store`, ONCEWARD_HTTP_LISTEN: "127.0.0.1:0" },
+    ...{ ONCEWARD_HTTP_SCOPE: "header:authorization", ONCEWARD_HTTP_RETRY_ON: "none" },
     ...{ ONCEWARD_HTTP_UPSTREAM: service.address, ...env },
   });
 const post = ({ ready }: RunningSidecar, key: string, init: RequestInit = {}) => {

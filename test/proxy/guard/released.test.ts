@@ -52,7 +52,7 @@ describe("after an upgrade from b3cb2b8 that adds parts to the scopes", () => {
     ];
     writeFileSync(jwks, JSON.stringify({ keys: [publicKey.export({ format: "jwk" })] }));
     const http_scope = "header:authorization,header:x-tenant";
-    writeFileSync(config, JSON.stringify({ http_scope, http: { jwks, audience: [], routes } }));
+    writeFileSync(config, JSON.stringify({ http_scope, http_retry_on: "none", http: { jwks, audience: [], routes } }));
     const env = {
       ...folder.settings,
       ONCEWARD_CONFIG: config,

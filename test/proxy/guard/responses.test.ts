@@ -2,7 +2,14 @@ import type { ServerResponse } from "node:http";
 import { gzipSync } from "node:zlib";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { eventually } from "../../support/eventually.ts";
-import { type Guarded, openGuarded, openService, type Seen, type Service } from "../../support/guarded.ts";
+import {
+  type Guarded,
+  guardedService,
+  openGuarded,
+  openService,
+  type Seen,
+  type Service,
+} from "../../support/guarded.ts";
 
 /** Longest that something is waited for, ms. */
 const BOUND = { timeout: 20_000 };
@@ -115,13 +122,22 @@ describe("a request with an Idempotency-Key", () => {
     expect(service.seen).toHaveLength(1);
   });
 
-  it.each([401, 408, 425, 429])("may be sent again after %i, which says that nothing has happened", async (status) => {
+  it.each([401, 408, 425, 429])("is held after %i, which may have come from a provider", async (status) => {
     answer = (_, response) => void response.writeHead(status).end("later");
-    expect(await read(guard.post("/charges", "k"))).toMatchObject({ status, text: "later" });
+    const first = await read(guard.post("/charges", "k"));
+    expect([first.status, first.text, first.headers.get("x-should-retry")]).toEqual([status, "later", "false"]);
     await guard.advance(10);
-    answer = (_, response) => void response.end("a receipt");
-    expect(await read(guard.post("/charges", "k"))).toMatchObject({ status: 200, text: "a receipt" });
-    expect(service.seen.map(({ headers }) => headers["onceward-attempt"])).toEqual(["1", "2"]);
+    expect([(await guard.post("/charges", "k")).status, service.seen.length]).toEqual([409, 1]);
+  });
+
+  it.each([401, 408, 425, 429, 503])("may be sent again after %i if http_retry_on lists it", async (status) => {
+    const env = { ONCEWARD_HTTP_RETRY_ON: "401,408,425,429,503" };
+    const { service, guard } = await guardedService({ env }, ({ headers }, response) => {
+      response.writeHead(headers["onceward-attempt"] === "1" ? status : 200).end();
+    });
+    expect((await guard.post("/charges", "k")).status).toBe(status);
+    await guard.advance(10);
+    expect([(await guard.post("/charges", "k")).status, service.seen.length]).toEqual([200, 2]);
   });
 
   it.each([204, 302, 404, 418])("gets a stored %i again", async (status) => {

@@ -98,8 +98,8 @@ describe("openai", () => {
 
   it.each([
     [{ retry_on: [402, 503] }, 503],
-    [{}, 429],
-    [{ ambiguous_on: [409] }, 429],
+    [{ retry_on: [429], ambiguous_on: [409] }, 429],
+    [{ ambiguous: "retry" }, 429],
     [{ ambiguous_on: [409, 429], ambiguous: "retry" }, 409],
     [{ ambiguous: "retry" }, 500],
     [{ ambiguous: "retry" }, "reset"],

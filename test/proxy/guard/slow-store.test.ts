@@ -19,7 +19,7 @@ const RESPONSES: Record<string, (response: ServerResponse) => void> = {
 };
 
 it.each(Object.entries(RESPONSES))("does not end %s while Complete is waiting", async (name, respond) => {
-  const { guard } = await guardedService({}, ({ method }, response) =>
+  const { guard } = await guardedService({ env: { ONCEWARD_HTTP_RETRY_ON: "429" } }, ({ method }, response) =>
     method === "POST" ? respond(response) : response.end(),
   );
   const { store } = guard.deps;

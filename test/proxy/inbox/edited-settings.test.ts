@@ -6,20 +6,25 @@ import { readSettings } from "../../../src/config/load.ts";
 import { watchSettingsFile } from "../../../src/proxy/reload.ts";
 import { Access } from "../../../src/service/access/access.ts";
 import { silentLogger } from "../../../src/telemetry/logger.ts";
+import { GUARD_CHOICES } from "../../support/choices.ts";
 import { freshFolder } from "../../support/sidecar.ts";
 
 const WEBHOOK = "webhooks:\n  - path: /hook\n    scheme: github\n    secrets: env:SECRET\n";
 const INBOX = `${WEBHOOK}    targets: [upstream]\n`;
-const TOPIC = "topics: [{name: orders, targets: [a]}]\ntargets: {a: {url: 'http://127.0.0.1:1/', sign: none}}\n";
+const TOPIC =
+  "topics: [{name: orders, namespace: default, targets: [a]}]\ntargets: {a: {url: 'http://127.0.0.1:1/', sign: none}}\n";
 const STORE = "store: redis://:first@redis.invalid\n";
 
 /** Returns a function that replaces the file, and returns the number of sources in use and the warnings' codes. */
-async function watched(first: string, { isApplied = true, hasProxy = true, logger = silentLogger } = {}) {
+async function watched(
+  first: string,
+  { isApplied = true, hasProxy = true, logger = silentLogger, choices = GUARD_CHOICES as object } = {},
+) {
   const folder = freshFolder();
   onTestFinished(folder.remove);
   const file = join(folder.path, "settings");
   writeFileSync(file, first);
-  const proxy = { ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM: "127.0.0.1:1" };
+  const proxy = { ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ...choices, ONCEWARD_HTTP_UPSTREAM: "127.0.0.1:1" };
   const environment = { ...(hasProxy && proxy), ONCEWARD_CONFIG: file, SECRET: "a".repeat(32) };
   const { settings } = await readSettings(environment);
   const access = new Access({ settings, files: undefined, logger: silentLogger, clock: systemClock });
@@ -129,5 +134,30 @@ describe("another store in the settings file", () => {
   ])("is not reported %s", async (_, first, second, isApplied) => {
     const edit = await watched(first, { isApplied });
     expect(await edit(second)).toEqual([isApplied ? 1 : 0]);
+  });
+});
+
+describe("a choice that is missing", () => {
+  const OFF = "http: {routes: [{mode: off}]}\n";
+  const CHOSEN = "http_scope: shared\nhttp_retry_on: none\n";
+
+  it("keeps a reload from starting a guard, also when the new file has it", async () => {
+    const edit = await watched(OFF, { choices: {} });
+    expect(await edit(WEBHOOK)).toEqual([0, "RELOAD_FAILED"]);
+    expect(await edit(CHOSEN + WEBHOOK)).toEqual([0, "RELOAD_FAILED"]);
+    expect(await edit(OFF + WEBHOOK)).toEqual([1]);
+  });
+
+  it("is reported before the next start would fail", async () => {
+    const edit = await watched(CHOSEN, { choices: {} });
+    expect(await edit(CHOSEN + WEBHOOK)).toEqual([1]);
+    expect(await edit(WEBHOOK)).toEqual([1, "RELOAD_FAILED"]);
+  });
+
+  it("keeps a reload from adding a webhook or topic without a namespace to a shared store", async () => {
+    const edit = await watched(STORE + OFF, { choices: {} });
+    expect(await edit(`${STORE}${OFF}http_namespace: shop\n${WEBHOOK}`)).toEqual([0, "RELOAD_FAILED"]);
+    expect(await edit(OFF + TOPIC.replace(" namespace: default,", ""))).toEqual([0, "RELOAD_FAILED"]);
+    expect(await edit(`${STORE}${OFF}${WEBHOOK}    namespace: shop\n${TOPIC}`)).toEqual([2]);
   });
 });

@@ -110,11 +110,12 @@ export async function prepareSidecar(context: Cleanup, store: string | undefined
   const upstream = await openReceiver(context);
   const namespace = `n${Buffer.from(uniqueId(), "base64url").toString("hex")}`;
   const path = join(folder.path, "onceward.yaml");
+  const choices = { http_scope: "header:authorization", http_namespace: "default" };
   const write = ({ webhook, targets, file }: LabSettings) => {
     const scheme = String(webhook?.scheme ?? "github");
     const defaults = { path: PATH, scheme, secrets: `env:${scheme}`, namespace, targets: ["upstream"] };
     const webhooks = [{ ...defaults, ...webhook }];
-    const content = { store: store ?? `embedded:${folder.path}/store`, webhooks, targets, ...file };
+    const content = { store: store ?? `embedded:${folder.path}/store`, ...choices, webhooks, targets, ...file };
     writeFileSync(`${path}.new`, JSON.stringify(content));
     renameSync(`${path}.new`, path);
   };
@@ -125,6 +126,7 @@ export async function prepareSidecar(context: Cleanup, store: string | undefined
     ...SENDER_SECRETS,
     ...TARGET_SECRETS,
     ...listener,
+    ONCEWARD_HTTP_RETRY_ON: "none",
     ...given.env,
     ONCEWARD_CONFIG: path,
   };

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { GUARD_CHOICES } from "../../support/choices.ts";
 import { freshFolder, killAll, type RunningSidecar, startProcess } from "../../support/sidecar.ts";
 import { sendNow } from "../../support/webhook-lab.ts";
 import { SENDER_SECRETS } from "../../support/webhook-senders.ts";
@@ -38,7 +39,11 @@ async function startService() {
 async function startAgain() {
   sidecar = await startProcess({
     ...{ ONCEWARD_CONFIG: place("onceward.yaml"), STRIPE_SECRET: SENDER_SECRETS.stripe, OTEL_SDK_DISABLED: "true" },
-    ...{ ONCEWARD_HTTP_LISTEN: `unix:${place("hooks")}`, ONCEWARD_HTTP_UPSTREAM: `unix:${place("service")}` },
+    ...{
+      ONCEWARD_HTTP_LISTEN: `unix:${place("hooks")}`,
+      ...GUARD_CHOICES,
+      ONCEWARD_HTTP_UPSTREAM: `unix:${place("service")}`,
+    },
   });
 }
 

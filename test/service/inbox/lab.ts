@@ -10,6 +10,7 @@ import { parseYaml } from "../../../src/config/yaml.ts";
 import { openLogger } from "../../../src/telemetry/logger.ts";
 import { keySettings } from "../../encryption/keys.ts";
 import { openReceiver } from "../../proxy/inbox/lab.ts";
+import { GUARD_CHOICES } from "../../support/choices.ts";
 import { untilReady } from "../../support/ready.ts";
 import { RedisServer } from "../../support/redis-server.ts";
 import { accessFileText, ENTRIES, TOKENS } from "../../support/secured.ts";
@@ -170,7 +171,7 @@ async function start(config: InboxConfig, { namespace, folder, store, service, l
     ...LONG_TIMEOUTS,
     ...{ ONCEWARD_CONFIG: file, ONCEWARD_STORE: store },
     ...{ ONCEWARD_LISTEN: "127.0.0.1:0", ONCEWARD_OPS_LISTEN: "127.0.0.1:0", ONCEWARD_WEB_LISTEN: "127.0.0.1:0" },
-    ...(webhook && { ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM: service }),
+    ...(webhook && { ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ...GUARD_CHOICES, ONCEWARD_HTTP_UPSTREAM: service }),
     SENDER_SECRET: SENDER_SECRETS[webhook?.scheme as keyof typeof SENDER_SECRETS] ?? "",
     GITHUB_SECRET: SENDER_SECRETS.github,
     ...(config.isSecured && securedSettings(folder, namespace)),

@@ -7,6 +7,7 @@ import { Agent, request } from "node:http";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { seeded } from "../../../src/demo/webhooks.ts";
+import { GUARD_CHOICES } from "../../support/choices.ts";
 import { type RunningSidecar, startProcess } from "../../support/sidecar.ts";
 import { Operator } from "./operator.ts";
 import { bodyOf, type DrillEvent, makePlan, type Send } from "./plan.ts";
@@ -75,7 +76,12 @@ export class Drill {
     const [upstream, audit] = this.targets;
     await Promise.all([upstream.listen(join(folder, "upstream.sock")), audit.listen()]);
     this.#environment = {
-      ...{ ONCEWARD_STORE: store, ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM: upstream.address },
+      ...{
+        ONCEWARD_STORE: store,
+        ONCEWARD_HTTP_LISTEN: "127.0.0.1:0",
+        ...GUARD_CHOICES,
+        ONCEWARD_HTTP_UPSTREAM: upstream.address,
+      },
       ...this.operator.prepare(kills),
     };
     try {

@@ -31,7 +31,7 @@ export async function openSite(context: TestContext, store?: string) {
   const folder = freshFolder();
   context.onTestFinished(folder.remove);
   const target = await openReceiver(context);
-  const topics = ORDERS.map((order) => ({ name: order, order, targets: ["shop"] }));
+  const topics = ORDERS.map((order) => ({ name: order, namespace: "default", order, targets: ["shop"] }));
   const targets = { shop: { url: target.url, ...TARGET } };
   const env = { ONCEWARD_CONFIG: `${folder.path}/settings.yaml`, ONCEWARD_STORE: store ?? `embedded:${folder.path}/s` };
   writeFileSync(env.ONCEWARD_CONFIG, JSON.stringify({ topics, targets }));

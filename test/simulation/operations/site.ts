@@ -9,6 +9,7 @@ import { releasedGo, releasedJava } from "../../contract/released-programs.ts";
 import { releasedPath } from "../../contract/tree.ts";
 import { OWN_NODE } from "../../package/stranger.ts";
 import { authority } from "../../support/certificates.ts";
+import { GUARD_CHOICES } from "../../support/choices.ts";
 import { toolPath } from "../../support/database.ts";
 import { PASSWORD, PostgresServer, ROLE } from "../../support/postgres-server.ts";
 import { documentedAcl } from "../../support/redis-acl.ts";
@@ -83,6 +84,7 @@ export async function openSite(options: SiteOptions, cleanup: AsyncDisposableSta
     ONCEWARD_LEASE: `${LEASE_MS}ms`,
     ...(options.isStrict && { ONCEWARD_STRICT: "true" }),
     ONCEWARD_HTTP_LISTEN: "127.0.0.1:0",
+    ...GUARD_CHOICES,
     ONCEWARD_HTTP_UPSTREAM: await upstream.open(),
     ONCEWARD_HTTP_NAMESPACE: PROXY_NAMESPACE,
   };

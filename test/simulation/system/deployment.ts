@@ -1,6 +1,7 @@
 /** Three sidecars on a Redis Cluster or PostgreSQL, a service behind each, two workers per client, and the ledger. */
 import { delimiter, join } from "node:path";
 import { OWN_NODE, succeed } from "../../package/stranger.ts";
+import { GUARD_CHOICES } from "../../support/choices.ts";
 import { RedisCluster } from "../../support/redis-cluster.ts";
 import { accessFileText, ENTRIES, TOKENS, writeCredentials } from "../../support/secured.ts";
 import { SENDER_SECRETS } from "../../support/webhook-senders.ts";
@@ -134,6 +135,7 @@ function configure({ folder, plants }: Options) {
     ONCEWARD_TLS_PRIVATE_KEY: server.good.privateKey,
     ONCEWARD_LEASE: `${LEASE_MS}ms`,
     ONCEWARD_HTTP_LISTEN: "127.0.0.1:0",
+    ...GUARD_CHOICES,
     ONCEWARD_HTTP_NAMESPACE: PROXY_NAMESPACE,
   };
   return { settings, caller: { ONCEWARD_CALLER_CA: ca, ONCEWARD_TOKEN_FILE: write("caller.token", TOKENS.caller) } };

@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, it, onTestFinished } from "vitest";
 import { folder } from "../../copy/lab.ts";
+import { GUARD_CHOICES } from "../../support/choices.ts";
 import { startPooler } from "../../support/postgres-server.ts";
 import { MAIN } from "../../support/program.ts";
 import { untilReady } from "../../support/ready.ts";
@@ -38,6 +39,7 @@ it("guards requests, delivers webhooks and grants leases on two sidecars", { tim
       startProcess({
         ...{ SECRET, ONCEWARD_STORE: url, ONCEWARD_POSTGRES_TIMEOUT: "30s" },
         ...{ ONCEWARD_CONFIG: join(directory, "settings.yaml"), ONCEWARD_HTTP_LISTEN: "127.0.0.1:0" },
+        ...GUARD_CHOICES,
         ONCEWARD_HTTP_UPSTREAM: `127.0.0.1:${(upstream.address() as AddressInfo).port}`,
       }),
     ),
