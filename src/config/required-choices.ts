@@ -6,8 +6,9 @@ import { STORE_TRAITS } from "./store-setting.ts";
 import { variableName } from "./variables.ts";
 
 /** `http_upstream` and `store` are undefined if they are invalid themselves. */
-type Setup = Pick<Settings, "http" | "webhooks" | "topics" | "unchosen"> &
-  Partial<Pick<Settings, "http_upstream" | "store">>;
+type Setup = Pick<Settings, "webhooks" | "topics" | "unchosen"> & {
+  readonly http: Pick<Settings["http"], "routes">;
+} & Partial<Pick<Settings, "http_upstream" | "store">>;
 
 interface Advice {
   readonly need: string;

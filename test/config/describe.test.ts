@@ -29,6 +29,7 @@ describe("docs/reference/configuration.md", () => {
 
   it("tells defaults that are valid when they are written out", () => {
     const written = Object.entries(SETTINGS).map(([name, { default: fallback }]) => [variableName(name), fallback]);
-    expect(loadSettings(Object.fromEntries(written)).settings).toEqual(loadSettings({}).settings);
+    const { settings } = loadSettings(Object.fromEntries(written));
+    expect(settings).toEqual({ ...loadSettings({}).settings, unchosen: ["http_retry_on"] });
   });
 });

@@ -4,6 +4,7 @@ import { afterAll, describe, expect, it } from "vitest";
 import { proxyRows } from "../../src/cli/proxy-settings.ts";
 import { ConfigError, loadSettings } from "../../src/config/load.ts";
 import { parseYaml } from "../../src/config/yaml.ts";
+import { GUARD_CHOICES } from "../support/choices.ts";
 import { freshFolder } from "../support/sidecar.ts";
 import { HMAC_SENDER, KeyedSender, SENDER_SECRETS } from "../support/webhook-senders.ts";
 
@@ -11,7 +12,7 @@ const folder = freshFolder();
 afterAll(() => folder.remove());
 const FILE = join(folder.path, "onceward.yaml");
 const SECRETS = { ...SENDER_SECRETS, PUBLIC: new KeyedSender().publicKey };
-const LISTENER = { ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM: "127.0.0.1:1" };
+const LISTENER = { ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM: "127.0.0.1:1", ...GUARD_CHOICES };
 const AUDIT = { url: "https://audit.example/in/token?key=token", secrets: "env:standard" };
 
 function load(file: object) {

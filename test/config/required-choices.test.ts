@@ -80,6 +80,6 @@ it("names the missing choices together with other problems, and an invalid one o
     }
   })();
   const problems = error instanceof ConfigError ? error.problems : [];
-  expect(problems.slice(0, 2).join("\n")).toMatch(/^lease .*\nhttp_retry_on .*such as 401,429, or none$/);
+  expect(problems.slice(0, 2).join("\n")).toMatch(/^http_retry_on .*such as 401,429, or none\nlease /);
   expect(required(problems)).toEqual([SCOPE]);
 });

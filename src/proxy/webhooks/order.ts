@@ -4,6 +4,7 @@ import { monotonicMs } from "../../base/clock.ts";
 import { sleep } from "../../base/wait.ts";
 import { policiesOf } from "../../config/settings.ts";
 import type { WebhookSettings } from "../../config/webhooks.ts";
+import { comparableTo, isNanos } from "../../domain/inbox/time-unit.ts";
 import { UINT64_MAX } from "../../domain/stream.ts";
 import type { BeginResult } from "../../service/attempt.ts";
 import type { Caller } from "../../service/caller.ts";
@@ -45,6 +46,10 @@ export class StreamWaiters {
 type Ordered = Pick<WebhookSettings, "order">;
 type Sequenced = Pick<WebhookEvent, "sequence">;
 
+interface SequencedBegin extends Sequenced {
+  readonly begun: BeginResult;
+}
+
 interface OrderedEvent {
   readonly webhook: WebhookSettings;
   readonly event: WebhookEvent;
@@ -61,26 +66,47 @@ export async function beginInOrder(
   deps: ServiceDeps,
   { webhook, event, waiters, until }: OrderedEvent,
   caller: Caller,
-): Promise<BeginResult> {
+): Promise<SequencedBegin> {
   const { namespace, stream } = event.address;
   const leaseMs = Math.min(policiesOf(deps.settings, namespace).lease, LEASE_MS_MAX);
   let isBlockedByOwnRecord = true;
   for (let pauseMs = RETRY_MS; ; pauseMs = Math.min(2 * pauseMs, RETRY_MS_MAX)) {
     const leftMs = Math.max(0, Math.floor(until - monotonicMs()));
-    const ordering = orderingOf(webhook, event, deps.clock.nowUs());
     const waitMs = isBlockedByOwnRecord ? leftMs : 0;
-    const request = { event, digest: event.typeDigest, order: webhook.order, waitMs, leaseMs, ordering };
-    const result = await beginForSubscription(deps, request, caller);
+    const request = { event, digest: event.typeDigest, order: webhook.order, waitMs, leaseMs };
+    const result = await beginInStreamUnit(deps, webhook, event, (sequence) => {
+      const ordering = orderingOf(webhook, { sequence }, deps.clock.nowUs());
+      return beginForSubscription(deps, { ...request, ordering }, caller);
+    });
+    const { begun, sequence } = result;
     const mayChange =
-      "response" in result && (MAY_CHANGE.has(result.response.outcome) || (await isTie(deps, webhook, event, result)));
+      "response" in begun &&
+      (MAY_CHANGE.has(begun.response.outcome) || (await isTie(deps, webhook, { ...event, sequence }, begun)));
     if (!mayChange || leftMs === 0 || caller.signal().aborted) return result;
     // `wait_ms` makes Begin wait for another attempt of the same event, but not for an earlier event. The response has
     // a record only if this event's own attempt blocks it.
-    isBlockedByOwnRecord = result.response.record !== null && result.response.record !== undefined;
+    isBlockedByOwnRecord = begun.response.record !== null && begun.response.record !== undefined;
     await waiters.wait(stream, Math.min(leftMs, pauseMs), caller.signal());
     // Do not begin after the sender has disconnected: the event would be delivered, but the sender would not know.
     if (caller.signal().aborted) return result;
   }
+}
+
+/** Calls `begin` with a number that is comparable to the stream's position, and returns that number too. */
+export async function beginInStreamUnit(
+  { store }: ServiceDeps,
+  { order }: Ordered,
+  { sequence: given, address }: Pick<WebhookEvent, "sequence" | "address">,
+  begin: (sequence: bigint | undefined) => Promise<BeginResult>,
+): Promise<SequencedBegin> {
+  if (given === undefined || order === "next") return { begun: await begin(given), sequence: given };
+  // A time in ns would pass every position in seconds, so only a read shows that it is late. Begin reports an outage.
+  const position = isNanos(given) ? await store.sequences.read(address).catch(() => undefined) : undefined;
+  const sequence = comparableTo(given, position?.last ?? 0n);
+  const begun = await begin(sequence);
+  if (!("response" in begun) || begun.response.outcome !== "STALE") return { begun, sequence };
+  const converted = comparableTo(given, BigInt(String(begun.response.expectedSequence ?? 0)) - 1n);
+  return converted > sequence ? { begun: await begin(converted), sequence: converted } : { begun, sequence };
 }
 
 /**

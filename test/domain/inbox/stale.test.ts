@@ -29,7 +29,7 @@ it.each([
   [NOW, NOW * 1000n, "in another unit"],
   [NOW - 31n * 86_400n, NOW + 7200n, "late"],
   [NOW + 7200n, NOW + 7201n, "late"],
-  [NOW, NOW * NANOS - 1n, "sequence_format: seconds"],
+  [NOW, NOW * NANOS - 1n, "in another unit"],
 ] as const)("under newer, explains %s behind %s as: %s", (sequence, last, cause) => {
   const found = unexpectedCause({ order: "newer", sequence }, { epoch: 0n, last }, Number(NOW) * 1000);
   expect(found ?? "late").toContain(cause);

@@ -11,8 +11,9 @@ import { freshFolder } from "../../support/sidecar.ts";
 
 const WEBHOOK = "webhooks:\n  - path: /hook\n    scheme: github\n    secrets: env:SECRET\n";
 const INBOX = `${WEBHOOK}    targets: [upstream]\n`;
-const TOPIC =
-  "topics: [{name: orders, namespace: default, targets: [a]}]\ntargets: {a: {url: 'http://127.0.0.1:1/', sign: none}}\n";
+const TOPIC = `topics: [{name: orders, namespace: default, targets: [a]}]
+targets: {a: {url: 'http://127.0.0.1:1/', sign: none}}
+`;
 const STORE = "store: redis://:first@redis.invalid\n";
 
 /** Returns a function that replaces the file, and returns the number of sources in use and the warnings' codes. */

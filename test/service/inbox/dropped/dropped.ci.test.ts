@@ -6,6 +6,7 @@ import { type OpenLab, openLab } from "../lab.ts";
 import { deliveryCases } from "./delivery.cases.ts";
 import { identityCases } from "./identity.cases.ts";
 import { staleCases } from "./stale.cases.ts";
+import { timeUnitCases } from "./time-unit.cases.ts";
 import { warningCases } from "./warnings.cases.ts";
 
 const SERVERS = { embedded: undefined, Redis: RedisServer, PostgreSQL: PostgresServer };
@@ -22,5 +23,6 @@ for (const [name, Server] of Object.entries(SERVERS)) {
     const open: OpenLab = (config) => openLab({ ...config, store, isSecured });
     for (const cases of [staleCases, identityCases, deliveryCases]) cases(open);
     if (isSecured) warningCases(open);
+    else timeUnitCases(open);
   });
 }

@@ -4,7 +4,7 @@ import { page } from "../../../docs/followed.ts";
 import { blocksOf } from "../../../docs/recipes/blocks.ts";
 import { SENDER_SECRETS } from "../../../support/webhook-senders.ts";
 import { HOOK, type InboxLab, type OpenLab } from "../lab.ts";
-import { drops, HMAC, PATHS, send, warningOf } from "./steps.ts";
+import { HMAC, PATHS, send } from "./steps.ts";
 
 const [SHOPIFY, STRIPE] = blocksOf("", page("docs/reference/inbox.md"))
   .filter(({ anchor }) => anchor === "ordering-webhooks")
@@ -68,12 +68,6 @@ export function identityCases(open: OpenLab): void {
       const webhook = { ...HMAC, ...path, stream: "json:/s", sequence: "json:/at", order: "newer" };
       const lab = await open({ webhook });
       const at = (id: string, time: number | string) => send(lab, { id, s: "s", at: time }).finally(lab.settle);
-      await at("fraction", 1785251365.999);
-      await at("dropped", 1785251366);
-      expect([await drops(lab), await warningOf(lab.client(), "EVENTS_DROPPED")]).toEqual([
-        1,
-        expect.stringContaining("sequence_format: seconds"),
-      ]);
       expect(await at("local", "2026-07-29 15:09:25")).toMatchObject({
         status: 422,
         text: expect.stringContaining("sequence_format: utc"),
@@ -83,7 +77,7 @@ export function identityCases(open: OpenLab): void {
       await at("named", "2026-07-29 15:09:24 UTC");
       await lab.restart({ webhook: { ...webhook, sequence_format: "utc" } });
       await at("local", "2026-07-29 15:09:25");
-      expect(ids(lab)).toEqual(["fraction", "whole", "named", "local"]);
+      expect(ids(lab)).toEqual(["whole", "named", "local"]);
     });
   });
 
