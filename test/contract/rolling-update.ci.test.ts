@@ -70,7 +70,8 @@ it.for(["Redis", "PostgreSQL"] as const)(
     const folder = freshFolder();
     context.onTestFinished(folder.remove);
     const target = await openReceiver(context);
-    target.respond = () => sleep(EFFECT_MS, 200);
+    let rejected = "dead";
+    target.respond = ({ id }) => sleep(EFFECT_MS, id === rejected ? 422 : 200);
     const env = {
       ONCEWARD_STORE: await STORES[kind](context),
       ONCEWARD_CONFIG: join(folder.path, "onceward.yaml"),
@@ -84,7 +85,7 @@ it.for(["Redis", "PostgreSQL"] as const)(
       ...{ lease: "10m", drain: "2m", http_scope: "header:authorization", http_namespace: "default" },
       topics: [{ name: "orders", namespace: "default", targets: ["ledger"] }],
       webhooks: [{ path: "/hook", scheme: "standard", secrets: "env:SECRET", targets: ["ledger"] }],
-      targets: { ledger: { ...QUICK, url: target.url, sign: "none", timeout: "2m" } },
+      targets: { ledger: { ...QUICK, url: target.url, sign: "none", timeout: "2m", dead_letter_on: [422] } },
     };
     writeFileSync(env.ONCEWARD_CONFIG, JSON.stringify(settings));
 
@@ -103,6 +104,12 @@ it.for(["Redis", "PostgreSQL"] as const)(
       pods.push(pod);
       released.push(await start(releasedPath("src/main.ts"), pod));
     }
+
+    const { call } = pods[0]!.client;
+    const counts = async (state: "waiting" | "dead") =>
+      (await call("InboxService/ListQueues", {})).queues.map((queue) => Number(queue[state])).sort();
+    await SENDERS.topic?.(pods[0]!, "dead", target.url);
+    await expect.poll(() => counts("dead")).toEqual([0, 1]);
 
     // Every key is sent through both pods concurrently, and retried until each has acknowledged it.
     let isStopping = false;
@@ -141,16 +148,18 @@ it.for(["Redis", "PostgreSQL"] as const)(
     isStopping = true;
     await Promise.all(senders.map(({ stopped }) => stopped));
 
-    const { call } = pods[0]!.client;
-    const waiting = async () => (await call("InboxService/ListQueues", {})).queues.map((queue) => `${queue.waiting}`);
-    const acknowledged = senders.flatMap(({ ids }) => ids).sort();
+    const acknowledged = ["dead", ...senders.flatMap(({ ids }) => ids)].sort();
     async function expectEachEffectOnce() {
-      await expect.poll(waiting).toEqual(["0", "0"]);
+      await expect.poll(() => counts("waiting")).toEqual([0, 0]);
       expect(target.ids().sort()).toEqual(acknowledged);
     }
     // Checked before the late retries too, because they would make up for a lost effect.
     await expectEachEffectOnce();
     for (const { ids, sendThrough } of senders) await Promise.all(ids.map((id) => sendThrough(pods[0]!, id)));
+    await expectEachEffectOnce();
+    rejected = "";
+    acknowledged.unshift("dead");
+    await call("InboxService/Redrive", { source: "orders", target: "ledger", reason: "the target is fixed" });
     await expectEachEffectOnce();
     await context.annotate(`${acknowledged.length} keys acknowledged, ${target.ids().length} effects`);
     expect(await call("AdminService/ListRecords", {})).toMatchObject({ records: [] });
