@@ -54,8 +54,9 @@ export const HTTP: readonly Rule[] = [
     severity: "warning",
     summary: `Clients of ${SIDECAR_NAME} get 409 because the outcome of their first request is unknown`,
     remedy:
-      "The upstream returned 5xx or was killed. `onceward find KEY --all-namespaces` takes a client's " +
-      "Idempotency-Key, and prints the cause and the commands that resolve it. Check the upstream's data first.",
+      "The upstream was killed, or returned a 5xx, 401, 408, 425 or 429 that ONCEWARD_HTTP_RETRY_ON does not list. " +
+      "`onceward find KEY --all-namespaces` takes a client's Idempotency-Key, and prints the cause and the commands " +
+      "that resolve it. Check the upstream's data first.",
   },
   {
     name: "OncewardHttpNotRecorded",

@@ -2,6 +2,7 @@
 
 import { expect, it, onTestFinished } from "vitest";
 import { labels } from "../cli/process.ts";
+import { GUARD_CHOICES } from "../support/choices.ts";
 import { eventually } from "../support/eventually.ts";
 import { openService } from "../support/guarded.ts";
 import { freshFolder, killAll, startProcess } from "../support/sidecar.ts";
@@ -20,14 +21,17 @@ it.for([
   { mark: "happened", state: "SUCCEEDED", retry: [201, '{"id":17}\n'], runs: 1 },
   { mark: "released", state: "RETRYABLE", retry: [200, "charged"], runs: 2 },
   { mark: "group", state: "RETRYABLE", retry: [200, "charged"], runs: 2 },
-])("leads from an Idempotency-Key to a $state record", { timeout: 120_000 }, async ({ mark, ...expected }) => {
+  { mark: "group", status: 429, state: "RETRYABLE", retry: [200, "charged"], runs: 2 },
+])("leads from an Idempotency-Key to a $state record", { timeout: 120_000 }, async (row) => {
+  const { mark, status = 500, ...expected } = row;
   const folder = freshFolder();
   onTestFinished(() => killAll().finally(folder.remove));
   let runs = 0;
-  const upstream = await openService((_, response) => response.writeHead(++runs === 1 ? 500 : 200).end("charged"));
+  const upstream = await openService((_, response) => response.writeHead(++runs === 1 ? status : 200).end("charged"));
   onTestFinished(upstream.close);
   const { ready } = await startProcess({
     ONCEWARD_STORE: `embedded:${folder.path}/store`,
+    ...GUARD_CHOICES,
     ONCEWARD_HTTP_LISTEN: "127.0.0.1:0",
     ONCEWARD_HTTP_UPSTREAM: upstream.address,
     ONCEWARD_HTTP_NAMESPACE: "payments",
@@ -54,7 +58,7 @@ it.for([
   for (const [, command = "", prints = ""] of [...checks, ...stepsIn(mark)]) {
     const attempt = async () => {
       const output = await shell(command);
-      expectShown(output, prints.replace(/^ *# /gm, ""), command);
+      expectShown(output, prints.replace(/^ *# /gm, "").replace("returned 500", `returned ${status}`), command);
       return output;
     };
     // The counts of a namespace are taken in the background.
