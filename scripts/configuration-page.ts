@@ -106,7 +106,8 @@ Changes to \`http.routes\`, \`webhooks\`, \`topics\` and \`targets\`, and to the
 Other settings need a restart, and the sidecar logs their names. If the new value is
 [safer](deployment.md#choosing-the-safer-value), \`onceward info\` also reports \`PROTECTION_PENDING\`. An invalid file
 is ignored, and \`onceward info\` shows the error. If it only names a secret file that is missing or invalid, it
-applies as soon as that file is in place.
+applies as soon as that file is in place. A change that needs \`http_scope\`, \`http_retry_on\` or
+\`http_namespace\`, such as the first guarded route, is rejected unless the sidecar has started with them.
 
 **Replace the file by a rename**, as in \`render > onceward.new && mv onceward.new onceward.yaml\`, because a partly
 written file can be valid. If a file that had settings becomes blank or has only comments, a running sidecar keeps the
@@ -127,6 +128,10 @@ These would repeat effects or expose records, so \`onceward serve\` and \`oncewa
   [move the records](moving-a-store.md#move-an-embedded-store), and set the variable to an empty string.
 * **\`listen\` or \`web_listen\` beyond loopback, without \`access\` or \`tls_client_ca\`.** Turn on
   [access control](../security.md), or set \`open_access\`.
+* **A guarded route without [\`http_retry_on\`](../guard.md#failures-and-retries), or without a
+  [scope](../guard.md#scopes).** Routes with \`mode: off\` or \`observe\` need neither.
+* **A guard, webhook or topic without a namespace, on Redis or PostgreSQL.** Another service could take its requests
+  and events. Set \`http_namespace\`, and each topic's \`namespace\`. Earlier records are in \`default\`.
 * **A Sentinel URL without \`durability\`.** [Choose one](../redis.md#durability).
 * **A new embedded store on a container's overlay, tmpfs or ramfs**, also as the target of \`onceward copy\`. Mount a
   volume, also for \`config --check\`, or set \`ephemeral_store\`. For a trial, use a relative path, or one in the
@@ -182,8 +187,8 @@ route's path.
 
 **\`stripe\` holds no key after a 5xx or a disconnect of the upstream, so \`onceward list\` omits that request.**
 Retries get the stored error. After a disconnect, that is a 502 that asks the client to contact you. Find the record by
-the client's \`Idempotency-Key\`, with its scope in the file \`scope.txt\`. By default, the scope is the whole
-\`Authorization\` value, such as \`Bearer sk_…\`:
+the client's \`Idempotency-Key\`, with its scope in the file \`scope.txt\`. For \`header:authorization\`,
+that is the whole \`Authorization\` value, such as \`Bearer sk_…\`:
 
 <!-- tried: stored-error -->
 \`\`\`sh

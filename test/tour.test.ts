@@ -8,6 +8,7 @@ import { text } from "node:stream/consumers";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { labels, onceward } from "./cli/process.ts";
 import { drillJson, stubArguments } from "./drill/run.ts";
+import { GUARD_CHOICES } from "./support/choices.ts";
 import { fetchConsole } from "./support/console-files.ts";
 import { PostgresServer } from "./support/postgres-server.ts";
 import { MAIN } from "./support/program.ts";
@@ -77,6 +78,7 @@ for (const [name, openStore] of Object.entries(STORES)) {
         ONCEWARD_TLS_CERTIFICATE: files.server.good.certificate,
         ONCEWARD_TLS_PRIVATE_KEY: files.server.good.privateKey,
         ONCEWARD_TLS_CLIENT_CA: files.ca,
+        ...GUARD_CHOICES,
         ONCEWARD_HTTP_LISTEN: "127.0.0.1:0",
         ONCEWARD_HTTP_UPSTREAM: `127.0.0.1:${(upstream.address() as AddressInfo).port}`,
         ONCEWARD_HTTP_OBSERVATIONS: observations,

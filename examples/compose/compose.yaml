@@ -10,6 +10,10 @@ x-guard: &guard
     ONCEWARD_STORE: redis://redis:6379
     ONCEWARD_HTTP_LISTEN: 0.0.0.0:8080
     ONCEWARD_HTTP_UPSTREAM: shop:3000
+    # The shop's clients have API keys, which do not change before a retry.
+    ONCEWARD_HTTP_SCOPE: header:authorization
+    # Statuses that the shop sends only before any effect, such as 401,429.
+    ONCEWARD_HTTP_RETRY_ON: none
     # Each service that shares this Redis needs its own namespace.
     ONCEWARD_HTTP_NAMESPACE: shop
   # This also stops the guards before the shop, so that no request is cut off. Keep that order when you restart the shop.

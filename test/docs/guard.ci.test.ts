@@ -1,4 +1,5 @@
 import { expect, it, onTestFinished } from "vitest";
+import { GUARD_CHOICES } from "../support/choices.ts";
 import { openService } from "../support/guarded.ts";
 import { freshFolder, killAll, startProcess } from "../support/sidecar.ts";
 import { linesOf, page, run } from "./followed.ts";
@@ -18,6 +19,7 @@ it("replays the response that an operator stores for a held key", { timeout: 120
   onTestFinished(upstream.close);
   const { ready } = await startProcess({
     ONCEWARD_STORE: `embedded:${folder.path}`,
+    ...GUARD_CHOICES,
     ONCEWARD_HTTP_LISTEN: "127.0.0.1:0",
     ONCEWARD_HTTP_UPSTREAM: upstream.address,
   });

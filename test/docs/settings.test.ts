@@ -8,16 +8,21 @@ import { freshFolder } from "../support/sidecar.ts";
 import { SENDER_SECRETS } from "../support/webhook-senders.ts";
 import { BLOCKS } from "./recipes/blocks.ts";
 
-const FILES = BLOCKS.filter(
-  ({ language, code }) => language === "yaml" && /^(http|webhooks|topics|targets|namespaces):/m.test(code),
-);
+const HERE_DOCUMENT = /\.yaml <<'END'\n(.*?)^END$/ms;
 
-it.each(FILES)("the settings in $page under $anchor need no other setting", ({ code }) => {
+const FILES = BLOCKS.map((block) => ({
+  ...block,
+  code: block.language === "yaml" ? block.code : (HERE_DOCUMENT.exec(block.code)?.[1] ?? ""),
+})).filter(({ code }) => /^(http|webhooks|topics|targets|namespaces):/m.test(code));
+
+it.each(FILES)("a sidecar starts with only the settings in $page under $anchor", ({ code }) => {
   const folder = freshFolder();
   onTestFinished(folder.remove);
   const file = join(folder.path, "onceward.yaml");
-  writeFileSync(file, code.replace(/\b(env|file):(?!SHOP_URL)[\w/.-]+/g, "env:SECRET"));
-  const secrets = { SECRET: SENDER_SECRETS.standard, SHOP_URL: "postgres://relay@127.0.0.1/shop" };
-  const { settings } = loadSettings({ ONCEWARD_CONFIG: file, ...secrets }, parseYaml);
+  writeFileSync(file, code.replace(/\b(env|file):(?!SHOP_URL|DATABASE_URL)[\w/.-]+/g, "env:SECRET"));
+  const url = "postgres://relay@127.0.0.1/shop";
+  const secrets = { SECRET: SENDER_SECRETS.standard, SHOP_URL: url, DATABASE_URL: url };
+  const { settings, unsafe } = loadSettings({ ONCEWARD_CONFIG: file, ...secrets }, parseYaml);
+  expect(unsafe).toEqual([]);
   expect(settings.http_listen !== "", "has a listener").toBe(/^(http|webhooks):/m.test(code));
 });

@@ -2,6 +2,7 @@
 import { writeFileSync } from "node:fs";
 import { expect, it, onTestFinished } from "vitest";
 import { labels, paste, startBeside } from "../cli/process.ts";
+import { GUARD_CHOICES } from "../support/choices.ts";
 import { openService } from "../support/guarded.ts";
 import { reserveAddress } from "../support/ports.ts";
 import { freshFolder } from "../support/sidecar.ts";
@@ -17,6 +18,7 @@ it("finds the record of a stored 502 under the preset stripe, which onceward lis
   writeFileSync(`${folder.path}/scope.txt`, "Bearer sk_test_dummy\n");
   const sidecar = await startBeside({
     ONCEWARD_CONFIG: `${folder.path}/onceward.yaml`,
+    ...GUARD_CHOICES,
     ONCEWARD_HTTP_LISTEN: address,
     ONCEWARD_HTTP_UPSTREAM: upstream.address,
     ONCEWARD_HTTP_NAMESPACE: "payments",

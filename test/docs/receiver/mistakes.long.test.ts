@@ -126,8 +126,8 @@ it("makes dead letters of the events that the handler rejects, and later events 
   await expect.poll(lab.booked).toEqual(["second", "first"]);
 });
 
-it("gets 400 from a default guard for a key without Authorization", async () => {
-  const lab = await openLab(postgres(), { text: pageWithout(/scope: shared, /) });
+it("gets 400 for a key without the guard's scope", async () => {
+  const lab = await openLab(postgres(), { text: PAGE.replace("scope: shared", "scope: header:authorization") });
   await lab.publish("one", [payment("paid")]);
   expect(await lab.settled()).toMatchObject([{ lastError: "the target returned 400" }]);
 });

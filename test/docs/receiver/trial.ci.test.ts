@@ -56,14 +56,21 @@ it("books a payment that a middleware has rejected only after forget", { timeout
   expect(await lab.booked()).toEqual(["lost", "rejected"]);
 });
 
-it("books nothing for a delivery that is resent to another spelling of its path", { timeout: 300_000 }, async () => {
-  const lab = await openLab(postgres());
-  await lab.publish("one", [payment("paid")]);
-  await lab.settled();
-  const statuses = await resendAll(lab.http.guard, "/events", lab.sent("guard", "paid")[0]!);
-  expect(await lab.booked()).toEqual(["paid"]);
-  expect(statuses).toMatchObject({ "POST /events": 204, "POST /Events": 404 });
-});
+it.for([
+  { mode: "off", status: 422 },
+  { mode: "guard, scope: header:authorization", status: 404 },
+])(
+  "books no delivery again at another spelling of its path, beside mode: $mode",
+  { timeout: 300_000 },
+  async (others) => {
+    const lab = await openLab(postgres(), { text: PAGE.replace("mode: off", `mode: ${others.mode}`) });
+    await lab.publish("one", [payment("paid")]);
+    await lab.settled();
+    const statuses = await resendAll(lab.http.guard, "/events", lab.sent("guard", "paid")[0]!);
+    expect(await lab.booked()).toEqual(["paid"]);
+    expect(statuses).toMatchObject({ "POST /events": 204, "POST /Events": others.status });
+  },
+);
 
 it("continues a stream with order: next after its dead letter is discarded", { timeout: 300_000 }, async () => {
   const lab = await openLab(postgres(), { text: PAGE.replace("targets: [ledger]", "$&, order: next") });

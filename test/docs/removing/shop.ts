@@ -42,6 +42,8 @@ function settingsFor(service: string) {
   return {
     http_listen: "127.0.0.1:0",
     http_upstream: service,
+    http_scope: "header:authorization",
+    http_retry_on: "none",
     http_namespace: NAMESPACE,
     lease: "5m",
     outbox: { url: "env:SHOP_URL", topics: ["orders"] },
