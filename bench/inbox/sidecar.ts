@@ -19,6 +19,7 @@ export async function startInbox(workspace: Workspace, name: string, traffic: Tr
   const inbox = { backlog_bytes: "2048MiB", backlog_entries: 1_000_000 };
   const webhook = { scheme: "github", secrets: "env:GITHUB_SECRET", namespace: name, inbox };
   const settings = {
+    http: { routes: [{ mode: "off" }] },
     webhooks: [
       { ...webhook, path: "/hooks", targets: ["upstream"] },
       { ...webhook, path: "/large", targets: ["large"] },

@@ -54,7 +54,8 @@ async function countDeliveries(program: string, deps: Deps): Promise<Calls> {
 
 async function startSite(program: string, queues: number, { workspace, traffic }: Deps) {
   const server = await startRedis(workspace, "redis-calls");
-  const topics = Array.from({ length: queues }, (_, n) => ({ name: `topic-${n}`, order: "next", targets: ["sink"] }));
+  const topic = { namespace: "default", order: "next", targets: ["sink"] };
+  const topics = Array.from({ length: queues }, (_, n) => ({ ...topic, name: `topic-${n}` }));
   const targets = { sink: { url: `http://127.0.0.1:${traffic.targetPort}/`, sign: "none" } };
   const env = { ONCEWARD_CONFIG: join(workspace.directory, "calls.yaml") };
   writeFileSync(env.ONCEWARD_CONFIG, JSON.stringify({ topics, targets }));

@@ -73,7 +73,7 @@ export async function startOutbox({ workspace, server, targetUrl }: Setup, optio
   const topics = Array.from({ length: options.topics }, (_, n) => `orders-${n}`);
   const settings = {
     outbox: { url: "env:SHOP_URL", topics },
-    topics: topics.map((topic) => ({ name: topic, targets: ["counter"] })),
+    topics: topics.map((topic) => ({ name: topic, namespace: "default", targets: ["counter"] })),
     targets: { counter: { url: targetUrl, sign: "none", concurrency: CONCURRENCY } },
   };
   const file = join(workspace.directory, `${database}.yaml`);

@@ -13,7 +13,7 @@ import { resultsOf } from "../results.ts";
 import { QUICK } from "../size.ts";
 import type { SuiteDeps, SuiteResult } from "../suite.ts";
 import { BUNDLE, buildBundle } from "../support/bundle.ts";
-import { ensureRedis, startProgram, startRedis, startSidecar } from "../support/servers.ts";
+import { ensureRedis, guardVariables, startProgram, startRedis, startSidecar } from "../support/servers.ts";
 import { CoreSpeed } from "./core-speed.ts";
 import { limitFlags, watchAnonymousMb } from "./memory-limit.ts";
 import { type OfferedCall, offer } from "./offer.ts";
@@ -155,8 +155,8 @@ async function startSubject(subject: Subject, { profileDirectory, memoryLimitMiB
   const { workspace, cleanup } = deps;
   const env: Record<string, string> = { ONCEWARD_LEASE: LEASE, ONCEWARD_REDIS_COMMAND_TIMEOUT: "" };
   if (subject.path === "guard") {
-    env.ONCEWARD_HTTP_LISTEN = "127.0.0.1:0";
-    env.ONCEWARD_HTTP_UPSTREAM = (await startProgram(workspace, "service", "caller")).address;
+    const upstream = await startProgram(workspace, "service", "caller");
+    Object.assign(env, guardVariables(upstream.address));
   }
   const flags = memoryLimitMiB === undefined ? [] : limitFlags(memoryLimitMiB);
   const settings = { store: await startStore(subject, deps), program: BUNDLE, flags, env, profileDirectory };

@@ -4,7 +4,14 @@ import { untilReady } from "../../test/support/ready.ts";
 import type { Workload } from "../load/protocol.ts";
 import type { Options } from "../options.ts";
 import { Loader } from "../support/loader.ts";
-import { ensureRedis, type Server, startProgram, startRedis, startSidecar } from "../support/servers.ts";
+import {
+  ensureRedis,
+  guardVariables,
+  type Server,
+  startProgram,
+  startRedis,
+  startSidecar,
+} from "../support/servers.ts";
 import type { Workspace } from "../support/workspace.ts";
 import { growTables } from "./steady-redis.ts";
 import { storeOf, type Variant } from "./variants.ts";
@@ -112,8 +119,7 @@ async function startServer(workspace: Workspace, variant: Variant, context: Serv
       return startProgram(workspace, "proxy", "server", (await startProgram(workspace, "service", "caller")).address);
     case "guard": {
       const upstream = await startProgram(workspace, "service", "caller");
-      const env = { ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM: upstream.address };
-      const { pid, http } = await sidecar(env);
+      const { pid, http } = await sidecar(guardVariables(upstream.address));
       if (http === undefined) throw new Error(`${name} has no HTTP listener`);
       return { pid, address: http };
     }

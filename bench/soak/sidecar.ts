@@ -10,7 +10,7 @@ import { anonymousMb, mappedMb } from "../process/memory.ts";
 import { RedisInfo } from "../scale/redis-info.ts";
 import { copyBundle } from "../support/bundle.ts";
 import { bytesIn } from "../support/files.ts";
-import { startRedis, startSidecar } from "../support/servers.ts";
+import { guardVariables, startRedis, startSidecar } from "../support/servers.ts";
 import type { Workspace } from "../support/workspace.ts";
 
 export type Store = (typeof SOAK_STORES)[number];
@@ -60,12 +60,7 @@ export async function startSoakSidecar(workspace: Workspace, store: Store, upstr
     program: bundleWithShortRemember(join(workspace.directory, "program")),
     flags: [],
     profileDirectory: options.profileDirectory,
-    env: {
-      GITHUB_SECRET: SECRET,
-      ONCEWARD_CONFIG: file,
-      ONCEWARD_HTTP_LISTEN: "127.0.0.1:0",
-      ONCEWARD_HTTP_UPSTREAM: upstream,
-    },
+    env: { GITHUB_SECRET: SECRET, ONCEWARD_CONFIG: file, ...guardVariables(upstream) },
   });
   await untilReady(sidecar.ops);
   const info = redis && new RedisInfo(redis.address);
