@@ -52,7 +52,8 @@ describe.skipIf(tree === undefined)("the check passes, and no released alert fir
   it("during a rolling upgrade from the latest release", async () => {
     const store = await redis();
     const command = [process.execPath, join(tree!.path, "src/main.ts"), "serve"] as const;
-    const released = await start(store, await proxy(OLD, ["/hook"]), { command });
+    const { ONCEWARD_HTTP_RETRY_ON: _, ...before } = await proxy(OLD, ["/hook"]);
+    const released = await start(store, before, { command });
     await expectHealthy(await start(store, await proxy(NEW, ["/hook"])), released);
   });
 

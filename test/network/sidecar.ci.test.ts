@@ -114,7 +114,7 @@ describe.runIf(HAS_NAMESPACES).concurrent(NEEDS_NAMESPACES, { timeout: 240_000 }
     const ledger: string[] = [];
     const port = await startApplication(target, ledger);
     network.names.addresses.set("healthy.test", target.address);
-    const topics = ["silent", "healthy"].map((name) => ({ name, targets: [name] }));
+    const topics = ["silent", "healthy"].map((name) => ({ name, namespace: "default", targets: [name] }));
     const targets = { silent: targetAt("silent.test", port), healthy: targetAt("healthy.test", port) };
     const { client } = await startSidecar(inbox, {}, { topics, targets });
 

@@ -47,7 +47,7 @@ function inMemory(): Side {
 
 const wire = await openWire();
 const folder = freshFolder();
-const topics = [{ name: "orders", targets: ["shop"], order: "next" }];
+const topics = [{ name: "orders", namespace: "default", targets: ["shop"], order: "next" }];
 const targets = { shop: { url: `http://127.0.0.1:${await reservePort()}/`, sign: "none" } };
 const settings = { ONCEWARD_CONFIG: `${folder.path}/settings.yaml`, ONCEWARD_STORE: `embedded:${folder.path}/store` };
 writeFileSync(settings.ONCEWARD_CONFIG, JSON.stringify({ topics, targets }));

@@ -47,7 +47,7 @@ beforeAll(async () => {
   await database.sql(`SET ROLE ${ROLE}; ${TABLES}`, databaseName);
   installPackages(folder);
   const target = started.adopt(await openService((_, response) => void response.end()), (one) => one.close());
-  const topics = ["next", "newer"].map((order) => ({ name: order, order, targets: ["log"] }));
+  const topics = ["next", "newer"].map((order) => ({ name: order, namespace: "default", order, targets: ["log"] }));
   const targets = { log: { url: `http://${target.address}/`, sign: "none" } };
   writeFileSync(`${folder}/onceward.yaml`, JSON.stringify({ topics, targets }));
   await startSidecar();
