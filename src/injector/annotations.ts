@@ -127,6 +127,13 @@ export const ANNOTATIONS = {
     }),
     "Identifies the client that owns a key, as in `ONCEWARD_HTTP_SCOPE`.",
   ),
+  "http-retry-on": annotation(
+    inputSchema((text) => {
+      if (text !== "" && HTTP_SETTINGS.http_retry_on.schema.safeParse(text).success) return text;
+      throw new Error("must be statuses from 400 to 599, such as 401,429, or none");
+    }),
+    "Statuses that the app sends only before any effect, or `none`, as in `ONCEWARD_HTTP_RETRY_ON`.",
+  ),
   "http-namespace": annotation(
     HTTP_SETTINGS.http_namespace.schema,
     "Namespace of the guarded service's keys, as in `ONCEWARD_HTTP_NAMESPACE`.",
@@ -206,13 +213,15 @@ const PROTECTING = Object.keys(ANNOTATIONS).filter((name) => !TUNING.includes(na
 const STEM_LETTERS = 4;
 /** Each of these also occurs in unrelated names, such as `build-id`, so they count only together. */
 const KEY_ID_WORDS = ["key", "id"];
+/** These never count alone. `on` also occurs in names such as `depends-on`. */
+const COMMON_WORDS = [...KEY_ID_WORDS, "on"];
 
 /** True if an annotation's name, without the prefix, is or resembles one on which the pod's protection depends. */
 export function mayProtect(name: string): boolean {
   const known = nearest(name, Object.keys(ANNOTATIONS));
   if (known !== undefined) return !TUNING.includes(known);
   const stemsOf = (text: string) => text.split(/[-_.]|(?<=[a-z])(?=[A-Z])/).map((word) => word.slice(0, STEM_LETTERS));
-  const stems = PROTECTING.flatMap(stemsOf).filter((stem) => !KEY_ID_WORDS.includes(stem));
+  const stems = PROTECTING.flatMap(stemsOf).filter((stem) => !COMMON_WORDS.includes(stem));
   const given = stemsOf(name).map((stem) => stem.toLowerCase());
   return given.some((stem) => stems.includes(stem)) || KEY_ID_WORDS.every((word) => given.includes(word));
 }

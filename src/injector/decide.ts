@@ -12,6 +12,7 @@ import {
   STATUS_ANNOTATION,
   WARNINGS_ANNOTATION,
 } from "./annotations.ts";
+import { findMissingChoices } from "./choices.ts";
 import { callerPartsOf, findShadowedSecrets } from "./credentials.ts";
 import { findWaysPastGuard, guardPort } from "./guard.ts";
 import { findUnmetRequests } from "./own-sidecar.ts";
@@ -61,7 +62,8 @@ export function decidePod(object: unknown, template: Template): PodDecision {
   const obstacles = findObstacles(pod, options, sidecar, template);
   // An invalid annotation would otherwise be reported a second time, as missing.
   const bypasses = errors.length > 0 ? [] : findWaysPastGuard(pod, options, sidecar.container, template.guardPort);
-  const problems = [...errors, ...obstacles, ...bypasses];
+  const unchosen = errors.length > 0 ? [] : findMissingChoices(sidecar.container);
+  const problems = [...errors, ...obstacles, ...bypasses, ...unchosen];
   if (problems.length > 0) return startWithout(pod, problems.join("; "));
   const all = [...warnings, ...findDoubts(pod, options, sidecar, template)];
   const patch = [...markPod(pod, sidecar, template, all), ...createPatch(pod, options, sidecar, template)];

@@ -111,7 +111,7 @@ export function findMissingPause(pod: Pod, options: PodOptions): string[] {
 /** Finds annotations that configure a guard, if no variable or settings file can enable one. */
 function findUnusedGuardOptions(options: PodOptions, { env, envFrom }: SidecarContainer): string[] {
   if (envFrom !== undefined || env.some(({ name }) => /^ONCEWARD_(HTTP_LISTEN|CONFIG)$/.test(name))) return [];
-  return (["http-scope", "http-namespace"] as const)
+  return (["http-scope", "http-retry-on", "http-namespace"] as const)
     .filter((name) => options[name] !== undefined)
     .map((name) => `${PREFIX}${name} configures a guard, and the pod has none: add ${PREFIX}guarded-port`);
 }

@@ -102,6 +102,7 @@ function overrideSettings(options: PodOptions): Variable[] {
     ONCEWARD_DEPLOYMENT: options.deployment,
     ONCEWARD_LOG_LEVEL: options["log-level"],
     ONCEWARD_HTTP_SCOPE: options["http-scope"],
+    ONCEWARD_HTTP_RETRY_ON: options["http-retry-on"],
     ONCEWARD_HTTP_NAMESPACE: options["http-namespace"],
     ONCEWARD_ENCRYPTION_KEY_ID: options["encryption-key-id"],
     ONCEWARD_CONFIG: options["config-volume"] && `${CONFIG_FOLDER}/onceward.yaml`,

@@ -21,6 +21,8 @@ describe("an annotation as people type it", () => {
     ["guarded-port", " http", "http"],
     ["guarded-port", "8080", 8080],
     ["http-scope", "header:x-user-id", "header:x-user-id"],
+    ["http-retry-on", "401, 429", "401, 429"],
+    ["http-retry-on", "none", "none"],
   ])("is taken where it means one thing only: %s=%j", (name, text, value) => {
     expect(read(name, text)).toEqual({ options: { [name]: value }, warnings: [], errors: [] });
   });
@@ -40,6 +42,8 @@ describe("an annotation as people type it", () => {
     ["heap-mib", "160Mi", "must be a number of MiB from 32 to 65536, such as 160"],
     ["guarded-port", "70000", "must be the name or number of an application port, such as http"],
     ["http-scope", "x-user-id", "must be like header:authorization, cookie:session, jwt:sub or shared"],
+    ["http-retry-on", "200", "must be statuses from 400 to 599, such as 401,429, or none"],
+    ["http-retry-on", "", "must be statuses from 400 to 599, such as 401,429, or none"],
   ])("is otherwise answered with what to write: %s=%j", (name, text, told) => {
     expect(read(name, text).errors).toEqual([`onceward.dev/${name}: ${told}`]);
   });
@@ -52,6 +56,7 @@ describe("an annotation as people type it", () => {
     ["deploymnet", "warnings", "did you mean onceward.dev/deployment?"],
     ["team", "warnings", "remove it"],
     ["keyId", "errors", "remove it"],
+    ["depends-on", "warnings", "remove it"],
     ["build-id", "warnings", "remove it"],
     ["routing-key", "warnings", "remove it"],
   ])("with an unknown name is an error only if it may ask for protection: %s", (name, list, fix) => {

@@ -5,7 +5,7 @@ import { readTemplate } from "../../../src/injector/template.ts";
 import { apply, type Json } from "./apply.ts";
 import { OTHERS } from "./other-pods.ts";
 import { ALLOWS_LINUX, EXCLUDES_LINUX } from "./placements.ts";
-import { INJECTED, pod } from "./pods.ts";
+import { CHOSEN, INJECTED, pod } from "./pods.ts";
 
 const template = readTemplate(readFileSync(new URL("./sidecar.json", import.meta.url), "utf8"));
 const LEFT: PodDecision = { kind: "leave", why: "injected already", warnings: [] };
@@ -96,7 +96,10 @@ describe("a pod that already has a sidecar", () => {
     volumes: [{ name: "a" }, { name: "b" }],
   };
   /** Without the status annotation, the container counts as the pod's own. */
-  const own = (has: object, asks: object) => pod(injected(pod(spec, prefixed(has))).spec, prefixed(asks));
+  const own = (has: object, asks: object) => {
+    const choices = "guarded-port" in has ? CHOSEN : {};
+    return pod(injected(pod(spec, { ...choices, ...prefixed(has) })).spec, { ...choices, ...prefixed(asks) });
+  };
 
   it.each([
     ["store", "redis://a", "redis://b"],
@@ -119,7 +122,7 @@ describe("a pod that already has a sidecar", () => {
   });
 
   it("can be restored with the status of a released injector, or after its log level was edited", () => {
-    const copy = injected(pod(spec, prefixed({ "guarded-port": "http" })));
+    const copy = injected(pod(spec, { ...CHOSEN, "onceward.dev/guarded-port": "http" }));
     copy.metadata.annotations["onceward.dev/log-level"] = "debug";
     expect(decidePod(copy, template)).toEqual(LEFT);
     copy.metadata.annotations["onceward.dev/status"] =
@@ -128,7 +131,7 @@ describe("a pod that already has a sidecar", () => {
   });
 
   it("is rejected if a copy dropped the sidecar, because the port's name already leads to the guard", () => {
-    const copy = injected(pod(spec, prefixed({ "guarded-port": "http" })));
+    const copy = injected(pod(spec, { ...CHOSEN, "onceward.dev/guarded-port": "http" }));
     delete copy.spec.initContainers;
     expect(decidePod(copy, template)).toMatchObject({ why: expect.stringContaining("would forward to itself") });
   });

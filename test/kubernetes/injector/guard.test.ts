@@ -3,8 +3,9 @@ import { describe, expect, it } from "vitest";
 import { parse } from "yaml";
 import { decidePod } from "../../../src/injector/decide.ts";
 import { readTemplate } from "../../../src/injector/template.ts";
+import { GUARD_CHOICES } from "../../support/choices.ts";
 import { apply, type Json } from "./apply.ts";
-import { pod } from "./pods.ts";
+import { CHOSEN, pod } from "./pods.ts";
 
 const template = readTemplate(readFileSync(new URL("./sidecar.json", import.meta.url), "utf8"));
 const HTTP = { name: "http", containerPort: 8080 };
@@ -33,7 +34,7 @@ function withPorts(ports: readonly Json[], port = "http", more: Json = {}): Json
     {
       containers: [{ name: "app", image: "app:1", ports, lifecycle: { preStop: { sleep: { seconds: 10 } } }, ...more }],
     },
-    { "onceward.dev/guarded-port": port },
+    { ...CHOSEN, "onceward.dev/guarded-port": port },
   );
 }
 
@@ -49,7 +50,11 @@ describe("a pod whose port is guarded", () => {
       const { spec, settings, warnings } = guarded(withPorts([METRICS, HTTP], port));
       expect(targetOf(spec, "http")).toBe(7603);
       expect(targetOf(spec, "metrics")).toBe(9090);
-      expect(settings).toEqual({ ONCEWARD_HTTP_LISTEN: "[::]:7603", ONCEWARD_HTTP_UPSTREAM: "127.0.0.1:8080" });
+      expect(settings).toEqual({
+        ...GUARD_CHOICES,
+        ONCEWARD_HTTP_LISTEN: "[::]:7603",
+        ONCEWARD_HTTP_UPSTREAM: "127.0.0.1:8080",
+      });
       expect(warnings).toEqual([]);
     },
   );
@@ -106,6 +111,54 @@ describe("a pod whose requests would bypass the guard", () => {
     ["web", [{ containerPort: 8080 }], /no container has a port of that name: give the app's port that name$/],
   ])("is rejected with what to change: %s of %j", (port, ports, why) => {
     expect(decidePod(withPorts(ports, port), template)).toEqual({ kind: "refuse", why: expect.stringMatching(why) });
+  });
+});
+
+describe("a guarded pod without its choices", () => {
+  const NAMES = Object.keys(CHOSEN);
+  const unchosen = (annotations: object = {}) => {
+    const given = withPorts([HTTP]);
+    given.metadata.annotations = { "onceward.dev/guarded-port": "http", ...annotations };
+    given.spec.volumes = [{ name: "settings" }];
+    return given;
+  };
+  const missingIn = (given: Json, by = template) => {
+    const decision = decidePod(given, by);
+    return decision.kind === "refuse" ? decision.why.match(/onceward\.dev\/[-a-z]+/g) : decision.kind;
+  };
+  const withSidecar = (change: object) => {
+    const { tcp, uds } = template.variants;
+    return { ...template, variants: { uds, tcp: { ...tcp, sidecar: { ...tcp.sidecar, ...change } } } };
+  };
+
+  it("is rejected with every name and the values of 0.11.0, in the 1 KiB of an event", () => {
+    expect(missingIn(unchosen())).toEqual(NAMES);
+    const { why }: Json = decidePod(unchosen(), template);
+    expect(why).toMatch(/header:authorization keeps .* 401,408,425,429 is .* default keeps/);
+    expect(why.length).toBeLessThan(800);
+  });
+
+  it.each(NAMES)("is rejected for %s alone", (name) => {
+    const others = Object.entries(CHOSEN).filter(([one]) => one !== name);
+    expect(missingIn(unchosen(Object.fromEntries(others)))).toEqual([name]);
+  });
+
+  it("needs a namespace for a store in a Secret, and none for an embedded store", () => {
+    expect(missingIn(unchosen({ "onceward.dev/store-secret": "store" }))).toEqual(NAMES);
+    expect(missingIn(unchosen({ "onceward.dev/store": "embedded" }))).toEqual(NAMES.slice(0, 2));
+  });
+
+  it("takes a choice from the chart unless that is empty, and overrides it by an annotation", () => {
+    const chart = (value: string) =>
+      withSidecar({ env: [...template.variants.tcp.sidecar.env, { name: "ONCEWARD_HTTP_RETRY_ON", value }] });
+    expect(missingIn(unchosen(), chart("429"))).toEqual([NAMES[0], NAMES[2]]);
+    expect(missingIn(unchosen(), chart(""))).toEqual(NAMES);
+    expect(guarded(unchosen(CHOSEN), chart("429")).settings.ONCEWARD_HTTP_RETRY_ON).toBe("none");
+  });
+
+  it("is injected without a warning if a settings file or envFrom may have them", () => {
+    expect(guarded(unchosen({ "onceward.dev/config-volume": "settings" })).warnings).toEqual([]);
+    expect(guarded(unchosen(), withSidecar({ envFrom: [{ secretRef: { name: "more" } }] })).warnings).toEqual([]);
   });
 });
 

@@ -3,13 +3,13 @@ import { readFileSync } from "node:fs";
 import { decidePod } from "../../../src/injector/decide.ts";
 import { readTemplate } from "../../../src/injector/template.ts";
 import { apply, type Json } from "./apply.ts";
-import { pod } from "./pods.ts";
+import { CHOSEN, pod } from "./pods.ts";
 
 const template = readTemplate(readFileSync(new URL("./sidecar.json", import.meta.url), "utf8"));
 
 export function guardedPod(annotations: Record<string, string> = {}, app: Json = {}): Json {
   const containers = [{ name: "app", image: "app:1", ports: [{ name: "http", containerPort: 8080 }], ...app }];
-  return pod({ containers }, { "onceward.dev/guarded-port": "http", ...annotations });
+  return pod({ containers }, { ...CHOSEN, "onceward.dev/guarded-port": "http", ...annotations });
 }
 
 export function inject(given: Json): { readonly sidecar: Json; readonly warnings: readonly string[] } {

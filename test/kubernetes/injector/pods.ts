@@ -16,6 +16,12 @@ export interface PodCase {
 }
 
 const ASKS = { "onceward.dev/inject": "enabled" };
+/** What a guard on a shared store needs. */
+export const CHOSEN = {
+  "onceward.dev/http-scope": "header:authorization",
+  "onceward.dev/http-retry-on": "none",
+  "onceward.dev/http-namespace": "default",
+};
 export const APP = { name: "app", image: "app:1" };
 const PROXY = { name: "istio-proxy", image: "proxyv2", restartPolicy: "Always", ports: [{ containerPort: 15090 }] };
 const HTTP = { name: "http", containerPort: 8080 };
@@ -230,7 +236,7 @@ export const INJECTED: readonly PodCase[] = [
           },
         ],
       },
-      { "onceward.dev/guarded-port": "http" },
+      { ...CHOSEN, "onceward.dev/guarded-port": "http" },
     ),
     inits: ["onceward*"],
     containers: ["app"],
@@ -239,7 +245,7 @@ export const INJECTED: readonly PodCase[] = [
     name: "one on the node's network whose port is guarded",
     pod: pod(
       { hostNetwork: true, containers: [{ ...APP, ports: [{ ...HTTP, hostPort: 8080 }] }] },
-      { "onceward.dev/transport": "uds", "onceward.dev/guarded-port": "http" },
+      { ...CHOSEN, "onceward.dev/transport": "uds", "onceward.dev/guarded-port": "http" },
     ),
     inits: ["onceward*"],
     containers: ["app"],
