@@ -107,4 +107,5 @@ replicas would each run what the other has run.
 {{- fail "onceward: guardedPort conflicts with settings.http_listen and settings.http_upstream: remove those settings" -}}
 {{- end -}}
 {{- include "onceward.v1.checkFiles" . -}}
+{{- include "onceward.v1.checkChoices" (dict "context" . "prefix" "onceward.settings") -}}
 {{- end -}}

@@ -21,6 +21,7 @@
 {{- fail "onceward: every pod could read and delete the shared deployment's records. Set shared.access.secret, or sidecar.settings.open_access to true if your own policy admits only trusted callers. Or set networkPolicy.enabled and networkPolicy.from, which also limits outgoing connections: first list the ports of your store and targets under sidecar.egress." }}
 {{- end }}
 {{- include "onceward.v1.checkFiles" $context }}
+{{- include "onceward.v1.checkChoices" (dict "context" $context "prefix" "shared.config.file" "file" ($shared.config).file) }}
 {{- $container := include "onceward.v1.base" $context | fromYaml }}
 ---
 apiVersion: v1

@@ -5,6 +5,7 @@ import manifest from "../../../package.json" with { type: "json" };
 import { ROOT } from "../../../scripts/support/run.ts";
 import { LATEST_RELEASE } from "../../contract/releases.ts";
 import { treeOf } from "../../contract/tree.ts";
+import { GUARD_CHOICES } from "../../support/choices.ts";
 import { guardedPod, preStopOf } from "../injector/hooks.ts";
 import { MANUAL } from "../manual.ts";
 import { OPENSHIFT, PRIVATE } from "./support/cases.ts";
@@ -47,6 +48,7 @@ beforeAll(() => {
 
 const IMAGE = { repository: "registry.example/onceward" };
 const REDIS = { image: IMAGE, store: { url: "redis://redis.data:6379" } };
+const CHOICES = { http_scope: "header:authorization", http_retry_on: "none", http_namespace: "default" };
 
 function render(onceward: object, options: RenderOptions & { readonly more?: object } = {}): Manifest[] {
   return charts.render({ chart: "service", ...options, values: { onceward, ...options.more } });
@@ -173,11 +175,27 @@ describe("a port that is guarded", () => {
 
   it("has its name lead to the guard, and the guard to the app", () => {
     expect(portsOf(REDIS)).toEqual([{ name: "http", containerPort: 8080 }]);
-    const guarded = { ...REDIS, guardedPort: 8080 };
+    const guarded = { ...REDIS, guardedPort: 8080, settings: CHOICES };
     expect(portsOf(guarded)).toEqual([{ name: "http", containerPort: 7603 }]);
     const settings = { ONCEWARD_HTTP_LISTEN: "[::]:7603", ONCEWARD_HTTP_UPSTREAM: "127.0.0.1:8080" };
-    expect(envOf(sidecarOf(guarded))).toEqual({ ...envOf(sidecarOf(REDIS)), ...settings });
+    expect(envOf(sidecarOf(guarded))).toEqual({ ...envOf(sidecarOf(REDIS)), ...settings, ...GUARD_CHOICES });
     expect(portsOf({ ...guarded, ports: { guard: 9603 } })).toEqual([{ name: "http", containerPort: 9603 }]);
+  });
+
+  const NAMES = Object.keys(CHOICES).map((name) => `onceward.settings.${name}`);
+  const fromSecret = { name: "ONCEWARD_HTTP_SCOPE", valueFrom: { secretKeyRef: { name: "a", key: "b" } } };
+  it.each([
+    ["a shared store", {}, NAMES],
+    ["an embedded store", { store: {} }, NAMES.slice(0, 2)],
+    ["an empty value", { settings: { ...CHOICES, http_retry_on: "" } }, [NAMES[1]]],
+    ["a scope in extraEnv", { extraEnv: [fromSecret] }, NAMES.slice(1)],
+    ["an upstream in settings", { guardedPort: 0, settings: { http_upstream: "127.0.0.1:80" } }, NAMES],
+    ["a settings file", { config: { configMaps: ["settings"] } }, []],
+    ["envFrom", { envFrom: [{ configMapRef: { name: "settings" } }] }, []],
+  ])("fails with all the choices that it is known to lack: %s", (_name, values, names) => {
+    const onceward = { ...REDIS, guardedPort: 8080, ...values };
+    const { ok, stderr } = charts.template({ chart: "service", values: { onceward } });
+    expect([ok, stderr.match(/onceward\.settings\.\w+/g) ?? []]).toEqual([names.length === 0, names]);
   });
 
   it("is said once: not by settings too", () => {
@@ -188,7 +206,7 @@ describe("a port that is guarded", () => {
 
 describe("the preStop hook", () => {
   it("is the injector's with guardedPort, and absent from a native sidecar without it", () => {
-    const guarded = { ...REDIS, guardedPort: 8080 };
+    const guarded = { ...REDIS, guardedPort: 8080, settings: CHOICES };
     const [legacy] = podOf(render({ ...guarded, nativeSidecar: false })).containers;
     expect(sidecarOf(guarded).lifecycle.preStop.exec.command).toEqual(preStopOf(guardedPod()));
     expect(legacy.lifecycle.preStop.exec.command).toEqual(

@@ -237,7 +237,7 @@ export const CASES: readonly Case[] = [
       shared: {
         enabled: true,
         tls: { issuerRef: { name: "internal", kind: "ClusterIssuer" } },
-        config: { file: { topics: [{ name: "orders", targets: ["audit"] }] }, secrets: ["audit"] },
+        config: { file: { topics: [{ name: "orders", namespace: "shop", targets: ["audit"] }] }, secrets: ["audit"] },
       },
       networkPolicy: { enabled: true },
     },
