@@ -165,12 +165,13 @@ describe("an inbox", () => {
       "audit-client": { "tls.crt": client.certificate, "tls.key": client.privateKey },
     });
     await shared.start();
-    const enqueue = ["inbox", "enqueue", "orders", "order-1", "--body", '{"cents":100}', "--address", "127.0.0.1:7600"];
+    const where = ["--namespace", "shop", "--address", "127.0.0.1:7600"];
+    const enqueue = ["inbox", "enqueue", "orders", "order-1", "--body", '{"cents":100}', ...where];
     expect(await shared.run("onceward", enqueue)).toMatchObject({ code: 0 });
     const { body, headers } = await eventually(() => received[0] ?? false, BOUND);
     expect(new Webhook(secret).verify(body, headers)).toEqual({ cents: 100 });
     expect(headers).toMatchObject({ authorization: "Bearer t0ken", "event-key": "order-1" });
-    const dead = () => shared.run("onceward", ["inbox", "list", "--state", "dead", "--address", "127.0.0.1:7600"]);
+    const dead = () => shared.run("onceward", ["inbox", "list", "--state", "dead", ...where]);
     await eventually(async () => expect((await dead()).output).toMatch(/order-1 .* DEAD +1 /), BOUND);
   });
 
