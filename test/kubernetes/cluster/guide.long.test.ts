@@ -12,6 +12,7 @@ import { blocksOf, page } from "../../docs/followed.ts";
 import { FIRST, SECOND } from "../../encryption/keys.ts";
 import { CERTIFICATE, KEY } from "../../support/certificates.ts";
 import type { Manifest } from "../chart/support/helm.ts";
+import { BRIDGE } from "../manual.ts";
 import { block } from "./guide.ts";
 import { CURRENT_IMAGE, currentImage, jobImage, REPOSITORY, releasedImage } from "./images.ts";
 import { KubernetesNode, NODE_ADDRESS } from "./node.ts";
@@ -242,6 +243,14 @@ describe("from the chart and image of the last release", () => {
     console.log(`${run}: ${lastTries.length} keys, ${failed(requests).length} retried requests`);
   }
 
+  const unprepared = async () => (await node.sh(block("unprepared"))).match(/.+/g) ?? [];
+  const annotate = (deployment: string, name: string, value: string) =>
+    block("choose").replace("shop", deployment).replace('http-retry-on":"none', `${name}":"${value}`);
+  /** The proxy for webhooks needs neither, but only its settings file shows that. */
+  const HOOKS = "staging Deployment/hooks may lack onceward.dev/http-scope, onceward.dev/http-retry-on";
+  const ALL_CHOICES = "onceward.dev/http-scope, onceward.dev/http-retry-on, onceward.dev/http-namespace";
+  const IDLE = `staging Deployment/idle lacks ${ALL_CHOICES}`;
+
   it("installs that release", async () => {
     await node.load(await releasedImage(RELEASE));
     await services.useReleasedClient();
@@ -250,14 +259,23 @@ describe("from the chart and image of the last release", () => {
       helm uninstall onceward -n onceward; helm uninstall billing -n billing
       kubectl delete secret onceward-store -n onceward; kubectl delete secret onceward-store -n staging
       ${(block("install") + block("shared")).replaceAll("charts/", "released/").replace(/^helm test.*/gm, "")}`);
-    await services.deploy();
+    await services.deploy(["http-scope", "http-retry-on"]);
+    await services.deployUnprepared("idle");
     await node.sh(block("inject"));
     await services.settle();
     expect(await sidecarImages()).toEqual([releasedImageName]);
   });
 
+  it("lists the unprepared workloads, also one without pods, and accepts a scope before the upgrade", async () => {
+    const guarded = "staging Deployment/guarded lacks onceward.dev/http-scope, onceward.dev/http-retry-on";
+    expect(await unprepared()).toEqual([guarded, HOOKS, IDLE]);
+    await node.sh(annotate("guarded", "http-scope", "header:authorization"));
+    await services.settle();
+    expect(await unprepared()).toEqual(["staging Deployment/guarded lacks onceward.dev/http-retry-on", HOOKS, IDLE]);
+  });
+
   it("upgrades under traffic, with an exact ledger", async () => {
-    await change("upgrade", block("upgrade"));
+    await change("upgrade", block("upgrade").replace("--wait", `$& ${BRIDGE}`));
     expect(await sidecarImages()).toEqual([CURRENT_IMAGE]);
   });
 
@@ -275,5 +293,35 @@ describe("from the chart and image of the last release", () => {
     await services.settle();
     expect(await sidecarImages()).toEqual([releasedImageName]);
     await change("old-image", "kubectl rollout restart deployment shop -n staging");
+  });
+
+  it("moves http-retry-on from the chart to the guard's annotation, with an exact ledger", async () => {
+    await node.sh(block("upgrade").replace("--wait", `$& ${BRIDGE} --set sidecar.image.tag=`));
+    await services.underTraffic({ run: "old-image", routes: ["guard"], tries: 10 }, async () => {
+      await node.sh(block("choose").replace("shop", "guarded"));
+      await services.settle();
+    });
+    expect(await unprepared()).toEqual([HOOKS, IDLE]);
+    await node.sh(`${block("require")}\nkubectl rollout restart deployment hooks -n staging`);
+    await services.settle();
+    await expectExactLedger();
+  });
+
+  it("rejects the pod of a workload that was left unprepared, and guards it after the fix", async () => {
+    await node.sh("kubectl scale deployment idle -n staging --replicas=1");
+    const events = () => node.sh("kubectl get events -n staging --field-selector reason=FailedCreate");
+    await expect.poll(events, PATIENT).toContain(`the guard lacks required annotations: add ${ALL_CHOICES}`);
+    expect(await node.sh("kubectl get pods -n staging -l app=idle -o name")).toBe("");
+
+    await node.sh(`${annotate("idle", "http-scope", "header:authorization")}
+      ${annotate("idle", "http-namespace", "idle")}
+      ${block("choose").replace("shop", "idle")}`);
+    await services.settle();
+    expect(await unprepared()).toEqual([HOOKS]);
+    const charge = `curl -fsS --retry 10 --retry-connrefused -d '{}' \
+      -H 'Idempotency-Key: idle-1' -H 'Authorization: a' \
+      "http://$(kubectl get service idle -n staging -o jsonpath={.spec.clusterIP})/charges"`;
+    expect(await node.sh(`${charge}\n${charge}`)).toBe("idle-1idle-1");
+    expect(await services.effectsOf("idle-1")).toHaveLength(1);
   });
 });

@@ -20,10 +20,11 @@ retry() { for _ in $(seq 240); do "$@" >/dev/null 2>&1 && return; sleep 0.5; don
 start() { "$@" >"$dir/$1.log" 2>&1 & }
 
 install_tools() {
-  for program in containerd buildah busybox nft conntrack ip /usr/lib/cni/bridge; do
+  for program in containerd buildah busybox nft conntrack ip curl jq /usr/lib/cni/bridge; do
     command -v "$program" >/dev/null && continue
     apt-get update -qq
-    apt-get install -y -qq --no-install-recommends containerd buildah busybox-static nftables conntrack iproute2 containernetworking-plugins
+    apt-get install -y -qq --no-install-recommends containerd buildah busybox-static nftables conntrack iproute2 curl jq \
+      containernetworking-plugins
     break
   done
   [ -x "$tools/bin/kubelet" ] || micromamba create -y -q -p "$tools" -c conda-forge etcd=3.4.16 kubernetes-server=1.34.3 \

@@ -62,17 +62,27 @@ export class Services {
     await this.#ledger.remove();
   }
 
-  /** `shop` and `remote` use the client, and have no sidecar until the guide's label gives `shop` one. */
-  async deploy(): Promise<void> {
+  /**
+   * `shop` and `remote` use the client, and have no sidecar until the guide's label gives `shop` one.
+   * @param without annotations of the guide that the guarded pods lack
+   */
+  async deploy(without: readonly string[] = []): Promise<void> {
     const shared = { ONCEWARD_ADDRESS: "billing-onceward.billing.svc.cluster.local:7600" };
     await this.#node.apply(
       { apiVersion: "v1", kind: "Secret", metadata: named("shop-webhooks"), stringData: { github: WEBHOOK_SECRET } },
       { apiVersion: "v1", kind: "ConfigMap", metadata: named("shop"), data: { "onceward.yaml": WEBHOOKS } },
       ...this.#service("shop", plainPod(), {}),
       ...this.#service("remote", plainPod(), shared),
-      ...this.#service("guarded", guardedPod("guarded", false), { IS_GUARDED: "true" }),
-      ...this.#service("hooks", guardedPod("hooks", true), { IS_GUARDED: "true" }),
+      ...this.#service("guarded", guardedPod("guarded", false, without), { IS_GUARDED: "true" }),
+      ...this.#service("hooks", guardedPod("hooks", true, without), { IS_GUARDED: "true" }),
     );
+  }
+
+  /** A guarded service that is scaled to zero, and has made none of its choices. */
+  async deployUnprepared(name: string): Promise<void> {
+    const pod = guardedPod(name, false, ["http-scope", "http-retry-on", "http-namespace"]);
+    const [deployment, service]: Manifest[] = this.#service(name, pod, { IS_GUARDED: "true" });
+    await this.#node.apply({ ...deployment, spec: { ...deployment.spec, replicas: 0 } }, service);
   }
 
   /** A single pod of the application, with these `onceward.dev/` annotations. */
@@ -93,7 +103,9 @@ export class Services {
         kind === "Pod"
           ? metadata.deletionTimestamp === undefined
           : status.observedGeneration === metadata.generation &&
-            [status.replicas, status.updatedReplicas, status.readyReplicas].every((count) => count === spec.replicas);
+            [status.replicas, status.updatedReplicas, status.readyReplicas].every(
+              (count = 0) => count === spec.replicas,
+            );
       return items.filter((one: Manifest) => !isSettled(one)).map(({ metadata }: Manifest) => metadata.name);
     };
     await expect.poll(unsettled, { ...PATIENT, interval: 2000 }).toEqual([]);
@@ -136,6 +148,10 @@ export class Services {
   /** The keys of any traffic that have several effects. */
   doubled(): Promise<string[]> {
     return this.#keys("SELECT key FROM effects GROUP BY key HAVING count(*) > 1");
+  }
+
+  effectsOf(key: string): Promise<string[]> {
+    return this.#keys(`SELECT key FROM effects WHERE key = '${key}'`);
   }
 
   async #keys(query: string): Promise<string[]> {
@@ -194,9 +210,10 @@ function plainPod(): Manifest {
   return { metadata: {}, spec: { containers: parse(block("guard")).spec.containers } };
 }
 
-function guardedPod(namespace: string, hasWebhooks: boolean): Manifest {
+function guardedPod(namespace: string, hasWebhooks: boolean, without: readonly string[]): Manifest {
   const pod = parse(block("guard"));
   pod.metadata.annotations["onceward.dev/http-namespace"] = namespace;
   if (!hasWebhooks) delete pod.metadata.annotations["onceward.dev/config-volume"];
+  for (const name of without) delete pod.metadata.annotations[`onceward.dev/${name}`];
   return pod;
 }
