@@ -118,11 +118,11 @@ describe("mode webhook", () => {
       metadata: { ...metadata, name: "guarded", labels },
       spec,
     });
-    await cluster.sh(`kubectl create configmap shop -n staging --from-literal=onceward.yaml='http_scope: shared'
+    await cluster.sh(`kubectl create configmap shop -n staging --from-literal=onceward.yaml='webhooks: []'
       kubectl create secret generic shop-webhooks -n staging --from-literal=github=secret
       kubectl create -n staging -f pod.json`);
     const { process } = await node.pod("staging", labels);
-    const request = { method: "POST", headers: { "idempotency-key": "order-1" }, body: "{}" };
+    const request = { method: "POST", headers: { "idempotency-key": "order-1", authorization: "key" }, body: "{}" };
     const charge = async () => (await fetch(`http://${process.ready.http}/charges`, request)).text();
     expect([await charge(), await charge()]).toEqual(["charge 1", "charge 1"]);
   });
