@@ -198,11 +198,13 @@ function readRoute(content: unknown, index: number, problems: string[]): HttpRou
   const given = readMapping(content, label, problems);
   const fields = routeFields();
   const defaults = PRESET_DEFAULTS[fields.preset.schema.safeParse(given.preset).data ?? "ietf"];
+  // Helm reads an unquoted `off` as false.
+  const mode = given.mode === false && { mode: "off" };
   const match = readMapping(given.match ?? {}, `${label}.match`, problems);
   const route = {
     ...readFields(matchFields(), match, { label: `${label}.match`, problems }),
     hasDefaultMethods: !Object.hasOwn(match, "methods"),
-    ...readFields(fields, { ...defaults, ...given }, { label, nested: ["match"], problems }),
+    ...readFields(fields, { ...defaults, ...given, ...mode }, { label, nested: ["match"], problems }),
   };
   // A list that could not be read is missing.
   const inBoth = route.ambiguous_on?.filter((status) => route.retry_on?.includes(status)).join(", ");

@@ -25,6 +25,7 @@ describe("a proxy", () => {
     ["a scope on one path", { http: { routes: [{ match: { path: "/a" }, scope: "shared" }] } }, [SCOPE, RETRY_ON]],
     ["only POST turned off", { http: { routes: [{ match: { methods: "POST" }, mode: "off" }] } }, [SCOPE, RETRY_ON]],
     ["the guard off", { ...REDIS, ...NO_GUARD }, []],
+    ["the guard off, as Helm writes it", { http: { routes: [{ mode: false }] } }, []],
     ["observe mode", { ...REDIS, http_observations: "log", http: { routes: [{ mode: "observe" }] } }, []],
     ["a webhook on the embedded store", { ...NO_GUARD, webhooks: [HOOK] }, []],
     ["a webhook on Redis", { ...REDIS, ...NO_GUARD, webhooks: [HOOK] }, [NAMESPACE]],
