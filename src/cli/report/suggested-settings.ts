@@ -141,7 +141,7 @@ export function formatSettings(routes: readonly SuggestedRoute[]): string {
   const mends = new Set(routes.flatMap(({ notes }) => notes.flatMap(({ mend = [] }) => mend)));
   return [
     "# Insert into http.routes, before the first route with mode: observe. Keep your other settings.",
-    "# A guarded route needs ONCEWARD_HTTP_RETRY_ON at start: run onceward config --check.",
+    "# With the first guarded route, set what onceward config --check asks for, and restart the sidecar.",
     ...[...mends].map((mend) => `# ${mend}`),
     ...lines,
   ].join("\n");
