@@ -44,6 +44,12 @@ describe("a proxy", () => {
     expect(required(load(REDIS, empty).unsafe)).toEqual([SCOPE, RETRY_ON, NAMESPACE]);
   });
 
+  it("with a route is told that the other paths are guarded, unless they are off", () => {
+    const hint = (...routes: object[]) => load({ http: { routes } }).unsafe.some((line) => line.includes("mode: off"));
+    const pay = { match: { path: "/pay" } };
+    expect([hint({ ...pay, scope: "shared" }), hint(pay, { mode: "off" })]).toEqual([true, false]);
+  });
+
   it("for webhooks is told how to turn the guard off", () => {
     const [, yaml = ""] =
       /add (http: .*) to the settings file/.exec(load({ webhooks: [HOOK] }).unsafe.join("\n")) ?? [];
@@ -64,6 +70,8 @@ it("offers only lines that are valid when they are pasted, each below what it ri
   const lines = load(REDIS).unsafe;
   const offered = lines.flatMap((line, n) => (/^ {2}ONCEWARD_/.test(line) ? [{ line, comment: lines[n - 1] }] : []));
   expect(offered).toHaveLength(10);
+  const allPasted = Object.fromEntries(offered.map(({ line }) => line.trim().split("=")));
+  expect(Object.values(allPasted)).toEqual(["header:authorization", "none", "default"]);
   for (const { line, comment } of offered) {
     const [name = "", value] = line.trim().split("=");
     const { unsafe } = load({ ...REDIS, http: { jwks: "keys.json", audience: [] } }, { ...PROXY, [name]: value });
