@@ -6,7 +6,7 @@
 export const NANOS = 1_000_000_000n;
 
 /** True for the years 2001 to 2286. */
-function isSeconds(sequence: bigint): boolean {
+export function isSeconds(sequence: bigint): boolean {
   return sequence >= NANOS && sequence < 10n * NANOS;
 }
 

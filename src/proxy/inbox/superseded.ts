@@ -5,6 +5,7 @@ import type { EventHead } from "../../domain/inbox/event.ts";
 import { wantsType } from "../../domain/inbox/filter.ts";
 import { lastErrorOf } from "../../domain/inbox/records.ts";
 import { comparableTo, isNanos } from "../../domain/inbox/time-unit.ts";
+import { isLive } from "../../domain/record.ts";
 import { policies, retentionOf } from "../../service/context.ts";
 import { findRecord } from "../../service/inbox/find-record.ts";
 import { logFieldsOf } from "./delivery.ts";
@@ -39,13 +40,13 @@ export async function dropIfSuperseded(context: DispatchContext, queued: Queued)
 }
 
 /**
- * Ends the record of a stale event whose delivery had failed. A time in ns is queued behind a later one in seconds,
- * which therefore overtakes it without {@link dropIfSuperseded}. Never rejects.
+ * Ends the record of a stale event whose delivery had failed or was interrupted. A time in ns is queued behind a later
+ * one in seconds, which therefore overtakes it without {@link dropIfSuperseded}. Never rejects.
  */
 export async function endIfOvertaken(context: DispatchContext, queued: Queued): Promise<void> {
   const { entry, head } = queued;
   if (maySupersede(entry, head) && isNanos(head.position.sequence)) {
-    await endFailedRecord(context, queued).catch(() => false);
+    await endFailedRecord(context, queued, { orInterrupted: true }).catch(() => false);
   }
 }
 
@@ -61,17 +62,24 @@ async function hasNewerEntry({ inbox }: DispatchContext, { route, entry, head }:
 }
 
 /** Resolves the record as failed if it waits for a retry. Returns whether it did. */
-async function endFailedRecord({ deps }: DispatchContext, { route, head }: Queued): Promise<boolean> {
+async function endFailedRecord(
+  { deps }: DispatchContext,
+  { route, head }: Queued,
+  { orInterrupted = false } = {},
+): Promise<boolean> {
   const { queue, source, target } = route;
   const { address, outcome } = await findRecord(deps.store, queue, head.details);
-  if (outcome.kind !== "found" || outcome.record.state !== "retryable") return false;
-  const { attempts, token } = outcome.record;
+  if (outcome.kind !== "found") return false;
+  const { record, now } = outcome;
+  const isInterrupted = orInterrupted && record.state === "in_progress" && !isLive(record, now);
+  if (record.state !== "retryable" && !isInterrupted) return false;
+  const { attempts, token } = record;
   // Without attempts it has not failed, or was redriven. After its last one it becomes a dead letter.
   if (attempts === 0 || (target.max_attempts > 0 && attempts >= target.max_attempts)) return false;
   const retention = retentionOf(policies(deps, address), durationMs(source.remember));
   const { kind } = await deps.store.resolve(address, { resolution: "failed", result: undefined, token, retention });
   if (kind !== "resolved") return false;
-  const fields = { ...logFieldsOf(route, head), cause: lastErrorOf(outcome.record) };
+  const fields = { ...logFieldsOf(route, head), cause: lastErrorOf(record) };
   deps.logger.info(fields, "dropped a stale event: it failed, and a newer one is queued");
   return true;
 }

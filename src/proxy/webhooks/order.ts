@@ -4,12 +4,12 @@ import { monotonicMs } from "../../base/clock.ts";
 import { sleep } from "../../base/wait.ts";
 import { policiesOf } from "../../config/settings.ts";
 import type { WebhookSettings } from "../../config/webhooks.ts";
-import { comparableTo, isNanos } from "../../domain/inbox/time-unit.ts";
 import { UINT64_MAX } from "../../domain/stream.ts";
 import type { BeginResult } from "../../service/attempt.ts";
 import type { Caller } from "../../service/caller.ts";
 import type { ServiceDeps } from "../../service/context.ts";
 import type { WebhookEvent } from "./event.ts";
+import { beginInStreamUnit, type SequencedBegin } from "./stream-unit.ts";
 import { beginForSubscription } from "./subscription.ts";
 
 /**
@@ -45,10 +45,6 @@ export class StreamWaiters {
 
 type Ordered = Pick<WebhookSettings, "order">;
 type Sequenced = Pick<WebhookEvent, "sequence">;
-
-interface SequencedBegin extends Sequenced {
-  readonly begun: BeginResult;
-}
 
 interface OrderedEvent {
   readonly webhook: WebhookSettings;
@@ -90,23 +86,6 @@ export async function beginInOrder(
     // Do not begin after the sender has disconnected: the event would be delivered, but the sender would not know.
     if (caller.signal().aborted) return result;
   }
-}
-
-/** Calls `begin` with a number that is comparable to the stream's position, and returns that number too. */
-export async function beginInStreamUnit(
-  { store }: ServiceDeps,
-  { order }: Ordered,
-  { sequence: given, address }: Pick<WebhookEvent, "sequence" | "address">,
-  begin: (sequence: bigint | undefined) => Promise<BeginResult>,
-): Promise<SequencedBegin> {
-  if (given === undefined || order === "next") return { begun: await begin(given), sequence: given };
-  // A time in ns would pass every position in seconds, so only a read shows that it is late. Begin reports an outage.
-  const position = isNanos(given) ? await store.sequences.read(address).catch(() => undefined) : undefined;
-  const sequence = comparableTo(given, position?.last ?? 0n);
-  const begun = await begin(sequence);
-  if (!("response" in begun) || begun.response.outcome !== "STALE") return { begun, sequence };
-  const converted = comparableTo(given, BigInt(String(begun.response.expectedSequence ?? 0)) - 1n);
-  return converted > sequence ? { begun: await begin(converted), sequence: converted } : { begun, sequence };
 }
 
 /**
