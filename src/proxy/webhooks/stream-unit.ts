@@ -37,7 +37,9 @@ export async function beginInStreamUnit(
     second = comparableToStream(given, await read());
   }
   if (second === first) return { begun, sequence: first };
-  await begun.attempt?.release();
+  // Nothing retries a stale event, so a record that only this attempt has used must not stay.
+  const isNewRecord = begun.attempt?.number === 1 && !begun.response.record;
+  await (isNewRecord ? begun.attempt?.forget() : begun.attempt?.release());
   return { begun: await begin(second), sequence: second };
 }
 

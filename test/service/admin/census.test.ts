@@ -92,10 +92,15 @@ describe("the census", () => {
     expect(census.failedWebhookMs(namespace)).toBe(0);
   });
 
-  it("does not report a failed webhook once a newer event has replaced it", async () => {
+  it.for([
+    { own: 5n, harmless: 5n, newer: 6n },
+    { own: 1_785_251_365_500_000_000n, harmless: 1_785_251_365n, newer: 1_785_251_366n },
+    { own: 1_785_251_366n, harmless: 1_785_251_365_500_000_000n, newer: 1_785_251_366_500_000_000n },
+  ])("does not report the failed webhook $own once $newer has replaced it", async ({ own, harmless, newer }) => {
     const harness = await openReference();
     const { at, effect, commit } = streamOf(harness, "last_write_wins");
-    const failed = effect(5n);
+    await commit(1n);
+    const failed = effect(own);
     const sources = [{ ...at, source: failed.at.operation, targets: [] }] as unknown as SourceSettings[];
     const parts = { store: harness.store, clock: systemClock, logger: silentLogger, keepsUnresolved: async () => true };
     const indexer = new Indexer({ ...parts, auditRetention: durationMs(DAY) });
@@ -103,11 +108,11 @@ describe("the census", () => {
     onTestFinished(() => census.close());
     await failed.fail((await failed.start()).record.token);
     await harness.advance(DAY);
-    await commit(5n, { tiebreak: 1n }); // A retry has a higher tiebreak, so it would still be delivered.
+    await commit(harmless, { tiebreak: 1n }); // A retry has a higher tiebreak, so it would still be delivered.
     census.start();
     await vi.advanceTimersByTimeAsync(MINUTE);
     expect(census.failedWebhookMs(at.namespace)).toBe(DAY);
-    await commit(6n);
+    await commit(newer);
     await vi.advanceTimersByTimeAsync(6 * MINUTE);
     expect(census.failedWebhookMs(at.namespace)).toBe(0);
   });
