@@ -22,7 +22,7 @@ describe("the guard", () => {
   });
 
   it.each([401, 408, 409, 425, 429])("with the guide's ambiguous_on, holds the key after a %i", async (status) => {
-    const [, listed = ""] = /`ambiguous_on: (.*?)`/.exec(page("docs/guard.md")) ?? [];
+    const [, listed = ""] = /ambiguous_on: (\[.*?\])/.exec(page("docs/guard.md")) ?? [];
     let charges = 0;
     const http = { routes: [{ ambiguous_on: JSON.parse(listed) }] };
     const { guard } = await guardedService({ http }, (_, response) => response.writeHead(status).end(`${++charges}`));
