@@ -4,6 +4,7 @@ import type { WebhookSettings } from "../../config/webhooks.ts";
 import { comparableTo, isNanos, isSeconds } from "../../domain/inbox/time-unit.ts";
 import type { BeginResult } from "../../service/attempt.ts";
 import type { ServiceDeps } from "../../service/context.ts";
+import { toErrorStatus } from "../../service/status.ts";
 import type { WebhookEvent } from "./event.ts";
 
 export interface SequencedBegin extends Pick<WebhookEvent, "sequence"> {
@@ -14,14 +15,15 @@ type Position = Awaited<ReturnType<ServiceDeps["store"]["sequences"]["read"]>>;
 
 /** Calls `begin` with a number that is comparable to the stream's position, and returns that number too. */
 export async function beginInStreamUnit(
-  { store }: ServiceDeps,
+  deps: ServiceDeps,
   { order }: Pick<WebhookSettings, "order">,
   { sequence: given, address }: Pick<WebhookEvent, "sequence" | "address">,
   begin: (sequence: bigint | undefined) => Promise<BeginResult>,
 ): Promise<SequencedBegin> {
   if (given === undefined || order === "next") return { begun: await begin(given), sequence: given };
-  // Begin reports an outage.
-  const read = () => store.sequences.read(address).catch(() => undefined);
+  const { sequences } = deps.store;
+  // Begin waits for the end of an outage, or reports it.
+  const read = () => sequences.read(address).catch(() => undefined);
   // A time in ns passes every position in seconds, so only a read shows that it is late.
   const before = isNanos(given) ? await read() : undefined;
   const first = comparableToStream(given, before);
@@ -34,7 +36,12 @@ export async function beginInStreamUnit(
     second = comparableToStream(given, await read());
   } else if (isNanos(first) && begun.attempt !== undefined && !isNanos(before?.last ?? 0n)) {
     // A whole second may have been delivered since the first read. The attempt now keeps the stream from moving.
-    second = comparableToStream(given, await read());
+    try {
+      second = comparableToStream(given, await sequences.read(address));
+    } catch (error) {
+      await begun.attempt.release();
+      return { begun: { error: toErrorStatus(deps, error) }, sequence: first };
+    }
   }
   if (second === first) return { begun, sequence: first };
   // Nothing retries a stale event, so a record that only this attempt has used must not stay.
