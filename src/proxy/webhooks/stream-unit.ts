@@ -1,9 +1,12 @@
 /** Begins a webhook event in a stream that may mix whole seconds and ns, which the store compares as plain numbers. */
 import type { BeginResponse } from "../../api/gen/onceward/v1/BeginResponse.ts";
 import type { WebhookSettings } from "../../config/webhooks.ts";
+import type { RecordAddress } from "../../domain/address.ts";
 import { comparableTo, isNanos, isSeconds } from "../../domain/inbox/time-unit.ts";
-import type { BeginResult } from "../../service/attempt.ts";
+import { BEGIN_MS_MAX, type BeginResult } from "../../service/attempt.ts";
+import type { CallResult } from "../../service/call.ts";
 import type { ServiceDeps } from "../../service/context.ts";
+import { retryTransient } from "../../service/retry.ts";
 import { toErrorStatus } from "../../service/status.ts";
 import type { WebhookEvent } from "./event.ts";
 
@@ -21,9 +24,8 @@ export async function beginInStreamUnit(
   begin: (sequence: bigint | undefined) => Promise<BeginResult>,
 ): Promise<SequencedBegin> {
   if (given === undefined || order === "next") return { begun: await begin(given), sequence: given };
-  const { sequences } = deps.store;
   // Begin waits for the end of an outage, or reports it.
-  const read = () => sequences.read(address).catch(() => undefined);
+  const read = () => deps.store.sequences.read(address).catch(() => undefined);
   // A time in ns passes every position in seconds, so only a read shows that it is late.
   const before = isNanos(given) ? await read() : undefined;
   const first = comparableToStream(given, before);
@@ -36,18 +38,31 @@ export async function beginInStreamUnit(
     second = comparableToStream(given, await read());
   } else if (isNanos(first) && begun.attempt !== undefined && !isNanos(before?.last ?? 0n)) {
     // A whole second may have been delivered since the first read. The attempt now keeps the stream from moving.
-    try {
-      second = comparableToStream(given, await sequences.read(address));
-    } catch (error) {
-      await begun.attempt.release();
-      return { begun: { error: toErrorStatus(deps, error) }, sequence: first };
+    const after = await readStream(deps, address);
+    if ("error" in after) {
+      await undo(begun);
+      return { begun: after, sequence: first };
     }
+    second = comparableToStream(given, after.response);
   }
   if (second === first) return { begun, sequence: first };
-  // Nothing retries a stale event, so a record that only this attempt has used must not stay.
-  const isNewRecord = begun.attempt?.number === 1 && !begun.response.record;
-  await (isNewRecord ? begun.attempt?.forget() : begun.attempt?.release());
+  await undo(begun);
   return { begun: await begin(second), sequence: second };
+}
+
+/** Waits for the end of an outage for as long as a Begin does. */
+function readStream(deps: ServiceDeps, address: RecordAddress): Promise<CallResult<Position>> {
+  const read = () =>
+    deps.store.sequences.read(address).then(
+      (response) => ({ response }),
+      (error: unknown) => ({ error: toErrorStatus(deps, error) }),
+    );
+  return retryTransient(read, { kind: "request", forMs: BEGIN_MS_MAX, stopping: deps.stopping });
+}
+
+/** Nothing retries a stale event, so a record that only this attempt has used must not stay. */
+async function undo({ attempt, response }: Exclude<BeginResult, { error: unknown }>): Promise<void> {
+  await (attempt?.number === 1 && !response.record ? attempt.forget() : attempt?.release());
 }
 
 /** A record means that the event's own attempt blocks it, and a delay means that the blocking lease is live. */
