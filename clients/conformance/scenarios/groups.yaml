@@ -101,27 +101,21 @@
   sidecar: [*started, *started, *stored, *replay, *stored]
   result: { effect_runs: 1, warnings: 0 }
 
-- name: an inner call inherits repeatable from the client, and warns once
+- name: an inner call does not inherit repeatable from the client
   only: [python, go, java]
   call: { group: { operation: inherits, within: attempt, client_repeatable: true, calls: [*pay, *partA] } }
   sidecar:
     - &repeatable
       expect: { begin: { lapse_policy: TAKE_OVER } }
       answer: &attempt { outcome: STARTED, attempt: { number: 1, fencing_token: 7, lease_ms: 30000 } }
-    - *repeatable
+    - &holding { expect: { begin: { lapse_policy: HOLD, retry_window_ms: 0 } }, answer: *attempt }
     - *stored
-    - *repeatable
+    - *holding
     - *stored
     - *stored
-  result: { effect_runs: 2, warnings: 1, warning: !pattern ".*inherits/pay.*only through the client's default.*" }
+  result: { effect_runs: 2, warnings: 0 }
 
-- name: an inner call with a part warns of an inherited repeatable too
-  only: [python, go, java]
-  call: { group: { operation: inherits-part, within: attempt, client_repeatable: true, calls: [*partA] } }
-  sidecar: [*repeatable, *repeatable, *stored, *stored]
-  result: { effect_runs: 1, warnings: 1 }
-
-- name: an inner call does not warn if it sets repeatable either way, or has a key of its own
+- name: an inner call is repeatable only if it sets that itself, also with a key of its own
   only: [python, go, java]
   call:
     group:
@@ -131,11 +125,11 @@
       calls: [{ name: pay, repeatable: false }, { name: book, repeatable: true }, *own]
   sidecar:
     - *repeatable
-    - { expect: { begin: { lapse_policy: HOLD } }, answer: *attempt }
+    - *holding
     - *stored
     - *repeatable
     - *stored
-    - *repeatable
+    - *holding
     - *stored
     - *stored
   result: { effect_runs: 3, warnings: 0 }

@@ -85,23 +85,8 @@
       sidecar: [{ expect: { begin: {} }, answer: { outcome: 99 } }]
       result: { code: FAILED_PRECONDITION, handler_runs: 0 }
 
-- name: an error that says nothing has happened lets the next call run, and one after which nobody knows is held
+- name: a code that does not tell whether the effect happened leaves the outcome unknown
   cases:
-    - call: { grpc: { key: unauthenticated, handler: { status: UNAUTHENTICATED } } }
-      sidecar:
-        - { expect: { begin: {} }, answer: *started }
-        - { expect: { complete: { kind: RETRYABLE, retry_after_ms: 1 } }, answer: { outcome: STORED } }
-      result: { code: UNAUTHENTICATED, handler_runs: 1 }
-    - call: { grpc: { key: aborted, handler: { status: ABORTED } } }
-      sidecar:
-        - { expect: { begin: {} }, answer: *started }
-        - { expect: { complete: { kind: RETRYABLE, retry_after_ms: 1 } }, answer: { outcome: STORED } }
-      result: { code: ABORTED, handler_runs: 1 }
-    - call: { grpc: { key: exhausted, handler: { status: RESOURCE_EXHAUSTED } } }
-      sidecar:
-        - { expect: { begin: {} }, answer: *started }
-        - { expect: { complete: { kind: RETRYABLE, retry_after_ms: 1 } }, answer: { outcome: STORED } }
-      result: { code: RESOURCE_EXHAUSTED, handler_runs: 1 }
     - call: { grpc: { key: hold, handler: { status: INTERNAL } } }
       sidecar: [{ expect: { begin: {} }, answer: *started }]
       result: { code: INTERNAL, handler_runs: 1 }

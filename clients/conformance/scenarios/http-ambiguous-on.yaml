@@ -2,21 +2,15 @@
 
 - name: a status in ambiguous_on is sent, but is never stored and does not free the key
   cases:
-    - call: { http: { key: too-many, ambiguous_on: &listed [401, 408, 409, 425, 429], handler: { status: 429, body: slow down } } }
+    - call: { http: { key: conflict, ambiguous_on: &listed [409], handler: { status: 409, body: in use } } }
       sidecar:
         - &begin { expect: { begin: {} }, answer: { outcome: STARTED, attempt: { number: 1, fencing_token: 7, lease_ms: 30000 } } }
-        - expect: { checkpoint: { name: "onceward:cause POST /charges: status 429" } }
+        - expect: { checkpoint: { name: "onceward:cause POST /charges: status 409" } }
           answer: &saved { outcome: SAVED, lease_ms: 30000 }
         - &ended { expect: { end_lease: {} }, answer: { outcome: RENEWED } }
-      result: { status: 429, body: slow down, handler_runs: 1 }
-    - call: { http: { key: unauthorized, ambiguous_on: *listed, handler: { status: 401 } } }
-      sidecar: &held [*begin, { expect: { checkpoint: {} }, answer: *saved }, *ended]
-      result: { status: 401, handler_runs: 1 }
-    - call: { http: { key: conflict, ambiguous_on: *listed, handler: { status: 409 } } }
-      sidecar: *held
-      result: { status: 409, handler_runs: 1 }
+      result: { status: 409, body: in use, handler_runs: 1 }
     - call: { http: { key: store, ambiguous: store, ambiguous_on: *listed, handler: { status: 409 } } }
-      sidecar: *held
+      sidecar: &held [*begin, { expect: { checkpoint: {} }, answer: *saved }, *ended]
       result: { status: 409, handler_runs: 1 }
     - call: { http: { key: store-5xx, ambiguous: store, ambiguous_on: [503], handler: { status: 503 } } }
       sidecar: *held
@@ -25,14 +19,8 @@
       sidecar: *held
       result: { handler_runs: 1 }
     - call: { http: { key: retry, ambiguous: retry, ambiguous_on: *listed, handler: { status: 409 } } }
-      sidecar: &freed [*begin, { expect: { complete: { kind: RETRYABLE, retry_after_ms: 1 } }, answer: { outcome: STORED } }]
+      sidecar: [*begin, { expect: { complete: { kind: RETRYABLE, retry_after_ms: 1 } }, answer: { outcome: STORED } }]
       result: { status: 409, handler_runs: 1 }
-    - call: { http: { key: unlisted-429, ambiguous_on: [409], handler: { status: 429 } } }
-      sidecar: *freed
-      result: { status: 429, handler_runs: 1 }
-    - call: { http: { key: empty, ambiguous_on: [], handler: { status: 429 } } }
-      sidecar: *freed
-      result: { status: 429, handler_runs: 1 }
     - call: { http: { key: unlisted-402, ambiguous_on: *listed, handler: { status: 402 } } }
       sidecar:
         - *begin

@@ -79,7 +79,7 @@
         detail: The first request with this key failed permanently. Use a new key to try again.
         handler_runs: 0
 
-- name: an answer that says nothing has happened lets the next request run, and one after which nobody knows is held
+- name: a final 4xx is stored, and a 5xx or an error leaves the outcome unknown
   cases:
     - call: { http: { key: not-found, handler: { status: 404 } } }
       sidecar:
@@ -106,26 +106,6 @@
         - expect: { complete: { kind: SUCCEEDED, result: { metadata: { status: 409 } } } }
           answer: { outcome: STORED }
       result: { status: 409, handler_runs: 1 }
-    - call: { http: { key: unauthorized, handler: { status: 401 } } } # The next request may bring a token that is valid.
-      sidecar:
-        - { expect: { begin: {} }, answer: *started }
-        - { expect: { complete: { kind: RETRYABLE, retry_after_ms: 1 } }, answer: { outcome: STORED } }
-      result: { status: 401, handler_runs: 1 }
-    - call: { http: { key: timeout, handler: { status: 408 } } }
-      sidecar:
-        - { expect: { begin: {} }, answer: *started }
-        - { expect: { complete: { kind: RETRYABLE, retry_after_ms: 1 } }, answer: { outcome: STORED } }
-      result: { status: 408, handler_runs: 1 }
-    - call: { http: { key: too-early, handler: { status: 425 } } }
-      sidecar:
-        - { expect: { begin: {} }, answer: *started }
-        - { expect: { complete: { kind: RETRYABLE, retry_after_ms: 1 } }, answer: { outcome: STORED } }
-      result: { status: 425, handler_runs: 1 }
-    - call: { http: { key: too-many, handler: { status: 429 } } }
-      sidecar:
-        - { expect: { begin: {} }, answer: *started }
-        - { expect: { complete: { kind: RETRYABLE, retry_after_ms: 1 } }, answer: { outcome: STORED } }
-      result: { status: 429, handler_runs: 1 }
     - call: { http: { key: hold, handler: { status: 503 } } }
       sidecar:
         - { expect: { begin: {} }, answer: *started }

@@ -1,9 +1,14 @@
 /** What the driver's effects do, and what comes of them, in the words of the scenarios. */
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { Fatal, NotRun, NotStored, type OnceAttempt, Retryable } from "../../../clients/typescript/src/index.ts";
 
 export type AskedEffect = Readonly<Record<string, string>> & {
   readonly takes_ms?: bigint;
   readonly waits_until_lost?: boolean;
+  readonly receives?: bigint;
+  readonly unencodable?: boolean;
 };
 
 interface Course {
@@ -11,7 +16,7 @@ interface Course {
   readonly begins?: () => void;
 }
 
-export async function perform(asked: AskedEffect, attempt: OnceAttempt, course: Course): Promise<string | undefined> {
+export async function perform(asked: AskedEffect, attempt: OnceAttempt, course: Course): Promise<unknown> {
   course.runs++;
   course.begins?.();
   await new Promise((resolve) => setTimeout(resolve, Number(asked.takes_ms ?? 0)));
@@ -20,7 +25,14 @@ export async function perform(asked: AskedEffect, attempt: OnceAttempt, course: 
   if (asked.fails !== undefined) throw new Error(asked.fails);
   if (asked.retryable !== undefined) throw new Retryable(asked.retryable);
   if (asked.fatal !== undefined) throw new Fatal(asked.fatal);
-  return asked.returns;
+  if (asked.receives !== undefined) return receive(Number(asked.receives));
+  return asked.unencodable ? { amount: 1n } : asked.returns;
+}
+
+async function receive(status: number): Promise<Response> {
+  await using server = createServer((_, response) => response.writeHead(status).end()).listen(0, "127.0.0.1");
+  await once(server, "listening");
+  return await fetch(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
 }
 
 /** What a call returned, or its error in the words of the contract. */

@@ -6,6 +6,7 @@ import { optionsOf, type Settings } from "./driver-http.ts";
 
 export interface AskedGrpc extends Settings {
   readonly key: string;
+  readonly retry_on?: readonly (keyof typeof status)[];
   readonly handler: { readonly returns?: string; readonly status?: keyof typeof status; readonly text?: string };
 }
 
@@ -19,7 +20,7 @@ export async function callGrpc(client: Onceward, asked: AskedGrpc): Promise<obje
       if (code === undefined) done(null, { value: returns });
       else done({ code: status[code], details: text });
     },
-    optionsOf(asked),
+    { ...optionsOf(asked), retryOn: asked.retry_on?.map((name) => status[name]) },
   );
   const { details, isReplayed, ...answer } = await charges.ask(asked.key, asked.scope);
   charges.close();

@@ -5,14 +5,15 @@ import { createServer, type IncomingMessage, request, type ServerResponse } from
 import { type AddressInfo, connect } from "node:net";
 import { buffer } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
-import { attemptOf, idempotencyKey } from "../../../clients/typescript/src/express.ts";
-import type { Onceward } from "../../../clients/typescript/src/index.ts";
+import { attemptOf, idempotencyErrors, idempotencyKey } from "../../../clients/typescript/src/express.ts";
+import { Fatal, type Onceward, Retryable } from "../../../clients/typescript/src/index.ts";
 import { keyOf } from "./driver-group.ts";
 
 /** What middleware and interceptor have in common. */
 export interface Settings {
   readonly scope: string;
   readonly ambiguous: "hold" | "store" | "retry";
+  readonly repeatable?: boolean;
   readonly wait_ms?: bigint;
 }
 
@@ -25,29 +26,34 @@ export interface AskedHttp extends Settings {
   readonly wire?: readonly string[];
   readonly required?: boolean;
   readonly ambiguous_on?: readonly bigint[];
+  readonly retry_on?: readonly bigint[];
   readonly handler: {
     readonly status?: bigint;
     readonly headers?: Readonly<Record<string, string | string[]>>;
     readonly body?: string;
     readonly body_base64?: string;
     readonly fails?: string;
+    readonly marks?: "retryable" | "fatal";
     readonly inner?: { readonly part?: string };
   };
 }
 
-export function optionsOf({ ambiguous, wait_ms: waitMs }: Settings) {
-  return { ambiguous, ...(waitMs === undefined ? {} : { waitMs: Number(waitMs) }) };
+export function optionsOf({ ambiguous, repeatable, wait_ms: waitMs }: Settings) {
+  return { ambiguous, repeatable, ...(waitMs === undefined ? {} : { waitMs: Number(waitMs) }) };
 }
 
 function answer({ handler }: AskedHttp, response: ServerResponse): void {
   if (handler.fails !== undefined) throw new Error(handler.fails);
+  const Mark = handler.marks === "fatal" ? Fatal : Retryable;
+  if (handler.marks !== undefined) idempotencyErrors(new Mark("marked"), response.req, response, () => {});
   const body = handler.body ?? Buffer.from(handler.body_base64 ?? "", "base64");
   response.writeHead(Number(handler.status), handler.headers).end(body);
 }
 
 export async function callHttp(client: Onceward, asked: AskedHttp): Promise<object> {
   let runs = 0;
-  const options = { ...optionsOf(asked), required: asked.required, ambiguousOn: asked.ambiguous_on?.map(Number) };
+  const lists = { ambiguousOn: asked.ambiguous_on?.map(Number), retryOn: asked.retry_on?.map(Number) };
+  const options = { ...optionsOf(asked), required: asked.required, ...lists };
   let guard: ReturnType<typeof idempotencyKey>;
   try {
     guard = idempotencyKey(client, () => asked.scope, options);

@@ -45,12 +45,12 @@ async function callOnce(client: Onceward, asked: AskedOnce): Promise<object> {
     return target?.happened ? { happened: true, result: target.returns } : { happened: false };
   };
   const asking = target === undefined ? {} : { ask };
-  const { retry_window_ms: windowMs = 0n, exact_version: sequence } = asked;
+  const { retry_window_ms: windowMs, exact_version: sequence } = asked;
   const order = sequence === undefined ? {} : { stream: "versions", ordering: { mode: "exact", sequence } as const };
   const options = {
     fingerprint,
     repeatable,
-    retryWindowMs: Number(windowMs),
+    retryWindowMs: windowMs === undefined ? undefined : Number(windowMs),
     tombstoneRetentionMs: asked.tombstone_ms === undefined ? undefined : Number(asked.tombstone_ms),
     signal: caller.signal,
     ...wait,
