@@ -10,14 +10,10 @@ import (
 // rememberedMax limits the addresses that a group remembers, and the downstream keys that an attempt remembers.
 const rememberedMax = 1000
 
-const (
-	sharedKeyWarning = "this call got the result of an earlier call in the same workflow or attempt, so its effect " +
-		"did not run: give each effect its own step name, such as ship-1 and ship-2, " +
-		"or its own part in DownstreamKey(part); if the call is a retry of the same effect, keep its name and key, " +
-		"and create a new workflow value for each try"
-	inheritedWarning = "this inner call is repeatable only through the client's default, so a retry can run its " +
-		"effect twice: pass NotRepeatable() to it, or Repeatable() if an effect row or its target prevents a duplicate"
-)
+const sharedKeyWarning = "this call got the result of an earlier call in the same workflow or attempt, so its effect " +
+	"did not run: give each effect its own step name, such as ship-1 and ship-2, " +
+	"or its own part in DownstreamKey(part); if the call is a retry of the same effect, keep its name and key, " +
+	"and create a new workflow value for each try"
 
 // callGroup tracks related calls: the steps of one Workflow value, or the Once calls inside one attempt's effect (its
 // inner calls). It detects two different effects that use the same address by mistake. The sidecar would treat the
@@ -140,13 +136,10 @@ func (a *Attempt) forgetKeys() {
 // joinGroup adds a call to the group of its workflow or enclosing attempt. It returns nil if the call is neither a
 // workflow step nor keyed by a downstream key. For a downstream key, it also sets the enclosing attempt as the Begin's
 // parent.
-func (c *Client) joinGroup(s *settings) *groupCall {
+func joinGroup(s *settings) *groupCall {
 	group := s.steps
 	if owner := ownerOf(s.begin.Address.Key); owner != nil {
 		s.begin.Parent = owner.address
-		if s.inheritsRepeatable {
-			c.warnings.Warn(s.begin.Address.Operation, inheritedWarning)
-		}
 		owner.mu.Lock()
 		// Prefer the attempt's group, because it covers the steps of every Workflow value that the attempt uses.
 		group = cmp.Or(owner.inner.group, group)

@@ -40,8 +40,8 @@ type settings struct {
 	ask           func(context.Context, *Attempt) (Result, bool, error)
 	traceparent   func(context.Context) string
 	contentType   string
-	// hasRetention is set by the option Retention, even with 0.
-	hasRetention bool
+	// hasRetention and hasRetryWindow are set by their options, even with 0.
+	hasRetention, hasRetryWindow bool
 	// inheritsRepeatable is set if the call is repeatable only through the client's default.
 	inheritsRepeatable bool
 	// steps is set for a step of a workflow.
@@ -60,15 +60,15 @@ func Namespace(name string) Option {
 }
 
 // Repeatable allows the effect to run again after a crash. Use it only if an effect row or the target prevents a
-// duplicate. If you rely on [Attempt.DownstreamKey], also set [RetryWindow]. By default, a crash blocks the key until
-// an operator or [Ask] resolves it.
+// duplicate. Retries are accepted for 23 hours, unless you set [RetryWindow]. By default, a crash blocks the key until
+// an operator or [Ask] resolves it. A call inside another effect does not inherit the client's Repeatable.
 func Repeatable() Option {
 	return func(s *settings) {
 		s.begin.LapsePolicy, s.inheritsRepeatable = oncewardv1.BeginRequest_TAKE_OVER, false
 	}
 }
 
-// NotRepeatable overrides a client's or workflow's [Repeatable] for one call, such as an inner call to a provider that
+// NotRepeatable overrides a client's or workflow's [Repeatable] for one call, such as a call to a provider that
 // accepts no idempotency key.
 func NotRepeatable() Option {
 	return func(s *settings) { s.begin.LapsePolicy, s.inheritsRepeatable = oncewardv1.BeginRequest_HOLD, false }
@@ -134,9 +134,12 @@ func MaxAttempts(count uint32) Option {
 }
 
 // RetryWindow limits how long after the first attempt a retry may start. A later retry dead-letters the record, and
-// fails with [Unresolved]. Set it below the time for which the target remembers a key. The default is 89 days.
+// fails with [Unresolved]. Set it below the time for which the target remembers a key. The default is 23 hours
+// with [Repeatable], and otherwise 89 days. 0 selects 89 days: pass it if an effect row prevents every duplicate.
 func RetryWindow(duration time.Duration) Option {
-	return func(s *settings) { s.begin.RetryWindowMs = s.millisecondsOrZero("RetryWindow", duration) }
+	return func(s *settings) {
+		s.begin.RetryWindowMs, s.hasRetryWindow = s.millisecondsOrZero("RetryWindow", duration), true
+	}
 }
 
 // Detached keeps the effect running when the caller's context ends. The effect's context then ends only if the attempt

@@ -8,6 +8,9 @@ import (
 	oncewardv1 "github.com/onceward/onceward/gen/go/onceward/v1"
 )
 
+// repeatableWindow is the default [RetryWindow] of a repeatable call. Stripe remembers a key for 24 hours.
+const repeatableWindow = 23 * time.Hour
+
 // windowOf returns the call's retry window, or else the sidecar's default.
 func windowOf(begin *oncewardv1.BeginRequest) time.Duration {
 	return cmp.Or(milliseconds(begin.RetryWindowMs), 89*24*time.Hour)
@@ -28,7 +31,8 @@ func windowError(begin *oncewardv1.BeginRequest, record *oncewardv1.Record, caus
 	if record.GetState() != oncewardv1.Record_DEAD_LETTERED || !isPastWindow(begin, record) {
 		return cause
 	}
-	passed := fmt.Errorf("the retry window of %v has passed", windowOf(begin))
+	passed := fmt.Errorf("the retry window of %v has passed (raise RetryWindow only if a later retry cannot repeat "+
+		"the effect)", windowOf(begin))
 	if cause == nil {
 		return passed
 	}

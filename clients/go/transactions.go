@@ -10,18 +10,16 @@ import (
 )
 
 const (
-	openWarning = "the effect returned while its transaction was still open, so its outcome is unknown: begin and " +
-		"commit the transaction inside Once, for example with InTx"
-	nestedOpenWarning = openWarning + "; the enclosing Once may still store its success, and then a rollback loses " +
-		"this effect"
+	openFix     = "begin and commit the transaction inside Once, for example with InTx"
+	openWarning = "the effect returned while its transaction was still open, so its outcome is unknown: " + openFix
 )
 
 // transactions tracks the database work of one attempt.
 type transactions struct {
 	mu   sync.Mutex
 	rows []*effectRow
-	// borrowed are the transactions passed to FirstTime or OnceIn. The application commits them, whereas InTx commits
-	// its own.
+	// borrowed are the transactions passed to FirstTime or OnceIn, also by an inner call that has not confirmed their
+	// commit. The application commits them, whereas InTx commits its own.
 	borrowed []Tx
 }
 
@@ -59,6 +57,16 @@ func (t *transactions) borrow(ctx context.Context, tx Tx) {
 	t.borrowed = append(t.borrowed, tx)
 }
 
+// handTo makes the success of the enclosing attempt depend on the borrowed transactions too.
+func (t *transactions) handTo(outer *transactions) {
+	t.mu.Lock()
+	borrowed := t.borrowed
+	t.mu.Unlock()
+	outer.mu.Lock()
+	defer outer.mu.Unlock()
+	outer.borrowed = append(outer.borrowed, borrowed...)
+}
+
 // isTxDone matches sql.ErrTxDone and pgx.ErrTxClosed.
 func isTxDone(err error) bool {
 	return errors.Is(err, sql.ErrTxDone) || err != nil && strings.HasSuffix(err.Error(), "tx is closed")
@@ -81,11 +89,7 @@ func (a *Attempt) mayBeUncommitted(ctx context.Context) bool {
 	a.transactions.mu.Unlock()
 	for _, tx := range borrowed {
 		if isOpen(ctx, tx) {
-			warning := openWarning
-			if a.parts.outer != nil {
-				warning = nestedOpenWarning
-			}
-			a.warn(warning)
+			a.warn(openWarning)
 			return true
 		}
 		// database/sql rolls a transaction back when its context ends. isOpen cannot tell that rollback from a commit,

@@ -40,7 +40,7 @@ func main() {
 					row := tx.QueryRowContext(ctx, `UPDATE accounts SET balance = balance - 100 WHERE id = 1 RETURNING balance`)
 					return paid, row.Scan(&paid.Balance)
 				})
-			}, onceward.Repeatable())
+			}, onceward.Repeatable(), onceward.RetryWindow(0)) // The effect row makes a late retry safe too.
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 			return

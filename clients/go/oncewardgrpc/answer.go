@@ -2,8 +2,8 @@ package oncewardgrpc
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/onceward/onceward/clients/go"
@@ -27,11 +27,21 @@ const (
 	atOnce = time.Millisecond
 )
 
+var (
+	// temporaryCodes invite a retry, so they cannot be stored. They do not prove that nothing has happened.
+	temporaryCodes = []codes.Code{codes.Unauthenticated, codes.Aborted, codes.ResourceExhausted}
+	// ambiguousCodes are the equivalent of a 5xx.
+	ambiguousCodes = []codes.Code{
+		codes.Canceled, codes.Unknown, codes.DeadlineExceeded, codes.Internal, codes.Unavailable, codes.DataLoss,
+	}
+)
+
 // call is one run of a handler.
 type call struct {
 	handler   grpc.UnaryHandler
 	request   any
 	ambiguous Ambiguous
+	retryOn   []codes.Code
 	ran       bool
 	response  any
 	err       error
@@ -41,34 +51,33 @@ type call struct {
 func (c *call) run(ctx context.Context, attempt *onceward.Attempt) (onceward.Result, error) {
 	c.ran = true
 	c.response, c.err = c.handler(ctx, c.request)
-	// A Retryable that the handler set itself lets a retry run, whatever the status code. InTx also marks errors as
-	// Retryable automatically after a rollback, and for those errors the status code decides.
-	if marked := shared.Classified(nil); errors.As(c.err, &marked) {
-		if class := marked.Classification(); !class.Fatal && !class.Automatic {
-			return onceward.Result{}, onceward.RetryableAfter(shared.HandlerError{Err: c.err}, max(class.Pause, atOnce))
-		}
-	}
-	// If an inner Once or a transaction of the handler can still succeed on a retry, the handler's error is not final,
-	// and must not be stored and replayed.
-	ambiguous := attempt.HasPendingCall()
-	mayStore := !ambiguous
-	switch code := status.Code(c.err); code {
-	case codes.OK:
+	code, mark := status.Code(c.err), shared.MarkOf(ctx, c.err)
+	switch {
+	case code == codes.OK:
 		message, found := c.response.(proto.Message)
 		if !found {
 			return onceward.Result{}, fmt.Errorf("the handler returned %T, which is not a protobuf message", c.response)
 		}
 		return resultOf(message)
-	case codes.Unauthenticated, codes.Aborted, codes.ResourceExhausted:
-		return onceward.Result{}, onceward.RetryableAfter(c.err, atOnce)
-	case codes.Canceled, codes.Unknown, codes.DeadlineExceeded, codes.Internal, codes.Unavailable, codes.DataLoss:
-		ambiguous, mayStore = true, c.ambiguous != Hold
+	case mark.Kind == shared.Fatal:
+		return resultOf(status.Convert(c.err).Proto())
+	case mark.Kind == shared.Retryable:
+		return onceward.Result{}, onceward.RetryableAfter(c.err, max(mark.Pause, atOnce))
 	}
-	if ambiguous && c.ambiguous == Retry {
+	isListed := slices.Contains(c.retryOn, code)
+	if isListed && mark.Kind != shared.Foreign && mark.Kind != shared.OfInnerCall {
 		return onceward.Result{}, onceward.RetryableAfter(c.err, atOnce)
 	}
-	if !mayStore {
-		return onceward.Result{}, c.err
+	// A doubtful error is never stored. That includes an error while an inner Once or a transaction of the handler can
+	// still succeed on a retry.
+	isAmbiguous := slices.Contains(ambiguousCodes, code)
+	isDoubtful := isListed || mark.Kind == shared.Foreign || slices.Contains(temporaryCodes, code) ||
+		!isAmbiguous && attempt.HasPendingCall()
+	switch {
+	case (isAmbiguous || isDoubtful) && c.ambiguous == Retry:
+		return onceward.Result{}, onceward.RetryableAfter(c.err, atOnce)
+	case isDoubtful, isAmbiguous && c.ambiguous == Hold:
+		return onceward.Result{}, c.err // After a rollback, it is the Retryable of InTx.
 	}
 	return resultOf(status.Convert(c.err).Proto())
 }

@@ -6,10 +6,13 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/onceward/onceward/clients/go"
+	"github.com/onceward/onceward/clients/go/internal/shared"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
@@ -21,6 +24,7 @@ import (
 const keyMax = 479
 
 // Ambiguous selects what happens when a handler returns an error that leaves its outcome unknown, such as INTERNAL.
+// [Store] does not apply to UNAUTHENTICATED, ABORTED and RESOURCE_EXHAUSTED.
 type Ambiguous int
 
 const (
@@ -38,6 +42,7 @@ type Method struct {
 	key       func(proto.Message) string
 	options   func(proto.Message) []onceward.Option
 	ambiguous Ambiguous
+	retryOn   []codes.Code
 }
 
 // Key guards the calls that have this request type, using the idempotency key that key extracts. Each option is
@@ -63,9 +68,22 @@ func (m Method) OnAmbiguous(mode Ambiguous) Method {
 	return m
 }
 
+// RetryOn returns a copy of the method for which these codes let a retry run the handler again. The default is none.
+// List only codes that the method returns if nothing has happened: an error that it passes on from another gRPC call
+// looks like its own. It panics unless every code is an error code.
+func (m Method) RetryOn(listed ...codes.Code) Method {
+	for _, code := range listed {
+		if code == codes.OK || code > codes.Unauthenticated {
+			panic(fmt.Sprint("oncewardgrpc: RetryOn must list error codes, such as ResourceExhausted, but has ", code))
+		}
+	}
+	m.retryOn = slices.Clone(listed)
+	return m
+}
+
 // UnaryServerInterceptor runs the handler of the given methods once per key, and replays its response to retries. Other
-// calls pass through. UNAUTHENTICATED, ABORTED and RESOURCE_EXHAUSTED let a retry run the handler again, so return
-// those only if nothing has happened.
+// calls pass through. Authenticate and limit rates before the interceptor, because UNAUTHENTICATED, ABORTED and
+// RESOURCE_EXHAUSTED leave the outcome unknown unless [Method.RetryOn] lists them.
 //
 // scope returns the owner of the key, such as the ID of the user or tenant, so that clients cannot read each other's
 // responses.
@@ -95,12 +113,14 @@ func UnaryServerInterceptor(
 			return nil, status.Error(codes.InvalidArgument, err.Error())
 		}
 		digest := sha256.Sum256([]byte(owner)) // Hashed, because the scope may be a credential.
-		call := &call{handler: handler, request: request, ambiguous: method.ambiguous}
+		call := &call{handler: handler, request: request, ambiguous: method.ambiguous, retryOn: method.retryOn}
 		options := append([]onceward.Option{onceward.Detached(), onceward.Fingerprint(payload)}, method.options(message)...)
 		operation := strings.TrimPrefix(info.FullMethod, "/")
 		stored, err := onceward.Once(ctx, client, operation, hex.EncodeToString(digest[:16])+":"+key, call.run, options...)
 		var notRun *onceward.NotRun
 		switch {
+		case errors.Is(err, shared.ErrUncommitted) && call.err == nil:
+			return nil, status.Error(codes.Internal, "the outcome of the call is unknown")
 		// If the handler ran, return its response. The exception is a NotRun, which then means that the handler found
 		// an effect row from a different request with the same key.
 		case call.ran && !errors.As(err, &notRun):

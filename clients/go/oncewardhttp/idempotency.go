@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -18,7 +19,8 @@ import (
 const keyMax = 255
 
 // Ambiguous selects what happens when a handler responds with a status of 500 or above, or panics. Its outcome is then
-// unknown. That is also the case after a 4xx while an inner call or a transaction can still succeed on a retry.
+// unknown. That is also the case after a 401, 408, 425 or 429, after a 4xx that was copied from a provider's error, and
+// after a 4xx while an inner call or a transaction can still succeed on a retry. [Store] does not apply to those.
 type Ambiguous int
 
 const (
@@ -39,19 +41,31 @@ func Required() Option { return func(g *guard) { g.required = true } }
 // OnAmbiguous sets what happens when a handler's outcome is unknown. The default is [Hold].
 func OnAmbiguous(mode Ambiguous) Option { return func(g *guard) { g.ambiguous = mode } }
 
-// AmbiguousOn lists statuses that leave the outcome unknown, such as a 429 that the handler may have passed on from a
-// provider. Responses with these statuses are never stored, and block the key as [Hold] does unless the mode is
-// [Retry]. Do not list a status that the route also sends for its own reasons. The handler's own [onceward.Retryable]
-// or [onceward.Fatal] still applies. It panics unless every status is from 400 to 599.
+// AmbiguousOn lists statuses that leave the outcome unknown, besides 401, 408, 425 and 429. Responses with these
+// statuses are never stored, and block the key as [Hold] does unless the mode is [Retry]. Do not list a status that the
+// route also sends for its own reasons. The handler's own [onceward.Retryable] or [onceward.Fatal] still applies. It
+// panics unless every status is from 400 to 599.
 func AmbiguousOn(statuses ...int) Option {
+	listed := checkedStatuses("AmbiguousOn", statuses)
+	return func(g *guard) { g.ambiguousOn = listed }
+}
+
+// RetryOn lists statuses that the route sends only if nothing has happened, so that a retry runs the handler again.
+// The default is none. [AmbiguousOn] and the handler's own [onceward.Fatal] take precedence. It panics unless every
+// status is from 400 to 599.
+func RetryOn(statuses ...int) Option {
+	listed := checkedStatuses("RetryOn", statuses)
+	return func(g *guard) { g.retryOn = listed }
+}
+
+func checkedStatuses(option string, statuses []int) []int {
 	for _, status := range statuses {
 		if status < 400 || status > 599 {
-			panic(fmt.Sprint("oncewardhttp: AmbiguousOn must list statuses from 400 to 599, such as 409 and 429, but has ",
-				status))
+			panic(fmt.Sprintf("oncewardhttp: %s must list statuses from 400 to 599, such as 409 and 429, but has %d",
+				option, status))
 		}
 	}
-	listed := append([]int{}, statuses...)
-	return func(g *guard) { g.ambiguousOn = listed }
+	return slices.Clone(statuses)
 }
 
 // With passes options to every call to the sidecar, such as [onceward.Repeatable] for handlers that use
@@ -74,11 +88,11 @@ func BodyTimeout(timeout time.Duration) Option {
 }
 
 type guard struct {
-	client    *onceward.Client
-	required  bool
-	ambiguous Ambiguous
-	// ambiguousOn is nil if AmbiguousOn was not passed, and empty but not nil if it was passed without a status.
+	client      *onceward.Client
+	required    bool
+	ambiguous   Ambiguous
 	ambiguousOn []int
+	retryOn     []int
 	options     []onceward.Option
 	bodyMemory  int64
 	bodyTimeout time.Duration
@@ -89,8 +103,8 @@ type guard struct {
 }
 
 // IdempotencyKey returns a middleware for POST and PATCH requests with an Idempotency-Key header. The handler runs once
-// per key, and retries get the stored response. Other requests pass through. A 401, 408, 425 or 429 lets a retry run
-// the handler again, so return those only if nothing has happened.
+// per key, and retries get the stored response. Other requests pass through. Authenticate and limit rates before the
+// middleware, because a 401, 408, 425 or 429 leaves the outcome unknown unless [RetryOn] lists it.
 //
 // scope returns the owner of the key, such as the ID of the user or tenant, so that clients cannot read each other's
 // responses.
@@ -196,6 +210,8 @@ func (g *guard) serveOnce(w http.ResponseWriter, r *http.Request, id identity, b
 	switch notRun := (*onceward.NotRun)(nil); {
 	case answer.panicked != nil:
 		panic(answer.panicked)
+	case errors.Is(err, shared.ErrUncommitted) && !answer.sent:
+		writeProblem(w, http.StatusInternalServerError, "The outcome of the request is unknown.")
 	// If the handler ran, send its response, except after a mismatch. Here a mismatch means that the handler found an
 	// effect row from a different request with the same key. The client then gets the mismatch error instead, unless
 	// the handler's response has already started.

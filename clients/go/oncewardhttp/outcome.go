@@ -22,8 +22,8 @@ const atOnce = time.Millisecond
 // pathMax limits the request path in the text that saveCause stores, so that the failure after the path is not cut off.
 const pathMax = 128
 
-// retryStatuses are taken to mean that the handler has had no effect, so a retry may run it again.
-var retryStatuses = []int{
+// temporaryStatuses invite a retry, so they cannot be stored. They do not prove that nothing has happened.
+var temporaryStatuses = []int{
 	http.StatusUnauthorized, http.StatusRequestTimeout, http.StatusTooEarly, http.StatusTooManyRequests,
 }
 
@@ -31,9 +31,10 @@ type setErrorKey struct{}
 
 // SetError gives the middleware the error behind a handler's response, whose status must be 400 or above. After a
 // [onceward.Retryable] error a retry runs the handler again, and after a [onceward.Fatal] error the response is stored,
-// whatever its status. Any other error leaves the decision to the status. The status also decides if InTx marked the
-// error as Retryable after a rollback, and the status is a 4xx that [AmbiguousOn] does not list. SetError does nothing
-// if the request is not guarded.
+// whatever its status. A 4xx other than 402 leaves the outcome unknown if the error holds a received response with that
+// status. Any other error leaves the decision to the status. The status also decides if InTx marked the error as
+// Retryable after a rollback, and the status is a 4xx that can be stored. SetError does nothing if the request is not
+// guarded.
 func SetError(r *http.Request, err error) {
 	if set, found := r.Context().Value(setErrorKey{}).(*atomic.Pointer[error]); found {
 		set.Store(&err)
@@ -45,23 +46,18 @@ func (g *guard) run(r *recorder, request *http.Request, next Handler) (onceward.
 	r.ran = true
 	var set atomic.Pointer[error]
 	err := g.call(r, request.WithContext(context.WithValue(request.Context(), setErrorKey{}, &set)), next)
-	isSet := set.Load() != nil && *set.Load() != nil && r.status >= 400 && r.panicked == nil
-	if isSet {
+	if set.Load() != nil && *set.Load() != nil && r.status >= 400 && r.panicked == nil {
 		err = *set.Load()
 	}
-	isListed := slices.Contains(g.ambiguousOn, r.status)
-	marked := shared.Classified(nil)
-	if errors.As(err, &marked) {
-		class := marked.Classification()
-		if class.Fatal && (isSet || isListed) {
-			return r.result(), nil
-		}
-		// A Retryable error lets a retry run, unless the response is a success. InTx also marks errors as Retryable
-		// automatically after a rollback. If the application responded to such an error with a 4xx that AmbiguousOn
-		// does not list, the mark is ignored and the status decides below.
-		if !class.Fatal && (r.status == 0 || r.status >= 500 || isListed || r.status >= 400 && !class.Automatic) {
-			return onceward.Result{}, onceward.RetryableAfter(shared.HandlerError{Err: err}, max(class.Pause, atOnce))
-		}
+	mark := shared.MarkOf(request.Context(), err)
+	isDoubtful := r.status >= 400 && g.isDoubtful(r, err, mark.Kind)
+	switch {
+	case mark.Kind == shared.Fatal && r.status >= 400:
+		return r.result(), nil
+	case mark.Kind == shared.Retryable && (r.status == 0 || r.status >= 400),
+		// After a rollback, a 4xx that can be stored is the application's final response.
+		mark.Kind == shared.RolledBack && (r.status == 0 || r.status >= 500 || isDoubtful):
+		return onceward.Result{}, onceward.RetryableAfter(err, max(mark.Pause, atOnce))
 	}
 	if r.status == 0 && (err != nil || isFrameworkWriter(r.to)) {
 		g.warnings.Warn(request.Method, "the handler wrote no response inside the middleware, so the outcome is unknown: "+
@@ -75,31 +71,30 @@ func (g *guard) run(r *recorder, request *http.Request, next Handler) (onceward.
 	attempt := onceward.AttemptFrom(request.Context())
 	// A 4xx is ambiguous too if an inner Once or a transaction of the handler can still succeed on a retry. The
 	// response is then not final, and must not be stored and replayed.
-	ambiguous := isListed || r.status >= 500 || r.status >= 400 && attempt.HasPendingCall()
+	isAmbiguous := isDoubtful || r.status >= 500 || r.status >= 400 && attempt.HasPendingCall()
 	switch {
-	case ambiguous && g.ambiguous == Retry:
+	case !isDoubtful && slices.Contains(g.retryOn, r.status), isAmbiguous && g.ambiguous == Retry:
 		return onceward.Result{}, onceward.RetryableAfter(failed, atOnce)
-	case !isListed && slices.Contains(retryStatuses, r.status):
-		if marked == nil && !attempt.IsRepeatable() {
-			g.warnOfFreedKey(r.status, err)
-		}
-		return onceward.Result{}, onceward.RetryableAfter(failed, atOnce)
-	case isListed, ambiguous && (g.ambiguous == Hold || r.status < 500):
+	case isDoubtful, isAmbiguous && (g.ambiguous == Hold || r.status < 500):
 		saveCause(request, fmt.Sprint("status ", r.status, typeSuffix(err)))
 		return onceward.Result{}, failed
 	}
 	return r.result(), nil
 }
 
-// warnOfFreedKey warns if a status that lets a retry run, such as 429, came with an error that is not echo's own. The
-// handler may have passed the status on from a provider, after it had already done part of its work.
-func (g *guard) warnOfFreedKey(status int, err error) {
-	if err == nil || g.ambiguousOn != nil || g.ambiguous == Retry {
-		return
-	}
-	if name := shared.TypeName(err); !strings.HasPrefix(name, "*echo.") {
-		g.warnings.Warn("", fmt.Sprintf("the %d of a %s lets a retry run the whole handler again: if a provider can "+
-			"cause it, respond with 502 or pass oncewardhttp.AmbiguousOn(%[1]d); otherwise pass AmbiguousOn()", status, name))
+// isDoubtful reports whether an error response can neither be stored nor free the key.
+func (g *guard) isDoubtful(r *recorder, err error, mark shared.MarkKind) bool {
+	// A copied status describes only the call that it came from. The exception is 402, a declined payment.
+	isCopied := r.status < 500 && r.status != http.StatusPaymentRequired && shared.HasReceived(err, r.status)
+	switch {
+	case isCopied, mark == shared.Foreign, slices.Contains(g.ambiguousOn, r.status):
+		return true
+	case slices.Contains(g.retryOn, r.status):
+		// The route's promise does not cover a status that an inner call, a timeout or a panic has caused.
+		return mark == shared.OfInnerCall || r.mayBeTimeout || r.panicked != nil ||
+			errors.Is(err, context.DeadlineExceeded)
+	default:
+		return slices.Contains(temporaryStatuses, r.status)
 	}
 }
 

@@ -3,6 +3,7 @@ package oncewardhttp
 import (
 	"bytes"
 	"net/http"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -34,6 +35,8 @@ type recorder struct {
 	bodyUnknown  bool
 	disconnected time.Time
 	mayTruncate  bool
+	// mayBeTimeout is set if http.TimeoutHandler wrote a 503. The handler may then still be running.
+	mayBeTimeout bool
 	ran          bool
 	panicked     any
 }
@@ -52,8 +55,25 @@ func (r *recorder) Header() http.Header {
 func (r *recorder) WriteHeader(status int) {
 	if r.status == 0 && status >= http.StatusOK {
 		r.status = status
+		r.mayBeTimeout = status == http.StatusServiceUnavailable && isInTimeoutHandler()
 		if r.finished {
 			r.send()
+		}
+	}
+}
+
+// isInTimeoutHandler reports whether http.TimeoutHandler is a caller. If it is outside the middleware, it runs the
+// middleware in another goroutine, and is not on the stack.
+func isInTimeoutHandler() bool {
+	var callers [32]uintptr
+	frames := runtime.CallersFrames(callers[:runtime.Callers(2, callers[:])])
+	for {
+		frame, more := frames.Next()
+		if frame.Function == "net/http.(*timeoutHandler).ServeHTTP" {
+			return true
+		}
+		if !more {
+			return false
 		}
 	}
 }

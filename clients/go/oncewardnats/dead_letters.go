@@ -31,16 +31,32 @@ type DeadLetter struct {
 	Headers map[string]string
 }
 
+// Delivery is a message with its dead-letter function. Create it with [WithDeadLetters].
+type Delivery interface {
+	Message
+	deadLetter(context.Context, DeadLetter) error
+}
+
 type withDeadLetters struct {
 	Message
 	store func(context.Context, DeadLetter) error
 }
 
+func (m withDeadLetters) deadLetter(ctx context.Context, letter DeadLetter) error {
+	return m.store(ctx, letter)
+}
+
 // WithDeadLetters returns the message to pass to [Handle]. If the message cannot be processed or has failed
 // permanently, Handle calls store. That function must save the message, because the server will not redeliver it. If
 // store fails, the message is delayed instead. If store publishes a copy of the message, it must remove the Nats-*
-// headers, or JetStream drops the copy. See docs/reference/consumers.md for a function that removes them.
-func WithDeadLetters[M Message](message M, store func(ctx context.Context, message M, letter DeadLetter) error) Message {
+// headers, or JetStream drops the copy. See docs/reference/consumers.md for a function that removes them. It panics
+// if store is nil.
+func WithDeadLetters[M Message](
+	message M, store func(ctx context.Context, message M, letter DeadLetter) error,
+) Delivery {
+	if store == nil {
+		panic("oncewardnats: WithDeadLetters needs a function that stores a message that cannot be processed")
+	}
 	return withDeadLetters{message, func(ctx context.Context, letter DeadLetter) error {
 		return store(ctx, message, letter)
 	}}
@@ -48,7 +64,7 @@ func WithDeadLetters[M Message](message M, store func(ctx context.Context, messa
 
 // keep passes a message that is dead or has failed permanently to its dead-letter function, and returns the verdict to
 // act on. That verdict is Later if the function fails or an option is invalid, so that the message is not lost.
-func keep(ctx context.Context, operation, key string, message Message, verdict onceward.Verdict) onceward.Verdict {
+func keep(ctx context.Context, operation, key string, message Delivery, verdict onceward.Verdict) onceward.Verdict {
 	isDead := verdict.Action == onceward.Dead
 	if key == "" || len(key) > shared.KeyMax || !utf8.ValidString(key) {
 		key = ""
@@ -57,11 +73,10 @@ func keep(ctx context.Context, operation, key string, message Message, verdict o
 			"key", key, "error", verdict.Err)
 		return onceward.Verdict{Action: onceward.Later, Delay: delay, Err: verdict.Err}
 	}
-	letters, found := message.(withDeadLetters)
-	if !found || !isDead && verdict.Outcome() != onceward.Failed {
+	if !isDead && verdict.Outcome() != onceward.Failed {
 		return verdict
 	}
-	if err := letters.store(ctx, letterOf(operation, key, verdict)); err != nil {
+	if err := message.deadLetter(ctx, letterOf(operation, key, verdict)); err != nil {
 		warnings.Warn(operation, "the dead-letter function failed, so messages are delayed until it succeeds", "error", err)
 		return onceward.Verdict{Action: onceward.Later, Delay: delay, Err: errors.Join(verdict.Err, err)}
 	}

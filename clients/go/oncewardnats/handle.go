@@ -25,19 +25,14 @@ type Message interface {
 // ID as the key, such as its Nats-Msg-Id header. The message is not redelivered while the effect runs, provided that
 // the consumer's AckWait is at least 2 s.
 //
-// Wrap the message in [WithDeadLetters]. Otherwise a message that cannot be processed is discarded. If an option is
-// invalid, the message is delayed.
+// Wrap the message in [WithDeadLetters]. If an option is invalid, the message is delayed.
 //
 // Handle has already acted on the verdict that it returns. If the acknowledgement fails, its error is joined to the
 // verdict's Err and the server redelivers the message.
 func Handle(
-	ctx context.Context, client *onceward.Client, operation, key string, message Message,
+	ctx context.Context, client *onceward.Client, operation, key string, message Delivery,
 	effect func(ctx context.Context, attempt *onceward.Attempt) error, options ...onceward.Option,
 ) onceward.Verdict {
-	if _, found := message.(withDeadLetters); !found {
-		warnings.Warn(operation, "oncewardnats.Handle has no dead-letter function, so it discards a message that cannot "+
-			"be processed, even after one error of an effect that is not Repeatable: wrap the message in WithDeadLetters")
-	}
 	stop := sync.OnceFunc(keepAlive(message))
 	defer stop() // Also stops the keepalive if the effect panics.
 	verdict := onceward.Handle(ctx, client, operation, key, effect, options...)

@@ -85,6 +85,8 @@ func (m *memory) extend(found *record, leaseMs uint64) uint64 {
 }
 
 func keyOf(address *oncewardv1.RecordAddress) string {
+	address = proto.CloneOf(address)
+	address.Namespace = cmp.Or(address.Namespace, "default")
 	key, _ := proto.MarshalOptions{Deterministic: true}.Marshal(address)
 	return string(key)
 }

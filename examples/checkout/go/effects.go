@@ -75,8 +75,7 @@ func (e *Effects) Charge(ctx context.Context, order *Order) (string, error) {
 	effect := func(ctx context.Context, attempt *onceward.Attempt) (string, error) {
 		return e.callStripe(ctx, order, attempt)
 	}
-	payment, err := onceward.Once(ctx, e.client, "charge", order.ID, effect, onceward.Repeatable(),
-		onceward.RetryWindow(23*time.Hour)) // Stripe remembers a key for 24 hours.
+	payment, err := onceward.Once(ctx, e.client, "charge", order.ID, effect, onceward.Repeatable())
 	// An operator found no payment, or the charge succeeded and its result is gone.
 	switch outcomeOf(err) {
 	case onceward.Failed:

@@ -16,7 +16,30 @@ import (
 	"github.com/onceward/onceward/clients/go/oncewardhttp"
 )
 
-func TestAListedStatusIsHeldUnlessTheHandlerMarksIt(t *testing.T) {
+// sdkError holds the response, as the errors of most SDKs do.
+type sdkError struct{ Response *http.Response }
+
+func (*sdkError) Error() string { return "the provider rejected the request" }
+
+// copiedError holds parts of the response, as googleapi.Error does.
+type copiedError struct {
+	Code   int
+	Header http.Header
+}
+
+func (*copiedError) Error() string { return "not found" }
+
+func responseWith(t *testing.T, status int) *http.Response {
+	provider := serve(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) }))
+	return need(provider.Client().Get(provider.URL))
+}
+
+func received(t *testing.T, status int) func(context.Context) error {
+	err := fmt.Errorf("ship: %w", &sdkError{responseWith(t, status)})
+	return func(context.Context) error { return err }
+}
+
+func TestAStatusFreesAKeyOnlyIfTheRouteOrTheHandlerSaysSo(t *testing.T) {
 	client, l := dial(t, onceward.Wait(0)), postgresLedger(t)
 	var s *shop
 	var status int
@@ -27,8 +50,9 @@ func TestAListedStatusIsHeldUnlessTheHandlerMarksIt(t *testing.T) {
 		return failure(request.Context())
 	}
 	for path, options := range map[string][]oncewardhttp.Option{
-		"/holding/":    {oncewardhttp.AmbiguousOn(409, 429)},
-		"/repeatable/": {oncewardhttp.AmbiguousOn(409, 429), oncewardhttp.With(onceward.Repeatable())},
+		"/holding/":    {oncewardhttp.AmbiguousOn(409)},
+		"/retrying/":   {oncewardhttp.RetryOn(400, 429, 503)},
+		"/repeatable/": {oncewardhttp.AmbiguousOn(409), oncewardhttp.With(onceward.Repeatable())},
 	} {
 		net.Handle(path, oncewardhttp.IdempotencyKey(client, oneUser, options...)(
 			http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
@@ -66,8 +90,18 @@ func TestAListedStatusIsHeldUnlessTheHandlerMarksIt(t *testing.T) {
 			}{
 				{"/holding/", 429, is(nil), isHeld}, {"/holding/", 429, is(errBroken), isHeld},
 				{"/holding/", 429, inner, isHeld}, {"/holding/", 402, is(errBroken), isReplayed},
-				{"/holding/", 401, is(errBroken), runsAgain}, {"/holding/", 429, is(onceward.Retryable(errBroken)), runsAgain},
+				{"/holding/", 401, is(errBroken), isHeld}, {"/holding/", 429, is(onceward.Retryable(errBroken)), runsAgain},
 				{"/holding/", 429, is(onceward.Fatal(errBroken)), isReplayed}, {"/repeatable/", 409, rolledBack, runsAgain},
+				{"/repeatable/", 429, is(nil), runsAgain}, {"/holding/", 503, is(onceward.Fatal(errBroken)), isReplayed},
+				{"/holding/", 400, is(errBroken), isReplayed}, {"/holding/", 400, received(t, 400), isHeld},
+				{"/holding/", 402, received(t, 402), isReplayed}, {"/holding/", 422, received(t, 400), isReplayed},
+				{"/holding/", 400, is(onceward.Fatal(received(t, 400)(nil))), isReplayed},
+				{"/holding/", 404, is(&copiedError{404, http.Header{"Date": {"today"}}}), isHeld},
+				{"/holding/", 404, is(&copiedError{404, http.Header{"Link": {"/help"}}}), isReplayed},
+				{"/holding/", 400, inner, isReplayed}, {"/retrying/", 429, inner, isHeld},
+				{"/retrying/", 429, is(errBroken), runsAgain}, {"/retrying/", 503, is(nil), runsAgain},
+				{"/retrying/", 429, received(t, 429), isHeld}, {"/retrying/", 503, is(context.DeadlineExceeded), isHeld},
+				{"/retrying/", 429, is(errors.Join(errProvider, onceward.Retryable(errBroken))), isHeld},
 			} {
 				status, failure = each.status, each.failure
 				s.expectRetry(t, fmt.Sprint(each.path, index), fmt.Sprint(status, " "), each.kind)
@@ -96,41 +130,8 @@ func TestSetErrorMarksOneResponse(t *testing.T) {
 	check("/fatal", 502, onceward.Fatal(errBroken), isReplayed)
 	check("/plain", 502, errBroken, isHeld)
 	check("/success", 201, onceward.Retryable(errBroken), isReplayed)
-	check("/own", 429, nil, runsAgain)
-	check("/silenced", 429, errBroken, runsAgain, oncewardhttp.AmbiguousOn())
+	check("/own", 429, nil, isHeld)
 	check("/repeatable", 429, errBroken, runsAgain, oncewardhttp.With(onceward.Repeatable()))
+	check("/joined", 503, errors.Join(onceward.Retryable(errBroken), errProvider), isHeld)
 	equal(t, logged.count("WARN"), 0)
-	check("/provider", 429, errBroken, runsAgain)
-	equal(t, logged.count("the 429 of a *errors.errorString"), 1)
-	check("/joined", 503, errors.Join(onceward.Retryable(errBroken), errProvider), runsAgain)
-	equal(t, logged.count("joined errors"), 1)
-}
-
-func TestTheRecipeRunsTheRetryOfAnExpiredToken(t *testing.T) {
-	expectNoWarning(t)
-	type userKey struct{}
-	client, mux := dial(t, onceward.Wait(0)), http.NewServeMux()
-	s := serve(t, mux)
-	authenticate := func(next http.Handler) http.Handler {
-		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if r.Header.Get("User") == "expired" {
-				w.WriteHeader(http.StatusUnauthorized)
-				return
-			}
-			next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), userKey{}, "user")))
-		})
-	}
-	charges := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		s.charges.Add(1)
-		w.WriteHeader(http.StatusUnauthorized) // The provider's, after the charge.
-	})
-	userOf := func(r *http.Request) string { return r.Context().Value(userKey{}).(string) } // the scope
-	once := oncewardhttp.IdempotencyKey(client, userOf, oncewardhttp.Required(),
-		oncewardhttp.AmbiguousOn(401, 408, 409, 425, 429)) // Leave out a status that the handler sends itself.
-	mux.Handle("POST /charges", authenticate(once(charges)))
-
-	expired, _ := s.post(t, "/charges", "expired", keyOf(t)+"/charges", "")
-	equal(t, expired, "401 ")
-	s.expectRetry(t, "/charges", "401 ", isHeld)
-	equal(t, s.charges.Load(), 1)
 }

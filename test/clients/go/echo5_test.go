@@ -15,13 +15,13 @@ import (
 )
 
 // rateLimited is an SDK's error. Echo 5 responds with the status of any error that has this method.
-type rateLimited struct{}
+type rateLimited struct{ Response *http.Response }
 
 func (rateLimited) Error() string   { return "the provider's rate limit" }
 func (rateLimited) StatusCode() int { return http.StatusTooManyRequests }
 
 func TestEcho5ReplaysWhatItsErrorHandlerSends(t *testing.T) {
-	e, client, db, logged := echo.New(), dial(t, onceward.Wait(0)), databases[0].open(t), captureLogs(t)
+	e, client, db := echo.New(), dial(t, onceward.Wait(0)), databases[0].open(t)
 	e.Logger = slog.New(slog.DiscardHandler)
 	var seen error
 	e.Use(middleware.Recover(), middleware.Gzip(), func(next echo.HandlerFunc) echo.HandlerFunc {
@@ -58,15 +58,24 @@ func TestEcho5ReplaysWhatItsErrorHandlerSends(t *testing.T) {
 	withoutKey, _ := s.post(t, "/declined", "user", "", "")
 	equal(t, withoutKey, declined)
 
-	s.expectRetry(t, route("/own-limit", fails(echo.ErrTooManyRequests), once), limited, runsAgain)
+	listing := oncewardecho5.IdempotencyKey(client, oneUser, oncewardhttp.RetryOn(429))
+	s.expectRetry(t, route("/own-limit", fails(echo.ErrTooManyRequests), listing), limited, runsAgain)
 	equal(t, seen, error(echo.ErrTooManyRequests))
-	listing := oncewardecho5.IdempotencyKey(client, oneUser, oncewardhttp.AmbiguousOn(429))
-	s.expectRetry(t, route("/listed", fails(rateLimited{}), listing), limited, isHeld)
-	equal(t, logged.count("AmbiguousOn"), 0)
-	s.expectRetry(t, route("/provider", fails(rateLimited{}), once), limited, runsAgain)
-	equal(t, logged.count("the 429 of a client_test.rateLimited"), 1)
+	s.expectRetry(t, route("/provider", fails(rateLimited{}), once), limited, isHeld)
+	s.expectRetry(t, route("/received", fails(rateLimited{responseWith(t, 429)}), listing), limited, isHeld)
 
 	s.Client().Transport.(*http.Transport).DisableCompression = true
 	e.HTTPErrorHandler = func(c *echo.Context, _ error) { _ = c.String(418, "ignores Committed") }
 	s.expectRetry(t, route("/custom", fails(errBroken), once), "418 ignores Committed", isReplayed)
+}
+
+func TestEcho5RejectsBeforeTheMiddleware(t *testing.T) {
+	t.Parallel()
+	e, p := echo.New(), &payments{}
+	checkPassword := func(_ *echo.Context, _, password string) (bool, error) { return password == "right", nil }
+	charge := func(c *echo.Context) error { return c.NoContent(p.charge()) }
+	once := oncewardecho5.IdempotencyKey(dial(t), oneUser)
+	e.Use(middleware.RateLimiter(middleware.NewRateLimiterMemoryStore(20)), middleware.BasicAuth(checkPassword))
+	e.POST("/charges", charge, once)
+	p.check(t, posting(e))
 }

@@ -28,7 +28,7 @@ type Payment struct {
 func ginEndpoint(client *onceward.Client, db *gorm.DB) http.Handler {
 	r, auth := gin.New(), func(c *gin.Context) { c.Set("user", c.GetHeader("User")) }
 	once := oncewardgin.IdempotencyKey(client, func(c *gin.Context) string { return c.GetString("user") },
-		oncewardhttp.Required(), oncewardhttp.With(onceward.Repeatable()))
+		oncewardhttp.Required(), oncewardhttp.With(onceward.Repeatable(), onceward.RetryWindow(0)))
 	r.POST("/orders/:ref/pay", auth, once, func(c *gin.Context) {
 		payment := &Payment{Ref: c.Param("ref")}
 		paid, err := oncewardgorm.InTx(c.Request.Context(), oncewardgin.Attempt(c), db,
@@ -61,7 +61,7 @@ func echoEndpoint(client *onceward.Client, pool *pgxpool.Pool) http.Handler {
 		}
 		return c.JSON(http.StatusCreated, paid)
 	}, auth, oncewardecho.IdempotencyKey(client, func(c echo.Context) string { return c.Get("user").(string) },
-		oncewardhttp.Required(), oncewardhttp.With(onceward.Repeatable())))
+		oncewardhttp.Required(), oncewardhttp.With(onceward.Repeatable(), onceward.RetryWindow(0))))
 	return e
 }
 

@@ -103,7 +103,7 @@ func (p *pathPlayer) run(ctx context.Context, command string, words []string) (a
 	case "inner":
 		return onceward.Once(ctx, p.client, "pay", "1", func(ctx context.Context, a *onceward.Attempt) (string, error) {
 			return onceward.Once(ctx, p.client, "charge", a.DownstreamKey("charge"), charge)
-		}, onceward.Repeatable())
+		}, onceward.Repeatable(), onceward.RetryWindow(0))
 	case "nested":
 		return onceward.Once(ctx, p.client, "pay", "1", func(ctx context.Context, _ *onceward.Attempt) (string, error) {
 			return pathOutcome(p.run(ctx, "once", words)), nil

@@ -67,7 +67,7 @@ func TestARepeatedCallGetsTheFirstAnswer(t *testing.T) {
 	}{
 		{"a message is repeated", codes.OK, oncewardgrpc.Hold, codes.OK, 1},
 		{"a final error is repeated", codes.NotFound, oncewardgrpc.Hold, codes.NotFound, 1},
-		{"what did not happen runs again", codes.ResourceExhausted, oncewardgrpc.Hold, codes.ResourceExhausted, 2},
+		{"a rate limit holds", codes.ResourceExhausted, oncewardgrpc.Hold, codes.Aborted, 1},
 		{"an ambiguous error holds", codes.Internal, oncewardgrpc.Hold, codes.Aborted, 1},
 		{"an ambiguous error is repeated", codes.Internal, oncewardgrpc.Store, codes.Internal, 1},
 		{"an ambiguous error runs again", codes.Internal, oncewardgrpc.Retry, codes.Internal, 2},

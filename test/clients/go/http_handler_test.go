@@ -102,7 +102,7 @@ func TestAHandlerThatRunsAgainKnowsWhatItHasDone(t *testing.T) {
 			receipt = http.StatusTooManyRequests // Says that nothing has happened, which is wrong.
 		}
 		w.WriteHeader(receipt)
-	})
+	}, oncewardhttp.RetryOn(http.StatusTooManyRequests))
 	if got := post("k").StatusCode; got != http.StatusTooManyRequests {
 		t.Errorf("got %d", got)
 	}

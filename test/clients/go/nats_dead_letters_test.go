@@ -3,6 +3,7 @@ package client_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -42,22 +43,18 @@ func TestAMessageOfNATSIsStoredOrDelayedBeforeItWouldBeLost(t *testing.T) {
 		store        func(context.Context, *recorded, oncewardnats.DeadLetter) error
 		want, logged string
 	}{
-		"succeeds":         {key: "k", store: park, want: "ack"},
-		"fails for good":   {key: "k", err: onceward.Fatal(errBroken), store: park, want: "FAILED k, ack"},
-		"invalid key":      {key: strings.Repeat("k", 513), store: park, want: "REFUSED , term"},
-		"wrong option":     {key: "k", options: wrong, store: park, want: "nak 5s", logged: "an option is wrong"},
-		"names the key":    {key: "m-7", options: wrong, store: park, want: "nak 5s", logged: "key=m-7"},
-		"function fails":   {store: broken, want: "nak 5s", logged: "the dead-letter function failed"},
-		"without function": {want: "term", logged: "wrap the message in WithDeadLetters"},
+		"succeeds":       {key: "k", store: park, want: "ack"},
+		"fails for good": {key: "k", err: onceward.Fatal(errBroken), store: park, want: "FAILED k, ack"},
+		"invalid key":    {key: strings.Repeat("k", 513), store: park, want: "REFUSED , term"},
+		"wrong option":   {key: "k", options: wrong, store: park, want: "nak 5s", logged: "an option is wrong"},
+		"names the key":  {key: "m-7", options: wrong, store: park, want: "nak 5s", logged: "key=m-7"},
+		"function fails": {store: broken, want: "nak 5s", logged: "the dead-letter function failed"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			client, logged, operation := oncewardtest.New(t), captureLogs(t), keyOf(t)
 			for range 2 {
 				own := &recorded{}
-				message := oncewardnats.Message(own)
-				if c.store != nil {
-					message = oncewardnats.WithDeadLetters(own, c.store)
-				}
+				message := oncewardnats.WithDeadLetters(own, c.store)
 				effect := func(context.Context, *onceward.Attempt) error { return c.err }
 				oncewardnats.Handle(t.Context(), client, operation, c.key, message, effect, c.options...)
 				equal(t, strings.Join(own.events, ", "), c.want)
@@ -95,4 +92,9 @@ func TestNoMessageOfNATSIsLostWhenEveryEffectFailsOnce(t *testing.T) {
 	for _, reason := range parked {
 		equal(t, strings.HasPrefix(reason, "UNRESOLVED: "), true)
 	}
+}
+
+func TestTheDeadLetterFunctionIsRequired(t *testing.T) {
+	defer func() { expect(t, fmt.Sprint(recover()), "oncewardnats: WithDeadLetters needs a function") }()
+	oncewardnats.WithDeadLetters(untold{}, nil)
 }

@@ -20,12 +20,15 @@ func (untold) NakWithDelay(time.Duration) error { return nil }
 func (untold) InProgress() error                { return nil }
 func (untold) Term() error                      { return nil }
 
+func discard[M any](context.Context, M, oncewardnats.DeadLetter) error { return nil }
+
 // A message that is said to be worked on for ever never comes again.
 func TestAMessageIsNotKeptFromComingAgainAfterAPanic(t *testing.T) {
 	client := oncewardtest.New(t)
 	func() {
 		defer func() { _ = recover() }()
-		oncewardnats.Handle(t.Context(), client, "apply", "1", untold{}, func(context.Context, *onceward.Attempt) error {
+		message := oncewardnats.WithDeadLetters(untold{}, discard)
+		oncewardnats.Handle(t.Context(), client, "apply", "1", message, func(context.Context, *onceward.Attempt) error {
 			panic("a bug of the effect")
 		})
 	}()

@@ -160,7 +160,8 @@ func TestAMessageDoesNotComeAgainWhileItsEffectRuns(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	verdict := oncewardnats.Handle(ctx, client, "apply", keyOf(t), message, func(context.Context, *onceward.Attempt) error {
+	delivery := oncewardnats.WithDeadLetters(message, discard)
+	verdict := oncewardnats.Handle(ctx, client, "apply", keyOf(t), delivery, func(context.Context, attempt) error {
 		if again, err := consumer.Next(jetstream.FetchMaxWait(2 * ackWait)); err == nil {
 			t.Errorf("%s came again", again.Subject())
 		}

@@ -211,3 +211,10 @@ func TestAClosedClientSaysSo(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestTheNamespaceDefaultIsTheSameAsNone(t *testing.T) {
+	beside(t, func(t *testing.T, client *onceward.Client) {
+		need(call(t, client, returning("first"), onceward.Namespace("default")))
+		equal(t, need(call(t, client, returning("second"))), "first")
+	})
+}

@@ -75,11 +75,16 @@ func TestARollbackByTheContextIsNotMistakenForACommit(t *testing.T) {
 	equal(t, recordOf(t).GetState(), oncewardv1.Record_UNKNOWN)
 }
 
-func TestAnOrderedCallCompletesInAnOpenTransaction(t *testing.T) {
-	l, client, logged := postgresLedger(t), dial(t, onceward.InOrder(keyOf(t), 1)), captureLogs(t)
+func TestAnOrderedCallFailsInAnOpenTransaction(t *testing.T) {
+	l, client := postgresLedger(t), dial(t, onceward.InOrder(keyOf(t), 1), onceward.Repeatable())
 	tx := need(l.Begin())
-	defer tx.Rollback()
-	need(call(t, client, l.onceIn(tx)))
+	expect(t, errorOf(call(t, client, l.onceIn(tx))).Error(), "onceward: the effect returned without a confirmed commit")
+	must(tx.Rollback())
+	equal(t, need(client.Sequences().Get(t.Context(), keyOf(t))).GetLast(), 0)
+	need(call(t, client, func(ctx context.Context, a attempt) (string, error) {
+		tx := need(l.Begin())
+		return need(l.onceIn(tx)(ctx, a)), tx.Commit()
+	}))
 	equal(t, need(client.Sequences().Get(t.Context(), keyOf(t))).GetLast(), 1)
-	equal(t, logged.count("still open"), 1)
+	equal(t, l.rows(), 1)
 }

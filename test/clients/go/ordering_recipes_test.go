@@ -22,7 +22,7 @@ func mirror(ctx context.Context, client *onceward.Client, db *sql.DB, event Orde
 		return nil, err
 	}
 	_, err := onceward.Once(ctx, client, "mirror", event.ID, write, onceward.NewerOnly("mirror/"+event.Order, event.Version),
-		onceward.Fingerprint(event.Status), onceward.Repeatable())
+		onceward.Fingerprint(event.Status), onceward.Repeatable(), onceward.RetryWindow(0))
 	return err
 }
 

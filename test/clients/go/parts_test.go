@@ -111,10 +111,7 @@ func TestAChargeThatASiblingInterruptsIsUnknown(t *testing.T) {
 }
 
 func TestASiblingsOwnMarkLeavesAChargeUnknown(t *testing.T) {
-	for way, state := range map[string]oncewardv1.Record_State{
-		"sibling POST /body": oncewardv1.Record_IN_PROGRESS, "sibling GET /": oncewardv1.Record_RETRYABLE,
-		"caller GET /body": oncewardv1.Record_RETRYABLE,
-	} {
+	for _, way := range []string{"sibling POST /body", "sibling GET /", "caller GET /body"} {
 		t.Run(way, func(t *testing.T) {
 			client, provider, words, key := dial(t), openSlowProvider(t), strings.Fields(way), ""
 			ctx, cancel := context.WithCancelCause(t.Context())
@@ -137,15 +134,15 @@ func TestASiblingsOwnMarkLeavesAChargeUnknown(t *testing.T) {
 				})
 				return 1, group.Wait()
 			}, onceward.Repeatable())
-			equal(t, stateOf(t, "charge", key), state)
+			equal(t, stateOf(t, "charge", key), oncewardv1.Record_IN_PROGRESS)
 		})
 	}
 }
 
-func TestTheCallersOwnCauseFreesTheKeyUnlessItInterruptsAWrite(t *testing.T) {
+func TestTheCauseOfTheContextFreesNoKey(t *testing.T) {
 	for way, state := range map[string]oncewardv1.Record_State{
-		"before the request": oncewardv1.Record_RETRYABLE, "marked again": oncewardv1.Record_RETRYABLE,
-		"GET": oncewardv1.Record_RETRYABLE, "POST": oncewardv1.Record_IN_PROGRESS,
+		"before the request": oncewardv1.Record_IN_PROGRESS, "marked again": oncewardv1.Record_RETRYABLE,
+		"GET": oncewardv1.Record_IN_PROGRESS, "POST": oncewardv1.Record_IN_PROGRESS,
 		"inner call": oncewardv1.Record_IN_PROGRESS,
 	} {
 		t.Run(way, func(t *testing.T) {
@@ -171,7 +168,7 @@ func TestTheCallersOwnCauseFreesTheKeyUnlessItInterruptsAWrite(t *testing.T) {
 				return 0, context.Cause(ctx)
 			})
 			equal(t, recordOf(t).GetState(), state)
-			equal(t, logged.count("from its context") == 1, way == "GET" || way == "before the request")
+			equal(t, logged.count("WARN"), 0)
 		})
 	}
 }
@@ -317,23 +314,86 @@ func TestACallerThatRefundsOnASentinelRefundsOnce(t *testing.T) {
 	}
 }
 
-func TestANestedCallInTheCallersTransactionWarnsOfARollback(t *testing.T) {
-	for name, end := range map[string]func(*sql.Tx) error{"COMMIT": (*sql.Tx).Commit, "ROLLBACK": (*sql.Tx).Rollback} {
-		t.Run(name, func(t *testing.T) {
-			l, client, logged := postgresLedger(t), dial(t), captureLogs(t)
+func TestAnOuterCallIsUnknownWhileTheRowOfAnInnerCallIsUncommitted(t *testing.T) {
+	for way, state := range map[string]oncewardv1.Record_State{
+		"open": oncewardv1.Record_IN_PROGRESS, "open, and the error is caught": oncewardv1.Record_IN_PROGRESS,
+		"committed inside": oncewardv1.Record_SUCCEEDED,
+	} {
+		t.Run(way, func(t *testing.T) {
+			l, client := postgresLedger(t), dial(t)
 			tx := need(l.Begin())
-			need(call(t, client, func(ctx context.Context, a attempt) (string, error) {
-				return onceward.Once(ctx, client, "order", a.DownstreamKey("order"), l.onceIn(tx))
+			defer tx.Rollback()
+			middle := func(ctx context.Context, a attempt) (string, error) {
+				need(onceward.Once(ctx, client, "order", a.DownstreamKey("order"), l.onceIn(tx)))
+				if way == "open, and the error is caught" {
+					return "", errBroken
+				}
+				return "", nil
+			}
+			need(call(t, client, func(ctx context.Context, a attempt) (int, error) {
+				_, _ = onceward.Once(ctx, client, "middle", a.DownstreamKey(), middle)
+				if way == "committed inside" {
+					return 1, tx.Commit()
+				}
+				return 1, nil
 			}))
-			must(end(tx))
-			equal(t, need(call(t, client, returning("again"))), "receipt")
-			equal(t, l.rows() == 1, name == "COMMIT")
-			equal(t, logged.count("a rollback loses this effect"), 1)
+			equal(t, recordOf(t).GetState(), state)
 		})
 	}
 }
 
-func TestAnOutcomeThatMayDescribeOnePartWarns(t *testing.T) {
+func TestOnceWaitsForARunningTransaction(t *testing.T) {
+	for failure, state := range map[error]oncewardv1.Record_State{
+		nil: oncewardv1.Record_SUCCEEDED, errBroken: oncewardv1.Record_IN_PROGRESS,
+		onceward.Retryable(errBroken): oncewardv1.Record_IN_PROGRESS,
+	} {
+		t.Run(fmt.Sprintf("%T", failure), func(t *testing.T) {
+			l, started := postgresLedger(t), make(chan struct{})
+			_, err := call(t, dial(t), func(ctx context.Context, a attempt) (int, error) {
+				go onceward.InTx(ctx, a, l.DB, func(ctx context.Context, tx *sql.Tx) (string, error) {
+					close(started)
+					time.Sleep(300 * time.Millisecond)
+					return need(l.pay(ctx, tx)), failure
+				})
+				<-started
+				return 1, nil
+			})
+			equal(t, errors.Is(err, failure), true)
+			equal(t, recordOf(t).GetState(), state)
+			equal(t, l.rows() == 1, failure == nil)
+		})
+	}
+}
+
+func TestAConstantRetryableFreesEveryKey(t *testing.T) {
+	l, client, busy := postgresLedger(t), dial(t), onceward.Retryable(errBroken)
+	_, _ = call(t, client, func(ctx context.Context, a attempt) (int, error) {
+		_, _ = onceward.InTx(ctx, a, l.DB, func(context.Context, *sql.Tx) (int, error) { return 0, busy })
+		for _, key := range []string{a.DownstreamKey("a"), a.DownstreamKey("b")} {
+			_, _ = onceward.Once(ctx, client, "mail", key, func(context.Context, attempt) (int, error) { return 0, busy })
+			equal(t, stateOf(t, "mail", key), oncewardv1.Record_RETRYABLE)
+		}
+		return 0, busy
+	})
+	equal(t, recordOf(t).GetState(), oncewardv1.Record_RETRYABLE)
+}
+
+func TestOnlyAReceivedErrorResponseIsNoResult(t *testing.T) {
+	type wrapped struct {
+		Response *http.Response `json:"-"`
+	}
+	for name, response := range map[string]*http.Response{
+		"received": responseWith(t, 403), "built": {StatusCode: 403}, "success": responseWith(t, 201), "none": nil,
+	} {
+		t.Run(name, func(t *testing.T) {
+			_, err := call(t, dial(t), returning(wrapped{response}))
+			equal(t, err != nil, name == "received")
+			equal(t, recordOf(t).GetState() == oncewardv1.Record_SUCCEEDED, name != "received")
+		})
+	}
+}
+
+func TestAMarkOfOnePartDoesNotDecideTheEffect(t *testing.T) {
 	l := postgresLedger(t)
 	retryable, fatal := onceward.Retryable(errBroken), onceward.Fatal(errBroken)
 	broken := func(ctx context.Context, a attempt) error {
@@ -356,15 +416,17 @@ func TestAnOutcomeThatMayDescribeOnePartWarns(t *testing.T) {
 			<-ended
 		}
 	}
-	const foreign, unfinished, joined = "another attempt's InTx", "was running", "joined errors"
+	const unfinished = "was running"
 	states := map[string]oncewardv1.Record_State{
 		"retryable": oncewardv1.Record_RETRYABLE, "failed": oncewardv1.Record_FAILED, "done": oncewardv1.Record_SUCCEEDED,
+		"held": oncewardv1.Record_IN_PROGRESS, "unknown": oncewardv1.Record_UNKNOWN,
 	}
 	for _, each := range [][3]string{
-		{"the outer InTx", foreign, "retryable"}, {"the outer InTx, repeatable", "", "retryable"},
-		{"a running InTx", unfinished, "done"}, {"an awaited InTx", "", "done"},
+		{"the outer InTx", "", "held"}, {"the outer InTx, repeatable", "", "unknown"},
+		{"a Fatal of the outer InTx", "", "held"}, {"a join in InTx", "", "held"},
+		{"two %w with a timeout", "", "held"}, {"one %w", "", "retryable"}, {"an awaited InTx", "", "done"},
 		{"a running call", unfinished, "failed"}, {"a running call, Retryable", "", "retryable"},
-		{"a mixed join", joined, "retryable"}, {"a join with a plain error", joined, "failed"},
+		{"a mixed join", "", "held"}, {"a join with a plain error", "", "held"},
 		{"a unanimous join", "", "retryable"}, {"a marked join", "", "retryable"}, {"two %w", "", "retryable"},
 	} {
 		name, warning, state := each[0], each[1], states[each[2]]
@@ -386,8 +448,11 @@ func TestAnOutcomeThatMayDescribeOnePartWarns(t *testing.T) {
 				switch name {
 				case "the outer InTx", "the outer InTx, repeatable":
 					return 0, broken(ctx, outer)
-				case "a running InTx":
-					t.Cleanup(start(inTx))
+				case "a Fatal of the outer InTx":
+					return 0, l.sellOut(ctx, outer)
+				case "a join in InTx":
+					return onceward.InTx(ctx, a, l.DB,
+						func(context.Context, *sql.Tx) (int, error) { return 0, errors.Join(errProvider, fatal) })
 				case "an awaited InTx":
 					start(inTx)()
 				case "a running call":
@@ -400,12 +465,14 @@ func TestAnOutcomeThatMayDescribeOnePartWarns(t *testing.T) {
 				return 0, map[string]error{
 					"a mixed join": errors.Join(retryable, fatal), "a join with a plain error": errors.Join(errBroken, fatal),
 					"a unanimous join": errors.Join(retryable, nil, retryable), "two %w": fmt.Errorf("%w: %w", errSoldOut, retryable),
-					"a marked join": onceward.Retryable(errors.Join(errBroken, fatal)),
+					"two %w with a timeout": fmt.Errorf("%w: %w", context.DeadlineExceeded, retryable),
+					"one %w":                fmt.Errorf("mail: %w", retryable),
+					"a marked join":         onceward.Retryable(errors.Join(errBroken, fatal)),
 				}[name]
 			}
-			need(onceward.Once(t.Context(), client, "checkout", keyOf(t), func(_ context.Context, a attempt) (int, error) {
+			need(onceward.Once(t.Context(), client, "checkout", keyOf(t), func(ctx context.Context, a attempt) (int, error) {
 				outer = a
-				_, _ = call(t, client, effect, options...)
+				_, _ = onceward.Once(ctx, client, "pay", keyOf(t), effect, options...)
 				return 1, nil
 			}, onceward.Repeatable()))
 			equal(t, recordOf(t).GetState(), state)

@@ -20,7 +20,7 @@ func chargeRoute(client *onceward.Client, provider Provider, mux *http.ServeMux)
 	userOf := func(r *http.Request) string { return r.Header.Get("User") }
 	authenticate := func(next http.Handler) http.Handler { return next }
 	once := oncewardhttp.IdempotencyKey(client, userOf, oncewardhttp.Required(), oncewardhttp.With(
-		onceward.Repeatable(), onceward.RetryWindow(23*time.Hour), onceward.Retention(90*24*time.Hour)))
+		onceward.Repeatable(), onceward.Retention(90*24*time.Hour)))
 	charge := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var payment Checkout
 		if err := json.NewDecoder(r.Body).Decode(&payment); err != nil {

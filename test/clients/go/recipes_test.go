@@ -29,7 +29,8 @@ func debit(ctx context.Context, client *onceward.Client, db *sql.DB, payment Deb
 		return onceward.InTx(ctx, attempt, db, write)
 	}
 	fingerprint := onceward.Fingerprint([]any{payment.Account, payment.Cents})
-	return onceward.Once(ctx, client, "debit", payment.ID, effect, fingerprint, onceward.Repeatable())
+	return onceward.Once(ctx, client, "debit", payment.ID, effect, fingerprint, onceward.Repeatable(),
+		onceward.RetryWindow(0)) // The effect row makes a late retry safe too.
 }
 
 func sendRefund(ctx context.Context, client *onceward.Client, provider Provider, refund Refund) (string, error) {
@@ -40,7 +41,6 @@ func sendRefund(ctx context.Context, client *onceward.Client, provider Provider,
 	}
 	fingerprint := onceward.Fingerprint([]any{refund.Charge, refund.Cents})
 	return onceward.Once(ctx, client, "refund", refund.ID, send, fingerprint, onceward.Repeatable(),
-		onceward.RetryWindow(23*time.Hour), // The provider remembers a key for 24 hours.
 		onceward.Retention(90*24*time.Hour), onceward.Detached())
 }
 

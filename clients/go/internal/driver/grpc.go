@@ -16,7 +16,9 @@ import (
 
 type grpcCall struct {
 	Key, Scope, Ambiguous string
-	WaitMs                *int `json:"wait_ms"`
+	WaitMs                *int         `json:"wait_ms"`
+	RetryOn               []codes.Code `json:"retry_on"`
+	Repeatable            bool
 	Handler               struct {
 		Returns, Text string
 		Status        codes.Code
@@ -48,8 +50,11 @@ func (c *grpcCall) run(client *onceward.Client) result {
 	for _, option := range waitOf(c.WaitMs) {
 		options = append(options, func(*wrapperspb.StringValue) onceward.Option { return option })
 	}
+	if c.Repeatable {
+		options = append(options, func(*wrapperspb.StringValue) onceward.Option { return onceward.Repeatable() })
+	}
 	guard := oncewardgrpc.UnaryServerInterceptor(client, func(context.Context) string { return c.Scope },
-		oncewardgrpc.Key((*wrapperspb.StringValue).GetValue, options...).OnAmbiguous(modes[c.Ambiguous]))
+		oncewardgrpc.Key((*wrapperspb.StringValue).GetValue, options...).OnAmbiguous(modes[c.Ambiguous]).RetryOn(c.RetryOn...))
 	headers := &answerHeaders{}
 	ctx := grpc.NewContextWithServerTransportStream(context.Background(), headers)
 	info := &grpc.UnaryServerInfo{FullMethod: "/conformance.Charges/Charge"}

@@ -3,6 +3,7 @@ package driver
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"io"
 	"log"
 	"net"
@@ -26,15 +27,16 @@ type httpCall struct {
 	ContentType                          string `json:"content_type"`
 	Key                                  *string
 	Wire                                 [][]byte
-	Required                             bool
+	Required, Repeatable                 bool
+	RetryOn                              []int `json:"retry_on"`
 	AmbiguousOn                          []int `json:"ambiguous_on"`
 	WaitMs                               *int  `json:"wait_ms"`
 	Handler                              struct {
-		Status      int
-		Headers     map[string]any // A string, or a list of strings.
-		Body, Fails string
-		Inner       *member
-		BodyBase64  []byte `json:"body_base64"`
+		Status             int
+		Headers            map[string]any // A string, or a list of strings.
+		Body, Fails, Marks string
+		Inner              *member
+		BodyBase64         []byte `json:"body_base64"`
 	}
 }
 
@@ -55,6 +57,10 @@ func (c *httpCall) run(client *onceward.Client, middleware Middleware) result {
 		if c.Handler.Fails != "" {
 			panic(c.Handler.Fails)
 		}
+		marks := map[string]func(error) error{"retryable": onceward.Retryable, "fatal": onceward.Fatal}
+		if mark := marks[c.Handler.Marks]; mark != nil {
+			oncewardhttp.SetError(r, mark(errors.New("marked")))
+		}
 		for name, values := range c.Handler.Headers {
 			list, repeated := values.([]any)
 			if !repeated {
@@ -72,11 +78,14 @@ func (c *httpCall) run(client *onceward.Client, middleware Middleware) result {
 	if c.Required {
 		options = append(options, oncewardhttp.Required())
 	}
-	if c.AmbiguousOn != nil {
-		add := func() { options = append(options, oncewardhttp.AmbiguousOn(c.AmbiguousOn...)) }
-		if rejection := panicOf(add); rejection != nil {
-			return result{"rejected": rejection, "handler_runs": 0}
-		}
+	if c.Repeatable {
+		options = append(options, oncewardhttp.With(onceward.Repeatable()))
+	}
+	addLists := func() {
+		options = append(options, oncewardhttp.AmbiguousOn(c.AmbiguousOn...), oncewardhttp.RetryOn(c.RetryOn...))
+	}
+	if rejection := panicOf(addLists); rejection != nil {
+		return result{"rejected": rejection, "handler_runs": 0}
 	}
 	scope := func(*http.Request) string { return c.Scope }
 	guarded := middleware(client, scope, options...)(http.HandlerFunc(handler))

@@ -4,6 +4,9 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"math"
+	"net/http"
+	"net/http/httptest"
 	"time"
 
 	"github.com/onceward/onceward/clients/go"
@@ -16,7 +19,7 @@ type onceCall struct {
 	Leaves         bool
 	Fingerprint    json.RawMessage
 	WaitMs         *int    `json:"wait_ms"`
-	RetryWindowMs  int     `json:"retry_window_ms"`
+	RetryWindowMs  *int    `json:"retry_window_ms"`
 	TombstoneMs    int64   `json:"tombstone_ms"`
 	ExactVersion   *uint64 `json:"exact_version"`
 	Effect         effect
@@ -42,7 +45,7 @@ func (c *onceCall) run(client *onceward.Client) result {
 	if c.Leaves {
 		c.Effect.begins = leave
 	}
-	returned, err := onceward.Once(ctx, client, c.Operation, c.Key, c.Effect.run, c.options()...)
+	returned, err := onceward.Once(ctx, client, c.Operation, c.Key, c.Effect.runForValue, c.options()...)
 	told := resultOf(err)
 	told["effect_runs"] = c.Effect.runs
 	if err == nil {
@@ -69,7 +72,10 @@ func resultOf(err error) result {
 }
 
 func (c *onceCall) options() []onceward.Option {
-	options := append(waitOf(c.WaitMs), onceward.RetryWindow(time.Duration(c.RetryWindowMs)*time.Millisecond))
+	options := waitOf(c.WaitMs)
+	if c.RetryWindowMs != nil {
+		options = append(options, onceward.RetryWindow(time.Duration(*c.RetryWindowMs)*time.Millisecond))
+	}
 	if c.TombstoneMs != 0 {
 		options = append(options, onceward.Tombstone(time.Duration(c.TombstoneMs)*time.Millisecond))
 	}
@@ -103,6 +109,8 @@ type effect struct {
 	Returns, Fails, Retryable, Fatal, Checkpoint string
 	TakesMs                                      int  `json:"takes_ms"`
 	WaitsUntilLost                               bool `json:"waits_until_lost"`
+	Receives                                     int
+	Unencodable                                  bool
 
 	begins func()
 	runs   int
@@ -131,4 +139,19 @@ func (e *effect) run(ctx context.Context, attempt *onceward.Attempt) (string, er
 		return "", onceward.Fatal(errors.New(e.Fatal))
 	}
 	return e.Returns, nil
+}
+
+// runForValue is run for the effects that may return something other than a string.
+func (e *effect) runForValue(ctx context.Context, attempt *onceward.Attempt) (any, error) {
+	returned, err := e.run(ctx, attempt)
+	switch {
+	case e.Receives != 0:
+		respond := func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(e.Receives) }
+		server := httptest.NewServer(http.HandlerFunc(respond))
+		defer server.Close()
+		return server.Client().Get(server.URL)
+	case e.Unencodable:
+		return math.Inf(1), nil
+	}
+	return returned, err
 }

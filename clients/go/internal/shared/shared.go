@@ -2,6 +2,8 @@
 package shared
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -23,24 +25,34 @@ const KeyMax = 512
 // nil if both are the same.
 type Fingerprint struct{ Current, Previous []byte }
 
-// Classification is how an error was marked by Retryable or Fatal.
-type Classification struct {
-	Fatal bool
-	// Automatic is set if the client marked the error after a rollback. It is false if the application marked the
-	// error.
-	Automatic bool
-	Pause     time.Duration
+// MarkKind is what a handler's error says about the whole request.
+type MarkKind int
+
+const (
+	Unmarked MarkKind = iota
+	// Retryable and Fatal are the handler's own marks.
+	Retryable
+	Fatal
+	// RolledBack is the Retryable that InTx adds after a rollback.
+	RolledBack
+	// OfInnerCall is the error of a Once inside the handler.
+	OfInnerCall
+	// Foreign is a Retryable or Fatal of other work, or one that other branches of a joined error do not share.
+	Foreign
+)
+
+// Mark classifies a handler's error.
+type Mark struct {
+	Kind MarkKind
+	// Pause is the backoff of a Retryable.
+	Pause time.Duration
 }
 
-// Classified is an error marked by Retryable or Fatal.
-type Classified interface{ Classification() Classification }
+// MarkOf classifies the error of a handler that ran with this context. The package onceward sets it.
+var MarkOf func(ctx context.Context, err error) Mark
 
-// HandlerError wraps a Retryable error from an application's handler. A middleware wraps the HandlerError in a second
-// Retryable to set the backoff, and the client uses this type to find the handler's original error.
-type HandlerError struct{ Err error }
-
-func (e HandlerError) Error() string { return e.Err.Error() }
-func (e HandlerError) Unwrap() error { return e.Err }
+// ErrUncommitted is wrapped by the error of an effect that returned a success without having committed its writes.
+var ErrUncommitted = errors.New("onceward: the effect returned without a confirmed commit, so its outcome is unknown")
 
 // warningsMax bounds memory and log volume in programs that generate operation names.
 const warningsMax = 1024

@@ -1,0 +1,104 @@
+package onceward
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/url"
+	"slices"
+
+	"github.com/onceward/onceward/clients/go/internal/shared"
+)
+
+// A mark is a Retryable or Fatal error. It decides an effect's outcome only if it describes that whole effect.
+
+func init() { shared.MarkOf = markOf }
+
+func markOf(ctx context.Context, err error) shared.Mark {
+	mark := endingOf(err)
+	switch {
+	case mark == nil && (errors.As(err, new(effectError)) || errors.As(err, new(*NotRun))):
+		return shared.Mark{Kind: shared.OfInnerCall}
+	case mark == nil:
+		return shared.Mark{}
+	case !AttemptFrom(ctx).owns(ctx, err, mark.fatal):
+		return shared.Mark{Kind: shared.Foreign}
+	case mark.fatal:
+		return shared.Mark{Kind: shared.Fatal}
+	case mark.rolledBack != nil:
+		return shared.Mark{Kind: shared.RolledBack}
+	default:
+		return shared.Mark{Kind: shared.Retryable, Pause: mark.after}
+	}
+}
+
+// withoutForeignMark hides the marks in err unless they are this attempt's own, so that the outcome is unknown. ctx is
+// the context of the work that returned err.
+func (a *Attempt) withoutForeignMark(ctx context.Context, err error) error {
+	if mark := endingOf(err); mark != nil && !a.owns(ctx, err, mark.fatal) {
+		return unmarked(err)
+	}
+	return err
+}
+
+// unmarked hides the marks in err, also from IsFatal and Verdict.Outcome, which look through one effectError.
+func unmarked(err error) error { return effectErrorOf(effectErrorOf(err)) }
+
+// owns reports whether every branch of err has a mark of this attempt: a Fatal if fatal is true, or else a Retryable.
+func (a *Attempt) owns(ctx context.Context, err error, fatal bool) bool {
+	switch err := err.(type) {
+	case *ending:
+		return err.fatal == fatal && !a.isForeign(ctx, err)
+	case *url.Error, *NotRun:
+		return false // A request or an inner call was interrupted, and the mark is the cause of its context.
+	case interface{ Unwrap() []error }:
+		isFormatted := fmt.Sprintf("%T", err) == "*fmt.wrapErrors"
+		return !slices.ContainsFunc(err.Unwrap(), func(branch error) bool {
+			return !a.owns(ctx, branch, fatal) && !(isFormatted && isLabel(branch))
+		})
+	case interface{ Unwrap() error }:
+		return a.owns(ctx, err.Unwrap(), fatal)
+	default:
+		return false
+	}
+}
+
+// isLabel reports whether err only names a failure, as ErrPayment does in fmt.Errorf("%w: %w", ErrPayment, marked).
+// That is a value of errors.New, except those with which the standard library reports an interrupted call.
+func isLabel(err error) bool {
+	return fmt.Sprintf("%T", err) == "*errors.errorString" &&
+		!slices.Contains([]error{context.Canceled, io.EOF, io.ErrUnexpectedEOF}, err)
+}
+
+// isForeign reports whether the mark cancelled the effect's context, as errgroup does with the error of a sibling, or
+// came from the InTx of another attempt.
+func (a *Attempt) isForeign(ctx context.Context, mark *ending) bool {
+	if mark.rolledBack != nil && mark.rolledBack != a {
+		return true
+	}
+	for _, each := range []context.Context{ctx, a.parts.caller} {
+		if each != nil && errors.Is(context.Cause(each), mark) && endingOf(context.Cause(each)) != nil {
+			return true
+		}
+	}
+	// An earlier failure does not count, because the mark may be a constant that both effects use.
+	for outer := a.parts.outer; outer != nil; outer = outer.parts.outer {
+		if outer.parts.hasTxError(mark, a.parts.earlierTxFailures) {
+			return true
+		}
+	}
+	return false
+}
+
+// hasTxError reports whether an InTx has failed with the mark since txFailures had the given value.
+func (p *parts) hasTxError(mark *ending, since uint64) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, failed := range p.txErrors {
+		if failed.number > since && endingOf(failed.err) == mark {
+			return true
+		}
+	}
+	return false
+}
