@@ -4,7 +4,7 @@
  */
 import type { ResultInput } from "./arguments.ts";
 import { Fatal, Retryable } from "./effect-errors.ts";
-import { isOfOtherPart } from "./parts.ts";
+import { currentParts } from "./parts.ts";
 
 /** Whether the transactions that a result depends on have committed. */
 export type Commit =
@@ -33,11 +33,11 @@ export type Ending = Returned | Threw;
 
 /**
  * Classifies an error that the effect threw. A `Retryable` or `Fatal` decides the outcome only if it is the effect's
- * own. If it comes from an inner call, such as a nested `once`, the outcome is unknown. Call this function in the
+ * own. If it comes from other work, such as a nested `once`, the outcome is unknown. Call this function in the
  * effect's async context, where the errors of inner calls are tracked.
  */
-export function endingOfError(error: unknown): Threw {
-  if (isOfOtherPart(error)) return { kind: "unknown", error };
+export async function endingOfError(error: unknown): Promise<Threw> {
+  if (await currentParts()?.endWith(error)) return { kind: "unknown", error };
   if (error instanceof Retryable) return { kind: "retryable", error };
   if (error instanceof Fatal) return { kind: "failed", error };
   return { kind: "unknown", error };

@@ -9,8 +9,8 @@ import type { Onceward } from "./onceward.ts";
 
 /**
  * Returns a middleware for POST and PATCH requests with an `Idempotency-Key` header. The handlers after it run once per
- * key, and retries get the stored response. Other requests pass through. A 401, 408, 425 or 429 lets a retry run the
- * handlers again, so return those only if nothing has happened.
+ * key, and retries get the stored response. Other requests pass through. Authenticate and limit rates before this
+ * middleware, because a 401, 408, 425 or 429 leaves the outcome unknown unless `retryOn` lists it.
  *
  * With `node:http`, pass the handler as `next`.
  */
@@ -57,9 +57,9 @@ export function attemptOf(request: IncomingMessage): OnceAttempt | undefined {
 }
 
 /**
- * An Express error handler that reports a thrown error to `idempotencyKey`, and passes the error on. Without it, a 429
- * from a provider's error looks like the handler's own response, which lets a retry run the handler again. Always add
- * it, after the routes and before your own error handlers.
+ * An Express error handler that reports a thrown error to `idempotencyKey`, and passes the error on. Without it, only the
+ * status decides, even after a provider's error, `Retryable` or `Fatal`. Always add it, after the routes and before your
+ * own error handlers.
  */
 export function idempotencyErrors(
   error: unknown,

@@ -10,7 +10,7 @@ import type { Onceward } from "./onceward.ts";
 /**
  * Returns a plugin for POST and PATCH requests with an `Idempotency-Key` header, in the context that registers it. A
  * route's handler runs once per key, and retries get the stored response. Other requests pass through. A 401, 408, 425
- * or 429 lets a retry run the handler again, so return those only if nothing has happened.
+ * or 429 leaves the outcome unknown, unless `retryOn` lists it.
  *
  * `scope` is called in a `preHandler` hook, after the body is parsed. Register the plugin after authentication.
  */

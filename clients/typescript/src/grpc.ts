@@ -2,14 +2,14 @@
 import { type Metadata, type MethodDefinition, ServerInterceptingCall, type ServerInterceptor } from "@grpc/grpc-js";
 import { attemptAt, GuardedCall, type ScopeOf } from "./grpc/guarded-call.ts";
 import { responseTypeOf } from "./grpc/message-type.ts";
-import type { GuardedMethod, MethodOptions } from "./grpc/method.ts";
+import { checkCodes, type GuardedMethod, type MethodOptions } from "./grpc/method.ts";
 import type { OnceAttempt } from "./once-attempt.ts";
 import type { Onceward } from "./onceward.ts";
 
 /**
  * Returns an interceptor for the listed unary methods. A handler runs once per key, and retries get the stored
- * response. Other methods pass through. `UNAUTHENTICATED`, `ABORTED` and `RESOURCE_EXHAUSTED` let a retry run the
- * handler again, so return those only if nothing has happened.
+ * response. Other methods pass through. `UNAUTHENTICATED`, `ABORTED` and `RESOURCE_EXHAUSTED` leave the outcome
+ * unknown, unless the method's `retryOn` lists them.
  */
 export function idempotencyKey(
   onceward: Onceward,
@@ -36,6 +36,7 @@ export function keyIn<Request, Response>(
   if (definition.requestStream || definition.responseStream) {
     throw new TypeError(`${definition.path} is a stream: only unary methods can be replayed`);
   }
+  checkCodes(options.retryOn);
   const responseType = options.responseType ?? responseTypeOf(definition);
   const method = { definition, keyOf, options: { ...options, responseType } };
   return method as unknown as GuardedMethod; // keyOf only receives requests of this definition

@@ -7,7 +7,7 @@ import type { IdempotencyCalls } from "./idempotency-calls.ts";
 import { callEffect, force } from "./lazy.ts";
 import { type OnceCall, type OnceOptions, once } from "./once.ts";
 import { NotRun, NotStored, notStored } from "./once-errors.ts";
-import { isOfOtherPart } from "./parts.ts";
+import { currentParts, type Parts } from "./parts.ts";
 import { checkReturned } from "./received.ts";
 import { DELAY_MS_MIN, type Handled, handled, type Later, later, ofEffect, ofNotRun, ofStoring } from "./verdict.ts";
 
@@ -40,13 +40,12 @@ export async function handle(client: IdempotencyCalls, call: OnceCall<unknown>):
 
 /** One try of `handle`. */
 export async function handleOnce(client: IdempotencyCalls, call: OnceCall<unknown>): Promise<Handled> {
-  /** The effect's error, and whether it came from a nested `once`. */
-  let thrown: { readonly error: unknown; readonly isInner: boolean } | undefined;
+  let thrown: { readonly error: unknown; readonly parts: Parts | undefined } | undefined;
   const effect: OnceCall<void>["effect"] = async (attempt) => {
     try {
       checkReturned(await force(callEffect(call.effect, attempt)));
     } catch (error) {
-      thrown = { error, isInner: isOfOtherPart(error) };
+      thrown = { error, parts: currentParts() };
       throw error;
     }
   };
@@ -57,7 +56,7 @@ export async function handleOnce(client: IdempotencyCalls, call: OnceCall<unknow
     // Compare the errors, because `once` may throw a different error than the effect did. It throws `NotRun` instead if
     // the effect row in the database belongs to another message.
     if (thrown !== undefined && thrown.error === error)
-      return thrown.isInner ? later("unknown", error) : ofEffect(error);
+      return thrown.parts?.hasForeignError ? later("unknown", error) : ofEffect(error);
     if (error instanceof NotStored) return ofStoring(error);
     return error instanceof NotRun ? ofNotRun(error) : later("unknown", error);
   }

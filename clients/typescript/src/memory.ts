@@ -17,7 +17,7 @@ import { ProtobufWriter } from "./gen/protobuf-writer.ts";
 import type { IdempotencyCalls } from "./idempotency-calls.ts";
 import { checkAlive, controls, now, type PlannedCrash, takeCrash } from "./memory-controls.ts";
 import type { Attempt, BeginOutcome, CompleteOutcome, NotHeld, OncewardRecord, Result } from "./outcomes.ts";
-import { retryWindowOf } from "./rejection.ts";
+import { hasDefaultWindow, retryWindowOf } from "./rejection.ts";
 import { resultOf } from "./result.ts";
 
 /** The sidecar's defaults. */
@@ -177,7 +177,7 @@ function decideBegin(stored: Stored | undefined, options: BeginOptions): BeginOu
     return { kind: "unresolved", record, token: attempt.token, ...(isOwn && { ownAttempt: true }) };
   }
   // Like a retention, the default window ignores a fake clock, whose date is often years from the real one.
-  const ageMs = options.retryWindowMs ? now() - stored.createdAt : controls.advancedMs - stored.advancedAtCreation;
+  const ageMs = hasDefaultWindow(options) ? controls.advancedMs - stored.advancedAtCreation : now() - stored.createdAt;
   if (stored.attempts > 0 && ageMs > retryWindowOf(options)) return deadLetter(stored);
   return backoffOf(stored) > 0 ? { kind: "backingOff", retryAfterMs: backoffOf(stored) } : undefined;
 }

@@ -12,21 +12,21 @@ import type { Answer } from "./http/stored-answer.ts";
 import type { OnceAttempt } from "./once-attempt.ts";
 import { stringify } from "./once-json.ts";
 import type { Onceward } from "./onceward.ts";
-import { warnOnce } from "./warnings.ts";
 
 /**
  * The status that the timeout interceptor from the NestJS documentation sends. The handler keeps running after that
- * timeout, so this status leaves the outcome unknown.
+ * timeout, so this status never frees a key.
  */
 const REQUEST_TIMEOUT = 408;
 
 const NOT_HTTP =
-  "a request has an Idempotency-Key header, but idempotencyKey guards only HTTP controllers, so a retry runs again. " +
-  "Call onceward.once in the resolver.";
+  "idempotencyKey guards only HTTP controllers, so it rejects a mutation with an Idempotency-Key header. Call " +
+  "onceward.once in the resolver, and apply the interceptor to the controllers instead of the whole application.";
 
-/** The context argument of a GraphQL resolver holds the HTTP request. */
-function hasKeyHeader(argument: unknown): boolean {
-  return Object(argument).req?.headers?.["idempotency-key"] !== undefined;
+/** Whether these are the arguments of a GraphQL resolver for a mutation whose HTTP request has a key. */
+function isKeyedMutation([, , context, info]: readonly unknown[]): boolean {
+  const hasKey = Object(context).req?.headers?.["idempotency-key"] !== undefined;
+  return hasKey && Object(info).operation?.operation === "mutation";
 }
 
 /**
@@ -45,7 +45,7 @@ export function idempotencyKey<Request extends object = any>(
   return {
     intercept(context, next) {
       if (context.getType() !== "http") {
-        if (context.getArgs().some(hasKeyHeader)) warnOnce(context.getType(), "unguarded", NOT_HTTP);
+        if (isKeyedMutation(context.getArgs())) throw new Error(NOT_HTTP);
         return next.handle();
       }
       const asked = context.switchToHttp().getRequest<Request>();

@@ -2,6 +2,15 @@
 import type { BeginOptions } from "./arguments.ts";
 import type { BeginOutcome, OncewardRecord } from "./outcomes.ts";
 
+/** Marks the options of a call whose caller has set no retry window. */
+const IS_DEFAULT = Symbol.for("onceward.defaultWindow");
+
+/** The default retry window of a repeatable call. Providers such as Stripe remember a key for 24 hours. */
+export const REPEATABLE_WINDOW = { retryWindowMs: 23 * 3_600_000, [IS_DEFAULT]: true } as const;
+
+const LONGER_WINDOW =
+  ". That is the default with repeatable. If only an effect row protects the effect, set retryWindowMs to 0";
+
 /**
  * Returns extra detail for the error message of a rejected Begin, such as the option that caused the rejection. Returns
  * undefined if there is nothing to add to the outcome.
@@ -23,12 +32,17 @@ export function rejectionOf(outcome: BeginOutcome, options: BeginOptions): strin
   const listing = `\`onceward list ${place}\` shows its record`;
   const windowMs = retryWindowOf(options);
   const isLate = state === "deadLettered" && isPastWindow(outcome.record, windowMs);
-  return isLate ? `the retry window of ${windowMs} ms has passed: ${listing}` : listing;
+  if (!isLate) return listing;
+  return `the retry window of ${windowMs} ms has passed: ${listing}${IS_DEFAULT in options ? LONGER_WINDOW : ""}`;
 }
 
 /** The call's retry window, or else the sidecar's default, ms. */
 export function retryWindowOf({ retryWindowMs }: BeginOptions): number {
   return retryWindowMs || 89 * 86_400_000;
+}
+
+export function hasDefaultWindow(options: BeginOptions): boolean {
+  return !options.retryWindowMs || IS_DEFAULT in options;
 }
 
 /** Whether the record's last change came after the retry window. Both timestamps are from the store's clock. */

@@ -230,13 +230,20 @@ describe("a transaction of the client's", () => {
     },
   );
 
-  it("accepts a query object for another database, and detects a mismatch in SQLite", async () => {
+  it("takes a query object for another database only in onceIn, and detects a mismatch in SQLite", async () => {
     const database = new DatabaseSync(":memory:");
     database.exec(SCHEMA);
     const query = async (sql: string, values: string[] = []) => database.prepare(sql.replace("$1", "?")).all(...values);
     const options = { ...REPEATABLE, retentionMs: SECOND, tombstoneRetentionMs: SECOND };
+    const write = vi.fn();
+    const inTx = lab.client.once("charge", "pool", (attempt) => attempt.inTx({ query }, write), options);
+    await expect(inTx).rejects.toThrow(/cannot check that this object is a single connection.*attempt.onceIn/);
+    expect(write).not.toHaveBeenCalled();
     const request = (fingerprint: number) =>
-      lab.client.handle("charge", "other", (attempt) => attempt.inTx({ query }, () => 1), { ...options, fingerprint });
+      lab.client.handle("charge", "other", (attempt) => attempt.onceIn({ query }, () => 1), {
+        ...options,
+        fingerprint,
+      });
     expect((await request(1)).outcome).toBe("done");
     await lab.advance(2 * SECOND);
     expect(await request(999)).toMatchObject({ action: "dead", outcome: "mismatch" });

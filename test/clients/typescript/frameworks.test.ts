@@ -8,7 +8,7 @@ import { ExecutionContextHost } from "@nestjs/core/helpers/execution-context-hos
 import { Hono } from "hono";
 import { HTTPException } from "hono/http-exception";
 import { validator } from "hono/validator";
-import { defer, of } from "rxjs";
+import { defer, lastValueFrom, of } from "rxjs";
 import { afterAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import * as forFetch from "../../../clients/typescript/src/fetch.ts";
 import * as forHono from "../../../clients/typescript/src/hono.ts";
@@ -71,13 +71,13 @@ describe.each(Object.keys(FRAMEWORKS))("%s", (name) => {
   const broken = () => Promise.reject(new Error("injected"));
   const mapped = (status: number) => () => Promise.reject(new AppError(status));
   /** Rejects with the `NotRun` that follows the error. */
-  const retryAfter = (error: Error) => {
+  const retryAfter = (create: () => Error) => {
     const key = randomUUID();
-    const call = () => lab.client.once("order", key, () => Promise.reject(error));
+    const call = () => lab.client.once("order", key, () => Promise.reject(create()));
     return call().catch(() => call());
   };
-  const waiting = () => retryAfter(new Retryable("busy", { retryAfterMs: 60_000 }));
-  const failed = () => retryAfter(new Fatal("declined"));
+  const waiting = () => retryAfter(() => new Retryable("busy", { retryAfterMs: 60_000 }));
+  const failed = () => retryAfter(() => new Fatal("declined"));
   it.each<[string, Handler, boolean, number[]]>([
     ["runs the retry after Retryable", busy, false, [500, 201, 2]],
     ["holds the key after another error", broken, false, [500, 409, 1]],
@@ -152,12 +152,18 @@ describe.each(["Express", "Fastify", "Hono", "fetch"])("body limits in %s", (nam
 });
 
 describe("NestJS", () => {
-  it("warns that it does not guard a GraphQL request with a key", () => {
-    const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
-    const context = new ExecutionContextHost([{}, {}, { req: { headers: { "idempotency-key": "k" } } }, {}]);
-    context.setType("graphql");
-    void forNest.idempotencyKey(lab.client, () => "u1").intercept(context, { handle: () => of(1) });
-    expect(warn.mock.calls).toEqual([[expect.stringContaining("onceward.once"), "NotGuarded"]]);
+  it.each([
+    ["graphql", "mutation", "k", /Call onceward.once in the resolver/],
+    ["graphql", "mutation", undefined, /^handled$/],
+    ["graphql", "query", "k", /^handled$/],
+    ["rpc", undefined, undefined, /^handled$/],
+  ])("rejects only a GraphQL mutation with a key: %s %s %s", async (type, operation, key, expected) => {
+    const request = { req: { headers: { "idempotency-key": key } } };
+    const context = new ExecutionContextHost(operation ? [{}, {}, request, { operation: { operation } }] : ["message"]);
+    context.setType(type);
+    const interceptor = forNest.idempotencyKey(lab.client, () => "u1");
+    const intercept = async () => lastValueFrom(await interceptor.intercept(context, { handle: () => of("handled") }));
+    expect(await intercept().catch((error) => error.message)).toMatch(expected);
   });
 
   it("runs an Observable once", async () => {

@@ -59,7 +59,7 @@ describe("a gRPC server", () => {
   it.each([
     ["a message is repeated", status.OK, undefined, "OK", 1],
     ["a final error is repeated", status.NOT_FOUND, undefined, "NOT_FOUND", 1],
-    ["what did not happen runs again", status.RESOURCE_EXHAUSTED, undefined, "RESOURCE_EXHAUSTED", 2],
+    ["a temporary error holds", status.RESOURCE_EXHAUSTED, undefined, "ABORTED", 1],
     ["an ambiguous error holds", status.INTERNAL, undefined, "ABORTED", 1],
     ["an ambiguous error is repeated", status.INTERNAL, "store", "INTERNAL", 1],
     ["an ambiguous error runs again", status.INTERNAL, "retry", "INTERNAL", 2],

@@ -122,6 +122,21 @@ for (const [kind, tool, names] of [
         expect([await stack.transaction(nested), await db.rows(key), await state()]).toEqual([RECEIPT, 1, "succeeded"]);
       });
 
+      const withInner = (effect: (outer: OnceAttempt) => unknown) => lab.client.once(`${key}/outer`, key, effect);
+      const outerState = () => stateOf(lab.client, { operation: `${key}/outer`, key });
+
+      it("stores no outer success while an inner call's transaction is open", async () => {
+        const rolledBack = stack.transaction((tx, pay) => withInner(() => nested(tx, pay)).then(fail));
+        await expect(rolledBack).rejects.toThrow("injected");
+        await lab.advance(300 * SECOND);
+        expect([await db.rows(key), await outerState()]).toEqual([0, "unknown"]);
+      });
+
+      it("stores the outer success if the outer effect commits an inner call's transaction", async () => {
+        await withInner(() => stack.transaction(nested));
+        expect([await db.rows(key), await outerState()]).toEqual([1, "succeeded"]);
+      });
+
       it("rejects a second transaction without a part name, in the retry too", async () => {
         const twice = (part?: string) => once((attempt) => charge(attempt).then(() => charge(attempt, part)));
         await expect(twice()).rejects.toThrow("name its parts");

@@ -4,6 +4,7 @@ import { once as event } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import fastq from "fastq";
+import PQueue from "p-queue";
 import pg from "pg";
 import { DataSource } from "typeorm";
 import { afterAll, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
@@ -156,32 +157,83 @@ describe("a transaction that fails beside a charge, and aborts it with its error
       "reaches a wrapper instead of fetch",
       (signal) => Promise.race([charge(), event(signal, "abort").then(() => signal.throwIfAborted())]),
     ],
-  ])("charges twice and warns, as parts.md says, if the abort %s", async (_, send) => {
+    ["interrupts a GET", (signal) => fetch(url, { signal }).then(() => charge())],
+  ])("holds the key if the abort %s", async (name, send) => {
     const effect = checkOut(send, received.promise);
-    expect([await repeat(effect), await repeat(effect), charges]).toEqual(["Retryable", "done", 2]);
-    expect(warnings).toEqual([expect.stringContaining("call abort() without a reason")]);
+    const count = name.includes("GET") ? 0 : 1;
+    expect([await repeat(effect), await repeat(effect), charges]).toEqual(["Retryable", "unresolved", count]);
+    expect(warnings).toEqual([]);
   });
 
-  it("charges twice without a warning, as parts.md says, if a plain branch aborts a wrapper", async () => {
+  it("holds the key if a plain branch of the enclosing effect aborts a wrapper", async () => {
     const effect: Effect = (attempt) => {
       const controller = new AbortController();
       if (attempt.number === 1) received.promise.then(refuse).catch((error) => controller.abort(error));
       return inner(attempt, () => charge().then(() => controller.signal.throwIfAborted()));
     };
-    expect([await repeat(effect), await repeat(effect), charges, warnings]).toEqual(["Retryable", "done", 2, []]);
+    expect([await repeat(effect), await repeat(effect), charges]).toEqual(["Retryable", "unresolved", 1]);
+  });
+});
+
+describe("a call that has charged, and waits in a wrapper", () => {
+  function waitUntilAborted(signal: AbortSignal, charged: () => void): Effect {
+    return async () => {
+      await charge();
+      await new Promise((_, reject) => {
+        signal.addEventListener("abort", () => reject(signal.reason));
+        charged();
+      });
+    };
+  }
+
+  it.each([Retryable, Fatal])("is held if another call aborts it with its own %o", async (Mark) => {
+    const [controller, charged] = [new AbortController(), Promise.withResolvers<void>()];
+    const failing = async () => {
+      await charged.promise;
+      controller.abort(new Mark("sold out"));
+      // The error passes through a few wrappers, so the aborted call ends first.
+      for (let wrapper = 0; wrapper < 20; wrapper++) await undefined;
+      throw controller.signal.reason;
+    };
+    const [verdict] = await Promise.all([
+      lab.client.handle(operation, "k", waitUntilAborted(controller.signal, charged.resolve)),
+      lab.client.handle(operation, "stock", failing),
+    ]);
+    expect([verdict.outcome, await call(() => charge()), charges]).toEqual(["unknown", "unresolved", 1]);
+    expect(await call(() => 1, {}, "stock")).toBe(Mark === Fatal ? "failed" : "done");
   });
 
-  it("frees the key of an interrupted GET", async () => {
-    const effect = checkOut((signal) => fetch(url, { signal }).then(() => charge()), received.promise);
-    expect([await repeat(effect), await repeat(effect), charges, await orders()]).toEqual(["Retryable", "done", 1, 1]);
+  it("charges twice, as parts.md says, if the reason was created outside every effect", async () => {
+    const [controller, reason] = [new AbortController(), new Retryable("shutting down")];
+    const first = await call(waitUntilAborted(controller.signal, () => controller.abort(reason)));
+    expect([first, await call(() => charge()), charges]).toEqual(["Retryable", "done", 2]);
+  });
+});
+
+describe("effects that share a p-queue limiter", () => {
+  /** The limiter starts each task in the async context of the effect that kept it busy. */
+  async function callBoth(task: Effect): Promise<string[]> {
+    const limiter = new PQueue({ concurrency: 1 });
+    const effect: Effect = (attempt) =>
+      limiter.add(async () => {
+        await expect.poll(() => limiter.size + started).toBe(1);
+        started = 1;
+        return task(attempt);
+      });
+    let started = 0;
+    await Promise.allSettled(["a", "b"].map((key) => lab.client.once(operation, key, effect, { repeatable: false })));
+    return [await call(() => 1, {}, "a"), await call(() => 1, {}, "b")];
+  }
+
+  it("are freed by their own Retryable", async () => {
+    expect(await callBoth(refuse)).toEqual(["done", "done"]);
   });
 
-  it("frees the key if the abort precedes the request", async () => {
-    const started = Promise.withResolvers<void>();
-    const first = (signal: AbortSignal) =>
-      Promise.all([event(signal, "abort"), started.resolve()]).then(() => charge({ signal }));
-    const effect = checkOut(vi.fn((signal) => charge({ signal })).mockImplementationOnce(first), started.promise);
-    expect([await repeat(effect), await repeat(effect), charges, await orders()]).toEqual(["Retryable", "done", 1, 1]);
+  it("store their own Fatal, also in the effect row", async () => {
+    const message = randomUUID();
+    const results = await callBoth((attempt) => attempt.inTx(pool, (_tx) => Promise.reject(new Fatal(message))));
+    const { rowCount } = await pool.query("SELECT FROM onceward_effects WHERE result = $1", [`failed: ${message}`]);
+    expect([results, rowCount]).toEqual([["failed", "failed"], 2]);
   });
 });
 
@@ -259,10 +311,10 @@ describe("an inner call through a busy fastq", () => {
     expect([await call(effect), await call(effect), charges, warnings]).toEqual(["Retryable", "done", 1, []]);
   });
 
-  it("warns if the call has another key, which hides it", async () => {
+  it("holds the key also if the call has a key of its own", async () => {
     const push = busyQueue();
-    await call(() => push(() => lab.client.once(`${operation}/inner`, "mail", refuse)));
-    expect(warnings).toEqual([expect.stringMatching(/of another attempt.*downstreamKeyOf/)]);
+    const effect = () => charge().then(() => push(() => lab.client.once(`${operation}/inner`, "mail", refuse)));
+    expect([await call(effect), await call(effect), charges]).toEqual(["Retryable", "unresolved", 1]);
   });
 });
 
@@ -367,62 +419,87 @@ describe("a Fatal from inTx", () => {
 });
 
 describe("a holding effect", () => {
-  const FOREIGN = [expect.stringContaining("of another attempt or of an abort signal")];
+  const constant = new Retryable("busy");
 
   it.each([
     ["Retryable", brokenQuery],
+    ["Retryable", (_: Queryable) => Promise.reject(constant)],
     ["Fatal", (_: Queryable) => Promise.reject(new Fatal("sold out"))],
-  ])("causes a warning if it ends with the %s of another attempt's inTx", async (name, write) => {
-    const result = await repeat((outer) => inner(outer, () => charge().then(() => outer.inTx(pool, write))));
-    expect([result, warnings]).toEqual([name, FOREIGN]);
+  ])("is held if it ends with the %s of an enclosing inTx (%#)", async (name, write) => {
+    const effect: Effect = (outer) => inner(outer, () => charge().then(() => outer.inTx(pool, write)));
+    expect([await repeat(effect), await repeat(effect), charges]).toEqual([name, "unresolved", 1]);
   });
 
-  it("causes no warning with its own inTx, or if it is repeatable", async () => {
-    await repeat((outer) => inner(outer, (own) => own.inTx(pool, (_tx) => Promise.reject(new Fatal("sold out")))));
-    await call(
-      (outer) => inner(outer, () => outer.inTx(pool, brokenQuery), { repeatable: true }),
-      { repeatable: true },
-      "2",
-    );
-    expect(warnings).toEqual([]);
+  it("stores the Fatal of its own inTx", async () => {
+    const effect: Effect = (outer) =>
+      inner(outer, (own) => own.inTx(pool, (_tx) => Promise.reject(new Fatal("sold out"))));
+    expect([await repeat(effect), await repeat(effect)]).toEqual(["Fatal", "failed"]);
   });
 
-  it("causes a warning if it ends with its signal's reason", async () => {
-    const controller = new AbortController();
+  it("is held if it ends with its signal's reason", async () => {
+    const [controller, reason] = [new AbortController(), new Retryable("shutting down")];
     const effect: Effect = ({ signal }) => {
-      controller.abort(new Retryable("shutting down"));
+      controller.abort(reason);
       signal.throwIfAborted();
     };
-    const results = [await call(effect, { signal: controller.signal }), await call(() => 1)];
-    expect([results, warnings]).toEqual([["Retryable", "done"], FOREIGN]);
+    expect([await call(effect, { signal: controller.signal }), await call(() => 1)]).toEqual([
+      "Retryable",
+      "unresolved",
+    ]);
   });
 
   it.each([
-    ["passes on the error", (error: unknown) => Promise.reject(error), FOREIGN],
-    ["throws its own Retryable", (cause: unknown) => Promise.reject(new Retryable("no token", { cause })), []],
-  ])("can run again if it shares a failed token refresh and %s", async (_, onFailure, expected) => {
+    ["passes on the error", "unresolved", (error: unknown) => Promise.reject(error)],
+    ["throws its own Retryable", "done", (cause: unknown) => Promise.reject(new Retryable("no token", { cause }))],
+  ])("that shares another call's failed token refresh and %s gives a retry %s", async (_, retry, onFailure) => {
     let refresh: Promise<never> | undefined;
     const effect = () => {
       refresh ??= refuse();
       return refresh.catch(onFailure);
     };
     const results = [await call(effect), await call(effect, {}, "2"), await call(() => 1, {}, "2")];
-    expect([results, warnings]).toEqual([["Retryable", "Retryable", "done"], expected]);
+    expect(results).toEqual(["Retryable", "Retryable", retry]);
   });
 
-  it("causes no warning if it reuses one Retryable", async () => {
-    const busy = new Retryable("busy");
-    const effect = () => Promise.reject(busy);
+  it("runs again if it reuses one Retryable", async () => {
+    const effect = () => Promise.reject(constant);
     expect([await call(effect), await call(effect), warnings]).toEqual(["Retryable", "Retryable", []]);
+  });
+});
+
+describe("an effect that returns while its inTx is running", () => {
+  /** Longer than the wait for a handler's transaction. */
+  const slowly = (write: (tx: Queryable) => Promise<unknown>) => (tx: Queryable) =>
+    tx.query("SELECT pg_sleep(1.2)").then(() => write(tx));
+  const ignore = () => {};
+
+  it("returns after the commit", async () => {
+    const result = await call((attempt) => void attempt.inTx(pool, slowly(order)));
+    expect([result, await orders(), await call(refuse), warnings]).toEqual(["done", 1, "done", []]);
+  });
+
+  it("has an unknown outcome if the transaction fails", async () => {
+    const effect: Effect = (attempt) => void attempt.inTx(pool, slowly(brokenQuery)).catch(ignore);
+    expect([await call(effect), await call(effect)]).toEqual(["RolledBack", "unresolved"]);
+  });
+
+  it("also waits for a transaction that follows it", async () => {
+    const next = (attempt: OnceAttempt) => attempt.inTx(pool, brokenQuery, "next");
+    const effect: Effect = (attempt) =>
+      void attempt
+        .inTx(pool, order)
+        .then(() => next(attempt))
+        .catch(ignore);
+    expect(await call(effect)).toBe("RolledBack");
   });
 });
 
 describe.each<[string, (attempt: OnceAttempt, work: () => Promise<void>) => Promise<unknown>]>([
   ["inTx", (attempt, work) => attempt.inTx(pool, (tx) => work().then(() => order(tx)))],
   ["inner call", (attempt, work) => inner(attempt, () => work().then(() => order(pool)))],
-])("an effect with a running %s", (_, start) => {
+])("an effect with a running %s", (name, start) => {
   it.each([
-    ["done", () => {}, false, 1],
+    ["done", () => {}, false, name === "inTx" ? 0 : 1],
     ["Fatal", () => Promise.reject(new Fatal("declined")), false, 1],
     ["Retryable", refuse, false, 0],
     ["done", () => {}, true, 0],
@@ -443,8 +520,6 @@ describe.each<[string, (attempt: OnceAttempt, work: () => Promise<void>) => Prom
 });
 
 describe("a call inside the caller's transaction", () => {
-  const LOSES = [expect.stringContaining("a rollback now would lose the effect")];
-
   async function inTransaction(end: string, work: (tx: pg.PoolClient) => Promise<unknown>) {
     const tx = await pool.connect();
     await tx.query("BEGIN");
@@ -457,12 +532,31 @@ describe("a call inside the caller's transaction", () => {
     (attempt) =>
       attempt.onceIn(tx, () => order(tx));
 
-  it.each([
-    ["ROLLBACK", 0],
-    ["COMMIT", 1],
-  ])("warns that a rollback loses the effect if it is nested, and %s keeps the outcome", async (end, count) => {
-    await inTransaction(end, (tx) => call((outer) => inner(outer, writeIn(tx))));
-    expect([await call(() => charge()), charges, await orders(), warnings]).toEqual(["done", 0, count, LOSES]);
+  it.each<[string, (tx: pg.PoolClient) => Effect]>([
+    ["an inner call", (tx) => (outer) => inner(outer, writeIn(tx))],
+    ["an inner call's inner call", (tx) => (outer) => inner(outer, (middle) => inner(middle, writeIn(tx)))],
+    [
+      "a call below a middle call whose error is caught",
+      (tx) => (outer) => inner(outer, (middle) => inner(middle, writeIn(tx)).then(refuse)).catch(() => {}),
+    ],
+  ])("leaves the outer call unknown if %s has written in it", async (_, effectOf) => {
+    await inTransaction("ROLLBACK", (tx) => call(effectOf(tx)));
+    expect([await call(() => 1), await orders()]).toEqual(["unresolved", 0]);
+  });
+
+  it("fails the outer call if PostgreSQL turns its commit into a rollback", async () => {
+    const work = (outer: OnceAttempt) => (tx: pg.PoolClient) =>
+      inner(outer, writeIn(tx)).then(() => brokenQuery(tx).catch(() => {}));
+    expect([await call((outer) => inTransaction("COMMIT", work(outer))), await orders()]).toEqual(["RolledBack", 0]);
+  });
+
+  it("stores the outer success if a retry loop in the effect commits the inner call's row", async () => {
+    const write = (outer: OnceAttempt) => (tx: pg.PoolClient) => inner(outer, writeIn(tx), { repeatable: true });
+    const effect: Effect = async (outer) => {
+      await inTransaction("COMMIT", (tx) => write(outer)(tx).then(() => brokenQuery(tx).catch(() => {})));
+      await inTransaction("COMMIT", write(outer));
+    };
+    expect([await call(effect), await call(refuse), await orders()]).toEqual(["done", "done", 1]);
   });
 
   it("stays unknown if it is not nested", async () => {
@@ -470,14 +564,13 @@ describe("a call inside the caller's transaction", () => {
     expect([await call(() => 1), warnings]).toEqual(["unresolved", [expect.stringContaining("is left unknown")]]);
   });
 
-  it("warns in TypeORM, which reports its commits, only if the transaction outlasts the outer call", async () => {
+  it("stores the outer success in TypeORM when the transaction commits", async () => {
     const options = { type: "postgres", host: database.place.path, username: "test", database: DATABASE } as const;
     const source = await new DataSource(options).initialize();
     onTestFinished(() => source.destroy());
     await call((outer) => source.transaction((tx) => inner(outer, (attempt) => attempt.firstTime(tx))));
-    expect(warnings).toEqual([]);
     await source.transaction((tx) => call((outer) => inner(outer, (attempt) => attempt.firstTime(tx)), {}, "2"));
-    expect(warnings).toEqual(LOSES);
+    expect([await call(refuse), await call(refuse, {}, "2"), warnings]).toEqual(["done", "done", []]);
   });
 });
 

@@ -119,12 +119,17 @@ describe.skipIf(!hasTool("postgres"))("a single pg connection", () => {
     expect([await once(both), await rows()]).toEqual([["receipt", "copy"], 1]);
   });
 
-  it("completes an ordered call inside the caller's transaction, so its stream continues", async () => {
-    const options = { stream: key, ordering: { mode: "strictNext", sequence: 1n } } as const;
+  it("fails an ordered call inside the caller's transaction, and applies it when a retry commits inside", async () => {
+    const options = { stream: key, ordering: { mode: "strictNext", sequence: 1n }, repeatable: true } as const;
     await client.query("BEGIN");
-    await lab.client.once("charge", key, (attempt) => attempt.onceIn(client, pay), options);
-    await client.query("COMMIT");
-    expect(await stateOf(lab.client, { operation: "charge", stream: key, key })).toBe("succeeded");
+    const inside = lab.client.once("charge", key, (attempt) => attempt.onceIn(client, pay), options);
+    await expect(inside).rejects.toThrow("returned before its commit");
+    await client.query("ROLLBACK");
+    await lab.client.once("charge", key, (attempt) => attempt.inTx(client, pay), options);
+    expect([await stateOf(lab.client, { operation: "charge", stream: key, key }), await rows()]).toEqual([
+      "succeeded",
+      1,
+    ]);
   });
 
   it("does not store a response that was sent from inside a transaction whose commit fails", async () => {

@@ -8,16 +8,12 @@ import { SQS, type SQSServiceException } from "@aws-sdk/client-sqs";
 import { status as grpcStatus } from "@grpc/grpc-js";
 import { HttpException } from "@nestjs/common";
 import axios from "axios";
-import express, { type RequestHandler } from "express";
 import { HTTPException } from "hono/http-exception";
 import OpenAI from "openai";
 import twilio from "twilio";
 import { afterAll, afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
-import * as forExpress from "../../../clients/typescript/src/express.ts";
 import * as forFetch from "../../../clients/typescript/src/fetch.ts";
 import { Fatal, type OnceAttempt, openOnceward, Retryable, SCHEMA } from "../../../clients/typescript/src/index.ts";
-import { blockOf, page } from "../../docs/followed.ts";
-import { evaluate } from "../../docs/recipes/blocks.ts";
 import { MINUTE } from "../../support/commands.ts";
 import { reservePort } from "../../support/ports.ts";
 import { type StripeStandIn, startStripe } from "../../support/stripe.ts";
@@ -90,50 +86,49 @@ function checkOut(status: number, call: () => Promise<unknown> = THROWING.stripe
   };
 }
 
-/** A handler's own statuses, each with what a retry gets. */
+/** A handler's own statuses, each with what a retry gets if the route has `LIMITED`. */
 const OWN = [
   [400, "replayed 400"],
-  [401, 201],
+  [401, "held"],
   [404, "replayed 404"],
   [409, "replayed 409"],
   [429, 201],
 ] as const;
+const LIMITED = { retryOn: [429] };
 
 // A bare fetch handler has no error handler that could copy a status.
 describe.each(Object.keys(FRAMEWORKS).filter((name) => name !== "fetch"))("a provider's error in %s", (name) => {
-  it.each(Object.entries(THROWING))("holds the key after a temporary status from %s", async (_, call) => {
-    for (const status of [401, 408, 409, 425, 429]) {
-      const post = await serve(name, checkOut(status, call));
+  it.each(Object.entries(THROWING))("holds the key after a 4xx from %s, even if retryOn lists it", async (_, call) => {
+    for (const status of [400, 401, 408, 409, 429]) {
+      const post = await serve(name, checkOut(status, call), LIMITED);
       expect([await post(), await post()]).toEqual([status, "held"]);
     }
     expect([provider.payments, orders()]).toEqual([5, 0]);
-    expect(warningsWith(/"POST".*outcome is unknown.*Retryable.*Fatal/)).toHaveLength(2);
-    expect(warningsWith(/the 401 of another.*framework's own exception.*authenticate before/)).toHaveLength(1);
   });
 
-  it("holds the key after Twilio's 429 only if the status is listed, and otherwise warns", async () => {
-    const listed = await serve(name, checkOut(429, fetchSms), { ambiguousOn: [429] });
-    expect([await listed(), await listed(), provider.payments, orders()]).toEqual([429, "held", 1, 0]);
-    const unlisted = await serve(name, checkOut(429, fetchSms));
-    expect([await unlisted(), await unlisted(), provider.payments, orders()]).toEqual([429, 201, 3, 1]);
-    expect(warningsWith(/the 429 of a thrown RestException.*set ambiguousOn: \[429\]/)).toHaveLength(1);
+  it("holds the key after Twilio's 429, whose origin is not visible", async () => {
+    const post = await serve(name, checkOut(429, fetchSms));
+    expect([await post(), await post(), provider.payments, orders()]).toEqual([429, "held", 1, 0]);
   });
 
   it.each([
     [Retryable, 429, 201],
     [Retryable, 409, 201],
     [Fatal, 409, "replayed 409"],
-    [Fatal, 429, 409],
+    [Fatal, 429, "replayed 429"],
     [Fatal, 503, 409],
-    [Fatal, 401, 201],
-  ])(
-    "follows the handler's %o with the status %i, unless an unlisted one frees the key",
-    async (Mark, status, retry) => {
-      const call = () => fetchSms().catch(() => Promise.reject(Object.assign(new Mark("classified"), { status })));
-      const post = await serve(name, checkOut(429, call, true), { ambiguousOn: [409, 429, 503] });
-      expect([await post(), await post(), provider.payments]).toEqual([status, retry, 1]);
-    },
-  );
+    [Fatal, 401, "replayed 401"],
+  ])("follows the handler's %o with the status %i", async (Mark, status, retry) => {
+    const call = () => fetchSms().catch(() => Promise.reject(Object.assign(new Mark("classified"), { status })));
+    const post = await serve(name, checkOut(429, call, true), { ambiguousOn: [409, 503], retryOn: [401] });
+    expect([await post(), await post(), provider.payments]).toEqual([status, retry, 1]);
+  });
+
+  it("holds the key if an inner call's Retryable becomes a status in retryOn", async () => {
+    const busy = () => Promise.reject(Object.assign(new Retryable("busy"), { status: 429 }));
+    const post = await serve(name, () => charge().then(() => lab.client.once("mail", randomUUID(), busy)), LIMITED);
+    expect([await post(), await post(), provider.payments]).toEqual([429, "held", 1]);
+  });
 
   it.each([
     [409, { ambiguous: "store" }, "held", 0],
@@ -142,12 +137,11 @@ describe.each(Object.keys(FRAMEWORKS).filter((name) => name !== "fetch"))("a pro
     [409, { repeatable: true }, 201, 1],
     [409, { repeatable: true, ambiguous: "store" }, 201, 1],
     [402, {}, "replayed 402", 0],
-    [404, {}, "replayed 404", 0],
+    [404, {}, "held", 0],
+    [429, { repeatable: true }, 201, 1],
   ] as const)("after %i with %j, gives a retry: %s", async (status, options, retry, count) => {
     const post = await serve(name, checkOut(status, THROWING.stripe, true), options);
     expect([await post(), await post(), provider.payments, orders()]).toEqual([status, retry, 1, count]);
-    expect(warningsWith(/the 402 of/)).toEqual([]);
-    if (status === 404) expect(warningsWith(/the 404 of.*retries will get/)).toHaveLength(1);
   });
 
   it.each(OWN)("leaves the handler's own %i alone, even if it wraps that error", async (status, retry) => {
@@ -161,6 +155,7 @@ describe.each(Object.keys(FRAMEWORKS).filter((name) => name !== "fetch"))("a pro
       const post = await serve(
         name,
         checkOut(status, () => THROWING.stripe().catch((error) => Promise.reject(wrap(error)))),
+        LIMITED,
       );
       expect([await post(), await post()]).toEqual([status, retry]);
     }
@@ -183,8 +178,8 @@ describe("ambiguousOn", () => {
   });
 
   it("holds the key of a fetch handler", async () => {
-    const post = await serve("fetch", () => Promise.reject(new AppError(429)), { ambiguousOn: [429] });
-    expect([await post(), await post()]).toEqual([429, "held"]);
+    const post = await serve("fetch", () => Promise.reject(new AppError(409)), { ambiguousOn: [409] });
+    expect([await post(), await post()]).toEqual([409, "held"]);
   });
 
   it.each([
@@ -195,47 +190,6 @@ describe("ambiguousOn", () => {
     for (const name of Object.keys(FRAMEWORKS)) {
       await expect(serve(name, order, { ambiguousOn } as never)).rejects.toThrow(message);
     }
-  });
-
-  it.each<[string, Options, object, number]>([
-    ["Unlisted", {}, {}, 1],
-    ["Stored", { ambiguous: "store" }, {}, 1],
-    ["Silenced", { ambiguousOn: [] }, {}, 0],
-    ["Repeated", { repeatable: true }, {}, 0],
-    ["Retried", { ambiguous: "retry" }, {}, 0],
-    ["OfFramework", {}, { expose: true }, 0],
-  ])("is suggested once per status for the error %s, if at all", async (name, options, fields, count) => {
-    for (const status of [429, 401]) {
-      const post = await serve(
-        "Express",
-        () => Promise.reject(Object.assign(new Error(), { name, status }, fields)),
-        options,
-      );
-      expect([await post(), await post()]).toEqual([status, status]);
-    }
-    expect(warningsWith(new RegExp(`of a thrown ${name} `))).toHaveLength(2 * count);
-  });
-
-  it("in the manual's recipe lets a client retry after an expired token, and holds a provider's 429", async () => {
-    const authenticate: RequestHandler = (request, response, next) => {
-      if (request.get("authorization") === "expired") return void response.sendStatus(401);
-      Object.assign(request, { user: { id: "u1" } });
-      next();
-    };
-    const pay: RequestHandler = async (request, response) => {
-      await checkOut(429, fetchSms)(forExpress.attemptOf(request)!, undefined);
-      response.sendStatus(201);
-    };
-    const app = express();
-    const code = blockOf(page("docs/reference/provider-errors.md"), "express");
-    evaluate(code, "app", { ...forExpress, app, authenticate, checkOut: pay, onceward: lab.client });
-    const server = app.listen(0, "127.0.0.1");
-    onTestFinished(() => server.close().closeAllConnections());
-    await once(server, "listening");
-    const post = poster(fetch, `http://127.0.0.1:${(server.address() as AddressInfo).port}/orders`);
-    const before = warnings.length;
-    expect([await post({ authorization: "expired" }), await post(), await post()]).toEqual([401, 429, "held"]);
-    expect([provider.payments, warnings.slice(before)]).toEqual([1, []]);
   });
 });
 
@@ -257,11 +211,11 @@ it.each([
   ["Adyen's responseHeaders", throwing(({ headers }) => ({ responseHeaders: Object.fromEntries(headers) }))],
   ["the AWS SDK's hidden response", callAws],
 ])("holds the key after a 429 in %s", async (_, call) => {
-  const post = await serve("Express", checkOut(429, call));
+  const post = await serve("Express", checkOut(429, call), LIMITED);
   expect([await post(), await post(), provider.payments, orders()]).toEqual([429, "held", 1, 0]);
 });
 
-it("frees the key after the handler's own 401, whose response getter throws", async () => {
+it("frees the key after the handler's own 401 in retryOn, whose response getter throws", async () => {
   class Unauthorized extends Error {
     readonly status = 401;
 
@@ -269,7 +223,7 @@ it("frees the key after the handler's own 401, whose response getter throws", as
       throw new Error("there is no response yet");
     }
   }
-  const post = await serve("Express", vi.fn(order).mockRejectedValueOnce(new Unauthorized()));
+  const post = await serve("Express", vi.fn(order).mockRejectedValueOnce(new Unauthorized()), { retryOn: [401] });
   expect([await post(), await post(), orders()]).toEqual([401, 201, 1]);
 });
 
@@ -296,7 +250,7 @@ it("finishes the order after a charge has outlasted the SDK's timeout", async ()
 describe("a fetch handler", () => {
   function serveFirst(first: () => Promise<Response>) {
     const handler = vi.fn(async () => new Response(null, { status: 201 })).mockImplementationOnce(first);
-    const guarded = forFetch.idempotencyKey(lab.client, () => "u1")(handler);
+    const guarded = forFetch.idempotencyKey(lab.client, () => "u1", LIMITED)(handler);
     return poster((request) => guarded(request).catch((thrown) => thrown));
   }
 
@@ -304,6 +258,16 @@ describe("a fetch handler", () => {
     failNext(429);
     const post = serveFirst(async () => Promise.reject(await fetch(provider.url)));
     expect([await post(), await post()]).toEqual([429, "held"]);
+  });
+
+  it.each([
+    [429, "held"],
+    [400, "held"],
+    [402, "replayed 402"],
+  ])("that returns a provider's %i gives a retry %s", async (status, retry) => {
+    failNext(status);
+    const post = serveFirst(() => fetch(provider.url));
+    expect([await post(), await post()]).toEqual([status, retry]);
   });
 
   it.each(OWN)("keeps its own %i, returned or thrown", async (status, retry) => {
@@ -319,7 +283,7 @@ it.each([
   ["UNAUTHENTICATED", "hold", "FAILED_PRECONDITION", 1],
   ["ABORTED", "store", "FAILED_PRECONDITION", 1],
   ["ABORTED", "retry", "ABORTED", 2],
-  ["NOT_FOUND", "hold", "NOT_FOUND", 1],
+  ["NOT_FOUND", "hold", "FAILED_PRECONDITION", 1],
 ] as const)("a gRPC handler that passes on %s under %s gives a retry %s", async (name, ambiguous, retry, charges) => {
   const code = grpcStatus[name];
   const other = await serveCharges(lab.client, (_, done) => done({ code }));
@@ -329,7 +293,7 @@ it.each([
     (_, done) => {
       void charge().then(async () => done({ code, metadata: (await other.ask(randomUUID())).details }));
     },
-    { ambiguous },
+    { ambiguous, retryOn: [grpcStatus.RESOURCE_EXHAUSTED] },
   );
   onTestFinished(shop.close);
   const key = randomUUID();
@@ -344,7 +308,7 @@ describe.each<[string, () => Promise<unknown>]>([
   ["axios on fetch", () => axios.get(provider.url, { adapter: "fetch", validateStatus: null })],
   ["node:http", async () => (await once(get(provider.url), "response"))[0].resume()],
 ])("a response that %s returns", (_, call) => {
-  it.each([401, 408, 425, 429, 500, 503])("is an unknown outcome with status %i", async (status) => {
+  it.each([400, 402, 403, 429, 503])("is an unknown outcome with status %i", async (status) => {
     const key = randomUUID();
     const step = () => lab.client.workflow("flow", key, { retentionMs: 0 }).step("mail", call);
     const handle = async () => Promise.reject((await lab.client.handle("message", key, call)).error);
@@ -357,14 +321,10 @@ describe.each<[string, () => Promise<unknown>]>([
     expect(provider.requests).toBe(3);
   });
 
-  it.each([
-    [503, "dead"],
-    [402, "ack"],
-    [404, "ack"],
-    [409, "ack"],
-  ])("with %i makes a consumer's verdict %s", async (status, action) => {
-    failNext(status);
-    expect(await lab.client.handle("message", randomUUID(), call, { retryForMs: MINUTE })).toMatchObject({ action });
+  it("with 404 makes a consumer dead-letter the message", async () => {
+    failNext(404);
+    const verdict = await lab.client.handle("message", randomUUID(), call, { retryForMs: MINUTE });
+    expect(verdict).toMatchObject({ action: "dead" });
   });
 
   it.each(["inTx", "onceIn"] as const)("fails %s before the commit", async (method) => {

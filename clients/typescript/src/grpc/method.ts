@@ -1,12 +1,12 @@
 /** A guarded gRPC method: the arguments of its `once` call, and how its response is stored. */
 import { createHash } from "node:crypto";
+import { inspect } from "node:util";
 import { type MethodDefinition, status } from "@grpc/grpc-js";
 import type { ResultInput } from "../arguments.ts";
 import { Retryable } from "../effect-errors.ts";
 import type { OnceOptions } from "../once.ts";
 import { isTemporary, NotRun } from "../once-errors.ts";
 import { failedRows, hasInnerError } from "../parts.ts";
-import { warnOfForwarded } from "../received.ts";
 import type { RunResult } from "../run.ts";
 import { fromStatusBytes, STATUS_TYPE, type Status, toStatusBytes } from "./status.ts";
 
@@ -18,6 +18,8 @@ export interface MethodOptions<Request> extends Omit<OnceOptions, "ask" | "finge
    * error. `retry` lets a retry run the handler again.
    */
   readonly ambiguous?: "hold" | "store" | "retry" | undefined;
+  /** Codes that the method sends only if nothing has happened, so a retry runs the handler again. Default: none. */
+  readonly retryOn?: readonly status[] | undefined;
   /** Returns the fingerprint of a request, as for `once`. Default: the whole request. */
   readonly fingerprint?: ((request: Request) => unknown) | undefined;
   /**
@@ -48,6 +50,13 @@ export class BadCall extends Error {
   }
 }
 
+/** Checks `retryOn` for callers without type checking. @throws {TypeError} */
+export function checkCodes(codes: unknown = []): void {
+  const isError = (code: unknown) => typeof code === "number" && code !== status.OK && code in status;
+  if (Array.isArray(codes) && codes.every(isError)) return;
+  throw new TypeError(`retryOn must list error codes, such as status.RESOURCE_EXHAUSTED, but is ${inspect(codes)}`);
+}
+
 /** The maximum length of an idempotency key, in bytes: the sidecar's limit of 512, minus the scope prefix. */
 const KEY_BYTES_MAX = 479;
 
@@ -59,7 +68,7 @@ export function onceOf({ definition, keyOf, options }: GuardedMethod, request: u
   if (length > KEY_BYTES_MAX) {
     throw new BadCall(`the idempotency key has ${length} bytes, and may have ${KEY_BYTES_MAX}: use a hash of it`);
   }
-  const { ambiguous: _, responseType: __, fingerprint = wholeRequestOf(definition), ...once } = options;
+  const { ambiguous: _, responseType: __, retryOn: ___, fingerprint = wholeRequestOf(definition), ...once } = options;
   const owner = createHash("sha256").update(scope).digest("hex").slice(0, 32); // the scope may be a credential
   return {
     operation: definition.path.slice(1),
@@ -87,8 +96,8 @@ function withSortedKeys(value: unknown): unknown {
 const TYPE = "message";
 const CONTENT_TYPE = "application/protobuf";
 
-/** These codes mean that nothing has happened, so a retry runs the handler again. */
-const RETRYABLE_CODES: ReadonlySet<unknown> = new Set([
+/** These codes invite a retry, so they cannot be stored. They do not prove that nothing has happened. */
+const TEMPORARY_CODES: ReadonlySet<unknown> = new Set([
   status.UNAUTHENTICATED,
   status.ABORTED,
   status.RESOURCE_EXHAUSTED,
@@ -108,7 +117,7 @@ const AMBIGUOUS_CODES: ReadonlySet<unknown> = new Set([
  * outcome is unknown.
  */
 export function judged({ definition, options }: GuardedMethod, answer: Answer): ResultInput {
-  const { ambiguous = "hold", responseType } = options;
+  const { ambiguous = "hold", responseType, retryOn } = options;
   if ("message" in answer) {
     const metadata = responseType === undefined ? {} : { [TYPE]: responseType };
     return { body: definition.responseSerialize(answer.message), contentType: CONTENT_TYPE, metadata };
@@ -118,15 +127,13 @@ export function judged({ definition, options }: GuardedMethod, answer: Answer): 
   const failed = details || `the handler ended with ${codeName}`;
   // If the error's metadata has a content type, the handler forwarded the error of a gRPC call that it made. The status
   // code then describes that call, and says nothing about what else the handler has done.
-  if (metadata?.get("content-type").length && !AMBIGUOUS_CODES.has(code)) {
-    const isUnknown = RETRYABLE_CODES.has(code);
-    warnOfForwarded(definition.path.slice(1), codeName, isUnknown);
-    if (isUnknown && ambiguous !== "retry") throw heldError(failed, codeName);
-  }
-  // Never store a status that a retry might not get. That is the case if a database transaction has failed, or if a
-  // `once` inside the handler has failed with a temporary outcome, such as `inProgress`.
-  const mayChange = hasInnerError(isTemporary) || (!AMBIGUOUS_CODES.has(code) && failedRows().size > 0);
-  if (RETRYABLE_CODES.has(code) || ((mayChange || AMBIGUOUS_CODES.has(code)) && ambiguous === "retry")) {
+  const isCopied = Boolean(metadata?.get("content-type").length);
+  const isListed = retryOn?.includes(code ?? status.UNKNOWN) === true;
+  // Never store a status that a retry might not get. That is also the case if a database transaction has failed, or if
+  // a `once` inside the handler has failed with a temporary outcome, such as `inProgress`.
+  const isDoubtful = isCopied || TEMPORARY_CODES.has(code) || failedRows().size > 0;
+  const mayChange = hasInnerError(isTemporary) || isListed || (isDoubtful && !AMBIGUOUS_CODES.has(code));
+  if ((isListed && !isCopied) || ((mayChange || AMBIGUOUS_CODES.has(code)) && ambiguous === "retry")) {
     throw new Retryable(failed, { retryAfterMs: 1 });
   }
   if (mayChange || (AMBIGUOUS_CODES.has(code) && ambiguous === "hold")) throw heldError(failed, codeName);

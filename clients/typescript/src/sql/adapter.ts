@@ -20,6 +20,10 @@ const SEVERAL_CONNECTIONS =
   "this object runs its queries on several connections, so they cannot share a transaction: pass a single " +
   "connection, or begin a transaction with your library and pass it to attempt.onceIn";
 
+const UNLISTED =
+  "inTx cannot check that this object is a single connection, because its database is not PostgreSQL, MySQL or " +
+  "MariaDB: begin a transaction with your library and pass it to attempt.onceIn";
+
 const singleConnections = new WeakSet<Tx>();
 
 export async function adapterSession(adapter: Tx): Promise<Session> {
@@ -32,7 +36,10 @@ export async function adapterSession(adapter: Tx): Promise<Session> {
   const session = { dialect, run, isAdapter: true } as const;
   // This database is neither PostgreSQL nor MySQL. It gets PostgreSQL's statements, but its transactions are not
   // tracked, because it may lack the functions that report their state.
-  if (product === "other") return { ...session, isOpen: () => undefined, watch: () => undefined };
+  if (product === "other") {
+    const reject = () => Promise.reject(new UsageError(UNLISTED));
+    return { ...session, requireOneConnection: reject, isOpen: () => undefined, watch: () => undefined };
+  }
   dialect = product;
   const requireOneConnection = async () => {
     if (!singleConnections.has(adapter)) await requireOne(run, product);
@@ -42,7 +49,7 @@ export async function adapterSession(adapter: Tx): Promise<Session> {
     const watch: Session["watch"] = () => watchMysql(run);
     return { ...session, dialect, requireOneConnection, isOpen: () => askMysqlOpen(run), watch };
   }
-  const watch: Session["watch"] = (row) => watchByQuery(run, row);
+  const watch: Session["watch"] = () => watchByQuery(run);
   return { ...session, requireOneConnection, isOpen: () => hasConstantId(run), watch };
 }
 

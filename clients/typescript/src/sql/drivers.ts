@@ -118,7 +118,7 @@ async function connectionSession(connection: Tx & PgClient): Promise<Session> {
   const run: Run = async (sql, text) =>
     replyOf(await connection.query(withPlaceholder(sql, dialect), text === undefined ? text : [text]), dialect);
   if (dialect === "mysql") return mysqlSession(run);
-  const watch: Session["watch"] = (row) => watchPg(connection) ?? watchByQuery(run, row);
+  const watch: Session["watch"] = () => watchPg(connection) ?? watchByQuery(run);
   return { dialect, run, isOpen: () => askPgOpen(connection, run), watch };
 }
 
@@ -150,5 +150,5 @@ function drizzleSession(tx: Drizzle): Session {
     return replyOf(await tx.execute(sql.replace("?", literal)), dialect);
   };
   if (dialect === "mysql") return mysqlSession(run);
-  return { dialect, run, isOpen: () => hasConstantId(run), watch: (row) => watchByQuery(run, row) };
+  return { dialect, run, isOpen: () => hasConstantId(run), watch: () => watchByQuery(run) };
 }

@@ -90,7 +90,7 @@ async function detected(
   const run = runOf(query, dialect);
   if (dialect === "mysql")
     return { dialect, run, isTransaction: true, isOpen: isRejectedLater, watch: () => watchMysql(run) };
-  return { dialect, run, isTransaction: true, isOpen: () => isOpen(run), watch: (row) => watchByQuery(run, row) };
+  return { dialect, run, isTransaction: true, isOpen: () => isOpen(run), watch: () => watchByQuery(run) };
 }
 
 async function runPrisma(tx: Prisma, sql: string, values: string[]): Promise<Reply> {
@@ -123,7 +123,6 @@ function sequelizeSession(sequelize: Sequelize, tx: object): Session {
     }, "postgres"); // Sequelize uses `$1` for every database
   const run = runIn(tx);
   // `afterCommit` is of no use here: Sequelize also calls it after a failed commit.
-  const watch: Session["watch"] = (row) =>
-    dialect === "mysql" ? watchMysql(run) : watchByQuery(run, row, runIn(null));
+  const watch: Session["watch"] = () => (dialect === "mysql" ? watchMysql(run) : watchByQuery(run, runIn(null)));
   return { dialect, run, isTransaction: true, isOpen: isRejectedLater, watch };
 }

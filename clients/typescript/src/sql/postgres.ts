@@ -3,15 +3,7 @@ import type { EventEmitter } from "node:events";
 import { hasMethod } from "../lazy.ts";
 import type { Maybe } from "../maybe.ts";
 import { shared } from "../shared.ts";
-import {
-  errorCode,
-  idOf,
-  type Run,
-  stateAfter,
-  type TransactionState,
-  type Watch,
-  type WatchedRow,
-} from "./session.ts";
+import { errorCode, idOf, type Run, stateAfter, type TransactionState, type Watch } from "./session.ts";
 
 export interface PgClient {
   /** `I` is idle, `T` in a transaction, `E` in a failed transaction. `pg` has this method since 8.21. */
@@ -102,21 +94,22 @@ const CLOCK_RATE_MAX = 1.01;
  * transaction. Most such libraries reject queries once the transaction has ended. The query then runs on
  * `otherConnection`, if there is one.
  */
-export async function watchByQuery(run: Run, { startedAt }: WatchedRow, otherConnection?: Run): Promise<Watch> {
+export async function watchByQuery(run: Run, otherConnection?: Run): Promise<Watch> {
   const row = (await run(TRANSACTION)).rows?.[0];
   const id = BigInt(String(row?.id));
-  const enclosesEffect = Number(row?.age) > (performance.now() - startedAt) * CLOCK_RATE_MAX;
+  const beganAt = performance.now() - Number(row?.age) / CLOCK_RATE_MAX;
   const ask = async (on: Run): Promise<TransactionState> => {
     const status = (await on(`SELECT txid_status(${id}) AS status`)).rows?.[0]?.status;
     if (status === "committed") return "ended";
     return status === "aborted" ? "rolledBack" : "open";
   };
-  const afterError = (error: unknown) => {
+  const afterError = (error: unknown, startedAt: number) => {
     const state = stateAfter(error);
     if (state !== "open" && otherConnection !== undefined) return ask(otherConnection);
     // A transaction that began before the effect should still be open, so the error probably means a lost connection
     // and not a commit. Report `open`, which leaves the outcome unknown.
-    return state === "ended" && enclosesEffect ? "open" : state;
+    return state === "ended" && beganAt < startedAt ? "open" : state;
   };
-  return { id: String(id), seesRollback: true, state: () => ask(run).catch(afterError) };
+  const state = (startedAt = 0) => ask(run).catch((error: unknown) => afterError(error, startedAt));
+  return { id: String(id), seesRollback: true, state };
 }

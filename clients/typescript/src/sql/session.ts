@@ -25,8 +25,6 @@ export interface Orm {
 export interface WatchedRow {
   /** Checks that the transaction still contains the row. */
   hasRow(): Maybe<boolean>;
-  /** When the effect started, by `performance.now()`. */
-  readonly startedAt: number;
 }
 
 export interface Session {
@@ -36,10 +34,7 @@ export interface Session {
   readonly isAdapter?: true;
   /** The object is an ORM's transaction, and not a connection on which a new transaction can begin. */
   readonly isTransaction?: true;
-  /**
-   * Rejects if the driver is a pool. Absent if the driver is known to use a single connection, or if its database is
-   * neither PostgreSQL nor MySQL, which are the only databases that can be probed.
-   */
+  /** Rejects if the driver is, or may be, a pool. Absent if the driver is known to use a single connection. */
   requireOneConnection?(): Promise<void>;
   /** Whether a transaction is open. Undefined if the driver cannot tell. */
   isOpen(): Maybe<boolean | undefined>;
@@ -54,7 +49,8 @@ export type TransactionState = "open" | "ended" | "rolledBack";
 export interface Watch {
   /** Identifies the transaction. */
   readonly id: string;
-  state(): Maybe<TransactionState>;
+  /** `startedAt` is when the effect that asks started, by `performance.now()`. */
+  state(startedAt?: number): Maybe<TransactionState>;
   /** The watch detects every rollback, so the state `ended` always means a commit. */
   readonly seesRollback?: true;
   /** Calls the listener once the row is committed. Only drivers with a commit hook have this. */
