@@ -15,13 +15,8 @@ const MINUTE = 60_000;
 const DAY = 86_400_000;
 const RETRIES = { "after a minute": MINUTE, "on day 2": 2 * DAY, "on day 8": 8 * DAY, "on day 29": 29 * DAY };
 
-/** The value of an option in the page's table, such as `retryWindowMs: 23 * 3_600_000`. */
-function documented(option: string): number {
-  const [, count, unit] =
-    new RegExp(`\`${option}: (\\d+) \\* ([\\d_]+)\``).exec(page("docs/reference/late-retries.md")) ?? [];
-  return Number(count) * Number(unit?.replaceAll("_", ""));
-}
-const retryWindowMs = documented("retryWindowMs");
+/** The option that the page gives for an effect row, and for a repeatable effect with inner calls. */
+const retryWindowMs = Number(/`retryWindowMs: (\d+)`/.exec(page("docs/reference/late-retries.md"))?.[1]);
 
 /** The database and the provider. The first attempt fails at the point `failsAt`, such as "before charge". */
 class Shop {
@@ -83,7 +78,7 @@ const chargeWithKey = (attempt: OnceAttempt) => shop.call("charge", attempt.down
 /** Posts to a repeatable Express route whose provider accepts no key. */
 async function postOrder(innerRetentionMs?: number): Promise<void> {
   const app = express();
-  const idempotent = idempotencyKey(onceward, () => "customer-1", { repeatable: true });
+  const idempotent = idempotencyKey(onceward, () => "customer-1", { repeatable: true, retryWindowMs });
   app.post("/orders", idempotent, async (request, response) => {
     const attempt = attemptOf(request)!;
     const options = { fingerprint: "order-17", retentionMs: innerRetentionMs };
@@ -107,7 +102,7 @@ async function checkOut(stepRetentionMs?: number): Promise<void> {
 
 /** One delivery to the adapters' shared consumer. Instead of retrying, it returns the message to the broker. */
 async function deliver(): Promise<void> {
-  const options = { repeatable: true, retryWindowMs };
+  const options = { repeatable: true };
   const apply = (_: unknown, attempt: OnceAttempt) => chargeWithKey(attempt);
   const consumer = new Consumer({ onceward, apply, options, queueName: "orders", warn: () => {} });
   const message = { key: "k", body: "order-17" };
@@ -131,13 +126,13 @@ const RECIPES: readonly Recipe[] = [
   {
     name: "an effect row",
     effects: ["order"],
-    run: () => onceward.once("order", "k", (attempt) => shop.saveOrder(attempt), { repeatable: true }),
+    run: () => onceward.once("order", "k", (attempt) => shop.saveOrder(attempt), { repeatable: true, retryWindowMs }),
     finishes: () => true,
   },
   {
     name: "a downstream key",
     effects: ["charge"],
-    run: () => onceward.once("charge", "k", chargeWithKey, { repeatable: true, retryWindowMs }),
+    run: () => onceward.once("charge", "k", chargeWithKey, { repeatable: true }),
     finishes: insideWindow,
   },
   {
@@ -247,9 +242,9 @@ it("lets a call with a longer window retry on day 400", async () => {
 
 it.each([
   [
-    "a downstream key without a window",
+    "a downstream key and a window of 0",
     "after charge",
-    () => onceward.once("charge", "k", chargeWithKey, { repeatable: true }),
+    () => onceward.once("charge", "k", chargeWithKey, { repeatable: true, retryWindowMs: 0 }),
   ],
   ["an inner once with a short retention", "before order", () => postOrder(DAY)],
   ["a workflow with the namespace's retention", "before shipment", () => checkOut(0)],

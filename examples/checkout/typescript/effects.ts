@@ -6,9 +6,9 @@ import { post } from "./post.ts";
 
 export const DECLINED = "declined";
 
-const HOUR = 3_600_000;
+const DAY = 86_400_000;
 /** Results must outlast the sweep. There is no `maxAttempts`, because an outage would use the attempts up. */
-const SWEPT = { retentionMs: 90 * 24 * HOUR, waitMs: 0 };
+const SWEPT = { retentionMs: 90 * DAY, waitMs: 0 };
 /** A step makes up to two calls, and must finish within the 20 s of a shutdown. */
 const TIMEOUT_MS = Number(process.env.TIMEOUT_MS ?? 8000);
 /** A bad deploy gets the same 400 as a spent payment method. This is the time to roll it back. */
@@ -33,7 +33,7 @@ export const onceward = openOnceward();
 
 /** Returns the payment's id, which is empty if it was not stored, or `DECLINED`. Throws while that is undecided. */
 export async function charge(order: Order): Promise<string> {
-  const options = { ...SWEPT, repeatable: true, retryWindowMs: 23 * HOUR }; // Stripe remembers a key for 24 hours
+  const options = { ...SWEPT, repeatable: true };
   try {
     const payment = await onceward.once("charge", order.id, (attempt) => callStripe(order, attempt), options);
     return payment ?? ""; // an operator can resolve the charge without a result

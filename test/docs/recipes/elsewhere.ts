@@ -69,7 +69,7 @@ export const ELSEWHERE: Readonly<Record<string, readonly [test: string, blocks: 
   "clients/python/frameworks.md#django": ["test/clients/python/test_django.py", 3],
   "clients/python/frameworks.md#fastapi": ["test/clients/python/test_frameworks.py", 1],
   "clients/python/frameworks.md#flask": ["test/clients/python/test_stored_responses.py", 1],
-  "docs/reference/provider-errors.md#listing-statuses": ["test/clients/typescript/providers.ci.test.ts", 1],
+  "clients/typescript/frameworks.md#login-and-rate-limits": ["test/clients/typescript/limits.ci.test.ts", 5],
 
   // A handler whose retries come from the inbox. Its test runs the block's text behind one, up to day 40.
   "docs/reference/inbox.md#a-handler-that-calls-once": ["test/docs/inbox-handler.ci.test.ts", 1],

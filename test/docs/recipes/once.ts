@@ -188,6 +188,7 @@ const enqueue: Recipe = {
 const publish: Recipe = {
   ...named("publish"),
   open: calling("book"),
+  holds: "late",
   tables: `${PAYMENTS_TABLE.tables}; ${outboxScript("onceward_outbox", undefined)}`,
   read: `${PAYMENTS_TABLE.read} UNION ALL SELECT 'event ' || (body::json ->> 'cents') FROM onceward_outbox`,
   intents: PAYMENTS,

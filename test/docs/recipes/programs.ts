@@ -56,6 +56,7 @@ function endpoint(name: string, start: (code: string, scope: object, host: Host)
   return {
     ...named(name),
     ...ENDPOINT,
+    holds: "late",
     async open(code, host, world) {
       const debit = async (tx: pg.PoolClient, { cents }: Intent) => ({
         rows: (await tx.query(INSERT, [cents])).rowCount,
