@@ -8,6 +8,7 @@ const onceward = openOnceward({ timeoutMs: 60_000 });
 const pool = new pg.Pool({ port: Number(process.env.DRILL_PORT_DB ?? process.env.PGPORT) });
 pool.on("error", () => {}).on("connect", (connection) => connection.on("error", () => {}));
 const holding = idempotencyKey(onceward, () => "customer", { waitMs: 0 });
+const freedBy429 = idempotencyKey(onceward, () => "customer", { waitMs: 0, retryOn: [429] });
 const repeatable = idempotencyKey(onceward, () => "customer", { waitMs: 0, repeatable: true, leaseMs: 5000 });
 
 /** Returns the provider's status. Like an SDK, it retries a request that is safe to repeat. */
@@ -31,7 +32,7 @@ async function debit(db: Pick<pg.Pool, "query">, request: Request): Promise<void
 
 const app = express().use(express.json({ verify: keepBody }));
 
-app.post("/copies-status", holding, async (request, response) => {
+app.post("/copies-status", freedBy429, async (request, response) => {
   const status = await call("/charges", request);
   response.sendStatus(status === 200 ? await call("/receipts", request) : status);
 });

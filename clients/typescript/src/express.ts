@@ -57,9 +57,9 @@ export function attemptOf(request: IncomingMessage): OnceAttempt | undefined {
 }
 
 /**
- * An Express error handler that reports a thrown error to `idempotencyKey`, and passes the error on. Without it, only the
- * status decides, even after a provider's error, `Retryable` or `Fatal`. Always add it, after the routes and before your
- * own error handlers.
+ * An Express error handler that reports a thrown error to `idempotencyKey`, and passes the error on. Without it, only
+ * the status decides, even after a provider's error, `Retryable` or `Fatal`. Always add it, after the routes and before
+ * your own error handlers.
  */
 export function idempotencyErrors(
   error: unknown,

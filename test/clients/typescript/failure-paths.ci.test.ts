@@ -118,7 +118,7 @@ function commandsOf(side: Side): Record<string, (words: string[], client: Oncewa
     inner(_, client) {
       const pay = (attempt: OnceAttempt) =>
         side.runEffect("pay", () => client.once("charge", attempt.downstreamKeyOf("charge"), charge([])));
-      return client.once("pay", key, pay, { repeatable: true }).catch(outcomeOf);
+      return client.once("pay", key, pay, { repeatable: true, retryWindowMs: 0 }).catch(outcomeOf);
     },
     step: (flags, client) =>
       client.workflow("checkout", key, optionsOf(flags)).step("charge", charge(flags)).catch(outcomeOf),

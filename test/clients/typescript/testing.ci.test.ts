@@ -71,7 +71,7 @@ it.each([[["Date" as const]], [undefined]])("runs the retry of a 429 when the ti
   vi.useFakeTimers(toFake && { toFake });
   onTestFinished(() => void vi.useRealTimers());
   const handler = vi.fn(() => new Response(null, { status: 429 }));
-  const guarded = idempotencyKey(openOnceward(), () => "alice")(handler);
+  const guarded = idempotencyKey(openOnceward(), () => "alice", { retryOn: [429] })(handler);
   const post = () => guarded(new Request("http://127.0.0.1/", { method: "POST", headers: { "Idempotency-Key": "k" } }));
   expect([(await post()).status, (await post()).status, handler.mock.calls.length]).toEqual([429, 429, 2]);
 });

@@ -39,7 +39,7 @@ it("books each valid payment once, and lists every unbooked one until then", { t
   expect((await lab.booked()).toSorted()).toEqual(committed.filter((id) => id !== "invalid").toSorted());
 });
 
-it("books a payment that a middleware has rejected only after forget", { timeout: 300_000 }, async () => {
+it("books a payment that was rejected behind a middleware when it is redriven", { timeout: 300_000 }, async () => {
   const lab = await openLab(postgres(), { hasMiddleware: true });
   lab.faults.set("handler lost", async (forward) => void (await forward()));
   await lab.publish("one", [payment("rejected", { account: "bob" }), payment("lost")]);
@@ -47,9 +47,6 @@ it("books a payment that a middleware has rejected only after forget", { timeout
   lab.faults.clear();
   await lab.sql("INSERT INTO accounts VALUES ('bob')");
   await redriveLate(lab);
-  expect(await lab.booked()).toEqual(["lost"]);
-
-  expect(await repairAll(lab)).toEqual({ rejected: "forget redrive" });
   expect([await lab.settled(), await lab.booked()]).toEqual([[], ["lost", "rejected"]]);
 
   await resendAll(lab.http.handler, "/events", lab.sent("handler", "lost")[0]!);
