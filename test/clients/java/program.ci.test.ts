@@ -24,10 +24,7 @@ it("the documented Spring endpoint is the one that the starter's tests run", () 
   expect(page(tested)).toContain(endpoint);
 });
 
-it.each([
-  ["retried", "RestoreEntitiesTest"],
-  ["after-commit", "AfterCommitGuideTest"],
-])("the documented example %s is the one that %s runs", (name, test) => {
-  const tested = page(`test/clients/java/spring/src/test/java/io/github/onceward/test/spring/${test}.java`);
+it.each(["access", "listener", "retried"])("the documented example %s is the one that GuideTest runs", (name) => {
+  const tested = page("test/clients/java/spring/src/test/java/io/github/onceward/test/spring/GuideTest.java");
   expect(tested.replace(/^ {4}/gm, "")).toContain(blockOf(page("clients/java/spring.md"), name));
 });

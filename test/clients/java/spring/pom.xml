@@ -36,8 +36,7 @@
     <maven.install.skip>true</maven.install.skip>
     <resilience4j.starter>resilience4j-spring-boot3</resilience4j.starter>
     <skipTests>true</skipTests>
-    <!-- An assertion in PersistentSet rejects Cart.Parcel, which works in production. -->
-    <argLine>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -da:org.hibernate.collection.spi.PersistentSet</argLine>
+    <argLine>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC</argLine>
   </properties>
 
   <dependencyManagement>

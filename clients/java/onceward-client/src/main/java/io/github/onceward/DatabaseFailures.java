@@ -30,7 +30,8 @@ final class DatabaseFailures {
       Set.of(
           "org.springframework.dao.TransientDataAccessException",
           "org.springframework.transaction.TransactionTimedOutException",
-          "jakarta.persistence.OptimisticLockException");
+          "jakarta.persistence.OptimisticLockException",
+          "org.hibernate.StaleStateException");
 
   private DatabaseFailures() {}
 

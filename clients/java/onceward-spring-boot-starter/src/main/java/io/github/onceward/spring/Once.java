@@ -52,7 +52,8 @@ public @interface Once {
 
   /**
    * How long after the first attempt a retry may start, such as {@code 23h}. See {@link
-   * io.github.onceward.CallOptions#retryWindow}. It defaults to the client's.
+   * io.github.onceward.CallOptions#retryWindow}. It defaults to the client's. Without one, a {@link
+   * #repeatable} method gets 23 hours, and an {@link #inTx} method the sidecar's 89 days.
    */
   String retryWindow() default "";
 

@@ -14,6 +14,7 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.util.AntPathMatcher;
 import org.springframework.web.servlet.HandlerExceptionResolver;
+import org.springframework.web.servlet.handler.MappedInterceptor;
 import org.springframework.web.util.UrlPathHelper;
 
 /** Registers the Idempotency-Key filter, and maps the client's exceptions to HTTP statuses. */
@@ -58,6 +59,16 @@ public class OncewardWebAutoConfiguration {
     @Bean
     HandlerExceptionResolver oncewardExceptionResolver() {
       return new NotRunResolver();
+    }
+
+    @Bean
+    DatabaseErrors oncewardDatabaseErrors() {
+      return new DatabaseErrors();
+    }
+
+    @Bean
+    MappedInterceptor oncewardAttemptInterceptor(DatabaseErrors errors) {
+      return new MappedInterceptor(null, errors);
     }
   }
 }

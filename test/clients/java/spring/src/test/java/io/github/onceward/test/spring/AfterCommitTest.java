@@ -1,19 +1,19 @@
 package io.github.onceward.test.spring;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertLinesMatch;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
+import jakarta.persistence.LockModeType;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
+import java.util.concurrent.Executors;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.context.ConfigurableApplicationContext;
@@ -22,7 +22,6 @@ import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.core.RowCallbackHandler;
 import org.springframework.jdbc.datasource.DelegatingDataSource;
 import org.springframework.jdbc.support.JdbcTransactionManager;
-import org.springframework.orm.jpa.JpaTransactionManager;
 import org.springframework.orm.jpa.SharedEntityManagerCreator;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.event.TransactionalApplicationListener;
@@ -37,7 +36,6 @@ class AfterCommitTest {
   private static final int CREDIT = 2;
   private static final int OTHER = 3;
 
-  @RegisterExtension final Warnings log = new Warnings();
   private final String ref = UUID.randomUUID().toString();
   private final List<Object> received = new ArrayList<>();
   private ConfigurableApplicationContext app;
@@ -50,6 +48,9 @@ class AfterCommitTest {
     app = Ledger.start(properties.split(" "));
     jdbc = new JdbcTemplate(app.getBean(DataSource.class));
     transaction = new TransactionTemplate(app.getBean(PlatformTransactionManager.class));
+    if (app.getEnvironment().containsProperty("unwatched")) {
+      app.getBean(JdbcTransactionManager.class).getTransactionExecutionListeners().clear();
+    }
   }
 
   @AfterEach
@@ -91,7 +92,12 @@ class AfterCommitTest {
   }
 
   private void book() {
-    app.getBean(Ledger.Methods.class).book(ref, this::work);
+    book(ref, this::work);
+  }
+
+  private void book(String key, Runnable body) {
+    Ledger.body = body;
+    app.getBean(Ledger.Methods.class).book(key, List.of(new Order(key, 1)));
   }
 
   private void assertFails(Runnable call) {
@@ -117,36 +123,60 @@ class AfterCommitTest {
   @ParameterizedTest
   @ValueSource(
       strings = {"jpa=false", "auto-commit=false", "jpa=true", "jpa=true auto-commit=false"})
-  void theCallersRetryBooksOnceWithAPoolOfOne(String properties) {
+  void theCallersRetryBooksOnceAndPublishesOnlyTheCommittedEvent(String properties) {
     start(properties);
-    assertRetryBooksOnce(this::book);
-    assertEquals(app.containsBean("jpa") ? 1 : 0, log.messages.size());
-  }
-
-  @Test
-  void withJpaEachMethodWarnsOnceOfTheSharedPersistenceContext() {
-    start("jpa=true");
-    Ledger.Methods methods = app.getBean(Ledger.Methods.class);
-    for (int call = 0; call < 2; call++) {
-      String key = ref + call;
-      afterCommit(() -> methods.book(key + "a", () -> {}));
-      afterCommit(() -> methods.retried(key + "b", key, unused -> {}));
-    }
-    String warning = ".*lost update.*@TransactionalEventListener.*REQUIRES_NEW.*";
-    assertLinesMatch(List.of(".*book" + warning, ".*retried" + warning), log.messages);
-  }
-
-  @Test
-  void withJpaARetryAnnotationRollsBackEachTry() {
-    start("jpa=true");
-    afterCommit(() -> app.getBean(Ledger.Methods.class).retried(ref, ref, unused -> work()));
-    assertOneCharge(DEBIT, CREDIT);
+    app.addApplicationListener(TransactionalApplicationListener.forPayload(received::add));
+    Runnable body =
+        () -> {
+          app.publishEvent(failures > 0 ? "failed" : "booked");
+          work();
+        };
+    assertRetryBooksOnce(() -> book(ref, body));
+    assertEquals(List.of("booked"), received);
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"jpa=false", "auto-commit=false", "jpa=true"})
-  void aFailureKeepsTheCallbacksOwnWrites(String properties) {
+  @ValueSource(strings = {"jpa=false", "jpa=true"})
+  void aRetryAnnotationRollsBackEachTry(String properties) {
     start(properties);
+    Ledger.body = this::work;
+    afterCommit(() -> app.getBean(Ledger.Methods.class).retried(ref));
+    assertOneCharge(DEBIT, CREDIT);
+  }
+
+  @Test
+  void aHundredCreditsAddUpAlthoughEachCallerHasLoadedTheEntity() {
+    start("jpa=true pool-size=5");
+    long id = Shop.bean(Payments.class).save(new Payment(new Order(ref, 1))).getId();
+    Runnable credit =
+        () -> entities().find(Payment.class, id, LockModeType.PESSIMISTIC_WRITE).cents += 10;
+    Runnable caller =
+        () -> {
+          entities().find(Payment.class, id);
+          afterCommit(() -> book(UUID.randomUUID().toString(), credit));
+        };
+    try (var threads = Executors.newFixedThreadPool(4)) {
+      for (int count = 0; count < 100; count++) {
+        threads.execute(() -> transaction.executeWithoutResult(status -> caller.run()));
+      }
+    }
+    assertEquals(List.of(1001), Ledger.amounts(ref));
+  }
+
+  @Test
+  void anEntityIsRejectedBeforeTheMethodRuns() {
+    start("jpa=true");
+    Ledger.body = this::work;
+    Payment payment = new Payment(new Order(ref, 1));
+    Shop.assertRejected(
+        "only simple values",
+        () -> afterCommit(() -> app.getBean(Ledger.Methods.class).book(ref, payment)));
+    assertRetryBooksOnce(this::book);
+  }
+
+  @Test
+  void aFailureKeepsTheCallbacksOwnWrites() {
+    start("jpa=false");
     afterCommit(() -> {
       insert(OTHER);
       assertFails(this::book);
@@ -156,90 +186,50 @@ class AfterCommitTest {
     assertOneCharge(OTHER, DEBIT, CREDIT, OTHER);
   }
 
-  private void listen() {
-    app.addApplicationListener(TransactionalApplicationListener.forPayload(received::add));
-  }
-
-  private void bookAndPublish() {
-    app.getBean(Ledger.Methods.class)
-        .book(
-            ref,
-            () -> {
-              app.publishEvent(failures > 0 ? "failed" : "booked");
-              work();
-            });
+  @Test
+  void itWritesAfterAReadOnlyTransaction() {
+    start("jpa=true");
+    transaction.setReadOnly(true);
+    assertRetryBooksOnce(this::book);
   }
 
   @Test
-  void withJdbcAFailedRunsEventsAreReportedAsCommittedWithOneWarning() {
+  void aTemplateThatJoinsTheCommittedTransactionDoesNotHideTheCommit() {
     start("jpa=false");
-    listen();
-    failures = 2;
-    assertFails(() -> afterCommit(this::bookAndPublish));
-    assertRetryBooksOnce(this::bookAndPublish);
-    assertEquals(List.of("failed", "failed", "booked"), received);
-    String warning = ".*book.*events as committed.*@TransactionalEventListener.*REQUIRES_NEW.*";
-    assertLinesMatch(List.of(warning), log.messages);
+    assertRetryBooksOnce(() -> transaction.executeWithoutResult(status -> book()));
+  }
+
+  @Test
+  void aManagerThatIsNoBeanDoesNotHideTheCommit() {
+    start("jpa=false");
+    transaction = new TransactionTemplate(new JdbcTransactionManager(jdbc.getDataSource()));
+    assertRetryBooksOnce(this::book);
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"jpa=false", "jpa=true"})
-  void inANewTransactionOnlyTheSuccessfulRunsEventIsReported(String manager) {
-    start(manager + " pool-size=2");
-    listen();
-    var separate = new TransactionTemplate(app.getBean(PlatformTransactionManager.class));
-    separate.setPropagationBehavior(TransactionTemplate.PROPAGATION_REQUIRES_NEW);
-    assertRetryBooksOnce(() -> separate.executeWithoutResult(status -> bookAndPublish()));
-    assertEquals(List.of("booked"), received);
-    assertEquals(List.of(), log.messages);
-  }
-
-  @Test
-  void anEventThatOnlyTheFailedRunPublishesStillArrives() {
-    start("jpa=false");
-    listen();
-    Runnable body =
+  @ValueSource(strings = {"jpa=false", "unwatched=true"})
+  void anInnerMethodIsRolledBackWithTheOuterOne(String properties) {
+    start(properties);
+    Runnable outer =
         () -> {
-          if (failures > 0) {
-            app.publishEvent("receipt");
-          }
+          book(ref + " inner", () -> insert(OTHER));
           work();
         };
-    assertRetryBooksOnce(() -> app.getBean(Ledger.Methods.class).book(ref, body));
-    assertEquals(List.of("receipt"), received);
-  }
-
-  @Test
-  void theCallbacksOwnEventsCauseNoWarning() {
-    start("jpa=false");
-    listen();
-    afterCommit(() -> {
-      app.publishEvent("before");
-      assertFails(this::book);
-      bookAndPublish();
-    });
-    assertEquals(List.of("before", "booked"), received);
-    assertEquals(List.of(), log.messages);
-  }
-
-  @Test
-  void withJpaItTakesASecondConnectionAfterAReadOnlyTransaction() {
-    start("jpa=true pool-size=2");
-    transaction.setReadOnly(true);
-    assertRetryBooksOnce(this::book);
-    assertEquals(List.of(), log.messages);
+    assertFails(() -> afterCommit(() -> book(ref, outer)));
+    assertEquals(List.of(), Ledger.amounts(ref));
   }
 
   @Test
   void aTransactionOnAnotherDatabaseDoesNotHideTheCommit() {
-    start("pool-size=2");
+    start("pool-size=3");
     var other = new JdbcTransactionManager(new DelegatingDataSource(jdbc.getDataSource()));
     assertRetryBooksOnce(() -> new TransactionTemplate(other).executeWithoutResult(s -> book()));
   }
 
-  @Test
-  void itJoinsATransactionThatTheCallbackHasBegun() {
-    start("pool-size=2");
+  @ParameterizedTest
+  @ValueSource(strings = {"jpa=false", "jpa=true", "unwatched=true"})
+  void itJoinsATransactionThatTheCallbackHasBegun(String properties) {
+    start(properties);
     failures = 0;
     var separate = new TransactionTemplate(transaction.getTransactionManager());
     separate.setPropagationBehavior(TransactionTemplate.PROPAGATION_REQUIRES_NEW);
@@ -253,65 +243,7 @@ class AfterCommitTest {
   }
 
   @Test
-  void theCallbacksSavepointStaysValid() {
-    start("jpa=false");
-    var nested = new TransactionTemplate(transaction.getTransactionManager());
-    nested.setPropagationBehavior(TransactionTemplate.PROPAGATION_NESTED);
-    assertRetryBooksOnce(() -> nested.executeWithoutResult(status -> book()));
-  }
-
-  @Test
-  void theCallbacksLocalSettingCoversEachMethodAndTheRestOfTheCallback() {
-    start("jpa=false");
-    List<String> seen = new ArrayList<>();
-    Runnable read = () -> seen.add(jdbc.queryForObject("SHOW app.tenant", String.class));
-    afterCommit(() -> {
-      jdbc.execute("SET LOCAL app.tenant = 'shop'");
-      app.getBean(Ledger.Methods.class).book(ref + "a", read);
-      app.getBean(Ledger.Methods.class).book(ref + "b", read);
-      read.run();
-    });
-    assertEquals(List.of("shop", "shop", "shop"), seen);
-  }
-
-  @Test
-  void aLaterStatementCanSatisfyADeferredConstraint() {
-    start("jpa=false");
-    jdbc.execute("CREATE TEMP TABLE parents (id int PRIMARY KEY)");
-    jdbc.execute("CREATE TEMP TABLE children (id int REFERENCES parents INITIALLY DEFERRED)");
-    afterCommit(() -> {
-      app.getBean(Ledger.Methods.class)
-          .book(ref, () -> jdbc.update("INSERT INTO children VALUES (1)"));
-      jdbc.update("INSERT INTO parents VALUES (1)");
-    });
-    assertEquals(1, jdbc.queryForObject("SELECT count(*) FROM children", Integer.class));
-  }
-
-  private void catchInnerFailure() {
-    assertThrows(
-        ArithmeticException.class,
-        () ->
-            transaction.executeWithoutResult(status -> {
-              throw new ArithmeticException();
-            }));
-  }
-
-  @Test
-  void aCaughtFailureOfAJoinedTransactionChangesNothing() {
-    start("jpa=false");
-    Runnable body =
-        () -> {
-          work();
-          catchInnerFailure();
-        };
-    assertRetryBooksOnce(() -> {
-      catchInnerFailure();
-      app.getBean(Ledger.Methods.class).book(ref, body);
-    });
-  }
-
-  @Test
-  void aLaterSqlErrorLosesTheRowsButRepeatsNoCharge() {
+  void aLaterSqlErrorKeepsTheRows() {
     start("jpa=false");
     failures = 0;
     Runnable failing =
@@ -320,9 +252,8 @@ class AfterCommitTest {
           jdbc.execute("SELECT 1 / 0");
         };
     assertThrows(DataAccessException.class, () -> afterCommit(failing));
-    assertEquals(List.of(), Ledger.amounts(ref));
     afterCommit(this::book);
-    assertOneCharge();
+    assertOneCharge(DEBIT, CREDIT);
   }
 
   @ParameterizedTest
@@ -350,15 +281,5 @@ class AfterCommitTest {
     jdbc.setFetchSize(1);
     assertRetryBooksOnce(
         () -> jdbc.query("SELECT generate_series(1, 3)", (RowCallbackHandler) row -> book()));
-  }
-
-  @Test
-  void onlyTheManagerOfAnInTxMethodGetsAListener() {
-    start("jpa=true");
-    assertEquals(
-        List.of(1, 0),
-        List.of(
-            app.getBean(JpaTransactionManager.class).getTransactionExecutionListeners().size(),
-            app.getBean(JdbcTransactionManager.class).getTransactionExecutionListeners().size()));
   }
 }

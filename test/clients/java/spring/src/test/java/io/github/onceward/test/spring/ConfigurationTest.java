@@ -12,17 +12,15 @@ import io.github.onceward.Result;
 import io.github.onceward.spring.Once;
 import io.github.onceward.spring.OncewardAutoConfiguration;
 import io.github.onceward.spring.OncewardWebAutoConfiguration;
+import io.github.onceward.testing.InMemory;
 import jakarta.servlet.Filter;
 import jakarta.servlet.http.HttpServletResponse;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.UUID;
-import java.util.logging.Level;
-import java.util.logging.Logger;
+import javax.sql.DataSource;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -32,6 +30,7 @@ import org.springframework.boot.test.util.TestPropertyValues;
 import org.springframework.boot.web.servlet.FilterRegistrationBean;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 import org.springframework.core.env.MapPropertySource;
+import org.springframework.jdbc.support.JdbcTransactionManager;
 import org.springframework.mock.web.MockHttpServletRequest;
 import org.springframework.mock.web.MockHttpServletResponse;
 import org.springframework.transaction.annotation.Propagation;
@@ -204,27 +203,40 @@ class ConfigurationTest {
   }
 
   @Test
-  void aDurationWithoutAUnitIsReportedOnceAtStartup() {
-    List<String> warnings = new ArrayList<>();
-    Logger logger = Logger.getLogger("io.github.onceward");
-    logger.setLevel(Level.WARNING); // The shop, which other tests start, turns all logs off.
-    logger.setFilter(logged -> !warnings.add(logged.getMessage()));
-    try (var context = new AnnotationConfigApplicationContext()) {
-      TestPropertyValues.of("onceward.tombstone=2592000", "onceward.filter.retryWindow=3600")
-          .and("onceward.retention=0", "onceward.lease-time=30s", "onceward.max-attempts=5")
-          .applyTo(context);
-      context.register(Unitless.class, OncewardAutoConfiguration.class);
-      context.refresh();
-    } finally {
-      logger.setFilter(null);
-      logger.setLevel(null);
+  void aDurationWithoutAUnitFailsTheStartup() {
+    Shop.assertRejected("retryWindow is 82800 without", () -> Shop.startAlone(Unitless.class));
+    Shop.assertRejected("tombstone is 2592000", () -> startWith("onceward.tombstone=2592000"));
+    Shop.assertRejected("retry-window is 36", () -> startWith("onceward.filter.retryWindow=36"));
+    startWith("onceward.retention=0", "onceward.lease-time=30s", "onceward.max-attempts=5").close();
+  }
+
+  static class Windows {
+    @Once(operation = "book", key = "#p0", inTx = true)
+    public void inTx(String key, Runnable work) {
+      work.run();
     }
-    assertEquals(
-        List.of(
-            "retryWindow is 82800",
-            "onceward.tombstone is 2592000",
-            "onceward.filter.retry-window is 3600"),
-        warnings.stream().map(text -> text.replaceAll(".*: | without a unit.*", "")).toList());
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void anInTxMethodHasOnlyTheWindowThatItsClientSets(boolean hasWindow) {
+    InMemory memory = new InMemory();
+    var client = hasWindow ? memory.client().retryWindow(Duration.ofHours(23)) : memory.client();
+    try (var context = new AnnotationConfigApplicationContext()) {
+      context.registerBean(Onceward.class, client::build);
+      context.registerBean(
+          JdbcTransactionManager.class, () -> new JdbcTransactionManager(bean(DataSource.class)));
+      context.register(Windows.class, OncewardAutoConfiguration.class);
+      context.refresh();
+      Windows methods = context.getBean(Windows.class);
+      assertThrows(ArithmeticException.class, () -> methods.inTx(ref, () -> Math.floorDiv(1, 0)));
+      memory.advanceTime(Duration.ofHours(25));
+      if (hasWindow) {
+        Shop.assertRejected("retry window", () -> methods.inTx(ref, () -> {}));
+      } else {
+        methods.inTx(ref, () -> {});
+      }
+    }
   }
 
   private int postToFailingServlet(Filter filter) throws Exception {

@@ -5,7 +5,6 @@ import io.github.onceward.spring.Once;
 import io.github.onceward.spring.OncewardAutoConfiguration;
 import jakarta.persistence.EntityManagerFactory;
 import java.util.List;
-import java.util.function.Consumer;
 import javax.sql.DataSource;
 import org.springframework.aop.framework.ProxyFactory;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
@@ -27,28 +26,25 @@ import org.springframework.retry.annotation.Retryable;
 import org.springframework.transaction.annotation.EnableTransactionManagement;
 import org.springframework.transaction.annotation.Transactional;
 
-/** An application with a pool of one, for the tests that need other settings than {@link Shop}. */
+/** An application for the tests that need other settings than {@link Shop}. */
 @EnableRetry
 @EnableTransactionManagement
 class Ledger {
+  /** The body of the methods, which cannot take it as an argument. */
+  static volatile Runnable body;
+
   /** Lazy, so that its first use can be inside a transaction that has already begun. */
   @Lazy
   static class Methods {
     @Once(operation = "book", key = "#key", inTx = true)
-    public void book(String key, Runnable body) {
+    public void book(String key, Object argument) {
       body.run();
     }
 
     @Once(operation = "book", key = "#key", inTx = true)
     @Retryable(backoff = @Backoff(1))
-    public <T> void retried(String key, T argument, Consumer<T> body) {
-      body.accept(argument);
-    }
-
-    @Transactional
-    @Retryable(backoff = @Backoff(1))
-    public <T> void retriedWithoutOnce(T argument, Consumer<T> body) {
-      body.accept(argument);
+    public void retried(String key) {
+      body.run();
     }
 
     /** No such manager exists, which must not fail the startup. */
@@ -58,17 +54,12 @@ class Ledger {
   }
 
   static AnnotationConfigApplicationContext start(String... properties) {
-    return start(List.of(), properties);
-  }
-
-  static AnnotationConfigApplicationContext start(List<Class<?>> beans, String... properties) {
     Shop.context(); // Creates the tables.
     var context = new AnnotationConfigApplicationContext();
     TestPropertyValues.of("onceward.lease-time=1h", "onceward.wait-at-most=1m")
         .and(properties)
         .applyTo(context);
     context.register(Ledger.class, Methods.class, OncewardAutoConfiguration.class);
-    beans.forEach(context::register);
     context.refresh();
     return context;
   }
@@ -83,7 +74,7 @@ class Ledger {
   HikariDataSource pool(Environment environment) {
     var pool = new HikariDataSource();
     pool.setJdbcUrl(System.getenv("TEST_DATABASES").split(" ")[0]);
-    pool.setMaximumPoolSize(environment.getProperty("pool-size", Integer.class, 1));
+    pool.setMaximumPoolSize(environment.getProperty("pool-size", Integer.class, 2));
     pool.setAutoCommit(environment.getProperty("auto-commit", Boolean.class, true));
     return pool;
   }
@@ -105,11 +96,7 @@ class Ledger {
     var factory = new LocalContainerEntityManagerFactoryBean();
     factory.setDataSource(pool);
     factory.setJpaVendorAdapter(new HibernateJpaVendorAdapter());
-    factory.setManagedTypes(
-        PersistenceManagedTypes.of(
-            Payment.class.getName(),
-            RestoreEntitiesTest.Purchase.class.getName(),
-            AfterCommitGuideTest.Wallet.class.getName()));
+    factory.setManagedTypes(PersistenceManagedTypes.of(Payment.class.getName()));
     return factory;
   }
 

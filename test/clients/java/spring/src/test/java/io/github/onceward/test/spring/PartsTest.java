@@ -10,12 +10,13 @@ import io.github.onceward.Attempt;
 import io.github.onceward.EffectException;
 import io.github.onceward.Onceward;
 import io.github.onceward.spring.Once;
-import io.github.onceward.spring.OncewardAutoConfiguration;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -23,17 +24,13 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 import org.springframework.dao.DataAccessException;
-import org.springframework.http.HttpStatus;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.retry.annotation.Retryable;
 import org.springframework.transaction.CannotCreateTransactionException;
 import org.springframework.transaction.TransactionExecution;
 import org.springframework.transaction.TransactionExecutionListener;
 import org.springframework.transaction.support.AbstractPlatformTransactionManager;
-import org.springframework.web.client.HttpClientErrorException;
-import org.springframework.web.server.ResponseStatusException;
 
 /** Retries, fallbacks and event listeners around the transaction of {@code @Once}. */
 class PartsTest extends WebCase {
@@ -74,13 +71,29 @@ class PartsTest extends WebCase {
   }
 
   private String retried(String way, Supplier<String> work) {
+    Retried.work = work;
     return switch (way) {
-      case "method" -> bean(Retried.OnMethod.class).springRetry(ref, work);
-      case "transactional" -> bean(Retried.OnMethod.class).springRetryTransactional(ref, work);
-      case "class" -> bean(Retried.OnClass.class).springRetryOnClass(ref, work);
-      case "resilience4j" -> bean(Retried.Resilient.class).resilience4j(ref, work);
-      default -> bean(Retried.Advised.class).advised(ref, work, PartsTest::retryOnce);
+      case "method" -> bean(Retried.OnMethod.class).springRetry(ref);
+      case "transactional" -> bean(Retried.OnMethod.class).springRetryTransactional(ref);
+      case "class" -> bean(Retried.OnClass.class).springRetryOnClass(ref);
+      case "resilience4j" -> bean(Retried.Resilient.class).resilience4j(ref);
+      default -> advised(ref, ref, work, PartsTest::retryOnce);
     };
+  }
+
+  private static String advised(
+      String key, Object argument, Supplier<String> work, Retried.Advice advice) {
+    Retried.work = work;
+    Retried.advice = advice;
+    return bean(Retried.Advised.class).advised(key, argument);
+  }
+
+  private String recovered(boolean isSpringRetry, int failures, Supplier<String> fallback) {
+    Retried.work = checkout(failures);
+    Retried.fallback = fallback;
+    return isSpringRetry
+        ? bean(Retried.Recovering.class).recovered(ref)
+        : bean(Retried.Resilient.class).recovered(ref);
   }
 
   @ParameterizedTest
@@ -131,16 +144,9 @@ class PartsTest extends WebCase {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"method", "resilience4j", "own aspect"})
-  void theNextTryGetsTheResultOfAHoldingInnerCall(String way) {
-    assertEquals("saved", retried(way, chargeThenSave()));
-    assertEquals(List.of(1, 1, 1), List.of(rows(ref), charges.get(), transactions.size()));
-    assertTrue(warnings.toString().contains("Make the holding call first"), "" + warnings);
-  }
-
-  @Test
-  void aHoldingInnerCallIsHeldIfTransactionalRollsItsTryBack() {
-    assertThrows(EffectException.class, () -> retried("transactional", chargeThenSave()));
+  @ValueSource(strings = {"method", "transactional", "resilience4j"})
+  void theRollbackOfATryHoldsTheKeyOfItsHoldingInnerCall(String way) {
+    assertThrows(EffectException.class, () -> retried(way, chargeThenSave()));
     assertEquals(List.of(0, 1), List.of(rows(ref), charges.get()));
   }
 
@@ -154,9 +160,9 @@ class PartsTest extends WebCase {
 
   @Test
   void aRetriedRequestSavesOneOrder() throws Exception {
+    Retried.work = checkout(1);
     for (int count = 0; count < 2; count++) {
-      assertEquals(
-          200, run("/repeatable/run", () -> bean(Retried.OnMethod.class).inRequest(checkout(1))));
+      assertEquals(200, run("/repeatable/run", bean(Retried.OnMethod.class)::inRequest));
       forgetTheRecord();
     }
     assertEquals(List.of(1, 1), List.of(rows(ref), charges.get()));
@@ -166,11 +172,7 @@ class PartsTest extends WebCase {
   @ValueSource(booleans = {true, false})
   void aFallbackCommitsWithTheRow(boolean isSpringRetry) {
     String queued = ref + " queued";
-    Function<Supplier<String>, String> call =
-        fallback ->
-            isSpringRetry
-                ? bean(Retried.Recovering.class).recovered(ref, checkout(99), fallback)
-                : bean(Retried.Resilient.class).recovered(ref, checkout(99), fallback);
+    Function<Supplier<String>, String> call = fallback -> recovered(isSpringRetry, 99, fallback);
     assertThrows(
         DataAccessException.class,
         () -> call.apply(() -> save(queued) + jdbc.queryForObject("SELECT 1 / 0", String.class)));
@@ -200,8 +202,7 @@ class PartsTest extends WebCase {
         };
     String insert = "INSERT INTO payments (ref, cents) VALUES (?, 100)";
     Supplier<String> fallback = () -> usesJpa ? save(ref) : "saved " + jdbc.update(insert, ref);
-    Supplier<String> call =
-        () -> bean(Retried.Recovering.class).recovered(ref, checkout(2), fallback);
+    Supplier<String> call = () -> recovered(true, 2, fallback);
     var listeners =
         bean(AbstractPlatformTransactionManager.class).getTransactionExecutionListeners();
     listeners.add(outage);
@@ -215,27 +216,41 @@ class PartsTest extends WebCase {
     assertEquals(1, rows(ref));
   }
 
-  @Test
-  void aRetryInTheCallersTransactionJoinsItAndWarns() throws Exception {
-    Supplier<String> failsBeforeWriting =
-        () -> {
-          if (tries.incrementAndGet() == 1) {
-            throw new IllegalStateException("the provider is unavailable");
-          }
-          return save(ref);
-        };
-    assertThrows(
-        CancellationException.class,
-        () ->
-            billing.transactional(() -> {
-              throw new CancellationException(retried("method", failsBeforeWriting));
-            }));
-    assertEquals(0, rows(ref));
-    tries.set(0);
-    assertEquals("saved", billing.transactional(() -> retried("method", failsBeforeWriting)));
+  @ParameterizedTest
+  @ValueSource(strings = {"method", "transactional", "resilience4j"})
+  void aRetryInTheCallersTransactionIsRejectedBeforeItsSecondTry(String way) throws Exception {
+    Callable<String> call = () -> billing.transactional(() -> retried(way, checkout(1)));
+    Shop.assertRejected("Retry outside that transaction", call::call);
+    assertEquals(List.of(1, 0), List.of(tries.get(), rows(ref)));
+    assertEquals("charge 1", call.call());
     assertEquals(1, rows(ref));
-    assertEquals(1, warnings.size());
-    assertTrue(warnings.get(0).contains("inside its caller's transaction"), warnings.get(0));
+  }
+
+  @Test
+  void aMethodDoesNotRunInARollbackOnlyTransaction() {
+    Callable<Object> doomed =
+        () -> {
+          assertThrows(
+              CancellationException.class,
+              () -> billing.transactional(() -> fail(false, new CancellationException())));
+          return billing.keyed(ref, checkout(0)::get);
+        };
+    Shop.assertRejected("can only roll back", () -> billing.transactional(doomed));
+    assertEquals(0, tries.get());
+  }
+
+  @Test
+  void adviceThatChangesThreadsIsRejected() {
+    Retried.Advice moves = method -> CompletableFuture.supplyAsync(method).join();
+    Shop.assertRejected("another thread", () -> advised(ref, ref, checkout(0), moves));
+    assertEquals(0, tries.get());
+  }
+
+  @Test
+  void theApplicationsOwnRetryNeedsSimpleArgumentsForItsSecondTry() {
+    Shop.assertRejected(
+        "only simple values", () -> advised(ref, new Account(), checkout(1), PartsTest::retryOnce));
+    assertEquals(List.of(1, 0), List.of(tries.get(), rows(ref)));
   }
 
   @Test
@@ -246,12 +261,11 @@ class PartsTest extends WebCase {
           assertThrows(IllegalStateException.class, method::get);
           return "pending";
         };
-    Retried.Advised advised = bean(Retried.Advised.class);
-    assertEquals("pending", advised.advised(ref, checkout(1), auditsAndCatches));
+    assertEquals("pending", advised(ref, new Account(), checkout(1), auditsAndCatches));
     assertEquals(List.of(1, 1, 1), List.of(rows(ref), rows(ref + " audit"), transactions.size()));
 
     String chunks = ref + " chunks";
-    advised.advised(chunks, () -> save(chunks), method -> method.get() + method.get());
+    advised(chunks, new Account(), () -> save(chunks), method -> method.get() + method.get());
     assertEquals(2, rows(chunks));
   }
 
@@ -259,17 +273,18 @@ class PartsTest extends WebCase {
     @Once(operation = "mail", key = "#p0")
     @Retryable
     public void holding(String key) {}
+  }
 
+  static class Refunder {
     @Once(operation = "refund", key = "#p0", repeatable = true)
     @Retryable
-    public void repeatable(String key) {}
+    public void repeatable(String key, Account anyArgument) {}
   }
 
   @Test
-  void aHoldingMethodWithARetryWarnsAtStartup() {
-    new AnnotationConfigApplicationContext(Mailer.class, OncewardAutoConfiguration.class).close();
-    assertEquals(1, warnings.size(), warnings.toString());
-    assertTrue(warnings.get(0).matches(".*Mailer.holding.*to the calling bean"), warnings.get(0));
+  void aRetryOnAHoldingMethodFailsTheStartup() {
+    Shop.assertRejected("Move the retry to the calling bean", () -> Shop.startAlone(Mailer.class));
+    Shop.startAlone(Refunder.class);
   }
 
   private void publish(boolean commits, Object... events) throws Exception {
@@ -327,16 +342,5 @@ class PartsTest extends WebCase {
               .getMessage();
         });
     assertTrue(last.body().contains("set operation on each @Once(inTx = true)"), last.body());
-  }
-
-  @Test
-  void aProvidersExceptionThatFreesAHoldingKeyWarnsOnce() throws Exception {
-    HttpStatus limited = HttpStatus.TOO_MANY_REQUESTS;
-    assertEquals(429, run("/run", () -> fail(false, new ResponseStatusException(limited))));
-    RuntimeException provider = new HttpClientErrorException(limited);
-    assertEquals(429, retry("/run", () -> fail(false, provider)));
-    assertEquals(429, retry("/run", () -> fail(false, provider)));
-    assertEquals(1, warnings.size(), warnings.toString());
-    assertTrue(warnings.get(0).contains("429 of a thrown " + provider.getClass().getName()));
   }
 }

@@ -15,25 +15,42 @@ import org.springframework.transaction.annotation.Transactional;
 
 /** Methods with a retry or other advice inside {@code @Once}. The tests supply their bodies. */
 final class Retried {
+  /** A retried method cannot take these as arguments. */
+  static volatile Supplier<String> work;
+
+  static volatile Supplier<String> fallback;
+  static volatile Advice advice;
+
   private Retried() {}
 
   static class OnMethod {
     @Once(operation = "retried", key = "#key", inTx = true)
     @Retryable(backoff = @Backoff(1))
-    public String springRetry(String key, Supplier<String> work) {
+    public String springRetry(String key) {
       return work.get();
     }
 
     @Once(operation = "retried", key = "#key", inTx = true)
     @Retryable(backoff = @Backoff(1))
     @Transactional
-    public String springRetryTransactional(String key, Supplier<String> work) {
+    public String springRetryTransactional(String key) {
+      return work.get();
+    }
+
+    @Once(operation = "retried", key = "#key", inTx = true)
+    @Retryable(backoff = @Backoff(1))
+    public String taking(String key, Object argument) {
+      return work.get();
+    }
+
+    @Once(operation = "retried", key = "#key", inTx = true)
+    public String notRetried(String key, Object argument) {
       return work.get();
     }
 
     @Once(inTx = true)
     @Retryable(backoff = @Backoff(1))
-    public String inRequest(Supplier<String> work) {
+    public String inRequest() {
       return work.get();
     }
   }
@@ -42,7 +59,7 @@ final class Retried {
   @Transactional
   static class OnClass {
     @Once(operation = "retried", key = "#key", inTx = true)
-    public String springRetryOnClass(String key, Supplier<String> work) {
+    public String springRetryOnClass(String key) {
       return work.get();
     }
   }
@@ -51,13 +68,12 @@ final class Retried {
     @Once(operation = "retried", key = "#key", inTx = true)
     @Retryable(backoff = @Backoff(1))
     @Transactional
-    public String recovered(String key, Supplier<String> work, Supplier<String> fallback) {
+    public String recovered(String key) {
       return work.get();
     }
 
     @Recover
-    public String recover(
-        RuntimeException error, String key, Supplier<String> work, Supplier<String> fallback) {
+    public String recover(RuntimeException error, String key) {
       return fallback.get();
     }
   }
@@ -65,18 +81,17 @@ final class Retried {
   static class Resilient {
     @Once(operation = "retried", key = "#key", inTx = true)
     @Retry(name = "provider")
-    public String resilience4j(String key, Supplier<String> work) {
+    public String resilience4j(String key) {
       return work.get();
     }
 
     @Once(operation = "retried", key = "#key", inTx = true)
     @Retry(name = "provider", fallbackMethod = "recover")
-    public String recovered(String key, Supplier<String> work, Supplier<String> fallback) {
+    public String recovered(String key) {
       return work.get();
     }
 
-    public String recover(
-        String key, Supplier<String> work, Supplier<String> fallback, RuntimeException error) {
+    public String recover(String key, RuntimeException error) {
       return fallback.get();
     }
   }
@@ -88,7 +103,7 @@ final class Retried {
 
   static class Advised {
     @Once(operation = "retried", key = "#key", inTx = true)
-    public String advised(String key, Supplier<String> work, Advice advice) {
+    public String advised(String key, Object argument) {
       return work.get();
     }
   }
@@ -98,14 +113,13 @@ final class Retried {
   static class OwnAspect {
     @Around("within(io.github.onceward.test.spring.Retried.Advised) && execution(* advised(..))")
     public Object around(ProceedingJoinPoint call) {
-      return ((Advice) call.getArgs()[2])
-          .around(() -> {
-            try {
-              return (String) call.proceed();
-            } catch (Throwable e) {
-              throw new IllegalStateException(e);
-            }
-          });
+      return advice.around(() -> {
+        try {
+          return (String) call.proceed();
+        } catch (Throwable e) {
+          throw new IllegalStateException(e);
+        }
+      });
     }
   }
 }

@@ -1,15 +1,22 @@
 package io.github.onceward.test.spring;
 
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
 import com.onceward.v1.AdminServiceGrpc;
 import com.onceward.v1.ForgetRequest;
 import io.github.onceward.Onceward;
+import io.github.onceward.spring.OncewardAutoConfiguration;
 import io.grpc.ManagedChannel;
 import io.grpc.ManagedChannelBuilder;
+import org.junit.jupiter.api.function.Executable;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.context.ApplicationContext;
+import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Import;
+import org.springframework.core.NestedExceptionUtils;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.retry.annotation.EnableRetry;
 import org.springframework.security.config.Customizer;
@@ -28,8 +35,10 @@ import org.springframework.web.cors.CorsConfiguration;
   ShopController.class,
   Billing.class,
   Listeners.class,
-  EntityCase.Checkout.class,
-  EntityGraphTest.Methods.class,
+  GuideTest.Access.class,
+  GuideTest.Provider.class,
+  GuideTest.Purchases.class,
+  GuideTest.Refunds.class,
   Retried.OnMethod.class,
   Retried.OnClass.class,
   Retried.Recovering.class,
@@ -58,11 +67,12 @@ class Shop {
               "--spring.datasource.url=" + System.getenv("TEST_DATABASES").split(" ")[0],
               "--spring.jackson.property-naming-strategy=SNAKE_CASE",
               "--resilience4j.retry.instances.provider.wait-duration=1ms",
+              "--resilience4j.ratelimiter.instances.api.limit-refresh-period=1h",
+              "--resilience4j.ratelimiter.instances.api.timeout-duration=0s",
               "--onceward.lease-time=1h",
               "--onceward.wait-at-most=0s",
               "--onceward.filter.repeatable-paths=/payments,/repeatable/**");
       bean(JdbcTemplate.class).execute(Onceward.SCHEMA);
-      bean(JdbcTemplate.class).execute(Invoice.SCHEMA);
       bean(JdbcTemplate.class)
           .execute(
               "CREATE TABLE IF NOT EXISTS payments (id BIGSERIAL, ref TEXT, cents INT CHECK (cents > 0))");
@@ -82,6 +92,19 @@ class Shop {
     forget.getAddressBuilder().setOperation(operation).setKey(key);
     AdminServiceGrpc.newBlockingStub(channel).forget(forget.build());
     channel.shutdownNow();
+  }
+
+  /** Starts and stops an application that has only the starter and this bean. */
+  static void startAlone(Class<?> type) {
+    new AnnotationConfigApplicationContext(type, OncewardAutoConfiguration.class).close();
+  }
+
+  /** Returns the message of the root cause, which must contain the fix. */
+  static String assertRejected(String fix, Executable call) {
+    Exception thrown = assertThrows(RuntimeException.class, call);
+    String message = NestedExceptionUtils.getMostSpecificCause(thrown).getMessage();
+    assertTrue(String.valueOf(message).contains(fix), thrown::toString);
+    return message;
   }
 
   static int rows(String ref) {

@@ -34,7 +34,7 @@ class ShopController {
     return new Receipt(payments.save(new Payment(order)).getId());
   }
 
-  @PostMapping({"/run", "/repeatable/run"})
+  @PostMapping({"/run", "/repeatable/run", "/api/run"})
   public Object run() throws Exception {
     return handler.call();
   }

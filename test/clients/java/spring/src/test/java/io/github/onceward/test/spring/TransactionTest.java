@@ -7,6 +7,8 @@ import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import io.github.onceward.Attempt;
+import io.github.onceward.Effect;
 import io.github.onceward.Once;
 import io.github.onceward.Onceward;
 import io.github.onceward.OncewardException;
@@ -23,7 +25,6 @@ import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CancellationException;
-import java.util.stream.IntStream;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -161,17 +162,49 @@ class TransactionTest {
     expectRetryToPay();
   }
 
+  private String apply(int sequence) {
+    return onceward
+        .once("apply", "event " + sequence, String.class)
+        .repeatable()
+        .inOrder(ref, sequence)
+        .run(attempt -> insert());
+  }
+
   @Test
-  void severalEventsOfAStreamInOneTransactionDoNotBlockIt() throws Exception {
-    billing.transactional(() ->
-        IntStream.of(1, 2)
-            .mapToObj(n ->
-                onceward
-                    .once("apply", "event " + n, String.class)
-                    .inOrder(ref, n)
-                    .run(attempt -> insert()))
-            .toList());
+  void aSecondEventOfAStreamNeedsItsOwnTransaction() throws Exception {
+    Shop.assertRejected(
+        "one transaction per event", () -> billing.transactional(() -> apply(1) + apply(2)));
+    assertEquals(0, rows(ref));
+    billing.transactional(() -> apply(1) + apply(1));
+    billing.transactional(() -> apply(2));
+    assertEquals(2, rows(ref));
     assertEquals(2, onceward.sequences().get(ref).getLast());
+  }
+
+  private boolean firstTime(String part) {
+    return Attempt.current().firstTime(DataSourceUtils.getConnection(database), part);
+  }
+
+  @Test
+  void firstTimeIsRejectedInTheApplicationsTransaction() {
+    Effect<String, RuntimeException> effect =
+        attempt -> {
+          attempt.onceIn(DataSourceUtils.getConnection(database), tx -> insert());
+          return "" + firstTime("mail");
+        };
+    Shop.assertRejected("Use onceIn", () -> billing.transactional(() -> once().run(effect)));
+    assertEquals(0, rows(ref));
+  }
+
+  @Test
+  void firstTimeWorksWhereAnyExceptionRollsBack() throws Exception {
+    assertEquals("true", billing.transactional(() -> onceIn(tx -> "" + firstTime("mail"))));
+    assertEquals(true, billing.keyed(ref, () -> firstTime("mail")));
+    assertEquals(
+        true,
+        onceward
+            .once("own", ref, Boolean.class)
+            .run(attempt -> attempt.inTx(database, Boolean.class, tx -> firstTime("mail"))));
   }
 
   @Test

@@ -89,8 +89,9 @@ class WebTransactionTest extends WebCase {
         });
   }
 
-  @Test
-  void aVersionConflictInAPlainTransactionIsStored() throws Exception {
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aVersionConflictInAPlainTransactionIsNotStored(boolean isAsync) throws Exception {
     JdbcTemplate jdbc = bean(JdbcTemplate.class);
     jdbc.update("INSERT INTO versioned_accounts VALUES (?, 0, 0, now())", ref);
     Callable<Object> conflicting =
@@ -101,10 +102,10 @@ class WebTransactionTest extends WebCase {
               .join();
           return "paid";
         };
-    assertEquals(409, run("/repeatable/run", () -> bean(Billing.class).transactional(conflicting)));
-    assertEquals(409, run("/repeatable/run", () -> "retried"));
+    Callable<Object> handler = () -> bean(Billing.class).transactional(conflicting);
+    assertEquals(409, run("/repeatable/run", isAsync ? () -> handler : handler));
     assertEquals("try again", last.body());
-    assertEquals(1, runs.get());
+    assertEquals(200, retry("/repeatable/run"));
   }
 
   private Object raise(String state) {

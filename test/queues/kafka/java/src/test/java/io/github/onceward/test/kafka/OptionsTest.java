@@ -11,12 +11,9 @@ import io.github.onceward.kafka.KafkaOnce;
 import io.github.onceward.spring.Once;
 import io.github.onceward.spring.OncewardAutoConfiguration;
 import io.github.onceward.testing.InMemory;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.logging.Logger;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
@@ -36,14 +33,6 @@ import org.springframework.kafka.support.Acknowledgment;
 /** Mistakes that are rejected before a consumer connects. */
 class OptionsTest {
   private static final Onceward CLIENT = InMemory.builder().build();
-
-  private final Logger logger = Logger.getLogger("io.github.onceward.kafka");
-  private final List<String> warnings = new ArrayList<>();
-
-  @BeforeEach
-  void collectWarnings() {
-    logger.setFilter(entry -> !warnings.add(entry.getMessage()));
-  }
 
   private static void rejected(String fix, Executable call) {
     Throwable cause =
@@ -164,10 +153,6 @@ class OptionsTest {
 
     @KafkaListener(id = "plain", topics = "orders")
     void plain(String value) {}
-
-    @KafkaListener(id = "keyed", topics = "orders")
-    @Once(operation = "apply", key = "#value")
-    void keyed(String value) {}
   }
 
   @Test
@@ -175,52 +160,47 @@ class OptionsTest {
     try (var context = start(Mixed.class)) {
       assertEquals("OncewardErrorHandler", handlerOf(context, "once").getClass().getSimpleName());
       assertNull(handlerOf(context, "plain"));
-      assertNull(handlerOf(context, "keyed"));
     }
-    assertWarned("keyed", "set deadLetters or onceward.kafka.dead-letters");
   }
 
-  @KafkaListener(id = "class", topics = "orders")
   static class Keyed {
-    @KafkaHandler
-    @Once(operation = "apply", key = "#value")
-    void handler(String value) {}
-
     @KafkaListener(id = "keyed", topicPattern = "orders")
     @Once(operation = "apply", key = "#value")
     void keyed(String value) {}
+  }
 
-    @KafkaListener(id = "batch", topics = "orders", batch = "true")
+  @KafkaListener(topics = "orders")
+  static class KeyedHandler {
+    @KafkaHandler
+    @Once(operation = "apply", key = "#value")
+    void handler(String value) {}
+  }
+
+  static class KeyedBatch {
+    @KafkaListener(topics = "orders", batch = "true")
     @Once(operation = "apply", key = "#values[0]")
     void batch(List<String> values) {}
+  }
 
-    @KafkaListener(id = "dead", topics = "orders.dead")
-    @Once(operation = "apply", key = "#value")
-    void dead(String value) {}
+  private static AnnotationConfigApplicationContext startWithProperty(Class<?> listener) {
+    var context = new AnnotationConfigApplicationContext();
+    context
+        .getEnvironment()
+        .getPropertySources()
+        .addFirst(new MapPropertySource("test", Map.of("onceward.kafka.dead-letters", "dead")));
+    context.register(Application.class, OncewardAutoConfiguration.class, listener);
+    context.refresh();
+    return context;
   }
 
   @Test
-  void aListenerWithAKeyUsesThePropertyOrWarns() {
-    try (var context = new AnnotationConfigApplicationContext()) {
-      context
-          .getEnvironment()
-          .getPropertySources()
-          .addFirst(
-              new MapPropertySource("test", Map.of("onceward.kafka.dead-letters", "orders.dead")));
-      context.register(Application.class, OncewardAutoConfiguration.class, Keyed.class);
-      context.refresh();
+  void aListenerWithAKeyUsesThePropertyOrFailsTheStartup() {
+    try (var context = startWithProperty(Keyed.class)) {
       assertEquals("OncewardErrorHandler", handlerOf(context, "keyed").getClass().getSimpleName());
-      List.of("class", "batch", "dead").forEach(id -> assertNull(handlerOf(context, id)));
     }
-    assertWarned("handler", "move @KafkaListener");
-    assertWarned("batch", "cannot take a batch");
-    assertWarned("dead", "consumed topics");
-  }
-
-  private void assertWarned(String method, String fix) {
-    assertTrue(
-        warnings.stream().anyMatch(text -> text.contains("." + method + "(") && text.contains(fix)),
-        warnings::toString);
+    rejected("set deadLetters or onceward.kafka.dead-letters", () -> start(Keyed.class));
+    rejected("move @KafkaListener", () -> startWithProperty(KeyedHandler.class));
+    rejected("cannot take a batch", () -> startWithProperty(KeyedBatch.class));
   }
 
   private static Object handlerOf(AnnotationConfigApplicationContext context, String id) {

@@ -7,11 +7,11 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import io.github.onceward.Onceward;
 import io.github.onceward.spring.Once;
 import io.github.onceward.spring.OncewardAutoConfiguration;
+import jakarta.persistence.EntityManager;
 import java.util.List;
+import java.util.concurrent.Callable;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
@@ -21,7 +21,7 @@ import org.springframework.transaction.annotation.EnableTransactionManagement;
 import org.springframework.transaction.annotation.Transactional;
 
 /** Spring Framework 7's own retry, which runs outside {@code @Once}. */
-class FrameworkRetryTest extends EntityCase {
+class FrameworkRetryTest extends WebCase {
   @EnableResilientMethods
   @EnableTransactionManagement
   static class Configuration {}
@@ -29,19 +29,39 @@ class FrameworkRetryTest extends EntityCase {
   static class Checkout {
     @Once(operation = "framework", key = "#key", inTx = true)
     @Retryable(delay = 1)
-    public String keyed(String key, Supplier<String> work) {
-      return work.get();
+    public String keyed(String key) {
+      return Retried.work.get();
     }
 
     @Once(inTx = true)
     @Retryable(delay = 1)
     @Transactional
-    public String inAttempt(Supplier<String> work) {
-      return work.get();
+    public String inAttempt() {
+      return Retried.work.get();
     }
   }
 
-  @RegisterExtension final Warnings log = new Warnings();
+  static class TakesEntity {
+    @Once(inTx = true)
+    @Retryable
+    public void pay(Payment payment) {}
+  }
+
+  static class Holding {
+    @Once(operation = "mail", key = "#key")
+    @Retryable
+    public void mail(String key) {}
+  }
+
+  private final AtomicInteger tries = new AtomicInteger();
+
+  private String save() {
+    bean(Payments.class).save(new Payment(new Order(ref, 100)));
+    if (tries.incrementAndGet() == 1) {
+      throw new IllegalStateException("the provider is unavailable");
+    }
+    return "receipt";
+  }
 
   private static AnnotationConfigApplicationContext start() {
     var context = new AnnotationConfigApplicationContext();
@@ -52,63 +72,40 @@ class FrameworkRetryTest extends EntityCase {
   }
 
   @Test
-  void failedTriesThatChangeNothingCauseNoWarning() throws Exception {
-    failures.set(3);
-    try (var context = start()) {
-      Runnable controller =
-          () -> {
-            Invoice invoice = load();
-            context
-                .getBean(Checkout.class)
-                .inAttempt(() -> {
-                  chargeAndMarkPaid(invoice);
-                  return "paid";
-                });
-          };
-      assertEquals("200 charges=1 [paid cents=0 items=1]", request(controller));
-    }
-    assertEquals(List.of(), log.messages);
+  void anEntityParameterFailsTheStartupButAHoldingMethodDoesNot() {
+    Shop.assertRejected("only simple values", () -> Shop.startAlone(TakesEntity.class));
+    Shop.startAlone(Holding.class);
   }
 
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  void theNextTryGetsTheCallersEntity(boolean isKeyed) throws Exception {
+  void noFurtherTryRunsInARequestWhoseEntitiesAreDetached(boolean isKeyed) throws Exception {
+    Retried.work = this::save;
     try (var context = start()) {
       Checkout checkout = context.getBean(Checkout.class);
-      Runnable controller =
+      Callable<Object> controller =
           () -> {
-            Invoice invoice = load();
-            Supplier<String> work =
-                () -> {
-                  invoice.addCent();
-                  chargeAndMarkPaid(invoice);
-                  return "paid";
-                };
-            assertEquals("paid", isKeyed ? checkout.keyed(ref, work) : checkout.inAttempt(work));
+            bean(EntityManager.class).getReference(Payment.class, 1L);
+            return isKeyed ? checkout.keyed(ref) : checkout.inAttempt();
           };
-      assertEquals("200 charges=1 [paid cents=1 items=1]", request(controller));
+      assertEquals(500, run("/repeatable/run", controller));
+      assertEquals(List.of(0, 1), List.of(rows(ref), tries.get()));
+      assertEquals(200, retry("/repeatable/run", controller));
+      assertEquals(1, rows(ref));
     }
   }
 
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void aFailedTryIsRolledBack(boolean isKeyed) {
-    AtomicInteger tries = new AtomicInteger();
-    Supplier<String> work =
-        () -> {
-          bean(Payments.class).save(new Payment(new Order(ref, 100)));
-          if (tries.incrementAndGet() == 1) {
-            throw new IllegalStateException("the provider is unavailable");
-          }
-          return "receipt";
-        };
+    Retried.work = this::save;
     try (var context = start()) {
       Checkout checkout = context.getBean(Checkout.class);
       for (int count = 0; count < 2; count++) {
         var request = bean(Onceward.class).once("framework", ref, String.class).repeatable();
         assertEquals(
             "receipt",
-            isKeyed ? checkout.keyed(ref, work) : request.run(attempt -> checkout.inAttempt(work)));
+            isKeyed ? checkout.keyed(ref) : request.run(attempt -> checkout.inAttempt()));
         Shop.forget("framework", ref);
       }
     }
