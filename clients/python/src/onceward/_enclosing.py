@@ -6,36 +6,35 @@ this call's key. A queue loses the context, but keeps the key.
 
 from __future__ import annotations
 
-from ._attempt import CURRENT, Attempt
+from ._attempt import Attempt
 from ._call_groups import OWNERS, GroupCall
-from ._errors import NotRun, Outcome, log_once
+from ._current import CURRENT
+from ._errors import NotRun, Outcome
 from ._options import Settings
-from ._parts import Parts
-
-_INHERITS_REPEATABLE = (
-    "this inner call is repeatable only through the client's default, so a retry can run its effect twice. Pass "
-    "repeatable=False to it, or repeatable=True if an effect row or its target prevents a duplicate."
-)
 
 
 class Enclosing:
     """What encloses one call, which may be nothing. Inside `with`, the call counts as a running part of that effect."""
 
-    __slots__ = ("_current", "_key_issuer", "_member", "_settings")
+    __slots__ = ("_current", "_key_issuer", "_member", "_settings", "attempts")
 
     def __init__(self, settings: Settings) -> None:
-        """Also sets the key issuer as the parent in the call's Begin."""
+        """Also sets the key issuer as the parent in the call's Begin, and removes an inherited `repeatable` from it."""
         address, group = settings.begin.address, settings.steps
         key_issuer: Attempt | None = OWNERS.get(address.key)
         if key_issuer is not None:
             settings.begin.parent.CopyFrom(key_issuer._settings.begin.address)
-            if settings.inherits_repeatable:
-                log_once(address.operation, _INHERITS_REPEATABLE)
             if (inner_calls := key_issuer._inner_calls) is not None:
                 group = inner_calls.group or group  # It also sees the steps of the attempt's other workflow objects.
         self._settings = settings
         self._key_issuer = key_issuer
-        self._current = CURRENT.get()
+        self._current = current = CURRENT.get()
+        self.attempts: tuple[Attempt, ...] = () if current is None or current._ended else (current,)
+        """The attempts that this call is a part of."""
+        if key_issuer is not None and key_issuer not in self.attempts:
+            self.attempts += (key_issuer,)
+        if self.attempts and settings.inherits_repeatable:
+            settings.hold()
         self._member = None if group is None else GroupCall(group, address)
 
     def __enter__(self) -> Enclosing:
@@ -51,17 +50,14 @@ class Enclosing:
             self._member.failed()
         if (outer := self._key_issuer or self._current) is not None:
             outer._parts.running.discard(id(self._settings))
-            for parts in self.parts():
-                parts.has_ended_call = True
-
-    def parts(self) -> list[Parts]:
-        """The trackers of the effects that this call is a part of."""
-        return [outer._parts for outer in (self._current, self._key_issuer) if outer is not None]
+            for attempt in self.attempts:
+                attempt._parts.has_ended_call = True
 
     def note_start(self, attempt: Attempt) -> None:
         self._clear_earlier_failure()
-        for outer in {self._current, self._key_issuer}:
-            if outer is not None and outer._parts.errors is not None:
+        for outer in self.attempts:
+            attempt._parts.nest_in(outer._parts)
+            if outer._parts.errors is not None:
                 attempt._watch_failures()
                 outer._transactions.inner.append(attempt._transactions)
         if self._member is not None:
@@ -80,10 +76,11 @@ class Enclosing:
             if key_issuer is None and self._current is not None and address.key == self._current._id_of(""):
                 key_issuer = self._current  # OWNERS has only the keys that an attempt has issued most recently.
             error._leaves_outer_unfinished = key_issuer is not None and key_issuer.number > 1
-        for parts in self.parts():
-            parts.note_call(address.SerializeToString(), error)
+        for outer in self.attempts:
+            outer._parts.note_call(address.SerializeToString(), error)
 
     def _clear_earlier_failure(self) -> None:
-        for parts in self.parts():
+        for outer in self.attempts:
+            parts = outer._parts
             if parts.blocked or parts.retryable or parts.errors:
                 parts.note_call(self._settings.begin.address.SerializeToString(), None)

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Callable
+import sys
+from collections.abc import Callable, Collection
 from dataclasses import dataclass
 from typing import Any, Literal
 
@@ -14,7 +15,7 @@ from google.protobuf.message import Message
 from google.rpc import error_details_pb2, status_pb2
 
 from ._attempt import attempt
-from ._errors import HeldCall, NotRun, Outcome, Retryable, ending_of, without_backoff
+from ._errors import HeldCall, NotRun, Outcome, Retryable, is_of_other_part, without_backoff
 from ._options import Options
 from ._results.values import Result
 
@@ -30,7 +31,8 @@ _KEY_MAX = 479
 _MIN_BACKOFF = 0.001
 """The backoff after a retryable status, in seconds. It is minimal, because the client decides when to retry."""
 _DETAILS = "grpc-status-details-bin"
-_RETRYABLE = (grpc.StatusCode.UNAUTHENTICATED, grpc.StatusCode.ABORTED, grpc.StatusCode.RESOURCE_EXHAUSTED)
+_TEMPORARY = (grpc.StatusCode.UNAUTHENTICATED, grpc.StatusCode.ABORTED, grpc.StatusCode.RESOURCE_EXHAUSTED)
+"""These codes invite a retry, so they cannot be stored. They do not prove that nothing has happened."""
 _AMBIGUOUS = (
     *(grpc.StatusCode.CANCELLED, grpc.StatusCode.UNKNOWN, grpc.StatusCode.DEADLINE_EXCEEDED),
     *(grpc.StatusCode.INTERNAL, grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.DATA_LOSS),
@@ -54,6 +56,16 @@ class Method:
     fingerprint: Callable[[Any], Any] | None = None
     """Returns the fingerprint. Set it if a field such as a timestamp changes between retries. Default: the request."""
     ambiguous: Ambiguous = "hold"
+    retry_on: Collection[grpc.StatusCode] = ()
+    """Codes that the method sends only if nothing has happened, so a retry runs the handler again. Default: none."""
+
+    def __post_init__(self) -> None:
+        codes = "error codes, such as grpc.StatusCode.RESOURCE_EXHAUSTED"
+        if isinstance(self.retry_on, (str, bytes)) or not isinstance(self.retry_on, Collection):
+            raise TypeError(f"retry_on must be a list of {codes}, but is {self.retry_on!r}")
+        for code in self.retry_on:
+            if not isinstance(code, grpc.StatusCode) or code is grpc.StatusCode.OK:
+                raise ValueError(f"retry_on must list {codes}, but has {code!r}")
 
 
 @dataclass
@@ -79,6 +91,8 @@ class GuardedCall:
         self._body: bytes | None = None
         self._code = grpc.StatusCode.OK
         self._text = ""
+        self._handled: BaseException | None = None
+        """The exception that the handler was handling when it chose its status."""
         self._trailing: tuple[tuple[str, str | bytes], ...] = ()
 
     def __getattr__(self, name: str) -> Any:
@@ -86,14 +100,17 @@ class GuardedCall:
 
     def abort(self, code: grpc.StatusCode, details: str = "", trailing_metadata: Any = ()) -> Any:
         """Ends the call with an error. It raises immediately, so it also works if the handler awaits it."""
+        self._handled = sys.exception()
         raise _Failure(code, details, tuple(trailing_metadata) or self._trailing)
 
     def abort_with_status(self, status: Any) -> Any:
         """Ends the call with an error and its details."""
+        self._handled = sys.exception()
         raise _Failure(status.code, status.details, tuple(status.trailing_metadata or ()))
 
     def set_code(self, code: grpc.StatusCode) -> None:
         """Sets the status that the call ends with when the handler returns."""
+        self._handled = sys.exception()
         self._code = code if isinstance(code, grpc.StatusCode) else _CODES.get(code, grpc.StatusCode.UNKNOWN)
 
     def set_details(self, details: str) -> None:
@@ -144,7 +161,7 @@ class GuardedCall:
             self.failure = error
         else:
             self.failure = _Failure(grpc.StatusCode.UNKNOWN, f"Unexpected {type(error)}: {error}")
-            self.failure.__cause__ = error
+            self.failure.__cause__ = self._handled = error
 
     def result(self) -> Result:
         """Returns the result to store. Raises if the call may be retried, or if its outcome is unknown."""
@@ -155,21 +172,36 @@ class GuardedCall:
             self._body = body = self._serialize(self.response)
             return _result(body, self.response)
         attempt()._transactions.allow_rollback()
-        if classified := ending_of(failure.__cause__):
-            raise without_backoff(classified)
+        if mark := attempt()._parts.own_mark(failure.__cause__):
+            attempt()._parts.end_with(mark)
+            raise without_backoff(mark)
+        is_listed = failure.code in self._method.retry_on
+        is_copied = self._is_copied(failure, is_listed)
         # The status may be due to an inner call or a database failure, and must not be stored.
         has_failed = failure.code not in _AMBIGUOUS and bool(attempt()._transactions.failed_rows)
-        is_blocked = has_failed or bool(attempt()._parts.blocked)
-        is_ambiguous = is_blocked or failure.code in _AMBIGUOUS
-        if failure.code in _RETRYABLE or (is_ambiguous and self._method.ambiguous == "retry"):
+        is_doubtful = is_copied or failure.code in _TEMPORARY or has_failed or bool(attempt()._parts.blocked)
+        is_ambiguous = is_doubtful or failure.code in _AMBIGUOUS
+        if (is_listed and not is_copied) or (is_ambiguous and self._method.ambiguous == "retry"):
             raise Retryable(failure.text, after=_MIN_BACKOFF)
-        if is_blocked or (is_ambiguous and self._method.ambiguous == "hold"):
+        if is_doubtful or (is_ambiguous and self._method.ambiguous == "hold"):
             raise HeldCall(failure.code.name) from failure.__cause__
         status = status_pb2.Status(code=failure.code.value[0], message=failure.text)
         for name, value in failure.trailing:
             if name == _DETAILS and isinstance(value, bytes):
                 status.MergeFromString(value)
         return _result(status.SerializeToString(), status)
+
+    def _is_copied(self, failure: _Failure, is_listed: bool) -> bool:
+        """Whether the status seems to describe another call, whose error the handler has raised or was handling.
+
+        With its own message, the handler has chosen the status. That is enough to store it, but not to free the key.
+        """
+        error: Any = self._handled
+        if is_listed and (failure.__cause__ is not None or is_of_other_part(error)):
+            return True
+        if not isinstance(error, grpc.RpcError) or not hasattr(error, "details"):
+            return False
+        return error.code() is failure.code and (is_listed or failure.text in (error.details(), str(error)))
 
     def answer(self) -> bytes:
         """The serialized response."""

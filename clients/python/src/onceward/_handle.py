@@ -15,6 +15,7 @@ from ._errors import Fatal, NotRun, NotStored, Outcome, Retryable
 from ._once import run_once
 from ._options import Duration, Key, seconds_of, settings_of
 from ._transport.sidecar import Sidecar
+from .v1.idempotency_pb2 import BeginRequest
 
 _LATER_PAUSE = 1.0
 """The minimum redelivery delay, in seconds. A longer delay from the sidecar or a `Retryable` takes precedence."""
@@ -147,7 +148,7 @@ async def handle_message(
         if settings is None:  # A function among the options has failed.
             return verdict_of(NotRun(Outcome.REFUSED, reason=str(verdict.error)))
         if verdict.outcome is Outcome.UNKNOWN and not isinstance(verdict.error, NotRun):
-            if not options.get("repeatable") and settings.ask is None:
+            if settings.begin.lapse_policy == BeginRequest.HOLD and settings.ask is None:
                 return Verdict(Action.DEAD, error=verdict.error)
             verdict = replace(verdict, delay=backoff)
             backoff = min(2 * backoff, _PAUSE_MAX)

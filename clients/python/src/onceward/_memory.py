@@ -33,7 +33,7 @@ from .v1.idempotency_pb2 import (
     SessionResponse,
 )
 from .v1.inbox_pb2 import EnqueueRequest, EnqueueResponse
-from .v1.types_pb2 import Attempt, Fingerprint, Record, Result
+from .v1.types_pb2 import Attempt, Fingerprint, Record, RecordAddress, Result
 
 if TYPE_CHECKING:
     from google.protobuf.message import Message
@@ -100,6 +100,13 @@ class _Kept:
     crash: Crash | None = None
     """Happens at this attempt's Complete."""
 
+    @property
+    def can_expire(self) -> bool:
+        """A record whose effect may have run stays until its outcome is known."""
+        if self.state == Record.RETRYABLE:
+            return not self.attempt.maybe_executed
+        return self.state not in (Record.IN_PROGRESS, Record.DEAD_LETTERED)
+
     def record(self, lease_left: int = 0) -> Record:
         state = Record.UNKNOWN if self.state == Record.IN_PROGRESS and not lease_left else self.state
         omitted = not self.result.body and self.result.body_size > 0
@@ -128,7 +135,7 @@ class Memory:
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
-        self._kept: dict[bytes, _Kept] = {}
+        self._kept: dict[tuple[str, ...], _Kept] = {}
         self._token = 0
         self._crashed_token = 0
         """The attempts with a token up to this one died in a crash."""
@@ -143,7 +150,7 @@ class Memory:
         with self._lock:
             if 0 < getattr(call, "fencing_token", 0) <= self._crashed_token:
                 raise ClosedError(_CRASHED)
-            kept = self._kept.get(call.address.SerializeToString(deterministic=True))
+            kept = self._kept.get(_id_of(call.address))
             answer = getattr(self, f"_{name}")(call, kept)
             if name == "begin":
                 answer.sidecar_version = CLIENT_VERSION
@@ -164,7 +171,7 @@ class Memory:
             self._advanced += ms
             for address, kept in list(self._kept.items()):
                 age = self._advanced - kept.retained_from
-                if age >= kept.expires_after and kept.state not in (Record.IN_PROGRESS, Record.DEAD_LETTERED):
+                if age >= kept.expires_after and kept.can_expire:
                     del self._kept[address]
                 elif age >= kept.retention and kept.result.body:
                     kept.result = _without_body(kept.result)
@@ -291,7 +298,7 @@ class Memory:
         self._end_in(kept, lease_ms)
         kept.crash = next((one for one in self._planned if one.operation in (None, request.address.operation)), None)
         self._planned = [one for one in self._planned if one is not kept.crash]
-        self._kept[request.address.SerializeToString(deterministic=True)] = kept
+        self._kept[_id_of(request.address)] = kept
         return BeginResponse(outcome=BeginResponse.STARTED, attempt=kept.attempt)
 
     def _complete(self, request: CompleteRequest, kept: _Kept | None) -> CompleteResponse:
@@ -346,6 +353,10 @@ class Memory:
         if not kept.attempt.maybe_executed:
             kept.fingerprint = Fingerprint()
         return ReleaseResponse(outcome=ReleaseResponse.RELEASED)
+
+
+def _id_of(address: RecordAddress) -> tuple[str, ...]:
+    return address.namespace or "default", address.operation, address.stream, address.key
 
 
 def _find_own_attempt(request: BeginRequest, kept: _Kept | None) -> BeginResponse:

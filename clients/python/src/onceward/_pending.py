@@ -5,11 +5,14 @@ from __future__ import annotations
 import asyncio
 import logging
 import threading
+from collections.abc import Sequence
 from typing import Any
 
-from ._attempt import CURRENT, Attempt
+from ._attempt import Attempt
 from ._complete import store, store_error
+from ._current import CURRENT
 from ._db.commit_state import Commit
+from ._db.drivers import TransactionMisuse
 from ._errors import NotStored, OncewardError, OpenTransaction, Retryable, told, warn_once
 from ._options import Settings
 from .v1.types_pb2 import Record, Result
@@ -24,11 +27,17 @@ def is_rolled_back(error: BaseException) -> bool:
     return isinstance(error.__cause__ if isinstance(error, Retryable) else error, RolledBack)
 
 
-async def store_after_commit(attempt: Attempt, result: Result, value: Any, caller: object) -> None:
+async def store_after_commit(
+    attempt: Attempt, result: Result, value: Any, caller: object, outers: Sequence[Attempt]
+) -> None:
     """Stores the result now or after the commit. Leaves the outcome unknown if the commit cannot be observed."""
     commits, begin = attempt._transactions.commits, attempt._settings.begin
     for commit in list(commits):
         await commit.refresh()
+    waiting = [commit for commit in list(commits) if commit.state == "open"]
+    for outer in outers:
+        for commit in waiting:
+            outer._transactions.depend_on(commit, commits[commit])
     if any(required and commit.state == "rolled back" for commit, required in commits.items()):
         error = attempt._transactions.undone(
             RolledBack(
@@ -38,22 +47,19 @@ async def store_after_commit(attempt: Attempt, result: Result, value: Any, calle
         )
         await store_error(attempt, error)
         raise told(error)
-    waiting = [commit for commit in commits if commit.state == "open"]
-    if (outer := CURRENT.get()) is not None:
-        for commit in waiting:
-            outer._transactions.depend_on(commit, commits[commit])
-    hooked = [commit for commit in waiting if commit.has_hook]
-    if hooked != waiting and not begin.HasField("ordering"):  # An unknown outcome would block a stream.
-        await attempt._end_lease()
-    elif hooked:
-        Pending(attempt, result, hooked, caller).wait()
-    else:
+    if not waiting:
         await store(attempt, result, value)
-    if hooked != waiting:
+    elif all(commit.has_hook for commit in waiting):
+        Pending(attempt, result, waiting, caller).wait()
+    else:
         text = (
             f"the transaction of {begin.address.operation!r} was still open when its effect returned, and this driver "
             "does not report the commit. Begin and commit the transaction inside once, for example with in_tx."
         )
+        if begin.HasField("ordering"):  # After a return, the caller would acknowledge a message that blocks its stream.
+            await store_error(attempt, misuse := TransactionMisuse(f"roll back: {text}"))
+            raise misuse
+        await attempt._end_lease()
         warn_once((begin.address.operation, "open"), OpenTransaction(text))
 
 

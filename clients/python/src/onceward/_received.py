@@ -5,8 +5,6 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import Any
 
-RETRY_STATUSES = (401, 408, 425, 429)
-"""A server sends these statuses without executing the request."""
 _CONTROL_FLOW = {
     *(f"{package}.HTTPException" for package in ("starlette", "werkzeug", "aiohttp", "litestar")),
     *(f"django.{name}" for name in ("Http404", "PermissionDenied", "BadRequest", "SuspiciousOperation")),
@@ -28,7 +26,7 @@ def failed_status_of(value: Any) -> int | None:
     if not hasattr(type(value), "close"):
         return None
     with suppress(Exception):  # A property of the application's own result, or of a response that was never sent.
-        if _is_received(value) and (status := _status_of(value)) and (status >= 500 or status in RETRY_STATUSES):
+        if _is_received(value) and (status := _status_of(value)) and status >= 400:
             return status
     return None
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from ._options import REPEATABLE_WINDOW_MS
 from .v1.idempotency_pb2 import BeginRequest
 from .v1.types_pb2 import Record
 
@@ -22,4 +23,6 @@ def with_window(begin: BeginRequest, record: Record, reason: str) -> str:
     if record.state != Record.DEAD_LETTERED or not _is_past_window(begin, record):
         return reason
     passed = f"the retry window of {window_ms(begin) / 1000:.10g} s has passed"
+    if begin.retry_window_ms == REPEATABLE_WINDOW_MS:
+        passed += " (23 hours, the default with repeatable: raise retry_window if a later retry is safe)"
     return f"{passed}: {reason}" if reason else passed

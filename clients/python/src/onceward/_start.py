@@ -10,8 +10,9 @@ from functools import partial
 from time import monotonic
 from typing import Any
 
-from ._attempt import CURRENT, Attempt
+from ._attempt import Attempt
 from ._complete import complete
+from ._current import CURRENT
 from ._errors import SIDECAR_TOO_OLD, LateRetry, NotRun, NotStored, Outcome, warn_once
 from ._options import Happened, Settings
 from ._results.codec import Codec, warn_of
@@ -56,7 +57,8 @@ _REJECTIONS = {
 async def start(sidecar: Sidecar, settings: Settings, codec: Codec, args: tuple[Any, ...]) -> Attempt | Record:
     """Starts an attempt, or returns the record to replay. Raises `NotRun` otherwise."""
     begin = settings.begin
-    if settings.ask is not None and begin.lapse_policy == BeginRequest.TAKE_OVER and not begin.retry_window_ms:
+    has_own_window = begin.retry_window_ms and not settings.has_default_window
+    if settings.ask is not None and begin.lapse_policy == BeginRequest.TAKE_OVER and not has_own_window:
         warn_once((begin.address.operation, "ask"), LateRetry(f"{begin.address.operation!r}: {_ASK_IS_SKIPPED}"))
     # An earlier call of this client may have run the effect, in a transaction that has not committed yet.
     pending = sidecar.pending.get(settings.begin.address.SerializeToString()) if sidecar.pending else None

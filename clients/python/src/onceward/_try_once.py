@@ -6,8 +6,9 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any, TypeVar
 
-from ._attempt import CURRENT, Attempt
+from ._attempt import Attempt
 from ._call_groups import OWNERS
+from ._current import CURRENT
 from ._errors import Fatal, NotRun, NotStored, Outcome, Retryable, log_once
 from ._handle import Action, verdict_of
 from ._once import has_open_writes
@@ -56,7 +57,7 @@ class Trial:
         # A pool can inherit or lose a context, so that is only enough for a warning.
         if (outer := CURRENT.get()) is not None and not outer._ended:
             log_once(operation, _NESTED)
-        self._can_retry = bool(options.get("repeatable")) or options.get("ask") is not None
+        self._has_ask = options.get("ask") is not None
         self.effect = _Watched(effect) if callable(effect) else effect
         """What to pass to `once`."""
 
@@ -90,7 +91,7 @@ class Trial:
         # The next call would replay the other attempt's result, although this one may have paid too.
         if (attempt.lost or attempt._is_cause_rejected) and not (is_retryable or attempt._repeatable):
             return Review(Outcome.FENCED, error)
-        if (self._can_retry or is_retryable) and not _is_stuck(error, attempt._parts):
+        if (attempt._repeatable or self._has_ask or is_retryable) and not _is_stuck(error, attempt._parts):
             return _of_verdict(error)
         return Review(Outcome.UNKNOWN, error)
 

@@ -27,12 +27,13 @@ class IdempotencyKey:
     """Guards POST and PATCH requests that have an Idempotency-Key header.
 
     The application runs once per key, and retries get the stored response. Other requests pass through. A 401, 408, 425
-    or 429 lets a retry run the application again, so return those only if nothing has happened.
+    or 429 leaves the outcome unknown, so authenticate and limit rates before this middleware.
 
     `scope` returns the owner of the key, such as the id of the user or tenant, so that clients cannot read each other's
     responses. It receives the ASGI scope, and may be async. `required` rejects requests without a key. `ambiguous`
     selects what happens after a 5xx or an exception; the default, "hold", blocks the key until it is resolved.
-    `ambiguous_on` lists statuses that leave the outcome unknown and are never stored, such as a provider's 429.
+    `ambiguous_on` lists more statuses that leave the outcome unknown and are never stored, such as a provider's 409.
+    `retry_on` lists statuses that the application sends only if nothing has happened, so a retry runs it again.
     `body_memory` limits the bytes of all buffered request bodies (default 32 MiB), and `body_timeout`
     the wait for the next part of a body (default 30 s). `complete="response"` stores the response as soon as it is
     complete, instead of when the application returns.
@@ -47,6 +48,7 @@ class IdempotencyKey:
         required: bool = False,
         ambiguous: Ambiguous = "hold",
         ambiguous_on: Iterable[int] | None = None,
+        retry_on: Iterable[int] | None = None,
         complete: Complete = "return",
         body_memory: int = BODY_MEMORY,
         body_timeout: Duration = BODY_TIMEOUT,
@@ -56,7 +58,7 @@ class IdempotencyKey:
         self._client = client
         self._scope = scope
         self._required = required
-        self._ambiguity = ambiguity_of(ambiguous, ambiguous_on)
+        self._ambiguity = ambiguity_of(ambiguous, ambiguous_on, retry_on)
         self._options = options
         if complete not in ("return", "response"):
             raise ValueError(f'complete must be "return" or "response", but is {complete!r}')

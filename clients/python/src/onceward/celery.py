@@ -6,11 +6,13 @@ import traceback
 from typing import Any
 
 import celery
-from celery.exceptions import Reject, Retry, TaskPredicate
+from celery.exceptions import Reject, Retry, SoftTimeLimitExceeded, TaskPredicate
 
+from ._current import IS_RETRIED
 from ._errors import NotRun, OncewardError, Outcome
 from ._handle import Action, verdict_of
 from ._once import run_attempt
+from ._start import start
 
 _FAILURES = "onceward_failures"
 """The message header that counts unclassified errors, because `request.retries` would count towards `max_retries`."""
@@ -22,7 +24,8 @@ class Task(celery.Task):  # type: ignore[misc]  # Celery has no type annotations
     """Use as `@app.task(base=onceward.celery.Task)` on a task that calls `once`.
 
     Whatever `handle` would report as `later` is retried without counting towards `max_retries`. Limit the runs of the
-    effect with `max_attempts`.
+    effect with `max_attempts`. In such a task, `once` has `wait=0` unless the call sets it, so a busy key frees the
+    worker.
     """
 
     acks_late = True
@@ -32,6 +35,7 @@ class Task(celery.Task):  # type: ignore[misc]  # Celery has no type annotations
         request: Any = self.request
         if request.called_directly:
             return super().__call__(*args, **named)
+        outside = IS_RETRIED.set(not request.is_eager)
         try:
             return self.run(*args, **named)
         except Exception as error:
@@ -48,6 +52,8 @@ class Task(celery.Task):  # type: ignore[misc]  # Celery has no type annotations
             except Exception as failure:
                 raise Reject(failure, requeue=True) from error
             raise Retry(exc=error, when=delay, sig=again) from error
+        finally:
+            IS_RETRIED.reset(outside)
 
 
 def _may_retry(error: Exception) -> bool:
@@ -55,5 +61,7 @@ def _may_retry(error: Exception) -> bool:
     if isinstance(error, OncewardError):
         return not (isinstance(error, NotRun) and error.outcome is Outcome.RESULT_GONE)
     passed = {frame.f_code for frame, _ in traceback.walk_tb(error.__traceback__)}
+    if isinstance(error, SoftTimeLimitExceeded) and start.__code__ in passed:  # It was waiting for the sidecar.
+        return True
     is_celerys = isinstance(error, TaskPredicate) or celery.Task.retry.__code__ in passed
     return run_attempt.__code__ in passed and not is_celerys

@@ -42,16 +42,17 @@ def idempotent(
     required: bool = False,
     ambiguous: Ambiguous = "hold",
     ambiguous_on: Iterable[int] | None = None,
+    retry_on: Iterable[int] | None = None,
     body_memory: int = BODY_MEMORY,
     **options: Unpack[Options],
 ) -> Callable[[View], View]:
-    """A decorator that runs a POST or PATCH view once per Idempotency-Key. Put it below `login_required`.
+    """A decorator that runs a POST or PATCH view once per Idempotency-Key.
 
-    `scope` gets the request, and returns the id of the user or tenant. The other options are those of
-    `onceward.wsgi.IdempotencyKey`.
+    Put it below `login_required` and a rate limiter. `scope` gets the request, and returns the id of the user or
+    tenant. The other options are those of `onceward.wsgi.IdempotencyKey`.
     """
     memory = BodyMemory(body_memory)
-    ambiguity = ambiguity_of(ambiguous, ambiguous_on)
+    ambiguity = ambiguity_of(ambiguous, ambiguous_on, retry_on)
 
     def decorate(view: View) -> View:
         @functools.wraps(view)

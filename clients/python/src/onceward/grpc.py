@@ -47,8 +47,8 @@ class _Guard:
 class AsyncOnce(_Guard, grpc.aio.ServerInterceptor):
     """Runs the handler of the given methods once per key, and replays its response to retries.
 
-    Other calls pass through. UNAUTHENTICATED, ABORTED and RESOURCE_EXHAUSTED let a retry run the handler again, so
-    return those only if nothing has happened.
+    Other calls pass through. UNAUTHENTICATED, ABORTED and RESOURCE_EXHAUSTED leave the outcome unknown, so put the
+    interceptors that authenticate and limit rates first, or set `Method.retry_on`.
 
     `scope` returns the owner of the key, such as the id of the user or tenant, so that clients cannot read each other's
     responses. It receives the context of the call, and may be async.

@@ -75,6 +75,7 @@ def consume_in_tx(  # noqa: UP047  # `Connection` is a released name.
         raise TypeError("connect and apply must be functions that are not async, such as pool.connection")
     if not options.setdefault("repeatable", True) or "ask" in options:
         raise ValueError("consume_in_tx is always repeatable, and has no ask: use consume for other effects")
+    options.setdefault("retry_window", client._defaults.get("retry_window", 0))  # The effect row never expires.
     batches = Batches(connect, apply)
     run = partial(_consume, client, config, topics, dead_letters=dead_letters, decode=decode, concurrency=concurrency)
     run(batches.apply_one, batches, gap_timeout=gap_timeout, stop=stop, options=options)

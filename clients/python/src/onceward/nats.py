@@ -20,10 +20,6 @@ M = TypeVar("M", bound="Message")
 
 _DELAY = 5.0
 """The redelivery delay after a wrong option or a failed dead letter, in seconds."""
-_NO_DEAD_LETTERS = (
-    "onceward.nats.handle has no dead_letters function, so it discards a message that cannot be processed, even after "
-    "one error of an effect that is not repeatable. Pass dead_letters to keep such messages."
-)
 _WRONG_OPTION = "an option is wrong for the key %r, so such messages are delayed until it is fixed: %s"
 _KEEPALIVE_INTERVAL = 0.5
 """The interval between in-progress acknowledgements, in seconds. The consumer's ack_wait must be longer."""
@@ -45,7 +41,7 @@ async def handle(  # noqa: UP047  # `M` and `Ts` are released names.
     message: M,
     effect: Callable[[*Ts], Awaitable[object]],
     *args: *Ts,
-    dead_letters: Callable[[M, DeadLetter], object] | None = None,
+    dead_letters: Callable[[M, DeadLetter], object],
     **options: Unpack[Options],
 ) -> Verdict:
     """Runs the effect of a message once, and then acknowledges, delays or terminates the message.
@@ -58,15 +54,15 @@ async def handle(  # noqa: UP047  # `M` and `Ts` are released names.
     JetStream drops a copy that keeps its Nats-* headers: docs/reference/consumers.md has a function that removes them.
     The returned verdict needs no action.
     """
-    if dead_letters is None:
-        log_once(operation, _NO_DEAD_LETTERS)
+    if not callable(dead_letters):
+        raise TypeError("dead_letters must be a function that stores a message that cannot be processed")
     async with _kept_alive(message):
         verdict = await client.handle(operation, key, effect, *args, **options)
         is_dead = verdict.action is Action.DEAD
         if is_dead and verdict.outcome is Outcome.REFUSED and _record_key(key):
             log_once(operation, _WRONG_OPTION, key, verdict.error)
             verdict = Verdict(Action.LATER, _DELAY, verdict.error)
-        elif dead_letters is not None and (is_dead or verdict.outcome is Outcome.FAILED):
+        elif is_dead or verdict.outcome is Outcome.FAILED:
             try:
                 if inspect.isawaitable(stored := dead_letters(message, _letter_of(operation, key, verdict))):
                     await stored

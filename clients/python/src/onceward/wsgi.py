@@ -31,13 +31,14 @@ class IdempotencyKey:
     """Guards POST and PATCH requests that have an Idempotency-Key header.
 
     The application runs once per key, and retries get the stored response. Other requests pass through. A 401, 408, 425
-    or 429 lets a retry run the application again, so return those only if nothing has happened. A guarded response is
+    or 429 leaves the outcome unknown, so authenticate and limit rates before this middleware. A guarded response is
     sent only after the application has written all of it.
 
     `scope` returns the owner of the key, such as the id of the user or tenant, so that clients cannot read each other's
     responses. It receives the environ. `required` rejects requests without a key. `ambiguous` selects what happens
     after a 5xx or an exception; the default, "hold", blocks the key until it is resolved.
-    `ambiguous_on` lists statuses that leave the outcome unknown and are never stored, such as a provider's 429.
+    `ambiguous_on` lists more statuses that leave the outcome unknown and are never stored, such as a provider's 409.
+    `retry_on` lists statuses that the application sends only if nothing has happened, so a retry runs it again.
     `body_memory` limits the bytes of all buffered request bodies (default 32 MiB). Only the WSGI server limits the time
     to read a body.
     """
@@ -51,6 +52,7 @@ class IdempotencyKey:
         required: bool = False,
         ambiguous: Ambiguous = "hold",
         ambiguous_on: Iterable[int] | None = None,
+        retry_on: Iterable[int] | None = None,
         body_memory: int = BODY_MEMORY,
         **options: Unpack[Options],
     ) -> None:
@@ -58,7 +60,7 @@ class IdempotencyKey:
         self._client = client
         self._scope = scope
         self._required = required
-        self._ambiguity = ambiguity_of(ambiguous, ambiguous_on)
+        self._ambiguity = ambiguity_of(ambiguous, ambiguous_on, retry_on)
         self._options = options
         self._memory = BodyMemory(body_memory)
         if "flask" in sys.modules and "blinker" in sys.modules:  # Before Flask 2.3, signals were optional.

@@ -28,6 +28,10 @@ class Commit:
     async def refresh(self) -> None:
         """Updates `state` for a driver without a hook."""
 
+    def of_transaction(self) -> Commit:
+        """A commit for writes that may be undone by a savepoint without failing the rest of the transaction."""
+        return self
+
     def is_current(self) -> bool:
         """Whether the caller is certain to be inside this transaction."""
         return False

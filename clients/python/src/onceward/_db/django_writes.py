@@ -7,9 +7,10 @@ import sys
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from .._errors import UnguardedWrite, warn_once
+from .._current import CURRENT
 from .commit_state import Commit
 from .commits import DjangoCommit
+from .drivers import TransactionMisuse
 from .statements import is_write, may_write
 
 
@@ -39,27 +40,26 @@ def django_writes(depend_on: Callable[[Commit], None], on_write: Callable[[Any],
 
 
 @contextlib.contextmanager
-def other_aliases(own: Any, operation: str) -> Iterator[None]:
-    """Warns if the block writes to a database that has no effect row, because a retry would repeat that write."""
-    written: set[str] = set()
+def only_alias_of(own: Any) -> Iterator[None]:
+    """Rejects a write to a database that has no effect row, because a retry would repeat that write."""
+    attempt = CURRENT.get()
     guarded: set[str] = set()
 
     def observe(execute: Callable[..., Any], sql: Any, params: Any, many: bool, context: Any) -> Any:
-        if is_write(sql):
-            (guarded if "onceward_effects" in sql else written).add(context["connection"].alias)
+        other = context["connection"]
+        if is_write(sql) and CURRENT.get() is attempt:  # An inner call protects its own writes.
+            if "onceward_effects" in sql:
+                guarded.add(other.alias)
+            elif other.alias not in guarded or other.get_autocommit():
+                raise TransactionMisuse(
+                    f"the effect's transaction is on the database {own.alias!r}, so a retry could repeat this write to "
+                    f"{other.alias!r}: pass using={other.alias!r} to onceward.django.once, or use in_tx on each database"
+                )
         return execute(sql, params, many, context)
 
     connections = sys.modules["django.db"].connections
-    try:
-        with contextlib.ExitStack() as wrappers:
-            for alias in connections:
-                if alias != own.alias:
-                    wrappers.enter_context(connections[alias].execute_wrapper(observe))
-            yield
-    finally:
-        for alias in written - guarded:
-            text = (
-                f"{operation!r} wrote to the database {alias!r}, but its transaction is on {own.alias!r}, so a retry "
-                f"can repeat that write. Pass using={alias!r} to onceward.django.once, or use in_tx on each database."
-            )
-            warn_once((operation, f"alias {alias}"), UnguardedWrite(text))
+    with contextlib.ExitStack() as wrappers:
+        for alias in connections:
+            if alias != own.alias:
+                wrappers.enter_context(connections[alias].execute_wrapper(observe))
+        yield

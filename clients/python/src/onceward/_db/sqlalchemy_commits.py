@@ -31,11 +31,17 @@ class SessionCommit(Commit):
     def __init__(self, session: Any, row_id: str = "") -> None:
         super().__init__(row_id)
         self._has_row = False
+        self._session = weakref.ref(session)
         if SessionCommit not in session.info:
             event.listen(session, "before_commit", self._before_commit)
             event.listen(session, "after_commit", self._after_commit)
             event.listen(session, "after_transaction_end", self._after_end)
         session.info.setdefault(SessionCommit, []).append(self)
+
+    def of_transaction(self) -> Commit:
+        # A savepoint that has removed the row is noticed only at the commit.
+        session = self._session()
+        return SessionCommit(session) if self.row_id and session is not None else self
 
     @staticmethod
     def _before_commit(session: Any) -> None:

@@ -15,7 +15,6 @@ from typing import Any, Literal
 from uuid import UUID
 
 from .._errors import NotRun, Outcome, Retryable
-from .._received import RETRY_STATUSES
 from .._results.values import Result
 
 Ambiguous = Literal["hold", "store", "retry"]
@@ -121,7 +120,7 @@ def to_result(answer: Answer, ambiguous: Ambiguous) -> Result:
     """Converts a response to the result to store. Raises if it may be retried, or if its outcome is unknown."""
     status = answer.status
     failed = f"the application responded with {status}"
-    if status in RETRY_STATUSES or (status >= 500 and ambiguous == "retry"):
+    if status >= 500 and ambiguous == "retry":
         raise Retryable(failed, after=_MIN_BACKOFF)
     if status >= 500 and ambiguous == "hold":
         raise Held(failed)

@@ -10,12 +10,11 @@ from urllib.parse import unquote, urljoin, urlsplit
 
 from .._attempt import Attempt, attempt
 from .._client import AsyncClient, Client
-from .._errors import NotRun, Outcome, Retryable, ending_of, without_backoff
+from .._errors import Fatal, NotRun, Outcome, Retryable, without_backoff
 from .._once import run_attempt
 from .._options import Settings, settings_of
 from .._parts import FINAL_OUTCOMES
 from .._pending import is_rolled_back
-from .._received import RETRY_STATUSES
 from .._results.codec import codec_for
 from .._results.values import Result
 from .._start import start
@@ -23,7 +22,7 @@ from .._transport.sidecar import Sidecar
 from .._transport.status import CallError
 from ..v1.idempotency_pb2 import GetRequest, SessionRequest
 from .answers import Answer, Held, of_result, refusal, to_result
-from .statuses import Ambiguity, check_status
+from .statuses import Ambiguity, meaning_of
 
 GUARDED = "onceward.guarded"
 """Set in the WSGI environ or ASGI scope, so that a second middleware lets the request pass."""
@@ -116,14 +115,20 @@ async def run_handler(started: Attempt, handler: Callable[[], Any]) -> Answer | 
 
 def result_of(answer: Answer | None, error: BaseException | None, ambiguity: Ambiguity) -> Result:
     """What to store for a handler's response and the exception that led to it. Raises if nothing is stored."""
-    if said := ending_of(error):
-        raise without_backoff(said)
     current, status = attempt(), 500 if answer is None else answer.status
+    if mark := current._parts.own_mark(error):
+        current._parts.end_with(mark)
+        if not isinstance(mark, Fatal) or answer is None or status < 400:
+            raise without_backoff(mark)
+        current._transactions.allow_rollback()
+        return to_result(answer, "store")
     ambiguous = ambiguity.policy
     has_failed = 400 <= status < 500 and bool(current._transactions.failed_rows)
     is_blocked = has_failed or current._parts.may_change(status)
-    is_doubtful = check_status(current, status, error, ambiguity)
-    if (status >= 500 or is_blocked or is_doubtful) and current._transactions.is_undone_by(error):
+    meaning = None if answer is None else meaning_of(status, error, ambiguity)
+    is_doubtful = meaning == "doubtful" or (answer is None and status in ambiguity.ambiguous_on)
+    is_undone = (status >= 500 or is_blocked or is_doubtful) and current._transactions.is_undone_by(error)
+    if meaning == "retry" or is_undone:
         raise Retryable(str(error or f"the application responded with {status}"), after=0) from error
     if error is not None and answer is None and ambiguous == "hold":
         raise error
@@ -132,7 +137,7 @@ def result_of(answer: Answer | None, error: BaseException | None, ambiguity: Amb
     is_pending = isinstance(error, NotRun) and error.outcome not in FINAL_OUTCOMES and status < 500
     if is_blocked or is_doubtful or is_pending:
         # The 409 of an inner once, a database failure or a provider must not become this request's permanent response.
-        answer = Answer(status if status in RETRY_STATUSES and is_blocked and not is_doubtful else 500)
+        answer = Answer(500)
         ambiguous = "retry" if ambiguous == "retry" else "hold"
     try:
         return to_result(answer or Answer(500), ambiguous)

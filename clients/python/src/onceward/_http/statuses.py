@@ -1,70 +1,56 @@
-"""Decides whether a handler's error status describes the whole request, or may be a provider's."""
+"""Decides what a handler's status says about the whole request.
+
+A status may have been copied from a provider, so it can hold a key, but frees one only if `retry_on` lists it.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import NamedTuple
+from typing import Literal, NamedTuple
 
-from .._attempt import Attempt
-from .._errors import log_once
-from .._received import RETRY_STATUSES, is_control_flow, received_status_of
+from .._errors import is_of_other_part
+from .._received import received_status_of
 from .answers import Ambiguous
 
 _STATUSES = "statuses from 400 to 599, such as 409 and 429"
-_FORWARDED = (
-    "the handler responded with the %d of another call's error, so {}. Catch that error and choose the response, or "
-    "raise Retryable if nothing has happened, or Fatal if it is permanent."
-)
-_IDENTITY_SERVICE = (
-    " If that call authenticates your client, raise your framework's own exception for 401, or authenticate before the "
-    "middleware."
-)
-_FREED = (
-    "the {status} of a raised {kind} lets a retry run the whole handler again. If a provider can cause it, respond "
-    "with 502 or set ambiguous_on=[{status}]. Otherwise set ambiguous_on=[]."
-)
+_TEMPORARY = (401, 408, 425, 429)
+"""These statuses invite a retry, so they cannot be stored. They do not prove that nothing has happened."""
 
 
 class Ambiguity(NamedTuple):
-    """A middleware's options `ambiguous` and `ambiguous_on`."""
+    """A middleware's options `ambiguous`, `ambiguous_on` and `retry_on`."""
 
     policy: Ambiguous = "hold"
-    statuses: frozenset[int] | None = None
+    ambiguous_on: frozenset[int] = frozenset()
+    retry_on: frozenset[int] = frozenset()
 
 
-def ambiguity_of(ambiguous: Ambiguous, ambiguous_on: Iterable[int] | None) -> Ambiguity:
+def ambiguity_of(ambiguous: Ambiguous, ambiguous_on: Iterable[int] | None, retry_on: Iterable[int] | None) -> Ambiguity:
     """Checks the options. Raises TypeError or ValueError."""
-    if ambiguous_on is None:
-        return Ambiguity(ambiguous)
-    if isinstance(ambiguous_on, (str, bytes)) or not isinstance(ambiguous_on, Iterable):
-        raise TypeError(f"ambiguous_on must be a list of {_STATUSES}, but is {ambiguous_on!r}")
-    statuses = list(ambiguous_on)
+    return Ambiguity(ambiguous, _statuses_of("ambiguous_on", ambiguous_on), _statuses_of("retry_on", retry_on))
+
+
+def _statuses_of(name: str, given: Iterable[int] | None) -> frozenset[int]:
+    if given is None:
+        return frozenset()
+    if isinstance(given, (str, bytes)) or not isinstance(given, Iterable):
+        raise TypeError(f"{name} must be a list of {_STATUSES}, but is {given!r}")
+    statuses = list(given)
     for status in statuses:
         if not isinstance(status, int) or not 400 <= status <= 599:
-            raise ValueError(f"ambiguous_on must list {_STATUSES}, but has {status!r}")
-    return Ambiguity(ambiguous, frozenset(statuses))
+            raise ValueError(f"{name} must list {_STATUSES}, but has {status!r}")
+    return frozenset(statuses)
 
 
-def check_status(current: Attempt, status: int, error: BaseException | None, ambiguity: Ambiguity) -> bool:
-    """Whether the status leaves the outcome unknown, and must never be stored. Warns if a doubtful status does not."""
-    operation = current._settings.begin.address.operation
-    if status in (ambiguity.statuses or ()) or _check_forwarded(operation, status, error):
-        return True
-    should_warn = ambiguity.statuses is None and ambiguity.policy != "retry" and not current._repeatable
-    if should_warn and status in RETRY_STATUSES and error is not None and not is_control_flow(error):
-        # The text has the class and the status, so that the application's own errors do not use up the warning.
-        log_once(operation, _FREED.format(status=status, kind=type(error).__name__))
-    return False
+def meaning_of(status: int, error: BaseException | None, ambiguity: Ambiguity) -> Literal["doubtful", "retry"] | None:
+    """Judges a response whose error is not the handler's own mark. None: the status has its usual meaning.
 
-
-def _check_forwarded(operation: str, status: int, error: BaseException | None) -> bool:
-    """Whether an error handler copied a temporary status from another call's error.
-
-    That status describes only that call, which may still be running after a 409. Warns of any copied 4xx but a decline.
+    `doubtful`: the outcome is unknown, and the response is never stored. `retry`: nothing has happened.
     """
-    if not 400 <= status < 500 or status == 402 or received_status_of(error) != status:
-        return False
-    is_unknown = status == 409 or status in RETRY_STATUSES
-    text = _FORWARDED.format("its outcome is unknown" if is_unknown else "retries will get that response")
-    log_once(operation, text + _IDENTITY_SERVICE if status == 401 else text, status)
-    return is_unknown
+    # A copied status describes only the call that it came from. The exception is 402, a declined payment.
+    is_copied = 400 <= status < 500 and status != 402 and received_status_of(error) == status
+    if is_copied or status in ambiguity.ambiguous_on:
+        return "doubtful"
+    if status in ambiguity.retry_on:
+        return "doubtful" if is_of_other_part(error) else "retry"
+    return "doubtful" if status in _TEMPORARY else None

@@ -27,11 +27,13 @@ def once(
     """Runs the decorated function once per key, in `atomic(using)` together with the effect's row.
 
     It is `repeatable` by default: after a rollback it runs again, including anything it does outside the database.
+    A write to another database is rejected. The retry window is 89 days, unless the call or the client sets it.
     """
 
     def run(operation: str, key: Key, effect: Callable[[], Any], **given: Any) -> Any:
         _check_blocking(effect)
         given["returns"] = codec_of(effect, given.get("returns")).hint or type(None)
+        given.setdefault("retry_window", client()._defaults.get("retry_window", 0))
         return client().once(operation, key, lambda: attempt().in_tx(connections[using], effect), **given)
 
     return decorator(run, operation, {"key": key, "repeatable": True, **options})

@@ -16,8 +16,9 @@ from django.http.response import HttpResponseBase
 from django.urls import get_resolver
 from django.utils.module_loading import import_string
 
-from .._attempt import CURRENT, Attempt
+from .._attempt import Attempt
 from .._call_groups import InnerCalls
+from .._current import CURRENT
 from .._errors import NotRun
 from .._http.answers import ANSWER_MAX, METHODS, Ambiguous, Answer, BadRequest, missing_key, record_key, refusal
 from .._http.bodies import BODY_MEMORY, BodyMemory
@@ -48,10 +49,14 @@ def idempotent(
     required: bool = False,
     ambiguous: Ambiguous = "hold",
     ambiguous_on: Iterable[int] | None = None,
+    retry_on: Iterable[int] | None = None,
     **options: Unpack[Options],
 ) -> Callable[[View], View]:
-    """Sets the middleware's options for one view function, view class or method of a view class."""
-    chosen = _ViewOptions(required, ambiguity_of(ambiguous, ambiguous_on), options)
+    """Sets the middleware's options for one view function, view class or method of a view class.
+
+    They are those of `onceward.wsgi.IdempotencyKey`. A throttle runs inside the view, so it needs `retry_on=[429]`.
+    """
+    chosen = _ViewOptions(required, ambiguity_of(ambiguous, ambiguous_on, retry_on), options)
 
     def mark(view: Any) -> Any:
         _marked.add(getattr(view, "__name__", "view"))
