@@ -11,6 +11,8 @@ import sys
 import time
 from collections.abc import Awaitable, Callable
 from concurrent.futures import ThreadPoolExecutor
+from http.client import HTTPConnection, HTTPResponse
+from http.server import BaseHTTPRequestHandler, HTTPServer
 from typing import Any
 
 import conformance_groups
@@ -25,7 +27,27 @@ from onceward.v1.types_pb2 import Ordering
 Told = dict[str, Any]
 
 
-def end_of(effect: Told) -> str:
+class StatusHandler(BaseHTTPRequestHandler):
+    """Responds with the status that the path names."""
+
+    def do_GET(self) -> None:
+        self.send_response(int(self.path[1:]))
+        self.end_headers()
+
+    def log_message(self, format: str, *args: Any) -> None:
+        pass
+
+
+def received(status: int) -> HTTPResponse:
+    """The response of a local server that sends that status."""
+    with HTTPServer(("127.0.0.1", 0), StatusHandler) as server, ThreadPoolExecutor(1) as serving:
+        serving.submit(server.handle_request)
+        connection = HTTPConnection("127.0.0.1", server.server_port, timeout=30)
+        connection.request("GET", f"/{status}")
+        return connection.getresponse()
+
+
+def end_of(effect: Told) -> Any:
     """How the effect ends, after whatever it does before."""
     if "fails" in effect:
         raise RuntimeError(effect["fails"])
@@ -33,7 +55,9 @@ def end_of(effect: Told) -> str:
         raise onceward.Retryable(effect["retryable"])
     if "fatal" in effect:
         raise onceward.Fatal(effect["fatal"])
-    return str(effect["returns"])
+    if "receives" in effect:
+        return received(effect["receives"])
+    return object() if effect.get("unencodable") else str(effect["returns"])
 
 
 def target_of(call: Told) -> onceward.Happened | bool:
@@ -86,10 +110,10 @@ def verdict_of(verdict: onceward.Verdict, runs: list[bool]) -> Told:
     return {"action": verdict.action, "outcome": verdict.outcome, "delay_ms": delay_ms, "effect_runs": len(runs)}
 
 
-def effect_aio(effect: Told, runs: list[bool]) -> Callable[[], Awaitable[str]]:
+def effect_aio(effect: Told, runs: list[bool]) -> Callable[[], Awaitable[Any]]:
     """The effect as a function for AsyncClient."""
 
-    async def run() -> str:
+    async def run() -> Any:
         runs.append(True)
         try:
             await asyncio.sleep(effect.get("takes_ms", 0) / 1000)
@@ -109,7 +133,7 @@ async def once_aio(client: onceward.AsyncClient, call: Told) -> Told:
     runs: list[bool] = []
     run = effect_aio(call["effect"], runs)
 
-    async def leave() -> str:
+    async def leave() -> Any:
         runs.append(True)
         caller.cancel()
         return end_of(call["effect"])
@@ -174,10 +198,10 @@ async def lease_aio(client: onceward.AsyncClient, call: Told) -> Told:
     return told | {"effect_runs": len(runs)}
 
 
-def effect_threads(effect: Told, runs: list[bool]) -> Callable[[], str]:
+def effect_threads(effect: Told, runs: list[bool]) -> Callable[[], Any]:
     """The effect as a function for Client."""
 
-    def run() -> str:
+    def run() -> Any:
         runs.append(True)
         time.sleep(effect.get("takes_ms", 0) / 1000)
         while effect.get("waits_until_lost") and not onceward.attempt().lost:

@@ -8,6 +8,7 @@ import io
 import socket
 import time
 from concurrent.futures import ThreadPoolExecutor
+from importlib import import_module
 from typing import Any
 
 import grpc
@@ -28,14 +29,22 @@ METHOD = "/conformance.Charges/Charge"
 
 def options_of(call: Told) -> onceward.Options:
     """What the call asks for besides its handler."""
-    return {"wait": call["wait_ms"] / 1000} if "wait_ms" in call else {}
+    options: onceward.Options = {"wait": call["wait_ms"] / 1000} if "wait_ms" in call else {}
+    if "repeatable" in call:
+        options["repeatable"] = call["repeatable"]
+    return options
 
 
 def http_options_of(call: Told) -> Told:
     """The options of the HTTP middleware."""
-    return {name: call[name] for name in ("required", "ambiguous", "ambiguous_on") if name in call} | {
-        **options_of(call)
-    }
+    names = ("required", "ambiguous", "ambiguous_on", "retry_on")
+    return {name: call[name] for name in names if name in call} | {**options_of(call)}
+
+
+def method_of(call: Told) -> onceward.grpc.Method:
+    """The options of the gRPC method."""
+    codes = [grpc.StatusCode[name] for name in call.get("retry_on", ())]
+    return onceward.grpc.Method(lambda request: str(request.value), ambiguous=call["ambiguous"], retry_on=codes)
 
 
 def headers_of(call: Told) -> Pairs:
@@ -134,6 +143,38 @@ def wire_threads(client: onceward.Client, call: Told) -> Told:
     return {"response": response.result(), "handler_runs": len(runs)}
 
 
+def fail_marked(call: Told, runs: list[bool]) -> None:
+    """A handler that raises its own Retryable or Fatal."""
+    runs.append(True)
+    raise (onceward.Fatal if call["handler"]["marks"] == "fatal" else onceward.Retryable)("marked")
+
+
+def marked_aio(client: onceward.AsyncClient, call: Told, runs: list[bool]) -> Any:
+    """A FastAPI application, because plain ASGI cannot report the error behind a response."""
+    from fastapi import FastAPI, Response  # noqa: PLC0415
+
+    app, (status, _, body) = FastAPI(), answer_of(call)
+    app.add_exception_handler(onceward.OncewardError, lambda request, error: Response(body, status))
+    app.router.route_class = import_module("onceward.fastapi").route(
+        client, lambda: str(call["scope"]), **http_options_of(call)
+    )
+    app.add_api_route(call["path"], lambda: fail_marked(call, runs), methods=[call["method"]])
+    return app
+
+
+def marked_threads(client: onceward.Client, call: Told) -> Told:
+    """Makes one request of a Flask view, for the same reason."""
+    from flask import Flask  # noqa: PLC0415
+
+    runs: list[bool] = []
+    app, (status, _, body) = Flask(__name__), answer_of(call)
+    app.register_error_handler(onceward.OncewardError, lambda error: (body, status))
+    guard = import_module("onceward.flask").idempotent(client, lambda _: str(call["scope"]), **http_options_of(call))
+    app.add_url_rule(call["path"], "charges", guard(lambda: fail_marked(call, runs)), methods=[call["method"]])
+    response = app.test_client().open(call["path"], method=call["method"], headers=headers_of(call), data=call["body"])
+    return told_of(response.status_code, list(response.headers), response.data, len(runs))
+
+
 async def http_aio(client: onceward.AsyncClient, call: Told) -> Told:
     """Makes one request of an application on ASGI."""
     if "wire" in call:
@@ -165,7 +206,7 @@ async def http_aio(client: onceward.AsyncClient, call: Told) -> Told:
     except ValueError as error:
         return {"rejected": str(error), "handler_runs": 0}
     try:
-        await app(scope, receive, send)
+        await (marked_aio(client, call, runs) if "marks" in call["handler"] else app)(scope, receive, send)
     except RuntimeError:
         return {"handler_runs": len(runs)}
     answered = [(name.decode(), value.decode()) for name, value in sent[0]["headers"]]
@@ -176,6 +217,8 @@ def http_threads(client: onceward.Client, call: Told) -> Told:
     """Makes one request of an application on WSGI."""
     if "wire" in call:
         return wire_threads(client, call)
+    if "marks" in call["handler"]:
+        return marked_threads(client, call)
     runs: list[bool] = []
     answered: list[Any] = []
 
@@ -254,7 +297,7 @@ def ask(port: int, call: Told, runs: list[bool]) -> Told:
 async def grpc_aio(client: onceward.AsyncClient, call: Told) -> Told:
     """Makes one call of a server on asyncio."""
     runs: list[bool] = []
-    method = onceward.grpc.Method(lambda request: str(request.value), ambiguous=call["ambiguous"])
+    method = method_of(call)
     guard = onceward.grpc.AsyncOnce(client, {METHOD: method}, lambda context: str(call["scope"]), **options_of(call))
     server = grpc.aio.server(interceptors=[guard])
     server.add_generic_rpc_handlers((charges_of(call, runs, True),))
@@ -269,7 +312,7 @@ async def grpc_aio(client: onceward.AsyncClient, call: Told) -> Told:
 def grpc_threads(client: onceward.Client, call: Told) -> Told:
     """Makes one call of a server with threads."""
     runs: list[bool] = []
-    method = onceward.grpc.Method(lambda request: str(request.value), ambiguous=call["ambiguous"])
+    method = method_of(call)
     guard = onceward.grpc.Once(client, {METHOD: method}, lambda context: str(call["scope"]), **options_of(call))
     server = grpc.server(ThreadPoolExecutor(1), interceptors=[guard])
     server.add_generic_rpc_handlers((charges_of(call, runs, False),))

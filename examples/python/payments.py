@@ -33,9 +33,9 @@ class Receipt:
     balance: int
 
 
-@client.once("charge", key=lambda payment: payment, repeatable=True)
+@client.once("charge", key=lambda payment: payment, repeatable=True, retry_window=0)
 def charge(payment: str) -> Receipt:
-    """Takes a payment from the account. A row in the same transaction says that it has happened."""
+    """Takes a payment from the account. An effect row in the same transaction makes even a late retry safe."""
     with psycopg.connect(database) as bank:
 
         def subtract() -> Receipt:

@@ -62,7 +62,7 @@ class Player:
         def pay() -> str:
             return self.client.once("charge", onceward.attempt().downstream_key_of("charge"), self._charge)
 
-        return self.client.once("pay", "1", pay, repeatable=True)
+        return self.client.once("pay", "1", pay, repeatable=True, retry_window=0)
 
     def step(self, *flags: str) -> str:
         options = dict(OPTIONS[flag] for flag in flags if flag in OPTIONS)

@@ -52,9 +52,12 @@ async def serving(app):
 
 
 @contextlib.contextmanager
-def serving_grpc(client: onceward.Client, handler: grpc.RpcMethodHandler) -> Iterator[Callable[[str], grpc.Call]]:
+def serving_grpc(
+    client: onceward.Client, handler: grpc.RpcMethodHandler, **options
+) -> Iterator[Callable[[str], grpc.Call]]:
     """Serves a guarded gRPC method, and gives a function that calls it with a key."""
-    guard = onceward.grpc.Once(client, {"/Pay/Charge": bytes.decode}, lambda context: "alice", wait=0)
+    method = onceward.grpc.Method(bytes.decode, **options)
+    guard = onceward.grpc.Once(client, {"/Pay/Charge": method}, lambda context: "alice", wait=0)
     service = grpc.method_handlers_generic_handler("Pay", {"Charge": handler})
     server = grpc.server(ThreadPoolExecutor(1), [service], [guard])
     port = server.add_insecure_port("127.0.0.1:0")

@@ -5,7 +5,6 @@ import contextlib
 import io
 import time
 import unittest
-import warnings
 from uuid import uuid4
 
 import pytest
@@ -207,23 +206,38 @@ def test_wrong_settings_fail_at_startup(wrong):
         get_asgi_application()
 
 
-def test_a_write_to_another_database_is_reported_once(key):
+def test_a_write_to_another_database_is_rejected_before_it_runs(client, key, rows):
     def pay():
         return Payment.objects.using("billing").create(ref=key).pk
 
-    def guard(name, function, **options):
-        return onceward.django.once(f"{name} {key}", key=lambda: uuid4().hex, **options)(function)
+    def run(function, **options):
+        return onceward.django.once(key, key=lambda: uuid4().hex, **options)(function)()
 
-    with warnings.catch_warnings(record=True) as caught:
-        warnings.simplefilter("always", onceward.UnguardedWrite)
-        guard("using", pay, using="billing")()
-        guard("reads", Payment.objects.using("billing").count)()
-        guard("nested", lambda: onceward.attempt().in_tx(connections["billing"], pay, part="billing"))()
-        for _ in range(2):
-            with pytest.raises(onceward.Retryable):
-                guard("wrong", lambda: pay() / 0)()
-    (text,) = [str(warning.message) for warning in caught if warning.category is onceward.UnguardedWrite]
-    assert text.startswith("'wrong") and "using='billing'" in text
+    def in_billing():
+        return onceward.attempt().in_tx(connections["billing"], pay, part="billing")
+
+    with pytest.raises(RuntimeError, match="using='billing'"):
+        run(pay)
+    assert rows() == 0
+    run(pay, using="billing")
+    run(Payment.objects.using("billing").count)
+    run(in_billing)
+    run(lambda: client.once("inner", key, pay))
+    run(lambda: transaction.on_commit(pay))
+    assert rows() == 4
+    with pytest.raises(RuntimeError, match="using='billing'"):
+        run(lambda: [in_billing(), pay()])
+    assert rows() == 5
+
+
+def test_once_has_no_default_retry_window(key, rows):
+    with onceward.testing.isolated():
+        onceward.testing.crash_after_effect()
+        with pytest.raises(onceward.NotStored):
+            charge(key)
+        onceward.testing.advance_time(30 * 86_400)
+        charge(key)
+    assert rows() == 1
 
 
 class PaymentSerializer(serializers.ModelSerializer):

@@ -23,7 +23,9 @@ async def consume(client, stream, apply, until):
     async def one(message):
         place = int(message.headers["place"])
         key = message.headers["Nats-Msg-Id"]
-        await onceward.nats.handle(client, "apply", key, message, apply, place, stream=stream, place=place)
+        await onceward.nats.handle(
+            client, "apply", key, message, apply, place, stream=stream, place=place, dead_letters=broken
+        )
 
     running = set()
     while not until.is_set():
@@ -182,7 +184,6 @@ def broken(message, letter):
         ("ok", {"dead_letters": park, "retention": 10**10}, ["nak 5"], ["an option is wrong"]),
         ("m-7", {"dead_letters": park, "stream": "s" * 257, "place": 1}, ["nak 5"], ["wrong for the key 'm-7'"]),
         ("fatal", {"dead_letters": broken}, ["nak 5"], ["dead_letters failed"]),
-        ("", {}, ["term"], ["Pass dead_letters"]),
     ],
 )
 async def test_a_message_is_stored_or_delayed_before_it_would_be_lost(
@@ -198,6 +199,14 @@ async def test_a_message_is_stored_or_delayed_before_it_would_be_lost(
         assert message.events == events
     assert len(caplog.messages) == len(logged)
     assert all(text in caplog.text for text in logged)
+
+
+@pytest.mark.parametrize("options", [{}, {"dead_letters": None}])
+async def test_the_function_for_dead_letters_is_required(aclient, key, options):
+    message = Recorded()
+    with pytest.raises(TypeError, match="dead_letters"):
+        await onceward.nats.handle(aclient, "apply", key, message, pytest.fail, **options)
+    assert message.events == []
 
 
 async def test_handle_rejects_a_misspelled_option(aclient, client, key):

@@ -1,6 +1,7 @@
 """Effects with several parts: each mistake that a client can see, beside the nearest correct program."""
 
 import asyncio
+import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, suppress
@@ -229,18 +230,120 @@ def test_a_holding_effect_may_raise_a_subclass_of_fatal(client, db, key, caplog)
     assert (result, caplog.text) == ("SoldOut", "")
 
 
-@pytest.mark.parametrize("error", [OSError, Fatal])
+CONSTANT = Retryable("busy", after=0)
+
+
 @pytest.mark.parametrize(
-    ("uses_outer", "repeatable", "warnings"), [(True, False, 1), (True, True, 0), (False, False, 0)]
+    ("error", "state"), [(OSError, Record.RETRYABLE), (Fatal, Record.FAILED), (None, Record.RETRYABLE)]
 )
-def test_the_mark_of_another_attempts_transaction_causes_a_warning(
-    client, db, key, caplog, *, error, uses_outer, repeatable, warnings
+@pytest.mark.parametrize("uses_outer", [True, False])
+def test_the_mark_of_an_enclosing_transaction_leaves_an_inner_call_unknown(
+    client, db, key, *, error, state, uses_outer
 ):
     def save(outer):
-        (outer if uses_outer else onceward.attempt()).in_tx(db, fail, error())
+        (outer if uses_outer else onceward.attempt()).in_tx(db, fail, error() if error else CONSTANT)
 
-    outcome_of(client, key, lambda: inner(client, save, onceward.attempt(), repeatable=repeatable), repeatable=True)
-    assert caplog.text.count("of another attempt's in_tx") == warnings
+    def effect():
+        client.once("inner", key, save, onceward.attempt(), repeatable=True)
+
+    assert outcome_of(client, key, effect, repeatable=True) == "EffectError"
+    assert record_of("inner", key).state in ((Record.IN_PROGRESS, Record.UNKNOWN) if uses_outer else (state,))
+
+
+@pytest.mark.parametrize("mark", [Retryable, Fatal])
+@pytest.mark.parametrize("source", ["an enclosing effect", "another call"])
+async def test_an_abort_with_another_effects_mark_leaves_a_charge_unknown(aclient, key, mark, source):
+    aborted, sent, calls = asyncio.Future(), asyncio.Event(), []
+
+    async def charge():
+        sent.set()
+        await aborted
+
+    async def abort():
+        if source == "an enclosing effect":
+            calls.append(asyncio.ensure_future(aclient.once("charge", key, charge)))
+        await sent.wait()
+        aborted.set_exception(error := mark("sold out"))
+        if source == "an enclosing effect":
+            await asyncio.wait(calls)
+        raise error
+
+    if source == "another call":
+        calls.append(asyncio.ensure_future(aclient.once("charge", key, charge)))
+    with pytest.raises(mark):
+        await aclient.once("reserve", key, abort)
+    with pytest.raises(onceward.EffectError, match="sold out"):
+        await calls[0]
+    assert record_of("charge", key).state == Record.IN_PROGRESS
+
+
+async def test_effects_that_share_a_worker_keep_their_own_marks(aclient, key):
+    jobs, workers = asyncio.Queue(), []
+
+    async def work():
+        for _ in names:
+            (await jobs.get()).set_exception(Retryable("busy"))
+
+    async def effect():
+        if not workers:  # The worker inherits the context of the first effect.
+            workers.append(asyncio.ensure_future(work()))
+        jobs.put_nowait(done := asyncio.Future())
+        await done
+
+    names = [f"{key}-{n}" for n in range(3)]
+    await asyncio.gather(*(aclient.once("outer", name, effect) for name in names), return_exceptions=True)
+    assert {record_of("outer", name).state for name in names} == {Record.RETRYABLE}
+
+
+def test_a_constant_stays_every_effects_own_mark(client, db, key):
+    effects = [lambda: onceward.attempt().in_tx(db, fail, CONSTANT), lambda: fail(CONSTANT), lambda: fail(CONSTANT)]
+    assert {outcome_of(client, f"{key}-{n}", effect) for n, effect in enumerate(effects)} == {"Retryable"}
+
+
+@pytest.mark.parametrize("fails", [False, True])
+async def test_once_waits_for_a_running_task_of_in_tx(aclient, places, key, rows, fails):
+    started, tasks = asyncio.Event(), []
+
+    async def write():
+        started.set()
+        await asyncio.sleep(0.05)
+        await connection.execute(insert(key))
+        if fails:
+            raise Fatal("sold out")
+
+    async def effect():
+        tasks.append(asyncio.ensure_future(onceward.attempt().in_tx(connection, write)))
+        await started.wait()
+
+    async with ASYNC["psycopg"](places) as connection:
+        with pytest.raises(onceward.OncewardError, match="returned before its in_tx") if fails else ExitStack():
+            await aclient.once("outer", key, effect)
+        assert (tasks[0].exception() is not None, rows()) == (fails, int(not fails))
+    assert record_of("outer", key).state == (Record.IN_PROGRESS if fails else Record.SUCCEEDED)
+
+
+def test_once_waits_for_a_running_thread_of_in_tx(client, db, key):
+    started = threading.Event()
+
+    def write():
+        started.set()
+        time.sleep(0.5)
+        raise OSError
+
+    def effect():
+        pool.submit(onceward.attempt().in_tx, db, write)
+        started.wait()
+
+    with ThreadPoolExecutor(1) as pool:
+        assert outcome_of(client, key, effect) == "RolledBack"
+    assert record_of("outer", key).state == Record.IN_PROGRESS
+
+
+def test_an_inner_timeout_on_a_repeatable_client_charges_once(key):
+    charge = Mock(side_effect=TimeoutError)
+    with onceward.Client(repeatable=True, wait=0) as client:
+        outcomes = [outcome_of(client, key, lambda: inner(client, charge)) for _ in "12"]
+    assert (outcomes, charge.call_count) == (["TimeoutError", "EffectError"], 1)
 
 
 @pytest.mark.parametrize("part", ["in_tx", "inner call"])
@@ -272,7 +375,8 @@ async def test_a_part_that_outlasts_a_final_outcome_causes_a_warning(
         with pytest.raises(error) if error else ExitStack():
             await aclient.once("outer", key, effect, repeatable=True)
         await tasks[0]
-    assert (caplog.text.count("Wait for every part first"), rows()) == (warnings, 1)
+    is_awaited_by_once = part == "in_tx" and error is None
+    assert (caplog.text.count("Wait for every part first"), rows()) == (0 if is_awaited_by_once else warnings, 1)
 
 
 async def test_effects_that_await_one_shared_worker_cause_no_warning(aclient, key, caplog):

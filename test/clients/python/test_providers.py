@@ -6,7 +6,6 @@ import urllib.request
 from contextlib import ExitStack, closing
 from functools import partial
 from types import SimpleNamespace
-from typing import Annotated
 from unittest.mock import AsyncMock, MagicMock
 from uuid import uuid4
 
@@ -28,7 +27,7 @@ from django.utils.deprecation import MiddlewareMixin
 from django_project import urlpatterns
 from fastapi.testclient import TestClient
 from provider import serving_stripe
-from support import example, record_of, serving_grpc
+from support import record_of, serving_grpc
 
 import onceward
 from onceward import _errors
@@ -139,33 +138,32 @@ def check_out(request, client, provider):
 
 
 @pytest.mark.parametrize("library", RAISING)
-def test_a_temporary_status_of_a_provider_holds_the_key(check_out, provider, library, caplog):
-    for status in (401, 408, 409, 425, 429):
-        assert check_out(partial(RAISING[library], f"{provider.url}/{status}")) == (status, "held", 1, 0)
-    assert caplog.text.count("raise Retryable if nothing has happened, or Fatal") == 2
-    assert caplog.text.count("raise your framework's own exception for 401, or authenticate before") == 1
+def test_a_status_of_a_provider_holds_the_key_even_if_it_is_listed(check_out, provider, library):
+    for status in (400, 401, 408, 409, 425, 429):
+        fail = partial(RAISING[library], f"{provider.url}/{status}")
+        assert check_out(fail, retry_on=[429]) == (status, "held", 1, 0)
 
 
 @pytest.mark.parametrize(
-    ("options", "outcome", "warnings"),
+    ("options", "outcome"),
     [
-        ({"ambiguous_on": [429]}, ("held", 1, 0), 0),
-        ({"ambiguous_on": [429], "repeatable": True}, (201, 2, 1), 0),
-        ({}, (201, 2, 1), 1),
-        ({"ambiguous_on": []}, (201, 2, 1), 0),
-        ({"repeatable": True}, (201, 2, 1), 0),
-        ({"ambiguous": "retry"}, (201, 2, 1), 0),
+        ({}, ("held", 1, 0)),
+        ({"ambiguous": "store"}, ("held", 1, 0)),
+        ({"retry_on": [429], "ambiguous_on": [429]}, ("held", 1, 0)),
+        ({"retry_on": [429]}, (201, 2, 1)),
+        ({"repeatable": True}, (201, 2, 1)),
+        ({"ambiguous": "retry"}, (201, 2, 1)),
     ],
 )
-def test_a_429_without_a_response_holds_the_key_only_if_it_is_listed(check_out, caplog, *, options, outcome, warnings):
+def test_a_429_holds_the_key_by_default(check_out, options, outcome):
     assert check_out(MagicMock(side_effect=OwnError(429)), **options) == (429, *outcome)
-    assert caplog.text.count("the 429 of a raised OwnError lets a retry run") == warnings
 
 
-def test_the_warning_for_a_freed_key_is_logged_once_per_class_and_status(check_out, caplog):
-    for error in (OwnError(429), OwnError(429), OwnError(401), fastapi.HTTPException(429)):
-        check_out(MagicMock(side_effect=error))
-    assert caplog.text.count("lets a retry run the whole handler again") == 2
+def test_an_inner_calls_mark_does_not_free_the_key_by_a_listed_status(check_out, client):
+    def mail():
+        client.once("mail", uuid4(), partial(wrapping, 429, onceward.Retryable))
+
+    assert check_out(mail, retry_on=[500]) == (500, "held", 1, 0)
 
 
 def test_marks_win_over_a_listed_status(check_out):
@@ -173,35 +171,15 @@ def test_marks_win_over_a_listed_status(check_out):
     assert check_out(partial(wrapping, 429, onceward.Fatal), True, ambiguous_on=[500]) == (500, 409, 1, 0)
     limited = onceward.Fatal("the daily limit is reached")
     limited.status_code = 429
-    assert check_out(MagicMock(side_effect=limited), ambiguous_on=[429]) == (429, 409, 1, 0)
+    assert check_out(MagicMock(side_effect=limited), retry_on=[429]) == (429, "replayed", 1, 0)
 
 
 @pytest.mark.parametrize("serve", [in_flask, in_fastapi, in_django])
 @pytest.mark.parametrize("statuses", [429, "429", ["429"], [200]])
-def test_ambiguous_on_must_list_error_statuses(client, serve, statuses):
+@pytest.mark.parametrize("name", ["ambiguous_on", "retry_on"])
+def test_an_option_must_list_error_statuses(client, serve, statuses, name):
     with ExitStack() as stack, pytest.raises((TypeError, ValueError), match="statuses from 400 to 599, such as 409"):
-        serve(stack, client, pytest.fail, {"ambiguous_on": statuses})
-
-
-def test_the_recipe_lets_a_client_retry_after_an_expired_token(provider, key, caplog):
-    def current_user_id(authorization: Annotated[str, fastapi.Header()]):
-        if authorization == "expired":
-            raise fastapi.HTTPException(401)
-        return "alice"
-
-    def pay():
-        stripe.Charge.create(amount=100)
-        raise OwnError(429)
-
-    app, aclient = fastapi.FastAPI(), onceward.AsyncClient()
-    app.add_exception_handler(OwnError, lambda request, error: fastapi.Response(status_code=error.status_code))
-    names = dict(onceward=onceward, app=app, client=aclient, current_user_id=current_user_id, check_out=pay)
-    exec(example("fastapi", "../../docs/reference/provider-errors.md"), names)
-    with TestClient(app, headers={"Idempotency-Key": key}) as http:
-        responses = [http.post("/orders", headers={"Authorization": token}) for token in ("expired", "new", "new")]
-        http.portal.call(aclient.close)
-    assert [response.status_code for response in responses] == [401, 429, 409]
-    assert (len(provider.payments), "is unknown" in responses[2].text, caplog.text) == (1, True, "")
+        serve(stack, client, pytest.fail, {name: statuses})
 
 
 @pytest.mark.parametrize(
@@ -212,12 +190,11 @@ def test_the_recipe_lets_a_client_retry_after_an_expired_token(provider, key, ca
         (409, {"ambiguous": "retry"}, 201, 1),
         (409, {"repeatable": True}, 201, 1),
         (402, {}, "replayed", 0),
-        (404, {}, "replayed", 0),
+        (404, {}, "held", 0),
     ],
 )
-def test_the_status_and_the_options_decide_the_retry(check_out, caplog, *, status, options, retry, orders):
+def test_the_status_and_the_options_decide_the_retry(check_out, *, status, options, retry, orders):
     assert check_out(partial(stripe.Customer.retrieve, str(status)), True, **options) == (status, retry, 1, orders)
-    assert ("another call's error" in caplog.text) == (status != 402)
 
 
 def wrapping(status, error_of):
@@ -228,13 +205,12 @@ def wrapping(status, error_of):
 
 
 @pytest.mark.parametrize("status", [400, 401, 404, 409, 429])
-def test_a_handlers_own_status_keeps_its_meaning(check_out, caplog, status):
+def test_a_handlers_own_status_keeps_its_meaning(check_out, status):
     expected = (status, 201, 1, 1) if status in (401, 429) else (status, "replayed", 1, 0)
     home_made = partial(wrapping, status, lambda error: OwnError(status))
     of_framework = partial(wrapping, status, lambda error: fastapi.HTTPException(status, headers=dict(error.headers)))
     for fail in (lambda: status, home_made, of_framework):
-        assert check_out(fail, True) == expected
-    assert "another call's error" not in caplog.text
+        assert check_out(fail, True, retry_on=[401, 429]) == expected
 
 
 def test_retryable_and_fatal_decide(check_out):
@@ -243,7 +219,7 @@ def test_retryable_and_fatal_decide(check_out):
 
 
 @pytest.mark.parametrize("library", RETURNING)
-@pytest.mark.parametrize("status", [401, 408, 425, 429, 500, 503])
+@pytest.mark.parametrize("status", [400, 402, 403, 429, 503])
 def test_a_returned_failure_is_an_unknown_outcome(client, provider, key, library, status):
     def call():
         return RETURNING[library](f"{provider.url}/{status}")
@@ -296,7 +272,7 @@ def test_other_values_stay_results(client, provider):
         *(fields, SimpleNamespace(**fields), MagicMock(**fields), MagicMock(requests.Response, **fields)),
         *(home_made, httpx.Response(503, request=httpx.Request("GET", provider.url)), urllib3.HTTPResponse(status=503)),
         *(flask.Response(status=503), HttpResponse(status=503), Document()),
-        *(requests.get(f"{provider.url}/{status}") for status in (402, 404, 409)),
+        requests.get(f"{provider.url}/202"),
     ]
     for value in values:
         assert client.handle("message", uuid4(), lambda given: given, value).outcome == "DONE", value
@@ -311,6 +287,47 @@ def test_the_error_for_a_missing_key_does_not_advise_str(client):
     with pytest.raises(onceward.NotRun, match="the key is None") as raised:
         client.once("refund", None, lambda: 1)
     assert "str(" not in str(raised.value)
+
+
+class CallFailed(grpc.RpcError):
+    """The error of a gRPC call that the handler has made."""
+
+    def __init__(self, code):
+        self.code, self.details = lambda: code, lambda: "the provider's text"
+
+
+EXHAUSTED, NOT_FOUND = grpc.StatusCode.RESOURCE_EXHAUSTED, grpc.StatusCode.NOT_FOUND
+
+
+@pytest.mark.parametrize("how", ["abort", "set_code"])
+@pytest.mark.parametrize(
+    ("received", "code", "text", "retry"),
+    [
+        (None, EXHAUSTED, "slow down", "OK"),
+        (EXHAUSTED, EXHAUSTED, "slow down", "ABORTED"),
+        (NOT_FOUND, NOT_FOUND, "the provider's text", "ABORTED"),
+        (NOT_FOUND, NOT_FOUND, "no such card", "NOT_FOUND"),
+    ],
+)
+def test_a_copied_grpc_status_holds_the_key_even_if_it_is_listed(client, key, *, how, received, code, text, retry):
+    def pay(request, context):
+        try:
+            if onceward.attempt().number == 1:
+                raise CallFailed(received) if received else OwnError(429)
+        except grpc.RpcError, OwnError:
+            context.abort(code, text) if how == "abort" else (context.set_code(code), context.set_details(text))
+        return b"receipt"
+
+    with serving_grpc(client, grpc.unary_unary_rpc_method_handler(pay), retry_on=[EXHAUSTED]) as charge:
+        assert charge(key).code() is code
+        time.sleep(0.005)  # Past the shortest backoff.
+        assert charge(key).code().name == retry
+
+
+@pytest.mark.parametrize("codes", [EXHAUSTED, "ABORTED", [8], [grpc.StatusCode.OK]])
+def test_retry_on_must_list_grpc_error_codes(codes):
+    with pytest.raises((TypeError, ValueError), match=r"retry_on must .* error codes"):
+        onceward.grpc.Method(str, retry_on=codes)
 
 
 def test_a_middleware_warns_once_while_the_sidecar_is_down(tmp_path, monkeypatch, caplog):

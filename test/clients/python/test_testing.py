@@ -222,3 +222,23 @@ def test_a_result_over_256_kib_is_not_replayed(onceward_client):
     with pytest.raises(onceward.NotRun) as raised:
         onceward_client.once("report", "1", pytest.fail)
     assert raised.value.outcome == "RESULT_GONE"
+
+
+def test_the_namespace_default_is_the_same_as_none() -> None:
+    with onceward.testing.client() as client:
+        assert [client.once("charge", "1", str, 1, namespace="default"), client.once("charge", "1", str, 2)] == [
+            "1"
+        ] * 2
+
+
+def test_a_retryable_record_does_not_expire_if_its_effect_may_have_run() -> None:
+    def fail(error: type[Exception]) -> None:
+        raise error
+
+    with onceward.testing.client(repeatable=True) as client:
+        for error in (TimeoutError, onceward.Retryable):
+            with pytest.raises(error):
+                client.once("charge", "1", fail, error)
+        onceward.testing.advance_time(31 * 86_400, client=client)
+        with pytest.raises(onceward.NotRun, match="23 hours, the default with repeatable: raise retry_window"):
+            client.once("charge", "1", str)

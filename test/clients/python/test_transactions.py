@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 import sqlite3
 import time
+import warnings
 from concurrent.futures import ThreadPoolExecutor
 
 import grpc
@@ -101,10 +102,66 @@ async def test_an_async_transaction_belongs_inside_once(aclient, places, key, ro
     assert (rows(), is_stored(key)) == (1, True)
 
 
-def test_an_ordered_call_warns_and_completes(client, once, places, key):
-    with BLOCKING["psycopg"](places) as tx, pytest.warns(onceward.OpenTransaction):
-        once(pay_in, tx, key, stream=key, place=1)
-    assert client.sequences.get(key).last == 1
+@pytest.mark.parametrize("end", ["rollback", "commit"])
+def test_an_ordered_call_fails_in_the_callers_transaction(client, once, places, key, rows, *, end):
+    with BLOCKING["psycopg"](places) as tx:
+        with pytest.raises(RuntimeError, match=r"roll back: .* inside once"):
+            once(pay_in, tx, key, stream=key, place=1)
+        getattr(tx, end)()
+        assert not is_stored(key)
+        once(lambda: [pay_in(tx, key), tx.commit()][0], stream=key, place=1)
+    assert (client.sequences.get(key).last, rows()) == (1, 1)
+
+
+def test_an_ordered_call_waits_for_the_commit_of_a_session(client, once, session, key, rows):
+    once(pay_in, session, key, stream=key, place=1)
+    assert not is_stored(key)
+    session.commit()
+    assert (client.sequences.get(key).last, rows()) == (1, 1)
+
+
+def fail_after(work, *args):
+    work(*args)
+    raise ConnectionError
+
+
+def catching(call, *args):
+    with contextlib.suppress(ConnectionError):
+        call(*args)
+
+
+@pytest.mark.parametrize("driver", ["psycopg", "a session of SQLAlchemy"])
+@pytest.mark.parametrize("shape", ["the middle call fails", "the middle call catches", "in a thread"])
+@pytest.mark.parametrize("is_committed_inside", [False, True])
+def test_an_outer_effect_depends_on_every_inner_row(client, once, places, key, *, driver, shape, is_committed_inside):
+    def call(name, effect, *args):
+        return client.once(name, attempt().downstream_key_of(name), effect, *args)
+
+    def outer():
+        if shape == "the middle call fails":
+            catching(call, "middle", fail_after, call, "inner", pay_in, tx, key)
+        elif shape == "the middle call catches":
+            call("middle", catching, call, "inner", fail_after, pay_in, tx, key)
+        else:
+            with ThreadPoolExecutor(1) as pool:
+                pool.submit(client.once, "inner", attempt().downstream_key_of("inner"), pay_in, tx, key).result()
+        if is_committed_inside:
+            tx.commit()
+
+    with BLOCKING[driver](places) as tx, warnings.catch_warnings(action="ignore", category=onceward.OpenTransaction):
+        once(outer)
+        tx.rollback()
+    assert is_stored(key) == is_committed_inside
+
+
+def test_an_outer_effect_may_undo_a_failed_inner_call_with_a_savepoint(client, once, session, key, rows):
+    def optional():
+        with session.begin_nested():
+            client.once("inner", key, fail_after, pay_in, session, key)
+
+    once(catching, optional)
+    session.commit()
+    assert (is_stored(key), rows()) == (True, 0)
 
 
 @pytest.mark.parametrize("driver", [*WITHOUT_HOOK, "a connection of SQLAlchemy"])

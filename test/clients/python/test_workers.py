@@ -137,6 +137,19 @@ def test_the_documented_task_survives_a_killed_worker_without_max_retries(tasks,
     assert keys == [keys[0]] * 3
 
 
+@pytest.mark.parametrize("options", [{}, {"wait": 60}])
+def test_a_busy_key_does_not_fail_a_task_with_a_soft_time_limit(tasks, client, key, options):
+    sent = []
+
+    def outlast_the_first_try():
+        sent.append(tasks.meets_busy_key.delay(key, **options))
+        until(lambda: tasks.calls.llen(key) > 1)
+        return "receipt"
+
+    client.once("charge", key, outlast_the_first_try)
+    assert sent[0].get(timeout=120) == "receipt"
+
+
 def test_celery_backs_off_after_unclassified_errors(tasks, key):
     assert tasks.meets_outage.apply_async([key], headers={"tenant": "a"}).get(timeout=120) == [0, "a"]
     assert list(map(int, tasks.calls.lrange(f"delays {key}", 0, -1))) == [1, 2, 4, 8, 16, 32, 60, 60]

@@ -14,7 +14,7 @@ url = f"redis+socket://{os.environ['TEST_REDIS']}"
 app = Celery("worker_celery", broker=url, backend=url)
 app.conf.task_annotations = {"worker_celery.charge": {"max_retries": 0}}
 calls = redis.Redis(unix_socket_path=os.environ["TEST_REDIS"])
-client = onceward.Client(lease_time=3, wait=0)
+client = onceward.Client(lease_time=3)
 
 
 def unreliable(payment, cents, key):
@@ -49,6 +49,12 @@ def fails(self, order, how):
 
     client.once("charge", order, effect, **LONG_LEASE)
     raise ValueError(how)
+
+
+@app.task(base=onceward.celery.Task, soft_time_limit=2)
+def meets_busy_key(order, **options):
+    calls.rpush(order, "try")
+    return client.once("charge", order, lambda: "again", **options)
 
 
 class Impatient(onceward.celery.Task):

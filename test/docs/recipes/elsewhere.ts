@@ -66,9 +66,9 @@ export const ELSEWHERE: Readonly<Record<string, readonly [test: string, blocks: 
   "clients/java/spring.md#event-listeners": ["test/clients/java/program.ci.test.ts", 1],
   "clients/java/spring.md#simple-arguments": ["test/clients/java/program.ci.test.ts", 1],
   "clients/python/frameworks.md#celery": ["test/clients/python/test_workers.py", 1],
-  "clients/python/frameworks.md#django": ["test/clients/python/test_django.py", 3],
+  "clients/python/frameworks.md#django": ["test/clients/python/test_django.py", 5],
   "clients/python/frameworks.md#fastapi": ["test/clients/python/test_frameworks.py", 1],
-  "clients/python/frameworks.md#flask": ["test/clients/python/test_stored_responses.py", 1],
+  "clients/python/frameworks.md#flask": ["test/clients/python/test_stored_responses.py", 2],
   "clients/typescript/frameworks.md#login-and-rate-limits": ["test/clients/typescript/limits.ci.test.ts", 5],
 
   // A handler whose retries come from the inbox. Its test runs the block's text behind one, up to day 40.

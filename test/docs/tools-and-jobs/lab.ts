@@ -16,7 +16,7 @@ export type Lab = Awaited<ReturnType<typeof openLab>>;
 type Ending = { readonly id: string } | { readonly error: string };
 type Command = readonly [string, ...string[]];
 
-export const CELERY_RECIPE = blockOf(page("clients/python/frameworks.md"), "celery");
+const CELERY_RECIPE = blockOf(page("clients/python/frameworks.md"), "celery");
 
 /** The pages' TypeScript files, with the import that the example's README tells users to change. */
 function writeRecipes(folder: string): void {
@@ -45,7 +45,7 @@ export async function openLab() {
   };
 
   /** One test's order, queue and processes. */
-  function open(recipe: Recipe, order: string, sidecar: string, celeryRecipe = CELERY_RECIPE) {
+  function open(recipe: Recipe, order: string, sidecar: string) {
     const { caller, worker } = commands[recipe];
     const programs: SidecarProcess[] = [];
     const env = {
@@ -53,7 +53,7 @@ export async function openLab() {
       PROVIDER_URL: provider.url,
       REDIS_PORT: String(redis.port),
       QUEUE: order,
-      RECIPE: celeryRecipe,
+      RECIPE: CELERY_RECIPE,
       PYTHONPATH: `${CLIENT.PYTHONPATH}:${import.meta.dirname}`,
       PYTHONDONTWRITEBYTECODE: "1",
     };

@@ -10,7 +10,7 @@ import { reserveAddress } from "../../support/ports.ts";
 import { COMPILE_CACHE } from "../../support/program.ts";
 import { freshFolder, startProcess } from "../../support/sidecar.ts";
 import { page, ROOT } from "../followed.ts";
-import { CELERY_RECIPE, type Lab, openLab, RECIPES, type Recipe } from "./lab.ts";
+import { type Lab, openLab, RECIPES, type Recipe } from "./lab.ts";
 import manifest from "./libraries/package.json" with { type: "json" };
 
 /** A lease and BullMQ's lock must expire, on a machine that may be busy. */
@@ -47,12 +47,11 @@ async function startSidecarWithClock(store: string) {
 
 interface Setup {
   readonly sidecar?: string;
-  readonly celeryRecipe?: string;
   readonly workerArgs?: readonly string[];
 }
 
-function start(recipe: Recipe, test: TestContext, { sidecar = address, celeryRecipe, workerArgs = [] }: Setup = {}) {
-  const run = lab.open(recipe, `order-${++orders}`, sidecar, celeryRecipe);
+function start(recipe: Recipe, test: TestContext, { sidecar = address, workerArgs = [] }: Setup = {}) {
+  const run = lab.open(recipe, `order-${++orders}`, sidecar);
   test.onTestFailed(() => console.error(run.output()));
   test.onTestFinished(run.close);
   run.startWorker(...workerArgs);
@@ -256,12 +255,6 @@ describe.concurrent("a Celery task", () => {
     await occupy("charge", run.order);
     const ended = run.call(1, SOFT_LIMIT);
     expect(await Promise.race([ended, until(() => run.tries().length > 2)])).toBe(true);
-  });
-
-  it("fails there without wait=0", async (test) => {
-    const run = start("Celery", test, { celeryRecipe: CELERY_RECIPE.replace("wait=0,", "") });
-    await occupy("charge", run.order);
-    expect(await run.call(1, SOFT_LIMIT)).toEqual(failure("SoftTimeLimitExceeded"));
   });
 
   it("runs after a countdown of 26 days", async (test) => {

@@ -6,9 +6,8 @@ this call's key. A queue loses the context, but keeps the key.
 
 from __future__ import annotations
 
-from ._attempt import Attempt
+from ._attempt import CURRENT, Attempt
 from ._call_groups import OWNERS, GroupCall
-from ._current import CURRENT
 from ._errors import NotRun, Outcome
 from ._options import Settings
 

@@ -8,9 +8,8 @@ import threading
 from collections.abc import Sequence
 from typing import Any
 
-from ._attempt import Attempt
+from ._attempt import CURRENT, Attempt
 from ._complete import store, store_error
-from ._current import CURRENT
 from ._db.commit_state import Commit
 from ._db.drivers import TransactionMisuse
 from ._errors import NotStored, OncewardError, OpenTransaction, Retryable, told, warn_once

@@ -10,9 +10,8 @@ from functools import partial
 from time import monotonic
 from typing import Any
 
-from ._attempt import Attempt
+from ._attempt import CURRENT, Attempt
 from ._complete import complete
-from ._current import CURRENT
 from ._errors import SIDECAR_TOO_OLD, LateRetry, NotRun, NotStored, Outcome, warn_once
 from ._options import Happened, Settings
 from ._results.codec import Codec, warn_of

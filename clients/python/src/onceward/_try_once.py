@@ -6,9 +6,8 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any, TypeVar
 
-from ._attempt import Attempt
+from ._attempt import CURRENT, Attempt
 from ._call_groups import OWNERS
-from ._current import CURRENT
 from ._errors import Fatal, NotRun, NotStored, Outcome, Retryable, log_once
 from ._handle import Action, verdict_of
 from ._once import has_open_writes

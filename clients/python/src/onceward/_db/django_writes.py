@@ -7,7 +7,7 @@ import sys
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from .._current import CURRENT
+from .._current import RUNNING
 from .commit_state import Commit
 from .commits import DjangoCommit
 from .drivers import TransactionMisuse
@@ -42,18 +42,18 @@ def django_writes(depend_on: Callable[[Commit], None], on_write: Callable[[Any],
 @contextlib.contextmanager
 def only_alias_of(own: Any) -> Iterator[None]:
     """Rejects a write to a database that has no effect row, because a retry would repeat that write."""
-    attempt = CURRENT.get()
+    attempt = RUNNING.get()
     guarded: set[str] = set()
 
     def observe(execute: Callable[..., Any], sql: Any, params: Any, many: bool, context: Any) -> Any:
         other = context["connection"]
-        if is_write(sql) and CURRENT.get() is attempt:  # An inner call protects its own writes.
+        if is_write(sql) and RUNNING.get() is attempt:  # An inner call protects its own writes.
             if "onceward_effects" in sql:
                 guarded.add(other.alias)
             elif other.alias not in guarded or other.get_autocommit():
                 raise TransactionMisuse(
                     f"the effect's transaction is on the database {own.alias!r}, so a retry could repeat this write to "
-                    f"{other.alias!r}: pass using={other.alias!r} to onceward.django.once, or use in_tx on each database"
+                    f"{other.alias!r}: pass using={other.alias!r} to onceward.django.once, or use in_tx on each one"
                 )
         return execute(sql, params, many, context)
 

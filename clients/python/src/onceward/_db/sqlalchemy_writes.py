@@ -10,7 +10,7 @@ from sqlalchemy import event
 from sqlalchemy.engine import Connection, Engine
 from sqlalchemy.orm import Session
 
-from .._current import CURRENT
+from .._attempt import CURRENT
 from .drivers import engine_autocommits
 from .sqlalchemy_commits import ConnectionCommit, UnflushedCommit
 from .statements import is_write, may_write

@@ -118,7 +118,7 @@ def result_of(answer: Answer | None, error: BaseException | None, ambiguity: Amb
     current, status = attempt(), 500 if answer is None else answer.status
     if mark := current._parts.own_mark(error):
         current._parts.end_with(mark)
-        if not isinstance(mark, Fatal) or answer is None or status < 400:
+        if not isinstance(mark, Fatal) or answer is None or not 400 <= status < 500:
             raise without_backoff(mark)
         current._transactions.allow_rollback()
         return to_result(answer, "store")

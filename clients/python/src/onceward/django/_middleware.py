@@ -16,9 +16,8 @@ from django.http.response import HttpResponseBase
 from django.urls import get_resolver
 from django.utils.module_loading import import_string
 
-from .._attempt import Attempt
+from .._attempt import CURRENT, Attempt
 from .._call_groups import InnerCalls
-from .._current import CURRENT
 from .._errors import NotRun
 from .._http.answers import ANSWER_MAX, METHODS, Ambiguous, Answer, BadRequest, missing_key, record_key, refusal
 from .._http.bodies import BODY_MEMORY, BodyMemory
@@ -26,6 +25,7 @@ from .._http.guard import GUARDED, KeyedRequest, admit, result_of, run_handler
 from .._http.statuses import Ambiguity, ambiguity_of
 from .._options import Options
 from .._transport.runtime import run_blocking
+from ._handled import observe_errors
 from ._request import authenticated, fingerprint_of, ninja_operation, read_body, scope_of
 from ._settings import client, setting
 
@@ -169,6 +169,7 @@ class IdempotencyKey:
         if isinstance(started, Answer):
             return _response_of(started)
         call.attempt, call.ambiguity = started, chosen.ambiguity
+        observe_errors(view, request.method)
         started._inner_calls = InnerCalls()
         started.keep_alive(lambda: None)
         CURRENT.set(started)
