@@ -6,7 +6,9 @@ import { Fatal, type OnceAttempt, openOnceward } from "../../clients/typescript/
 
 const { KAFKA_BROKERS = "127.0.0.1:9092", TOPIC = "orders", SESSION_MS = "45000", DATABASE_URL } = process.env;
 const { GROUP = TOPIC } = process.env;
-const options = { repeatable: true, maxAttempts: 10, retryForMs: Infinity, tombstoneRetentionMs: 30 * 86_400_000 };
+// The whole effect is inside inTx, so a retry is safe, even after the default window of 23 hours.
+const retries = { repeatable: true, retryWindowMs: 0 };
+const options = { ...retries, maxAttempts: 10, retryForMs: Infinity, tombstoneRetentionMs: 30 * 86_400_000 };
 const operation = `${GROUP}/${TOPIC}`; // Groups that shared an operation would skip each other's records.
 const kafka = { clientId: "orders", bootstrapBrokers: KAFKA_BROKERS.split(",") };
 const sessionTimeout = Number(SESSION_MS);

@@ -7,7 +7,9 @@ import pg from "pg";
 import { Fatal, type OnceAttempt, openOnceward } from "../../clients/typescript/src/index.ts";
 
 const { AMQP_URL = "amqp://127.0.0.1", QUEUE = "orders", DEAD_LETTERS = "orders.dead", DATABASE_URL } = process.env;
-const options = { repeatable: true, maxAttempts: 10, retryForMs: 1_200_000, tombstoneRetentionMs: 30 * 86_400_000 };
+// The whole effect is inside inTx, so a retry is safe, even after the default window of 23 hours.
+const retries = { repeatable: true, retryWindowMs: 0 };
+const options = { ...retries, maxAttempts: 10, retryForMs: 1_200_000, tombstoneRetentionMs: 30 * 86_400_000 };
 // Queues that shared an operation would skip each other's messages. The default vhost has no name here.
 const vhost = decodeURIComponent(new URL(AMQP_URL).pathname).replace(/^\/+|\/+$/g, "");
 const operation = `${vhost}/${QUEUE}`;

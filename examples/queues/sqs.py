@@ -102,9 +102,9 @@ def process(message: dict[str, Any]) -> None:
     key, trace = key_of(message, attributes), lambda: attributes.get("traceparent")
 
     def handle(text: str) -> onceward.Verdict:
-        """`apply` is repeatable because it only writes in `in_tx`."""
+        """`apply` is repeatable at any time, because it only writes in `in_tx`."""
         return client.handle(
-            NAME, key, apply, body, fingerprint=text, repeatable=True, retry_for=1200, traceparent=trace
+            NAME, key, apply, body, fingerprint=text, repeatable=True, retry_window=0, retry_for=1200, traceparent=trace
         )
 
     verdict = handle(body)

@@ -93,7 +93,8 @@ func process(
 			return apply(ctx, attempt, record)
 		}
 		verdict := onceward.Handle(ctx, client, operation, key, effect, onceward.Detached(),
-			onceward.Repeatable(), onceward.RetryFor(onceward.Forever), onceward.MaxAttempts(10),
+			onceward.Repeatable(), onceward.RetryWindow(0), // The effect row makes a late retry safe.
+			onceward.RetryFor(onceward.Forever), onceward.MaxAttempts(10),
 			onceward.Tombstone(30*24*time.Hour), onceward.Fingerprint(record.Value),
 			onceward.Traceparent(func(context.Context) string { return headers["traceparent"] }))
 		if verdict.Action == onceward.Later || verdict.Outcome() == onceward.Refused {

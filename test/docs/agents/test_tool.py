@@ -85,6 +85,12 @@ async def test_users_orders_and_amounts_stay_apart(lab):
     assert len(lab.provider.refunds) == 6
 
 
+async def test_with_the_amount_as_the_fingerprint_a_recomputed_amount_pays_nothing(lab):
+    chat = chat_of(lab, ("user, order, cents)", "user, order)"), ("cents, ask=", "cents, fingerprint=cents, ask="))
+    assert [(await chat.refund(cents=cents)).content for cents in (2000, 1999, 2000)] == [DONE, REVIEW, REPLAY]
+    assert len(lab.provider.refunds) == 1
+
+
 async def cancel_during_refund(lab, chat):
     """Cancels a run as `asyncio.timeout` does, but only once the provider has the request."""
     lab.provider.responds.clear()
