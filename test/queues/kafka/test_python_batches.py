@@ -100,6 +100,18 @@ def test_records_share_transactions_of_up_to_50_and_get_no_sidecar_record(topic,
     assert record_of(f"{topic.name}/{topic.name}", "id-0").attempts == 0
 
 
+def test_a_record_that_runs_alone_has_no_default_retry_window(topic, ledger):
+    windows = []
+
+    def apply(message, db):
+        windows.append(onceward.attempt()._settings.begin.retry_window_ms)  # This fails the batch, which has none.
+
+    topic.send(keyed("a"))
+    with ledger.batched(apply):
+        topic.drained()
+    assert windows == [0]
+
+
 def test_duplicates_and_reused_keys_inside_a_batch_do_not_roll_it_back(topic, ledger):
     topic.send(
         keyed("a"), keyed("a"), keyed("other", "a"), keyed("b"), ("keyless", {"idempotency-key": ""}), keyed("c")
@@ -133,10 +145,10 @@ def test_a_returned_http_failure_is_not_committed(topic, ledger):
         ledger.insert(message, db)
         return requests.get(f"{provider.url}/{message.value().decode()}")
 
-    topic.send(*map(keyed, ["200", "503", "404"]))
+    topic.send(*map(keyed, ["200", "403", "202"]))
     with serving_stripe() as provider, ledger.batched(apply, max_attempts=1):
         topic.drained()
-    assert (ledger.rows(), topic.reasons()) == (["200", "404"], [(b"503", "UNRESOLVED")])
+    assert (ledger.rows(), topic.reasons()) == (["200", "202"], [(b"403", "UNRESOLVED")])
 
 
 def test_a_group_switches_to_batches_and_back_without_repeating_an_effect(topic, ledger):
