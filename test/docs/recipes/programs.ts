@@ -49,6 +49,7 @@ export const ENDPOINT = {
   read: "SELECT cents::text FROM payments",
   intents: PAYMENTS,
   rows: [["100"], ["100", "30"]],
+  holds: "late",
 } as const;
 
 /** `start` gets the variables that the pages take for granted. */
@@ -56,7 +57,6 @@ function endpoint(name: string, start: (code: string, scope: object, host: Host)
   return {
     ...named(name),
     ...ENDPOINT,
-    holds: "late",
     async open(code, host, world) {
       const debit = async (tx: pg.PoolClient, { cents }: Intent) => ({
         rows: (await tx.query(INSERT, [cents])).rowCount,

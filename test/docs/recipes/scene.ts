@@ -51,7 +51,8 @@ export class Scene implements World {
     for (let retries = 0; ending instanceof Error; retries++) {
       if (retries === RETRIES) throw new Error(`no retry of ${intent.id} ends: ${ending.message}`, { cause: ending });
       await this.store.advance(PAST_LEASE);
-      if (/onceward resolve|UNRESOLVED/.test(ending.message)) await this.#resolveHeld(caller.host);
+      if (/onceward resolve|UNRESOLVED|Contact the service's operator/.test(ending.message))
+        await this.#resolveHeld(caller.host);
       ending = await caller.try(intent);
     }
     return ending;

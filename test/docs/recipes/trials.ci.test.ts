@@ -142,7 +142,11 @@ it.each<[string, Trial, () => Recipe]>([
     "second",
     () => ({ ...changed(provider, /id, send, options/, "charge, send"), hasNoFingerprint: true }),
   ],
-  ["a provider's key without a retry window", "late", () => changed(provider, "retryWindowMs: 23 * HOUR,", "")],
+  [
+    "a provider's key with a window of 0",
+    "late",
+    () => changed(provider, "retentionMs", "retryWindowMs: 0, retentionMs"),
+  ],
   ["Fatal for every error of the SDK", "outage", () => changed(provider, "isDecided ?", "true ?")],
   [
     "a workflow with a short retention",
