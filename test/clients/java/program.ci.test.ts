@@ -24,6 +24,13 @@ it("the documented Spring endpoint is the one that the starter's tests run", () 
   expect(page(tested)).toContain(endpoint);
 });
 
+it("the documented rate limiters and logins are the tested ones", () => {
+  const tested = page("test/clients/java/src/test/java/io/github/onceward/test/ProvidersTest.java");
+  const shown = [...page("clients/java/README.md").matchAll(/<!-- limited -->\n```java\n([\s\S]*?)\n```/g)];
+  expect(shown).toHaveLength(2);
+  for (const [, code = ""] of shown) expect(tested.replace(/^ +/gm, "")).toContain(code);
+});
+
 it.each(["access", "listener", "retried"])("the documented example %s is the one that GuideTest runs", (name) => {
   const tested = page("test/clients/java/spring/src/test/java/io/github/onceward/test/spring/GuideTest.java");
   expect(tested.replace(/^ {4}/gm, "")).toContain(blockOf(page("clients/java/spring.md"), name));

@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.time.Duration;
 import java.util.concurrent.Executors;
 import org.postgresql.ds.PGSimpleDataSource;
 
@@ -28,6 +29,7 @@ public class Payments {
       var payment = exchange.getRequestURI().getPath().split("/")[2];
       try {
         var receipt = onceward.once("charge", payment, Receipt.class).repeatable()
+            .retryWindow(Duration.ZERO) // The effect row makes a late retry safe too.
             .run(attempt -> attempt.inTx(database, Receipt.class, tx -> charge(tx, payment)));
         answer(exchange, 200, new Gson().toJson(receipt));
       } catch (OncewardException e) {

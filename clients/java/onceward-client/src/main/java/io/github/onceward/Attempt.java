@@ -110,11 +110,20 @@ public final class Attempt {
   }
 
   /**
-   * Whether the exception would decide the outcome if an effect threw it: it is a {@link
-   * RetryableException} or a {@link FatalException}, and no inner call has thrown it.
+   * Whether the exception can decide the outcome of an effect: it is a {@link RetryableException}
+   * or a {@link FatalException}, and no inner call has thrown it. See also {@link #owns}.
    */
   public static boolean decidesOutcome(Throwable thrown) {
     return EndingException.of(thrown) != null;
+  }
+
+  /**
+   * Whether the exception would decide this attempt's outcome. It must be a {@link
+   * RetryableException} or a {@link FatalException} that did not come from an inner call, an
+   * enclosing effect, another attempt's {@code inTx} or a cancelled context.
+   */
+  public boolean owns(Throwable thrown) {
+    return parts.ownMark(thrown) != null;
   }
 
   /** The last checkpoint of an earlier attempt, or null. */

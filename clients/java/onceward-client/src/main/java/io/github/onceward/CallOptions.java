@@ -32,8 +32,9 @@ public abstract class CallOptions<S extends CallOptions<S>> {
 
   /**
    * Allows the effect to run again after a crash. Use it only if an effect row or the target
-   * prevents a duplicate. If you rely on {@link Attempt#downstreamKey}, also set {@link
-   * #retryWindow}. By default, a crash blocks the key until it is resolved.
+   * prevents a duplicate. Retries are accepted for 23 hours, unless you set {@link #retryWindow}.
+   * By default, a crash blocks the key until it is resolved. A call inside another effect does not
+   * inherit this option from the client.
    */
   public S repeatable() {
     settings.begin.setLapsePolicy(BeginRequest.LapsePolicy.TAKE_OVER);
@@ -42,7 +43,7 @@ public abstract class CallOptions<S extends CallOptions<S>> {
   }
 
   /**
-   * Overrides a client's or workflow's {@link #repeatable} for one call, such as an inner call to a
+   * Overrides a client's or workflow's {@link #repeatable} for one call, such as a call to a
    * provider that accepts no idempotency key.
    */
   public S notRepeatable() {
@@ -132,10 +133,12 @@ public abstract class CallOptions<S extends CallOptions<S>> {
   /**
    * Limits how long after the first attempt a retry may start. A later retry dead-letters the
    * record, and fails with {@link Outcome#UNRESOLVED}. Set it below the time for which the target
-   * remembers a key. The default is 89 days.
+   * remembers a key. The default is 23 hours with {@link #repeatable}, and otherwise 89 days. Zero
+   * selects 89 days: pass it if an effect row prevents every duplicate.
    */
   public S retryWindow(Duration duration) {
     settings.begin.setRetryWindowMs(settings.millisecondsOrZero("retryWindow", duration));
+    settings.hasRetryWindow = true;
     return self();
   }
 

@@ -27,6 +27,11 @@ public abstract class ConsumerOptions<S extends ConsumerOptions<S>> extends Call
     }
   }
 
+  /** Drops the default window of a repeatable call, for an effect that is only a transaction. */
+  protected final void withoutDefaultRetryWindow() {
+    settings.hasRetryWindow = true;
+  }
+
   /** Throws an {@link IllegalArgumentException} that names every invalid option. */
   protected final void checkOptions() {
     if (settings.faults() != null) {

@@ -11,11 +11,16 @@ abstract sealed class EndingException extends OncewardException implements Clone
    */
   private transient volatile boolean told;
 
-  /** Set if the client created it after a rollback, and not the application. */
-  transient boolean isOfRollback;
+  /** The attempt whose rollback it reports, or null if the application created it. */
+  transient Parts rolledBack;
+
+  /** The attempt in whose context it was created, or null. */
+  final transient Parts origin;
 
   EndingException(String message, Throwable cause) {
     super(message, cause);
+    Attempt current = Attempt.current();
+    origin = current == null ? null : current.parts;
   }
 
   /**

@@ -53,6 +53,7 @@ final class Execution {
     Object value;
     try {
       value = runEffect(effect);
+      ReceivedResponses.checkReturned(value);
       if (attempt.transactions.mismatch() != null && !LazyResults.isFuture(value)) {
         throw attempt.transactions.mismatch();
       }
@@ -77,7 +78,7 @@ final class Execution {
     Context caller = Context.current();
     Context running =
         (settings.isDetached ? caller.fork() : caller).withValue(Attempt.CURRENT, attempt);
-    attempt.parts.effectStarted(running);
+    attempt.parts.effectStarted(caller, outer);
     Context before = running.attach();
     try {
       return effect.run(attempt);
@@ -88,7 +89,8 @@ final class Execution {
 
   /** Cancelling the returned future does not prevent the outcome from being recorded. */
   private Object finishLater(Object future, Type type) {
-    CompletableFuture<?> pending = LazyResults.toCompletable(future);
+    CompletableFuture<?> pending =
+        LazyResults.toCompletable(future).thenApply(ReceivedResponses::checkReturned);
     CompletableFuture<Object> recorded =
         pending.handleAsync(
             (value, error) -> {
@@ -126,7 +128,17 @@ final class Execution {
   }
 
   private void succeed(Object value, Type type) {
+    Throwable late = attempt.parts.awaitTransactions();
     attempt.innerCalls.close();
+    if (late != null) {
+      var unknown =
+          new OncewardException(
+              "the effect returned before its inTx, which then failed, so the outcome is unknown."
+                  + " Wait for inTx inside the effect",
+              late);
+      fail(unknown);
+      throw unknown;
+    }
     attempt.parts.effectEnded(null);
     if (LazyResults.isPublisher(value)) {
       heartbeat.stop();
@@ -155,26 +167,32 @@ final class Execution {
     storeResult(result, value);
   }
 
-  /** False if a JDBC transaction that wrote the effect's row is known to be still open. */
+  /**
+   * False if a JDBC transaction that wrote the effect's row is known to be still open.
+   *
+   * @throws OncewardException if it was rolled back, or is still open and the call is ordered
+   */
   private boolean isCommitConfirmed() {
+    String open =
+        "the effect returned while its transaction was still open, so its outcome is unknown."
+            + " Begin and commit the transaction inside once, for example with inTx";
     try {
       if (!attempt.transactions.hasOpenTransaction()) {
         return true;
+      }
+      if (outer != null) {
+        attempt.transactions.handTo(outer.transactions, true);
+      }
+      if (begun.hasOrdering()) {
+        // Otherwise a consumer would acknowledge the message, and its stream would stall.
+        throw new OncewardException("roll back: " + open, null);
       }
     } catch (RuntimeException e) {
       leaveUnknown();
       throw e;
     }
-    Warnings.once(
-        settings.address.getOperation(),
-        "open transaction",
-        "the effect returned while its transaction was still open, so its outcome is unknown."
-            + " Begin and commit the transaction inside once, for example with inTx"
-            + (outer == null
-                ? ""
-                : ". The enclosing once may still store its success, and then a rollback loses this"
-                    + " effect"));
-    return begun.hasOrdering(); // An unknown outcome would block the stream.
+    Warnings.once(settings.address.getOperation(), "open transaction", open);
+    return false;
   }
 
   private void storeResult(com.onceward.v1.Result result, Object value) {
@@ -204,6 +222,9 @@ final class Execution {
   private RuntimeException fail(Throwable thrown) {
     attempt.innerCalls.close();
     attempt.parts.effectEnded(thrown);
+    if (outer != null) {
+      attempt.transactions.handTo(outer.transactions, false);
+    }
     if (attempt.transactions.mismatch() != null) {
       releaseAfterMismatch();
       return attempt.transactions.mismatch();
@@ -211,7 +232,7 @@ final class Execution {
     if (attempt.isLost()) {
       thrown.addSuppressed(new OncewardException("another attempt has taken over", null));
     }
-    EndingException ending = EndingException.of(thrown);
+    EndingException ending = attempt.parts.ownMark(thrown);
     if (ending != null) {
       storeEnding(ending);
       return ending.toldCopy();

@@ -2,21 +2,22 @@ package io.github.onceward;
 
 import com.onceward.v1.RecordAddress;
 import io.grpc.Context;
+import java.util.Arrays;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Supplier;
 
 /**
  * Tracks the transactions and inner calls of one attempt, so that the outcome of one of them is not
  * taken for the outcome of the whole effect.
  */
 final class Parts {
-  private static final String FOREIGN =
-      "this effect ended with a RetryableException or FatalException from another attempt's inTx or"
-          + " from its cancelled context, which is wrong if it had already done something. Use this"
-          + " effect's own attempt, and do not pass such an exception to cancel or"
-          + " completeExceptionally";
   private static final String UNFINISHED =
       "this effect ended while its inTx or an inner call was running, and no retry will finish or"
           + " undo that part. Wait for every part first, for example with CompletableFuture.allOf";
@@ -24,6 +25,9 @@ final class Parts {
       "after a retry, inTx throws a plain FatalException with this one's message, without its class"
           + " and fields. If a refund or a response depends on it, catch FatalException and test the"
           + " message";
+
+  /** Counts the marks that inTx has thrown in this process. */
+  private static final AtomicLong TX_MARKS = new AtomicLong();
 
   /** The inner calls that have not succeeded but still can. */
   final Set<RecordAddress> pendingCalls = ConcurrentHashMap.newKeySet();
@@ -34,15 +38,93 @@ final class Parts {
   /** What this attempt has stored as failed, by row id. */
   private final Map<String, FatalException> failures = new ConcurrentHashMap<>();
 
-  /** The cancellable context of the effect. */
+  /** The marks that this attempt's inTx has thrown, each with its number in {@link #TX_MARKS}. */
+  private final Map<EndingException, Long> txMarks = new ConcurrentHashMap<>();
+
+  private final long earlierTxMarks = TX_MARKS.get();
+
+  /** Each running inTx completes its future with its failure, or with null. */
+  private final Set<CompletableFuture<Throwable>> transactions = ConcurrentHashMap.newKeySet();
+
+  /** The cancellable context of the caller. */
   private volatile Context context = Context.ROOT;
+
+  /** The attempt whose effect made this call, or null. */
+  private volatile Parts outer;
 
   Parts(Settings settings) {
     this.settings = settings;
   }
 
-  void effectStarted(Context running) {
-    context = running;
+  void effectStarted(Context caller, Attempt enclosing) {
+    context = caller;
+    outer = enclosing == null ? null : enclosing.parts;
+  }
+
+  /** Runs an inTx, and records how it ends. */
+  <T> T transact(Supplier<T> inTx) {
+    CompletableFuture<Throwable> ended = new CompletableFuture<>();
+    transactions.add(ended);
+    try {
+      return inTx.get();
+    } catch (RuntimeException | Error thrown) {
+      if (thrown instanceof EndingException mark) {
+        txMarks.put(mark, TX_MARKS.incrementAndGet());
+      }
+      ended.complete(thrown);
+      throw thrown;
+    } finally {
+      transactions.remove(ended);
+      ended.complete(null);
+    }
+  }
+
+  /** Waits for each inTx that the effect has left running. Returns the first failure, or null. */
+  Throwable awaitTransactions() {
+    try {
+      while (!transactions.isEmpty()) {
+        for (CompletableFuture<Throwable> ended : List.copyOf(transactions)) {
+          if (ended.get() != null) {
+            return ended.get();
+          }
+        }
+      }
+      return null;
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      return e;
+    } catch (ExecutionException e) {
+      return e.getCause();
+    }
+  }
+
+  /**
+   * Returns the exception if it is this effect's own RetryableException or FatalException. Returns
+   * null if it describes other work: an inner call, an enclosing effect, another attempt's
+   * transaction or whatever has cancelled the caller.
+   */
+  EndingException ownMark(Throwable thrown) {
+    EndingException mark = EndingException.of(thrown);
+    if (mark == null
+        || mark.rolledBack != null && mark.rolledBack != this
+        || mark == context.cancellationCause()
+        || mark == Context.current().cancellationCause()) {
+      return null;
+    }
+    for (Parts enclosing = outer; enclosing != null; enclosing = enclosing.outer) {
+      // An earlier failure of its inTx does not count, because both effects may use one constant.
+      if (mark.origin == enclosing && !isConstant(mark)
+          || enclosing.txMarks.getOrDefault(mark, 0L) > earlierTxMarks) {
+        return null;
+      }
+    }
+    return mark;
+  }
+
+  /** A class may be initialized inside any effect. */
+  private static boolean isConstant(Throwable mark) {
+    return Arrays.stream(mark.getStackTrace())
+        .anyMatch(frame -> frame.getMethodName().equals("<clinit>"));
   }
 
   void partStarted() {
@@ -72,14 +154,9 @@ final class Parts {
    * Warns of an outcome that may describe only one part. {@code thrown} is null after a success.
    */
   void effectEnded(Throwable thrown) {
-    EndingException mark = EndingException.of(thrown);
-    if (running.get() > 0 && (thrown == null || mark instanceof FatalException)) {
+    boolean isUnfinished = running.get() > 0 || !transactions.isEmpty();
+    if (isUnfinished && (thrown == null || ownMark(thrown) instanceof FatalException)) {
       warn("unfinished part", UNFINISHED);
-    }
-    if (mark != null
-        && !settings.isRepeatable()
-        && (mark.isOfRollback || mark == context.cancellationCause())) {
-      warn("foreign mark", FOREIGN); // The inTx of a holding effect marks nothing itself.
     }
   }
 

@@ -7,6 +7,9 @@ import java.util.concurrent.TimeUnit;
 
 /** Checks a record's age against {@link CallOptions#retryWindow}. */
 final class RetryWindow {
+  /** The default of a repeatable call. Providers such as Stripe remember a key for 24 hours. */
+  static final long REPEATABLE_MS = TimeUnit.HOURS.toMillis(23);
+
   private RetryWindow() {}
 
   /** The call's retry window, or else the sidecar's default. */
@@ -28,7 +31,10 @@ final class RetryWindow {
     if (record.getState() != Record.State.DEAD_LETTERED || !hasPassed(request, record)) {
       return reason;
     }
-    String passed = "the retry window of " + windowMs(request) + " ms has passed";
+    String passed =
+        "the retry window of "
+            + windowMs(request)
+            + " ms has passed (raise retryWindow only if a later retry cannot repeat the effect)";
     return reason == null ? passed : passed + ": " + reason;
   }
 

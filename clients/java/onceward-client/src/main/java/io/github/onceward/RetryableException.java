@@ -37,6 +37,11 @@ public non-sealed class RetryableException extends EndingException {
     return pause;
   }
 
+  /** Whether the client created it after a rollback, and not the application. */
+  public final boolean isOfRollback() {
+    return rolledBack != null;
+  }
+
   /** Returns a copy with this pause, or this exception if it already has a pause. */
   public final RetryableException withDefaultPause(Duration fallback) {
     if (!pause.isZero()) {

@@ -53,13 +53,8 @@ final class Run {
 
   /** Runs the effect, unless an earlier call has succeeded. */
   <X extends Exception> Ended run(Effect<?, X> effect) throws X {
-    if (keyIssuer != null && settings.inheritsRepeatable) {
-      Warnings.once(
-          settings.address.getOperation(),
-          "inherited",
-          "this inner call is repeatable only through the client's default, so a retry can run its"
-              + " effect twice. Call notRepeatable() on it, or repeatable() if an effect row or its"
-              + " target prevents a duplicate. Spring's @Once has attributes with these names");
+    if (settings.inheritsRepeatable && outer() != null) {
+      settings.begin.setLapsePolicy(BeginRequest.LapsePolicy.HOLD);
     }
     // The attempt's group comes first, because it also sees the steps of its other workflows.
     CallGroup inner = keyIssuer == null ? null : keyIssuer.innerCalls.group();
@@ -167,6 +162,9 @@ final class Run {
       request = request.toBuilder().setParent(keyIssuer.address).build();
     }
     warnOfLateRetries(request);
+    if (settings.isRepeatable() && !settings.hasRetryWindow) {
+      request = request.toBuilder().setRetryWindowMs(RetryWindow.REPEATABLE_MS).build();
+    }
     if (Spring.isInTransaction()) {
       // An earlier call in this transaction may have run the effect, which is not committed yet.
       Ended earlier = SpringTransaction.current().beforeBegin(calls, request);

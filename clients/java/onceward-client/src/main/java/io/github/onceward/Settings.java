@@ -44,6 +44,9 @@ final class Settings {
   /** Whether the option retention was set, even to zero. */
   boolean hasRetention;
 
+  /** Whether the option retryWindow was set, even to zero. */
+  boolean hasRetryWindow;
+
   /** The steps of the workflow that the call belongs to, or null. */
   CallGroup steps;
 
@@ -77,6 +80,7 @@ final class Settings {
     tombstoneMs = defaults.tombstoneMs;
     isDetached = defaults.isDetached;
     hasRetention = defaults.hasRetention;
+    hasRetryWindow = defaults.hasRetryWindow;
     steps = defaults.steps;
     inheritsRepeatable = defaults.inheritsRepeatable;
     question = defaults.question;

@@ -88,7 +88,7 @@ final class GuardedCall<Q, A> extends ServerCall.Listener<Q> {
     HandlerRun<Q, A> run = new HandlerRun<>(incoming, request);
     Result stored = null;
     try {
-      stored = once.run(attempt -> run.run(attempt, method.ambiguous()));
+      stored = once.run(attempt -> run.run(attempt, method));
     } catch (OncewardNotRunException e) {
       // Once the handler has run, this can only say that the effect's row is another request's.
       if (!run.hasRun() || e.outcome() == Outcome.MISMATCH) {
@@ -96,7 +96,9 @@ final class GuardedCall<Q, A> extends ServerCall.Listener<Q> {
       }
     } catch (OncewardException | HandlerRun.HeldException e) {
       // Whether or not it was stored: the handler has done what it says.
-      if (!run.hasRun()) {
+      // The exception is a success whose transaction did not commit.
+      boolean isUncommitted = e.getClass() == OncewardException.class;
+      if (!run.hasRun() || isUncommitted && run.answer().status().isOk()) {
         throw e;
       }
     }

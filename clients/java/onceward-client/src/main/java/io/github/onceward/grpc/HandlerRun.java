@@ -2,6 +2,7 @@ package io.github.onceward.grpc;
 
 import io.github.onceward.Attempt;
 import io.github.onceward.FatalException;
+import io.github.onceward.OncewardException;
 import io.github.onceward.Result;
 import io.github.onceward.RetryableException;
 import io.grpc.ForwardingServerCall;
@@ -12,7 +13,6 @@ import io.grpc.StatusRuntimeException;
 import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
 
 /** One run of a handler, whose answer waits until it is stored. */
 final class HandlerRun<Q, A> {
@@ -23,13 +23,19 @@ final class HandlerRun<Q, A> {
   private static final Metadata.Key<String> CONTENT_TYPE =
       Metadata.Key.of("content-type", Metadata.ASCII_STRING_MARSHALLER);
 
-  private static final String FORWARDED =
-      "operation %s: the handler responded with the %s of another call's error, so %s. Catch that"
-          + " error and choose the status, or throw RetryableException if nothing has happened, or"
-          + " FatalException if it is permanent";
+  /** They invite a retry, so they cannot be stored. They do not prove that nothing has happened. */
+  private static final Set<Status.Code> TEMPORARY =
+      Set.of(Status.Code.UNAUTHENTICATED, Status.Code.ABORTED, Status.Code.RESOURCE_EXHAUSTED);
 
-  /** Has at most two entries for each guarded method. */
-  private static final Set<String> WARNED = ConcurrentHashMap.newKeySet();
+  /** The equivalent of a 5xx. */
+  private static final Set<Status.Code> AMBIGUOUS =
+      Set.of(
+          Status.Code.CANCELLED,
+          Status.Code.UNKNOWN,
+          Status.Code.DEADLINE_EXCEEDED,
+          Status.Code.INTERNAL,
+          Status.Code.UNAVAILABLE,
+          Status.Code.DATA_LOSS);
 
   private final GuardedCall.Incoming<Q, A> incoming;
   private final Q request;
@@ -49,57 +55,55 @@ final class HandlerRun<Q, A> {
   }
 
   /** The effect: the handler, judged by its status. */
-  Result run(Attempt attempt, GuardedMethod.Ambiguous ambiguous) {
+  Result run(Attempt attempt, GuardedMethod<Q> method) {
     answer = Answer.of(Status.UNKNOWN);
-    answer = handle();
-    Status status = answer.status();
-    String text = status.getCode() + ": " + status.getDescription();
-    // The error of an inner call or a transaction that can still succeed must not be stored.
-    boolean isPending = !status.isOk() && attempt.hasPendingCall();
-    switch (status.getCode()) {
-      case UNAUTHENTICATED, ABORTED, RESOURCE_EXHAUSTED -> {
-        if (checkForwarded("its outcome is unknown")) {
-          throwUnlessStored(ambiguous, text);
-          throw new HeldException(answer.status());
-        }
-        throw new RetryableException(text, null, AT_ONCE);
-      }
-      case CANCELLED, UNKNOWN, DEADLINE_EXCEEDED, INTERNAL, UNAVAILABLE, DATA_LOSS ->
-          throwUnlessStored(ambiguous, text);
-      default -> {
-        if (isPending) {
-          throwUnlessStored(ambiguous, text);
-          throw new HeldException(answer.status());
-        }
-        checkForwarded("retries will get that response");
-      }
+    answer = handle(attempt);
+    Throwable cause = answer.status().getCause();
+    if (!answer.status().isOk() && !(cause instanceof FatalException && attempt.owns(cause))) {
+      throwUnlessStored(attempt, method);
     }
     return answer.toResult(incoming.call().getMethodDescriptor());
   }
 
-  /** Whether the handler passed on another call's error, whose code describes only that call. */
-  private boolean checkForwarded(String consequence) {
-    if (answer.status().isOk() || !answer.trailers().containsKey(CONTENT_TYPE)) {
-      return false;
+  private void throwUnlessStored(Attempt attempt, GuardedMethod<Q> method) {
+    Status status = answer.status();
+    Throwable cause = status.getCause();
+    if (cause instanceof RetryableException retryable && attempt.owns(cause)) {
+      throw retryable.withDefaultPause(AT_ONCE);
     }
-    String operation = incoming.call().getMethodDescriptor().getFullMethodName();
-    if (WARNED.add(operation + " " + consequence)) {
-      String message = FORWARDED.formatted(operation, answer.status().getCode(), consequence);
-      System.getLogger("io.github.onceward").log(System.Logger.Level.WARNING, message);
+    boolean isCopied = isCopied();
+    boolean isListed = method.retryOn().contains(status.getCode());
+    boolean isAmbiguous = AMBIGUOUS.contains(status.getCode());
+    // A doubtful error is never stored. That includes the error of an inner call or a transaction
+    // that can still succeed.
+    boolean isDoubtful =
+        isCopied
+            || isListed
+            || TEMPORARY.contains(status.getCode())
+            || Attempt.decidesOutcome(cause)
+            || !isAmbiguous && attempt.hasPendingCall();
+    if (isListed && !isCopied && !(cause instanceof OncewardException)
+        || (isAmbiguous || isDoubtful) && method.ambiguous() == GuardedMethod.Ambiguous.RETRY) {
+      throw new RetryableException(
+          status.getCode() + ": " + status.getDescription(), null, AT_ONCE);
     }
-    return true;
+    if (isDoubtful || isAmbiguous && method.ambiguous() == GuardedMethod.Ambiguous.HOLD) {
+      throw new HeldException(status);
+    }
   }
 
-  private void throwUnlessStored(GuardedMethod.Ambiguous ambiguous, String text) {
-    if (ambiguous == GuardedMethod.Ambiguous.RETRY) {
-      throw new RetryableException(text, null, AT_ONCE);
-    } else if (ambiguous == GuardedMethod.Ambiguous.HOLD) {
-      throw new HeldException(answer.status());
-    }
+  /** Whether the code is that of another call's error, and so describes only that call. */
+  private boolean isCopied() {
+    Throwable cause = answer.status().getCause();
+    Metadata received = cause == null ? null : Status.trailersFromThrowable(cause);
+    return answer.trailers().containsKey(CONTENT_TYPE)
+        || received != null
+            && received.containsKey(CONTENT_TYPE)
+            && Status.fromThrowable(cause).getCode() == answer.status().getCode();
   }
 
   /** Runs the handler, and waits for its answer, which may come from another thread. */
-  private Answer<A> handle() {
+  private Answer<A> handle(Attempt attempt) {
     CompletableFuture<Answer<A>> ended = new CompletableFuture<>();
     ServerCall.Listener<Q> listener =
         incoming.handler().startCall(new Recorded(incoming.call(), ended), incoming.headers());
@@ -108,7 +112,7 @@ final class HandlerRun<Q, A> {
       listener.onMessage(request);
       listener.onHalfClose();
     } catch (RetryableException e) {
-      throw e.withDefaultPause(AT_ONCE);
+      throw attempt.owns(e) ? e.withDefaultPause(AT_ONCE) : e;
     } catch (FatalException e) {
       throw e;
     } catch (RuntimeException e) {

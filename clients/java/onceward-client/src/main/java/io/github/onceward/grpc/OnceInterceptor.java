@@ -13,8 +13,9 @@ import java.util.function.Function;
 
 /**
  * Runs the handler of the given methods once per key, and replays its response to retries. Other
- * calls pass through. {@code UNAUTHENTICATED}, {@code ABORTED} and {@code RESOURCE_EXHAUSTED} let a
- * retry run the handler again, so return those only if nothing has happened.
+ * calls pass through. Authenticate and limit rates before it, because {@code UNAUTHENTICATED},
+ * {@code ABORTED} and {@code RESOURCE_EXHAUSTED} leave the outcome unknown unless {@link
+ * GuardedMethod#retryOn()} lists them.
  */
 public final class OnceInterceptor implements ServerInterceptor {
   private final Onceward client;

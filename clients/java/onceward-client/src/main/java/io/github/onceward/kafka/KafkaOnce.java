@@ -181,6 +181,7 @@ public final class KafkaOnce<K, V> extends RecordCalls<KafkaOnce<K, V>> implemen
   public void runInTx(DataSource database, TxHandler<K, V> handler) {
     Objects.requireNonNull(database);
     repeatable();
+    withoutDefaultRetryWindow();
     consume(
         (record, attempt) -> attempt.inTx(database, tx -> handler.handle(record, tx)),
         new TxBatches(database, (batch, raw) -> addTo(batch, raw, handler)));

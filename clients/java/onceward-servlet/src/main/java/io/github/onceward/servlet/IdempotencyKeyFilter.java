@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
@@ -27,10 +28,10 @@ import java.util.function.Predicate;
 
 /**
  * Guards POST and PATCH requests that have an Idempotency-Key header. The servlet runs once per
- * key, and retries get the stored response. Other requests pass through. A 401, 408, 425 or 429
- * lets a retry run the servlet again, so return those only if nothing has happened.
+ * key, and retries get the stored response. Other requests pass through.
  *
- * <p>Register it after authentication. A servlet gets its attempt with {@link
+ * <p>Register it after authentication and rate limits, because a 401, 408, 425 or 429 leaves the
+ * outcome unknown unless {@link Builder#retryOn} lists it. A servlet gets its attempt with {@link
  * io.github.onceward.Attempt#current}.
  */
 public final class IdempotencyKeyFilter implements Filter {
@@ -45,7 +46,7 @@ public final class IdempotencyKeyFilter implements Filter {
   private final Function<HttpServletRequest, String> scope;
   private final boolean isRequired;
   private final Ambiguous ambiguous;
-  private final AmbiguousStatuses ambiguousOn;
+  private final StatusRules rules;
   private final Consumer<Once<Result>> options;
   private final Predicate<HttpServletRequest> repeatable;
   private final AtomicLong bodyMemory;
@@ -56,7 +57,7 @@ public final class IdempotencyKeyFilter implements Filter {
     scope = builder.scope;
     isRequired = builder.isRequired;
     ambiguous = builder.ambiguous;
-    ambiguousOn = new AmbiguousStatuses(builder.ambiguousOn);
+    rules = new StatusRules(builder.ambiguousOn, builder.retryOn);
     options = builder.options;
     repeatable = builder.repeatable;
     bodyMemory = new AtomicLong(builder.bodyMemory);
@@ -84,8 +85,9 @@ public final class IdempotencyKeyFilter implements Filter {
   /**
    * Gives the filter the exception behind a servlet's response, whose status must be 400 or above.
    * After a {@link io.github.onceward.RetryableException} a retry runs the servlet again, and after
-   * a {@link io.github.onceward.FatalException} the response is stored, whatever its status. Any
-   * other exception leaves the decision to the status. Call it before an asynchronous request
+   * a {@link io.github.onceward.FatalException} the response is stored, whatever its status. A 4xx
+   * other than 402 leaves the outcome unknown if it is the status of an HTTP client's exception.
+   * Any other exception leaves the decision to the status. Call it before an asynchronous request
    * completes. It does nothing if the request is not guarded.
    */
   public static void setError(ServletRequest request, Throwable error) {
@@ -113,7 +115,7 @@ public final class IdempotencyKeyFilter implements Filter {
       byte[] bytes = body.read(asked);
       asked.setAttribute(GUARDED, true);
       HttpServletRequest readable = bytes == null ? asked : new GuardedRequest(asked, bytes);
-      call = new ServletCall(readable, answer, chain, ambiguous, ambiguousOn);
+      call = new ServletCall(readable, answer, chain, ambiguous, rules);
       Result stored = serveOnce(key, readable, fingerprintOf(asked, bytes), call);
       if (stored == null) {
         call.finish();
@@ -157,7 +159,13 @@ public final class IdempotencyKeyFilter implements Filter {
       try {
         CompletableFuture<Result> stored =
             onceAt.apply(hop).runAsync(attempt -> call.run(attempt).thenApply(toStore));
-        return call.hasRun() ? null : stored.join();
+        if (!call.hasRun()) {
+          return stored.join();
+        }
+        if (stored.state() == Future.State.FAILED) {
+          call.notStored(stored.exceptionNow());
+        }
+        return null;
       } catch (OncewardException | ServletCall.HeldException e) {
         if (call.hasRun()) {
           return null; // The client gets the servlet's response, whether or not it was stored.
@@ -192,7 +200,8 @@ public final class IdempotencyKeyFilter implements Filter {
     private final Function<HttpServletRequest, String> scope;
     private boolean isRequired;
     private Ambiguous ambiguous = Ambiguous.HOLD;
-    private Set<Integer> ambiguousOn;
+    private Set<Integer> ambiguousOn = Set.of();
+    private Set<Integer> retryOn = Set.of();
     private Consumer<Once<Result>> options = once -> {};
     private Predicate<HttpServletRequest> repeatable = request -> false;
     private long bodyMemory = 32 << 20;
@@ -215,15 +224,26 @@ public final class IdempotencyKeyFilter implements Filter {
     }
 
     /**
-     * Lists statuses that leave the outcome unknown, such as a 429 that may be a provider's. They
-     * are never stored, and hold the key unless the mode is {@link Ambiguous#RETRY}. Do not list a
-     * status that the servlet sends itself. Its own RetryableException or FatalException still
-     * applies.
+     * Lists statuses that leave the outcome unknown, besides 401, 408, 425 and 429. They are never
+     * stored, and hold the key unless the mode is {@link Ambiguous#RETRY}. Do not list a status
+     * that the servlet sends itself. Its own RetryableException or FatalException still applies.
      *
      * @throws IllegalArgumentException unless every status is from 400 to 599
      */
     public Builder ambiguousOn(int... statuses) {
-      ambiguousOn = AmbiguousStatuses.checked(statuses);
+      ambiguousOn = StatusRules.checked("ambiguousOn", statuses);
+      return this;
+    }
+
+    /**
+     * Lists statuses that the servlet sends only if nothing has happened, so that a retry runs it
+     * again. The default is none. {@link #ambiguousOn} and the servlet's own FatalException take
+     * precedence.
+     *
+     * @throws IllegalArgumentException unless every status is from 400 to 599
+     */
+    public Builder retryOn(int... statuses) {
+      retryOn = StatusRules.checked("retryOn", statuses);
       return this;
     }
 

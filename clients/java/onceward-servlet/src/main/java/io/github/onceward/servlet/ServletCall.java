@@ -2,6 +2,7 @@ package io.github.onceward.servlet;
 
 import io.github.onceward.Attempt;
 import io.github.onceward.FatalException;
+import io.github.onceward.OncewardException;
 import io.github.onceward.OncewardNotRunException;
 import io.github.onceward.Outcome;
 import io.github.onceward.Result;
@@ -25,9 +26,6 @@ final class ServletCall {
    */
   private static final Duration AT_ONCE = Duration.ofMillis(1);
 
-  /** They mean that nothing has happened. */
-  private static final Set<Integer> RETRY_STATUSES = Set.of(401, 408, 425, 429);
-
   /** Where {@link IdempotencyKeyFilter#setError} leaves its exception. */
   static final String SET_ERROR = IdempotencyKeyFilter.class.getName() + ".ERROR";
 
@@ -49,7 +47,7 @@ final class ServletCall {
   private final RecordedResponse response;
   private final FilterChain chain;
   private final Ambiguous ambiguous;
-  private final AmbiguousStatuses ambiguousOn;
+  private final StatusRules rules;
   private boolean hasRun;
   private Exception thrown;
 
@@ -58,14 +56,14 @@ final class ServletCall {
       HttpServletResponse response,
       FilterChain chain,
       Ambiguous ambiguous,
-      AmbiguousStatuses ambiguousOn) {
+      StatusRules rules) {
     String path = request.getRequestURI().replaceFirst(";.*", "");
     this.route = request.getMethod() + " " + path.substring(0, Math.min(path.length(), PATH_MAX));
     this.response = new RecordedResponse(response);
     this.request = new AsyncRequest(request, this.response);
     this.chain = chain;
     this.ambiguous = ambiguous;
-    this.ambiguousOn = ambiguousOn;
+    this.rules = rules;
   }
 
   boolean hasRun() {
@@ -106,50 +104,52 @@ final class ServletCall {
 
   private Result resultOf(Attempt attempt, Throwable error) {
     Throwable cause = unwrap(error);
-    if ((cause instanceof RetryableException || cause instanceof FatalException)
-        && (cause == error || ambiguous != Ambiguous.RETRY)) {
+    if (attempt.owns(cause) && (cause == error || ambiguous != Ambiguous.RETRY)) {
       throw cause instanceof RetryableException retryable
           ? retryable.withDefaultPause(AT_ONCE)
           : (FatalException) cause;
     }
     boolean isDenied = cause != null && isA(cause.getClass(), ACCESS_DENIED);
     int status = isDenied ? 403 : error == null ? response.getStatus() : 500;
-    boolean isListed = ambiguousOn.contains(status);
-    if (isDenied && !isListed) {
-      return StoredAnswer.ofError(status);
-    }
-    Throwable set = error == null && status >= 400 ? errorIn(SET_ERROR) : null;
-    Throwable handled = set == null ? errorIn(HANDLED) : set;
-    if (error == null && (set != null || isListed) && Attempt.decidesOutcome(handled)) {
-      if (handled instanceof RetryableException retryable) {
-        throw retryable.withDefaultPause(AT_ONCE);
-      }
+    if (status < 400) {
       return StoredAnswer.of(response);
     }
-    Throwable failure = status == 409 || status >= 500 ? handled : null;
-    if (failure instanceof RetryableException retryable && ambiguous != Ambiguous.RETRY) {
-      throw retryable.withDefaultPause(AT_ONCE);
+    Throwable set = errorIn(SET_ERROR);
+    Throwable behind = error != null ? cause : set != null ? set : errorIn(HANDLED);
+    // A 409 for a busy inner call or a database failure must not become the stored response.
+    boolean mayBeBusy = status == 409 || status >= 500;
+    boolean isDoubtful =
+        rules.isDoubtful(status, behind, attempt)
+            || mayBeBusy && behind instanceof RetryableException
+            || error != null && cause instanceof FatalException;
+    if (error == null && attempt.owns(behind)) {
+      if (!(behind instanceof RetryableException retryable)) {
+        return StoredAnswer.of(response);
+      }
+      // After a rollback, a 4xx that can be stored is the application's final response.
+      if (!retryable.isOfRollback() || set != null || isDoubtful) {
+        throw retryable.withDefaultPause(AT_ONCE);
+      }
     }
     String failed = "the servlet responded with " + status;
-    // A 409 for a busy inner call or a database failure must not become the stored response.
     boolean isAmbiguous =
-        isListed
+        isDoubtful
             || status >= 500
-            || status >= 400 && attempt.hasPendingCall()
-            || failure instanceof RetryableException
-            || failure instanceof OncewardNotRunException inner && isPending(inner.outcome());
-    if (isAmbiguous && ambiguous == Ambiguous.RETRY) {
+            || !isDenied && attempt.hasPendingCall()
+            || mayBeBusy
+                && behind instanceof OncewardNotRunException inner
+                && isPending(inner.outcome());
+    // An exception that nothing has handled is no response that the servlet chose.
+    boolean isListed = rules.retryOn().contains(status) && (error == null || isDenied);
+    if (isListed && !isDoubtful || isAmbiguous && ambiguous == Ambiguous.RETRY) {
       throw new RetryableException(failed, error, AT_ONCE);
     }
-    if (!isListed && RETRY_STATUSES.contains(status)) {
-      if (ambiguous != Ambiguous.RETRY && !attempt.isRepeatable()) {
-        ambiguousOn.warnOfFreedKey(status, handled);
-      }
-      throw new RetryableException(failed, error, AT_ONCE);
-    }
-    if (isListed || isAmbiguous && (ambiguous == Ambiguous.HOLD || status < 500)) {
-      saveCause(attempt, "status " + status, error != null ? error : isListed ? handled : failure);
+    if (isDoubtful || isAmbiguous && (ambiguous == Ambiguous.HOLD || status < 500)) {
+      saveCause(attempt, "status " + status, isDoubtful || mayBeBusy ? behind : null);
       throw new HeldException(failed);
+    }
+    if (isDenied) {
+      return StoredAnswer.ofError(status);
     }
     return error == null ? StoredAnswer.of(response) : StoredAnswer.ofStatus(status);
   }
@@ -171,7 +171,7 @@ final class ServletCall {
   }
 
   /** Compares names, because this module does not depend on Spring. */
-  static boolean isA(Class<?> type, String name) {
+  private static boolean isA(Class<?> type, String name) {
     return type != null
         && (type.getName().equals(name)
             || isA(type.getSuperclass(), name)
@@ -181,6 +181,14 @@ final class ServletCall {
   private static boolean isPending(Outcome outcome) {
     return Set.of(Outcome.IN_PROGRESS, Outcome.BACKING_OFF, Outcome.GAP, Outcome.UNRESOLVED)
         .contains(outcome);
+  }
+
+  /** Replaces a successful response if its transaction did not commit. */
+  void notStored(Throwable reason) {
+    boolean isUncommitted = reason.getClass() == OncewardException.class;
+    if (isUncommitted && !request.hasStarted() && response.getStatus() < 400) {
+      thrown = (OncewardException) reason;
+    }
   }
 
   /** Sends what the caller has not got. */

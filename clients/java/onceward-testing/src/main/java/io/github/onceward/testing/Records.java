@@ -113,6 +113,12 @@ final class Records {
     }
   }
 
+  private static RecordAddress keyOf(RecordAddress address) {
+    return address.getNamespace().isEmpty()
+        ? address.toBuilder().setNamespace("default").build()
+        : address;
+  }
+
   synchronized void clear() {
     records.clear();
     planned.clear();
@@ -192,7 +198,7 @@ final class Records {
   }
 
   private BeginResponse findOwnAttempt(BeginRequest request) {
-    Kept found = records.get(request.getAddress());
+    Kept found = records.get(keyOf(request.getAddress()));
     boolean isOwn =
         found != null
             && found.state == Record.State.IN_PROGRESS
@@ -207,7 +213,7 @@ final class Records {
   }
 
   private BeginResponse decide(BeginRequest request) {
-    Kept found = records.computeIfAbsent(request.getAddress(), address -> new Kept());
+    Kept found = records.computeIfAbsent(keyOf(request.getAddress()), address -> new Kept());
     if (found.begun == null) {
       return start(request, found);
     }
@@ -328,7 +334,7 @@ final class Records {
     if (request.getFencingToken() <= crashedToken) {
       throw crashError();
     }
-    Kept found = records.get(request.getAddress());
+    Kept found = records.get(keyOf(request.getAddress()));
     CompleteResponse.Builder response = CompleteResponse.newBuilder();
     if (found == null) {
       return response.setOutcome(CompleteResponse.Outcome.NOT_FOUND).build();
@@ -357,7 +363,7 @@ final class Records {
 
   /** The record of an attempt that runs; null where it has ended, or is not the current one. */
   private Kept running(RecordAddress address, long fencingToken) {
-    Kept found = records.get(address);
+    Kept found = records.get(keyOf(address));
     boolean isRunning =
         found != null
             && found.state == Record.State.IN_PROGRESS
@@ -366,7 +372,7 @@ final class Records {
   }
 
   synchronized GetResponse get(GetRequest request) {
-    Kept found = records.get(request.getAddress());
+    Kept found = records.get(keyOf(request.getAddress()));
     return found == null
         ? GetResponse.getDefaultInstance()
         : GetResponse.newBuilder().setFound(true).setRecord(found.toRecord()).build();

@@ -2,6 +2,7 @@ package io.github.onceward.test;
 
 import static io.github.onceward.test.ScriptedEffect.textOf;
 
+import com.google.gson.Gson;
 import com.google.gson.JsonObject;
 import com.google.protobuf.Any;
 import com.google.protobuf.StringValue;
@@ -29,6 +30,7 @@ import io.grpc.stub.ServerCalls;
 import io.grpc.stub.StreamObserver;
 import java.time.Duration;
 import java.util.Locale;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicReference;
 
 /** Makes a call of a method behind the interceptor, as a scenario asks. */
@@ -64,7 +66,13 @@ final class GrpcCall {
               if (call.has("wait_ms")) {
                 once.waitAtMost(Duration.ofMillis(call.get("wait_ms").getAsLong()));
               }
-            });
+              if (call.has("repeatable")) {
+                once.repeatable();
+              }
+            },
+            call.has("retry_on")
+                ? Set.of(new Gson().fromJson(call.get("retry_on"), Status.Code[].class))
+                : Set.of());
     OnceInterceptor guard =
         OnceInterceptor.builder(client, headers -> textOf(call, "scope"))
             .method(CHARGE, guarded)

@@ -7,8 +7,10 @@ import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import io.github.onceward.Attempt;
+import io.github.onceward.FatalException;
 import io.github.onceward.Onceward;
 import io.github.onceward.OncewardNotRunException;
+import io.github.onceward.RetryableException;
 import io.github.onceward.servlet.Ambiguous;
 import io.github.onceward.servlet.IdempotencyKeyFilter;
 import jakarta.servlet.http.HttpServlet;
@@ -45,13 +47,12 @@ final class HttpCall {
     if (call.has("required") && call.get("required").getAsBoolean()) {
       filter.required();
     }
-    if (call.has("ambiguous_on")) {
-      try {
-        filter.ambiguousOn(new Gson().fromJson(call.get("ambiguous_on"), int[].class));
-      } catch (IllegalArgumentException e) {
-        result.addProperty("rejected", e.getMessage());
-        return;
-      }
+    filter.repeatableIf(request -> call.has("repeatable"));
+    try {
+      filter.ambiguousOn(statusesOf(call, "ambiguous_on")).retryOn(statusesOf(call, "retry_on"));
+    } catch (IllegalArgumentException e) {
+      result.addProperty("rejected", e.getMessage());
+      return;
     }
     try (ServletServer server =
         new ServletServer(new Charges(client, call, result), filter.build())) {
@@ -73,6 +74,10 @@ final class HttpCall {
           HttpClient.newHttpClient().send(request.build(), HttpResponse.BodyHandlers.ofByteArray()),
           result);
     }
+  }
+
+  private static int[] statusesOf(JsonObject call, String name) {
+    return call.has(name) ? new Gson().fromJson(call.get(name), int[].class) : new int[0];
   }
 
   private static byte[] sendRaw(URI server, JsonArray wire) throws Exception {
@@ -148,6 +153,11 @@ final class HttpCall {
       }
       if (script.has("fails")) {
         throw new IllegalStateException(textOf(script, "fails"));
+      }
+      if (script.has("marks")) {
+        boolean isFatal = textOf(script, "marks").equals("fatal");
+        IdempotencyKeyFilter.setError(
+            request, isFatal ? new FatalException("marked") : new RetryableException("marked"));
       }
       if (request.getHeader("X-Note") != null) {
         response.setHeader("X-Received", digestOf(request));

@@ -19,22 +19,22 @@ final class OnceCall {
   static void make(Onceward client, JsonObject call, JsonObject result) {
     ScriptedEffect effect = new ScriptedEffect(call.getAsJsonObject("effect"), result);
     try {
-      Once<String> once = client.once(textOf(call, "operation"), textOf(call, "key"), String.class);
+      Once<Object> once = client.once(textOf(call, "operation"), textOf(call, "key"), Object.class);
       configure(once, call);
-      String returned =
+      Object returned =
           once.run(attempt -> {
             if (call.has("leaves")) {
               Thread.currentThread().interrupt();
             }
-            return effect.run(attempt);
+            return effect.runForValue(attempt);
           });
-      result.addProperty("returns", returned);
+      result.addProperty("returns", (String) returned);
     } catch (Exception e) {
       describe(e, result);
     }
   }
 
-  private static void configure(Once<String> once, JsonObject call) {
+  private static void configure(Once<Object> once, JsonObject call) {
     if (call.has("repeatable")) {
       once.repeatable();
     }

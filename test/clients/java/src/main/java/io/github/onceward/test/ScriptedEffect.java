@@ -1,10 +1,18 @@
 package io.github.onceward.test;
 
 import com.google.gson.JsonObject;
+import com.sun.net.httpserver.Headers;
+import com.sun.net.httpserver.HttpHandlers;
+import com.sun.net.httpserver.HttpServer;
 import io.github.onceward.Attempt;
 import io.github.onceward.FatalException;
 import io.github.onceward.Lease;
 import io.github.onceward.RetryableException;
+import java.net.InetSocketAddress;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
 import java.util.concurrent.CountDownLatch;
 import java.util.function.Consumer;
 
@@ -23,6 +31,28 @@ final class ScriptedEffect {
 
   String run(Attempt attempt) throws Exception {
     return run(attempt::whenLost, attempt);
+  }
+
+  /** As {@link #run(Attempt)}, for the effects that may return something other than a string. */
+  Object runForValue(Attempt attempt) throws Exception {
+    String returned = run(attempt);
+    if (script.has("receives")) {
+      return receive(script.get("receives").getAsInt());
+    }
+    return script.has("unencodable") ? Double.NaN : returned;
+  }
+
+  static HttpResponse<Void> receive(int status) throws Exception {
+    HttpServer server = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
+    server.createContext("/", HttpHandlers.of(status, new Headers(), ""));
+    server.start();
+    try (HttpClient http = HttpClient.newHttpClient()) {
+      URI address = URI.create("http://127.0.0.1:" + server.getAddress().getPort());
+      return http.send(
+          HttpRequest.newBuilder(address).build(), HttpResponse.BodyHandlers.discarding());
+    } finally {
+      server.stop(0);
+    }
   }
 
   String run(Lease lease) throws Exception {

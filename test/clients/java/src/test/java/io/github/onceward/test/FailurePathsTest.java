@@ -90,6 +90,7 @@ class FailurePathsTest {
           onceward
               .once("pay", "1", String.class)
               .repeatable()
+              .retryWindow(Duration.ZERO)
               .run(outer ->
                   onceward
                       .once("charge", outer.downstreamKey("charge"), String.class)

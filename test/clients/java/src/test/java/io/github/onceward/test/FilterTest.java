@@ -93,36 +93,39 @@ class FilterTest extends ClientTestBase {
     return post("/", key, "").substring(0, 3) + " after " + runs.get();
   }
 
-  @Test
-  void theRecipeHoldsAProvidersStatusAndRunsTheRetryOfAnExpiredToken() throws Exception {
-    Filter recipe =
-        IdempotencyKeyFilter.builder(CLIENT, request -> id)
-            .ambiguousOn(401, 408, 409, 425, 429)
-            .build();
-    Filter authentication =
-        (request, response, chain) -> {
-          if (((HttpServletRequest) request).getQueryString() != null) {
-            ((HttpServletResponse) response).setStatus(401);
-          } else {
-            chain.doFilter(request, response);
-          }
-        };
-    start((request, response) -> response.setStatus(401), authentication, recipe);
-    assertEquals("401 ", post("/?expired", "k", ""));
-    assertEquals("409 after 1", retryOf("k"));
+  /** Has the methods of the exceptions of Spring's RestClient. */
+  static final class ReceivedException extends RuntimeException {
+    private static final long serialVersionUID = 1;
+    private final int status;
+
+    ReceivedException(int status) {
+      this.status = status;
+    }
+
+    public int getStatusCode() {
+      return status;
+    }
+
+    public List<String> getResponseHeaders() {
+      return List.of();
+    }
   }
 
   @ParameterizedTest
   @CsvSource({
     "429, retryable, 429 after 2", "503, retryable, 503 after 2", "201, retryable, 201 after 1",
     "429, fatal, 429 after 1", "502, fatal, 502 after 1", "429, inner, 409 after 1",
-    "429, plain, 409 after 1", "402, plain, 402 after 1", "401, plain, 401 after 2"
+    "429, plain, 409 after 1", "402, plain, 402 after 1", "401, plain, 409 after 1",
+    "425, plain, 425 after 2", "503, plain, 503 after 2", "425, inner, 409 after 1",
+    "425, fatal, 425 after 1", "425, received, 409 after 1", "400, received, 409 after 1",
+    "402, received, 402 after 1", "400, plain, 400 after 1", "400, inner, 400 after 1"
   })
   void setErrorMarksOneResponse(int status, String kind, String retry) throws Exception {
     Exception error =
         switch (kind) {
           case "retryable" -> new RetryableException("busy");
           case "fatal" -> new FatalException("declined");
+          case "received" -> new IllegalStateException(new ReceivedException(status));
           case "plain" -> new IOException("the provider failed");
           default ->
               assertThrows(
@@ -138,7 +141,7 @@ class FilterTest extends ClientTestBase {
           IdempotencyKeyFilter.setError(request, error);
           response.setStatus(status);
         },
-        IdempotencyKeyFilter.builder(CLIENT, request -> id).ambiguousOn(429).build());
+        IdempotencyKeyFilter.builder(CLIENT, request -> id).retryOn(425, 503).build());
     assertEquals(retry, retryOf("k"));
     assertEquals(List.of(), warnings);
   }

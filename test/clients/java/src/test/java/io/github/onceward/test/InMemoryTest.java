@@ -23,6 +23,14 @@ class InMemoryTest {
   private static final Duration LEASE = Duration.ofMillis(300);
 
   @Test
+  void theNamespaceDefaultIsTheSameAsNone() {
+    try (Onceward client = InMemory.builder().build()) {
+      client.once("pay", "1", String.class).namespace("default").run(attempt -> "first");
+      assertEquals("first", client.once("pay", "1", String.class).run(attempt -> "second"));
+    }
+  }
+
+  @Test
   void anEffectRunsOnceHoweverManyAskAtOnce() {
     AtomicInteger runs = new AtomicInteger();
     try (Onceward onceward = InMemory.builder().build()) {

@@ -32,6 +32,7 @@ class OrderingRecipesTest extends ClientTestBase {
         .newerOnly("mirror/" + event.order(), event.version())
         .fingerprint(event.status())
         .repeatable()
+        .retryWindow(Duration.ZERO)
         .run(attempt -> {
           try (var connection = dataSource.getConnection();
               var save = connection.prepareStatement(sql)) {

@@ -8,9 +8,11 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import com.onceward.v1.Ordering;
 import io.github.onceward.Attempt;
 import io.github.onceward.Effect;
+import io.github.onceward.EffectException;
 import io.github.onceward.FatalException;
 import io.github.onceward.Once;
 import io.github.onceward.Onceward;
+import io.github.onceward.OncewardException;
 import io.github.onceward.Outcome;
 import io.github.onceward.RetryableException;
 import io.github.onceward.Verdict;
@@ -46,6 +48,12 @@ class PartsTest extends ClientTestBase {
     SoldOut() {
       super("sold out");
     }
+  }
+
+  /** It is initialized inside the first effect that uses it. */
+  private static final class Constants {
+    static final RetryableException BUSY =
+        new RetryableException("busy", null, Duration.ofMillis(1));
   }
 
   @AfterEach
@@ -157,9 +165,8 @@ class PartsTest extends ClientTestBase {
   void aFutureThatFailsAsRetryableIsPendingUntilItsNextCall(boolean isRepeatable) {
     (isRepeatable ? once().repeatable() : once())
         .run(attempt -> {
-          var busy = new RetryableException("busy", null, Duration.ofMillis(1));
           CompletableFuture<String> call = inner(attempt).runAsync(own -> released);
-          released.completeExceptionally(busy);
+          released.completeExceptionally(Constants.BUSY);
           assertThrows(CompletionException.class, call::join);
           assertEquals(isRepeatable, attempt.hasPendingCall());
           Verdict verdict =
@@ -194,39 +201,119 @@ class PartsTest extends ClientTestBase {
   }
 
   @ParameterizedTest
-  @ValueSource(booleans = {true, false})
-  void aNestedCallInTheCallersTransactionWarnsOfARollback(boolean commits) throws Exception {
+  @ValueSource(strings = {"open", "open, and an exception is caught", "committed inside"})
+  void anOuterCallIsUnknownWhileTheRowOfAnInnerCallIsUncommitted(String way) throws Exception {
     try (Connection tx = POSTGRES.getConnection()) {
       tx.setAutoCommit(false);
-      once().run(attempt -> inner(attempt).run(own -> own.onceIn(tx, String.class, this::write)));
-      if (commits) {
-        tx.commit();
-      } else {
-        tx.rollback();
-      }
+      Effect<String, SQLException> middle =
+          attempt -> {
+            inner(attempt).run(own -> own.onceIn(tx, String.class, this::write));
+            if (way.endsWith("caught")) {
+              throw new IllegalStateException("broken");
+            }
+            return "done";
+          };
+      once()
+          .run(attempt -> {
+            try {
+              inner(attempt).run(middle);
+            } catch (IllegalStateException e) {
+              // The outer effect goes on.
+            }
+            if (way.startsWith("committed")) {
+              tx.commit();
+            }
+            return "done";
+          });
+      tx.rollback();
     }
-    assertEquals("written", once().run(attempt -> "again"));
-    assertEquals(commits ? 1 : 0, rows());
-    expectWarning("a rollback loses this effect");
+    if (way.startsWith("open")) {
+      expectNoRetry();
+    } else {
+      assertEquals(List.of("done", 1), List.of(once().run(attempt -> "again"), rows()));
+    }
+  }
+
+  @Test
+  void anOrderedCallThrowsInAnOpenTransaction() throws Exception {
+    Once<String> call = once().repeatable().inOrder(id, 1);
+    try (Connection tx = POSTGRES.getConnection()) {
+      tx.setAutoCommit(false);
+      Effect<String, SQLException> effect =
+          attempt -> attempt.onceIn(tx, String.class, this::write);
+      expectText("roll back", assertThrows(OncewardException.class, () -> call.run(effect)));
+      tx.rollback();
+    }
+    assertEquals("written", call.run(attempt -> attempt.inTx(POSTGRES, String.class, this::write)));
+    assertEquals(1, rows());
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"rollback", "Fatal of inTx", "created outside"})
+  void theMarkOfAnEnclosingEffectLeavesAChargeUnknown(String way) {
+    Exception failure = way.equals("rollback") ? new SQLException() : new FatalException("no");
+    once()
+        .repeatable()
+        .run(attempt -> {
+          RetryableException busy = new RetryableException("the warehouse is busy");
+          Effect<String, RuntimeException> charge =
+              own -> {
+                if (way.equals("created outside")) {
+                  throw busy;
+                }
+                return failInTx(attempt, failure);
+              };
+          assertThrows(EffectException.class, () -> inner(attempt).run(charge));
+          return notRun(Outcome.IN_PROGRESS, () -> inner(attempt).run(own -> "a second charge"));
+        });
+    expectWarning("");
+  }
+
+  @Test
+  void aConstantRetryableFreesEveryKey() {
+    once()
+        .run(attempt -> {
+          assertThrows(RetryableException.class, () -> failInTx(attempt, Constants.BUSY));
+          Effect<String, RuntimeException> busy =
+              own -> {
+                throw Constants.BUSY;
+              };
+          return assertThrows(RetryableException.class, () -> inner(attempt).run(busy))
+              .getMessage();
+        });
   }
 
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  void aHoldingEffectWithTheMarkOfAnotherAttemptWarns(boolean isHolding) {
-    once()
-        .repeatable()
-        .run(attempt -> {
-          Once<String> charge = isHolding ? inner(attempt) : inner(attempt).repeatable();
-          return assertThrows(
-                  RetryableException.class,
-                  () -> charge.run(own -> failInTx(attempt, new SQLException("broken"))))
-              .getMessage();
-        });
-    expectWarning(isHolding ? "another attempt's inTx" : "");
+  void onceWaitsForARunningTransaction(boolean fails) throws Exception {
+    Effect<String, RuntimeException> effect =
+        attempt -> {
+          CompletableFuture.runAsync(
+              () ->
+                  attempt.inTx(
+                      POSTGRES,
+                      tx -> {
+                        started.complete(write(tx));
+                        Thread.sleep(300);
+                        if (fails) {
+                          throw new RetryableException("busy");
+                        }
+                      }),
+              pool);
+          return started.join();
+        };
+    if (fails) {
+      expectText("then failed", assertThrows(OncewardException.class, () -> once().run(effect)));
+      expectNoRetry();
+    } else {
+      assertEquals("written", once().run(effect));
+    }
+    assertEquals(fails ? 0 : 1, rows());
+    expectWarning("");
   }
 
   @Test
-  void aHoldingEffectWithTheCauseOfItsContextWarns() {
+  void theCauseOfACancelledContextFreesNoKey() {
     RetryableException shutdown = new RetryableException("shutting down");
     try (Context.CancellableContext context = Context.current().withCancellation()) {
       Runnable call =
@@ -236,13 +323,13 @@ class PartsTest extends ClientTestBase {
                     context.cancel(shutdown);
                     throw shutdown;
                   });
-      assertThrows(RetryableException.class, () -> context.run(call));
+      assertThrows(EffectException.class, () -> context.run(call));
     }
-    expectWarning("its cancelled context");
+    expectNoRetry();
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"inTx", "call", "future", "awaited inTx", "awaited future"})
+  @ValueSource(strings = {"call", "future", "awaited inTx", "awaited future"})
   void anEffectThatEndsBeforeAPartWarns(String way) {
     boolean awaits = way.startsWith("awaited");
     once()

@@ -49,6 +49,7 @@ class RecipesTest extends ClientTestBase {
         .once("debit", payment.id(), Void.class)
         .fingerprint(List.of(payment.account(), payment.cents()))
         .repeatable()
+        .retryWindow(Duration.ZERO) // The effect row makes a late retry safe too.
         .run(attempt -> {
           attempt.inTx(dataSource, write);
           return null;
@@ -60,7 +61,6 @@ class RecipesTest extends ClientTestBase {
         .once("refund", refund.id(), String.class)
         .fingerprint(List.of(refund.charge(), refund.cents()))
         .repeatable()
-        .retryWindow(Duration.ofHours(23)) // The provider remembers a key for 24 hours.
         .retention(Duration.ofDays(90))
         .run(attempt -> provider.refund(refund, attempt.downstreamKey("refund")));
   }
