@@ -88,8 +88,7 @@ class Effects implements AutoCloseable {
       String payment =
           onceward
               .once("charge", order.id(), String.class)
-              .repeatable()
-              .retryWindow(Duration.ofHours(23)) // Stripe remembers a key for 24 hours.
+              .repeatable() // Retries end after 23 hours, before Stripe forgets the key.
               .run(attempt -> callStripe(order, attempt));
       return payment == null ? "" : payment; // An operator can resolve the charge without a result.
     } catch (OncewardNotRunException notRun) {

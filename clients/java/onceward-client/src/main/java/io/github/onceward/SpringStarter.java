@@ -8,7 +8,7 @@ public final class SpringStarter {
 
   /** Turns the default retry window off, but keeps a window that the call or its client has set. */
   public static void withoutDefaultWindow(CallOptions<?> options) {
-    if (options.settings.begin.getRetryWindowMs() == 0) {
+    if (!options.settings.hasRetryWindow) {
       options.retryWindow(Duration.ZERO);
     }
   }

@@ -35,6 +35,8 @@ public class OncewardWebAutoConfiguration {
     IdempotencyKeyFilter.Builder filter =
         IdempotencyKeyFilter.builder(client, scope::of)
             .onAmbiguous(options.ambiguous())
+            .ambiguousOn(options.ambiguousOn())
+            .retryOn(options.retryOn())
             .bodyMemory(options.bodyMemory().toBytes())
             .repeatableIf(request -> {
               String path = UrlPathHelper.defaultInstance.getPathWithinApplication(request);
@@ -43,9 +45,6 @@ public class OncewardWebAutoConfiguration {
             });
     if (options.retryWindow() != null) {
       filter.options(once -> once.retryWindow(options.retryWindow()));
-    }
-    if (options.ambiguousOn() != null) {
-      filter.ambiguousOn(options.ambiguousOn().stream().mapToInt(Integer::intValue).toArray());
     }
     if (options.required()) {
       filter.required();

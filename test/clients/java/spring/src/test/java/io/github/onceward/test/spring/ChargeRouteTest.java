@@ -43,7 +43,6 @@ class ChargeRouteTest {
               IdempotencyKeyFilter.builder(client, request -> "user")
                   .required()
                   .repeatableIf(request -> true)
-                  .options(once -> once.retryWindow(Duration.ofHours(23)))
                   .build())
           .build();
 

@@ -129,13 +129,22 @@ class ConfigurationTest {
     }
   }
 
-  @Test
-  void aListedSuccessFailsTheStartup() {
-    String message =
-        assertThrows(
-                BeanCreationException.class, () -> startWith("onceward.filter.ambiguous-on=200"))
-            .getMessage();
-    assertTrue(message.contains("from 400 to 599"), message);
+  @ParameterizedTest
+  @CsvSource({"'429,503', 503", "'', 409"})
+  void aStatusInRetryOnFreesTheKey(String statuses, int retryStatus) throws Exception {
+    try (var context =
+        startWith("onceward.filter.retry-on=" + statuses, "onceward.wait-at-most=1m")) {
+      Filter filter = context.getBean(FilterRegistrationBean.class).getFilter();
+      assertEquals(503, postToFailingServlet(filter));
+      Thread.sleep(5); // The key backs off for a millisecond.
+      assertEquals(retryStatus, postToFailingServlet(filter));
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"ambiguous-on", "retry-on"})
+  void aListedSuccessFailsTheStartup(String name) {
+    Shop.assertRejected("from 400 to 599", () -> startWith("onceward.filter." + name + "=200"));
   }
 
   @ParameterizedTest

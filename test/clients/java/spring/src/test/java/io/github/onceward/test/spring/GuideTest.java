@@ -28,6 +28,7 @@ import org.springframework.context.ApplicationEventPublisher;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.event.EventListener;
 import org.springframework.core.annotation.Order;
+import org.springframework.http.HttpStatus;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.retry.annotation.Backoff;
 import org.springframework.retry.annotation.Retryable;
@@ -35,6 +36,7 @@ import org.springframework.security.config.Customizer;
 import org.springframework.security.config.annotation.web.builders.HttpSecurity;
 import org.springframework.security.web.SecurityFilterChain;
 import org.springframework.transaction.annotation.Transactional;
+import org.springframework.web.client.HttpClientErrorException;
 
 /**
  * Runs the examples of spring.md with Spring Boot's defaults: open-in-view and a pool of 10.
@@ -82,6 +84,15 @@ class GuideTest extends WebCase {
     assertEquals(429, run("/api/run", () -> "paid"));
     limiters.replace("api", RateLimiter.of("api", limiter.getRateLimiterConfig()));
     assertEquals(200, run("/api/run", () -> "paid"));
+    assertEquals(1, runs.get());
+  }
+
+  @Test
+  void aProvidersRateLimitAfterAChargeHoldsTheKey() throws Exception {
+    RuntimeException limited = new HttpClientErrorException(HttpStatus.TOO_MANY_REQUESTS);
+    assertEquals(429, run("/api/run", () -> fail(false, limited)));
+    Thread.sleep(50); // A freed key would back off for a millisecond.
+    assertEquals(409, run("/api/run", () -> "paid again"));
     assertEquals(1, runs.get());
   }
 
