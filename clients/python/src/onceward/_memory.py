@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 import grpc
 
 from ._attempt import _CAUSE_PREFIX
+from ._options import REPEATABLE_WINDOW_MS
 from ._retry_window import window_ms
 from ._transport.status import CallError, ClosedError
 from ._version import CLIENT_VERSION
@@ -258,8 +259,8 @@ class Memory:
             kept.retained_from = self._advanced
 
     def _is_late(self, request: BeginRequest, kept: _Kept) -> bool:
-        """Like a retention, the default window ignores a fake clock, whose date is often years from the real one."""
-        if request.retry_window_ms:
+        """Like a retention, a default window ignores a fake clock, whose date is often years from the real one."""
+        if request.retry_window_ms not in (0, REPEATABLE_WINDOW_MS):
             return self._unix_time() - kept.created_at > request.retry_window_ms
         return self._advanced - kept.advanced_at_creation > window_ms(request)
 
