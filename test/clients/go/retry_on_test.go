@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"context"
+	"database/sql"
 	"fmt"
 	"net"
 	"net/http"
@@ -180,6 +181,27 @@ func TestRetryOnDoesNotCoverATimeout(t *testing.T) {
 	s = serve(t, mux)
 	s.expectRetry(t, "/inside", "503 late", isHeld)
 	s.expectRetry(t, "/outside", "503 ", runsAgain)
+}
+
+func TestASuccessIsNotSentIfItsRunningTransactionFails(t *testing.T) {
+	client, db := dial(t, onceward.Wait(0)), databases[0].open(t)
+	startFailing := func(ctx context.Context) {
+		started := make(chan struct{})
+		go onceward.InTx(ctx, onceward.AttemptFrom(ctx), db, func(context.Context, *sql.Tx) (int, error) {
+			close(started)
+			time.Sleep(300 * time.Millisecond)
+			return 0, errBroken
+		})
+		<-started
+	}
+	s := serve(t, oncewardhttp.IdempotencyKey(client, oneUser)(
+		http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { startFailing(r.Context()) })))
+	expect(t, s.send(t, "/"), "500 ")
+	expect(t, s.send(t, "/"), "409 ")
+	equal(t, status.Code(callGuarded(t, client, func(ctx context.Context, request any) (any, error) {
+		startFailing(ctx)
+		return request, nil
+	})), codes.Internal)
 }
 
 func TestAGRPCHandlersOwnMarkDecidesWhateverItsCode(t *testing.T) {

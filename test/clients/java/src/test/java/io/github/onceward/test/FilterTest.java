@@ -7,6 +7,7 @@ import io.github.onceward.Attempt;
 import io.github.onceward.FatalException;
 import io.github.onceward.Once;
 import io.github.onceward.RetryableException;
+import io.github.onceward.TxWork;
 import io.github.onceward.servlet.Ambiguous;
 import io.github.onceward.servlet.IdempotencyKeyFilter;
 import jakarta.servlet.AsyncContext;
@@ -24,6 +25,7 @@ import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
@@ -91,6 +93,29 @@ class FilterTest extends ClientTestBase {
     post("/", key, "");
     Thread.sleep(5); // A released key has a backoff of 1 ms.
     return post("/", key, "").substring(0, 3) + " after " + runs.get();
+  }
+
+  @Test
+  void aSuccessIsNotSentIfItsRunningTransactionFails() throws Exception {
+    CompletableFuture<Void> started = new CompletableFuture<>();
+    TxWork<InterruptedException> failing =
+        tx -> {
+          started.complete(null);
+          Thread.sleep(300);
+          throw new IllegalStateException("broken");
+        };
+    start(
+        (request, response) -> {
+          Attempt attempt = Attempt.current();
+          CompletableFuture.runAsync(() -> attempt.inTx(Servers.databases().get(0), failing));
+          started.join();
+          paid(request, response);
+        },
+        IdempotencyKeyFilter.builder(CLIENT, request -> id)
+            .options(once -> once.waitAtMost(Duration.ZERO))
+            .build());
+    assertEquals("500", post("/", "k", "").substring(0, 3));
+    assertEquals("409", post("/", "k", "").substring(0, 3));
   }
 
   /** Has the methods of the exceptions of Spring's RestClient. */
