@@ -34,6 +34,7 @@ export const ELSEWHERE: Readonly<Record<string, readonly [test: string, blocks: 
   // The block registers a middleware or an interceptor, and shows no handler.
   "clients/go/servers.md#echo-gin-and-fiber": ["test/clients/go/retry_on_test.go", 1],
   "clients/go/servers.md#http-and-grpc-servers-in-go": ["test/clients/go/retry_on_test.go", 2],
+  "clients/java/README.md#servlet-and-grpc-servers": ["test/clients/java/program.ci.test.ts", 2],
   "clients/java/spring.md#servlet-filter": [NO_EFFECT, 1],
   "clients/python/frameworks.md#asgi-wsgi-and-grpc": [NO_EFFECT, 1],
   "clients/typescript/frameworks.md#grpc": [NO_EFFECT, 1],
