@@ -14,7 +14,7 @@ import onceward.fastapi
 Order = Annotated[str, Body(embed=True)]
 client = onceward.AsyncClient(wait=0)
 http = httpx.AsyncClient(trust_env=False, timeout=60)
-holding = APIRouter(route_class=onceward.fastapi.route(client, scope=lambda: "customer"))
+holding = APIRouter(route_class=onceward.fastapi.route(client, scope=lambda: "customer", retry_on=[429]))
 repeatable = APIRouter(route_class=onceward.fastapi.route(client, scope=lambda: "customer", repeatable=True))
 
 
