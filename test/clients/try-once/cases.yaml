@@ -285,7 +285,7 @@ An inner call's `Fatal`, `failed`, `mismatch`, `unresolved` or `resultGone`:
       - { effect: &retried { inner: { caught: ignored }, ends: retryable }, before: [lapse], expect: *review }
     runs: { effect: 4, inner: 1 }
   - name: resultGone, also if the effect catches it
-    options: { repeatable: true }
+    options: { repeatable: true, retryWindowMs: 0 }
     calls:
       - { effect: { inner: { options: { retentionMs: 86400000 } }, ends: error }, expect: *later }
       - { effect: *inner, before: [twoDays], expect: *review }
