@@ -34,8 +34,9 @@ func AdvanceTime(client *onceward.Client, duration time.Duration) {
 	m.advanced += duration
 	for key, found := range m.records {
 		age := m.advanced - found.retainedFrom
-		mayExpire := found.state != oncewardv1.Record_IN_PROGRESS && found.state != oncewardv1.Record_DEAD_LETTERED
-		if mayExpire && age >= found.expiresAfter {
+		isFinished := found.state == oncewardv1.Record_SUCCEEDED || found.state == oncewardv1.Record_FAILED
+		hasNotRun := found.state == oncewardv1.Record_RETRYABLE && !found.attempt.GetMaybeExecuted()
+		if (isFinished || hasNotRun) && age >= found.expiresAfter {
 			delete(m.records, key)
 		} else if size := len(found.result.GetBody()); size > 0 && age >= found.retention {
 			found.result = proto.CloneOf(found.result)

@@ -130,8 +130,7 @@ function lookUp(records: Records, address: Address): Stored | undefined {
   const stored = records.get(addressKey(address));
   if (stored === undefined) return undefined;
   const ageMs = controls.advancedMs - stored.retainedFrom;
-  const mayExpire = stored.state !== "inProgress" && stored.state !== "deadLettered";
-  if (mayExpire && ageMs >= stored.expiresAfterMs) return undefined;
+  if (mayExpire(stored) && ageMs >= stored.expiresAfterMs) return undefined;
   if (stored.result?.body.length && ageMs >= stored.retentionMs) stored.result = withoutBody(stored.result);
   if (stored.attempt.token <= controls.crashedToken) {
     // Give the record a new token, because the crashed attempt's token is now rejected, and `ask` must be able to
@@ -141,6 +140,12 @@ function lookUp(records: Records, address: Address): Stored | undefined {
     if (isRunning(stored)) stored.until = now();
   }
   return stored;
+}
+
+/** A record whose effect may have run stays until its outcome is known. */
+function mayExpire({ state, attempt }: Stored): boolean {
+  if (state === "retryable" || state === "released") return !attempt.maybeExecuted;
+  return state === "succeeded" || state === "failed";
 }
 
 function endingIn(ms: number): Pick<Stored, "until" | "retainedFrom"> {

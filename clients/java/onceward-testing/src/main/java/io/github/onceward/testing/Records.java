@@ -98,7 +98,7 @@ final class Records {
         case SUCCEEDED, FAILED ->
             Math.max(retentionMs(), orDefault(completed.getTombstoneRetentionMs(), TOMBSTONE_MS));
         case IN_PROGRESS, DEAD_LETTERED -> Long.MAX_VALUE;
-        default -> RETRYABLE_MS;
+        default -> attempt.getMaybeExecuted() ? Long.MAX_VALUE : RETRYABLE_MS;
       };
     }
 
