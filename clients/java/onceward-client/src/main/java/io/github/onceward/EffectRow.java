@@ -4,6 +4,7 @@ import java.sql.Connection;
 import java.sql.PreparedStatement;
 import java.sql.ResultSet;
 import java.sql.SQLException;
+import java.sql.Statement;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
@@ -23,6 +24,10 @@ final class EffectRow {
 
   /** Returns a row in a transaction that has written something. */
   private static final String HAS_WRITTEN = "SELECT 1 WHERE txid_current_if_assigned() IS NOT NULL";
+
+  /** While these counters of MySQL are unchanged, the connection is in the same transaction. */
+  private static final String COUNTERS =
+      "SHOW SESSION STATUS WHERE Variable_name IN ('Com_begin', 'Com_commit', 'Com_rollback')";
 
   private static final Pattern URL_PARAMETERS = Pattern.compile("[?&](?!currentSchema=)[^&]*");
 
@@ -44,6 +49,9 @@ final class EffectRow {
   private final boolean isMysql;
 
   private final boolean isPostgres;
+
+  /** The values of {@link #COUNTERS} in the row's transaction. Empty if they are not known. */
+  private List<String> counters = List.of();
 
   EffectRow(Connection tx, String id) throws SQLException {
     if (tx.getAutoCommit()) {
@@ -70,16 +78,39 @@ final class EffectRow {
     return connection.getMetaData().getDatabaseProductName().equals("PostgreSQL");
   }
 
+  /** Prepares {@link #isUncommitted}. Call it in the transaction that has inserted the row. */
+  void watch() {
+    if (isMysql) {
+      counters = readCounters();
+    }
+  }
+
+  private List<String> readCounters() {
+    List<String> values = new ArrayList<>(3);
+    try (Statement show = tx.createStatement();
+        ResultSet rows = show.executeQuery(COUNTERS)) {
+      while (rows.next()) {
+        values.add(rows.getString(2));
+      }
+      return values;
+    } catch (SQLException e) {
+      return List.of(); // A proxy may not support the statement.
+    }
+  }
+
   /**
-   * Whether the transaction that inserted the row is known to be open. Only PostgreSQL reports
-   * that, and only while the connection is open.
+   * Whether the transaction that inserted the row is known to be open. Only PostgreSQL, MySQL and
+   * MariaDB report that, and only while the connection is open.
    *
    * @throws SQLException if the transaction has ended without the row
    */
   boolean isUncommitted() throws SQLException {
     try {
-      if (tx.isClosed() || !isPostgres) {
+      if (tx.isClosed()) {
         return false;
+      }
+      if (!isPostgres) {
+        return !counters.isEmpty() && !tx.getAutoCommit() && counters.equals(readCounters());
       }
       tx.setReadOnly(tx.isReadOnly()); // JDBC forbids this call during a transaction.
     } catch (SQLException e) {

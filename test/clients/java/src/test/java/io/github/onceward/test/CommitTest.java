@@ -219,6 +219,30 @@ class CommitTest extends ClientTestBase {
     assertEquals(1, mails(POSTGRES, id));
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"open", "commit", "autocommit"})
+  void anOuterSuccessWaitsForTheCommitInMariaDb(String end) throws Exception {
+    DataSource mariadb = DATABASES.get(1);
+    try (Connection tx = mariadb.getConnection()) {
+      tx.setAutoCommit(false);
+      once()
+          .run(attempt -> {
+            CLIENT
+                .once(id + " inner", attempt.downstreamKey("mail"), String.class)
+                .run(inner -> inner.onceIn(tx, String.class, this::send));
+            if (end.equals("commit")) {
+              tx.commit();
+              tx.createStatement().execute("SELECT 1 FROM onceward_effects"); // Begins another.
+            }
+            tx.setAutoCommit(end.equals("autocommit"));
+            return "sent";
+          });
+    }
+    boolean isCommitted = !end.equals("open");
+    assertEquals(isCommitted ? 1 : 0, mails(mariadb, id));
+    assertEquals(isCommitted, once().peek().isPresent());
+  }
+
   @Test
   void aCommitThatRollsBackIsNoticed() throws Exception {
     try (Connection tx = POSTGRES.getConnection()) {
