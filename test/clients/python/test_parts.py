@@ -264,8 +264,7 @@ async def test_an_abort_with_another_effects_mark_leaves_a_charge_unknown(aclien
             calls.append(asyncio.ensure_future(aclient.once("charge", key, charge)))
         await sent.wait()
         aborted.set_exception(error := mark("sold out"))
-        if source == "an enclosing effect":
-            await asyncio.wait(calls)
+        await (asyncio.wait(calls) if source == "an enclosing effect" else asyncio.sleep(0.05))
         raise error
 
     if source == "another call":

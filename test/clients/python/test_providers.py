@@ -209,8 +209,16 @@ def test_a_handlers_own_status_keeps_its_meaning(check_out, status):
     expected = (status, 201, 1, 1) if status in (401, 429) else (status, "replayed", 1, 0)
     home_made = partial(wrapping, status, lambda error: OwnError(status))
     of_framework = partial(wrapping, status, lambda error: fastapi.HTTPException(status, headers=dict(error.headers)))
-    for fail in (lambda: status, home_made, of_framework):
-        assert check_out(fail, True, retry_on=[401, 429]) == expected
+    assert check_out(lambda: status, True, retry_on=[401, 429]) == expected
+    for fail in (home_made, of_framework):  # A cause with the same status keeps it from freeing the key.
+        held = (status, "held", 1, 0)
+        assert check_out(fail, True, retry_on=[401, 429]) == (held if status in (401, 429) else expected)
+
+
+@pytest.mark.parametrize("status", [402, 503])
+def test_a_copied_402_or_5xx_does_not_free_the_key(check_out, provider, status):
+    fail = partial(RAISING["requests"], f"{provider.url}/{status}")
+    assert check_out(fail, True, retry_on=[status]) == (status, "held", 1, 0)
 
 
 def test_retryable_and_fatal_decide(check_out):

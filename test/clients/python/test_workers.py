@@ -137,12 +137,14 @@ def test_the_documented_task_survives_a_killed_worker_without_max_retries(tasks,
     assert keys == [keys[0]] * 3
 
 
-@pytest.mark.parametrize("options", [{}, {"wait": 60}])
-def test_a_busy_key_does_not_fail_a_task_with_a_soft_time_limit(tasks, client, key, options):
+@pytest.mark.parametrize(
+    ("task", "options"), [("meets_busy_key", {}), ("meets_busy_key", {"wait": 60}), ("wraps_errors", {})]
+)
+def test_a_busy_key_does_not_fail_a_task(tasks, client, key, task, options):
     sent = []
 
     def outlast_the_first_try():
-        sent.append(tasks.meets_busy_key.delay(key, **options))
+        sent.append(getattr(tasks, task).delay(key, **options))
         until(lambda: tasks.calls.llen(key) > 1)
         return "receipt"
 

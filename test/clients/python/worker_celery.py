@@ -57,6 +57,14 @@ def meets_busy_key(order, **options):
     return client.once("charge", order, lambda: "again", **options)
 
 
+@app.task(base=onceward.celery.Task)
+def wraps_errors(order):
+    try:
+        return meets_busy_key(order)
+    except Exception as error:
+        raise RuntimeError("the payment failed") from error
+
+
 class Impatient(onceward.celery.Task):
     """Records each retry's delay instead of waiting for it."""
 

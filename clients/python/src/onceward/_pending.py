@@ -16,6 +16,8 @@ from ._errors import NotStored, OncewardError, OpenTransaction, Retryable, told,
 from ._options import Settings
 from .v1.types_pb2 import Record, Result
 
+_RESOLVE = "Unless the call is repeatable, its stream then waits for `onceward resolve --retry`."
+
 
 class RolledBack(OncewardError):
     """The effect reported success, but its transaction did not commit."""
@@ -56,7 +58,7 @@ async def store_after_commit(
             "does not report the commit. Begin and commit the transaction inside once, for example with in_tx."
         )
         if begin.HasField("ordering"):  # After a return, the caller would acknowledge a message that blocks its stream.
-            await store_error(attempt, misuse := TransactionMisuse(f"roll back: {text}"))
+            await store_error(attempt, misuse := TransactionMisuse(f"roll back: {text} {_RESOLVE}"))
             raise misuse
         await attempt._end_lease()
         warn_once((begin.address.operation, "open"), OpenTransaction(text))

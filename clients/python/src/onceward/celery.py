@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import traceback
+from collections.abc import Callable
 from typing import Any
 
 import celery
 from celery.exceptions import Reject, Retry, SoftTimeLimitExceeded, TaskPredicate
 
 from ._current import IS_RETRIED
-from ._errors import NotRun, OncewardError, Outcome
+from ._errors import NotRun, OncewardError, Outcome, with_causes
 from ._handle import Action, verdict_of
 from ._once import run_attempt
 from ._start import start
@@ -38,7 +39,8 @@ class Task(celery.Task):  # type: ignore[misc]  # Celery has no type annotations
         outside = IS_RETRIED.set(not request.is_eager)
         try:
             return self.run(*args, **named)
-        except Exception as error:
+        except Exception as raised:
+            error = _busy_cause_of(raised) or raised
             verdict = verdict_of(error)
             if request.is_eager or verdict.action is not Action.LATER or not _may_retry(error):
                 raise
@@ -56,12 +58,23 @@ class Task(celery.Task):  # type: ignore[misc]  # Celery has no type annotations
             IS_RETRIED.reset(outside)
 
 
+def _busy_cause_of(error: Exception) -> NotRun | None:
+    """Finds the rejection of a busy key in an error that the task has wrapped around it."""
+    if isinstance(error, (OncewardError, TaskPredicate)) or _has_passed(error, celery.Task.retry):
+        return None
+    causes = (*with_causes(error), *with_causes(error.__context__))
+    return next((each for each in causes if isinstance(each, NotRun) and each.outcome is Outcome.IN_PROGRESS), None)
+
+
 def _may_retry(error: Exception) -> bool:
     """False for errors outside `once`, and for Celery's own retries, including exhausted ones."""
     if isinstance(error, OncewardError):
         return not (isinstance(error, NotRun) and error.outcome is Outcome.RESULT_GONE)
-    passed = {frame.f_code for frame, _ in traceback.walk_tb(error.__traceback__)}
-    if isinstance(error, SoftTimeLimitExceeded) and start.__code__ in passed:  # It was waiting for the sidecar.
+    if isinstance(error, SoftTimeLimitExceeded) and _has_passed(error, start):  # It was waiting for the sidecar.
         return True
-    is_celerys = isinstance(error, TaskPredicate) or celery.Task.retry.__code__ in passed
-    return run_attempt.__code__ in passed and not is_celerys
+    is_celerys = isinstance(error, TaskPredicate) or _has_passed(error, celery.Task.retry)
+    return _has_passed(error, run_attempt) and not is_celerys
+
+
+def _has_passed(error: Exception, function: Callable[..., object]) -> bool:
+    return any(frame.f_code is function.__code__ for frame, _ in traceback.walk_tb(error.__traceback__))

@@ -53,7 +53,8 @@ def only_alias_of(own: Any) -> Iterator[None]:
             elif other.alias not in guarded or other.get_autocommit():
                 raise TransactionMisuse(
                     f"the effect's transaction is on the database {own.alias!r}, so a retry could repeat this write to "
-                    f"{other.alias!r}: pass using={other.alias!r} to onceward.django.once, or use in_tx on each one"
+                    f"{other.alias!r}: use in_tx on each database, or pass using={other.alias!r} to "
+                    "onceward.django.once if the effect writes only there"
                 )
         return execute(sql, params, many, context)
 

@@ -7,7 +7,13 @@ import re
 _READ = re.compile(r"\s*(SELECT|SAVEPOINT|RELEASE|ROLLBACK)\b", re.IGNORECASE)
 _CALL = re.compile(r"\b(?!(COUNT|SUM|MIN|MAX|AVG|EXISTS|COALESCE|UPPER|LOWER)\()\w+\(", re.IGNORECASE)
 """A SELECT that calls any other function may write."""
-_WRITE = re.compile(r"\s*(INSERT|UPDATE|DELETE|MERGE|REPLACE)\b", re.IGNORECASE)
+_WRITE = re.compile(
+    r"""(\s|/\*.*?\*/|--[^\n]*)*+
+    ( (INSERT|UPDATE|DELETE|MERGE|REPLACE|TRUNCATE)\b
+    | WITH\b.*[()]\s*(INSERT|UPDATE|DELETE|MERGE)\s
+    )""",
+    re.IGNORECASE | re.DOTALL | re.VERBOSE,
+)
 
 
 def may_write(sql: object) -> bool:

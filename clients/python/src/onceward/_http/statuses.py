@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Literal, NamedTuple
 
-from .._errors import is_of_other_part
+from .._errors import is_of_other_part, with_causes
 from .._received import received_status_of
 from .answers import Ambiguous
 
@@ -52,5 +52,6 @@ def meaning_of(status: int, error: BaseException | None, ambiguity: Ambiguity) -
     if is_copied or status in ambiguity.ambiguous_on:
         return "doubtful"
     if status in ambiguity.retry_on:
-        return "doubtful" if is_of_other_part(error) else "retry"
+        is_received = any(received_status_of(cause) == status for cause in with_causes(error))
+        return "doubtful" if is_received or is_of_other_part(error) else "retry"
     return "doubtful" if status in _TEMPORARY else None
