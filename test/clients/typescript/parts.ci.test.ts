@@ -191,8 +191,7 @@ describe("a call that has charged, and waits in a wrapper", () => {
     const failing = async () => {
       await charged.promise;
       controller.abort(new Mark("sold out"));
-      // The error passes through a few wrappers, so the aborted call ends first.
-      for (let wrapper = 0; wrapper < 20; wrapper++) await undefined;
+      await pool.query("SELECT pg_sleep(0.05)"); // cleans up, so the aborted call ends first
       throw controller.signal.reason;
     };
     const [verdict] = await Promise.all([

@@ -130,6 +130,16 @@ describe.each(Object.keys(FRAMEWORKS).filter((name) => name !== "fetch"))("a pro
     expect([await post(), await post(), provider.payments]).toEqual([429, "held", 1]);
   });
 
+  it("holds the key if an inner call's rejection becomes a status in retryOn", async () => {
+    const key = randomUUID();
+    const mail = () => lab.client.once("mail", key, () => Promise.reject(new Error("timeout")), { waitMs: 0 });
+    await expect(mail()).rejects.toThrow("timeout");
+    const mapped = () =>
+      mail().catch((error) => Promise.reject(Object.assign(error, { status: 503, message: "busy", stack: "" })));
+    const post = await serve(name, () => charge().then(mapped), { retryOn: [503] });
+    expect([await post(), await post(), provider.payments]).toEqual([503, "held", 1]);
+  });
+
   it.each([
     [409, { ambiguous: "store" }, "held", 0],
     [429, { ambiguous: "store" }, "held", 0],
@@ -144,22 +154,27 @@ describe.each(Object.keys(FRAMEWORKS).filter((name) => name !== "fetch"))("a pro
     expect([await post(), await post(), provider.payments, orders()]).toEqual([status, retry, 1, count]);
   });
 
-  it.each(OWN)("leaves the handler's own %i alone, even if it wraps that error", async (status, retry) => {
-    const ofFramework = (cause: Error) => {
-      if (name.startsWith("Nest")) return new HttpException(cause, status);
-      return name === "Hono" ? new HTTPException(status, { cause }) : Object.assign(cause, { status, expose: true });
-    };
-    const homeMade = (cause: Error) =>
-      Object.assign(new Error("rejected", { cause }), { statusCode: status, headers: { "retry-after": "1" } });
-    for (const wrap of [ofFramework, homeMade, () => new AppError(status)]) {
-      const post = await serve(
-        name,
-        checkOut(status, () => THROWING.stripe().catch((error) => Promise.reject(wrap(error)))),
-        LIMITED,
-      );
-      expect([await post(), await post()]).toEqual([status, retry]);
-    }
-  });
+  it.each(OWN)(
+    "treats the handler's %i as its own, although a provider's error has led to it",
+    async (status, retry) => {
+      const ofFramework = (cause: Error) => {
+        if (name.startsWith("Nest")) return new HttpException(cause, status);
+        return name === "Hono" ? new HTTPException(status, { cause }) : Object.assign(cause, { status, expose: true });
+      };
+      const homeMade = (cause: Error) =>
+        Object.assign(new Error("rejected", { cause }), { statusCode: status, headers: { "retry-after": "1" } });
+      for (const wrap of [ofFramework, homeMade, () => new AppError(status)]) {
+        // A cause with the same status keeps that status from freeing the key.
+        const hasCause = wrap === homeMade || (wrap === ofFramework && name === "Hono");
+        const post = await serve(
+          name,
+          checkOut(status, () => THROWING.stripe().catch((error) => Promise.reject(wrap(error)))),
+          LIMITED,
+        );
+        expect([await post(), await post()]).toEqual([status, hasCause && status === 429 ? "held" : retry]);
+      }
+    },
+  );
 
   it.each([
     [Retryable, 201],
@@ -265,9 +280,14 @@ describe("a fetch handler", () => {
     [400, "held"],
     [402, "replayed 402"],
   ])("that returns a provider's %i gives a retry %s", async (status, retry) => {
-    failNext(status);
-    const post = serveFirst(() => fetch(provider.url));
-    expect([await post(), await post()]).toEqual([status, retry]);
+    for (const pass of [
+      (response: Response) => response,
+      (response: Response) => new Response(response.body, response),
+    ]) {
+      failNext(status);
+      const post = serveFirst(() => fetch(provider.url).then(pass));
+      expect([await post(), await post()]).toEqual([status, retry]);
+    }
   });
 
   it.each(OWN)("keeps its own %i, returned or thrown", async (status, retry) => {

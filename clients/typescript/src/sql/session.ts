@@ -22,7 +22,7 @@ export interface Orm {
 }
 
 /** The effect's row in a transaction that the caller owns. */
-export interface WatchedRow {
+interface WatchedRow {
   /** Checks that the transaction still contains the row. */
   hasRow(): Maybe<boolean>;
 }
