@@ -2,6 +2,7 @@ package onceward
 
 import (
 	"cmp"
+	"slices"
 	"sync"
 
 	oncewardv1 "github.com/onceward/onceward/gen/go/onceward/v1"
@@ -101,11 +102,19 @@ type innerCalls struct {
 	group *callGroup
 }
 
+// mayHave reports whether the key is a downstream key of the attempt, or there are too many of those to tell.
+func (c *innerCalls) mayHave(key string) bool {
+	return len(c.keys) >= rememberedMax || slices.Contains(c.keys, key)
+}
+
 // rememberKey registers this attempt in owners for a key that DownstreamKey has returned.
 func (a *Attempt) rememberKey(key string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if !a.inner.isRunning {
+		if !a.inner.mayHave(key) {
+			a.inner.keys = append(a.inner.keys, key)
+		}
 		return
 	}
 	previous, wasOwned := owners.Swap(key, a)
@@ -130,7 +139,15 @@ func (a *Attempt) forgetKeys() {
 	for _, key := range a.inner.keys {
 		owners.CompareAndDelete(key, a)
 	}
-	a.inner = innerCalls{}
+	a.inner.isRunning, a.inner.group = false, nil
+}
+
+// encloses reports whether a call with this attempt's context and this key is its inner call. A background job can keep
+// the context after the attempt has ended, and then only a downstream key makes an inner call.
+func (a *Attempt) encloses(key string) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.inner.isRunning || a.inner.mayHave(key)
 }
 
 // joinGroup adds a call to the group of its workflow or enclosing attempt. It returns nil if the call is neither a

@@ -3,8 +3,6 @@ package onceward
 import (
 	"context"
 	"errors"
-	"fmt"
-	"io"
 	"net/url"
 	"slices"
 
@@ -53,10 +51,7 @@ func (a *Attempt) owns(ctx context.Context, err error, fatal bool) bool {
 	case *url.Error, *NotRun:
 		return false // A request or an inner call was interrupted, and the mark is the cause of its context.
 	case interface{ Unwrap() []error }:
-		isFormatted := fmt.Sprintf("%T", err) == "*fmt.wrapErrors"
-		return !slices.ContainsFunc(err.Unwrap(), func(branch error) bool {
-			return !a.owns(ctx, branch, fatal) && !(isFormatted && isLabel(branch))
-		})
+		return !slices.ContainsFunc(err.Unwrap(), func(branch error) bool { return !a.owns(ctx, branch, fatal) })
 	case interface{ Unwrap() error }:
 		return a.owns(ctx, err.Unwrap(), fatal)
 	default:
@@ -64,15 +59,8 @@ func (a *Attempt) owns(ctx context.Context, err error, fatal bool) bool {
 	}
 }
 
-// isLabel reports whether err only names a failure, as ErrPayment does in fmt.Errorf("%w: %w", ErrPayment, marked).
-// That is a value of errors.New, except those with which the standard library reports an interrupted call.
-func isLabel(err error) bool {
-	return fmt.Sprintf("%T", err) == "*errors.errorString" &&
-		!slices.Contains([]error{context.Canceled, io.EOF, io.ErrUnexpectedEOF}, err)
-}
-
 // isForeign reports whether the mark cancelled the effect's context, as errgroup does with the error of a sibling, or
-// came from the InTx of another attempt.
+// belongs to another attempt.
 func (a *Attempt) isForeign(ctx context.Context, mark *ending) bool {
 	if mark.rolledBack != nil && mark.rolledBack != a {
 		return true
@@ -82,16 +70,26 @@ func (a *Attempt) isForeign(ctx context.Context, mark *ending) bool {
 			return true
 		}
 	}
-	// An earlier failure does not count, because the mark may be a constant that both effects use.
+	isOlder := mark.createdAt < a.parts.startedAt
 	for outer := a.parts.outer; outer != nil; outer = outer.parts.outer {
-		if outer.parts.hasTxError(mark, a.parts.earlierTxFailures) {
+		if isOlder && mark.createdAt >= outer.parts.startedAt {
+			return true
+		}
+		// An earlier failure does not count, because the mark may be a constant that both effects use.
+		if outer.parts.hasTxError(mark, a.parts.startedAt) {
 			return true
 		}
 	}
-	return false
+	// A mark belongs to the first attempt that returns it and was running when it was created. A constant is older than
+	// every attempt that returns it, so it never gets an owner.
+	if !isOlder {
+		mark.owner.CompareAndSwap(0, a.parts.startedAt)
+	}
+	owner := mark.owner.Load()
+	return owner != 0 && owner != a.parts.startedAt
 }
 
-// hasTxError reports whether an InTx has failed with the mark since txFailures had the given value.
+// hasTxError reports whether an InTx has failed with the mark since eventClock had the given value.
 func (p *parts) hasTxError(mark *ending, since uint64) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -16,6 +16,15 @@ const fieldPathMax = 256
 // errUnencodable reports a result that cannot be stored, although the effect has run.
 type errUnencodable struct{ error }
 
+// checkResponse returns an error if an effect's value is a received HTTP response that reports a failure.
+func checkResponse(value any) error {
+	if status := shared.ReceivedStatus(value); status >= 400 {
+		return fmt.Errorf("onceward: the effect returned an HTTP response with status %d, so its outcome is unknown: "+
+			"check the status, and return data, Retryable or Fatal", status)
+	}
+	return nil
+}
+
 func encode[T any](a *Attempt, value T) (Result, error) {
 	if result, ok := any(value).(Result); ok {
 		return result, nil

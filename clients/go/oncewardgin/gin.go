@@ -3,6 +3,7 @@ package oncewardgin
 
 import (
 	"bufio"
+	"errors"
 	"net"
 	"net/http"
 
@@ -37,7 +38,7 @@ func IdempotencyKey(
 // Attempt returns the attempt of a guarded request, or nil if the request has no Idempotency-Key.
 func Attempt(c *gin.Context) *onceward.Attempt { return onceward.AttemptFrom(c.Request.Context()) }
 
-// record runs the remaining handlers with the middleware's writer, and returns the last error that they added to
+// record runs the remaining handlers with the middleware's writer, and returns the errors that they added to
 // c.Errors, or nil.
 func record(c *gin.Context, w http.ResponseWriter, r *http.Request) error {
 	outer, request, errorsBefore := c.Writer, c.Request, len(c.Errors)
@@ -52,7 +53,14 @@ func record(c *gin.Context, w http.ResponseWriter, r *http.Request) error {
 	if !inner.Written() {
 		outer.WriteHeader(inner.status) // An outer middleware may still render the error.
 	}
-	return c.Errors.Last().Err
+	var added []error
+	for _, each := range c.Errors[errorsBefore:] {
+		added = append(added, each.Err)
+	}
+	if len(added) == 1 {
+		return added[0] // The cause of a hold names the error's type.
+	}
+	return errors.Join(added...)
 }
 
 // notWritten is the size that gin reports until the status is final.

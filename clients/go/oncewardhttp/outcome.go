@@ -85,14 +85,14 @@ func (g *guard) run(r *recorder, request *http.Request, next Handler) (onceward.
 // isDoubtful reports whether an error response can neither be stored nor free the key.
 func (g *guard) isDoubtful(r *recorder, err error, mark shared.MarkKind) bool {
 	// A copied status describes only the call that it came from. The exception is 402, a declined payment.
-	isCopied := r.status < 500 && r.status != http.StatusPaymentRequired && shared.HasReceived(err, r.status)
+	isCopied := r.status < 500 && r.status != http.StatusPaymentRequired && shared.IsCopied(err, r.status)
 	switch {
 	case isCopied, mark == shared.Foreign, slices.Contains(g.ambiguousOn, r.status):
 		return true
 	case slices.Contains(g.retryOn, r.status):
-		// The route's promise does not cover a status that an inner call, a timeout or a panic has caused.
+		// The route's promise does not cover a status that a provider, an inner call, a timeout or a panic has caused.
 		return mark == shared.OfInnerCall || r.mayBeTimeout || r.panicked != nil ||
-			errors.Is(err, context.DeadlineExceeded)
+			errors.Is(err, context.DeadlineExceeded) || shared.HasReceived(err, r.status)
 	default:
 		return slices.Contains(temporaryStatuses, r.status)
 	}

@@ -70,6 +70,9 @@ func TestAStatusFreesAKeyOnlyIfTheRouteOrTheHandlerSaysSo(t *testing.T) {
 		})
 	}
 	is := func(err error) func(context.Context) error { return func(context.Context) error { return err } }
+	causedBy := func(own, providers int) func(context.Context) error {
+		return is(echo.NewHTTPError(own).SetInternal(received(t, providers)(nil)))
+	}
 	inner := func(ctx context.Context) error {
 		return errorOf(onceward.Once(ctx, client, "mail", onceward.AttemptFrom(ctx).DownstreamKey(),
 			func(context.Context, attempt) (int, error) { return 0, onceward.Fatal(errBroken) }))
@@ -100,6 +103,9 @@ func TestAStatusFreesAKeyOnlyIfTheRouteOrTheHandlerSaysSo(t *testing.T) {
 				{"/holding/", 404, is(&copiedError{404, http.Header{"Link": {"/help"}}}), isReplayed},
 				{"/holding/", 400, inner, isReplayed}, {"/retrying/", 429, inner, isHeld},
 				{"/retrying/", 429, is(errBroken), runsAgain}, {"/retrying/", 503, is(nil), runsAgain},
+				{"/holding/", 404, causedBy(404, 404), isReplayed}, {"/holding/", 404, causedBy(500, 404), isHeld},
+				{"/retrying/", 400, causedBy(400, 400), isHeld}, {"/retrying/", 400, causedBy(400, 404), runsAgain},
+				{"/retrying/", 503, received(t, 503), isHeld},
 				{"/retrying/", 429, received(t, 429), isHeld}, {"/retrying/", 503, is(context.DeadlineExceeded), isHeld},
 				{"/retrying/", 429, is(errors.Join(errProvider, onceward.Retryable(errBroken))), isHeld},
 			} {

@@ -63,6 +63,8 @@ func TestEcho5ReplaysWhatItsErrorHandlerSends(t *testing.T) {
 	equal(t, seen, error(echo.ErrTooManyRequests))
 	s.expectRetry(t, route("/provider", fails(rateLimited{}), once), limited, isHeld)
 	s.expectRetry(t, route("/received", fails(rateLimited{responseWith(t, 429)}), listing), limited, isHeld)
+	missing := echo.NewHTTPError(404, "missing").Wrap(&sdkError{responseWith(t, 404)})
+	s.expectRetry(t, route("/own-404", fails(missing), once), "404 {\"message\":\"missing\"}\n", isReplayed)
 
 	s.Client().Transport.(*http.Transport).DisableCompression = true
 	e.HTTPErrorHandler = func(c *echo.Context, _ error) { _ = c.String(418, "ignores Committed") }

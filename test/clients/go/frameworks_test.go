@@ -128,6 +128,10 @@ func TestGinReplaysWhatItsChainSends(t *testing.T) {
 	s.expectRetry(t, route("/retryable", func(c *gin.Context) {
 		_ = c.AbortWithError(503, onceward.Retryable(errBroken))
 	}, once), "503 ", runsAgain)
+	s.expectRetry(t, route("/two-errors", func(c *gin.Context) {
+		_ = c.Error(errProvider)
+		_ = c.AbortWithError(502, onceward.Retryable(errBroken))
+	}, once), "502 ", isHeld)
 	s.expectRetry(t, route("/stream", func(c *gin.Context) {
 		c.Stream(func(w io.Writer) bool { return need(io.WriteString(w, "part")) == 0 })
 	}, once), "200 part", isReplayed)

@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"context"
+	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -73,6 +74,18 @@ func TestARollbackByTheContextIsNotMistakenForACommit(t *testing.T) {
 		return receipt, err
 	}, onceward.Repeatable()))
 	equal(t, recordOf(t).GetState(), oncewardv1.Record_UNKNOWN)
+}
+
+func TestOnlyAHoldingOrderedCallInAnOpenTransactionNeedsAnOperator(t *testing.T) {
+	for name, given := range map[string]options{"holding": nil, "repeatable": {onceward.Repeatable()}} {
+		t.Run(name, func(t *testing.T) {
+			l, client := postgresLedger(t), dial(t, onceward.InOrder(keyOf(t), 1))
+			tx := need(l.Begin())
+			defer tx.Rollback()
+			_, err := call(t, client, l.onceIn(tx), given...)
+			equal(t, strings.Contains(err.Error(), "`onceward resolve --retry`"), name == "holding")
+		})
+	}
 }
 
 func TestAnOrderedCallFailsInAnOpenTransaction(t *testing.T) {

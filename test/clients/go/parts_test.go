@@ -196,18 +196,18 @@ func TestOnlyTheLatestErrorOfAnInnerCallCounts(t *testing.T) {
 		http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			s.charges.Add(1)
 			key := onceward.AttemptFrom(r.Context()).DownstreamKey("charge")
-			charge := func(mark error) error {
+			charge := func(mark func(error) error) error {
 				return errorOf(onceward.Once(r.Context(), client, "charge", key,
-					func(context.Context, attempt) (int, error) { return 0, mark }))
+					func(context.Context, attempt) (int, error) { return 0, mark(errBroken) }))
 			}
-			_ = charge(onceward.RetryableAfter(errBroken, time.Hour))
+			_ = charge(func(err error) error { return onceward.RetryableAfter(err, time.Hour) })
 			if isBusy {
 				w.WriteHeader(http.StatusConflict)
 				return
 			}
 			equal(t, outcomeOf(charge(nil)), onceward.BackingOff)
 			forget(t, "charge", key) // Ends the backoff.
-			equal(t, onceward.IsFatal(charge(onceward.Fatal(errBroken))), true)
+			equal(t, onceward.IsFatal(charge(onceward.Fatal)), true)
 			equal(t, onceward.IsFatal(charge(nil)), true)
 			w.WriteHeader(http.StatusPaymentRequired)
 		})))
@@ -378,6 +378,93 @@ func TestAConstantRetryableFreesEveryKey(t *testing.T) {
 	equal(t, recordOf(t).GetState(), oncewardv1.Record_RETRYABLE)
 }
 
+func TestAnEnclosingEffectsRetryableFreesNoKey(t *testing.T) {
+	client := dial(t)
+	_, _ = call(t, client, func(ctx context.Context, a attempt) (int, error) {
+		stock, key := onceward.Retryable(errBroken), a.DownstreamKey("charge")
+		_, _ = onceward.Once(ctx, client, "charge", key, func(context.Context, attempt) (int, error) { return 0, stock })
+		equal(t, stateOf(t, "charge", key), oncewardv1.Record_IN_PROGRESS)
+		return 0, stock
+	})
+	equal(t, recordOf(t).GetState(), oncewardv1.Record_RETRYABLE)
+}
+
+func TestASharedRetryableFreesOnlyTheFirstKey(t *testing.T) {
+	client := dial(t)
+	var shared error
+	run := func(operation string, effect func() error) oncewardv1.Record_State {
+		_, _ = onceward.Once(t.Context(), client, operation, keyOf(t),
+			func(context.Context, attempt) (int, error) { return 0, effect() })
+		return stateOf(t, operation, keyOf(t))
+	}
+	equal(t, run("concurrent", func() error {
+		equal(t, run("first", func() error {
+			shared = onceward.Retryable(errBroken)
+			return shared
+		}), oncewardv1.Record_RETRYABLE)
+		return shared
+	}), oncewardv1.Record_IN_PROGRESS)
+	equal(t, run("later", func() error { return shared }), oncewardv1.Record_IN_PROGRESS)
+	equal(t, run("marked-again", func() error { return onceward.Retryable(shared) }), oncewardv1.Record_RETRYABLE)
+
+	run("unrelated", func() error {
+		constant := onceward.Retryable(errBroken)
+		for _, operation := range []string{"a", "b"} {
+			equal(t, run(operation, func() error { return constant }), oncewardv1.Record_RETRYABLE)
+		}
+		return nil
+	})
+}
+
+func TestAJobAfterItsAttemptIsAnInnerCallOnlyWithADownstreamKey(t *testing.T) {
+	client := dial(t, onceward.Repeatable())
+	isRepeatable := func(ctx context.Context, key string) bool {
+		return need(onceward.Once(ctx, client, "job", key,
+			func(_ context.Context, a attempt) (bool, error) { return a.IsRepeatable(), nil }))
+	}
+	var job context.Context
+	keep := func(ctx context.Context, a attempt) (string, error) {
+		job = context.WithoutCancel(ctx)
+		return a.DownstreamKey("early"), nil
+	}
+	early := need(call(t, client, func(ctx context.Context, _ attempt) (string, error) {
+		key, err := onceward.Once(ctx, client, "middle", keyOf(t), keep)
+		equal(t, isRepeatable(job, keyOf(t)+"running"), false)
+		return key, err
+	}))
+	equal(t, isRepeatable(job, keyOf(t)), true)
+	equal(t, isRepeatable(job, early), false)
+	equal(t, isRepeatable(job, onceward.AttemptFrom(job).DownstreamKey("late")), false)
+}
+
+func TestATransactionDoesNotCommitAReceivedErrorResponse(t *testing.T) {
+	type wrapped struct {
+		Response *http.Response `json:"-"`
+	}
+	for _, way := range []string{"InTx", "OnceIn"} {
+		t.Run(way, func(t *testing.T) {
+			l, client := postgresLedger(t), dial(t, onceward.Repeatable())
+			pay := func(ctx context.Context, tx *sql.Tx) (wrapped, error) {
+				return wrapped{responseWith(t, 503)}, l.write(ctx, tx)
+			}
+			_, err := call(t, client, func(ctx context.Context, a attempt) (wrapped, error) {
+				if way == "InTx" {
+					return onceward.InTx(ctx, a, l.DB, pay)
+				}
+				tx := need(l.Begin())
+				defer tx.Rollback()
+				value, err := onceward.OnceIn(ctx, a, tx, func(ctx context.Context) (wrapped, error) { return pay(ctx, tx) })
+				if err != nil {
+					return value, err
+				}
+				return value, tx.Commit()
+			})
+			expect(t, err.Error(), "onceward: the effect returned an HTTP response with status 503")
+			equal(t, l.rows(), 0)
+		})
+	}
+}
+
 func TestOnlyAReceivedErrorResponseIsNoResult(t *testing.T) {
 	type wrapped struct {
 		Response *http.Response `json:"-"`
@@ -427,7 +514,7 @@ func TestAMarkOfOnePartDoesNotDecideTheEffect(t *testing.T) {
 		{"two %w with a timeout", "", "held"}, {"one %w", "", "retryable"}, {"an awaited InTx", "", "done"},
 		{"a running call", unfinished, "failed"}, {"a running call, Retryable", "", "retryable"},
 		{"a mixed join", "", "held"}, {"a join with a plain error", "", "held"},
-		{"a unanimous join", "", "retryable"}, {"a marked join", "", "retryable"}, {"two %w", "", "retryable"},
+		{"a unanimous join", "", "retryable"}, {"a marked join", "", "retryable"}, {"two %w", "", "held"},
 	} {
 		name, warning, state := each[0], each[1], states[each[2]]
 		t.Run(name, func(t *testing.T) {

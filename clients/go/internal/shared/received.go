@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"reflect"
 	"slices"
+	"strings"
 )
 
 var (
@@ -38,18 +39,37 @@ const responseDepth = 3
 
 // HasReceived reports whether err, or an error that it wraps, holds a received response with this status.
 func HasReceived(err error, status int) bool {
-	if holdsResponse(reflect.ValueOf(err), status, responseDepth) {
-		return true
+	return holdsResponse(reflect.ValueOf(err), status, responseDepth) ||
+		slices.ContainsFunc(causesOf(err), func(cause error) bool { return HasReceived(cause, status) })
+}
+
+// IsCopied is like HasReceived, but skips the causes of a framework's error with this status, which the handler chose.
+func IsCopied(err error, status int) bool {
+	if isFrameworkError(err, status) {
+		return false
 	}
+	return holdsResponse(reflect.ValueOf(err), status, responseDepth) ||
+		slices.ContainsFunc(causesOf(err), func(cause error) bool { return IsCopied(cause, status) })
+}
+
+// isFrameworkError reports whether err is an HTTPError of echo with this status. gin has no error with a status.
+func isFrameworkError(err error, status int) bool {
+	value := reflect.Indirect(reflect.ValueOf(err))
+	return value.Kind() == reflect.Struct && value.Type().Name() == "HTTPError" &&
+		strings.HasPrefix(value.Type().PkgPath(), "github.com/labstack/echo") &&
+		value.FieldByName("Code").Int() == int64(status)
+}
+
+func causesOf(err error) []error {
 	switch err := err.(type) {
 	case interface{ OncewardCause() error }:
-		return HasReceived(err.OncewardCause(), status)
+		return []error{err.OncewardCause()}
 	case interface{ Unwrap() error }:
-		return HasReceived(err.Unwrap(), status)
+		return []error{err.Unwrap()}
 	case interface{ Unwrap() []error }:
-		return slices.ContainsFunc(err.Unwrap(), func(branch error) bool { return HasReceived(branch, status) })
+		return err.Unwrap()
 	default:
-		return false
+		return nil
 	}
 }
 
