@@ -119,8 +119,8 @@ public final class Attempt {
 
   /**
    * Whether the exception would decide this attempt's outcome. It must be a {@link
-   * RetryableException} or a {@link FatalException} that did not come from an inner call, an
-   * enclosing effect, another attempt's {@code inTx} or a cancelled context.
+   * RetryableException} or a {@link FatalException} that did not come from another attempt or a
+   * cancelled context, and that suppresses no other kind of exception.
    */
   public boolean owns(Throwable thrown) {
     return parts.ownMark(thrown) != null;

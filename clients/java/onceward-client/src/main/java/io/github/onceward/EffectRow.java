@@ -22,8 +22,8 @@ final class EffectRow {
 
   private static final String INTO = " INTO onceward_effects (id, result) VALUES ";
 
-  /** Returns a row in a transaction that has written something. */
-  private static final String HAS_WRITTEN = "SELECT 1 WHERE txid_current_if_assigned() IS NOT NULL";
+  private static final String STATUS = "SELECT txid_status(?)";
+  private static final String IN_PROGRESS = "in progress";
 
   /** While these counters of MySQL are unchanged, the connection is in the same transaction. */
   private static final String COUNTERS =
@@ -53,6 +53,11 @@ final class EffectRow {
   /** The values of {@link #COUNTERS} in the row's transaction. Empty if they are not known. */
   private List<String> counters = List.of();
 
+  private boolean isWatched;
+
+  /** PostgreSQL's id of the transaction that inserted a watched row. */
+  private long transactionId;
+
   EffectRow(Connection tx, String id) throws SQLException {
     if (tx.getAutoCommit()) {
       throw new SQLException(
@@ -78,8 +83,9 @@ final class EffectRow {
     return connection.getMetaData().getDatabaseProductName().equals("PostgreSQL");
   }
 
-  /** Prepares {@link #isUncommitted}. Call it in the transaction that has inserted the row. */
+  /** Prepares {@link #isUncommitted}. Call it just before {@link #insert}. */
   void watch() {
+    isWatched = true;
     if (isMysql) {
       counters = readCounters();
     }
@@ -112,32 +118,72 @@ final class EffectRow {
       if (!isPostgres) {
         return !counters.isEmpty() && !tx.getAutoCommit() && counters.equals(readCounters());
       }
-      tx.setReadOnly(tx.isReadOnly()); // JDBC forbids this call during a transaction.
+    } catch (SQLException e) {
+      return false;
+    }
+    boolean wasInTransaction = isInTransaction();
+    String status = readStatus(wasInTransaction);
+    boolean hasBegun = !wasInTransaction && isInTransaction();
+    try {
+      if (IN_PROGRESS.equals(status)) {
+        return true;
+      }
+      boolean isAborted = "aborted".equals(status);
+      boolean mayBeApplications = wasInTransaction || !hasBegun && !tx.getAutoCommit();
+      if (mayBeApplications ? isAborted || isMissingAtSavepoint() : isMissing(isAborted)) {
+        throw new SQLException(
+            "it returned a result, but its transaction was rolled back. PostgreSQL does that on"
+                + " COMMIT after a caught SQL error: let the error propagate, or use onceIn");
+      }
+      return false;
+    } finally {
+      if (hasBegun) {
+        tx.rollback(); // Ends the transaction that the query began.
+      }
+    }
+  }
+
+  /** Whether the driver reports a transaction, which may be later than the row's. */
+  private boolean isInTransaction() {
+    try {
+      // JDBC forbids setReadOnly during a transaction. A pool may not pass that call on.
+      Connection driver = tx.isWrapperFor(Connection.class) ? tx.unwrap(Connection.class) : tx;
+      driver.setReadOnly(driver.isReadOnly());
+      return false;
     } catch (SQLException e) {
       return IN_TRANSACTION.equals(e.getSQLState());
     }
-    boolean isMissing;
-    try (PreparedStatement select = tx.prepareStatement(HAS_WRITTEN)) {
-      // A pool that caches the read-only flag does not pass that call on, so ask the server too.
-      if (select.executeQuery().next()) {
-        return true;
+  }
+
+  /** If the query fails, any transaction on the connection is assumed to be the row's. */
+  private String readStatus(boolean isInTransaction) {
+    try (PreparedStatement select = tx.prepareStatement(STATUS)) {
+      select.setLong(1, transactionId);
+      try (ResultSet rows = select.executeQuery()) {
+        return rows.next() ? rows.getString(1) : null;
       }
-      isMissing = !matches(READ);
     } catch (SQLException e) {
-      if (IN_FAILED_TRANSACTION.equals(e.getSQLState())) {
-        return true;
-      }
-      isMissing = false; // The search path may have been local to the transaction.
+      return isInTransaction || IN_FAILED_TRANSACTION.equals(e.getSQLState()) ? IN_PROGRESS : null;
     }
-    if (!tx.getAutoCommit()) {
-      tx.rollback(); // Ends the transaction that the query began.
+  }
+
+  /** A committed transaction lacks the row if it was rolled back to an earlier savepoint. */
+  private boolean isMissing(boolean fallback) {
+    try {
+      return !matches(READ);
+    } catch (SQLException e) {
+      return fallback; // The search path may have been local to the transaction.
     }
-    if (isMissing) {
-      throw new SQLException(
-          "it returned a result, but its transaction was rolled back. PostgreSQL does that on"
-              + " COMMIT after a caught SQL error: let the error propagate, or use onceIn");
+  }
+
+  /** The savepoint keeps a failed query from aborting the application's transaction. */
+  private boolean isMissingAtSavepoint() throws SQLException {
+    try (Statement statement = tx.createStatement()) {
+      statement.execute("SAVEPOINT onceward_check");
+      boolean isMissing = isMissing(false);
+      statement.execute("ROLLBACK TO onceward_check; RELEASE onceward_check");
+      return isMissing;
     }
-    return false;
   }
 
   /** After a rollback: whether the effect had committed the row. False if the query fails. */
@@ -188,8 +234,9 @@ final class EffectRow {
 
   /** Inserts both rows in one round trip. */
   private boolean insertReturning(String digest) throws SQLException {
+    String columns = isWatched ? "id, txid_current()" : "id, 0";
     String values = digest == null ? "(?, NULL)" : "(?, NULL), (?, ?)";
-    String statement = "INSERT" + INTO + values + " ON CONFLICT DO NOTHING RETURNING id";
+    String statement = "INSERT" + INTO + values + " ON CONFLICT DO NOTHING RETURNING " + columns;
     List<String> inserted = new ArrayList<>(2);
     try (PreparedStatement insert = tx.prepareStatement(statement)) {
       insert.setString(1, id);
@@ -200,6 +247,7 @@ final class EffectRow {
       try (ResultSet rows = insert.executeQuery()) {
         while (rows.next()) {
           inserted.add(rows.getString(1));
+          transactionId = rows.getLong(2);
         }
       }
     }

@@ -14,13 +14,22 @@ abstract sealed class EndingException extends OncewardException implements Clone
   /** The attempt whose rollback it reports, or null if the application created it. */
   transient Parts rolledBack;
 
-  /** The attempt in whose context it was created, or null. */
+  /** The attempt in whose context it was created. Null outside any attempt, or for a constant. */
   final transient Parts origin;
 
   EndingException(String message, Throwable cause) {
     super(message, cause);
     Attempt current = Attempt.current();
-    origin = current == null ? null : current.parts;
+    origin = current == null || isInitializingClass() ? null : current.parts;
+  }
+
+  /** A class may be initialized inside any effect. */
+  private static boolean isInitializingClass() {
+    return StackWalker.getInstance()
+        .walk(frames ->
+            frames
+                .takeWhile(frame -> !frame.getClassName().equals(Execution.class.getName()))
+                .anyMatch(frame -> frame.getMethodName().equals("<clinit>")));
   }
 
   /**

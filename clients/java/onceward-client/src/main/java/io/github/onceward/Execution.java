@@ -185,7 +185,9 @@ final class Execution {
       }
       if (begun.hasOrdering()) {
         // Otherwise a consumer would acknowledge the message, and its stream would stall.
-        throw new OncewardException("roll back: " + open, null);
+        String then =
+            ". Unless the call is repeatable, its stream then waits for `onceward resolve --retry`";
+        throw new OncewardException("roll back: " + open + then, null);
       }
     } catch (RuntimeException e) {
       leaveUnknown();
@@ -230,7 +232,7 @@ final class Execution {
       return attempt.transactions.mismatch();
     }
     if (attempt.isLost()) {
-      thrown.addSuppressed(new OncewardException("another attempt has taken over", null));
+      Suppressed.addNote(thrown, "another attempt has taken over", null);
     }
     EndingException ending = attempt.parts.ownMark(thrown);
     if (ending != null) {

@@ -37,11 +37,11 @@ final class Jdbc {
     try {
       tx.rollback();
     } catch (SQLException e) {
-      thrown.addSuppressed(e);
+      Suppressed.addFailedRollback(thrown, e);
       try {
         tx.abort(Runnable::run);
       } catch (SQLException broken) {
-        thrown.addSuppressed(broken);
+        Suppressed.addFailedRollback(thrown, broken);
       }
     }
   }

@@ -2,7 +2,6 @@ package io.github.onceward;
 
 import com.onceward.v1.RecordAddress;
 import io.grpc.Context;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -100,31 +99,44 @@ final class Parts {
 
   /**
    * Returns the exception if it is this effect's own RetryableException or FatalException. Returns
-   * null if it describes other work: an inner call, an enclosing effect, another attempt's
-   * transaction or whatever has cancelled the caller.
+   * null if it describes other work, such as another attempt or whatever has cancelled the caller,
+   * or if a suppressed exception contradicts it.
    */
   EndingException ownMark(Throwable thrown) {
+    return ownMark(thrown, this);
+  }
+
+  /** Like {@link #ownMark}, but an inner effect may run this attempt's transaction. */
+  boolean decidesTransaction(Throwable thrown) {
+    Attempt current = Attempt.current();
+    return ownMark(thrown, current != null && encloses(current.parts) ? current.parts : this)
+        != null;
+  }
+
+  private boolean encloses(Parts inner) {
+    return inner != null && (inner == this || encloses(inner.outer));
+  }
+
+  /** Also accepts a mark that was created in the attempt of {@code runner}. */
+  private EndingException ownMark(Throwable thrown, Parts runner) {
     EndingException mark = EndingException.of(thrown);
-    if (mark == null
-        || mark.rolledBack != null && mark.rolledBack != this
+    if (mark == null) {
+      return null;
+    }
+    Parts source = mark.rolledBack == null ? mark.origin : mark.rolledBack;
+    if (source != null && source != this && source != runner
         || mark == context.cancellationCause()
-        || mark == Context.current().cancellationCause()) {
+        || mark == Context.current().cancellationCause()
+        || Suppressed.contradicts(mark)) {
       return null;
     }
     for (Parts enclosing = outer; enclosing != null; enclosing = enclosing.outer) {
       // An earlier failure of its inTx does not count, because both effects may use one constant.
-      if (mark.origin == enclosing && !isConstant(mark)
-          || enclosing.txMarks.getOrDefault(mark, 0L) > earlierTxMarks) {
+      if (enclosing.txMarks.getOrDefault(mark, 0L) > earlierTxMarks) {
         return null;
       }
     }
     return mark;
-  }
-
-  /** A class may be initialized inside any effect. */
-  private static boolean isConstant(Throwable mark) {
-    return Arrays.stream(mark.getStackTrace())
-        .anyMatch(frame -> frame.getMethodName().equals("<clinit>"));
   }
 
   void partStarted() {

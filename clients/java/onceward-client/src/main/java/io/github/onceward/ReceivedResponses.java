@@ -5,6 +5,7 @@ import java.lang.reflect.Modifier;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -23,6 +24,26 @@ public final class ReceivedResponses {
 
   private static final int CAUSES_MAX = 10;
 
+  /** These only carry another exception. Their subclasses may be the application's own errors. */
+  private static final Set<String> WRAPPERS =
+      Set.of(
+          "java.io.IOException",
+          "java.io.UncheckedIOException",
+          "java.lang.Exception",
+          "java.lang.IllegalStateException",
+          "java.lang.RuntimeException",
+          "java.lang.reflect.InvocationTargetException",
+          "java.lang.reflect.UndeclaredThrowableException",
+          "java.util.concurrent.CompletionException",
+          "java.util.concurrent.ExecutionException",
+          "jakarta.servlet.ServletException",
+          "com.google.common.util.concurrent.UncheckedExecutionException",
+          "org.springframework.cloud.client.circuitbreaker.NoFallbackAvailableException",
+          "org.springframework.core.retry.RetryException",
+          "org.springframework.retry.ExhaustedRetryException",
+          "reactor.core.Exceptions$ReactiveException",
+          "reactor.core.Exceptions$RetryExhaustedException");
+
   /** The method that returns the status, for a type that holds a received response. */
   private static final ClassValue<Optional<Method>> STATUS_METHODS =
       new ClassValue<>() {
@@ -37,6 +58,22 @@ public final class ReceivedResponses {
       };
 
   private ReceivedResponses() {}
+
+  /**
+   * Whether the exception reports a received response with this status. It checks the cause of a
+   * wrapper, but not the cause of the application's own error.
+   */
+  public static boolean isReportOf(Throwable error, int status) {
+    return Stream.iterate(
+            error, cause -> cause != null, cause -> isWrapper(cause) ? cause.getCause() : null)
+        .limit(CAUSES_MAX)
+        .anyMatch(cause -> statusOf(cause) == status);
+  }
+
+  private static boolean isWrapper(Throwable error) {
+    return error instanceof OncewardException && !(error instanceof FatalException)
+        || WRAPPERS.contains(error.getClass().getName());
+  }
 
   /** Whether the exception, or one of its causes, reports a received response with this status. */
   public static boolean hasStatus(Throwable error, int status) {
@@ -60,11 +97,12 @@ public final class ReceivedResponses {
 
   private static boolean isReceived(Class<?> type) {
     if (Throwable.class.isAssignableFrom(type)) {
-      // Spring's ErrorResponse is the application's way to choose a status.
+      // Spring's ErrorResponse is the application's way to choose a status. Its own errors may have
+      // a request id too, so those of AWS and Stripe are recognized by methods of their own.
       return has(type, "getResponseHeaders", "responseHeaders", "response", "getRequest")
               && !has(type, "getDetailMessageCode")
           || has(type, "statusCode", "getStatusCode")
-              && has(type, "requestId", "getRequestId", "headers");
+              && has(type, "headers", "getHttpHeaders", "extendedRequestId", "getStripeError");
     }
     // A received response knows its request, or holds a connection.
     return !type.isRecord()

@@ -45,7 +45,7 @@ final class SpringJdbc {
         try {
           manager.rollback(status);
         } catch (RuntimeException e) {
-          thrown.addSuppressed(e);
+          Suppressed.addFailedRollback(thrown, e);
         }
         throw thrown;
       }

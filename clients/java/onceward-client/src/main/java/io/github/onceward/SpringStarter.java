@@ -2,7 +2,9 @@ package io.github.onceward;
 
 import java.time.Duration;
 
-/** The client's internals that the Spring Boot starter needs. Applications do not call them. */
+/**
+ * The client's internals for the Spring Boot starter and the servlet filter, not for applications.
+ */
 public final class SpringStarter {
   private SpringStarter() {}
 
@@ -11,6 +13,11 @@ public final class SpringStarter {
     if (!options.settings.hasRetryWindow) {
       options.retryWindow(Duration.ZERO);
     }
+  }
+
+  /** Adds a suppressed exception that does not change the outcome. */
+  public static void addNote(Throwable thrown, String message, Throwable cause) {
+    Suppressed.addNote(thrown, message, cause);
   }
 
   /** Sets {@link Attempt#hasPendingCall} if the error is a temporary database failure. */

@@ -86,9 +86,10 @@ public final class IdempotencyKeyFilter implements Filter {
    * Gives the filter the exception behind a servlet's response, whose status must be 400 or above.
    * After a {@link io.github.onceward.RetryableException} a retry runs the servlet again, and after
    * a {@link io.github.onceward.FatalException} the response is stored, whatever its status. A 4xx
-   * other than 402 leaves the outcome unknown if it is the status of an HTTP client's exception.
-   * Any other exception leaves the decision to the status. Call it before an asynchronous request
-   * completes. It does nothing if the request is not guarded.
+   * other than 402 leaves the outcome unknown if it is the status of an HTTP client's exception. So
+   * does any 4xx after a temporary database failure, such as a version conflict. Any other
+   * exception leaves the decision to the status. Call it before an asynchronous request completes.
+   * It does nothing if the request is not guarded.
    */
   public static void setError(ServletRequest request, Throwable error) {
     request.setAttribute(ServletCall.SET_ERROR, error);

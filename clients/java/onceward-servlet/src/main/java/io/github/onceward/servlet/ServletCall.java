@@ -7,6 +7,7 @@ import io.github.onceward.OncewardNotRunException;
 import io.github.onceward.Outcome;
 import io.github.onceward.Result;
 import io.github.onceward.RetryableException;
+import io.github.onceward.SpringStarter;
 import jakarta.servlet.FilterChain;
 import jakarta.servlet.RequestDispatcher;
 import jakarta.servlet.ServletException;
@@ -131,6 +132,7 @@ final class ServletCall {
         throw retryable.withDefaultPause(AT_ONCE);
       }
     }
+    SpringStarter.reportError(attempt, behind);
     String failed = "the servlet responded with " + status;
     boolean isAmbiguous =
         isDoubtful

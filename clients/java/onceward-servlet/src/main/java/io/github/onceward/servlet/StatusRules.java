@@ -36,14 +36,14 @@ record StatusRules(Set<Integer> ambiguousOn, Set<Integer> retryOn) {
       return false;
     }
     // A copied status describes only the call that it came from. 402 is a declined payment.
-    boolean isCopied = status < 500 && status != 402 && ReceivedResponses.hasStatus(error, status);
+    boolean isCopied = status < 500 && status != 402 && ReceivedResponses.isReportOf(error, status);
     boolean isForeign = Attempt.decidesOutcome(error) && !attempt.owns(error);
     if (isCopied || isForeign || ambiguousOn.contains(status)) {
       return true;
     }
-    // The promise of retryOn does not cover a status that an inner call has caused.
+    // The promise of retryOn does not cover a status that an inner call or a provider has caused.
     return retryOn.contains(status)
-        ? error instanceof OncewardException
+        ? error instanceof OncewardException || ReceivedResponses.hasStatus(error, status)
         : TEMPORARY.contains(status);
   }
 }

@@ -31,6 +31,7 @@ import io.grpc.stub.ClientCalls;
 import io.grpc.stub.ServerCalls;
 import java.io.IOException;
 import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
 import java.sql.Connection;
 import java.sql.SQLException;
@@ -44,6 +45,7 @@ import javax.sql.DataSource;
 import org.jdbi.v3.core.Jdbi;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -96,16 +98,85 @@ class CommitTest extends ClientTestBase {
     assertEquals(1, mails(POSTGRES, id));
   }
 
+  /** Behaves like a pool that caches the read-only flag and hides the driver's connection. */
+  private static Connection caching(Connection real) {
+    InvocationHandler handler =
+        (proxy, method, arguments) ->
+            switch (method.getName()) {
+              case "setReadOnly" -> null;
+              case "unwrap" -> proxy;
+              default -> method.invoke(real, arguments);
+            };
+    return (Connection)
+        Proxy.newProxyInstance(
+            CommitTest.class.getClassLoader(), new Class<?>[] {Connection.class}, handler);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "false, SELECT 1",
+    "true, SELECT 1",
+    "false, CREATE TEMP TABLE later (n INT)",
+    "true, CREATE TEMP TABLE later (n INT)",
+    "false, SET LOCAL search_path = pg_catalog"
+  })
+  void aLaterTransactionIsNeitherTakenForTheRowsNorEnded(boolean caches, String sql)
+      throws Exception {
+    try (Connection real = POSTGRES.getConnection();
+        Statement statement = real.createStatement()) {
+      Connection tx = caches ? caching(real) : real;
+      tx.setAutoCommit(false);
+      once()
+          .inOrder(id, 1)
+          .run(attempt -> {
+            attempt.onceIn(tx, String.class, this::send);
+            tx.commit();
+            statement.execute("SET LOCAL application_name = 'later'; " + sql);
+            return "sent";
+          });
+      var setting = statement.executeQuery("SHOW application_name");
+      setting.next();
+      assertEquals("later", setting.getString(1));
+    }
+    assertEquals("sent", once().inOrder(id, 1).run(attempt -> "again"));
+    assertEquals(1, mails(POSTGRES, id));
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"ROLLBACK", "ROLLBACK TO early; COMMIT"})
+  void aRollbackIsNoticedInALaterTransaction(String end) throws Exception {
+    try (Connection tx = POSTGRES.getConnection();
+        Statement statement = tx.createStatement()) {
+      tx.setAutoCommit(false);
+      Effect<String, SQLException> effect =
+          attempt -> {
+            statement.execute("SAVEPOINT early");
+            attempt.onceIn(tx, String.class, this::send);
+            statement.execute(end);
+            statement.execute("SELECT 1");
+            return "sent";
+          };
+      expectText("rolled back", assertThrows(OncewardException.class, () -> once().run(effect)));
+    }
+    expectNoRetry();
+  }
+
+  @Test
+  void aFailedRollbackKeepsTheMark() throws Exception {
+    DataSource broken = failingAfter("rollback");
+    TxEffect<String, RuntimeException> busy =
+        tx -> {
+          throw new RetryableException("busy");
+        };
+    assertThrows(
+        RetryableException.class,
+        () -> once().run(attempt -> attempt.inTx(broken, String.class, busy)));
+  }
+
   @Test
   void anOpenTransactionIsSeenThroughAPoolThatCachesTheReadOnlyFlag() throws Exception {
     try (Connection real = POSTGRES.getConnection()) {
-      InvocationHandler caching =
-          (proxy, method, arguments) ->
-              method.getName().equals("setReadOnly") ? null : method.invoke(real, arguments);
-      Connection tx =
-          (Connection)
-              Proxy.newProxyInstance(
-                  getClass().getClassLoader(), new Class<?>[] {Connection.class}, caching);
+      Connection tx = caching(real);
       tx.setAutoCommit(false);
       once().repeatable().run(attempt -> attempt.onceIn(tx, String.class, this::send));
       assertEquals(Optional.empty(), once().peek());
@@ -276,7 +347,12 @@ class CommitTest extends ClientTestBase {
             loader,
             new Class<?>[] {Connection.class},
             (proxy, method, arguments) -> {
-              Object value = method.invoke(real, arguments);
+              Object value;
+              try {
+                value = method.invoke(real, arguments);
+              } catch (InvocationTargetException e) {
+                throw e.getCause();
+              }
               if (method.getName().equals(name)) {
                 throw new SQLException("connection reset");
               }

@@ -12,6 +12,7 @@ import io.github.onceward.servlet.Ambiguous;
 import io.github.onceward.servlet.IdempotencyKeyFilter;
 import jakarta.servlet.AsyncContext;
 import jakarta.servlet.Filter;
+import jakarta.servlet.ServletException;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.BufferedReader;
@@ -23,9 +24,12 @@ import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
+import java.sql.SQLException;
 import java.time.Duration;
 import java.util.List;
+import java.util.NoSuchElementException;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
@@ -136,14 +140,46 @@ class FilterTest extends ClientTestBase {
     }
   }
 
+  /** An application's own error. */
+  static final class ApiException extends RuntimeException {
+    private static final long serialVersionUID = 1;
+
+    public int getStatusCode() {
+      return 422;
+    }
+
+    public String getRequestId() {
+      return "trace-1";
+    }
+  }
+
   @ParameterizedTest
   @CsvSource({
-    "429, retryable, 429 after 2", "503, retryable, 503 after 2", "201, retryable, 201 after 1",
-    "429, fatal, 429 after 1", "502, fatal, 502 after 1", "429, inner, 409 after 1",
-    "429, plain, 409 after 1", "402, plain, 402 after 1", "401, plain, 409 after 1",
-    "425, plain, 425 after 2", "503, plain, 503 after 2", "425, inner, 409 after 1",
-    "425, fatal, 425 after 1", "425, received, 409 after 1", "400, received, 409 after 1",
-    "402, received, 402 after 1", "400, plain, 400 after 1", "400, inner, 400 after 1"
+    "429, retryable, 429 after 2",
+    "503, retryable, 503 after 2",
+    "201, retryable, 201 after 1",
+    "429, fatal, 429 after 1",
+    "502, fatal, 502 after 1",
+    "429, inner, 409 after 1",
+    "429, plain, 409 after 1",
+    "402, plain, 402 after 1",
+    "401, plain, 409 after 1",
+    "425, plain, 425 after 2",
+    "503, plain, 503 after 2",
+    "425, inner, 409 after 1",
+    "425, fatal, 425 after 1",
+    "425, received, 409 after 1",
+    "400, received, 409 after 1",
+    "402, received, 402 after 1",
+    "400, plain, 400 after 1",
+    "400, inner, 400 after 1",
+    "404, own with cause, 404 after 1",
+    "425, own with cause, 409 after 1",
+    "503, own with cause, 409 after 1",
+    "422, own with id, 422 after 1",
+    "400, wrapped, 409 after 1",
+    "423, conflict, 409 after 1",
+    "423, constraint, 423 after 1"
   })
   void setErrorMarksOneResponse(int status, String kind, String retry) throws Exception {
     Exception error =
@@ -151,6 +187,12 @@ class FilterTest extends ClientTestBase {
           case "retryable" -> new RetryableException("busy");
           case "fatal" -> new FatalException("declined");
           case "received" -> new IllegalStateException(new ReceivedException(status));
+          case "wrapped" ->
+              new ServletException(new CompletionException(new ReceivedException(status)));
+          case "own with cause" -> new NoSuchElementException(new ReceivedException(status));
+          case "own with id" -> new ApiException();
+          case "conflict" -> new SQLException("could not serialize", "40001");
+          case "constraint" -> new SQLException("duplicate key", "23505");
           case "plain" -> new IOException("the provider failed");
           default ->
               assertThrows(

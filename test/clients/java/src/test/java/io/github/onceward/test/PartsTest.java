@@ -26,11 +26,13 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The transactions, inner calls and parallel branches of one effect. */
@@ -241,7 +243,9 @@ class PartsTest extends ClientTestBase {
       tx.setAutoCommit(false);
       Effect<String, SQLException> effect =
           attempt -> attempt.onceIn(tx, String.class, this::write);
-      expectText("roll back", assertThrows(OncewardException.class, () -> call.run(effect)));
+      OncewardException error = assertThrows(OncewardException.class, () -> call.run(effect));
+      expectText("roll back", error);
+      expectText("onceward resolve --retry", error);
       tx.rollback();
     }
     assertEquals("written", call.run(attempt -> attempt.inTx(POSTGRES, String.class, this::write)));
@@ -267,6 +271,59 @@ class PartsTest extends ClientTestBase {
           return notRun(Outcome.IN_PROGRESS, () -> inner(attempt).run(own -> "a second charge"));
         });
     expectWarning("");
+  }
+
+  @Test
+  void anotherCallsMarkInASharedFutureLeavesAChargeUnknown() {
+    CompletableFuture<String> token = new CompletableFuture<>();
+    CLIENT
+        .once(id, "other", Boolean.class)
+        .run(attempt -> token.completeExceptionally(new RetryableException("busy")));
+    assertThrows(CompletionException.class, once().runAsync(attempt -> token)::join);
+    expectNoRetry();
+  }
+
+  @Test
+  void anInnerEffectCanFailTheTransactionOfItsOuterAttempt() {
+    once()
+        .repeatable()
+        .run(attempt ->
+            inner(attempt)
+                .run(own ->
+                    assertThrows(
+                            FatalException.class,
+                            () -> failInTx(attempt, new FatalException("sold out")))
+                        .getMessage()));
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "retryable, timeout, false", "fatal, timeout, false", "retryable, fatal, false",
+    "fatal, retryable, false", "retryable, retryable, true", "fatal, fatal, true",
+    "retryable, reactor, true"
+  })
+  void aMarkDecidesOnlyIfItsSuppressedExceptionsAgree(
+      String kind, String suppressed, boolean decides) {
+    Exception mark = exceptionOf(kind);
+    mark.addSuppressed(exceptionOf(suppressed));
+    Effect<String, Exception> effect =
+        attempt -> {
+          throw mark;
+        };
+    Exception thrown = assertThrows(Exception.class, () -> once().run(effect));
+    assertEquals(decides ? mark.getClass() : EffectException.class, thrown.getClass());
+    if (!decides) {
+      expectNoRetry();
+    }
+  }
+
+  private static Exception exceptionOf(String kind) {
+    return switch (kind) {
+      case "retryable" -> new RetryableException("busy");
+      case "fatal" -> new FatalException("declined");
+      case "reactor" -> new Exception("#block terminated with an error");
+      default -> new TimeoutException();
+    };
   }
 
   @Test
