@@ -227,7 +227,7 @@ def test_retryable_and_fatal_decide(check_out):
 
 
 @pytest.mark.parametrize("library", RETURNING)
-@pytest.mark.parametrize("status", [400, 402, 403, 429, 503])
+@pytest.mark.parametrize("status", [400, 401, 402, 403, 408, 425, 429, 500, 503])
 def test_a_returned_failure_is_an_unknown_outcome(client, provider, key, library, status):
     def call():
         return RETURNING[library](f"{provider.url}/{status}")

@@ -99,11 +99,11 @@ const LIMITED = { retryOn: [429] };
 // A bare fetch handler has no error handler that could copy a status.
 describe.each(Object.keys(FRAMEWORKS).filter((name) => name !== "fetch"))("a provider's error in %s", (name) => {
   it.each(Object.entries(THROWING))("holds the key after a 4xx from %s, even if retryOn lists it", async (_, call) => {
-    for (const status of [400, 401, 408, 409, 429]) {
+    for (const status of [400, 401, 408, 409, 425, 429]) {
       const post = await serve(name, checkOut(status, call), LIMITED);
       expect([await post(), await post()]).toEqual([status, "held"]);
     }
-    expect([provider.payments, orders()]).toEqual([5, 0]);
+    expect([provider.payments, orders()]).toEqual([6, 0]);
   });
 
   it("holds the key after Twilio's 429, whose origin is not visible", async () => {
@@ -328,7 +328,7 @@ describe.each<[string, () => Promise<unknown>]>([
   ["axios on fetch", () => axios.get(provider.url, { adapter: "fetch", validateStatus: null })],
   ["node:http", async () => (await once(get(provider.url), "response"))[0].resume()],
 ])("a response that %s returns", (_, call) => {
-  it.each([400, 402, 403, 429, 503])("is an unknown outcome with status %i", async (status) => {
+  it.each([400, 401, 402, 403, 408, 425, 429, 500, 503])("is an unknown outcome with status %i", async (status) => {
     const key = randomUUID();
     const step = () => lab.client.workflow("flow", key, { retentionMs: 0 }).step("mail", call);
     const handle = async () => Promise.reject((await lab.client.handle("message", key, call)).error);
