@@ -124,10 +124,17 @@ describe("tryOnce with the test client", () => {
     onTestFinished(() => warn.mockRestore());
     const mail = vi.fn();
     await tryOnce(client, "mail", "alone", mail);
+    const effectEnded = Promise.withResolvers<void>();
+    let task: Promise<unknown> | undefined;
+    await client.once("order", "outlived", () => {
+      task = effectEnded.promise.then(() => tryOnce(client, "mail", "after", mail));
+    });
+    effectEnded.resolve();
+    expect(await task).toMatchObject({ status: "done" });
     expect(warn).not.toHaveBeenCalled();
     for (const key of ["a", "b"]) await client.once("order", key, () => tryOnce(client, "mail", key, mail));
     expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringMatching(/"mail".*Use once there/), "PartialOutcome");
-    expect(mail).toHaveBeenCalledTimes(3);
+    expect(mail).toHaveBeenCalledTimes(4);
   });
 
   it("has a result only if the status is done, and a delay only if it is later", async () => {

@@ -36,8 +36,8 @@ SCHEMA = """CREATE TABLE IF NOT EXISTS onceward_effects (
 )"""
 """The SQL that creates the table for `first_time`, `once_in` and `in_tx`, in PostgreSQL, MySQL, MariaDB and SQLite."""
 
-_MYSQL_SYNTAX_ERROR = re.compile(r"\b1064\b")
-"""MySQL's syntax error, which does not abort the transaction."""
+_MYSQL_SYNTAX_ERROR = re.compile(r"\(1064[,)]|\b1064 \(42000\)|error in your SQL syntax")
+"""MySQL's syntax error as drivers print it, not its number as a port or an id. It does not abort the transaction."""
 _OLD_SQLITE_ERROR = 'near "RETURNING"'
 """SQLite has RETURNING since 3.35."""
 _ROW_HIDDEN = ". If the effect sets search_path or the role, set them first in your own transaction, and call once_in"
