@@ -49,7 +49,7 @@ type backlogEntry struct {
 // isTransient reports whether a later try can succeed. That includes Unauthenticated, because a revoked token may soon
 // be replaced in the token file.
 func isTransient(err error) bool {
-	return err != nil && (isPassing(err) || status.Code(err) == codes.Unauthenticated)
+	return err != nil && (isRetryableStatus(err) || status.Code(err) == codes.Unauthenticated)
 }
 
 // persist makes a call that is safe to repeat, and leaves any retries to the backlog.

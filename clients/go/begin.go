@@ -110,7 +110,7 @@ func (c *Client) beginOnce(ctx context.Context, begin *oncewardv1.BeginRequest) 
 			got.err = errSidecarTooOld
 		}
 		outcome, err := failureOf(got.err)
-		if isPassing(got.err) {
+		if isRetryableStatus(got.err) {
 			c.afterwards(func() { c.giveUp(background, begin) })
 		}
 		notRun := &NotRun{Outcome: outcome, RetryAfter: retryDelay(got.err), Err: err}

@@ -128,7 +128,7 @@ func (c *Client) askComplete(
 		if err == nil {
 			return response.GetComplete(), nil
 		}
-		if request = withLess(request); request == nil || isPassing(err) || isDenied(err) {
+		if request = withLess(request); request == nil || isRetryableStatus(err) || isDenied(err) {
 			return nil, err
 		}
 	}

@@ -82,7 +82,7 @@ func (c *Client) acquire(
 		case ctx.Err() != nil:
 			c.afterwards(func() { c.abandonAcquire(context.WithoutCancel(ctx), request) })
 			return nil, time.Time{}, contextEnded(ctx)
-		case err != nil && (!isPassing(err) || time.Now().Add(pause).After(retryDeadline)):
+		case err != nil && (!isRetryableStatus(err) || time.Now().Add(pause).After(retryDeadline)):
 			outcome, err := failureOf(err)
 			return nil, time.Time{}, &NotRun{Outcome: outcome, Err: err}
 		case response.GetOutcome() == oncewardv1.AcquireResponse_ACQUIRED:

@@ -61,7 +61,7 @@ func (t *transport) close() {
 func (t *transport) ask(
 	ctx context.Context, request *oncewardv1.SessionRequest, try time.Duration,
 ) (*oncewardv1.SessionResponse, error) {
-	retryable := isPassing
+	retryable := isRetryableStatus
 	// A Complete is also retried after Unauthenticated, because its effect has run. During a token rotation, the client
 	// and the sidecar may briefly have different tokens.
 	if request.GetComplete() != nil {
@@ -82,7 +82,7 @@ func unary[Request, Response any](
 ) (*Response, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	return withRetries(ctx, isPassing, func() (*Response, error) { return call(ctx, request) })
+	return withRetries(ctx, isRetryableStatus, func() (*Response, error) { return call(ctx, request) })
 }
 
 func withRetries[Response any](
@@ -204,8 +204,8 @@ func isTraced(ctx context.Context) bool {
 	return slices.ContainsFunc(outgoing.Get("traceparent"), sampled)
 }
 
-// isPassing reports whether a retry may help: the sidecar was unavailable or overloaded, or the call did not reach it.
-func isPassing(err error) bool {
+// isRetryableStatus reports whether a retry may help: the sidecar was unavailable or overloaded, or was not reached.
+func isRetryableStatus(err error) bool {
 	switch status.Code(err) {
 	case codes.Unavailable, codes.DeadlineExceeded:
 		return true

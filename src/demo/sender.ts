@@ -15,8 +15,8 @@ const SLOW_EFFECT_MS = 1000;
 const PAUSE_MS_MAX = 10_000;
 /** Least time between two tries that were answered, ms. */
 const AGAIN_MS = 20;
-/** How often somebody looks whether it is time to go on, ms. */
-const LOOK_MS = 5;
+/** How often a wait checks its condition, ms. */
+const POLL_MS = 5;
 /** Most times one delivery is handed to a worker; then the sender gives up, and the run has failed. */
 const TRIES_MAX = 100;
 
@@ -242,6 +242,6 @@ export class Sender {
   }
 
   async #until(holds: () => boolean): Promise<void> {
-    while (!holds()) await this.#pause(LOOK_MS);
+    while (!holds()) await this.#pause(POLL_MS);
   }
 }

@@ -80,7 +80,7 @@ export class AttemptHeartbeat {
     const sentAt = performance.now();
     const saving = client.checkpoint(address, { token: attempt.token, name, data, step: this.#step });
     const outcome = await this.#track(saving);
-    this.#heartbeat.heed(renewalOf(outcome), sentAt);
+    this.#heartbeat.applyRenewal(renewalOf(outcome), sentAt);
     return outcome;
   }
 

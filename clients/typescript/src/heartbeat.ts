@@ -108,12 +108,12 @@ export class Heartbeat {
     this.#renewing ??= new AbortController();
     if (this.#isClosed) this.#renewing.abort();
     const renewal = await this.#options.renew(timeoutMs, this.#renewing.signal);
-    this.heed(renewal, sentAt);
+    this.applyRenewal(renewal, sentAt);
     return renewal;
   }
 
   /** Applies the result of a renewal that was sent at `sentAt`, a `performance.now()` time. */
-  heed(renewal: Renewal, sentAt: number): void {
+  applyRenewal(renewal: Renewal, sentAt: number): void {
     if (this.#isClosed) return;
     if (renewal.kind === "lost") {
       this.#lose(renewal.why);

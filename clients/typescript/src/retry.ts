@@ -42,19 +42,19 @@ export function isRefusedByProxy({ code, reason, message }: OncewardError): bool
  * Whether a retry may help: the sidecar was unavailable or overloaded, or the call did not reach it. An error without a
  * `reason` does not come from the sidecar.
  */
-export function isPassing(error: OncewardError): boolean {
+export function isRetryableStatus(error: OncewardError): boolean {
   const { code, reason, retryAfterMs } = error;
   if (code === "RESOURCE_EXHAUSTED") return retryAfterMs !== undefined && reason !== "INBOX_FULL";
   return code === "UNAVAILABLE" || (reason === undefined && BROKEN.has(code) && !isRefusedByProxy(error));
 }
 
 /**
- * Like {@link isPassing}, for a call that must arrive eventually: it also retries after a timeout or a rejected
+ * Like {@link isRetryableStatus}, for a call that must arrive eventually: it also retries after a timeout or a rejected
  * credential.
  */
 export function isTransient(error: OncewardError): boolean {
   if (error.code === "DEADLINE_EXCEEDED" || error.code === "UNAUTHENTICATED") return true;
-  return isPassing(error) || error.reason === "CLIENT_OVERLOADED";
+  return isRetryableStatus(error) || error.reason === "CLIENT_OVERLOADED";
 }
 
 /** The gRPC statuses of calls whose credential was rejected, if the client has since loaded a new credential. */
@@ -80,7 +80,7 @@ function pauseBefore(tries: number, { retryAfterMs = 0 }: OncewardError): number
  */
 export function settleOrRetry<Out>(failed: readonly Failed<Out>[], queue: CallQueue<Out>): void {
   const mayHelp = (error: OncewardError) =>
-    isPassing(error) || (queue.retriesUnauthenticated && error.code === "UNAUTHENTICATED");
+    isRetryableStatus(error) || (queue.retriesUnauthenticated && error.code === "UNAUTHENTICATED");
   let pause = 0;
   for (const { call, error } of failed) {
     call.tryFailed(error);

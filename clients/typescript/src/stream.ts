@@ -15,9 +15,9 @@ export const SESSION = { beginBatch: 9, completeBatch: 10 } as const;
 /**
  * How often a stream is checked, ms. An open stream keeps the process alive, so it is closed if unused between checks.
  */
-const LOOK_MS = 500;
+const CHECK_INTERVAL_MS = 500;
 /** After this many checks without a response, the stream is cancelled, even if its connection is still alive. */
-const SILENT_LOOKS_MAX = 20;
+const SILENT_CHECKS_MAX = 20;
 /**
  * The maximum age of a stream, ms. After it, the next message opens a new stream. This lets a proxy rebalance the load,
  * because a proxy can distribute streams over sidecars, but not the messages of one stream.
@@ -84,11 +84,11 @@ class Session implements InterceptingListener {
   readonly #open: (OpenRequest | undefined)[] = [];
   readonly #free: number[] = [];
   readonly #unsent: OpenRequest[] = [];
-  readonly #looking: NodeJS.Timeout;
+  readonly #checkTimer: NodeJS.Timeout;
   #waiting = 0;
   #writing = false;
   #used = true;
-  #silentLooks = 0;
+  #silentChecks = 0;
   readonly since = performance.now();
   /** The sidecar has sent its response headers. */
   opened = false;
@@ -98,7 +98,7 @@ class Session implements InterceptingListener {
   constructor(channel: CallChannel) {
     this.#call = channel.start({ path: SESSION_PATH, deadline: Number.POSITIVE_INFINITY }, this);
     this.#call.startRead();
-    this.#looking = setInterval(() => this.#look(), LOOK_MS).unref();
+    this.#checkTimer = setInterval(() => this.#check(), CHECK_INTERVAL_MS).unref();
   }
 
   send({ member, message, deadline }: StreamMessage, done: Done): Sent {
@@ -136,7 +136,7 @@ class Session implements InterceptingListener {
 
   onReceiveMessage(message: Buffer): void {
     this.#call.startRead();
-    this.#silentLooks = 0;
+    this.#silentChecks = 0;
     const request = this.#open[correlationIdOf(message) - 1];
     if (request === undefined) {
       this.end(); // the response matches no request, so other responses cannot be trusted either
@@ -148,7 +148,7 @@ class Session implements InterceptingListener {
 
   onReceiveStatus(ended: StatusObject): void {
     this.ended = true;
-    clearInterval(this.#looking);
+    clearInterval(this.#checkTimer);
     this.#unsent.length = 0;
     const refused = !this.opened && (REFUSALS.has(ended.code) || isRefusedByProxy(errorOfCall(ended)));
     const reason = refused ? ended : { ...ended, code: status.UNAVAILABLE };
@@ -172,8 +172,8 @@ class Session implements InterceptingListener {
     return done;
   }
 
-  #look(): void {
-    if (++this.#silentLooks > SILENT_LOOKS_MAX) this.end();
+  #check(): void {
+    if (++this.#silentChecks > SILENT_CHECKS_MAX) this.end();
     else if (!this.#used && this.#waiting === 0 && !this.ended) {
       this.ended = true;
       this.#call.halfClose();

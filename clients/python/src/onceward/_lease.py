@@ -78,7 +78,7 @@ class Lease:
                 response = await self._sidecar.runtime.cancellable(call, self._give_up)
             except CallError as error:
                 pause = error.retry_delay + random() * 0.1
-                if not error.is_passing or monotonic() + pause > retry_deadline:
+                if not error.is_retryable or monotonic() + pause > retry_deadline:
                     reason = error.reason(self._sidecar.runtime.connection.address)
                     raise NotRun(error.outcome, error.retry_delay, reason) from None
             else:

@@ -128,7 +128,7 @@ class Recovery:
             try:
                 response = await self._runtime.connection.ask(request, _TRY_TIMEOUT, "")
             except CallError as error:
-                if error.is_passing or self._is_closing:
+                if error.is_retryable or self._is_closing:
                     return False
                 if error.outcome is not Outcome.DENIED and shorten(request.complete):
                     continue

@@ -93,7 +93,7 @@ class Sidecar:
             ceiling = min(2 * ceiling, _PAUSE_MAX)
 
     def _may_retry(self, request: Any, error: CallError) -> bool:
-        if error.is_passing:
+        if error.is_retryable:
             # A temporary failure. But a TLS handshake that has never worked is a wrong setting, not a rotation.
             return self._has_answered or not error.handshake_advice
         self._has_answered = True

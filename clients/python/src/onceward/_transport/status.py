@@ -33,13 +33,13 @@ class CallError(Exception):
         self.problems = [f"{bad.field} {bad.description}" for bad in request.field_violations] if request else []
 
     @property
-    def is_passing(self) -> bool:
-        """Whether the same call may help: the sidecar could not answer, was too busy to, or never got it."""
+    def is_retryable(self) -> bool:
+        """Whether a retry may help: the sidecar was unavailable or overloaded, or the call did not reach it."""
         if self.code in (grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.DEADLINE_EXCEEDED):
             return True
         if self.code is grpc.StatusCode.RESOURCE_EXHAUSTED:
             return self._may_retry and not self._is_inbox_full
-        # Whatever proxies make of a connection that broke. The sidecar's own errors name their reason.
+        # Proxies report a broken connection with these codes. The sidecar's own errors have a reason.
         broken = (grpc.StatusCode.INTERNAL, grpc.StatusCode.CANCELLED, grpc.StatusCode.UNKNOWN)
         return self.code in broken and self.info is None
 
@@ -78,7 +78,7 @@ class CallError(Exception):
         if self._is_inbox_full:
             return Outcome.INBOX_FULL
         wrong = self.code in (grpc.StatusCode.INVALID_ARGUMENT, grpc.StatusCode.RESOURCE_EXHAUSTED)
-        return Outcome.REFUSED if self.problems or (wrong and not self.is_passing) else Outcome.NO_ANSWER
+        return Outcome.REFUSED if self.problems or (wrong and not self.is_retryable) else Outcome.NO_ANSWER
 
     def reason(self, address: str) -> str:
         """What to mend, for a call to that address."""

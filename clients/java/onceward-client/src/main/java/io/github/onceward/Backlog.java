@@ -50,7 +50,7 @@ final class Backlog {
 
   /** Whether a later try can succeed. A revoked token may be replaced in its file. */
   static boolean isTransient(Throwable error) {
-    return Statuses.isPassing(error) || Statuses.isUnauthenticated(error);
+    return Statuses.isRetryableStatus(error) || Statuses.isUnauthenticated(error);
   }
 
   /** The call must be safe to repeat. {@code size} is the memory that its result holds. */

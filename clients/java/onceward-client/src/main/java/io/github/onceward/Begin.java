@@ -97,7 +97,7 @@ final class Begin {
       response = Thread.currentThread().isVirtual() ? awaitRenewing(answer) : caller.await(answer);
     } catch (ExecutionException e) {
       Throwable error = e.getCause();
-      if (Statuses.isPassing(error)) {
+      if (Statuses.isRetryableStatus(error)) {
         calls.giveUp(asked, traceparent);
       } else if (Statuses.isRejection(error)) {
         // Filters and interceptors turn the exception into a 503 that does not name the cause.

@@ -63,7 +63,7 @@ final class Completion {
         .ask(call, traceparent, left, Calls.CALL_TIMEOUT)
         .thenApply(SessionResponse::getComplete)
         .exceptionallyCompose(error ->
-            Statuses.isPassing(error) || Statuses.isRejection(error) || !request.hasResult()
+            Statuses.isRetryableStatus(error) || Statuses.isRejection(error) || !request.hasResult()
                 ? CompletableFuture.failedFuture(error)
                 : ask(withLess(request), until));
   }

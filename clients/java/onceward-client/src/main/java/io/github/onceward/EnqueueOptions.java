@@ -62,7 +62,8 @@ public final class EnqueueOptions {
           Unary.call(
               InboxServiceGrpc.newBlockingStub(channel),
               settings.tracedBy(),
-              error -> Statuses.isPassing(error) && !Statuses.hasReason(error, "INBOX_FULL"),
+              error ->
+                  Statuses.isRetryableStatus(error) && !Statuses.hasReason(error, "INBOX_FULL"),
               stub -> stub.enqueue(request.build()));
     } catch (StatusRuntimeException e) {
       throw failed(Statuses.outcomeOf(e), Statuses.retryDelay(e), Statuses.reasonOf(e), e);

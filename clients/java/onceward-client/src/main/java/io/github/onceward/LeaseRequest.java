@@ -103,7 +103,8 @@ public final class LeaseRequest {
         Throwable error = e.getCause();
         long random = ThreadLocalRandom.current().nextLong(2 * Transport.PAUSE_FIRST_NANOS);
         pause = Statuses.retryDelay(error).plusNanos(random);
-        if (!Statuses.isPassing(error) || System.nanoTime() + pause.toNanos() > retryDeadline) {
+        if (!Statuses.isRetryableStatus(error)
+            || System.nanoTime() + pause.toNanos() > retryDeadline) {
           throw Begin.notRun(error);
         }
       }

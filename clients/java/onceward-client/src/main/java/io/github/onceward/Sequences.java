@@ -94,7 +94,7 @@ public final class Sequences {
       return Unary.call(
           SequenceServiceGrpc.newBlockingStub(channel),
           defaults.tracedBy(),
-          error -> isRetried && Statuses.isPassing(error),
+          error -> isRetried && Statuses.isRetryableStatus(error),
           rpc);
     } catch (StatusRuntimeException e) {
       throw new OncewardException(name + " failed: " + Statuses.reasonOf(e), e);

@@ -17,28 +17,25 @@ import java.util.Optional;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Reads what the statuses of gRPC say. */
+/** Classifies and describes the gRPC status of a failed call. */
 final class Statuses {
   private static final int CAUSES_MAX = 10;
 
   private Statuses() {}
 
-  /**
-   * Whether the same call may help: the sidecar could not answer, was too busy to, or never got it.
-   */
-  static boolean isPassing(Throwable error) {
+  /** Whether a retry may help: the sidecar was unavailable or overloaded, or was not reached. */
+  static boolean isRetryableStatus(Throwable error) {
     return switch (Status.fromThrowable(error).getCode()) {
       case UNAVAILABLE, DEADLINE_EXCEEDED -> true;
       case RESOURCE_EXHAUSTED -> detailOf(error, RetryInfo.class).isPresent();
-      // Whatever proxies make of a connection that broke. The sidecar's own errors name their
-      // reason.
+      // Proxies report a broken connection with these codes. The sidecar's errors have a reason.
       case INTERNAL, CANCELLED, UNKNOWN -> detailOf(error, ErrorInfo.class).isEmpty();
       case UNAUTHENTICATED -> isRotated(error);
       default -> false;
     };
   }
 
-  /** Whether the sidecar rejected the credentials or the role. It has executed nothing then. */
+  /** Whether the sidecar rejected the credentials or the role. If so, it executed nothing. */
   static boolean isRejection(Throwable error) {
     return isUnauthenticated(error)
         || Status.fromThrowable(error).getCode() == Status.Code.PERMISSION_DENIED;
@@ -62,7 +59,7 @@ final class Statuses {
     return Status.fromThrowable(error).getCause() instanceof AuthenticatedChannel.RotatedException;
   }
 
-  /** What to do about a failed TLS handshake; null for any other error. */
+  /** The fix for a failed TLS handshake; null for any other error. */
   static String tlsFixFor(Throwable error) {
     String fix = null;
     for (Throwable cause : causesOf(error)) {
@@ -97,19 +94,19 @@ final class Statuses {
         .isPresent();
   }
 
-  /** Whether a call was wrong or found no answer. */
+  /** Distinguishes an invalid request from a call that got no usable response. */
   static Outcome outcomeOf(Throwable error) {
     return switch (Status.fromThrowable(error).getCode()) {
       case INVALID_ARGUMENT -> Outcome.REFUSED;
       // A consumer would dead-letter a valid message for REFUSED.
       case UNAUTHENTICATED, PERMISSION_DENIED -> Outcome.NO_ANSWER;
-      case RESOURCE_EXHAUSTED -> isPassing(error) ? Outcome.NO_ANSWER : Outcome.REFUSED;
+      case RESOURCE_EXHAUSTED -> isRetryableStatus(error) ? Outcome.NO_ANSWER : Outcome.REFUSED;
       default ->
           detailOf(error, BadRequest.class).isPresent() ? Outcome.REFUSED : Outcome.NO_ANSWER;
     };
   }
 
-  /** What to mend. */
+  /** The invalid fields, or else the status message with a hint for connection errors. */
   static String reasonOf(Throwable error) {
     String problems =
         detailOf(error, BadRequest.class).map(BadRequest::getFieldViolationsList).stream()
@@ -119,27 +116,28 @@ final class Statuses {
     if (!problems.isEmpty()) {
       return problems;
     }
-    String said = messageOf(error);
+    String message = messageOf(error);
     if (Status.fromThrowable(error).getCode() == Status.Code.UNAVAILABLE
         && detailOf(error, ErrorInfo.class).isEmpty()) {
       String fix = tlsFixFor(error);
-      return (fix == null ? "is a sidecar running at the client's address? " : fix + ": ") + said;
+      return (fix == null ? "is a sidecar running at the client's address? " : fix + ": ")
+          + message;
     }
-    return said;
+    return message;
   }
 
-  /** A status in words, with the reason that gRPC keeps in the cause. */
+  /** The status code and description, followed by the messages of the status's causes. */
   static String messageOf(Throwable error) {
     Status status = Status.fromThrowable(error);
-    String said =
+    String message =
         status.getCode() + (status.getDescription() == null ? "" : ": " + status.getDescription());
-    said = said.replaceFirst("\nChannel Pipeline: .*", ""); // Netty's internals.
+    message = message.replaceFirst("\nChannel Pipeline: .*", ""); // Netty's internals.
     // TLS reports an expired certificate or an unknown CA several causes deep.
     for (Throwable cause : causesOf(error)) {
       String reason = OncewardException.reasonOf(cause);
-      said += said.contains(reason) ? "" : ": " + reason;
+      message += message.contains(reason) ? "" : ": " + reason;
     }
-    return said;
+    return message;
   }
 
   private static <T extends Message> Optional<T> detailOf(Throwable error, Class<T> type) {

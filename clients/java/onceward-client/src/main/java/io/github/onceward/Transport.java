@@ -114,7 +114,7 @@ final class Transport {
           Statuses.retryDelay(error).toNanos() + ThreadLocalRandom.current().nextLong(ceiling);
       // The effect has run, so its Complete waits for a valid token to appear in the file.
       boolean awaitsToken = request.hasComplete() && Statuses.isUnauthenticated(error);
-      if (left < pause || !(awaitsToken || Statuses.isPassing(error))) {
+      if (left < pause || !(awaitsToken || Statuses.isRetryableStatus(error))) {
         answer.completeExceptionally(error);
         return;
       }
