@@ -4,6 +4,7 @@ import { type ChaosReport, runLeaseChaos } from "../test/simulation/lease-chaos.
 import { OPERATIONS_USAGE, runOperationsCommand } from "./support/operations-chaos.ts";
 import { runStoreCommand, STORE_USAGE } from "./support/store-chaos.ts";
 import { runSystemCommand, SYSTEM_USAGE } from "./support/system-chaos.ts";
+import { ensureRedis, linkPostgres } from "./support/system-programs.ts";
 
 const USAGE = `npm run chaos -- [--minutes 2] [--seed n] [--nodes 3|5]
 
@@ -30,17 +31,14 @@ interface Options {
   readonly nodes: readonly number[];
 }
 
-/** Undefined = help was asked for. */
-function readOptions(): Options | undefined {
+function readOptions(): Options {
   const { values } = parseArgs({
     options: {
       minutes: { type: "string", default: "2" },
       seed: { type: "string", default: String(Math.floor(Math.random() * 2 ** 31)) },
       nodes: { type: "string" },
-      help: { type: "boolean", default: false },
     },
   });
-  if (values.help) return undefined;
   const [minutes, seed, nodes] = [Number(values.minutes), Number(values.seed), Number(values.nodes ?? 3)];
   const isWrong = !(minutes > 0) || !Number.isSafeInteger(seed) || ![3, 5].includes(nodes);
   if (isWrong) throw new TypeError("minutes above 0, a whole seed, 3 or 5 nodes");
@@ -79,11 +77,14 @@ const CAMPAIGNS = new Map([
 
 async function run([first = "", ...rest]: readonly string[]): Promise<boolean> {
   const campaign = CAMPAIGNS.get(first);
-  if (campaign !== undefined && !rest.includes("--help")) return campaign(rest);
-  const options = campaign === undefined ? readOptions() : undefined;
-  if (options !== undefined) return runAll(options);
-  process.stdout.write(USAGE);
-  return true;
+  if (process.argv.includes("--help")) {
+    process.stdout.write(USAGE);
+    return true;
+  }
+  // The runs start these servers from node_modules/.bin, which `npm ci` empties.
+  await ensureRedis();
+  linkPostgres();
+  return campaign === undefined ? runAll(readOptions()) : campaign(rest);
 }
 
 try {

@@ -35,9 +35,16 @@ it.each([
   expect(output).toMatch(new RegExp(`^FAILED the argument "${unmatched}" selects no .*\\n0 passed, 1 failed\\n$`));
 });
 
+it("lists its options for --help", () => {
+  const { ok, output } = run("node", ["scripts/verify.ts", "--help"], { output: "pipe", minutesMax: 1 });
+  expect({ ok, output }).toEqual({ ok: true, output: expect.stringContaining("--since=COMMIT") });
+});
+
 it.each([
   [["--all", "--since=no-such-commit"], 'git does not know the commit "no-such-commit"'],
   [["--all", "--since="], 'git does not know the commit ""'],
+  [["--al"], "Unknown option '--al': --help lists the options"],
+  [["--only=charts"], "--only takes chart, "],
   [["--since=HEAD"], "--since works only as"],
   [["--long", "--since=HEAD"], "--since works only as"],
   [["--all", "--tools", "--since=HEAD"], "--since works only as"],
