@@ -28,8 +28,11 @@ export class Admission {
 
   /** Takes a permit, which the caller returns with {@link leave}. @throws {OncewardError} OVERLOADED */
   enter(priority: CallPriority): void {
-    if (this.#inFlight >= (priority === "high" ? this.max : this.max - this.reserved)) {
-      throw new OncewardError("OVERLOADED", `more than ${this.max} calls in flight`, { retryAfterMs: RETRY_AFTER_MS });
+    const limit = priority === "high" ? this.max : this.max - this.reserved;
+    if (this.#inFlight >= limit) {
+      const reserve = limit < this.max ? `, with ${this.reserved} reserved for work that has started` : "";
+      const message = `too many calls in flight: ${this.#inFlight} of ${this.max} permits are in use${reserve}`;
+      throw new OncewardError("OVERLOADED", message, { retryAfterMs: RETRY_AFTER_MS });
     }
     this.#inFlight++;
   }

@@ -86,7 +86,8 @@ export function observeComplete({ counters, tracing, logger }: Deps, address: Re
   } else if (outcome.kind === "fenced" || outcome.kind === "superseded") {
     const { operation } = address;
     const about = { namespace, operation, record: locationOf(address).id, outcome: outcome.kind };
-    logger.warn(about, "a completion came from an attempt that had been taken over");
+    const cause = outcome.kind === "fenced" ? "had been taken over" : "had lost its stream's reservation";
+    logger.warn(about, `a completion came from an attempt that ${cause}`);
   } else if (outcome.kind === "already_stored" && outcome.differs) {
     counters.countNotable(namespace, "differing_completion");
   }

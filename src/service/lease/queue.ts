@@ -139,7 +139,7 @@ export class LeaseQueue {
         waiter.ended ??= waits.started("lease");
         await sleep(Math.min(rest(outcome), left), AbortSignal.any([wake.signal, gone]));
         // Do not retry, because the lease would go to a disconnected caller.
-        if (gone.aborted) return outcome;
+        if (gone.aborted) return busyAnswer(queue);
       }
     } finally {
       queue.wake = () => {};

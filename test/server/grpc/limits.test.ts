@@ -30,6 +30,7 @@ describe("at the limit of calls in flight", () => {
       const refusal = await refusalOf(call);
       expect(refusal).toMatchObject({
         code: "RESOURCE_EXHAUSTED",
+        message: expect.stringContaining("7 of 8 permits are in use, with 1 reserved"),
         errorInfo: { reason: "OVERLOADED", domain: "onceward" },
         retryInfo: { retryDelay: { seconds: "0", nanos: 100_000_000 } },
       });

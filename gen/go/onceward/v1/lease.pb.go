@@ -462,8 +462,9 @@ type AcquireResponse struct {
 	ValidityMs uint64 `protobuf:"varint,4,opt,name=validity_ms,json=validityMs,proto3" json:"validity_ms,omitempty"`
 	// The current holder's `owner`. Set on `BUSY`, if it is known.
 	Owner string `protobuf:"bytes,5,opt,name=owner,proto3" json:"owner,omitempty"`
-	// When to retry, in milliseconds from now. Includes jitter; at least 1 and at most the remaining lease. Set only on
-	// `BUSY`.
+	// When to retry, in milliseconds from now. Includes jitter; at least 1 and at most the remaining lease. If the
+	// call was queued behind one that the store has not responded to yet, the remaining lease is unknown, and this is a
+	// backoff that grows with the store's delay. Set only on `BUSY`.
 	RetryAfterMs  uint64 `protobuf:"varint,6,opt,name=retry_after_ms,json=retryAfterMs,proto3" json:"retry_after_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

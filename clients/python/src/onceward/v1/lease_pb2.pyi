@@ -125,8 +125,9 @@ class AcquireResponse(_message.Message):
     owner: _builtins.str
     """The current holder's `owner`. Set on `BUSY`, if it is known."""
     retry_after_ms: _builtins.int
-    """When to retry, in milliseconds from now. Includes jitter; at least 1 and at most the remaining lease. Set only on
-    `BUSY`.
+    """When to retry, in milliseconds from now. Includes jitter; at least 1 and at most the remaining lease. If the
+    call was queued behind one that the store has not responded to yet, the remaining lease is unknown, and this is a
+    backoff that grows with the store's delay. Set only on `BUSY`.
     """
     def __init__(
         self,
