@@ -20,6 +20,7 @@ from django.urls import path
 from django_project import Payment, documented_view, urlpatterns
 from ninja import NinjaAPI
 from ninja.security import HttpBearer, django_auth
+from psycopg.sql import SQL
 from rest_framework import serializers, viewsets
 from rest_framework.decorators import api_view
 from rest_framework.response import Response
@@ -228,6 +229,23 @@ def test_a_write_to_another_database_is_rejected_before_it_runs(client, key, row
     with pytest.raises(RuntimeError, match="using='billing'"):
         run(lambda: [in_billing(), pay()])
     assert rows() == 5
+
+
+@pytest.mark.parametrize(
+    "statement", ["CALL credit(1)", "/* job */ DO $$ BEGIN END $$", b"DELETE FROM absent", SQL("DELETE FROM absent")]
+)
+def test_only_queries_run_on_another_database(key, statement):
+    def run(sql):
+        def execute():
+            with connections["billing"].cursor() as cursor:
+                cursor.execute(sql)
+                return cursor.fetchone()[0]
+
+        return onceward.django.once(key, key=lambda: uuid4().hex)(execute)()
+
+    with pytest.raises(RuntimeError, match="using='billing'"):
+        run(statement)
+    assert run("WITH one AS (SELECT abs(-1)) SELECT * FROM one") == 1
 
 
 def test_once_has_no_default_retry_window(key, rows):

@@ -11,7 +11,7 @@ from .._current import RUNNING
 from .commit_state import Commit
 from .commits import DjangoCommit
 from .drivers import TransactionMisuse
-from .statements import is_write, may_write
+from .statements import is_query, may_write
 
 
 @contextlib.contextmanager
@@ -47,8 +47,9 @@ def only_alias_of(own: Any) -> Iterator[None]:
 
     def observe(execute: Callable[..., Any], sql: Any, params: Any, many: bool, context: Any) -> Any:
         other = context["connection"]
-        if is_write(sql) and RUNNING.get() is attempt:  # An inner call protects its own writes.
-            if "onceward_effects" in sql:
+        text = sql.as_string(other.connection) if hasattr(sql, "as_string") else str(sql)
+        if not is_query(text) and RUNNING.get() is attempt:  # An inner call protects its own writes.
+            if "onceward_effects" in text:
                 guarded.add(other.alias)
             elif other.alias not in guarded or other.get_autocommit():
                 raise TransactionMisuse(

@@ -7,8 +7,17 @@ import re
 _READ = re.compile(r"\s*(SELECT|SAVEPOINT|RELEASE|ROLLBACK)\b", re.IGNORECASE)
 _CALL = re.compile(r"\b(?!(COUNT|SUM|MIN|MAX|AVG|EXISTS|COALESCE|UPPER|LOWER)\()\w+\(", re.IGNORECASE)
 """A SELECT that calls any other function may write."""
+_COMMENTS = r"(\s|/\*.*?\*/|--[^\n]*)*+"
+_QUERY = re.compile(
+    _COMMENTS
+    + r"""( \( | (SELECT|WITH|VALUES|TABLE|SHOW|EXPLAIN|DESCRIBE|PRAGMA|DECLARE|FETCH|CLOSE)\b
+    | (SET|RESET|LOCK|BEGIN|START|COMMIT|SAVEPOINT|RELEASE|ROLLBACK)\b
+    )""",
+    re.IGNORECASE | re.DOTALL | re.VERBOSE,
+)
 _WRITE = re.compile(
-    r"""(\s|/\*.*?\*/|--[^\n]*)*+
+    _COMMENTS
+    + r"""
     ( (INSERT|UPDATE|DELETE|MERGE|REPLACE|TRUNCATE)\b
     | WITH\b.*[()]\s*(INSERT|UPDATE|DELETE|MERGE)\s
     )""",
@@ -24,3 +33,8 @@ def may_write(sql: object) -> bool:
 def is_write(sql: object) -> bool:
     """True only for a statement that is meant to change data."""
     return isinstance(sql, str) and bool(_WRITE.match(sql))
+
+
+def is_query(sql: str) -> bool:
+    """Whether the statement is meant only to read, or to control a transaction or a session."""
+    return bool(_QUERY.match(sql)) and not is_write(sql)
