@@ -22,8 +22,8 @@ import org.springframework.transaction.support.TransactionSynchronizationUtils;
 import org.springframework.transaction.support.TransactionTemplate;
 
 /**
- * Listens to the transaction managers for two things that Spring does not report: that the current
- * transaction has already committed, and that a rollback has detached the caller's JPA entities.
+ * Listens to the transaction managers for what Spring does not report: that the current transaction
+ * has already committed, and what becomes of the caller's JPA entities when it ends.
  */
 final class TransactionWatch implements BeanPostProcessor {
   /** By the holder of a connection or persistence context. Open-in-view has one per request. */
@@ -41,6 +41,9 @@ final class TransactionWatch implements BeanPostProcessor {
   /** Its callbacks run before the application's. */
   private static final class State implements TransactionSynchronization, PriorityOrdered {
     boolean isInAfterCommit;
+
+    /** Whether the persistence context outlives its transactions, as with open-in-view. */
+    boolean isLongLived;
 
     /** Whether the persistence context had entities when a transaction began. */
     boolean hasLoaded;
@@ -94,6 +97,12 @@ final class TransactionWatch implements BeanPostProcessor {
     return state != null && state.hasDetached;
   }
 
+  /** Whether a later transaction will find the entities that the current one has. */
+  static boolean keepsEntities(Object manager) {
+    State state = STATES.get(holderOf(manager));
+    return state != null && state.isLongLived && mayHaveEntities(holderOf(manager));
+  }
+
   private static Object holderOf(Object manager) {
     Object factory =
         manager instanceof ResourceTransactionManager found ? found.getResourceFactory() : null;
@@ -128,6 +137,7 @@ final class TransactionWatch implements BeanPostProcessor {
       if (holder != null
           && !(holder instanceof ConnectionHolder)
           && transaction.isNewTransaction()) {
+        state().isLongLived = true;
         state().hasLoaded |= mayHaveEntities(holder);
       }
     }

@@ -22,6 +22,7 @@ import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.core.RowCallbackHandler;
 import org.springframework.jdbc.datasource.DelegatingDataSource;
 import org.springframework.jdbc.support.JdbcTransactionManager;
+import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.orm.jpa.SharedEntityManagerCreator;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.event.TransactionalApplicationListener;
@@ -59,14 +60,23 @@ class AfterCommitTest {
   }
 
   private void afterCommit(Runnable callback) {
-    transaction.executeWithoutResult(status ->
-        TransactionSynchronizationManager.registerSynchronization(
-            new TransactionSynchronization() {
-              @Override
-              public void afterCommit() {
-                callback.run();
-              }
-            }));
+    transaction.executeWithoutResult(status -> register(callback));
+  }
+
+  private static void register(Runnable callback) {
+    TransactionSynchronizationManager.registerSynchronization(
+        new TransactionSynchronization() {
+          @Override
+          public void afterCommit() {
+            callback.run();
+          }
+        });
+  }
+
+  private TransactionTemplate separate() {
+    var separate = new TransactionTemplate(transaction.getTransactionManager());
+    separate.setPropagationBehavior(TransactionTemplate.PROPAGATION_REQUIRES_NEW);
+    return separate;
   }
 
   private void insert(int cents) {
@@ -121,8 +131,7 @@ class AfterCommitTest {
   }
 
   @ParameterizedTest
-  @ValueSource(
-      strings = {"jpa=false", "auto-commit=false", "jpa=true", "jpa=true auto-commit=false"})
+  @ValueSource(strings = {"jpa=false", "jpa=true"})
   void theCallersRetryBooksOnceAndPublishesOnlyTheCommittedEvent(String properties) {
     start(properties);
     app.addApplicationListener(TransactionalApplicationListener.forPayload(received::add));
@@ -172,6 +181,57 @@ class AfterCommitTest {
         "only simple values",
         () -> afterCommit(() -> app.getBean(Ledger.Methods.class).book(ref, payment)));
     assertRetryBooksOnce(this::book);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"jpa=false", "jpa=true"})
+  void itIsRejectedWhereARetryWouldSkipTheCallback(String properties) {
+    start(properties);
+    failures = 0;
+    Runnable order =
+        () -> {
+          insert(OTHER);
+          register(this::book);
+        };
+    Shop.assertRejected("skip it", () -> book(ref + " order", order));
+    assertEquals(List.of(List.of(OTHER), 0), List.of(Ledger.amounts(ref), charges));
+
+    book(ref + " order", order);
+    book();
+    assertOneCharge(OTHER, DEBIT, CREDIT);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"auto-commit=false", "jpa=true auto-commit=false"})
+  void aPoolWithoutAutoCommitNeedsATransactionAroundTheCallback(String properties) {
+    start(properties);
+    failures = 0;
+    Runnable callback =
+        () -> {
+          insert(OTHER);
+          book();
+        };
+    Shop.assertRejected("REQUIRES_NEW", () -> afterCommit(callback));
+    assertEquals(List.of(), Ledger.amounts(ref));
+
+    afterCommit(() -> separate().executeWithoutResult(status -> callback.run()));
+    assertOneCharge(OTHER, DEBIT, CREDIT);
+  }
+
+  @Test
+  void itIsRejectedIfOpenInViewKeepsEntitiesThatCouldOverwriteIt() {
+    start("jpa=true");
+    long id = Shop.bean(Payments.class).save(new Payment(new Order(ref, OTHER))).getId();
+    var factory = app.getBean(EntityManagerFactory.class);
+    try (EntityManager view = factory.createEntityManager()) {
+      TransactionSynchronizationManager.bindResource(factory, new EntityManagerHolder(view));
+      afterCommit(() -> book(ref + " without entities", () -> insert(OTHER)));
+      view.find(Payment.class, id);
+      Shop.assertRejected("open-in-view=false", () -> afterCommit(this::book));
+    } finally {
+      TransactionSynchronizationManager.unbindResource(factory);
+    }
+    assertEquals(List.of(OTHER, OTHER), Ledger.amounts(ref));
   }
 
   @Test
@@ -231,13 +291,12 @@ class AfterCommitTest {
   void itJoinsATransactionThatTheCallbackHasBegun(String properties) {
     start(properties);
     failures = 0;
-    var separate = new TransactionTemplate(transaction.getTransactionManager());
-    separate.setPropagationBehavior(TransactionTemplate.PROPAGATION_REQUIRES_NEW);
     afterCommit(() ->
-        separate.executeWithoutResult(status -> {
-          book();
-          status.setRollbackOnly();
-        }));
+        separate()
+            .executeWithoutResult(status -> {
+              book();
+              status.setRollbackOnly();
+            }));
     assertEquals(List.of(), Ledger.amounts(ref));
     assertEquals(1, charges);
   }
