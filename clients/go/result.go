@@ -3,6 +3,7 @@ package onceward
 import (
 	"context"
 	"fmt"
+	"reflect"
 	"strings"
 
 	"github.com/onceward/onceward/clients/go/internal/codec"
@@ -16,8 +17,24 @@ const fieldPathMax = 256
 // errUnencodable reports a result that cannot be stored, although the effect has run.
 type errUnencodable struct{ error }
 
-// checkResponse returns an error if an effect's value is a received HTTP response that reports a failure.
+// checkResponse returns an error if an effect's value is a received HTTP response that reports a failure, or a slice
+// with such a response.
 func checkResponse(value any) error {
+	if list := reflect.ValueOf(value); list.Kind() == reflect.Slice && mayBeResponse(list.Type().Elem().Kind()) {
+		for index := range list.Len() {
+			if err := checkStatus(list.Index(index).Interface()); err != nil {
+				return err
+			}
+		}
+	}
+	return checkStatus(value)
+}
+
+func mayBeResponse(kind reflect.Kind) bool {
+	return kind == reflect.Pointer || kind == reflect.Interface
+}
+
+func checkStatus(value any) error {
 	if status := shared.ReceivedStatus(value); status >= 400 {
 		return fmt.Errorf("onceward: the effect returned an HTTP response with status %d, so its outcome is unknown: "+
 			"check the status, and return data, Retryable or Fatal", status)

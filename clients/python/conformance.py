@@ -56,7 +56,8 @@ def end_of(effect: Told) -> Any:
     if "fatal" in effect:
         raise onceward.Fatal(effect["fatal"])
     if "receives" in effect:
-        return received(effect["receives"])
+        response = received(effect["receives"])
+        return [None, response] if effect.get("in_list") else response
     return object() if effect.get("unencodable") else str(effect["returns"])
 
 

@@ -9,6 +9,9 @@
     - call: { once: { key: unavailable, effect: { receives: 503 } } }
       sidecar: *held
       result: { error: effect, text: !pattern ".*HTTP response with status 503.*", effect_runs: 1 }
+    - call: { once: { key: parallel, effect: { receives: 429, in_list: true } } }
+      sidecar: *held
+      result: { error: effect, text: !pattern ".*HTTP response with status 429.*", effect_runs: 1 }
 
 - name: a fenced attempt reports that, even if its result cannot be encoded
   call: { once: { key: k, effect: { unencodable: true } } }

@@ -8,6 +8,7 @@ export type AskedEffect = Readonly<Record<string, string>> & {
   readonly takes_ms?: bigint;
   readonly waits_until_lost?: boolean;
   readonly receives?: bigint;
+  readonly in_list?: boolean;
   readonly unencodable?: boolean;
 };
 
@@ -25,6 +26,7 @@ export async function perform(asked: AskedEffect, attempt: OnceAttempt, course: 
   if (asked.fails !== undefined) throw new Error(asked.fails);
   if (asked.retryable !== undefined) throw new Retryable(asked.retryable);
   if (asked.fatal !== undefined) throw new Fatal(asked.fatal);
+  if (asked.in_list) return [null, await receive(Number(asked.receives))];
   if (asked.receives !== undefined) return receive(Number(asked.receives));
   return asked.unencodable ? { amount: 1n } : asked.returns;
 }

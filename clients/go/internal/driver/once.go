@@ -110,6 +110,7 @@ type effect struct {
 	TakesMs                                      int  `json:"takes_ms"`
 	WaitsUntilLost                               bool `json:"waits_until_lost"`
 	Receives                                     int
+	InList                                       bool `json:"in_list"`
 	Unencodable                                  bool
 
 	begins func()
@@ -149,7 +150,11 @@ func (e *effect) runForValue(ctx context.Context, attempt *onceward.Attempt) (an
 		respond := func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(e.Receives) }
 		server := httptest.NewServer(http.HandlerFunc(respond))
 		defer server.Close()
-		return server.Client().Get(server.URL)
+		response, err := server.Client().Get(server.URL)
+		if e.InList {
+			return []*http.Response{nil, response}, err
+		}
+		return response, err
 	case e.Unencodable:
 		return math.Inf(1), nil
 	}

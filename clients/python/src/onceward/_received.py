@@ -21,7 +21,9 @@ def is_control_flow(error: BaseException) -> bool:
 
 
 def failed_status_of(value: Any) -> int | None:
-    """The status of a received response that reports a failure. None for any other value."""
+    """The status of a received response that reports a failure, also in a list or tuple. None for any other value."""
+    if type(value) in (list, tuple) and any(hasattr(kind, "close") for kind in set(map(type, value))):
+        return next(filter(None, map(failed_status_of, value)), None)
     # This excludes data and mocks by their class, because reading a model's attribute can run a query.
     if not hasattr(type(value), "close"):
         return None

@@ -82,8 +82,18 @@ public final class ReceivedResponses {
         .anyMatch(cause -> statusOf(cause) == status);
   }
 
-  /** Returns an effect's value, unless it is a received response that reports a failure. */
+  /**
+   * Returns an effect's value, unless it is or lists a received response that reports a failure.
+   */
   static <T> T checkReturned(T value) {
+    if (value instanceof List<?> list) {
+      list.forEach(ReceivedResponses::checkStatus);
+    }
+    checkStatus(value);
+    return value;
+  }
+
+  private static void checkStatus(Object value) {
     int status = value == null ? 0 : statusOf(value);
     if (status >= 400) {
       throw new IllegalStateException(
@@ -92,7 +102,6 @@ public final class ReceivedResponses {
               + ", so its outcome is unknown. Check the status, and return data or throw"
               + " RetryableException or FatalException");
     }
-    return value;
   }
 
   private static boolean isReceived(Class<?> type) {

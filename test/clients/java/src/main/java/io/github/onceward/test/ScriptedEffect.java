@@ -13,6 +13,7 @@ import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.util.Arrays;
 import java.util.concurrent.CountDownLatch;
 import java.util.function.Consumer;
 
@@ -37,7 +38,8 @@ final class ScriptedEffect {
   Object runForValue(Attempt attempt) throws Exception {
     String returned = run(attempt);
     if (script.has("receives")) {
-      return receive(script.get("receives").getAsInt());
+      Object response = receive(script.get("receives").getAsInt());
+      return script.has("in_list") ? Arrays.asList(null, response) : response;
     }
     return script.has("unencodable") ? Double.NaN : returned;
   }
