@@ -1,5 +1,7 @@
 /** The RabbitMQ and the SQS-compatible server that the queue tests run. */
-import { dirname } from "node:path";
+import { dirname, join } from "node:path";
+import { CACHE } from "./cache.ts";
+import { installFromConda } from "./conda.ts";
 import { unpack } from "./unpack.ts";
 
 export const ELASTICMQ = "org.elasticmq:elasticmq-server_2.13:1.7.1";
@@ -13,4 +15,11 @@ export async function rabbitmqFolder(): Promise<string> {
     ...ERLANG.split(" ").map((name) => [`erlang-${name}`, "1:25.2.3+dfsg-1+deb12u4"] as const),
   ];
   return dirname(await unpack({ name: "rabbitmq-server", packages }));
+}
+
+/** The folder with a version of RabbitMQ from conda-forge, and its Erlang. */
+export async function condaRabbitmqFolder(version: string): Promise<string> {
+  const folder = join(CACHE, `rabbitmq-server-${version}`);
+  await installFromConda(folder, [`rabbitmq-server=${version}`]);
+  return join(folder, "env");
 }

@@ -4,7 +4,7 @@ import { randomUUID } from "node:crypto";
 import { globSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import amqp from "amqplib";
-import { rabbitmqFolder } from "../../scripts/support/brokers.ts";
+import { condaRabbitmqFolder, rabbitmqFolder } from "../../scripts/support/brokers.ts";
 import { reservePort } from "../support/ports.ts";
 import { freshFolder, spawnSidecar } from "../support/sidecar.ts";
 import type { DrillMessage } from "./drill.ts";
@@ -16,10 +16,10 @@ export type Rabbitmq = Awaited<ReturnType<typeof startRabbitmq>>;
 const QUORUM = { "x-queue-type": "quorum", "x-delivery-limit": 20 };
 
 /** Starts Erlang's port mapper and the broker, as children that can be killed by their pid. */
-async function spawnServer(home: string) {
-  const root = await rabbitmqFolder();
+async function spawnServer(home: string, version: string | undefined) {
+  const root = version === undefined ? join(await rabbitmqFolder(), "usr") : await condaRabbitmqFolder(version);
   const find = (pattern: string) => join(root, globSync(pattern, { cwd: root })[0] ?? pattern);
-  const erts = find("usr/lib/erlang/erts-*/bin");
+  const erts = find("lib/erlang/erts-*/bin");
   const port = await reservePort();
   const epmdPort = await reservePort();
   const nodePort = await reservePort();
@@ -30,7 +30,7 @@ async function spawnServer(home: string) {
   writeFileSync(join(home, "rabbitmq.conf"), `listeners.tcp.1 = 127.0.0.1:${port}\n`);
   const env = {
     ...{ HOME: home, PATH: `${home}/bin:${process.env.PATH}`, LANG: "C.UTF-8" },
-    ...{ ROOTDIR: join(root, "usr/lib/erlang"), BINDIR: erts, EMU: "beam", PROGNAME: "erl" },
+    ...{ ROOTDIR: join(root, "lib/erlang"), BINDIR: erts, EMU: "beam", PROGNAME: "erl" },
     ...{ ERL_EPMD_PORT: `${epmdPort}`, ERL_EPMD_ADDRESS: "127.0.0.1" },
     ERL_FLAGS: "-start_epmd false -kernel inet_dist_use_interface {127,0,0,1} +S 1 +sbwt none +sbwtdcpu none",
     RUNNING_UNDER_SYSTEMD: "true", // The start script then becomes the server instead of forking it.
@@ -43,7 +43,9 @@ async function spawnServer(home: string) {
     },
   };
   const epmd = spawnSidecar(env, [join(erts, "epmd")]);
-  const server = spawnSidecar(env, [find("usr/lib/rabbitmq/lib/*/sbin/rabbitmq-server")]);
+  const server = spawnSidecar(env, [
+    find(version === undefined ? "lib/rabbitmq/lib/*/sbin/rabbitmq-server" : "lib/rabbitmq/sbin/rabbitmq-server"),
+  ]);
 
   let calls = 0;
   const erlCall = (name: string) =>
@@ -60,9 +62,10 @@ async function spawnServer(home: string) {
   return { url: `amqp://guest:guest@127.0.0.1:${port}`, epmd, server, evaluate, erlCall };
 }
 
-export async function startRabbitmq() {
+/** Starts Debian's RabbitMQ, or the given version. */
+export async function startRabbitmq(version?: string) {
   const folder = freshFolder();
-  const { url, epmd, server, evaluate, erlCall } = await spawnServer(folder.path);
+  const { url, epmd, server, evaluate, erlCall } = await spawnServer(folder.path, version);
   const connection = await whenReady(server, () => amqp.connect(url));
   const channel = await connection.createConfirmChannel();
   /** AMQP itself does not count the messages that a consumer holds. */

@@ -8,7 +8,9 @@ import subprocess
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
+from unittest import mock
 
+import celery
 import dramatiq
 import httpx
 import pytest
@@ -153,8 +155,28 @@ def test_a_busy_key_does_not_fail_a_task(tasks, client, key, task, options):
 
 
 def test_celery_backs_off_after_unclassified_errors(tasks, key):
-    assert tasks.meets_outage.apply_async([key], headers={"tenant": "a"}).get(timeout=120) == [0, "a"]
+    """A retry keeps the headers, except the one with which RabbitMQ 3 would drop it."""
+    headers = {"tenant": "a", "x-death": [{"reason": "expired"}]}
+    assert tasks.meets_outage.apply_async([key], headers=headers).get(timeout=120) == [0, "a", False]
     assert list(map(int, tasks.calls.lrange(f"delays {key}", 0, -1))) == [1, 2, 4, 8, 16, 32, 60, 60]
+
+
+@pytest.mark.parametrize("bases", [(celery.Task,), (onceward.celery.Task,), (worker_celery.Combined,)])
+def test_a_task_inherits_from_its_apps_class_when_called_directly_or_eagerly(bases):
+    def in_context(self, *args):
+        return ["in context", self.run(*args)]
+
+    task_cls = type("InContext", bases, {"__call__": in_context, "max_retries": 7})
+    app = celery.Celery(broker="memory://", task_cls=task_cls, set_as_current=False)
+
+    @app.task(base=onceward.celery.Task, shared=False)
+    def double(number):
+        return 2 * number
+
+    assert double(2) == double.apply([2]).get() == ["in context", 4]
+    assert (double.max_retries, double.acks_late) == (7, True)
+    with mock.patch.object(double.__class__, "run", return_value="mocked"):
+        assert double(2) == ["in context", "mocked"]
 
 
 def test_celerys_own_retry_does_not_wait_for_the_lease(tasks, key):

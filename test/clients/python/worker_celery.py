@@ -5,7 +5,7 @@ import signal
 from types import SimpleNamespace
 
 import redis
-from celery import Celery
+from celery import Celery, Task
 from support import LONG_LEASE, example
 
 import onceward
@@ -73,9 +73,20 @@ class Impatient(onceward.celery.Task):
         return super().signature_from_request(request, **options)
 
 
-@app.task(bind=True, base=Impatient, max_retries=0)
+class CallsRun(Task):
+    """Like the class in Flask's guide, it skips the next `__call__`."""
+
+    def __call__(self, *args, **named):
+        return self.run(*args, **named)
+
+
+class Combined(CallsRun, Impatient):
+    pass
+
+
+@app.task(bind=True, base=Combined, max_retries=0, autoretry_for=(Exception,))
 @client.once("charge", key=lambda self, order: order, **LONG_LEASE)
 def meets_outage(self, order):
     if onceward.attempt().number <= 8:
         raise ConnectionError
-    return [self.request.retries, self.request.headers["tenant"]]
+    return [self.request.retries, self.request.headers["tenant"], "x-death" in self.request.headers]

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import inspect
 import traceback
 from collections.abc import Callable
-from typing import Any
+from functools import partial, wraps
+from typing import Any, Self
 
 import celery
 from celery.exceptions import Reject, Retry, SoftTimeLimitExceeded, TaskPredicate
@@ -26,36 +28,58 @@ class Task(celery.Task):  # type: ignore[misc]  # Celery has no type annotations
 
     Whatever `handle` would report as `later` is retried without counting towards `max_retries`. Limit the runs of the
     effect with `max_attempts`. In such a task, `once` has `wait=0` unless the call sets it, so a busy key frees the
-    worker.
+    worker. The task also inherits from the app's own task class, such as Flask's or Django's.
     """
 
     acks_late = True
     reject_on_worker_lost = True
 
-    def __call__(self, *args: Any, **named: Any) -> Any:
-        request: Any = self.request
-        if request.called_directly:
-            return super().__call__(*args, **named)
-        outside = IS_RETRIED.set(not request.is_eager)
+    def __new__(cls, *_: Any, **__: Any) -> Self:
+        """Wraps `run` instead of overriding `__call__`, which another base class, such as Flask's, may bypass."""
+        task: Self = super().__new__(cls)
+
+        @wraps(task.run)
+        def run(*args: Any, **named: Any) -> Any:
+            own = inspect.getattr_static(cls, "run")  # `task_annotations` or a mock may have replaced it since.
+            bound = own.__get__(task, cls) if hasattr(own, "__get__") else own
+            return _run_with_retries(task, partial(bound, *args, **named))
+
+        task.run = run
+        return task
+
+    @classmethod
+    def bind(cls, app: celery.Celery) -> Any:
+        """Makes a decorated function inherit from the app's task class too, which `base=` would otherwise replace."""
+        if vars(cls).get("app") is app and not issubclass(cls, app.Task):
+            cls.__bases__ = (*(base for base in cls.__bases__ if not issubclass(app.Task, base)), app.Task)
+        return super().bind(app)
+
+
+def _run_with_retries(task: Task, run: Callable[[], Any]) -> Any:
+    request: Any = task.request
+    if request.called_directly:
+        return run()
+    outside = IS_RETRIED.set(not request.is_eager)
+    try:
+        return run()
+    except Exception as raised:
+        error = _busy_cause_of(raised) or raised
+        verdict = verdict_of(error)
+        if request.is_eager or verdict.action is not Action.LATER or not _may_retry(error):
+            raise
+        # These lack the `x-death` of `request.headers`, with which RabbitMQ 3 would drop a delayed retry as a cycle.
+        delay, headers = verdict.delay, dict(request.as_execution_options()["headers"] or {})
+        if verdict.outcome is Outcome.UNKNOWN and not isinstance(error, NotRun):
+            failures = int(headers.get(_FAILURES, 0))
+            delay, headers[_FAILURES] = _BACKOFF[min(failures, len(_BACKOFF) - 1)], failures + 1
+        again: Any = task.signature_from_request(request, countdown=delay, retries=request.retries, headers=headers)
         try:
-            return self.run(*args, **named)
-        except Exception as raised:
-            error = _busy_cause_of(raised) or raised
-            verdict = verdict_of(error)
-            if request.is_eager or verdict.action is not Action.LATER or not _may_retry(error):
-                raise
-            delay, headers = verdict.delay, dict(request.headers or {})
-            if verdict.outcome is Outcome.UNKNOWN and not isinstance(error, NotRun):
-                failures = int(headers.get(_FAILURES, 0))
-                delay, headers[_FAILURES] = _BACKOFF[min(failures, len(_BACKOFF) - 1)], failures + 1
-            again: Any = self.signature_from_request(request, countdown=delay, retries=request.retries, headers=headers)
-            try:
-                again.apply_async()
-            except Exception as failure:
-                raise Reject(failure, requeue=True) from error
-            raise Retry(exc=error, when=delay, sig=again) from error
-        finally:
-            IS_RETRIED.reset(outside)
+            again.apply_async()
+        except Exception as failure:
+            raise Reject(failure, requeue=True) from error
+        raise Retry(exc=error, when=delay, sig=again) from error
+    finally:
+        IS_RETRIED.reset(outside)
 
 
 def _busy_cause_of(error: Exception) -> NotRun | None:
