@@ -12,10 +12,13 @@ brokers, topic, operation = sys.argv[1:]
 connection = {"bootstrap.servers": brokers}  # Add your security settings here.
 reading = {"auto.offset.reset": "earliest", "enable.auto.commit": False, "enable.partition.eof": True}
 consumer = Consumer({**connection, **reading, "group.id": f"redrive/{operation}"})
-producer = Producer({**connection, "acks": "all", "compression.type": "gzip", "message.max.bytes": 32 << 20})
+writing = {**connection, "acks": "all", "message.max.bytes": 32 << 20}
+# A record may fit its topic only if it is compressed, but some brokers reject compression.
+compressing, plain = Producer({**writing, "compression.type": "gzip"}), Producer(writing)
+COMPRESSION_REJECTED = (KafkaError.UNSUPPORTED_FOR_MESSAGE_FORMAT, KafkaError.UNSUPPORTED_COMPRESSION_TYPE)
 
 
-def send_back(letter: Message, origin: bytes | str) -> None:
+def send(producer: Producer, letter: Message, origin: bytes | str) -> KafkaError | None:
     to = json.loads(origin)
     reports: list[KafkaError | None] = []
     producer.produce(
@@ -27,8 +30,15 @@ def send_back(letter: Message, origin: bytes | str) -> None:
         on_delivery=lambda error, _: reports.append(error),
     )
     producer.flush()
-    if reports != [None]:
-        raise KafkaException(*reports)
+    return reports[0]
+
+
+def send_back(letter: Message, origin: bytes | str) -> None:
+    error = send(compressing, letter, origin)
+    if error is not None and error.code() in COMPRESSION_REJECTED:
+        error = send(plain, letter, origin)
+    if error is not None:
+        raise KafkaException(error)
     consumer.commit(message=letter, asynchronous=False)
 
 

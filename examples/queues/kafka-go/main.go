@@ -26,6 +26,7 @@ func main() {
 	kafka, kafkaErr := kgo.NewClient(
 		kgo.SeedBrokers(strings.Split(cmp.Or(os.Getenv("KAFKA_BROKERS"), "127.0.0.1:9092"), ",")...),
 		kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.SessionTimeout(session), kgo.HeartbeatInterval(session/4),
+		kgo.ProducerBatchCompression(kgo.NoCompression()), // Some brokers would reject a compressed dead letter.
 		kgo.DisableAutoCommit(), kgo.KeepControlRecords(), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	if err := errors.Join(sessionErr, clientErr, dbErr, kafkaErr); err != nil {
 		log.Fatal(err)

@@ -15,6 +15,10 @@ from .settings import connection_settings
 
 # The topic's size limit decides, and it applies after compression, as it did to the original.
 _DEFAULTS = {"message.timeout.ms": 10_000, "message.max.bytes": 32 << 20, "compression.type": "gzip", "linger.ms": 0}
+_UNCOMPRESSED = {"compression.type": "none", "compression.codec": "none"}
+"""The application may have set either name."""
+_COMPRESSION_REJECTED = (KafkaError.UNSUPPORTED_FOR_MESSAGE_FORMAT, KafkaError.UNSUPPORTED_COMPRESSION_TYPE)
+"""How a broker such as Event Hubs Standard rejects a compressed batch."""
 
 
 class DeadLetterTopic:
@@ -25,7 +29,9 @@ class DeadLetterTopic:
             raise ValueError(f"dead_letters is not a valid topic name: {topic!r}")
         self._topic, self._config = topic, {**_DEFAULTS, **connection_settings(config), "acks": "all"}
         self._lock = threading.Lock()
-        self._producer: Producer | None = None
+        self._is_compressing = True
+        self._producers: dict[bool, Producer] = {}
+        """By whether they compress."""
 
     @classmethod
     def of(cls, destination: str, config: Mapping[str, Any]) -> Callable[[Message, DeadLetter], object]:
@@ -34,22 +40,31 @@ class DeadLetterTopic:
 
     def copy(self, message: Message, letter: DeadLetter) -> None:
         """Returns once all in-sync replicas have the copy."""
-        headers = [header for header in headers_of(message) if not is_replaced(header[0], letter)]
-        reports: list[KafkaError | None] = []
+        headers: list[Any] = [header for header in headers_of(message) if not is_replaced(header[0], letter)]
+        headers += letter.headers.items()
+        error = self._send(message, headers, is_compressed=self._is_compressing)
+        if error is not None and error.code() in _COMPRESSION_REJECTED:
+            self._is_compressing = False
+            error = self._send(message, headers, is_compressed=False)
+        if error is not None:
+            raise KafkaException(error)
+
+    def _send(self, message: Message, headers: list[Any], *, is_compressed: bool) -> KafkaError | None:
         with self._lock:
-            if self._producer is None:
-                self._producer = Producer(self._config)
-        self._producer.produce(
+            if is_compressed not in self._producers:
+                self._producers[is_compressed] = Producer(self._config | ({} if is_compressed else _UNCOMPRESSED))
+            producer = self._producers[is_compressed]
+        reports: list[KafkaError | None] = []
+        producer.produce(
             self._topic,
             message.value(),
             message.key(),
-            headers=[*headers, *letter.headers.items()],
+            headers=headers,
             on_delivery=lambda error, _: reports.append(error),
         )
         while not reports:
-            self._producer.poll(0.1)
-        if reports[0] is not None:
-            raise KafkaException(reports[0])
+            producer.poll(0.1)
+        return reports[0]
 
 
 def _stop(message: Message, letter: DeadLetter) -> None:

@@ -3,6 +3,7 @@ package io.github.onceward.kafka;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ExecutionException;
 import org.apache.kafka.clients.consumer.ConsumerConfig;
@@ -11,6 +12,8 @@ import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.Producer;
 import org.apache.kafka.clients.producer.ProducerConfig;
 import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.errors.UnsupportedCompressionTypeException;
+import org.apache.kafka.common.errors.UnsupportedForMessageFormatException;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
 /** Copies dead letters to a topic with {@code acks=all}. It connects on first use. */
@@ -22,7 +25,11 @@ public final class DeadLetterTopic implements DeadLetters, AutoCloseable {
 
   private final String topic;
   private final Map<String, Object> config;
-  private Producer<byte[], byte[]> producer;
+
+  /** By compression type. Another thread may still use the first one after a rejection. */
+  private final Map<Object, Producer<byte[], byte[]>> producers = new HashMap<>();
+
+  private volatile Object compression;
 
   /** Uses the connection and security settings of the consumer's configuration. */
   public DeadLetterTopic(String topic, Map<String, Object> consumerConfig) {
@@ -43,7 +50,8 @@ public final class DeadLetterTopic implements DeadLetters, AutoCloseable {
     // Only the topic's size limit should reject a copy. That limit applies after compression, so
     // compress: the original may have fit only because it was compressed.
     config.putIfAbsent(ProducerConfig.MAX_REQUEST_SIZE_CONFIG, RECORD_BYTES_MAX);
-    config.putIfAbsent(ProducerConfig.COMPRESSION_TYPE_CONFIG, "gzip");
+    compression =
+        Objects.requireNonNullElse(config.get(ProducerConfig.COMPRESSION_TYPE_CONFIG), "gzip");
   }
 
   /** The name of the topic. */
@@ -54,23 +62,30 @@ public final class DeadLetterTopic implements DeadLetters, AutoCloseable {
   @Override
   public void accept(ConsumerRecord<byte[], byte[]> record, String reason)
       throws ExecutionException, InterruptedException {
-    producer()
-        .send(new ProducerRecord<>(topic, null, record.key(), record.value(), record.headers()))
-        .get();
+    var copy = new ProducerRecord<>(topic, null, record.key(), record.value(), record.headers());
+    try {
+      producer(compression).send(copy).get();
+    } catch (ExecutionException error) {
+      // This is how a broker such as Event Hubs Standard rejects a compressed batch.
+      if (!(error.getCause() instanceof UnsupportedForMessageFormatException
+          || error.getCause() instanceof UnsupportedCompressionTypeException)) {
+        throw error;
+      }
+      compression = "none";
+      producer(compression).send(copy).get();
+    }
   }
 
-  private synchronized Producer<byte[], byte[]> producer() {
-    if (producer == null) {
-      producer = new KafkaProducer<>(config, new ByteArraySerializer(), new ByteArraySerializer());
-    }
-    return producer;
+  private synchronized Producer<byte[], byte[]> producer(Object compressionType) {
+    config.put(ProducerConfig.COMPRESSION_TYPE_CONFIG, compressionType);
+    return producers.computeIfAbsent(
+        compressionType,
+        _ -> new KafkaProducer<>(config, new ByteArraySerializer(), new ByteArraySerializer()));
   }
 
   /** Drops pending sends. That is safe, because their source offsets are not committed yet. */
   @Override
   public synchronized void close() {
-    if (producer != null) {
-      producer.close(Duration.ZERO);
-    }
+    producers.values().forEach(producer -> producer.close(Duration.ZERO));
   }
 }
