@@ -1,10 +1,12 @@
 /** Both servers of examples/agent, installed by its own script, over real stdio and with a sidecar on its defaults. */
-import { cpSync, symlinkSync } from "node:fs";
+import { randomUUID } from "node:crypto";
+import { cpSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { CLIENT, execute, PYTHON_MS_MAX, pythonWithTools } from "../clients/python/python.ts";
 import { blockOf, page, ROOT } from "../docs/followed.ts";
+import { authority, CERTIFICATE, KEY } from "../support/certificates.ts";
 import { endLease } from "../support/end-lease.ts";
 import { eventually } from "../support/eventually.ts";
 import { openClient } from "../support/grpc.ts";
@@ -13,6 +15,7 @@ import { MAIN } from "../support/program.ts";
 import { freshFolder, killAll, spawnSidecar, startProcess } from "../support/sidecar.ts";
 import { type Host, openHost, type Reply, type Settings } from "./agent/host.ts";
 import { type Provider, startProvider } from "./agent/provider.ts";
+import { startProviderTls } from "./agent/provider-tls.ts";
 
 const LANGUAGES = ["typescript", "python"] as const;
 type Language = (typeof LANGUAGES)[number];
@@ -22,6 +25,9 @@ const README = page("examples/agent/README.md");
 const TEST_MS_MAX = 300_000;
 /** Time for a faulty server to abandon its refund. A correct server passes after any delay. */
 const REACTION_MS = 300;
+/** The servers trust these two self-signed certificates. */
+const VALID = { certificate: CERTIFICATE, privateKey: KEY };
+const WRONG_NAME = authority("another host");
 
 // Enough for the tests that wait for a real lease or timeout to overlap.
 vi.setConfig({ maxConcurrency: 12 });
@@ -66,6 +72,15 @@ async function start(language: Language, env: Settings["env"] = {}): Promise<Hos
   hosts.push(host);
   await host.initialize();
   return host;
+}
+
+/** Starts a server that reaches the provider over TLS. */
+async function startOverTls(language: Language) {
+  const front = await startProviderTls(provider.url);
+  const file = join(clone.path, `${randomUUID()}.crt`);
+  writeFileSync(file, VALID.certificate + WRONG_NAME.certificate);
+  const host = await start(language, { PROVIDER_URL: front.url, NODE_EXTRA_CA_CERTS: file, SSL_CERT_FILE: file });
+  return { host, front };
 }
 
 const keyOf = (order: string) => `alice/${encodeURIComponent(order)}/20`;
@@ -305,6 +320,33 @@ describe.concurrent.for(LANGUAGES)("the %s server", { timeout: TEST_MS_MAX }, (l
     const late = await startProvider(port);
     onTestFinished(late.close);
     expectOneRefund(order, await refund(host, order), "Refunded.", late);
+  });
+
+  it("refunds once when a provider's certificate is valid again", async ({ onTestFinished }) => {
+    const { host, front } = await startOverTls(language);
+    const order = `${language}-untrusted`;
+    onTestFinished(front.close);
+    for (const identity of [authority("unknown").issue("127.0.0.1"), WRONG_NAME]) {
+      const handshakes = front.handshakes();
+      front.present(identity);
+      do expect(await host.call(argumentsFor(order))).toEqual(LATER);
+      while (front.handshakes() === handshakes);
+    }
+    front.present(VALID);
+    expectOneRefund(order, await refund(host, order), "Refunded.");
+  });
+
+  it("does not send a refund again after a TLS error that follows the request", async ({ onTestFinished }) => {
+    const { host, front } = await startOverTls(language);
+    const order = `${language}-corrupt`;
+    onTestFinished(front.close);
+    front.present(VALID);
+    const release = provider.hold(order);
+    const failed = failRefund(host, order);
+    await eventually(() => provider.refundsOf(order).length > 0);
+    front.corrupt();
+    await failed.finally(release);
+    expectOneRefund(order, await refund(host, order), EARLIER);
   });
 
   it("reports a refusal, and does not send that refund again", async () => {

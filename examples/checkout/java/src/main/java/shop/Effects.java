@@ -25,9 +25,13 @@ import java.net.http.HttpConnectTimeoutException;
 import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse.BodyHandlers;
+import java.security.cert.CertificateException;
 import java.time.Duration;
 import java.time.OffsetDateTime;
 import java.util.Map;
+import java.util.Objects;
+import java.util.stream.Stream;
+import javax.net.ssl.SSLHandshakeException;
 import org.springframework.beans.factory.annotation.Value;
 import org.springframework.stereotype.Component;
 import shop.Orders.Order;
@@ -187,6 +191,13 @@ class Effects implements AutoCloseable {
       status = response.statusCode();
     } catch (ConnectException | HttpConnectTimeoutException error) {
       throw new RetryableException("the mail API is unreachable", error);
+    } catch (SSLHandshakeException error) {
+      // Other TLS errors can follow the request.
+      if (Stream.<Throwable>iterate(error, Objects::nonNull, Throwable::getCause)
+          .anyMatch(CertificateException.class::isInstance)) {
+        throw new RetryableException("the mail API's certificate is not trusted", error);
+      }
+      throw error;
     }
     if (status / 100 == 2) {
       return;
