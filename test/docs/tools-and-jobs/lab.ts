@@ -72,6 +72,12 @@ export async function openLab() {
         await program.exited;
         return linesOf([program], "ended").map((line) => JSON.parse(line));
       },
+      /** Requests the refund in a chat, and resolves to the last message that the model reads in the next turn. */
+      async chat(): Promise<string | undefined> {
+        const program = spawn([...node("chat.ts"), order]);
+        await program.exited;
+        return linesOf([program], "ended")[0];
+      },
       /** The process id of each run of the recipe so far. */
       tries: () => linesOf(programs, "try").map(Number),
       output: () => programs.map((one) => one.stdout() + one.stderr()).join("\n"),

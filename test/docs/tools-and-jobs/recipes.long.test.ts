@@ -175,6 +175,12 @@ describe.concurrent.for([
 });
 
 describe.concurrent("the tool for the AI SDK", () => {
+  it("keeps an unknown outcome in the chat's history, although the app hides errors", async (test) => {
+    const run = start("the AI SDK", test);
+    lab.provider.faults.set(run.order, { status: "disconnect" });
+    expect(await run.chat()).toContain("This may have happened. Call again in a minute with the same arguments.");
+  });
+
   it("rejects another user's order", async () => {
     expect(await lab.open("the AI SDK", "foreign", address).call()).toEqual(failure("Invalid input"));
     expect(lab.provider.requestsFor("foreign")).toEqual([]);

@@ -35,7 +35,8 @@ async function converse(): Promise<void> {
   const timeout = timeoutMs === undefined ? {} : { toolMs: Number(timeoutMs) };
   const { text } = await generateText({ model, tools, timeout, prompt: "Refund it.", stopWhen: () => false });
   const { type, value } = JSON.parse(text);
-  console.log(`ended ${JSON.stringify(type === "json" ? { id: value.refund.id } : { error: value })}`);
+  const ending = value.status === "done" ? { id: value.refund.id } : { error: type === "json" ? value.advice : value };
+  console.log(`ended ${JSON.stringify(ending)}`);
 }
 
 await Promise.all(Array.from({ length: Number(count) }, converse));
