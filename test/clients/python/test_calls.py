@@ -2,6 +2,8 @@
 
 import asyncio
 import math
+import pydoc
+import re
 import subprocess
 import sys
 import threading
@@ -17,6 +19,29 @@ from support import LONG_LEASE, example, record_of
 
 import onceward
 from onceward import attempt
+
+
+@pytest.mark.parametrize(
+    "define",
+    [
+        lambda client: onceward.Client(lease=1),
+        lambda client: onceward.AsyncClient(lease=1),
+        lambda client: client.once("charge", key=str, lease=1),
+        lambda client: onceward.asgi.IdempotencyKey(None, client=client, scope=str, lease=1),
+        lambda client: onceward.wsgi.IdempotencyKey(None, client=client, scope=str, lease=1),
+        lambda client: onceward.flask.idempotent(client, scope=str, lease=1),
+        lambda client: onceward.django.idempotent(lease=1),
+        lambda client: onceward.grpc.Once(client, {}, str, lease=1),
+    ],
+)
+def test_a_misspelt_option_is_rejected_before_the_first_call(client, define):
+    with pytest.raises(TypeError, match="unknown onceward option: lease;"):
+        define(client)
+
+
+def test_help_describes_every_option():
+    described = re.findall(r"- `(\w+)`: ", pydoc.plain(pydoc.render_doc(onceward.Options)))
+    assert described == list(onceward.Options.__annotations__)
 
 
 @pytest.mark.parametrize("id_", [0, 17, uuid4()])

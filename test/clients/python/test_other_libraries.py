@@ -1,6 +1,7 @@
 """SQL libraries that the client does not know: peewee, and wrappers that hide their driver."""
 
 import contextlib
+import sqlite3
 
 import peewee
 import pytest
@@ -114,6 +115,26 @@ def test_checking_the_commit_leaves_no_transaction_open(places, driver, once, ke
             connection.info.transaction_status if driver == "psycopg" else ask(connection, "SELECT @@in_transaction")
         )
         assert (is_open, rows(driver), is_stored(key)) == (0, 1, True)
+
+
+def test_mysqls_error_number_in_another_error_does_not_select_its_dialect(once):
+    statements = []
+
+    class Disconnected(sqlite3.Cursor):
+        def execute(self, sql, *values):
+            if "onceward_effects" not in sql:
+                return super().execute(sql, *values)
+            statements.append(sql)
+            raise sqlite3.OperationalError("lost the connection to 127.0.0.1:1064")
+
+    class Connection(sqlite3.Connection):
+        def cursor(self):
+            return super().cursor(Disconnected)
+
+    connection = sqlite3.connect(":memory:", factory=Connection)
+    with contextlib.closing(connection), pytest.raises(onceward.OncewardError, match="lost the connection"):
+        once(lambda: attempt().in_tx(connection, pytest.fail))
+    assert len(statements) == 1
 
 
 @pytest.mark.parametrize("flaw", ["drops parameters", "drops RETURNING", "returns no rows"])

@@ -3,6 +3,7 @@
 import asyncio
 import json
 from dataclasses import dataclass
+from datetime import UTC, date, datetime
 from enum import Enum
 from functools import partial
 from pathlib import Path
@@ -39,6 +40,12 @@ def test_key_of_accepts_a_uuid_and_rejects_a_whole_float():
     assert key_of(UUID(text.upper())) == key_of(text) == text
     with pytest.raises(TypeError, match="each part"):
         key_of(20.0)
+
+
+def test_key_of_accepts_a_date_and_rejects_a_datetime():
+    assert key_of("payout", date(2027, 1, 9)) == key_of("payout", "2027-01-09") == "payout/2027-01-09"
+    with pytest.raises(TypeError, match="scheduled day"):
+        key_of("payout", datetime(2027, 1, 9, tzinfo=UTC))
 
 
 @pytest.mark.parametrize("member", [Enum("Kind", {"A": "a"}, type=str).A, Enum("Level", {"A": 1}, type=int).A])

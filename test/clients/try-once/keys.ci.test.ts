@@ -30,6 +30,11 @@ describe("keyOf", () => {
     expect(() => keyOf(part)).toThrow(TypeError);
   });
 
+  it("says what to pass instead of a Date", () => {
+    // @ts-expect-error A Date is not a part.
+    expect(() => keyOf("payout", new Date(0))).toThrow(/scheduled day, such as "2027-01-09"/);
+  });
+
   it("gives a bigint and a negative zero the key of the integer", () => {
     expect(keyOf(2n ** 64n, -0)).toBe("18446744073709551616/0");
   });

@@ -8,6 +8,7 @@ import inspect
 from collections.abc import Callable
 from typing import Any
 
+from ._options import check_names
 from ._results.codec import codec_of
 from ._results.types import UnresolvedType
 
@@ -17,6 +18,7 @@ def decorator(run: Callable[..., Any], operation: str, options: dict[str, Any]) 
     key = options.pop("key", None)
     if not callable(key):
         raise TypeError("key must be a function of the arguments, such as key=lambda payment: payment.id")
+    check_names(options)
     fingerprint = options.pop("fingerprint", None)
 
     def decorate(function: Callable[..., Any]) -> Callable[..., Any]:

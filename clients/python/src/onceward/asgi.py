@@ -15,7 +15,7 @@ from ._http.asgi_call import App, Call, Message, Receive, Scope, Send, send_answ
 from ._http.bodies import BODY_MEMORY, BODY_TIMEOUT, BodyMemory, Reserve, incomplete
 from ._http.guard import GUARDED, KeyedRequest, admit, run_handler
 from ._http.statuses import ambiguity_of
-from ._options import Duration, Key, Options, seconds_of
+from ._options import Duration, Key, Options, check_names, seconds_of
 
 __all__ = ["Ambiguous", "App", "Complete", "IdempotencyKey", "Message", "Receive", "Scope", "Send"]
 
@@ -59,6 +59,7 @@ class IdempotencyKey:
         self._scope = scope
         self._required = required
         self._ambiguity = ambiguity_of(ambiguous, ambiguous_on, retry_on)
+        check_names(options)
         self._options = options
         if complete not in ("return", "response"):
             raise ValueError(f'complete must be "return" or "response", but is {complete!r}')

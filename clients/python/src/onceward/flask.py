@@ -26,7 +26,7 @@ from ._http.answers import (
 from ._http.bodies import BODY_MEMORY, BodyMemory, Reserve, incomplete
 from ._http.guard import GUARDED, KeyedRequest, admit, result_of, run_handler
 from ._http.statuses import Ambiguity, ambiguity_of
-from ._options import Key, Options
+from ._options import Key, Options, check_names
 from ._results.values import Result
 from ._transport.runtime import run_blocking
 
@@ -53,6 +53,7 @@ def idempotent(
     """
     memory = BodyMemory(body_memory)
     ambiguity = ambiguity_of(ambiguous, ambiguous_on, retry_on)
+    check_names(options)
 
     def decorate(view: View) -> View:
         @functools.wraps(view)

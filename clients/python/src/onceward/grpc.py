@@ -12,7 +12,7 @@ import grpc.aio
 from ._client import AsyncClient, Client
 from ._errors import NotRun
 from ._guarded_call import Ambiguous, GuardedCall, Method
-from ._options import Options
+from ._options import Options, check_names
 from ._pending import is_rolled_back
 from ._results.values import Result
 
@@ -32,6 +32,7 @@ class _Guard:
         for name in self._methods:
             if name.count("/") != 2 or not name.startswith("/"):
                 raise ValueError(f"{name!r} is not a full method name, such as /pay.v1.Payments/Charge")
+        check_names(options)
         self._options = options
 
     def _of(self, name: str, handler: Any) -> Method | None:

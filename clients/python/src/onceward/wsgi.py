@@ -14,7 +14,7 @@ from ._http.answers import ANSWER_MAX, METHODS, Ambiguous, Answer, BadRequest, H
 from ._http.bodies import BODY_MEMORY, BodyMemory, Reserve, declared_length, incomplete
 from ._http.guard import GUARDED, KeyedRequest, admit, result_of, run_handler
 from ._http.statuses import Ambiguity, ambiguity_of
-from ._options import Key, Options
+from ._options import Key, Options, check_names
 from ._results.values import Result
 from ._transport.runtime import run_blocking
 
@@ -61,6 +61,7 @@ class IdempotencyKey:
         self._scope = scope
         self._required = required
         self._ambiguity = ambiguity_of(ambiguous, ambiguous_on, retry_on)
+        check_names(options)
         self._options = options
         self._memory = BodyMemory(body_memory)
         if "flask" in sys.modules and "blinker" in sys.modules:  # Before Flask 2.3, signals were optional.

@@ -23,7 +23,7 @@ from .._http.answers import ANSWER_MAX, METHODS, Ambiguous, Answer, BadRequest, 
 from .._http.bodies import BODY_MEMORY, BodyMemory
 from .._http.guard import GUARDED, KeyedRequest, admit, result_of, run_handler
 from .._http.statuses import Ambiguity, ambiguity_of
-from .._options import Options
+from .._options import Options, check_names
 from .._transport.runtime import run_blocking
 from ._handled import observe_errors
 from ._request import authenticated, fingerprint_of, ninja_operation, read_body, scope_of
@@ -56,6 +56,7 @@ def idempotent(
 
     They are those of `onceward.wsgi.IdempotencyKey`. A throttle runs inside the view, so it needs `retry_on=[429]`.
     """
+    check_names(options)
     chosen = _ViewOptions(required, ambiguity_of(ambiguous, ambiguous_on, retry_on), options)
 
     def mark(view: Any) -> Any:
