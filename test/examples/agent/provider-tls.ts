@@ -14,7 +14,7 @@ export async function startProviderTls(providerUrl: string) {
   const server = createServer((socket) => {
     sockets.push(socket);
     // TLS runs on a separate stream, so that `corrupt` can still write to the socket.
-    const secure = new TLSSocket(Duplex.from({ readable: socket, writable: socket }), {
+    const secure = new TLSSocket(Duplex.fromWeb(Duplex.toWeb(socket)), {
       isServer: true,
       secureContext,
     });

@@ -21,7 +21,7 @@ function onFrames(socket: Socket, handle: (frame: Buffer) => void): void {
   });
 }
 
-/** Skips a list of one topic with one partition, up to and including the partition's index. Needs version 9 or later. */
+/** Skips one topic with one partition, up to and including its index. Needs version 9 or later. */
 function afterPartition(frame: Buffer, topicsAt: number, version: number): number {
   const nameOrIdBytes = version >= 13 ? 16 : frame.readUInt8(topicsAt + 1);
   return topicsAt + 1 + nameOrIdBytes + 1 + 4;

@@ -50,8 +50,11 @@ class Task(celery.Task):  # type: ignore[misc]  # Celery has no type annotations
     @classmethod
     def bind(cls, app: celery.Celery) -> Any:
         """Makes a decorated function inherit from the app's task class too, which `base=` would otherwise replace."""
-        if vars(cls).get("app") is app and not issubclass(cls, app.Task):
+        is_decorated = "app" in vars(cls) and "run" in vars(cls)
+        if is_decorated and not issubclass(cls, app.Task):
             cls.__bases__ = (*(base for base in cls.__bases__ if not issubclass(app.Task, base)), app.Task)
+        # Otherwise an inherited `autoretry_for` could drop a task that was to be requeued.
+        cls.dont_autoretry_for = (*getattr(cls, "dont_autoretry_for", ()), Reject)
         return super().bind(app)
 
 
