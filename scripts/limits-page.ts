@@ -68,6 +68,10 @@ rest of the request succeeds. A client library may reject a value before it call
 
 ${table(["Value", "Limit", "Beyond the limit", "Setting"], [...recordRows(), ...callRows(), ...httpAndInboxRows()])}
 
+## Nesting and aliases
+
+${table(["Input", "Limit", "Beyond the limit"], nestingRows())}
+
 A feature's edge cases are on its own reference page, which you can find in the [index](../README.md).
 `;
   const missing = Object.keys(LIMITS).filter((name) => !listed.has(name));
@@ -191,6 +195,8 @@ function callRows(): Row[] {
     fixed("KeepAlive: `every_ms`", limit("KEEP_ALIVE_EVERY_MS_MAX")),
     fixed("`page_size` of a list", `${limit("PAGE_SIZE_MAX")}; 0 means ${limit("PAGE_SIZE_DEFAULT")}`),
     fixed("ListRecords: `more_parent_keys`", limit("PARENT_KEYS_MAX")),
+    fixed("ListRecords and GroupRecords: `states`", limit("STATES_MAX")),
+    fixed("Merge: items of one step", limit("MERGE_ITEMS_MAX")),
     fixed("An operator's `reason`", limit("ERROR_BYTES_MAX")),
     fixed("StartRun: `details` as JSON", limit("RUN_DETAILS_BYTES_MAX")),
   ];
@@ -243,6 +249,20 @@ function httpAndInboxRows(): Row[] {
       field("inbox.keep_bytes", inbox.keep_bytes, size),
       "The oldest are dropped, and can no longer be replayed",
     ),
+  ];
+}
+
+function nestingRows(): Row[] {
+  const withLine = "Rejected, with its line number";
+  return [
+    ["JSON in a webhook, an event or a guarded request", "Any depth. Its fields are read in place.", ""],
+    ["A request to the JSON API", "The depth of its message type", INVALID],
+    ["Settings or access file: levels of mappings and lists, also through aliases", limit("YAML_DEPTH_MAX"), withLine],
+    [
+      "Settings or access file: the text that all aliases stand for",
+      `${limit("YAML_ALIASED_BYTES_MAX")}, in any number of aliases`,
+      withLine,
+    ],
   ];
 }
 

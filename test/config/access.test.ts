@@ -104,6 +104,9 @@ describe("an access file", () => {
     [FILE.replace(`token_sha256: ${DIGEST}`, "certificate: console.example"), "is already used by payments-api"],
     [FILE.trimEnd() + APPENDED, 'line 9 needs a line break before "- name:"'],
     [FILE.replace(/^ {2}/gm, "") + APPENDED, "line 10 starts an entry: indent it like the entry on line 2"],
+    [FILE.replace("  - name: pay", "\t- name: pay"), "line 2 is indented with a tab: use spaces"],
+    [FILE.replace("  - name: pay", "\t  - name: pay"), "line 2 is indented with a tab: use spaces"],
+    [FILE.replace("  - name: pay", "\u00a0  - name: pay"), "line 2 has a no-break space"],
     [`callers: []\n${APPENDED}`, "line 1 has an empty list, but entries follow: remove the []"],
   ])("is rejected with the cause, and without quoting a token (%#)", (text, problem) => {
     expect(() => parse(text)).toThrow(problem);

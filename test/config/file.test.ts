@@ -102,6 +102,33 @@ describe("a file of settings", () => {
   });
 });
 
+describe("aliases", () => {
+  it("may use one anchor thousands of times", () => {
+    const uses = Array.from({ length: 2000 }, (_, n) => `  team-${n}: *policy\n`).join("");
+    const { settings } = loaded(`namespaces:\n  first: &policy { lease: 7s }\n${uses}`);
+    expect(settings.namespaces.get("team-1999")).toMatchObject({ lease: 7000 });
+  });
+
+  it("refer to the latest anchor of their name, also inside another anchor", () => {
+    const text = "a: &x 1\nb: &y [*x, &x 0o7]\nc: [*x, *y]";
+    expect(parseYaml(text)).toEqual({ a: "1", b: ["1", "0o7"], c: ["0o7", ["1", "0o7"]] });
+  });
+
+  const chain = (lines: number, value: (alias: string) => string) =>
+    ["a0: &a0 x", ...Array.from({ length: lines }, (_, n) => `a${n + 1}: &a${n + 1} ${value(`*a${n}`)}`)].join("\n");
+
+  it.each([
+    [chain(30, (alias) => `[${alias}, ${alias}]`), "line 18 makes the aliases stand for more than 2MiB"],
+    [`a: &a ${"x".repeat(100_000)}\nb: [${"*a,".repeat(30)}]`, "line 2 makes the aliases stand for more than 2MiB"],
+    [chain(70, (alias) => `[${alias}]`), "line 65 nests more than 64 mappings and lists"],
+    [`a: 1\nb: ${"[".repeat(64)}${"]".repeat(64)}`, "line 2 nests more than 64 mappings and lists"],
+    [`a: 1\nb: [${"{a: a.&a ".repeat(7000)}${"}".repeat(7000)}!`, "line 2 nests more than 64 mappings and lists"],
+    [`a: ${"[".repeat(10_000)}${"]".repeat(10_000)}`, "line 1 nests more than 64 mappings and lists"],
+  ])("and nesting are limited (%#)", (text, why) => {
+    expect(problemsOf(text)).toEqual([expect.stringContaining(why)]);
+  });
+});
+
 describe("a file that cannot be taken", () => {
   const ODD_SPACE =
     "ONCEWARD_CONFIG: FILE: line 2 has a no-break space or an invisible character: " +
@@ -116,7 +143,11 @@ describe("a file that cannot be taken", () => {
     ["drain: 1s\nlease\u00a0: 1m", ODD_SPACE],
     ["namespaces:\n\u00a0\u00a0payments: {}", ODD_SPACE],
     ["drain: 1s\n\ufefflease: 1m", ODD_SPACE],
-    ["listen: *:7600", "ONCEWARD_CONFIG: FILE: a value that begins with * must be quoted"],
+    ["listen: *:7600", "ONCEWARD_CONFIG: FILE: line 1 has a value that begins with *: put it in quotes"],
+    [
+      "log: info\nlease: &a [*a]",
+      "ONCEWARD_CONFIG: FILE: line 2 has an alias inside the value that it refers to: remove it",
+    ],
     ["a: 1\n---\nb: 1", "ONCEWARD_CONFIG: FILE: line 2 begins a second document: remove the line ---"],
     ["ONCEWARD_LEASE=30s", "ONCEWARD_CONFIG: FILE: must be a mapping of names to values, such as lease: 30s"],
     ["store:", "store (in the file): has no value"],

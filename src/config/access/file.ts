@@ -4,7 +4,7 @@ import { ConfigError } from "../load.ts";
 import { readFields, readList, readMapping, setting } from "../setting.ts";
 import { isNamespace } from "../settings.ts";
 import { oneOf } from "../values.ts";
-import { parseYaml } from "../yaml.ts";
+import { parseYaml, YamlStructureError } from "../yaml.ts";
 import { CALLER_NAME, type Callers, type Grant, ROLES, TOKEN_PREFIX } from "./grant.ts";
 
 const LIST = { list: true };
@@ -50,7 +50,8 @@ function entriesOf(text: string, problems: string[]): readonly unknown[] {
   try {
     content = parseYaml(text);
   } catch (error) {
-    problems.push(appendMistake(text) ?? (error instanceof Error ? error.message : "is not valid YAML"));
+    const appended = error instanceof YamlStructureError ? appendMistake(text) : undefined;
+    problems.push(appended ?? (error instanceof Error ? error.message : "is not valid YAML"));
     return [];
   }
   // The output of `onceward token` can start a file as well as extend one.
