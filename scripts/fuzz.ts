@@ -6,13 +6,21 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { isMainThread, parentPort, Worker, workerData } from "node:worker_threads";
 import { fuzz } from "../test/fuzz/fuzz.ts";
+import { fuzzGrowth, type GrowthTargetName } from "../test/fuzz/growth.ts";
+import { GROWTH_TARGETS } from "../test/fuzz/growth-targets.ts";
 import { INPUT_BYTES_MAX } from "../test/fuzz/mutate.ts";
-import { TARGETS } from "../test/fuzz/targets.ts";
+import type { Target } from "../test/fuzz/target.ts";
+import * as targets from "../test/fuzz/targets.ts";
 
+const TARGETS: Readonly<Record<string, Target>> = targets.TARGETS;
 const USAGE = `npm run fuzz -- [${Object.keys(TARGETS).join(" | ")}]... [--minutes 3] [--seed n] [--input file]
+npm run fuzz -- --shapes n [${Object.keys(GROWTH_TARGETS).join(" | ")}]... [--seed n]
 
 Fuzzes the named parsers, or all, for that many minutes each. A finding is an unexpected error, an input that takes
 over 2 seconds of CPU, or excessive memory. Its input is saved to a file, which --input runs again.
+
+With --shapes, each parser gets that many pathological shapes at rising sizes instead. A finding is CPU time that grows
+faster than the input, or a heap that overflows.
 `;
 const HANG_CPU_US = 2_000_000;
 const HEAP_MB_MAX = 256;
@@ -68,19 +76,38 @@ async function runTarget(name: string, seed: number, seconds: number): Promise<b
   }
 }
 
+async function runGrowth(name: GrowthTargetName, seed: number, shapes: number): Promise<boolean> {
+  try {
+    await fuzzGrowth(name, { seed, shapes });
+    process.stdout.write(`${name}: ${shapes} shapes, no finding\n`);
+    return true;
+  } catch (error) {
+    process.stdout.write(`${name}: FAILED on ${(error as Error).message}\n`);
+    return false;
+  }
+}
+
 async function main(): Promise<number> {
   const { values, positionals } = parseArgs({
     allowPositionals: true,
     options: {
       minutes: { type: "string", default: "3" },
       seed: { type: "string", default: String(Math.floor(Math.random() * 2 ** 31)) },
+      shapes: { type: "string" },
       input: { type: "string" },
       help: { type: "boolean", default: false },
     },
   });
-  const names = positionals.length > 0 ? positionals : Object.keys(TARGETS);
+  const shapes = values.shapes === undefined ? undefined : Number(values.shapes);
+  const known = Object.keys(shapes === undefined ? TARGETS : GROWTH_TARGETS);
+  const names = positionals.length > 0 ? positionals : known;
   const [minutes, seed] = [Number(values.minutes), Number(values.seed)];
-  if (values.help || !(minutes > 0) || !Number.isSafeInteger(seed) || !names.every((name) => name in TARGETS)) {
+  if (
+    values.help ||
+    !((shapes ?? minutes) > 0) ||
+    !Number.isSafeInteger(seed) ||
+    !names.every((name) => known.includes(name))
+  ) {
     process.stderr.write(USAGE);
     return values.help ? 0 : 2;
   }
@@ -88,7 +115,11 @@ async function main(): Promise<number> {
   if (values.input === undefined) process.stdout.write(`seed ${seed}\n`);
   for (const name of names) {
     if (values.input !== undefined) process.stdout.write(`${await TARGETS[name]?.run(readFileSync(values.input))}\n`);
-    else if (!(await runTarget(name, seed, minutes * 60))) status = 1;
+    else {
+      const run =
+        shapes === undefined ? runTarget(name, seed, minutes * 60) : runGrowth(name as GrowthTargetName, seed, shapes);
+      if (!(await run)) status = 1;
+    }
   }
   return status;
 }

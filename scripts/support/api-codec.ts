@@ -1,4 +1,5 @@
 /** The sidecar's readers and writers of what it is asked most: the messages of IdempotencyService. */
+import { keptItems } from "../../src/api/list-limits.ts";
 import { type ProtoFile, typesOf } from "./descriptors.ts";
 import { type Dialect, functionOf, shortName } from "./message-codec.ts";
 import { type ReadingDialect, renderReaders } from "./message-readers.ts";
@@ -26,6 +27,7 @@ import { CachedString, ProtobufReader } from "../protobuf-reader.ts";
   long: (_message, { type }) => ({ method: type.slice("TYPE_".length).toLowerCase(), zero: '"0"' }),
   // Each item answers for its own texts.
   item: (message) => `whole${shortName(message)}`,
+  keptItems,
   root: (message) => {
     const name = shortName(message);
     return `function whole${name}(reader: ProtobufReader): ${name}__Output {

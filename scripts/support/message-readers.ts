@@ -27,6 +27,8 @@ export interface ReadingDialect extends Dialect {
   long(message: string, field: Field): { readonly method: string; readonly zero: string };
   /** The function that reads a message of a list. */
   item(message: string): string;
+  /** How many items of a list are read. Without it, all are. */
+  keptItems?(message: string, field: string): number;
 }
 
 /** A field of a message, and all that its code depends on. */
@@ -91,10 +93,14 @@ ${cases.join("")}      default:
 
 /** `others` are the members of a message that is made anew when its oneof changes. */
 function readingOf(place: Place, others: readonly string[]): string {
-  const { within, field, name, types } = place;
+  const { within, field, name, types, dialect } = place;
   const value = readOf(place);
   if (isTextMap(field, types)) return `${value};`;
-  if (isRepeated(field)) return `message.${name}.push(${value});`;
+  if (isRepeated(field)) {
+    const push = `message.${name}.push(${value});`;
+    const kept = dialect.keptItems?.(within.path.slice(1), name);
+    return kept === undefined ? push : `if (message.${name}.length < ${kept}) ${push}\n        else reader.skip();`;
+  }
   const oneof = oneofName(field, within.type);
   if (field.type === "TYPE_MESSAGE" && oneof === undefined) return messageWithin(place);
   if (oneof === undefined) return `message.${name} = ${value};`;

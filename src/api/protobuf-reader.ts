@@ -13,6 +13,8 @@ const VARINT_BYTES_MAX = 10;
 const REPLACEMENT = "\ufffd";
 /** A marker in the list of paths of invalid strings. The paths after it belong to a nested message. */
 const WITHIN = "";
+/** The maximum length of that list. A request with one such path is rejected, so more add nothing but memory. */
+const INVALID_PATHS_MAX = 100;
 /** The maximum length of a cached string, in bytes. Decoding a longer string is faster than comparing it. */
 const CACHED_BYTES_MAX = 64;
 const ASCII = /^[ -~]*$/;
@@ -241,7 +243,7 @@ export class ProtobufReader {
 
   #decode(start: number, end: number, name: string | undefined): string {
     const text = this.#bytes.toString("utf8", start, end);
-    if (name === undefined) return text;
+    if (name === undefined || (this.#invalid?.length ?? 0) >= INVALID_PATHS_MAX) return text;
     // Decoding turns invalid UTF-8 into replacement characters, so two different keys could become the same string.
     // Record the field, so that the caller can reject it.
     if (text.includes(REPLACEMENT) && !Buffer.from(text).equals(this.#bytes.subarray(start, end))) {

@@ -7,6 +7,7 @@
 import type { Field } from "./contract-tables.ts";
 import { MESSAGES } from "./gen/messages.ts";
 import { noteInvalidUtf8 } from "./invalid-utf8.ts";
+import { keptItems } from "./list-limits.ts";
 import { ProtobufReader } from "./protobuf-reader.ts";
 import { type Integer, messageBytes, ProtobufWriter } from "./protobuf-writer.ts";
 
@@ -19,6 +20,8 @@ interface Scalar {
   write(field: number, value: unknown): void;
 }
 
+/** By the names of the contract's fields. */
+const SNAKE_CASE = new Map<string, string>();
 /** Writing is synchronous, so one is enough. */
 const out = new ProtobufWriter();
 const writeInteger = (field: number, value: unknown) => out.presentInteger(field, value as Integer);
@@ -44,7 +47,7 @@ const SCALARS: Readonly<Record<string, Scalar>> = {
 /** @throws when the bytes are no such message. */
 export function readMessage(type: string, bytes: Buffer): object {
   const reader = new ProtobufReader(bytes);
-  const message = readFields(reader, fieldsOf(type));
+  const message = readFields(reader, type);
   noteInvalidUtf8(message, reader.invalidUtf8());
   return message;
 }
@@ -62,12 +65,14 @@ export function fieldsOf(type: string): readonly Field[] {
   return fields;
 }
 
-function readFields(reader: ProtobufReader, fields: readonly Field[], into?: Message | null): Message {
+function readFields(reader: ProtobufReader, type: string, into?: Message | null): Message {
+  const fields = fieldsOf(type);
   const message = into ?? emptyMessage(fields);
   while (reader.next() !== 0) {
     const field = fields.find(({ number }) => number === reader.field);
     if (field === undefined) reader.skip();
-    else readField(reader, field, message);
+    else if (field.is !== "repeated") readField(reader, field, message);
+    else readItems(reader, field, message[field.name] as unknown[], keptItems(type, field.name));
   }
   return message;
 }
@@ -87,19 +92,24 @@ function absent({ type, is }: Field): unknown {
 }
 
 function readField(reader: ProtobufReader, field: Field, message: Message): void {
-  const { name, type, is, oneof } = field;
+  const { name, is, oneof } = field;
   if (is === "map") reader.mapEntry(message[name] as Record<string, string>, snakeCase(name));
-  else if (is === "repeated") {
-    const list = message[name] as unknown[];
-    if (mayBePacked(type)) reader.numbers(() => list.push(readValue(reader, field)));
-    else list.push(readValue(reader, field));
-  } else {
+  else {
     message[name] = readValue(reader, field, message[name] as Message | undefined);
     if (oneof === undefined || message[oneof] === name) return;
     // The member that came last is the one that counts.
     delete message[message[oneof] as string];
     message[oneof] = name;
   }
+}
+
+function readItems(reader: ProtobufReader, field: Field, list: unknown[], kept: number): void {
+  const readItem = () => {
+    if (list.length < kept) list.push(readValue(reader, field));
+    else reader.skip();
+  };
+  if (mayBePacked(field.type)) reader.numbers(readItem);
+  else readItem();
 }
 
 /** Repeated enums, booleans and integers may arrive packed into one field. */
@@ -112,12 +122,12 @@ function readValue(reader: ProtobufReader, { name, type }: Field, before?: Messa
   if (typeof type !== "string") return reader.member(type);
   const scalar = SCALARS[type];
   if (scalar !== undefined) return scalar.read(reader, snakeCase(name));
-  return reader.message((within, into) => readFields(within, fieldsOf(type), into), before, snakeCase(name));
+  return reader.message((within, into) => readFields(within, type, into), before, snakeCase(name));
 }
 
 /** The name of a field in the proto files, by which errors name it too. */
 export function snakeCase(name: string): string {
-  return name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
+  return SNAKE_CASE.getOrInsertComputed(name, () => name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`));
 }
 
 function writeFields(fields: readonly Field[], message: Message): void {

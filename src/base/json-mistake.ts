@@ -3,9 +3,12 @@
  * be secret.
  */
 import { printParseErrorCode, visit } from "jsonc-parser";
+import { syntaxErrorOffset } from "./raw-json.ts";
 
 type ErrorName = ReturnType<typeof printParseErrorCode>;
 
+/** The library that explains a mistake takes up to 50 times a text's size in memory, so it gets no longer text. */
+const EXPLAINED_BYTES_MAX = 256 * 1024;
 const UNQUOTED = 'strings and field names need double quotes (")';
 const BAD_ESCAPE = "escape \\ in a string as \\\\";
 const REASONS: Partial<Readonly<Record<ErrorName, string>>> = {
@@ -28,15 +31,23 @@ class Mistake extends Error {}
 
 /** Says where and why a text is not JSON, such as `line 1, column 16: a comma is missing`; undefined if it is JSON. */
 export function jsonMistake(text: string): string | undefined {
-  try {
-    JSON.parse(text);
-    return undefined;
-  } catch {
-    return firstMistake(text);
-  }
+  const bytes = Buffer.from(text);
+  const offset = syntaxErrorOffset(bytes);
+  if (offset === undefined) return undefined;
+  const explained = bytes.length > EXPLAINED_BYTES_MAX ? undefined : firstMistake(text);
+  if (explained !== undefined) return explained;
+  const reason = offset === bytes.length ? "unexpected end of input" : "what starts here is invalid";
+  return `${positionAfter(bytes.toString("utf8", 0, offset))}: ${reason}`;
 }
 
-function firstMistake(text: string): string {
+function positionAfter(text: string): string {
+  let line = 1;
+  for (let at = text.indexOf("\n"); at >= 0; at = text.indexOf("\n", at + 1)) line++;
+  return `line ${line}, column ${text.length - text.lastIndexOf("\n")}`;
+}
+
+/** Undefined if the text is nested too deeply. */
+function firstMistake(text: string): string | undefined {
   try {
     visit(
       text,
@@ -54,7 +65,7 @@ function firstMistake(text: string): string {
     // The parser is recursive, and overflows the stack on thousands of nested brackets.
     if (!(error instanceof RangeError)) throw error;
   }
-  return "it is nested too deeply to show where";
+  return undefined;
 }
 
 function explain(error: ErrorName, character: string): string {

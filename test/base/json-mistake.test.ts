@@ -38,7 +38,7 @@ describe("a mistake in JSON", () => {
   });
 
   it("does not overflow the stack in deeply nested input", () => {
-    expect(jsonMistake("[".repeat(1_000_000))).toBe("it is nested too deeply to show where");
+    expect(jsonMistake("[".repeat(1_000_000))).toBe("line 1, column 1000001: unexpected end of input");
     expect(jsonMistake("[".repeat(100_000) + "]".repeat(100_000))).toBeUndefined();
   });
 

@@ -3,10 +3,11 @@ import assert from "node:assert";
 import * as fc from "fast-check";
 import { METHODS } from "../../src/api/gen/messages.ts";
 import { writeMessage } from "../../src/api/table-codec.ts";
+import { syntaxErrorOffset } from "../../src/base/raw-json.ts";
 import { epochMs, slot } from "../../src/base/units.ts";
 import { readWebhooks } from "../../src/config/webhooks.ts";
 import { toStoredResult } from "../../src/domain/result.ts";
-import { RawJsonObject } from "../../src/proxy/webhooks/raw-json.ts";
+import { formField } from "../../src/proxy/http/form.ts";
 import { verifyDelivery } from "../../src/proxy/webhooks/verify.ts";
 import { methodsOf } from "../../src/server/grpc/methods.ts";
 import { toJson } from "../../src/server/http/json-writer.ts";
@@ -17,8 +18,10 @@ import { packResult } from "../../src/store/format/sections.ts";
 import { unpackRecord } from "../../src/store/format/unpack-record.ts";
 import { anyMessage } from "../support/any-message.ts";
 import { anyRecord } from "../support/any-record.ts";
+import { expectSameAsJsonParse } from "../support/json-oracle.ts";
 import { HMAC_SENDER, KeyedSender, SENDER_SECRETS, type SignedScheme, sendAs } from "../support/webhook-senders.ts";
 import { backup } from "./backup.ts";
+import { settings } from "./settings.ts";
 import { rejection, type Target, variantOf, withVariant } from "./target.ts";
 
 /** Four encoded messages for each route's request. */
@@ -34,7 +37,7 @@ async function samplesOf(
   return (await Promise.all(samples)).flat();
 }
 
-const GRPC = Object.entries(METHODS).map(([path, { request }]) => {
+export const GRPC = Object.entries(METHODS).map(([path, { request }]) => {
   const [service = "", name = ""] = path.split("/");
   return { request, read: methodsOf(service, [name])[name]?.requestDeserialize };
 });
@@ -53,7 +56,7 @@ const protobuf: Target = {
   },
 };
 
-const JSON_ROUTES = [...ROUTES.values()].map(({ path, formats }) => {
+export const JSON_ROUTES = [...ROUTES.values()].map(({ path, formats }) => {
   return { request: METHODS[path.slice(1)]?.request ?? "", format: formats.get("application/json") };
 });
 
@@ -61,14 +64,35 @@ const json: Target = {
   seeds: (seed) => samplesOf(JSON_ROUTES, seed, (type, message) => JSON.stringify(toJson(type, message))),
   run(input) {
     const body = input.subarray(1);
-    // Webhook payloads are read by a parser of their own.
-    RawJsonObject.of(body)?.textAt(["address", "key"]);
     try {
       variantOf(input, JSON_ROUTES).format?.read(body);
       return `read ${input[0]}`;
     } catch (error) {
       return rejection(error, "INVALID_ARGUMENT").slice(-40);
     }
+  },
+};
+
+/** The oracle is recursive, and `URLSearchParams` is quadratic in some versions of Node. */
+const COMPARED_BYTES_MAX = 2000;
+
+const inPlace: Target = {
+  seeds: async (seed) =>
+    (await fc.sample(fc.json(), { seed, numRuns: 60 })).map((text) => Buffer.from(`{"id":${text},"a":[1]}`)),
+  run(input) {
+    const bytes = input.subarray(0, COMPARED_BYTES_MAX);
+    expectSameAsJsonParse(bytes, [["id"], ["id", "0"], ["a", "1"], [""]]);
+    return String(bytes[syntaxErrorOffset(bytes) ?? -1]?.toString(36));
+  },
+};
+
+const form: Target = {
+  seeds: () => ["id=a+b&x=%C3%A9", "?i%64=%41é&id=Aé", "a&&id&=1"].map((text) => Buffer.from(text)),
+  run(input) {
+    const text = input.toString("utf8", 0, COMPARED_BYTES_MAX);
+    const found = formField(Buffer.from(text), "id");
+    assert.equal(found?.value.toString(), new URLSearchParams(text).get("id") ?? undefined);
+    return `${found?.value[0]?.toString(36)} ${found?.isAmbiguous}`;
   },
 };
 
@@ -82,16 +106,16 @@ function senderOf(scheme: SignedScheme, secret: string, sent = sendAs(scheme, EV
   return { sent, settings: { ...settings, endpoint_id: "ep_1" } };
 }
 
-const SENDERS = [
+export const SIGNED_SENDERS = [
   ...Object.entries(SENDER_SECRETS).map(([scheme, secret]) => senderOf(scheme as SignedScheme, secret)),
   ...[undefined, "ep_1"].map((endpoint) => senderOf("standard", KEYED.publicKey, KEYED.send(EVENT, endpoint))),
 ];
 
 /** An input has the values of the headers, a line each. */
-const webhooks: Target = {
-  seeds: () => SENDERS.map(({ sent }, n) => withVariant(n, Object.values(sent.headers).join("\n"))),
+export const webhooks = {
+  seeds: () => SIGNED_SENDERS.map(({ sent }, n) => withVariant(n, Object.values(sent.headers).join("\n"))),
   run(input) {
-    const { sent, settings } = variantOf(input, SENDERS);
+    const { sent, settings } = variantOf(input, SIGNED_SENDERS);
     // Node rejects longer headers.
     const values = input.toString("latin1", 1, 64 * 1024).split("\n");
     const headers = Object.fromEntries(Object.keys(sent.headers).map((name, n) => [name, values[n]]));
@@ -99,7 +123,7 @@ const webhooks: Target = {
     assert.notEqual(verify(Buffer.from('{"id":"evt_2"}')).kind, "genuine", "a body that nobody signed was accepted");
     return `${settings.scheme} ${JSON.stringify(verify(sent.body))}`;
   },
-};
+} satisfies Target;
 
 const ID = "a".repeat(32);
 const ADDRESS = { namespace: "pay", operation: "charge", stream: "", key: "order-1" };
@@ -140,4 +164,4 @@ const records: Target = {
   },
 };
 
-export const TARGETS: Readonly<Record<string, Target>> = { protobuf, json, webhooks, records, backup };
+export const TARGETS = { protobuf, json, "in-place": inPlace, form, settings, webhooks, records, backup };

@@ -1,6 +1,8 @@
 /** A running sidecar with the embedded store, as the source of a backup or the target of a merge. */
+
 import type { RpcRequest } from "../../../clients/typescript/src/index.ts";
 import { toBytes } from "../../../clients/typescript/src/native-values.ts";
+import { MERGE_ITEMS_MAX } from "../../base/limits.ts";
 import { durationMs, epochMs } from "../../base/units.ts";
 import { entryOf } from "../../domain/inbox/entry.ts";
 import { writeItem } from "../../store/copy/backup/codec.ts";
@@ -21,8 +23,6 @@ interface SidecarSide {
 
 const TIMEOUT = durationMs(60_000);
 const CANCEL_TIMEOUT_MS = 1000;
-/** Most items of one call. */
-const ITEMS_MAX = 2000;
 /** The sidecar's losses change only when its database is reopened. */
 const LOSSES_TRIES_MAX = 5;
 
@@ -166,7 +166,7 @@ function encodePage(items: readonly Item[], from: number, before: readonly Store
   const out = new ByteWriter();
   let end = from;
   let otherBytes = 0;
-  for (const item of items.slice(from, from + ITEMS_MAX)) {
+  for (const item of items.slice(from, from + MERGE_ITEMS_MAX)) {
     if (out.end + otherBytes >= PAGE_BYTES) break;
     writeItem(out, item);
     otherBytes += before[end++]?.length ?? 0;

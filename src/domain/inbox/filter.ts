@@ -1,4 +1,5 @@
 /** A target's `events` filter. */
+import { RawJson } from "../../base/raw-json.ts";
 import type { StoredRecord } from "../record.ts";
 
 /** Marks the result of a delivery that the filter finished without a request. It is stored, so it must never change. */
@@ -31,12 +32,12 @@ export function needsQueueing(
 
 /** The `type` field of a JSON body, or an empty string. */
 export function topicEventType(body: Buffer): string {
-  try {
-    const { type } = JSON.parse(body.toString().trimStart());
-    return typeof type === "string" ? type : "";
-  } catch {
-    return "";
-  }
+  // A byte order mark counts as whitespace here.
+  const [lead = ""] = /^\s*/.exec(body.toString()) ?? [];
+  const type = RawJson.of(body.subarray(Buffer.byteLength(lead)))
+    ?.at(["type"])
+    ?.scalar();
+  return typeof type === "string" ? type : "";
 }
 
 /** Whether the filter finished this record. Once the record's result has expired, the current filter decides. */

@@ -1,6 +1,6 @@
-import { valueAtPointer } from "../../base/json-pointer.ts";
+import { RawJson } from "../../base/raw-json.ts";
 import { type HttpField, showField } from "../../config/http-routes.ts";
-import { formValues, parseJsonBody } from "../http/content.ts";
+import { formField } from "../http/form.ts";
 import type { Problem } from "../http/problem.ts";
 
 /** Maximum length of a key, characters. It leaves room for the hash of the client's identity in the record's key. */
@@ -15,15 +15,16 @@ export function keyInHeader(values: readonly string[], { names }: HttpField): st
   return checked(unquoted(value.trim()));
 }
 
-/** The key in a JSON body or a form that `bodyText` has decoded; undefined if there is none. */
-export function keyInBody(text: string, field: HttpField): string | Problem | undefined {
+/** The key in a JSON body or a form that `bodyContent` has decoded; undefined if there is none. */
+export function keyInBody(content: Buffer, field: HttpField): string | Problem | undefined {
   if (field.kind === "form") {
-    const [first, ...others] = new Set(formValues(text, field.names[0] ?? ""));
-    if (others.length > 0) return invalid(`The request has different keys in ${showField(field)}. Send one.`);
-    return first === undefined ? undefined : checked(first);
+    const found = formField(content, field.names[0] ?? "");
+    if (found?.isAmbiguous) return invalid(`The request has different keys in ${showField(field)}. Send one.`);
+    return found && checked(found.value.toString());
   }
-  const value = valueAtPointer(parseJsonBody(text), field.names);
-  if (value === undefined || value === null) return undefined;
+  const found = RawJson.of(content)?.at(field.names);
+  if (found === undefined || found.kind === "null") return undefined;
+  const value = found.scalar();
   if (typeof value === "string" || Number.isSafeInteger(value)) return checked(String(value));
   return invalid(`The idempotency key in ${showField(field)} must be a string or an integer below 2^53.`);
 }

@@ -9,7 +9,7 @@ import type { HttpRoute } from "../../config/http-routes.ts";
 import { type ScopePart, showScope } from "../../config/http-scope.ts";
 import { joinScopeParts } from "../../domain/operator/scope-hash.ts";
 import type { ServiceDeps } from "../../service/context.ts";
-import { parseJsonBody, parseJsonKeepingDigits } from "../http/content.ts";
+import { parseJson, parseJsonKeepingDigits } from "../http/content.ts";
 import { valuesOf } from "../http/headers.ts";
 import type { Problem } from "../http/problem.ts";
 import type { TokenVerifier } from "./jwt.ts";
@@ -126,7 +126,7 @@ function expiresSoon(value: string, nowS: number): boolean {
   if (SIGNED_EACH_TIME.test(value)) return true;
   const [, token] = TOKEN.exec(value) ?? [];
   if (token === undefined) return false;
-  const claims = parseJsonBody(payloadOf(token));
+  const claims = parseJson(payloadOf(token));
   const exp = valueAtPointer(claims, ["exp"]);
   const iat = valueAtPointer(claims, ["iat"]);
   if (typeof exp !== "number") return false;

@@ -1,13 +1,13 @@
 /** Reads a request body the way web frameworks do. The upstream always receives the original bytes. */
 import type { IncomingHttpHeaders } from "node:http";
 import { brotliDecompressSync, gunzipSync, inflateRawSync, inflateSync, zstdDecompressSync } from "node:zlib";
-import { legacyHookDecode } from "@exodus/bytes/encoding-lite.js";
+import { getBOMEncoding, legacyHookDecode } from "@exodus/bytes/encoding-lite.js";
 import { showSize } from "../../config/values.ts";
 import type { Problem } from "./problem.ts";
 
 type Decoder = (body: Buffer, options: { readonly maxOutputLength: number }) => Buffer;
 
-/** Synchronous, so that only one decompressed body is in memory at a time. Parsing it takes longer anyway. */
+/** Synchronous, so that only one decompressed body is in memory at a time. */
 const DECODERS: ReadonlyMap<string, Decoder> = new Map<string, Decoder>([
   ["gzip", gunzipSync],
   ["x-gzip", gunzipSync],
@@ -20,14 +20,22 @@ const DECODERS: ReadonlyMap<string, Decoder> = new Map<string, Decoder>([
 const CODINGS_MAX = 3;
 /** Some frameworks accept such a body. If it counted as one without a key, each retry would execute. */
 const UNMARKED_UTF16_JSON = /^\0?(?:\s\0){0,64}[{[]\0[\s"{[]/;
+/** Enough of a body for {@link UNMARKED_UTF16_JSON}. */
+const SNIFFED_BYTES = 512;
 
-/** Decompresses and decodes a body, and drops its byte order mark. */
-export function bodyText(headers: IncomingHttpHeaders, body: Buffer, maxBytes: number): string | Problem {
+/** A body as UTF-8: decompressed, converted from UTF-16 if it has that byte order mark, and without any such mark. */
+export function bodyContent(headers: IncomingHttpHeaders, body: Buffer, maxBytes: number): Buffer | Problem {
   const bytes = decompress(headers, body, maxBytes);
   if ("name" in bytes) return bytes;
-  const text = legacyHookDecode(bytes);
-  if (!UNMARKED_UTF16_JSON.test(text)) return text;
+  const content = withoutMark(bytes);
+  if (!UNMARKED_UTF16_JSON.test(content.toString("utf8", 0, SNIFFED_BYTES))) return content;
   return { name: "bad_request", detail: "The body is UTF-16 without a byte order mark. Send it as UTF-8." };
+}
+
+function withoutMark(bytes: Buffer): Buffer {
+  const encoding = getBOMEncoding(bytes);
+  if (encoding === null) return bytes;
+  return encoding === "utf-8" ? bytes.subarray(Buffer.byteLength("\ufeff")) : Buffer.from(legacyHookDecode(bytes));
 }
 
 /**
@@ -50,44 +58,8 @@ export function decompress(headers: IncomingHttpHeaders, body: Buffer, maxBytes:
   return bytes;
 }
 
-export function isUrlencoded(headers: IncomingHttpHeaders): boolean {
-  return /^application\/x-www-form-urlencoded\s*(;|$)/i.test(headers["content-type"] ?? "");
-}
-
-/** All values of a field in a urlencoded form. */
-export function formValues(text: string, name: string): readonly string[] {
-  return new URLSearchParams(text).getAll(name);
-}
-
-/** The bytes of a form's only field, decoded without making a string. Undefined if the form has any other field. */
-export function onlyFormValue(form: Buffer, name: string): Buffer | undefined {
-  const start = name.length + 1;
-  if (form.toString("latin1", 0, start) !== `${name}=` || form.includes("&")) return undefined;
-  const escapeAt = (offset: number) =>
-    form[offset] === PERCENT ? 16 * hexDigit(form[offset + 1]) + hexDigit(form[offset + 2]) : -1;
-  let length = 0;
-  for (let offset = start; offset < form.length; offset += escapeAt(offset) >= 0 ? 3 : 1) length++;
-  const value = Buffer.allocUnsafe(length);
-  for (let offset = start, n = 0; n < length; n++) {
-    const escaped = escapeAt(offset);
-    value[n] = escaped >= 0 ? escaped : form[offset] === PLUS ? SPACE : (form[offset] ?? 0);
-    offset += escaped >= 0 ? 3 : 1;
-  }
-  return value;
-}
-
-const SPACE = 0x20;
-const PERCENT = 0x25;
-const PLUS = 0x2b;
-const HEX_DIGITS = Array.from({ length: 256 }, (_, byte) => Number.parseInt(String.fromCharCode(byte), 16));
-
-/** NaN if the byte is not a hexadecimal digit. */
-function hexDigit(byte = 0): number {
-  return HEX_DIGITS[byte] ?? Number.NaN;
-}
-
-/** Parses JSON of any depth. Returns undefined if the text is not JSON. */
-export function parseJsonBody(text: string): unknown {
+/** Parses short JSON of any depth, or returns undefined. A request body is read with `RawJson` instead. */
+export function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
@@ -98,11 +70,11 @@ export function parseJsonBody(text: string): unknown {
 const NUMBER = /[\d.eE+-]+/y;
 
 /**
- * Like {@link parseJsonBody}, but each number becomes the string it was written as, so long ids keep their digits.
+ * Like {@link parseJson}, but each number becomes the string it was written as, so long ids keep their digits.
  * A reviver could do this too, but overflows the stack on deeply nested input.
  */
 export function parseJsonKeepingDigits(text: string): unknown {
-  if (parseJsonBody(text) === undefined) return undefined;
+  if (parseJson(text) === undefined) return undefined;
   let quoted = "";
   let copied = 0;
   let inString = false;

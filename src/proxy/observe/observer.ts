@@ -3,7 +3,7 @@
 import { createHash, createHmac } from "node:crypto";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { monotonicMs } from "../../base/clock.ts";
-import { valueAtPointer } from "../../base/json-pointer.ts";
+import { RawJson } from "../../base/raw-json.ts";
 import { durationMs } from "../../base/units.ts";
 import type { HttpField } from "../../config/http-routes.ts";
 import { type HttpRoute, showField } from "../../config/http-routes.ts";
@@ -16,7 +16,8 @@ import { throttledWarnings } from "../../telemetry/throttled-warnings.ts";
 import { RequestDigest, targetOf } from "../guard/fingerprint.ts";
 import { keyInBody, keyInHeader } from "../guard/key.ts";
 import { scopeReader } from "../guard/scope.ts";
-import { bodyText, formValues, isUrlencoded, parseJsonBody, parseJsonKeepingDigits } from "../http/content.ts";
+import { bodyContent } from "../http/content.ts";
+import { formField, isUrlencoded } from "../http/form.ts";
 import { type ForwardEnd, forward } from "../http/forward.ts";
 import { valuesOf } from "../http/headers.ts";
 import { routeName } from "../http/route-name.ts";
@@ -55,7 +56,7 @@ export function openObserver({ settings, clock, logger }: ServiceDeps, upstream:
   let log = settings.http.routes.some(({ mode }) => mode === "observe") ? openLog() : undefined;
   const digester = new Digester(secrets[0]?.secret);
   const readScope = scopeReader({ settings, clock, logger });
-  const textOf = bodyReader(settings.http.body_max, logger);
+  const contentOf = bodyReader(settings.http.body_max, logger);
 
   const scopeOf = async (request: IncomingMessage, route: HttpRoute): Promise<Ended["scope"]> => {
     const found = await readScope(request, route).catch((error: unknown) => log?.fail(error));
@@ -66,7 +67,7 @@ export function openObserver({ settings, clock, logger }: ServiceDeps, upstream:
 
   const toObservation = (request: IncomingMessage, route: HttpRoute, { begun, end, scope }: Ended): Observation => {
     const [pathname = ""] = targetOf(request.url).split("?", 1);
-    const body = textOf(request, route, begun.body);
+    const body = contentOf(request, route, begun.body);
     const key = keyOf(request, route, body);
     return {
       at: begun.at,
@@ -112,7 +113,7 @@ export function openObserver({ settings, clock, logger }: ServiceDeps, upstream:
   };
 }
 
-function keyOf({ rawHeaders }: IncomingMessage, { key }: HttpRoute, body: string): string | undefined {
+function keyOf({ rawHeaders }: IncomingMessage, { key }: HttpRoute, body: Buffer): string | undefined {
   const isHeader = key.kind === "header";
   const found = isHeader ? keyInHeader(valuesOf(rawHeaders, key.names[0] ?? ""), key) : keyInBody(body, key);
   return typeof found === "string" ? found : undefined;
@@ -135,24 +136,26 @@ function endOf({ status, isSent }: ForwardEnd): Observation["ended"] {
   return status ?? (isSent ? "broken" : "unreachable");
 }
 
-/** `body` is undefined if it was not kept. Returns an empty string if the body is not needed or too large. */
-type BodyReader = (request: IncomingMessage, route: HttpRoute, body: Buffer | undefined) => string;
+/** `body` is undefined if it was not kept. The result is empty if the body is not needed or too large. */
+type BodyReader = (request: IncomingMessage, route: HttpRoute, body: Buffer | undefined) => Buffer;
+
+const EMPTY: Buffer = Buffer.alloc(0);
 
 /** @param maxBytes limit after decompression */
 function bodyReader(maxBytes: number, logger: Logger): BodyReader {
   const warn = throttledWarnings(logger);
   return ({ headers }, route, body) => {
     const kinds = bodyKindsOf(route);
-    if (kinds.length === 0 || body?.length === 0) return "";
-    const decoded = body && bodyText(headers, body, maxBytes);
-    const text = typeof decoded === "string" ? decoded : "";
-    const canRead = (kind: string) => (kind === "form" ? isUrlencoded(headers) : parseJsonBody(text) !== undefined);
-    if (text === "" || !kinds.some(canRead)) {
-      const isTooLarge = decoded === undefined || (typeof decoded === "object" && decoded.name === "body_too_long");
+    if (kinds.length === 0 || body?.length === 0) return EMPTY;
+    const decoded = body && bodyContent(headers, body, maxBytes);
+    const content = Buffer.isBuffer(decoded) ? decoded : EMPTY;
+    const canRead = (kind: string) => (kind === "form" ? isUrlencoded(headers) : RawJson.of(content) !== undefined);
+    if (content.length === 0 || !kinds.some(canRead)) {
+      const isTooLarge = decoded === undefined || ("name" in decoded && decoded.name === "body_too_long");
       const reason = isTooLarge ? "it is too large" : "its format does not match the route's json: or form: fields";
       warn(route.path, { route: route.path }, `cannot read the key or amount from an observed body: ${reason}`);
     }
-    return text;
+    return content;
   };
 }
 
@@ -190,17 +193,14 @@ interface Money {
 /** What a route's `amount` and `currency` find in a request; nothing where the request has none. */
 function moneyIn(
   { rawHeaders }: IncomingMessage,
-  body: string,
+  body: Buffer,
   { amount, currency }: Pick<HttpRoute, "amount" | "currency">,
 ): Money {
   if (amount === undefined) return {};
-  let json: unknown;
   const find = ({ kind, names }: HttpField) => {
     const [name = ""] = names;
-    if (kind !== "json") return (kind === "form" ? formValues(body, name) : valuesOf(rawHeaders, name))[0]?.trim();
-    json ??= parseJsonKeepingDigits(body);
-    const value = valueAtPointer(json, names);
-    return typeof value === "string" ? value.trim() : undefined;
+    if (kind === "json") return RawJson.of(body)?.at(names)?.text()?.trim();
+    return (kind === "form" ? formField(body, name)?.value.toString() : valuesOf(rawHeaders, name)[0])?.trim();
   };
   const decimal = parseDecimal(find(amount) ?? "");
   if (decimal === undefined) return {};

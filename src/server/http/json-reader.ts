@@ -3,17 +3,19 @@
  * member that a message does not have is a mistake, so that a misspelt `lapsePolicy` does not run anything.
  */
 import type { Field } from "../../api/contract-tables.ts";
+import { keptItems } from "../../api/list-limits.ts";
 import { emptyMessage, fieldsOf, snakeCase } from "../../api/table-codec.ts";
 import { invalidArgument, OncewardError, type Violation } from "../../base/errors.ts";
 import { jsonMistake } from "../../base/json-mistake.ts";
 import { nearest } from "../../base/nearest.ts";
+import { RawJson } from "../../base/raw-json.ts";
 
 /** Most mistakes that are looked for; whoever made more mends these first. */
 const VIOLATIONS_MAX = 20;
 /** Longest name that is compared with those there are: no field's is half as long. */
 const NAME_LENGTH_MAX = 64;
 const INTEGER_MAX: Readonly<Record<string, bigint>> = { uint32: 2n ** 32n - 1n, uint64: 2n ** 64n - 1n };
-const BASE64 = /^[A-Za-z0-9+/]*$/;
+const BASE64 = /^[\w+/-]*$/;
 
 type Message = Record<string, unknown>;
 
@@ -21,12 +23,12 @@ type Message = Record<string, unknown>;
 type Note = (path: string, problem: string) => void;
 
 /**
- * Reads a request into the same object as its bytes of protobuf would give.
+ * Reads a request into the same object as its bytes of protobuf would give. Only the values of known fields are built.
  * @throws {OncewardError} INVALID_ARGUMENT that says where the text is no JSON, or names what is wrong.
  */
-export function readJsonMessage(type: string, text: string): object {
+export function readJsonMessage(type: string, body: Buffer): object {
   const violations: Violation[] = [];
-  const message = readMessage(type, parse(text), "", (path, problem) => {
+  const message = readMessage(type, parse(body), "", (path, problem) => {
     violations.push({ field: path, problem });
     if (violations.length === VIOLATIONS_MAX) throw invalidArgument(violations);
   });
@@ -34,36 +36,39 @@ export function readJsonMessage(type: string, text: string): object {
   return message;
 }
 
-function parse(text: string): unknown {
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    throw new OncewardError("INVALID_ARGUMENT", `the body is not valid JSON: ${jsonMistake(text)}`);
+function parse(body: Buffer): RawJson {
+  const value = RawJson.of(body);
+  if (value === undefined) {
+    throw new OncewardError("INVALID_ARGUMENT", `the body is not valid JSON: ${jsonMistake(body.toString())}`);
   }
   if (isObject(value)) return value;
   throw new OncewardError("INVALID_ARGUMENT", "the body must be a JSON object, {} for a request without fields");
 }
 
 /** An empty array counts too, because PHP encodes an empty map as `[]`. */
-function isObject(value: unknown): value is Message {
-  return typeof value === "object" && value !== null && (!Array.isArray(value) || value.length === 0);
+function isObject(value: RawJson): boolean {
+  return value.kind === "object" || (value.kind === "array" && value.items().next().done === true);
 }
 
-function readMessage(type: string, value: unknown, path: string, note: Note): Message {
+function readMessage(type: string, value: RawJson, path: string, note: Note): Message {
   const fields = fieldsOf(type);
   const message = emptyMessage(fields);
   if (!isObject(value)) {
     note(path, `must be an object with ${fields.map(({ name }) => name).join(", ")}`);
     return message;
   }
+  // Of two properties with the same name, the last counts. More names than this are enough to reject the request.
+  const members = new Map<string, RawJson>();
+  for (const [name, member] of value.properties()) {
+    if (members.set(name, member).size === fields.length + VIOLATIONS_MAX) break;
+  }
   const given = new Set<Field>();
-  for (const [name, member] of Object.entries(value)) {
+  for (const [name, member] of members) {
     const at = path === "" ? name : `${path}.${name}`;
     const field = fields.find((one) => one.name === name || snakeCase(one.name) === name);
     if (field === undefined) note(at, unknownMember(name, fields));
     else if (given.has(field)) note(at, `is set under both of its names: keep ${field.name}`);
-    else if (member !== null) setField(message, field, { value: member, path: at, note });
+    else if (member.kind !== "null") setField(message, type, field, { value: member, path: at, note });
     if (field !== undefined) given.add(field);
   }
   return message;
@@ -79,17 +84,18 @@ function unknownMember(name: string, fields: readonly Field[]): string {
 }
 
 interface Given {
-  readonly value: unknown;
+  readonly value: RawJson;
   readonly path: string;
   readonly note: Note;
 }
 
-function setField(message: Message, field: Field, { value, path, note }: Given): void {
+function setField(message: Message, type: string, field: Field, { value, path, note }: Given): void {
   const { name, is, oneof } = field;
   if (is === "map") readMap(message[name] as Message, { value, path, note });
   else if (is === "repeated") {
-    if (!Array.isArray(value)) note(path, "must be a list, in [ ]");
-    else message[name] = value.map((one, index) => readValue(field, one, `${path}[${index}]`, note));
+    if (value.kind !== "array") note(path, "must be a list, in [ ]");
+    const items = value.items().take(keptItems(type, name));
+    message[name] = Array.from(items, (one, index) => readValue(field, one, `${path}[${index}]`, note));
   } else {
     message[name] = readValue(field, value, path, note);
     if (oneof === undefined) return;
@@ -99,17 +105,15 @@ function setField(message: Message, field: Field, { value, path, note }: Given):
 }
 
 function readMap(entries: Message, { value, path, note }: Given): void {
-  if (!isObject(value)) {
-    note(path, 'must be an object of strings, such as {"name":"value"}');
-    return;
-  }
-  for (const [name, one] of Object.entries(value)) {
+  if (!isObject(value)) note(path, 'must be an object of strings, such as {"name":"value"}');
+  for (const [name, one] of value.properties()) {
     if (!name.isWellFormed()) note(path, "has a name that is not valid UTF-8");
-    entries[name] = readText(one, `${path}.${name}`, note);
+    entries[name] = readText(one.scalar(), `${path}.${name}`, note);
   }
 }
 
-function readValue({ type }: Field, value: unknown, path: string, note: Note): unknown {
+function readValue({ type }: Field, json: RawJson, path: string, note: Note): unknown {
+  const value = json.scalar();
   if (typeof type !== "string") return readEnum(type, value, path, note);
   if (type === "string") return readText(value, path, note);
   if (type === "bytes") return readBytes(value, path, note);
@@ -118,7 +122,7 @@ function readValue({ type }: Field, value: unknown, path: string, note: Note): u
     return value;
   }
   if (type in INTEGER_MAX) return readInteger(type, value, path, note);
-  return readMessage(type, value, path, note);
+  return readMessage(type, json, path, note);
 }
 
 function readText(value: unknown, path: string, note: Note): string {
@@ -141,18 +145,22 @@ function readEnum(names: readonly string[], value: unknown, path: string, note: 
  * is rejected, because plain text would be garbled.
  */
 function readBytes(value: unknown, path: string, note: Note): Buffer {
-  const text =
-    typeof value === "string"
-      ? value
-          .replace(/[\r\n]/g, "")
-          .replaceAll("-", "+")
-          .replaceAll("_", "/")
-          .replace(/={1,2}$/, "")
-      : "?";
+  const text = withoutLineBreaks(typeof value === "string" ? value : "?").replace(/={1,2}$/, "");
   const bytes = Buffer.from(text, "base64");
-  const isWhole = BASE64.test(text) && bytes.toString("base64").startsWith(text);
+  // An incomplete last group of four digits must have no bits left over.
+  const groups = Math.floor(text.length / 4);
+  const rest = text
+    .slice(4 * groups)
+    .replaceAll("+", "-")
+    .replaceAll("/", "_");
+  const isWhole = BASE64.test(text) && bytes.toString("base64url", 3 * groups) === rest;
   if (!isWhole) note(path, 'must be base64, such as "Y2hhcmdlZA==" for the text charged');
   return bytes;
+}
+
+/** `replace` would build a piece of a string for each line break. */
+function withoutLineBreaks(text: string): string {
+  return /[\r\n]/.test(text) ? text.split(/[\r\n]+/).join("") : text;
 }
 
 /** 64 bits become decimal text, as everywhere in messages. */

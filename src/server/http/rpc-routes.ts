@@ -40,7 +40,7 @@ function jsonOf(method: string): Format {
   const { request = "", response = "" } = METHODS[method] ?? {};
   return {
     read(body) {
-      if (isUtf8(body)) return readJsonMessage(request, body.toString());
+      if (isUtf8(body)) return readJsonMessage(request, body);
       throw new OncewardError("INVALID_ARGUMENT", "the body is not valid UTF-8: encode it as UTF-8");
     },
     // The line's end is for whoever reads it in a terminal.

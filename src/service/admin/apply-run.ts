@@ -26,7 +26,7 @@ export async function applyRun(
 ): Promise<ApplyRunResponse> {
   const { changes } = request;
   if (changes.length === 0 || changes.length > BATCH_ITEMS_MAX) {
-    const problem = `must hold 1 to ${BATCH_ITEMS_MAX} changes, not ${changes.length}`;
+    const problem = `must hold 1 to ${BATCH_ITEMS_MAX} changes`;
     throw invalidArgument([{ field: "changes", problem }]);
   }
   const run = await readRun(deps, request, caller);

@@ -2,6 +2,7 @@
 import type { MergeRequest__Output } from "../../api/gen/onceward/v1/MergeRequest.ts";
 import type { MergeResponse } from "../../api/gen/onceward/v1/MergeResponse.ts";
 import { invalidArgument } from "../../base/errors.ts";
+import { MERGE_ITEMS_MAX } from "../../base/limits.ts";
 import { readItems } from "../../store/copy/backup/codec.ts";
 import { type Item, type KeyedItem, NO_BYTES, PAGE_BYTES } from "../../store/copy/items.ts";
 import { EventAssembler } from "../../store/copy/merge/events.ts";
@@ -41,6 +42,7 @@ export function mergeWork(target: MergeTarget, check: boolean): SessionWork<Merg
   };
   const run = async (request: MergeRequest__Output): Promise<MergeResponse> => {
     const { step, data, before } = request;
+    if (before.length > MERGE_ITEMS_MAX) throw invalid("before", `must have at most ${MERGE_ITEMS_MAX} values`);
     switch (step) {
       case "RAISE_TOKEN":
         if (Number(request.token) > TOKEN_MAX) throw invalid("token", `must be at most ${TOKEN_MAX}`);
@@ -106,9 +108,9 @@ function firstPage(stored: readonly (Buffer | undefined)[]): MergeResponse {
 
 function itemsIn(bytes: Buffer): Item[] {
   try {
-    return readItems(bytes);
+    return readItems(bytes, MERGE_ITEMS_MAX);
   } catch {
-    throw invalid("data", "must be encoded as in a backup file");
+    throw invalid("data", `must be encoded as in a backup file, with at most ${MERGE_ITEMS_MAX} items`);
   }
 }
 

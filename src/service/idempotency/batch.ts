@@ -44,9 +44,7 @@ async function runBatch<Request extends Addressed, Prepared, Response extends Be
   { identity, prepare, run }: ItemCall<Request, Prepared, Response>,
 ): Promise<ItemResult<Response>[]> {
   if (items.length === 0 || items.length > BATCH_ITEMS_MAX) {
-    throw invalidArgument([
-      { field: "items", problem: `must hold 1 to ${BATCH_ITEMS_MAX} items, not ${items.length}` },
-    ]);
+    throw invalidArgument([{ field: "items", problem: `must hold 1 to ${BATCH_ITEMS_MAX} items` }]);
   }
   const prepared: Prepared[] = [];
   const rejected = new Map<number, unknown>();

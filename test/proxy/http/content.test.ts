@@ -1,7 +1,12 @@
 import { brotliCompressSync, deflateRawSync, deflateSync, gzipSync, zstdCompressSync } from "node:zlib";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { bodyText, parseJsonKeepingDigits } from "../../../src/proxy/http/content.ts";
+import { bodyContent, parseJsonKeepingDigits } from "../../../src/proxy/http/content.ts";
+
+function bodyText(...given: Parameters<typeof bodyContent>) {
+  const content = bodyContent(...given);
+  return "name" in content ? content : content.toString();
+}
 
 const TEXT = `{"id":"é${"x".repeat(200)}"}`;
 

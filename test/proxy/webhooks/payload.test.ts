@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { readPayload, sequenceIn, textAt } from "../../../src/proxy/webhooks/payload.ts";
+import { SENDERS } from "../../../src/config/webhook-senders.ts";
+import { parseBody, readPayload, sequenceIn, textAt } from "../../../src/proxy/webhooks/payload.ts";
 
 const payload = readPayload(
   Buffer.from(`{
@@ -33,6 +34,25 @@ describe("a pointer into a payload", () => {
     for (const text of ["", "payload=%7B%7D", "[1]", "null", "7", "{", "[".repeat(100_000)]) {
       expect(readPayload(Buffer.from(text))).toBeUndefined();
     }
+  });
+});
+
+describe.each([10, 250_000])("a body with %i words", (words) => {
+  const json = (rest = "0") => `{"text":"${"é + ".repeat(words)}","rest":${rest},"id":"a é+"}`;
+  const nested = (depth: number) => json("[".repeat(depth) + "]".repeat(depth));
+  const form = { "content-type": "application/x-www-form-urlencoded" };
+
+  it.each([
+    ["JSON", {}, json(), true],
+    ["JSON with a form's content type", form, json(), true],
+    ["a form", form, String(new URLSearchParams({ payload: json() })), false],
+    ["a form with two fields", form, String(new URLSearchParams({ b: "1", payload: json() })), false],
+    ["JSON with a byte order mark", {}, `\ufeff${json()}`, false],
+    ["JSON that earlier versions could parse", {}, nested(2000), true],
+    ["JSON that was too deep for earlier versions", {}, nested(3000), false],
+  ])("is read if it is %s", (_, headers, text, isPlain) => {
+    const parsed = parseBody(SENDERS.github, { headers, body: Buffer.from(text) }, 2 ** 25);
+    expect("payload" in parsed && [textAt(parsed.payload, ["id"]), parsed.isPlain]).toEqual(["a é+", isPlain]);
   });
 });
 

@@ -2,10 +2,12 @@ import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { METHODS } from "../../../src/api/gen/messages.ts";
 import { OncewardError } from "../../../src/base/errors.ts";
-import { readJsonMessage } from "../../../src/server/http/json-reader.ts";
+import * as reader from "../../../src/server/http/json-reader.ts";
 import { toJson } from "../../../src/server/http/json-writer.ts";
 import { anyMessage, loadedMessage } from "../../support/any-message.ts";
 import "../../support/seeded.ts";
+
+const readJsonMessage = (type: string, text: string) => reader.readJsonMessage(type, Buffer.from(text));
 
 const REQUESTS = Object.entries(METHODS)
   .filter(([name, { requestStream }]) => name.startsWith("onceward.") && !requestStream)
@@ -83,6 +85,10 @@ describe("a request in JSON", () => {
     [BEGIN, '{"address":{"kye":"a"}}', "address.kye: is unknown: did you mean key?"],
     [BEGIN, '{"address":"a"}', "address: must be an object with namespace, operation, stream, key"],
     [BEGIN, '{"owner":17}', 'owner: must be a string, in "quotes"'],
+    [BEGIN, '{"owner":{"toString":1}}', 'owner: must be a string, in "quotes"'],
+    [BEGIN, '{"leaseMs":{"toString":1}}', "leaseMs: must be a whole number"],
+    [BEGIN, '{"leaseMs":["5"]}', "leaseMs: must be a whole number"],
+    [COMPLETE, '{"result":{"metadata":{"a":{"toString":1}}}}', "result.metadata.a: must be a string"],
     [BEGIN, '{"owner":"\\ud800"}', "owner: is not valid UTF-8"],
     [
       BEGIN,

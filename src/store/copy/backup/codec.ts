@@ -98,11 +98,12 @@ export function writeItem(out: ByteWriter, item: Item): void {
   for (const [name, field] of codec.fields) field.write(out, Reflect.get(item, name));
 }
 
-/** The items share the payload's memory. Throws if the payload is not a list of valid items. */
-export function readItems(payload: Buffer): BackupItem[] {
+/** The items share the payload's memory. Throws if the payload is not a list of at most `max` valid items. */
+export function readItems(payload: Buffer, max = Infinity): BackupItem[] {
   const from = new ByteReader(payload, 0);
   const items: BackupItem[] = [];
   while (!from.isAtEnd) {
+    if (items.length === max) throw new RangeError(`more than ${max} items`);
     const code = from.number(1);
     const codec = BY_CODE.get(code);
     if (codec === undefined) throw new RangeError(`data of kind ${code}, which needs a newer onceward`);
