@@ -10,7 +10,7 @@ import {
   type Selection,
 } from "../inbox-port.ts";
 
-/** Fewest index entries read at once, so that a filter with a small limit needs few round trips. */
+/** Fewest index entries in each further slice, so that a filter with a small limit needs few round trips. */
 const SLICE_MIN = 100;
 /** Sorts after every character of an entry. */
 const END = "~";
@@ -40,7 +40,8 @@ export async function readEntryPage(index: IndexReader, set: EntrySet, selection
   // A store may encode a cursor that is not ASCII in a way that changes its order.
   if (after >= before) return { items, next: "" };
   for (let scanned = 0; scanned < LIST_SCAN_MAX && items.length < limit;) {
-    const size = Math.min(Math.max(limit, SLICE_MIN), LIST_SCAN_MAX - scanned);
+    // Most selections have no filter, so the first slice is no larger than the page.
+    const size = Math.min(scanned === 0 ? limit : Math.max(limit, SLICE_MIN), LIST_SCAN_MAX - scanned);
     // One extra row tells whether there is a next page.
     const rows = await index.rows({ after, before, limit: size + 1 });
     const slice = rows.slice(0, size);
