@@ -1,4 +1,5 @@
 /** The indexes for operators, in `onceward.index_rows`. */
+
 import { type AuditWrite, auditTime } from "../../domain/operator/audit.ts";
 import {
   AFTER_ALL,
@@ -10,6 +11,7 @@ import {
 } from "../indexes/port.ts";
 import { bytesArray, textArray } from "./arrays.ts";
 import type { Query } from "./connection.ts";
+import { firstRows } from "./first-rows.ts";
 import type { Session } from "./session.ts";
 
 /** Bytes of a row that are in the table's key. Every kind of row is identified by a far shorter prefix. */
@@ -98,12 +100,12 @@ export class PostgresIndexes implements IndexStore {
   }
 
   async read(name: IndexName, _part: number, { after, before = AFTER_ALL, reverse, limit }: RowRange) {
-    const rows = await this.#session.read<{ row: Buffer }>(
-      `SELECT key || rest AS row FROM onceward.index_rows WHERE name = $1 AND key > $2 AND key < $3
-      ORDER BY key ${reverse ? "DESC" : ""} LIMIT $4`,
+    const select = "SELECT key, rest FROM onceward.index_rows WHERE name = $1 AND key > $2 AND key < $3";
+    const rows = await this.#session.read<{ key: Buffer; rest: Buffer }>(
+      firstRows(select, { order: reverse ? "key DESC" : "key", limit: "$4" }),
       [name, keyOf(after ?? ""), keyOf(before), limit],
     );
-    return rows.map(({ row }) => row.toString());
+    return rows.map(({ key, rest }) => Buffer.concat([key, rest]).toString());
   }
 
   async remove(name: IndexName, _part: number, rows: readonly string[]): Promise<void> {

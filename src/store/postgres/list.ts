@@ -5,6 +5,7 @@ import { censusByList, matchesQuery } from "../census.ts";
 import { readRecord } from "../copy/records.ts";
 import type { CensusPage, CensusQuery, ListPage, ListQuery } from "../port.ts";
 import { longArray } from "./arrays.ts";
+import { firstRows } from "./first-rows.ts";
 import { idText } from "./rows.ts";
 import type { CreationTimes, Session } from "./session.ts";
 
@@ -15,17 +16,18 @@ const SLICE_ROWS = 100;
 const TIME_BYTES = 6;
 const ID_BYTES = 24;
 
-const SLICE = `
-  SELECT id, created, data FROM onceward.records
-  WHERE namespace = $1 AND (created, id) > ($2, $3) AND created <= $4 ORDER BY created, id LIMIT ${SLICE_ROWS}`;
+const SLICE_ORDER = { order: "created, id", limit: SLICE_ROWS };
+const UNFINISHED = "SELECT id, created, data FROM onceward.records WHERE namespace = $1";
 
+const SLICE = firstRows(`${UNFINISHED} AND (created, id) > ($2, $3) AND created <= $4`, SLICE_ORDER);
+
+const FROM_LOW_TO_HIGH = `${UNFINISHED}
+  AND (created, id) > (greatest(low, $2), CASE WHEN low > $2 THEN '' ELSE $3::bytea END) AND created <= high`;
 /** Like SLICE, but before $5 it reads only the rows of the creation times in $6. */
 const KNOWN_SLICE = `
   SELECT r.*
   FROM (SELECT time, time FROM unnest($6::bigint[]) time UNION ALL SELECT $5::bigint, $4::bigint) t (low, high),
-  LATERAL (SELECT id, created, data FROM onceward.records
-    WHERE namespace = $1 AND (created, id) > (greatest(low, $2), CASE WHEN low > $2 THEN '' ELSE $3::bytea END)
-      AND created <= high ORDER BY created, id LIMIT ${SLICE_ROWS}) r
+  LATERAL (${firstRows(FROM_LOW_TO_HIGH, SLICE_ORDER)}) r
   ORDER BY created, id LIMIT ${SLICE_ROWS}`;
 
 /** With more creation times than this, a census reads the whole index. */

@@ -1,5 +1,6 @@
 /** A backlog can build up faster than the planner's statistics follow. No statement may then read all of it. */
 import { expect, it } from "vitest";
+import { durationMs } from "../../../src/base/units.ts";
 import { sourceIdOf } from "../../../src/domain/inbox/entry.ts";
 import { numbered, TestQueue } from "../../support/inbox-queue.ts";
 import { ROLE } from "../../support/postgres-server.ts";
@@ -70,6 +71,37 @@ it.each(Object.entries(STATISTICS))("no statement reads a backlog if the statist
     SELECT query, ((shared_blks_hit + shared_blks_read - ${LOOKUP_BLOCKS} * rows) / calls)::int AS blocks
     FROM pg_stat_statements WHERE userid = '${ROLE}'::regrole`);
   expect(costs.filter(({ query }) => query.includes("onceward.entries"))).not.toEqual([]);
+  expect(costs.filter(({ blocks }) => blocks > BLOCKS_MAX)).toEqual([]);
+});
+
+it("no page of a list sorts the rest of its table before the first ANALYZE", async () => {
+  const db = await server({ settings: SETTINGS });
+  const database = await db.newDatabase();
+  const store = await storeAt(db.url(database));
+  const queue = new TestQueue(await store.inbox.open());
+  const readPages = async () => {
+    await store.list({ namespace: "default", cursor: "", limit: 100, states: new Set(), olderThan: durationMs(0) });
+    await store.indexes.read("audit:default", 0, { limit: 250 });
+    for (const set of ["line", "dead"] as const) await queue.list(set, { limit: 250 });
+    await queue.events({ limit: 250 });
+  };
+  await queue.add("first");
+  await readPages(); // loads the catalog
+  const id = sourceIdOf(queue);
+  const names = `FROM generate_series(1, ${2 * BACKLOG}) n, repeat(md5(n::text), 3) name`;
+  await db.sql(
+    `INSERT INTO onceward.entries SELECT '${id}', 'main', n % 2 = 0, name, 0 ${names};
+    INSERT INTO onceward.events SELECT '${id}', name ${names};
+    INSERT INTO onceward.index_rows SELECT 'audit:default', name::bytea, '' ${names};
+    INSERT INTO onceward.records SELECT 1, NULL, NULL, n, substr(name, 1, 24)::bytea, 'default', name::bytea ${names}`,
+    database,
+  );
+  await db.sql("CREATE EXTENSION pg_stat_statements; SELECT pg_stat_statements_reset()");
+  await readPages();
+  const costs = await db.sql<{ query: string; blocks: number }>(`
+    SELECT query, ((shared_blks_hit + shared_blks_read - rows) / calls)::int AS blocks
+    FROM pg_stat_statements WHERE userid = '${ROLE}'::regrole AND query LIKE '%ORDER BY%'`);
+  expect(costs.length).toBeGreaterThanOrEqual(4);
   expect(costs.filter(({ blocks }) => blocks > BLOCKS_MAX)).toEqual([]);
 });
 

@@ -1,4 +1,5 @@
 /** Reads a store as the items of a copy. */
+
 import { type Entry, eventIdIn, sourceIdOf } from "../../../domain/inbox/entry.ts";
 import { type StoredSource as ReadableSource, readInboxSource } from "../../copy/inbox.ts";
 import { type Item, NO_BYTES, PAGE_BYTES } from "../../copy/items.ts";
@@ -8,6 +9,7 @@ import { unpackHead } from "../../format/event-head.ts";
 import { type IndexName, SIDECAR_INDEX } from "../../indexes/port.ts";
 import { bytesArray, textArray } from "../arrays.ts";
 import type { Query } from "../connection.ts";
+import { firstRows } from "../first-rows.ts";
 import { readHeads, type StoredSource } from "../inbox/rows.ts";
 import { idText } from "../rows.ts";
 
@@ -88,8 +90,10 @@ function itemOf({ id: key, is_stream, data: bytes, body }: RecordRow): Item[] {
 export async function* readIndexRows(query: Query): AsyncGenerator<Page> {
   for (let after: readonly unknown[] = ["", NO_BYTES]; ;) {
     const rows = await query<{ name: IndexName; key: Buffer; rest: Buffer }>(
-      `SELECT * FROM onceward.index_rows WHERE (name, key) > ($1, $2) AND name <> $3
-      ORDER BY name, key LIMIT ${ROWS_PER_PAGE}`,
+      firstRows("SELECT * FROM onceward.index_rows WHERE (name, key) > ($1, $2) AND name <> $3", {
+        order: "name, key",
+        limit: ROWS_PER_PAGE,
+      }),
       [...after, SIDECAR_INDEX],
     );
     const last = rows.at(-1);
@@ -132,8 +136,8 @@ function readable(
     ...retention,
     targets: [...new Set([...used, ...paused])],
     async positions(from, limit) {
-      const sql =
-        "SELECT position FROM onceward.events WHERE source = $1 AND position >= $2 ORDER BY position LIMIT $3";
+      const select = "SELECT position FROM onceward.events WHERE source = $1 AND position >= $2";
+      const sql = firstRows(select, { order: "position", limit: "$3" });
       return (await query<{ position: Entry }>(sql, [id, from, limit])).map(({ position }) => position);
     },
     async entries(target, set, { from, before }) {

@@ -24,6 +24,7 @@ import {
 import { intArray, textArray, withoutNul } from "../arrays.ts";
 import type { Query } from "../connection.ts";
 import { storeClosed } from "../errors.ts";
+import { firstRows } from "../first-rows.ts";
 import { Batches } from "../job-batches.ts";
 import type { Session } from "../session.ts";
 import {
@@ -158,8 +159,9 @@ export class PostgresInbox implements LoadedInbox {
   }
 
   list(queue: InboxQueue, set: EntrySet, selection: Selection) {
-    const sql = `SELECT entry, dead, score FROM onceward.entries
-      WHERE source = $1 AND entry > $2 AND entry < $3 AND target = $5 AND ${SETS[set]} ORDER BY entry LIMIT $4`;
+    const select = `SELECT entry, dead, score FROM onceward.entries
+      WHERE source = $1 AND entry > $2 AND entry < $3 AND target = $5 AND ${SETS[set]}`;
+    const sql = firstRows(select, { order: "entry", limit: "$4" });
     const rows = async (range: IndexRange) => {
       const found = await this.#session.read<EntryRow>(sql, [...rangeValues(queue, range), withoutNul(queue.target)]);
       return found.map((row) => ({ entry: row.entry, state: stateOf(row) }));
@@ -168,8 +170,8 @@ export class PostgresInbox implements LoadedInbox {
   }
 
   events(at: InboxSource, selection: Selection) {
-    const sql = `SELECT position FROM onceward.events
-      WHERE source = $1 AND position > $2 AND position < $3 ORDER BY position LIMIT $4`;
+    const select = "SELECT position FROM onceward.events WHERE source = $1 AND position > $2 AND position < $3";
+    const sql = firstRows(select, { order: "position", limit: "$4" });
     const positions = async (range: IndexRange) =>
       (await this.#session.read<{ position: Entry }>(sql, rangeValues(at, range))).map(({ position }) => position);
     return readEventPage({ positions, heads: (entries) => this.#heads(at, entries) }, selection);
