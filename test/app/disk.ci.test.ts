@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
@@ -88,15 +88,19 @@ describe.runIf(mayMount)(
       expect(readdirSync(join(folder.path, "store"))).toEqual(files);
     });
 
-    it("is not ready while the disk is full, and still has its records when space is freed", async () => {
+    it("is not ready while the disk is full, and has its records again once the space it names is free", async () => {
       // In strict mode, the store would not reopen if it mistook the failed write for corruption.
       const strict = { ...env, ONCEWARD_STRICT: "true" };
-      const sidecar = await startProcess(strict, serveAfter('mount -t tmpfs -o size=4m none "$1"'));
+      const sidecar = await startProcess(strict, serveAfter('mount -t tmpfs -o size=24m none "$1"'));
       const client = clientOf(sidecar);
       const kept = { address: fresh(), leaseMs: LEASE };
       expect(await client.begin(kept)).toMatchObject({ outcome: "STARTED" });
+      for (let n = 0; n < 100; n++) {
+        const items = Array.from({ length: 200 }, () => ({ address: fresh(), leaseMs: LEASE }));
+        await client.beginBatch({ items });
+      }
       const ballast = `/proc/${sidecar.pid}/root${folder.path}/ballast`;
-      expect(() => writeFileSync(ballast, Buffer.alloc(8 * 1024 * 1024))).toThrow("ENOSPC");
+      expect(() => writeFileSync(ballast, Buffer.alloc(24 * 2 ** 20))).toThrow("ENOSPC");
       // Data that fits into the last page of LevelDB's log can still be written.
       const beginFails = async () =>
         client.begin({ address: fresh(), leaseMs: LEASE }).then(
@@ -104,11 +108,10 @@ describe.runIf(mayMount)(
           () => true,
         );
       await eventually(beginFails, { ...LONG_WAIT, interval: 0 });
-      expect(await readiness(sidecar)).toEqual([
-        503,
-        expect.stringMatching(/No space left on device|the disk is full/),
-      ]);
-      rmSync(ballast);
+      const [status, reason] = await readiness(sidecar);
+      const neededMib = Number(/the disk is full: free at least (\d+) MiB/.exec(String(reason))?.[1]);
+      expect([status, neededMib > 3]).toEqual([503, true]);
+      truncateSync(ballast, statSync(ballast).size - neededMib * 2 ** 20);
       await eventually(async () => (await readiness(sidecar))[0] === 200, LONG_WAIT);
       expect(await client.begin(kept)).toMatchObject({ outcome: "IN_PROGRESS" });
     });
@@ -131,7 +134,7 @@ describe.runIf(mayMount)(
       expect(files).toMatch(/^\w{64} {2}CURRENT\n/);
       expect(left).toBe(files);
       expect(sidecar.stderr()).toContain(
-        `cannot open the database in ${disk}/store: the disk is full: free some space`,
+        `cannot open the database in ${disk}/store: the disk is full: free at least 2 MiB`,
       );
     });
   },

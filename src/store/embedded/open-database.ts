@@ -5,7 +5,7 @@ import { epochMs, type FencingToken, fencingToken } from "../../base/units.ts";
 import { DEFAULT_FORMAT, type StoreFormat } from "../../domain/store-format.ts";
 import type { Logger } from "../../telemetry/logger.ts";
 import { HAS_FORMAT_1, NEEDS_KEY_FILE } from "../advice.ts";
-import { withRemedy } from "../disk.ts";
+import { withDatabaseRemedy, withRemedy } from "../disk.ts";
 import { StoreOpenError } from "../port.ts";
 import { type CheckOptions, checkDirectory, settleLosses } from "./check-directory.ts";
 import { describeCopyMark, readCopyMark } from "./copy-mark.ts";
@@ -148,5 +148,5 @@ function openFailure(directory: string, cause: unknown, isForCopy = false): stri
     const orElse = isForCopy ? "name it as sidecar:<address> for a backup or --merge" : "use another directory";
     return `another onceward has ${directory} open: one process owns a directory, so stop it or ${orElse}`;
   }
-  return `cannot open the database in ${directory}: ${withRemedy(inner)}`;
+  return `cannot open the database in ${directory}: ${withDatabaseRemedy(inner, directory)}`;
 }

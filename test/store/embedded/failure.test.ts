@@ -58,7 +58,7 @@ describe("a failed write", () => {
     await expect(subject.begin()).rejects.toMatchObject({ ...UNAVAILABLE, isNotStored: true });
     const status = harness.store.status();
     expect(status).toMatchObject({ serving: false, shards: [{ state: "unavailable" }] });
-    expect(status.reason).toContain("the disk is full: free some space");
+    expect(status.reason).toContain("the disk is full: free at least 2 MiB");
     expect(status.warnings).toEqual([
       { code: "DISK_TROUBLE", message: status.reason, since: epochMs(Math.floor(harness.nowUs() / 1000)) },
     ]);

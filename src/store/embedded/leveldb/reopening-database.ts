@@ -3,7 +3,7 @@ import { OncewardError } from "../../../base/errors.ts";
 import type { EpochMs } from "../../../base/units.ts";
 import { runEvery, sleep } from "../../../base/wait.ts";
 import type { Logger } from "../../../telemetry/logger.ts";
-import { withRemedy } from "../../disk.ts";
+import { withDatabaseRemedy } from "../../disk.ts";
 import type { OwnDirectory } from "../directory.ts";
 import type { Database, Write } from "./database.ts";
 
@@ -74,7 +74,11 @@ export class ReopeningDatabase {
 
   /** Makes the error for callers: the store is unavailable, why, and what helps. */
   toError(cause: unknown): OncewardError {
-    return cause instanceof OncewardError ? cause : this.#unavailable(withRemedy(cause), cause);
+    return cause instanceof OncewardError ? cause : this.#unavailable(this.#explain(cause), cause);
+  }
+
+  #explain(cause: unknown): string {
+    return withDatabaseRemedy(cause, this.#deps.own.path);
   }
 
   #unavailable(reason: string, cause?: unknown): OncewardError {
@@ -94,7 +98,7 @@ export class ReopeningDatabase {
   /** Handles a failed write: closes the database, and tries to open it until that works. */
   handleFailure(cause: unknown): void {
     if (this.closed || this.#checkReplaced() || this.#trouble !== undefined) return;
-    this.#trouble = { reason: `a write failed: ${withRemedy(cause)}`, since: this.#deps.clock.now() };
+    this.#trouble = { reason: `a write failed: ${this.#explain(cause)}`, since: this.#deps.clock.now() };
     this.#deps.logger.error({ err: cause, directory: this.#deps.own.path }, "the embedded store cannot write");
     void this.#reopenUntilOpen();
   }
@@ -115,7 +119,7 @@ export class ReopeningDatabase {
         return;
       } catch (cause) {
         if (this.#isReplaced) return;
-        this.#trouble = { reason: `cannot reopen the database: ${withRemedy(cause)}`, since };
+        this.#trouble = { reason: `cannot reopen the database: ${this.#explain(cause)}`, since };
         this.#retryAfterMs = Math.min(2 * this.#retryAfterMs, REOPEN_DELAY_MS_MAX);
       }
     }
