@@ -27,6 +27,10 @@ async function runSuite(options: Options, deps: SuiteDeps): Promise<SuiteResult>
       const { holds } = await import("./holds/suite.ts");
       return holds(options, deps);
     }
+    case "input": {
+      const { input } = await import("./input/suite.ts");
+      return input(options, deps);
+    }
     case "process": {
       const { processSuite } = await import("./process/suite.ts");
       return processSuite(options, deps);

@@ -9,6 +9,7 @@ const SUITES = [
   "growth",
   "scale",
   "holds",
+  "input",
   "process",
   "latency",
   "guard",
@@ -95,6 +96,7 @@ npm run bench -- --against DIR [options]
   scale           latency and record size with ${FULL.scaleRecords.join(", ")} records, and
                   bytes per effect over a week, beside Powertools
   holds           startup, census and listing by number of held keys; --only accepts stores: ${STORES.join(", ")}
+  input           the cost of large requests, settings files and lists at two sizes; accepts --against
   process         the sidecar's memory, idle and under load, and its startup time
   latency         latency and throughput of the client, gRPC and the guard on each store
   guard           the guard's added latency and CPU, beside a plain proxy and node-idempotency in the service
@@ -176,8 +178,8 @@ export function readOptions(args: readonly string[]): Options | undefined {
   const memoryLimitMiB = integer("limit-mib", values["limit-mib"]);
   if (memoryLimitMiB !== undefined && suite !== "overload") throw new UsageError("--limit-mib is only for overload");
   if (against === "") throw new UsageError("--against needs the folder of a checkout");
-  if (against !== undefined && !["growth", "inbox", "outbox", "against"].includes(suite))
-    throw new UsageError(`--against works alone or with growth, inbox or outbox, and not with ${suite}`);
+  if (against !== undefined && !["growth", "inbox", "input", "outbox", "against"].includes(suite))
+    throw new UsageError(`--against works alone or with growth, inbox, input or outbox, and not with ${suite}`);
   if (suite === "against" && sets < SETS_MIN)
     throw new UsageError(`--against needs at least ${SETS_MIN} sets of processes (--sets)`);
   return {

@@ -58,7 +58,10 @@ describe("the options of the bench", () => {
     [["latency", "--limit-mib", "256"], "--limit-mib is only for overload"],
     [["soak", "--save"], "the manual has no figures of soak"],
     [["--against", "/other", "--save"], "the manual has no figures of against"],
-    [["scale", "--against", "/other"], "--against works alone or with growth, inbox or outbox, and not with scale"],
+    [
+      ["scale", "--against", "/other"],
+      "--against works alone or with growth, inbox, input or outbox, and not with scale",
+    ],
   ])("refuse %j", (args, problem) => {
     expect(() => readOptions(args)).toThrow(UsageError);
     expect(() => readOptions(args)).toThrow(problem);
