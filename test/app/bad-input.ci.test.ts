@@ -10,13 +10,14 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from
 import { GUARD_CHOICES } from "../support/choices.ts";
 import { type Client, openClient, refusalOf } from "../support/grpc.ts";
 import { bytesField } from "../support/protobuf.ts";
-import { freshFolder, killAll, type RunningSidecar, startReadyProcess } from "../support/sidecar.ts";
+import { freshFolder, killAll, type RunningSidecar, spawnSidecar, startReadyProcess } from "../support/sidecar.ts";
 import { HMAC_SENDER, SENDER_SECRETS, type SignedScheme, sendAs } from "../support/webhook-senders.ts";
 
 const MIB = 2 ** 20;
 /** Just below the limits of a proxied body and of a call. */
 const BODY = 10 * MIB - 100;
 const CALL = 4 * MIB - 200;
+const SMALL_HEAP = { NODE_OPTIONS: "--max-old-space-size=160" };
 const GZIP = { "content-encoding": "gzip" };
 const FORM = { "content-type": "application/x-www-form-urlencoded" };
 
@@ -61,11 +62,13 @@ beforeAll(async () => {
     targets: { audit: { url: `http://${address}/`, sign: "none", events: ["paid"] } },
   };
   const file = join(folder.path, "onceward.yaml");
-  writeFileSync(file, JSON.stringify(settings));
+  const parts = Object.entries(settings).map(([name, value]) => `${name}: ${JSON.stringify(value)}\n`);
+  const aliases = names(500).map((name) => `  team-${name}: *policy\n`);
+  writeFileSync(file, `${parts.join("")}namespaces:\n  first: &policy { lease: 7s }\n${aliases.join("")}`);
   sidecar = await startReadyProcess({
     ...GUARD_CHOICES,
     ...SENDER_SECRETS,
-    NODE_OPTIONS: "--max-old-space-size=160",
+    ...SMALL_HEAP,
     ONCEWARD_CONFIG: file,
     ONCEWARD_STORE: `embedded:${folder.path}/store`,
     ONCEWARD_WEB_LISTEN: "127.0.0.1:0",
@@ -104,6 +107,10 @@ afterEach(() => stopOtherCalls());
 async function post(url: string, headers: Readonly<Record<string, string>>, body: Buffer | string) {
   const response = await fetch(`http://${url}`, { method: "POST", headers, body: new Uint8Array(Buffer.from(body)) });
   return { status: response.status, text: await response.text() };
+}
+
+function call(method: string, body: string) {
+  return post(`${sidecar.ready.web}/onceward.v1.${method}`, { "content-type": "application/json" }, body);
 }
 
 describe("the guard", () => {
@@ -185,9 +192,6 @@ describe("a gRPC request", () => {
 });
 
 describe("a JSON request", () => {
-  const call = (method: string, body: string) =>
-    post(`${sidecar.ready.web}/onceward.v1.${method}`, { "content-type": "application/json" }, body);
-
   it.each<[string, string, () => string, string]>([
     ["empty items", "BeginBatch", () => `{"items":[${fill("{},", CALL)}{}]}`, "must hold 1 to 500 items"],
     ["an object for a string", "Begin", () => '{"owner":{"toString":1}}', "owner: must be a string"],
@@ -209,5 +213,37 @@ describe("a JSON request", () => {
       status: 200,
     });
     await expect.poll(() => forwarded).toBe(1);
+  });
+});
+
+it("a replay of events that are still queued adds none", async () => {
+  const inbox = async (name: string, request: object) => {
+    const { status, text } = await call(`InboxService/${name}`, JSON.stringify(request));
+    expect(status, text).toBe(200);
+    return JSON.parse(text);
+  };
+  const queue = { source: "orders", target: "audit", reason: "test" };
+  await inbox("PauseQueue", queue);
+  const body = btoa('{"type":"paid"}');
+  await Promise.all(names(100).map((name) => inbox("Enqueue", { topic: "orders", key: `queued-${name}`, body })));
+  const replay = { ...queue, pageSize: 1000, dryRun: true };
+  expect(await inbox("Replay", replay)).toEqual({});
+  expect((await inbox("Replay", { ...replay, run: "again" })).count).toBeGreaterThanOrEqual(100);
+});
+
+describe("a YAML file", () => {
+  it("may use one anchor 500 times", async () => {
+    const { attempt } = await client.begin({ address: { namespace: `team-${names(500).at(-1)}`, key: "a" } });
+    expect(attempt?.leaseMs).toBe("7000");
+  });
+
+  it.each([
+    ["ONCEWARD_CONFIG", "drain: 1s\nlease: &a [*a]", "line 2 has an alias inside the value that it refers to"],
+    ["ONCEWARD_ACCESS", "callers:\n\t- name: a\n  - name: b", "line 2 is indented with a tab"],
+  ])("in %s with a mistake stops the start, with the cause and its line", async (variable, text, why) => {
+    const file = join(folder.path, "wrong.yaml");
+    writeFileSync(file, text);
+    const stopped = spawnSidecar({ ...SMALL_HEAP, ONCEWARD_STORE: `embedded:${folder.path}/unused`, [variable]: file });
+    expect([(await stopped.exited).code, stopped.stderr()]).toEqual([78, expect.stringContaining(why)]);
   });
 });

@@ -90,7 +90,7 @@ describe.runIf(mayMount)(
 
     it("is not ready while the disk is full, and has its records again once the space it names is free", async () => {
       // In strict mode, the store would not reopen if it mistook the failed write for corruption.
-      const strict = { ...env, ONCEWARD_STRICT: "true" };
+      const strict = { ...env, ONCEWARD_STRICT: "true", NODE_OPTIONS: "--max-old-space-size=160" };
       const sidecar = await startProcess(strict, serveAfter('mount -t tmpfs -o size=24m none "$1"'));
       const client = clientOf(sidecar);
       const kept = { address: fresh(), leaseMs: LEASE };
