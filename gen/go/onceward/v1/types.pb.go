@@ -1057,7 +1057,10 @@ type Record struct {
 	// Whether an `UNKNOWN` record waits for an operator. Set where `history` is.
 	Hold Record_Hold `protobuf:"varint,21,opt,name=hold,proto3,enum=onceward.v1.Record_Hold" json:"hold,omitempty"`
 	// The `parent` of the Begin that created the record. Set where `history` is, until the record finishes.
-	Parent        *RecordAddress `protobuf:"bytes,22,opt,name=parent,proto3" json:"parent,omitempty"`
+	Parent *RecordAddress `protobuf:"bytes,22,opt,name=parent,proto3" json:"parent,omitempty"`
+	// The result's body is no longer stored or never was, so a retry gets `result_omitted`. Unlike that field, this one
+	// does not depend on what is hidden from this call or role. Set only in FindRecords, and for the role `observer`.
+	ResultGone    bool `protobuf:"varint,23,opt,name=result_gone,json=resultGone,proto3" json:"result_gone,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1246,6 +1249,13 @@ func (x *Record) GetParent() *RecordAddress {
 	return nil
 }
 
+func (x *Record) GetResultGone() bool {
+	if x != nil {
+		return x.ResultGone
+	}
+	return false
+}
+
 // An attempt that ended without a result.
 type EndedAttempt struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1425,7 +1435,7 @@ const file_onceward_v1_types_proto_rawDesc = "" +
 	"\aomitted\x18\a \x03(\tR\aomitted\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xba\t\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xdb\t\n" +
 	"\x06Record\x124\n" +
 	"\aaddress\x18\x01 \x01(\v2\x1a.onceward.v1.RecordAddressR\aaddress\x12/\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x19.onceward.v1.Record.StateR\x05state\x12\x1a\n" +
@@ -1460,7 +1470,9 @@ const file_onceward_v1_types_proto_rawDesc = "" +
 	"started_at\x18\x13 \x01(\v2\x1a.google.protobuf.TimestampR\tstartedAt\x12%\n" +
 	"\x0emaybe_executed\x18\x14 \x01(\bR\rmaybeExecuted\x12,\n" +
 	"\x04hold\x18\x15 \x01(\x0e2\x18.onceward.v1.Record.HoldR\x04hold\x122\n" +
-	"\x06parent\x18\x16 \x01(\v2\x1a.onceward.v1.RecordAddressR\x06parent\"y\n" +
+	"\x06parent\x18\x16 \x01(\v2\x1a.onceward.v1.RecordAddressR\x06parent\x12\x1f\n" +
+	"\vresult_gone\x18\x17 \x01(\bR\n" +
+	"resultGone\"y\n" +
 	"\x05State\x12\x15\n" +
 	"\x11STATE_UNSPECIFIED\x10\x00\x12\x0f\n" +
 	"\vIN_PROGRESS\x10\x01\x12\v\n" +

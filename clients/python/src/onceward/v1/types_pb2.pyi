@@ -583,6 +583,7 @@ class Record(_message.Message):
     MAYBE_EXECUTED_FIELD_NUMBER: _builtins.int
     HOLD_FIELD_NUMBER: _builtins.int
     PARENT_FIELD_NUMBER: _builtins.int
+    RESULT_GONE_FIELD_NUMBER: _builtins.int
     state: Global___Record.State.ValueType
     """The state at the time of the response."""
     attempts: _builtins.int
@@ -615,6 +616,10 @@ class Record(_message.Message):
     """
     hold: Global___Record.Hold.ValueType
     """Whether an `UNKNOWN` record waits for an operator. Set where `history` is."""
+    result_gone: _builtins.bool
+    """The result's body is no longer stored or never was, so a retry gets `result_omitted`. Unlike that field, this one
+    does not depend on what is hidden from this call or role. Set only in FindRecords, and for the role `observer`.
+    """
     @_builtins.property
     def address(self) -> Global___RecordAddress:
         """The record's identity. An empty namespace in the request is returned as `default`."""
@@ -694,10 +699,11 @@ class Record(_message.Message):
         maybe_executed: _builtins.bool = ...,
         hold: Global___Record.Hold.ValueType = ...,
         parent: Global___RecordAddress | None = ...,
+        result_gone: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["address", b"address", "checkpoint", b"checkpoint", "created_at", b"created_at", "expires_at", b"expires_at", "finished_at", b"finished_at", "lease_until", b"lease_until", "parent", b"parent", "result", b"result", "started_at", b"started_at", "updated_at", b"updated_at"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["address", b"address", "attempt_traceparent", b"attempt_traceparent", "attempts", b"attempts", "checkpoint", b"checkpoint", "created_at", b"created_at", "duplicates", b"duplicates", "expires_at", b"expires_at", "fencing_token", b"fencing_token", "finished_at", b"finished_at", "history", b"history", "hold", b"hold", "last_error", b"last_error", "lease_until", b"lease_until", "maybe_executed", b"maybe_executed", "owner", b"owner", "parent", b"parent", "result", b"result", "result_omitted", b"result_omitted", "started_at", b"started_at", "state", b"state", "traceparent", b"traceparent", "updated_at", b"updated_at"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["address", b"address", "attempt_traceparent", b"attempt_traceparent", "attempts", b"attempts", "checkpoint", b"checkpoint", "created_at", b"created_at", "duplicates", b"duplicates", "expires_at", b"expires_at", "fencing_token", b"fencing_token", "finished_at", b"finished_at", "history", b"history", "hold", b"hold", "last_error", b"last_error", "lease_until", b"lease_until", "maybe_executed", b"maybe_executed", "owner", b"owner", "parent", b"parent", "result", b"result", "result_gone", b"result_gone", "result_omitted", b"result_omitted", "started_at", b"started_at", "state", b"state", "traceparent", b"traceparent", "updated_at", b"updated_at"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
