@@ -4,10 +4,11 @@
 export const CSV_START = "\ufeff";
 
 /**
- * The places where a spreadsheet may see the start of a formula: the start of a cell, and after any character that it
- * may take for a separator. With another list separator than the comma, it ignores our quotes.
+ * A spreadsheet may see the start of a formula at the start of a cell, and after any character that it may take for a
+ * separator. With another list separator than the comma, it ignores our quotes. A run of blanks is consumed whether or
+ * not a formula follows, so that it is read only once.
  */
-const FORMULA_START = /(?<=^|[;,\t\r\n])(?=[\s"]*[=+\-@＝＋－＠])/g;
+const CELL_START = /(?<=^|[;,\t\r\n])[\s"]*([=+\-@＝＋－＠])?/g;
 
 /** One row with its line end. An apostrophe is put before anything that could start a formula. */
 export function csvRow(cells: readonly string[]): string {
@@ -15,6 +16,6 @@ export function csvRow(cells: readonly string[]): string {
 }
 
 function csvCell(text: string): string {
-  const safe = text.replace(FORMULA_START, "'");
+  const safe = text.replace(CELL_START, (start, sign) => (sign ? `'${start.replace(/[\t\r\n]/g, "$&'")}` : start));
   return /[",;\s]/.test(safe) ? `"${safe.replaceAll('"', '""')}"` : safe;
 }

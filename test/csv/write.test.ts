@@ -15,6 +15,11 @@ describe("csvRow", () => {
     expect(cellsOf(csvRow([text]), ",")[0]).toMatch(/^'/);
   });
 
+  it("marks each line that may start a formula, and leaves other line breaks alone", () => {
+    const breaks = "\n".repeat(500_000);
+    expect(cellsOf(csvRow([`a${breaks}b\n\n=1`]).trimEnd(), ",")).toEqual([`a${breaks}b\n'\n'=1`]);
+  });
+
   it("starts no cell with a formula, whichever separator the reader uses", async () => {
     const text = fc.string({ unit: fc.constantFrom(...'=+-@a ;,"\t\r\n') });
     await fc.assert(
