@@ -3,7 +3,6 @@
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { type Onceward, openOnceward } from "../../clients/typescript/src/index.ts";
 import { uniqueId } from "../../src/base/random.ts";
-import { eventually } from "../support/eventually.ts";
 import { freshFolder, killAll, type RunningSidecar, startProcess } from "../support/sidecar.ts";
 import { labels, onceward, paste } from "./process.ts";
 
@@ -49,12 +48,17 @@ it.each([
   ["--result pi_1 --content-type application/json", true],
   [`--result '"pi_1"'`, false],
   ["--result pi_1 --content-type text/plain", false],
-])("warns after resolve %s only if no client can replay that", async (flags, warns) => {
-  const key = uniqueId();
-  await client.begin({ operation: "pay", key }, { lapsePolicy: "hold", leaseMs: 100 });
-  const resolve = () => paste(`onceward resolve -o pay --succeeded ${flags} --reason paid -- ${key}`, ready.listen);
-  const { stderr } = await eventually(() => resolve().then((ended) => ended.code === 0 && ended));
-  expect(stderr.includes("the result is not JSON")).toBe(warns);
+  [`--result "{id: 'ch_1'}"`, true],
+])("rejects resolve %s only if no client can replay that", async (flags, isRejected) => {
+  const address = { operation: "pay", key: uniqueId() };
+  await client.begin(address, { lapsePolicy: "hold", leaseMs: 100 });
+  const state = async () => (await client.call("IdempotencyService/Get", { address })).record?.state;
+  await expect.poll(state).toBe("UNKNOWN");
+  const line = `onceward resolve -o pay --succeeded ${flags} --reason paid -- ${address.key}`;
+  const { code, stderr } = await paste(line, ready.listen);
+  expect([code, stderr.includes("the result is not valid JSON"), await state()]).toEqual(
+    isRejected ? [2, true, "UNKNOWN"] : [0, false, "SUCCEEDED"],
+  );
 });
 
 it("explains sequence 0 on a new stream", async () => {
